@@ -1,6 +1,6 @@
-//! What one replica spends on a command: decoding, the rules, the reply, the idempotency record and
-//! the running hash, over entries of 256 single-seat holds; the search for two seats side by side in
-//! a house that has only single ones left; and parties who take the best available until a hall is full.
+//! The cost of a command on one replica: decoding, business logic, reply, idempotency record and running hash. It measures entries
+//! of 256 single-seat holds, the search for two adjacent seats in a hall with only single seats left, and best-available holds
+//! until a hall is full.
 
 use criterion::{BatchSize, Criterion, Throughput, criterion_group, criterion_main};
 use grid_core::entry::ENTRY_FORMAT;
@@ -59,7 +59,8 @@ fn plain() -> Vec<Section> {
     vec![section("A", ROWS, &RowSeats::Count(SEATS_IN_ROW))]
 }
 
-/// As many places: a tenth to stand, and rows with two aisles, between which seats cost more.
+/// A realistic hall of the same capacity: a tenth is standing room, and rows have two aisles with more expensive seats between
+/// them.
 fn as_halls_are() -> Vec<Section> {
     let floor = RowPlan {
         count: ROWS / 10 * SEATS_IN_ROW,
@@ -189,7 +190,7 @@ fn scattered_hall(criterion: &mut Criterion) {
 
 fn filling_halls(criterion: &mut Criterion) {
     let event_id = EventId(Uuid::from_u128(1));
-    // Couples, threes and fours by turns want every place; the last find none side by side.
+    // Parties of two, three and four request the whole capacity; the last ones find no adjacent seats.
     let parties: Vec<Vec<u8>> = (0..ROWS * SEATS_IN_ROW / 3)
         .map(|number| {
             encoded(box_office::Command::HoldBestAvailable {

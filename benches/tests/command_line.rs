@@ -1,5 +1,4 @@
-//! The built program by itself. With this test, `cargo test --workspace` builds it, for `grid load` in the tests of
-//! `grid`.
+//! Tests of the `grid-load` binary itself. They also make `cargo test --workspace` build it, which the tests of `grid load` need.
 
 use std::process::{Command, Output};
 

@@ -16,7 +16,7 @@ use serde_json::{Value, json};
 use uuid::Uuid;
 
 const PARTITION: PartitionId = PartitionId(0);
-/// Commands in an entry of the set-up, as under load.
+/// The number of commands per entry during set-up, as under load.
 const ENTRY_COMMANDS: usize = 256;
 
 /// The manager, who hosts everything.
@@ -33,7 +33,7 @@ pub(crate) enum Sender {
 impl Sender {
     pub(crate) const ALL: [Self; 3] = [Self::Buyer, Self::Staff, Self::Grid];
 
-    /// The bound is in ordinary holds.
+    /// The section title, and the cost limit as a multiple of an ordinary hold.
     pub(crate) const fn title_and_bound(self) -> (&'static str, u128) {
         match self {
             Self::Buyer => ("buyers and bidders", 1_000),
@@ -44,7 +44,7 @@ impl Sender {
 }
 
 pub(crate) const fn user(number: u128) -> UserId {
-    // Spread like real IDs, so that no look-up finds them in order.
+    // Scattered like real IDs, so that lookups do not benefit from sequential keys.
     UserId(Uuid::from_u128(
         (number + 1).wrapping_mul(0x9e37_79b9_7f4a_7c15_f39c_c060_5ced_c835),
     ))
@@ -173,7 +173,7 @@ impl Bench {
         self.measure(Sender::Staff, what, command);
     }
 
-    /// Keeps the longest time of each name.
+    /// Records a measurement, keeping the maximum for each name.
     fn note(&mut self, sender: Sender, what: &str, took: Duration) {
         match self
             .costs

@@ -67,7 +67,7 @@ pub(crate) fn ordinary_hold() -> Duration {
     bench.set_up((1..=HOLDS).map(|buyer| hold(event_id(0), buyer.into(), &wish))) / HOLDS
 }
 
-/// As an imported plan has them: each seat with its name and its point.
+/// A row as in an imported seating plan: each seat has a label and coordinates.
 fn drawn_row() -> RowSeats {
     let plan = RowPlan {
         count: 50,

@@ -22,7 +22,7 @@ use bench::{Bench, Sender};
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 const ROUNDS: usize = 2;
-/// How many entries of each kind of sender are listed, beside all that are above their bound.
+/// How many entries are listed per kind of sender, in addition to all that exceed their bound.
 const LISTED: usize = 10;
 
 type Scenario = (&'static str, fn(&mut Bench));

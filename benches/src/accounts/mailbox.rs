@@ -1,4 +1,4 @@
-//! The mail server that the grid is given. It keeps nothing, and hands each code to whoever waits for it.
+//! An SMTP server that receives the grid's emails. It stores nothing, and passes each login code to the task that waits for it.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -11,20 +11,20 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::oneshot;
 use tokio_util::codec::{FramedRead, LinesCodec, LinesCodecError};
 
-/// A mailer that sends a longer line is hung up on.
+/// A client that sends a longer line is disconnected.
 const LINE_BYTES_MAX: usize = 8_192;
 const CODE_DIGITS: usize = 6;
 
-/// See the module. It ends with the program.
+/// Runs until the program exits.
 #[derive(Debug)]
 pub(super) struct Mailbox {
     address: SocketAddr,
-    /// By mail address; as many as are registering.
+    /// The registrations in progress, by email address.
     waiting: Mutex<BTreeMap<String, oneshot::Sender<String>>>,
 }
 
 impl Mailbox {
-    /// Listens on this machine only.
+    /// Listens on the loopback address only.
     pub(super) async fn start(port: u16) -> io::Result<Arc<Self>> {
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, port)).await?;
         let mailbox = Arc::new(Self {
@@ -35,19 +35,19 @@ impl Mailbox {
         tokio::spawn(async move {
             while let Ok((socket, _)) = listener.accept().await {
                 let mailbox = Arc::clone(&serving);
-                // Whoever hangs up in the middle comes again.
+                // Errors can be ignored: the sender retries after a broken connection.
                 tokio::spawn(async move { drop(mailbox.serve(socket).await) });
             }
         });
         Ok(mailbox)
     }
 
-    /// Where it listens.
     pub(super) const fn address(&self) -> SocketAddr {
         self.address
     }
 
-    /// The next code for an address. To be called before it is asked for: the mail may overtake the answer.
+    /// Subscribes to the next code for an address. Call it before requesting the code, because the email may arrive before the
+    /// response.
     pub(super) fn expect(&self, to: &str) -> oneshot::Receiver<String> {
         let (sender, receiver) = oneshot::channel();
         self.waiting().insert(to.to_owned(), sender);
@@ -103,7 +103,7 @@ impl Mailbox {
     }
 }
 
-/// The built-in English subject has it, and needs no decoding.
+/// Extracts the code from the built-in English subject, which needs no decoding.
 fn code_in_subject(line: &str) -> Option<String> {
     let mut words = line.strip_prefix("Subject:")?.split_whitespace();
     let is_code =

@@ -28,26 +28,25 @@ use crate::output::{grouped, table};
 use mailbox::Mailbox;
 use newcomers::{Newcomers, Tally};
 
-/// The sale's median beside newcomers, as a multiple of that without them.
+/// The target for the on-sale's median latency during registrations, as a multiple of the median without them.
 const P50_TIMES_GOAL: f64 = 1.1;
-/// People who are registering at a time. Whoever is due beyond waits, and the rate shows it.
+/// The most concurrent registrations. Further ones wait, which shows in the reported rate.
 const REGISTERING_MAX: usize = 512;
 
-/// What to do.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct AccountsPlan {
-    /// How many register.
+    /// The total number of registrations.
     pub(crate) people: u32,
-    /// How many of them come in a second, while they do.
+    /// Registrations per second, in the phases that have them.
     pub(crate) people_per_s: u32,
-    /// The length of a span, at most.
+    /// The maximum length of a phase.
     pub(crate) span: Duration,
-    /// How long the sale goes on before the first.
+    /// The duration of ticket sales before the first round.
     pub(crate) warm_up: Duration,
 }
 
 impl AccountsPlan {
-    /// About how long it all takes, for the sale's tempo.
+    /// The estimated duration of the run, used to pace the on-sale.
     pub(crate) fn expected(&self, calm: Duration) -> Duration {
         let pauses = calm.saturating_mul(self.rounds());
         (self.time_of(self.people) * 2)
@@ -64,7 +63,7 @@ impl AccountsPlan {
         (rounds as u32).clamp(1, self.people)
     }
 
-    /// Who comes in each round: as many in all, so that they weigh the same. Numbers begin with 1.
+    /// The user numbers of each round, starting at 1. The groups have equal sizes, so that all rounds weigh the same.
     fn groups(&self) -> impl Iterator<Item = Range<u32>> {
         let (people, rounds) = (u64::from(self.people), u64::from(self.rounds()));
         let first = move |round: u64| (people * round / rounds) as u32 + 1;
@@ -72,13 +71,12 @@ impl AccountsPlan {
     }
 }
 
-/// People who are known to get their mail.
+/// Simulated users whose email delivery has been verified.
 #[derive(Debug)]
 pub(crate) struct Ready(Arc<Newcomers>);
 
 impl Ready {
-    /// Starts the mail server, and has one more person register than is counted: a grid that is not set up for it
-    /// is found out before the sale begins.
+    /// Starts the mail server and runs one uncounted registration, to detect a misconfigured grid before the on-sale begins.
     pub(crate) async fn try_out(api: &Api, mail_port: u16) -> anyhow::Result<Self> {
         let mailbox = Mailbox::start(mail_port).await.map_err(|error| {
             Failure::Usage(format!(
@@ -97,14 +95,14 @@ impl Ready {
     }
 }
 
-/// A span without newcomers and one with them.
+/// A phase without registrations and one with them.
 #[derive(Debug, Serialize)]
 struct Round {
     without: Window,
     with: Window,
 }
 
-/// A figure of the sale: its medians over the rounds.
+/// A latency percentile of the on-sale, as the median over the rounds with and without registrations.
 #[derive(Debug, PartialEq, Serialize)]
 struct LatencyComparison {
     without_ms: f64,
@@ -124,26 +122,26 @@ impl LatencyComparison {
     }
 }
 
-/// What came of it.
+/// The report of `grid load accounts`.
 #[derive(Debug, Serialize)]
 pub(crate) struct Registrations {
     people: u32,
     wanted_per_s: u32,
-    /// In the spans with newcomers.
+    /// Measured over the phases with registrations.
     registered_per_s: f64,
     #[serde(flatten)]
     tally: Tally,
-    /// Of a whole registration, with its mail.
+    /// The duration of a whole registration, including its email.
     took_p50_ms: f64,
     took_p99_ms: f64,
     rounds: Vec<Round>,
     sale_p50: LatencyComparison,
     sale_p99: LatencyComparison,
-    /// Whether the sale's median stayed within a tenth. It depends on the machine, and is no failure of the run.
+    /// Whether the on-sale's median latency rose by at most 10%. It depends on the machine, so missing it does not fail the run.
     goal_met: bool,
 }
 
-/// Lets people come on a schedule fixed in advance, and waits for the last.
+/// Starts registrations on a fixed schedule, and waits for the last one.
 async fn come(
     newcomers: &Arc<Newcomers>,
     plan: &AccountsPlan,
@@ -163,7 +161,7 @@ async fn come(
     Ok(())
 }
 
-/// Measures. It ends early after a round in which nobody could register.
+/// Runs the rounds. Stops early after a round in which no registration succeeded.
 pub(crate) async fn script(
     scene: Scene<'_>,
     plan: &AccountsPlan,
@@ -202,7 +200,7 @@ impl Registrations {
         };
         let seconds: f64 = rounds.iter().map(|round| round.with.seconds).sum();
         let sale_p50 = LatencyComparison::of(&rounds, |window| window.latency.p50_ms);
-        // A span in which no buyer was answered has a median of nothing, which would look like the best.
+        // A phase without responses has a median of 0, which would look like the best result.
         let is_measured =
             |round: &Round| round.with.latency.count.min(round.without.latency.count) > 0;
         Self {

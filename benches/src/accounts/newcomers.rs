@@ -1,4 +1,4 @@
-//! People who register as the pages have them do it: ask for a code, read the mail, log in.
+//! Simulated users who register as the web pages do: request a code, read the email, log in.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -10,36 +10,36 @@ use uuid::Uuid;
 
 use super::mailbox::Mailbox;
 
-/// One of so many chooses a password.
+/// One user in this many sets a password.
 const PASSWORD_EVERY: u32 = 100;
-/// For an answer, and for a mail.
+/// The timeout for a response, and for an email.
 const PATIENCE: Duration = Duration::from_secs(30);
-/// Of a request that the grid has no room for just now.
+/// The most attempts of a request that is rejected because the grid is busy.
 const ATTEMPTS_MAX: u32 = 10;
 const RETRY_PAUSE: Duration = Duration::from_millis(500);
 
-/// What has become of them.
+/// The outcomes of the registrations.
 #[derive(Clone, Debug, Default, Serialize)]
 pub(super) struct Tally {
     pub(super) registered: u64,
-    /// Of those.
+    /// The registered users who set a password.
     pub(super) with_password: u64,
-    /// Requests that were put off and sent again, by step and reason.
+    /// Retried requests, by step and reason.
     pub(super) sent_again: BTreeMap<String, u64>,
-    /// People who got no account, by step and reason.
+    /// Failed registrations, by step and reason.
     pub(super) failed: BTreeMap<String, u64>,
-    /// From when each was due until they were logged in.
+    /// The time from each registration's scheduled start to its login.
     #[serde(skip)]
     pub(super) took: Vec<Duration>,
 }
 
-/// Those of one run, each known by a number.
+/// The simulated users of one run, identified by number.
 #[derive(Debug)]
 pub(super) struct Newcomers {
     http: reqwest::Client,
     gateways: Vec<String>,
     mailbox: Arc<Mailbox>,
-    /// Makes them others than those of earlier runs.
+    /// Makes the user IDs differ from those of earlier runs.
     seed: Uuid,
     tally: Mutex<Tally>,
 }
@@ -66,7 +66,7 @@ impl Newcomers {
         self.tally.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// One registers, and is counted.
+    /// Registers one user and counts the outcome.
     pub(super) async fn come(self: Arc<Self>, number: u32, due: Instant) {
         let outcome = self.register(number).await;
         let mut tally = self.tally();
@@ -80,7 +80,7 @@ impl Newcomers {
         }
     }
 
-    /// One registers. The error is the step that failed, and why.
+    /// Registers one user. The error names the step that failed, and the reason.
     pub(super) async fn register(&self, number: u32) -> Result<(), String> {
         let who = format!("{}@load.example", self.visitor(number).simple());
         let mail = self.mailbox.expect(&who);
@@ -105,7 +105,7 @@ impl Newcomers {
         }
     }
 
-    /// What their browser calls them until then.
+    /// The user's guest ID before the login.
     fn visitor(&self, number: u32) -> Uuid {
         Uuid::from_u128(self.seed.as_u128() ^ u128::from(number))
     }
@@ -160,7 +160,7 @@ mod tests {
 
     use super::*;
 
-    /// A gateway whose codes are the ends of the addresses. It refuses number 2, and knows number 3.
+    /// A mock gateway that derives each code from the email address. It rejects user 2, and treats user 3 as already registered.
     async fn answer(
         request: Request<Incoming>,
         mailbox: SocketAddr,

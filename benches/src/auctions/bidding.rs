@@ -30,7 +30,6 @@ const CREATES_IN_FLIGHT_MAX: usize = 16;
 /// An accepted bid.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Accepted {
-    /// The bid.
     pub(crate) bid_id: Uuid,
     /// In minor units.
     pub(crate) amount: u64,
@@ -39,7 +38,6 @@ pub(crate) struct Accepted {
 /// An auction and the responses that its bidders received.
 #[derive(Debug)]
 pub(crate) struct Lot {
-    /// The auction.
     pub(crate) auction_id: Uuid,
     /// The next bid's step.
     step: AtomicU64,

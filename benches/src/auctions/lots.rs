@@ -61,7 +61,6 @@ struct WithLot {
     now: LotNow,
 }
 
-/// See the module's documentation.
 #[derive(Debug)]
 pub(crate) struct Sale<'a> {
     api: &'a Api,

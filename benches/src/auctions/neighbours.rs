@@ -264,7 +264,6 @@ impl Crowd {
     }
 }
 
-/// Measures and reports.
 pub(crate) async fn run(
     output: Output,
     plan: &NeighboursPlan,

@@ -1,8 +1,7 @@
-//! `grid load idle`: what each node of a grid that nobody uses costs its machine.
+//! `grid load idle`: the resources that each node of an idle grid uses.
 //!
-//! A share of a core is processor time by wall time. A *wake-up* is a thread that has waited and goes on:
-//! most of what an idle process costs. What is written to the log meanwhile is reported too: a grid that
-//! somebody used was not idle.
+//! CPU usage is processor time divided by wall time. A *wake-up* is a thread resuming after a wait, which is the main cost of an
+//! idle process. The log entries written meanwhile are reported too, because they show that the grid was not idle.
 
 use std::time::{Duration, Instant};
 
@@ -18,42 +17,39 @@ use crate::output::{Output, grouped, table};
 use crate::rolling::{WHOLE_WAIT, await_whole, process};
 use crate::view::{ClusterView, NodeId};
 
-/// A node uses at most this much of a core, in percent.
+/// The target for a node's CPU usage, in percent of one core.
 const CORE_PERCENT_GOAL: f64 = 2.0;
-/// And has at most so much in memory.
+/// The target for a node's resident memory.
 const RESIDENT_MB_GOAL: f64 = 150.0;
-/// Before it is measured, what asking the grid has begun may come to rest.
+/// The pause before measuring, so that work caused by the status requests can finish.
 const SETTLE: Duration = Duration::from_secs(2);
 const BAR_PAUSE: Duration = Duration::from_millis(250);
 
-/// What one node used.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 struct NodeCost {
     node: NodeId,
     pid: i32,
-    /// Of one core.
+    /// In percent of one core.
     core_percent: f64,
-    /// Megabytes (10^6 bytes) in memory at the end.
+    /// Resident memory at the end, in units of 10^6 bytes.
     resident_mb: f64,
     wakeups_per_s: f64,
 }
 
-/// What all of them used.
 #[derive(Debug, Serialize)]
 pub(crate) struct Idle {
     machine: Machine,
     seconds: f64,
     partitions: u32,
-    /// Log entries that the partitions' leaders applied meanwhile: none while nobody uses the grid.
+    /// Log entries that the leaders applied during the measurement; 0 if the grid was idle.
     entries: u64,
     nodes: Vec<NodeCost>,
     core_percent_goal: f64,
     resident_mb_goal: f64,
-    /// Whether the node that used most stayed within both. Missing them is told, and is no failure.
+    /// Whether every node met both targets. Missing them does not fail the run.
     met: bool,
 }
 
-/// Measures for so long.
 pub(crate) async fn run(
     output: Output,
     api: &Api,
@@ -100,7 +96,7 @@ pub(crate) async fn run(
     })
 }
 
-/// What a node's process had used at some moment.
+/// A sample of a node's resource usage.
 struct Reading {
     node: NodeId,
     pid: i32,
@@ -139,7 +135,6 @@ fn is_within(cost: &NodeCost) -> bool {
 }
 
 impl Idle {
-    /// Prints everything.
     pub(crate) fn print(&self, output: Output) -> anyhow::Result<()> {
         output.result(&json!(self), || self.text())
     }

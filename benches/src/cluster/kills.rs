@@ -1,7 +1,7 @@
-//! `grid load faults`: the busiest leader's process is killed, again and again, after it has come back.
+//! `grid load faults`: repeatedly kills the leader of the busiest partition, waiting for the node to return each time.
 //!
-//! A kill's *gap* is the longest time from it until the grid was whole again in which no write of one
-//! sale succeeded: what buyers felt of it.
+//! A kill's *gap* is the longest time without a successful write to one event, between the kill and full recovery. It is the
+//! downtime that buyers see.
 
 use std::time::{Duration, Instant};
 
@@ -14,35 +14,33 @@ use crate::output::table;
 use crate::rolling::{BACK_WAIT, await_back, await_whole, millis};
 use crate::view::NodeId;
 
-/// Writes succeed again within this time, in ms.
+/// The target for the gap, in ms.
 const GAP_GOAL_MS: f64 = 2_000.0;
-/// About how long a kill takes with everything around it, for the sale's tempo.
+/// The estimated duration of one kill including recovery, used to pace the on-sale.
 pub(crate) const KILL_TIME: Duration = Duration::from_secs(8);
-/// After the grid is whole, the first successes of a slow client are awaited for so long.
+/// How long to wait after recovery for the first successes of slow clients.
 const SETTLE: Duration = Duration::from_millis(500);
 
-/// One kill.
 #[derive(Debug, Serialize)]
 struct Kill {
     node: NodeId,
     pid: i32,
-    /// The busiest partition, which it led.
+    /// The busiest partition, which the node led.
     partition: u32,
     /// Seconds after the first request.
     at_s: f64,
     /// The longest time without a success.
     gap_ms: f64,
-    /// Until the node was back and the grid whole.
+    /// The time until the node was back and the grid had fully recovered.
     whole_in_ms: u64,
-    /// Requests that failed for good.
+    /// Requests that failed permanently.
     failed: u64,
-    /// Requests sent again.
     retries: u64,
-    /// Of requests decided until the grid was whole.
+    /// Covers the requests that completed between the kill and full recovery.
     p99_ms: f64,
 }
 
-/// The times without a success over all kills.
+/// Percentiles of the gaps over all kills.
 #[derive(Debug, Serialize)]
 struct Gaps {
     p50_ms: f64,
@@ -50,17 +48,15 @@ struct Gaps {
     max_ms: f64,
 }
 
-/// What was killed, and what came of it.
 #[derive(Debug, Serialize)]
 pub(crate) struct Kills {
     kills: Vec<Kill>,
     gaps: Gaps,
     goal: Goal,
-    /// Before the first kill, and between kills.
+    /// The phases before the first kill and between kills.
     calm: Vec<Phase>,
 }
 
-/// Kills so many times.
 pub(crate) async fn script(
     scene: Scene<'_>,
     kills: u32,
@@ -117,7 +113,7 @@ pub(crate) async fn script(
     })
 }
 
-/// The smallest value that is no less than this part of all, which are in order.
+/// The nearest-rank quantile of sorted values; `part` is between 0 and 1.
 fn at_rank(sorted: &[f64], part: f64) -> f64 {
     let rank = (part * sorted.len() as f64).ceil() as usize;
     let place = rank.clamp(1, sorted.len().max(1)) - 1;

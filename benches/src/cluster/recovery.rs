@@ -1,18 +1,16 @@
-//! `grid load recovery`: a node with many seats and a long log is restarted, stopped in good order and
-//! killed by turns, and is timed until it serves and until it has caught up.
+//! `grid load recovery`: restarts a node with many seats and a long log, alternating graceful stops and kills. Measures the time
+//! until the node serves requests, and until it has caught up.
 //!
 //! ```text
-//!   events of so many seats ─► buyers, as fast as answers come, until the log is long enough
-//!   ─► nobody asks for anything ─► SIGTERM ─► SIGKILL ─► SIGTERM ─► …
+//!   create events ─► closed-loop buyers, until the log is long enough
+//!   ─► idle ─► SIGTERM ─► SIGKILL ─► SIGTERM ─► …
 //! ```
 //!
-//! What counts as *log entries* are those that the node's log holds: from the purge mark to the end, over
-//! all partitions, every one of which a start reads. A grid whose pump keeps up lets most of them go, so
-//! it takes a database that is away to see ten million; with few connections there is about one command to
-//! an entry, with many there are a hundred.
+//! *Log entries* are those that the node retains: from the purge index to the end, over all partitions. A start reads all of them.
+//! Most are purged if the pump keeps up, so reaching ten million needs an unavailable database. An entry holds about one command
+//! with few connections, and about a hundred with many.
 //!
-//! A start is timed from the moment at which the kernel began the process. A database that the node
-//! writes to is another process, and nothing here waits for it.
+//! A start is timed from the creation of the process. The database is a separate process, and the measurement does not wait for it.
 
 use std::time::{Duration, Instant};
 
@@ -39,33 +37,31 @@ use crate::view::{ClusterView, NodeId, NodeView, Start};
 const EVENT_SEATS_MAX: u32 = 200_000;
 const SECTION_SEATS: u32 = 2_000;
 const ROW_SEATS: u32 = 50;
-/// What one buyer may have of an event.
+/// The seat limit per buyer and event.
 const BUYER_SEATS: u32 = 8;
-/// A start from the process's first moment until every replica is caught up, in ms.
+/// The target time from process creation until every replica has caught up, in ms.
 const START_GOAL_MS: f64 = 5_000.0;
-/// How often it is looked how long the log is.
+/// The interval for polling the log's length.
 const FILL_LOOK: Duration = Duration::from_secs(1);
-/// When the log has not grown for so long, it never will be long enough.
+/// Filling fails if the log has not grown for this long.
 const FILL_PATIENCE: Duration = Duration::from_secs(60);
-/// How exactly a start is timed.
+/// The polling interval, and so the resolution, when timing a start.
 const LOOK_PAUSE: Duration = Duration::from_millis(10);
 
-/// What to do.
 #[derive(Clone, Debug)]
 pub(crate) struct RecoveryPlan {
-    /// Seats to create; none where those that are there will do.
+    /// The total number of seats to create.
     pub(crate) seats: u32,
-    /// In so many events, or more where they are too many for one.
+    /// The number of events for these seats. More are created if an event would exceed its seat limit.
     pub(crate) events: u32,
-    /// Entries that the log is to hold; none to take it as it is.
+    /// The log length to reach, in entries; 0 leaves the log as it is.
     pub(crate) entries: u64,
-    /// The node, instead of the grid's first.
+    /// The node to restart; by default the grid's first.
     pub(crate) node: Option<NodeId>,
-    /// How often each way.
+    /// The number of restarts with each signal.
     pub(crate) rounds: u32,
 }
 
-/// How it was ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "lowercase")]
 enum StopMode {
@@ -89,22 +85,21 @@ impl StopMode {
     }
 }
 
-/// One restart.
 #[derive(Debug, Serialize)]
 struct Restart {
     way: StopMode,
-    /// From the signal until the new process began: the stop, and the pause of `grid up`.
+    /// From the signal until the new process started: the shutdown, plus the restart delay of `grid up`.
     away_ms: u64,
-    /// From there until its gateway was ready.
+    /// From process start until the node's gateway was ready.
     ready_ms: u64,
-    /// From there until all its replicas were caught up and every partition had a leader.
+    /// From process start until all its replicas had caught up and every partition had a leader.
     caught_up_ms: u64,
-    /// What the node says of it.
+    /// The node's own statistics of its start.
     #[serde(flatten)]
     start: Start,
 }
 
-/// What the node had to read.
+/// The amount of data that the node reads at a start.
 #[derive(Debug, Serialize)]
 struct Holding {
     node: NodeId,
@@ -118,7 +113,6 @@ struct Holding {
     snapshot_bytes: u64,
 }
 
-/// What was restarted, and how long it took.
 #[derive(Debug, Serialize)]
 pub(crate) struct Recovery {
     holding: Holding,
@@ -153,7 +147,6 @@ fn event(number: u32, seats: u32) -> Value {
     })
 }
 
-/// Creates the events.
 pub(crate) async fn offers(scene: Scene<'_>, plan: &RecoveryPlan) -> anyhow::Result<Vec<Offer>> {
     let events = plan.events.max(plan.seats.div_ceil(EVENT_SEATS_MAX));
     let bar = scene.output.bar(events.into(), "events created");
@@ -218,7 +211,7 @@ async fn fill(scene: Scene<'_>, node: NodeId, entries: u64) -> anyhow::Result<()
     }
 }
 
-/// Fills and restarts.
+/// Fills the log, then restarts the node repeatedly.
 pub(crate) async fn script(
     scene: Scene<'_>,
     plan: &RecoveryPlan,
@@ -314,7 +307,7 @@ async fn restart(scene: Scene<'_>, entry: &NodeEntry, way: StopMode) -> anyhow::
     })
 }
 
-/// When the kernel began a process, to a hundredth of a second.
+/// The start time of a process, with a resolution of 10 ms.
 fn began(pid: i32) -> Option<Instant> {
     let ticks_per_s = sysconf(SysconfVar::CLK_TCK).ok()??;
     let stat = std::fs::read_to_string(format!("/proc/{pid}/stat")).ok()?;
@@ -325,7 +318,7 @@ fn began(pid: i32) -> Option<Instant> {
 
 /// How old a process is, by `/proc/PID/stat` and `/proc/uptime`.
 fn age(stat: &str, uptime: &str, ticks_per_s: f64) -> Option<Duration> {
-    // The second field is the program's name in brackets, in which anything may stand.
+    // The second field is the program's name in parentheses, and may contain any character.
     let (_, fields) = stat.rsplit_once(')')?;
     let ticks: f64 = fields.split_whitespace().nth(19)?.parse().ok()?;
     let uptime_s: f64 = uptime.split_whitespace().next()?.parse().ok()?;

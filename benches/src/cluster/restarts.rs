@@ -1,4 +1,4 @@
-//! `grid load restart`: every node is restarted, one after another, while buyers buy.
+//! `grid load restart`: a rolling restart of all nodes during an on-sale.
 
 use std::time::{Duration, Instant};
 
@@ -8,17 +8,16 @@ use crate::cluster::scenario::{Phase, ScenarioResult, Scene, phases_text};
 use crate::harness::recorder::Recorder;
 use crate::rolling::{self, Restarted};
 
-/// About how long one node takes, for the sale's tempo.
+/// The estimated duration of one node's restart, used to pace the on-sale.
 pub(crate) const RESTART_TIME: Duration = Duration::from_secs(6);
 
-/// What was restarted, and what came of it.
 #[derive(Debug, Serialize)]
 pub(crate) struct Restarts {
     restarted: Vec<Restarted>,
     phases: Vec<Phase>,
 }
 
-/// Restarts every node so many times.
+/// Restarts every node `rounds` times.
 pub(crate) async fn script(
     scene: Scene<'_>,
     rounds: u32,

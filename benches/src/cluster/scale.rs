@@ -1,6 +1,6 @@
-//! `grid load scale`: a node joins the grid and another is drained and removed while buyers buy.
+//! `grid load scale`: one node joins the grid, and another is drained and removed, during an on-sale.
 //!
-//! The node that joined stays: it is one of the grid's now, and goes on when this command has ended.
+//! The new node remains a member, and keeps running after this command has ended.
 
 use std::path::PathBuf;
 use std::process::Stdio;
@@ -20,35 +20,33 @@ use crate::harness::recorder::Recorder;
 use crate::rolling::{BACK_WAIT, WHOLE_WAIT, await_whole};
 use crate::view::NodeId;
 
-/// The p99 of every phase stays below this, in ms.
+/// The target for the p99 latency of every phase, in ms.
 const P99_GOAL_MS: f64 = 200.0;
-/// About how long it all takes, for the sale's tempo.
+/// The estimated duration of the run, used to pace the on-sale.
 pub(crate) const SCALE_TIME: Duration = Duration::from_secs(30);
-/// How long the moves of one step may take.
+/// The timeout for the replica moves of one step.
 const MOVES_WAIT: Duration = Duration::from_secs(600);
 const LOOK_PAUSE: Duration = Duration::from_millis(200);
 
-/// What to do.
 #[derive(Clone, Debug)]
 pub(crate) struct ScalePlan {
-    /// The node to remove; the lowest of those that were there before, otherwise.
+    /// The node to remove; by default the existing node with the lowest ID.
     pub(crate) remove: Option<NodeId>,
     /// The configuration of the node that joins.
     pub(crate) config: Option<PathBuf>,
 }
 
-/// What was done, and what came of it.
 #[derive(Debug, Serialize)]
 pub(crate) struct Scaled {
     joined: NodeId,
-    /// Of the node that joined.
+    /// The process ID of the node that joined.
     pid: i64,
     removed: NodeId,
     phases: Vec<Phase>,
     goal: Goal,
 }
 
-/// `GET /admin/v1/members`, as far as it is needed here.
+/// The fields of `GET /admin/v1/members` that this workload needs.
 #[derive(Debug, Deserialize)]
 struct Members {
     nodes: Vec<Member>,

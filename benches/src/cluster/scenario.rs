@@ -1,5 +1,4 @@
-//! Sales under way while something is done to the grid: what `grid load faults`, `restart`, `scale`,
-//! `snapshot` and `recovery` have in common.
+//! Runs on-sales while a script disrupts the grid. Shared by `grid load faults`, `restart`, `scale`, `snapshot` and `recovery`.
 //!
 //! ```text
 //!   copies of an event ─► buyers at a fixed rate ──────────────────────────► accounts ─► check
@@ -7,11 +6,11 @@
 //!                                   script: kill, restart, join, remove ...
 //! ```
 //!
-//! The sales last as long as the script does. A part of the seats is sold over the expected time, the
-//! rest is held and let go over and over, so that there is always something to write.
+//! The on-sales last as long as the script. A share of the seats is sold over the expected duration; the rest are held and released
+//! repeatedly, so that writes never stop.
 //!
-//! What decides `ok`: no request failed, and the check afterwards found nothing lost and nothing twice.
-//! How long things took is compared with the goals, and reported; it depends on the machine.
+//! A run is `ok` if no request failed and the final check found nothing lost or duplicated. Timings depend on the machine, so they
+//! are only compared with their targets in the report.
 
 use std::time::{Duration, Instant};
 
@@ -41,22 +40,20 @@ pub(crate) const SCRIPT_TIME_MAX: Duration = Duration::from_secs(6 * 3_600);
 /// The part of the seats that is sold.
 const SOLD_SHARE: f64 = 0.5;
 
-/// What every script finds around it.
+/// The context that every script receives.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Scene<'a> {
-    /// Where progress goes.
     pub(crate) output: Output,
-    /// The gateways.
     pub(crate) api: &'a Api,
-    /// Of a grid on this machine.
+    /// The data directory of the local grid.
     pub(crate) data_dir: &'a DataDir,
-    /// How long the grid is left alone between two deeds.
+    /// The undisturbed time between two disruptions.
     pub(crate) calm: Duration,
 }
 
 impl Scene<'_> {
-    /// The grid, where `grid up` runs every node of it: it alone starts a node again whose process has
-    /// ended.
+    /// Returns the grid's description, or fails unless `grid up` supervises every node. Only `grid up` restarts a node whose
+    /// process has ended.
     pub(crate) async fn supervised_grid(&self) -> anyhow::Result<GridFile> {
         let grid = self.data_dir.read()?.ok_or_else(|| {
             let path = self.data_dir.path().display();
@@ -65,7 +62,7 @@ impl Scene<'_> {
         })?;
         let cluster = ClusterView::fetch(self.api).await?;
         let own = grid.nodes.iter();
-        // One that joined may run in a terminal of its own.
+        // A node that joined later may run unsupervised in its own terminal.
         let own =
             own.filter(|node| node.joined.is_none() || process(self.data_dir, node.id).is_some());
         let known: Vec<NodeId> = own.map(|node| node.id).collect();
@@ -79,7 +76,7 @@ impl Scene<'_> {
     }
 }
 
-/// Why nodes that `grid node join` started are not killed or restarted.
+/// The error for nodes started by `grid node join`, which must not be killed or restarted.
 pub(crate) fn not_supervised(nodes: &[NodeId]) -> Failure {
     let names: Vec<String> = nodes.iter().map(ToString::to_string).collect();
     let names = names.join(", ");
@@ -93,18 +90,17 @@ pub(crate) fn not_supervised(nodes: &[NodeId]) -> Failure {
     }
 }
 
-/// A part of the run.
 #[derive(Debug, Serialize)]
 pub(crate) struct Phase {
-    /// What was done to the grid in it.
+    /// Describes the disruption in this phase.
     pub(crate) name: String,
-    /// What clients saw of it.
+    /// The clients' measurements.
     #[serde(flatten)]
     pub(crate) window: Window,
 }
 
 impl Phase {
-    /// Everything since the last phase.
+    /// Ends a phase, with all measurements since the previous one.
     pub(crate) fn close(recorder: &Recorder, name: impl Into<String>) -> anyhow::Result<Self> {
         Ok(Self {
             name: name.into(),
@@ -113,7 +109,6 @@ impl Phase {
     }
 }
 
-/// For people.
 pub(crate) fn phases_text(phases: &[Phase]) -> String {
     let mut rows = table([
         "phase",
@@ -145,16 +140,14 @@ pub(crate) fn phases_text(phases: &[Phase]) -> String {
     format!("{rows}\n")
 }
 
-/// A time that should not be exceeded. Missing it is told, and is no failure of the run.
+/// A target duration. Missing it is reported, but does not fail the run.
 #[derive(Clone, Debug, Serialize)]
 pub(crate) struct Goal {
-    /// What is measured.
+    /// The name of the measurement.
     pub(crate) what: &'static str,
-    /// The most that is wanted.
     pub(crate) wanted_ms: f64,
-    /// What it was.
+    /// The measured value.
     pub(crate) was_ms: f64,
-    /// Whether it was reached.
     pub(crate) met: bool,
 }
 
@@ -179,14 +172,13 @@ impl Goal {
     }
 }
 
-/// What a script saw.
+/// A script's part of the report.
 pub(crate) trait ScenarioResult: Serialize {
-    /// Whether what the script itself asked of the grid succeeded.
+    /// Whether the script's own operations on the grid succeeded.
     fn is_ok(&self) -> bool {
         true
     }
 
-    /// For people.
     fn text(&self) -> String;
 }
 
@@ -207,7 +199,6 @@ pub(crate) async fn offers(api: &Api, event_id: Uuid, count: u32) -> anyhow::Res
     Ok(offers)
 }
 
-/// What came of it all.
 #[derive(Debug, Serialize)]
 pub(crate) struct ScenarioReport<T> {
     /// Whether no request failed, and nothing was lost or done twice.
@@ -216,9 +207,9 @@ pub(crate) struct ScenarioReport<T> {
     rate_per_s: Option<f64>,
     connections: usize,
     sales: usize,
-    /// What was done to the grid, and what clients saw of it.
+    /// The script's result: its disruptions and their effect on clients.
     pub(crate) story: T,
-    /// The whole run.
+    /// The measurements of the whole run.
     figures: Figures,
     own_cpu_us_per_request: f64,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -227,8 +218,7 @@ pub(crate) struct ScenarioReport<T> {
     accounts: Vec<(Uuid, Account)>,
 }
 
-/// Lets buyers buy for as long as `script` takes, which is given the counters and the first request's
-/// time.
+/// Runs the on-sales for as long as `script` takes. The script receives the recorder and the time of the first request.
 pub(crate) async fn play<T>(
     plan: &Plan,
     offers: Vec<Offer>,
@@ -268,24 +258,22 @@ pub(crate) async fn play<T>(
 }
 
 impl<T: ScenarioResult> ScenarioReport<T> {
-    /// What was acknowledged, by event, for the check.
+    /// The acknowledged writes by event, for the consistency check.
     pub(crate) fn accounts(&self) -> &[(Uuid, Account)] {
         &self.accounts
     }
 
-    /// Takes up what the checks found.
+    /// Adds the results of the consistency checks.
     pub(crate) fn checked(&mut self, checks: Vec<Check>) {
         let check = Check::all_of(checks);
         self.ok &= check.ok;
         self.check = Some(check);
     }
 
-    /// Prints everything.
     pub(crate) fn print(&self, output: Output) -> anyhow::Result<()> {
         output.result(&json!(self), || self.text())
     }
 
-    /// For people.
     pub(crate) fn text(&self) -> String {
         let figures = &self.figures;
         let mut text = format!(

@@ -1,13 +1,12 @@
-//! `grid load snapshot`: the largest partition's snapshot is taken again and again while buyers buy.
+//! `grid load snapshot`: repeatedly snapshots the largest partition during an on-sale.
 //!
 //! ```text
-//!   a snapshot of each partition, for its size ─► the largest
-//!   ─► as long without ─► as long with one ─► as long without ─► …          medians are compared
+//!   snapshot each partition to learn its size ─► choose the largest
+//!   ─► phase without ─► phase with a snapshot ─► phase without ─► …          medians are compared
 //! ```
 //!
-//! A span with a snapshot lasts until it is written, and no less than one without. Snapshots that the
-//! grid takes by itself meanwhile are looked for: a span without one in which there was one does not
-//! count.
+//! A phase with a snapshot lasts until the snapshot is written, and at least as long as a phase without. A baseline phase is
+//! discarded if the grid took an automatic snapshot during it.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
@@ -28,50 +27,47 @@ use crate::view::{ClusterView, NodeId, NodeView};
 /// A snapshot may raise the p99 by this much, in ms.
 const P99_RISE_GOAL_MS: f64 = 20.0;
 
-/// What to do.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct SnapshotPlan {
-    /// How often.
     pub(crate) rounds: u32,
-    /// The length of a span.
+    /// The length of a phase.
     pub(crate) span: Duration,
-    /// How long the sale goes on before the first.
+    /// The duration of ticket sales before the first round.
     pub(crate) warm_up: Duration,
-    /// The partition, instead of the largest.
+    /// The partition to snapshot; by default the largest.
     pub(crate) partition: Option<u32>,
-    /// Whether all its replicas take theirs at once, instead of the leader's alone.
+    /// Whether all replicas take a snapshot at once, instead of only the leader.
     pub(crate) all_replicas: bool,
 }
 
 impl SnapshotPlan {
-    /// About how long it all takes, for the sale's tempo.
+    /// The estimated duration of the run, used to pace the on-sale.
     pub(crate) fn expected(&self) -> Duration {
         self.warm_up + self.span * 2 * self.rounds
     }
 }
 
-/// A span without a snapshot and one with it.
+/// A phase without a snapshot and one with it.
 #[derive(Debug, Serialize)]
 struct Round {
     without: Window,
     with: Window,
-    /// Whether the grid took one by itself in the span that was to be without.
+    /// Whether the grid took an automatic snapshot during the baseline phase.
     disturbed: bool,
-    /// Until the last replica's was written.
+    /// The time until the last replica had written its snapshot.
     snapshot_ms: u64,
     /// Terms that began meanwhile, over all partitions.
     elections: u64,
-    /// Leaderships that were elsewhere afterwards.
+    /// The number of partitions whose leader changed.
     moved: u64,
 }
 
-/// What was taken, and what came of it.
 #[derive(Debug, Serialize)]
 pub(crate) struct Snapshots {
     partition: u32,
     nodes: Vec<NodeId>,
     bytes: u64,
-    /// Commands that it remembers for retries: most of its bytes.
+    /// The number of idempotency records, which make up most of the snapshot.
     remembered_commands: u64,
     rounds: Vec<Round>,
     /// Medians over the rounds.
@@ -82,12 +78,12 @@ pub(crate) struct Snapshots {
     goal: Goal,
 }
 
-/// What tells whether something happened between two looks.
+/// A sample of the cluster's state, to detect elections and snapshots between two polls.
 #[derive(Debug)]
 struct RaftState {
     /// The highest term of each partition, with its leader.
     terms: BTreeMap<u32, (u64, Option<NodeId>)>,
-    /// Where the newest snapshot of each replica stands.
+    /// The log index of each replica's newest snapshot.
     newest: BTreeMap<(NodeId, u32), u64>,
 }
 
@@ -131,24 +127,24 @@ impl RaftState {
     }
 }
 
-/// What is taken.
+/// The partition that is snapshotted.
 #[derive(Debug)]
 struct Subject {
     partition: u32,
-    /// The leader, or all that hold it.
+    /// Its leader, or all its replicas.
     nodes: Vec<NodeId>,
     bytes: u64,
     remembered_commands: u64,
 }
 
-/// Takes one and waits for it.
+/// Triggers a snapshot and waits until it is written.
 async fn take_one(api: &Api, partition: u32, node: NodeId) -> anyhow::Result<()> {
     let path = format!("/admin/v1/partitions/{partition}/snapshot");
     let _: Value = api.operate(&path, &json!({"node": node})).await?;
     Ok(())
 }
 
-/// Takes one of each partition to see how large they are.
+/// Chooses the partition, after taking a snapshot of each candidate to learn its size.
 async fn subject(scene: Scene<'_>, plan: &SnapshotPlan) -> anyhow::Result<Subject> {
     let cluster = ClusterView::fetch(scene.api).await?;
     let wanted = |partition: u32| plan.partition.is_none_or(|only| only == partition);
@@ -192,7 +188,6 @@ async fn subject(scene: Scene<'_>, plan: &SnapshotPlan) -> anyhow::Result<Subjec
     })
 }
 
-/// Takes them.
 pub(crate) async fn script(
     scene: Scene<'_>,
     plan: &SnapshotPlan,

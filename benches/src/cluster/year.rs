@@ -1,8 +1,8 @@
-//! `grid load year`: month after month of a busy house, each ended by archiving what has ended. Memory must not grow with the
-//! months, and every ticket and bid must still be there.
+//! `grid load year`: simulates busy months, and archives the finished events and auctions after each. Memory must not grow from
+//! month to month, and every ticket and bid must remain readable.
 //!
-//! A month takes a minute here, so the nodes would still have all of its commands for retries, which they keep for ten minutes.
-//! Before memory is read, after the first month and after the last, it therefore waits, and then writes a little to each partition.
+//! A month takes a minute here, so the nodes would still have all its idempotency records, which they keep for ten minutes. Before
+//! measuring memory, after the first and the last month, the run therefore waits and then writes a little to each partition.
 
 use std::collections::BTreeMap;
 use std::process::Stdio;
@@ -24,32 +24,31 @@ use crate::output::{grouped, table};
 use crate::rolling::process;
 use crate::view::NodeId;
 
-/// Seats of a row; a party takes them all.
+/// The seats per row; each party buys a whole row.
 const PARTY_SEATS: u32 = 8;
 /// Rows of a section.
 const SECTION_ROWS: u32 = 25;
 const BIDS_OF_AUCTION: u128 = 5;
-/// People who buy and bid, again and again.
+/// The size of the pool of users who buy and bid.
 const PEOPLE: u128 = 50_000;
 const IN_FLIGHT_MAX: usize = 192;
 const READS_IN_FLIGHT_MAX: usize = 16;
-/// How soon an event begins: it sells on after that.
+/// The time until an event starts. Its on-sale continues after that.
 const BEGINS_AFTER: SignedDuration = SignedDuration::from_secs(5);
-/// Items that are written after a pause, for each partition: chance leaves none out.
+/// The items written per partition after a pause: enough that random placement reaches every partition.
 const STIRRED_ITEMS: usize = 16;
-/// The allocator gives memory back after ten seconds.
+/// The allocator returns free memory to the system after ten seconds.
 const PURGE_WAIT: Duration = Duration::from_secs(25);
-/// Memory after the last month is at most so many times that after the first.
+/// The target for the memory after the last month, as a multiple of that after the first.
 const GROWTH_GOAL: f64 = 1.1;
 
-/// What to do.
 #[derive(Debug)]
 pub(crate) struct YearPlan {
     pub(crate) months: u32,
-    /// In all months together.
+    /// The total over all months.
     pub(crate) events: u32,
     pub(crate) auctions: u32,
-    /// Parties of an event.
+    /// The number of parties per event.
     pub(crate) parties: u32,
     /// The pause before memory is read.
     pub(crate) settle: Duration,
@@ -57,18 +56,17 @@ pub(crate) struct YearPlan {
     pub(crate) partitions: u32,
 }
 
-/// What came of it.
 #[derive(Debug, Serialize)]
 pub(crate) struct Year {
     months: Vec<Month>,
-    /// The largest node's after the first and after the last month's pause, in megabytes.
+    /// The largest node's memory after the first and the last month's pause, in megabytes.
     settled_mb: [f64; 2],
-    /// Read back, one by one.
+    /// The number that could be read back.
     tickets: u64,
     bids: u64,
-    /// Events and auctions of which something is missing.
+    /// Events and auctions with missing tickets or bids.
     missing: Vec<Uuid>,
-    /// Missing it is told, and is no failure.
+    /// Whether memory met the growth target. Missing it does not fail the run.
     met: bool,
 }
 
@@ -101,7 +99,7 @@ struct Bid {
     bid_id: Uuid,
 }
 
-/// How many tickets or bids something has, and the sum of their ids.
+/// The number of an entity's tickets or bids, and the sum of their IDs as a checksum.
 type Tally = (u64, u128);
 
 fn add((count, sum): Tally, id: Uuid) -> Tally {
@@ -162,7 +160,7 @@ async fn auction(api: &Api) -> anyhow::Result<(Uuid, Tally)> {
     Ok((id, tally))
 }
 
-/// Runs `grid event archive --all`, or the same of auctions, until so many have left.
+/// Runs `grid event archive --all` or `grid auction archive --all` until `left` entities are archived.
 async fn archive(context: &Context, kind: &str, mut left: usize) -> anyhow::Result<()> {
     #[derive(Deserialize)]
     struct Outcome {
@@ -184,7 +182,7 @@ async fn archive(context: &Context, kind: &str, mut left: usize) -> anyhow::Resu
     Ok(())
 }
 
-/// What the largest node has in memory once what is kept for minutes has gone, in megabytes.
+/// The largest node's resident memory once the idempotency records have expired, in megabytes.
 async fn settled_mb(context: &Context, api: &Api, plan: &YearPlan) -> anyhow::Result<f64> {
     if !plan.settle.is_zero() {
         let bar = context.output.bar(plan.settle.as_secs(), "seconds of rest");
@@ -205,7 +203,7 @@ async fn settled_mb(context: &Context, api: &Api, plan: &YearPlan) -> anyhow::Re
     Ok(kib.context("the nodes do not run on this machine")? as f64 * 1_024.0 / 1e6)
 }
 
-/// Reads the tickets or bids of all; returns how many there are, and those that have others than they had.
+/// Reads all tickets or bids. Returns their number, and the entities whose tally differs from the expected one.
 async fn read_back(
     api: &Api,
     expected: &BTreeMap<Uuid, Tally>,
@@ -227,7 +225,6 @@ async fn read_back(
     Ok((read.iter().map(|(count, _)| count).sum(), missing))
 }
 
-/// Plays all months.
 pub(crate) async fn run(context: &Context, api: &Api, plan: &YearPlan) -> anyhow::Result<Year> {
     let (mut events, mut auctions) = (BTreeMap::new(), BTreeMap::new());
     let (mut months, mut first_mb) = (Vec::new(), None);

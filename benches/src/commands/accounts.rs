@@ -45,7 +45,7 @@ pub(super) async fn run(context: &Context, args: &AccountsArgs) -> anyhow::Resul
             "that takes longer than the sale lasts: take fewer --people, or a higher --people-rate";
         return Err(Failure::Usage(text.to_owned()).into());
     }
-    // Its mails can only come here from this machine.
+    // The mail server listens on loopback, so the grid must be on this machine.
     context.grid_file()?;
     let ready = Ready::try_out(&context.api()?, args.mail_port).await?;
     scenarios::run(

@@ -7,9 +7,9 @@ use crate::context::Context;
 use crate::failure::Failure;
 use crate::ticketing::edits::{self, EditsPlan};
 
-/// One address has some 28,000 ports for a gateway, and looking for a free one takes ever longer when half are gone.
+/// A source address has about 28,000 ports per gateway, and finding a free one slows down once half are taken.
 const BUYERS_PER_GATEWAY_MAX: usize = 14_000;
-/// So that all edits are made while the first holds last.
+/// Short enough for all edits to happen before the first holds expire.
 const PAUSE_MAX: SignedDuration = SignedDuration::from_secs(30);
 
 /// `grid load edits`

@@ -1,4 +1,4 @@
-//! `grid load pump-lag`, `pump-faults` and `database-away`: the way to the database is measured.
+//! `grid load pump-lag`, `pump-faults` and `database-away`, which measure the data pump.
 
 use clap::Args;
 use jiff::SignedDuration;
@@ -62,7 +62,7 @@ pub(crate) struct DatabaseAwayArgs {
     bare: SignedDuration,
 }
 
-/// Where the pump writes.
+/// The database that the pump writes to.
 fn database(context: &Context, check: &CheckArgs) -> anyhow::Result<Database> {
     let url = context.database_url(check.database_url())?.ok_or_else(|| {
         let text = "no database is known: start the grid with one";
@@ -71,7 +71,7 @@ fn database(context: &Context, check: &CheckArgs) -> anyhow::Result<Database> {
     Database::open(context, &url)
 }
 
-/// Measures how far the pump is behind, and what it costs the sale.
+/// Measures the pump's lag, and its effect on the on-sale.
 pub(crate) async fn lag(context: &Context, args: &PumpLagArgs) -> anyhow::Result<()> {
     let plan = LagPlan {
         side: positive(args.duration, "--duration")?,
@@ -87,7 +87,7 @@ pub(crate) async fn lag(context: &Context, args: &PumpLagArgs) -> anyhow::Result
     .await
 }
 
-/// Kills nodes that pump, and the database.
+/// Kills nodes that run partition writers, and the database.
 pub(crate) async fn faults(context: &Context, args: &PumpFaultsArgs) -> anyhow::Result<()> {
     let plan = FaultsPlan {
         kills: args.kills,
@@ -108,7 +108,7 @@ pub(crate) async fn faults(context: &Context, args: &PumpFaultsArgs) -> anyhow::
     .await
 }
 
-/// Takes the database away and gives it back.
+/// Measures a database outage and the catch-up after it.
 pub(crate) async fn away(context: &Context, args: &DatabaseAwayArgs) -> anyhow::Result<()> {
     context.grid_file()?;
     let api = context.api()?;

@@ -1,4 +1,4 @@
-//! `grid load rush`: the arrivals before a waiting room.
+//! `grid load rush`: a crowd arrives at a waiting room.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -45,7 +45,7 @@ pub(crate) struct RushArgs {
     kill_node_after: Option<SignedDuration>,
 }
 
-/// Loads, checks, reports.
+/// Runs the workload, checks the result and prints the report.
 pub(crate) async fn run(context: &Context, args: &RushArgs) -> anyhow::Result<()> {
     let api = context.api()?;
     let over = positive(args.over, "--over")?;

@@ -1,5 +1,4 @@
-//! `grid load faults`, `restart`, `scale`, `snapshot` and `recovery`: the grid is measured while something
-//! is done to it.
+//! `grid load faults`, `restart`, `scale`, `snapshot` and `recovery`, which measure the grid during disruptions.
 
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
@@ -22,10 +21,10 @@ use crate::harness::plan::Plan;
 use crate::harness::recorder::Recorder;
 use crate::view::NodeId;
 
-/// About how many entries a second buyers make, for the sale's tempo.
+/// The estimated log entries per second while filling the log, used to pace the on-sale.
 const FILL_ENTRIES_PER_S: u64 = 5_000;
 
-/// What most understand.
+/// Options shared by the scenario workloads.
 #[derive(Debug, Args)]
 pub(crate) struct ScenarioArgs {
     /// Total requests per second, on a fixed schedule
@@ -223,7 +222,6 @@ impl ScenarioArgs {
     }
 }
 
-/// Where a script plays.
 pub(super) fn scene<'a>(
     context: &'a Context,
     api: &'a Api,
@@ -237,7 +235,7 @@ pub(super) fn scene<'a>(
     })
 }
 
-/// What buyers do meanwhile: as many requests a second as `rate` says, else as many as they can.
+/// The buyers' load during a script: `rate` requests per second, or a closed loop without a rate.
 pub(super) fn plan(api: &Api, connections: u32, rate: Option<u32>) -> anyhow::Result<Plan> {
     Ok(Plan {
         gateways: api.gateways().to_vec(),
@@ -271,7 +269,7 @@ pub(super) async fn run<T: ScenarioResult>(
     finish(context, &api, &args.check, played).await
 }
 
-/// Checks what was acknowledged, and reports.
+/// Checks the acknowledged writes, and prints the report.
 async fn finish<T: ScenarioResult>(
     context: &Context,
     api: &Api,
@@ -284,7 +282,7 @@ async fn finish<T: ScenarioResult>(
     Failure::reported_unless(played.ok)
 }
 
-/// Checks what was acknowledged.
+/// Checks that all acknowledged writes can be read back.
 pub(super) async fn check<T: ScenarioResult>(
     context: &Context,
     api: &Api,

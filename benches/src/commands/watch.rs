@@ -14,7 +14,7 @@ use crate::auctions::watch::{self, Peer, WatchPlan, bare, storm};
 use crate::context::Context;
 use crate::failure::Failure;
 
-/// What both understand.
+/// Options shared by `watch` and `storm`.
 #[derive(Debug, Args)]
 pub(crate) struct RoomArgs {
     /// Number of watchers of the auction, spread over as many processes as needed
@@ -81,7 +81,7 @@ pub(crate) struct StormArgs {
     calm: SignedDuration,
 }
 
-/// A process full of watchers
+/// A worker process with many watchers
 #[derive(Debug, Args)]
 pub(crate) struct WatchersArgs {
     #[arg(long, value_delimiter = ',')]
@@ -125,7 +125,6 @@ impl RoomArgs {
     }
 }
 
-/// Has many watch.
 pub(crate) async fn watch(context: &Context, args: &WatchArgs) -> anyhow::Result<()> {
     let plan = WatchPlan {
         duration: positive(args.duration, "--duration")?,
@@ -139,7 +138,6 @@ pub(crate) async fn watch(context: &Context, args: &WatchArgs) -> anyhow::Result
     Failure::reported_unless(watched.ok)
 }
 
-/// Has many watch a sale, and as many an auction.
 pub(crate) async fn watch_sale(context: &Context, args: &WatchSaleArgs) -> anyhow::Result<()> {
     let room = RoomArgs {
         watchers: args.watchers,
@@ -161,7 +159,6 @@ pub(crate) async fn watch_sale(context: &Context, args: &WatchSaleArgs) -> anyho
     Failure::reported_unless(compared.ok)
 }
 
-/// Cuts many off.
 pub(crate) async fn storm(context: &Context, args: &StormArgs) -> anyhow::Result<()> {
     let plan = WatchPlan {
         spread: Duration::try_from(args.spread)
@@ -174,7 +171,7 @@ pub(crate) async fn storm(context: &Context, args: &StormArgs) -> anyhow::Result
     Failure::reported_unless(stormed.ok)
 }
 
-/// Is one of the processes.
+/// The entry point of a watcher process.
 pub(crate) async fn watchers(args: &WatchersArgs) -> anyhow::Result<()> {
     let watching = Watching {
         gateways: args.gateways.clone(),
@@ -188,7 +185,7 @@ pub(crate) async fn watchers(args: &WatchersArgs) -> anyhow::Result<()> {
     watchers::run(watching).await
 }
 
-/// Is the other one.
+/// The entry point of the bare writer's process.
 pub(crate) fn bare_writer(args: &BareWriterArgs) -> anyhow::Result<()> {
     bare::run(args.sockets, args.bytes)
 }

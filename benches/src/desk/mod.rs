@@ -30,23 +30,21 @@ use crate::output::{Output, grouped, table};
 use crate::sequence::Sequence;
 use receiver::Receiver;
 
-/// How long the desk may take until nothing moves there.
+/// How long the desk may take to become stable.
 const STILL_TIMEOUT: Duration = Duration::from_secs(60);
-/// How long a request of this program's own people is repeated.
+/// How long the simulated users retry a request.
 const DEADLINE: Duration = Duration::from_secs(60);
-/// How often it is looked.
 const LOOK_PAUSE: Duration = Duration::from_millis(250);
-/// For how long people are present who say so, in seconds: longer than any round.
+/// The duration of a staff member's presence, in seconds: longer than any round.
 const PRESENT_S: u32 = 600;
-/// How long the receiver waits for the next signal before it gives up.
+/// How long the receiver waits for the next webhook.
 const WEBHOOK_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// What to do.
 #[derive(Clone, Debug)]
 pub(crate) struct DeskPlan {
     pub(crate) clients: usize,
     pub(crate) staff: usize,
-    /// Requests of each client, one a round.
+    /// The number of rounds; each customer files one request per round.
     pub(crate) rounds: u32,
     /// In how many of the rounds the desk's leader is killed.
     pub(crate) kills: u32,
@@ -55,32 +53,30 @@ pub(crate) struct DeskPlan {
     pub(crate) seed: u64,
 }
 
-/// What was seen in a round.
 #[derive(Debug, Serialize)]
 struct Round {
     present: usize,
     requests: usize,
-    /// The largest difference between two loads, after requests had come ...
+    /// The largest difference between two staff members' loads, after the requests were filed.
     apart: u64,
-    /// ... and after people had gone and come.
+    /// The same difference after the staff changed.
     apart_after_change: u64,
-    /// Requests that nobody had who was there.
+    /// Requests that were unassigned, or assigned to an absent staff member.
     without_anybody: usize,
     /// Whether the leader was killed.
     killed: bool,
     seconds: f64,
 }
 
-/// What was seen.
 #[derive(Debug, Serialize)]
 pub(crate) struct DeskReport {
     clients: usize,
     staff: usize,
     rounds: Vec<Round>,
     solved: usize,
-    /// Solutions of which the receiver heard.
+    /// Solved requests whose webhook arrived.
     signals: usize,
-    /// Signals that came again: their answer was lost with the node that waited for it.
+    /// Webhooks that were delivered again because the sending node died before it recorded the response.
     signals_again: usize,
     ok: bool,
 }
@@ -115,7 +111,7 @@ struct RequestView {
     assigned_to: Option<Uuid>,
 }
 
-/// A desk of this program's own, and whoever leads it.
+/// The benchmark's desk, accessed as its lead.
 struct Desk<'a> {
     api: &'a Api,
     id: Uuid,
@@ -140,7 +136,7 @@ impl Desk<'_> {
         Ok(())
     }
 
-    /// How the desk stands once nothing moves there, with so many requests that wait.
+    /// Polls until the desk is stable with `waiting` waiting requests, and returns its state.
     async fn still(&self, waiting: usize) -> anyhow::Result<DeskView> {
         let until = Instant::now() + STILL_TIMEOUT;
         let path = format!("/v1/desk?desk_id={}", self.id);
@@ -160,7 +156,7 @@ impl Desk<'_> {
         }
     }
 
-    /// All requests that nobody has answered, by who has them.
+    /// All unanswered requests, by assignee.
     async fn unanswered(&self) -> anyhow::Result<BTreeMap<Option<Uuid>, Vec<Uuid>>> {
         let mut all: BTreeMap<_, Vec<Uuid>> = BTreeMap::new();
         let mut before = String::new();
@@ -178,7 +174,7 @@ impl Desk<'_> {
         }
     }
 
-    /// How far the loads of those are apart who are there, and how many requests are with nobody of them.
+    /// The spread of the present staff's loads, and the number of requests that none of them has.
     async fn look(&self, waiting: usize) -> anyhow::Result<(u64, usize)> {
         let now = self.still(waiting).await?;
         let there = now.staff.iter().filter(|one| one.is_present);
@@ -201,7 +197,7 @@ impl Desk<'_> {
     }
 }
 
-/// One of the people of this program, and whether they are there.
+/// A simulated customer or staff member.
 struct Person {
     client: Client,
     is_present: bool,
@@ -218,7 +214,7 @@ async fn connect(gateways: &Gateways, people: &[Uuid]) -> anyhow::Result<Vec<Per
     try_join_all(connecting).await
 }
 
-/// Has about half of the staff be there, and at least one.
+/// Makes about half of the staff present, and at least one member.
 async fn change(desk: Uuid, staff: &mut [Person], random: &mut Sequence) -> anyhow::Result<()> {
     let first = random.below(staff.len() as u64) as usize;
     let wanted: Vec<bool> = (0..staff.len())
@@ -250,7 +246,7 @@ async fn file(desk: Uuid, clients: &mut [Person], round: u32) -> anyhow::Result<
     Ok(())
 }
 
-/// Has whoever is there answer and solve everything that they have. Returns how much that was.
+/// The present staff answer and solve all their requests. Returns the number solved.
 async fn solve(desk: Uuid, staff: &mut [Person]) -> anyhow::Result<usize> {
     #[derive(Deserialize)]
     struct AssignedRequests {
@@ -278,7 +274,6 @@ async fn solve(desk: Uuid, staff: &mut [Person]) -> anyhow::Result<usize> {
     Ok(try_join_all(solving).await?.into_iter().sum())
 }
 
-/// Plays all rounds.
 pub(crate) async fn run(output: Output, plan: &DeskPlan, api: &Api) -> anyhow::Result<DeskReport> {
     let mut random = Sequence::new(plan.seed);
     let receiver = Receiver::start().await?;
@@ -297,7 +292,7 @@ pub(crate) async fn run(output: Output, plan: &DeskPlan, api: &Api) -> anyhow::R
     for number in 0..plan.rounds {
         let began = Instant::now();
         change(desk.id, &mut staff, &mut random).await?;
-        // Spread over the run, the first one in the first round.
+        // The kills are spread evenly over the rounds, starting with the first.
         let killed = (number * plan.kills) % plan.rounds < plan.kills;
         let strike = async {
             match killed {

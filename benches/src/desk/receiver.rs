@@ -1,4 +1,4 @@
-//! Another system that the grid tells of what is decided. It takes everything, and counts.
+//! A receiver of the grid's outgoing webhooks. It accepts and counts all of them.
 
 use std::collections::BTreeMap;
 use std::convert::Infallible;
@@ -16,14 +16,14 @@ use hyper_util::rt::TokioIo;
 use tokio::net::TcpListener;
 use tokio::sync::Notify;
 
-/// How often each signal came, by its id.
+/// The number of deliveries of each webhook, by its ID.
 #[derive(Debug, Default)]
 struct Deliveries {
     counts: Mutex<BTreeMap<String, usize>>,
     arrived: Notify,
 }
 
-/// See the module. It ends with the program.
+/// Runs until the program exits.
 #[derive(Debug)]
 pub(super) struct Receiver {
     address: SocketAddr,
@@ -44,7 +44,7 @@ impl Receiver {
                     std::future::ready(Ok::<_, Infallible>(Response::new(Empty::<Bytes>::new())))
                 });
                 let serving = http1::Builder::new().serve_connection(TokioIo::new(socket), take);
-                // Whoever hangs up in the middle comes again.
+                // Errors can be ignored: the sender retries after a broken connection.
                 tokio::spawn(async move { drop(serving.await) });
             }
         });
@@ -54,13 +54,12 @@ impl Receiver {
         })
     }
 
-    /// Where it is told.
     pub(super) fn url(&self) -> String {
         format!("http://{}/", self.address)
     }
 
-    /// Waits until so many different signals came, or none for a while. Returns how many those are, and how often one came
-    /// again.
+    /// Waits until `wanted` distinct webhooks have arrived, or none arrives for `patience`. Returns the numbers of distinct
+    /// webhooks and of duplicates.
     pub(super) async fn wait_for(&self, wanted: usize, patience: Duration) -> (usize, usize) {
         loop {
             let arrived = self.deliveries.arrived.notified();

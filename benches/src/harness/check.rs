@@ -1,4 +1,4 @@
-//! Is everything that was acknowledged there, once, in the grid and in the database?
+//! The consistency check after a run: every acknowledged write must exist exactly once, in the grid and in the database.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
@@ -15,15 +15,15 @@ use crate::seat_map::SeatMap;
 use crate::ticketing::closed_loop::Stage;
 use crate::ticketing::ledger::Account;
 
-/// Differences that are told; the rest is counted.
+/// The most differences that are listed; the rest are only counted.
 const DIFFERENCES_LISTED_MAX: usize = 20;
 
-/// How it came out.
+/// The result of a consistency check.
 #[derive(Clone, Debug, Default, Serialize)]
 pub(crate) struct Check {
-    /// Whether nothing is wrong.
+    /// Whether the check passed.
     pub(crate) ok: bool,
-    /// Whether the database was asked.
+    /// Whether the database was checked.
     pub(crate) sql: &'static str,
     /// Holds that were acknowledged over the run.
     pub(crate) acknowledged_holds: u64,
@@ -37,13 +37,12 @@ pub(crate) struct Check {
     pub(crate) in_sql: Option<u64>,
     /// Seats with more than one ticket.
     pub(crate) sold_twice: u64,
-    /// Seats that were acknowledged to two buyers at one time.
+    /// Seats whose hold was acknowledged to two buyers at the same time.
     pub(crate) held_twice: u64,
-    /// Acknowledged and not there.
     pub(crate) acknowledged_but_missing: u64,
-    /// Requests that were never answered: there or not, both would be right.
+    /// Requests with an unknown outcome, which may or may not have been executed.
     pub(crate) unknown: u64,
-    /// What is wrong, in words.
+    /// Descriptions of the inconsistencies.
     pub(crate) differences: Vec<String>,
 }
 
@@ -64,7 +63,7 @@ impl Check {
         self
     }
 
-    /// Several checks as one.
+    /// Merges several checks.
     pub(crate) fn all_of(checks: Vec<Self>) -> Self {
         let mut all = Self {
             sql: checks.first().map_or("not checked", |check| check.sql),
@@ -90,7 +89,6 @@ impl Check {
         all
     }
 
-    /// For people.
     pub(crate) fn text(&self, what: &str) -> String {
         let sql = self
             .in_sql
@@ -132,7 +130,6 @@ struct Bid {
     amount: Money,
 }
 
-/// What is asked, and for how long.
 #[derive(Debug)]
 pub(crate) struct Checker<'a> {
     output: Output,
@@ -141,7 +138,7 @@ pub(crate) struct Checker<'a> {
     patience: Duration,
 }
 
-/// What is wrong with the facts of a sale in the database.
+/// Describes the inconsistencies in an event's change events in the database.
 fn change_event_errors(sale: &WrittenSale, event_id: Uuid, account: &Account) -> Vec<String> {
     let mut found: Vec<String> = sale
         .contradictions
@@ -170,7 +167,7 @@ fn change_event_errors(sale: &WrittenSale, event_id: Uuid, account: &Account) ->
 }
 
 impl<'a> Checker<'a> {
-    /// Without a database only the grid is asked.
+    /// Without a database, only the grid is checked.
     pub(crate) fn new(
         output: Output,
         api: &'a Api,
@@ -207,7 +204,7 @@ impl<'a> Checker<'a> {
         }
     }
 
-    /// Checks a sale.
+    /// Checks an on-sale against its acknowledged holds and tickets.
     pub(crate) async fn sale(mut self, event_id: Uuid, account: &Account) -> anyhow::Result<Check> {
         let deadline = self.settle().await?;
         let mut check = self.begin();
@@ -274,7 +271,7 @@ impl<'a> Checker<'a> {
         Ok(check.conclude())
     }
 
-    /// Checks the copies of the closed loop.
+    /// Checks the events that the closed loop used.
     pub(crate) async fn rush(mut self, stages: &[std::sync::Arc<Stage>]) -> anyhow::Result<Check> {
         let deadline = self.settle().await?;
         let mut check = self.begin();

@@ -1,4 +1,4 @@
-//! A node killed in the middle of a run: the one that leads the busiest partition.
+//! Kills the leader of the busiest partition during a run.
 
 use std::sync::Mutex;
 use std::sync::PoisonError;
@@ -17,22 +17,20 @@ use crate::failure::Failure;
 use crate::rolling::{await_back, process};
 use crate::view::{ClusterView, NodeId};
 
-/// How long it is watched which partition is the busiest.
+/// How long the partitions are observed to find the busiest.
 pub(crate) const WATCH: Duration = Duration::from_secs(1);
 
-/// What was killed.
 #[derive(Clone, Debug, Serialize)]
 pub(crate) struct Killed {
     node: u64,
     pid: i32,
-    /// The busiest partition, which it led.
+    /// The busiest partition, which the node led.
     partition: u32,
     /// Seconds after the first request.
     at_s: f64,
 }
 
 impl Killed {
-    /// For people.
     pub(crate) fn text(&self) -> String {
         format!(
             "killed node {} (kill -9 {}), the leader of the busiest partition {}, {:.1} s after the start\n",
@@ -41,7 +39,7 @@ impl Killed {
     }
 }
 
-/// A kill that is to come.
+/// A scheduled kill.
 #[derive(Debug)]
 pub(crate) struct Fault {
     api: Api,
@@ -51,7 +49,7 @@ pub(crate) struct Fault {
 }
 
 impl Fault {
-    /// Kills a process of the grid in `data_dir`, so long after the first request.
+    /// Schedules the kill of a node in `data_dir`, at `after` from the first request.
     pub(crate) fn new(api: Api, data_dir: DataDir, after: Duration) -> Self {
         Self {
             api,
@@ -61,7 +59,7 @@ impl Fault {
         }
     }
 
-    /// What was killed.
+    /// The record of the kill, once it has happened.
     pub(crate) fn killed(&self) -> Option<Killed> {
         self.killed
             .lock()
@@ -69,7 +67,7 @@ impl Fault {
             .clone()
     }
 
-    /// Waits for its time and strikes. A run in which it could not is worth nothing, so it says so.
+    /// Waits for the scheduled time and kills the node. Fails if it cannot, because the run would be meaningless.
     pub(crate) async fn strike(&self, start: Instant) -> anyhow::Result<()> {
         let watched_from = start + self.after.saturating_sub(WATCH);
         tokio::time::sleep_until(watched_from.into()).await;
@@ -87,7 +85,7 @@ impl Fault {
     }
 }
 
-/// The partition that is written to most between now and `until`, with the node that leads it then.
+/// The partition with the most writes between now and `until`, and its leader at that time.
 pub(crate) async fn busiest(
     api: &Api,
     until: tokio::time::Instant,
@@ -99,7 +97,7 @@ pub(crate) async fn busiest(
         .context("no partition has a leader")
 }
 
-/// The node that leads the partition of an entity, in a grid of so many.
+/// The node that leads an entity's partition.
 pub(crate) async fn leader_of(api: &Api, partitions: u32, entity: Uuid) -> anyhow::Result<NodeId> {
     let layout = SlotLayout::new(partitions).context("the grid has no partitions")?;
     let partition = layout.partition_of(entity).0;
@@ -110,7 +108,7 @@ pub(crate) async fn leader_of(api: &Api, partitions: u32, entity: Uuid) -> anyho
     leader.with_context(|| format!("partition {partition} has no leader"))
 }
 
-/// Kills a node, and waits until it is back and the grid is whole.
+/// Kills a node, and waits until it is back and the grid has fully recovered.
 pub(crate) async fn kill_until_back(
     data_dir: &DataDir,
     api: &Api,
@@ -123,7 +121,7 @@ pub(crate) async fn kill_until_back(
     await_back(data_dir, api, entry, pid).await.map(drop)
 }
 
-/// Kills the process of a node on this machine, as by `kill -9`, and returns which it was.
+/// Sends SIGKILL to a local node, and returns its process ID.
 pub(crate) fn kill_node(data_dir: &DataDir, node: NodeId) -> anyhow::Result<i32> {
     let pid = process(data_dir, node).ok_or_else(|| {
         Failure::Unreachable(format!(

@@ -15,7 +15,7 @@ use hyper::{Request, header};
 use hyper_util::rt::TokioIo;
 use tokio::net::TcpStream;
 
-/// Why there is no answer. Ask another gateway.
+/// A request got no response. The caller should try another gateway.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum HttpError {
     #[error("cannot connect: {0}")]
@@ -34,7 +34,7 @@ struct Gateway {
 }
 
 impl Gateway {
-    /// A connection that nobody uses, or a new one.
+    /// An idle connection, or a new one.
     async fn line(&self) -> Result<SendRequest<Full<Bytes>>, HttpError> {
         let idle = || {
             self.idle
@@ -50,20 +50,20 @@ impl Gateway {
         let stream = TcpStream::connect(&self.authority).await?;
         stream.set_nodelay(true)?;
         let (line, connection) = handshake(TokioIo::new(stream)).await?;
-        // How it ends, its next request says.
+        // A connection error surfaces in the connection's next request.
         tokio::spawn(async move { connection.await.ok() });
         Ok(line)
     }
 }
 
-/// Connections to some gateways: as many as were ever asked at the same time.
+/// Connections to several gateways. The pool grows to the peak number of concurrent requests.
 #[derive(Debug)]
 pub(crate) struct HttpPool {
     gateways: Vec<Gateway>,
 }
 
 impl HttpPool {
-    /// To gateways given as `http://ADDRESS:PORT`.
+    /// Gateways are given as `http://ADDRESS:PORT`.
     pub(crate) fn new(gateways: &[String]) -> Self {
         let gateway = |url: &String| Gateway {
             authority: url
@@ -77,10 +77,10 @@ impl HttpPool {
         }
     }
 
-    /// Asks the gateway whose turn it is; the request names a path. Returns the status and the whole body.
+    /// Sends a request, whose URI is a path, to the gateway that `turn` selects round-robin. Returns the status and the whole body.
     ///
     /// # Errors
-    /// See [`HttpError`]; whether the request was carried out is unknown.
+    /// See [`HttpError`]; it is unknown whether the request was executed.
     pub(crate) async fn request(
         &self,
         turn: usize,
@@ -95,7 +95,7 @@ impl HttpPool {
         let response = line.send_request(request).await?;
         let status = response.status().as_u16();
         let body = response.into_body().collect().await?.to_bytes();
-        // It takes the next request a moment after the last byte of this answer.
+        // The connection becomes ready for the next request shortly after the response's last byte.
         if line.ready().await.is_ok() {
             let mut idle = gateway.idle.lock().unwrap_or_else(PoisonError::into_inner);
             idle.push(line);

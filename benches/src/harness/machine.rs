@@ -1,4 +1,4 @@
-//! What a measurement was made on.
+//! Describes the machine that a measurement runs on.
 
 use std::time::Duration;
 
@@ -6,15 +6,15 @@ use nix::sys::resource::{Resource, UsageWho, getrlimit, getrusage, setrlimit};
 use nix::sys::time::TimeValLike;
 use serde::Serialize;
 
-/// Lets this program open as many files as the system allows: each buyer's connection is one.
+/// Raises the limit of open files to the maximum, since each buyer's connection needs one.
 pub(crate) fn allow_open_files() {
     if let Ok((_, most)) = getrlimit(Resource::RLIMIT_NOFILE) {
-        // Without it fewer buyers fit, and they say so.
+        // If this fails, the connections beyond the limit report their own errors.
         let _ = setrlimit(Resource::RLIMIT_NOFILE, most, most);
     }
 }
 
-/// The machine and the command.
+/// The hardware, build and command line of a run.
 #[derive(Clone, Debug, Serialize)]
 pub(crate) struct Machine {
     command_line: String,
@@ -27,7 +27,6 @@ pub(crate) struct Machine {
 }
 
 impl Machine {
-    /// This machine, this command.
     pub(crate) fn read() -> Self {
         let text = |path: &str| std::fs::read_to_string(path).unwrap_or_default();
         let after = |text: &str, name: &str| {
@@ -52,7 +51,6 @@ impl Machine {
         }
     }
 
-    /// For people.
     pub(crate) fn text(&self) -> String {
         format!(
             "{}\ngrid {} ({} build), {} cores, {}, {:.1} GiB, Linux {}\n",

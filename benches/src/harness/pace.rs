@@ -4,17 +4,16 @@ use std::time::{Duration, Instant};
 
 use tokio_util::sync::CancellationToken;
 
-/// Ends the schedules of a run early, when what was to be seen has been seen.
+/// Ends a run's schedules early, once the measurement is complete.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Ending(CancellationToken);
 
 impl Ending {
-    /// From now on no request is begun.
+    /// Stops new requests from being sent.
     pub(crate) fn end(&self) {
         self.0.cancel();
     }
 
-    /// Whether it was ended.
     pub(crate) fn has_ended(&self) -> bool {
         self.0.is_cancelled()
     }
@@ -30,24 +29,24 @@ pub(crate) struct Pace {
 /// When the requests of a connection are due.
 #[derive(Debug)]
 enum Schedule {
-    /// Fixed in advance: the connections take turns at one rate.
+    /// Open loop: the connections take turns in one fixed-rate schedule.
     Open {
-        /// The first request of all connections.
+        /// The time of the first request of any connection.
         start: Instant,
         /// The end of the schedule.
         end: Instant,
-        /// Between two requests of all connections.
+        /// The interval between two requests, over all connections.
         interval_s: f64,
-        /// The place of this connection's next request in the whole schedule.
+        /// The index of this connection's next request in the shared schedule.
         next: u64,
-        /// Connections.
+        /// The number of connections.
         stride: u64,
     },
-    /// The next follows the last.
+    /// Closed loop: each request follows the previous response.
     Closed {
-        /// The first.
+        /// The time of the first request.
         start: Instant,
-        /// No request is begun after it.
+        /// No request is sent after this time.
         end: Instant,
     },
 }
@@ -90,8 +89,8 @@ impl Pace {
         self
     }
 
-    /// Waits until the next request is due and returns when it was due, which is earlier where the
-    /// connection was busy. `None` at the end.
+    /// Waits until the next request is due, and returns its scheduled time, which is in the past if the connection was busy. `None`
+    /// at the end of the schedule.
     pub(crate) async fn next(&mut self) -> Option<Instant> {
         // A slow schedule's next request may be minutes away.
         tokio::select! {
@@ -191,7 +190,7 @@ mod tests {
         let waiting = tokio::spawn(async move { pace.next().await });
         tokio::task::yield_now().await;
         ending.end();
-        // A limit only so that a defect does not take an hour.
+        // The timeout only keeps a failing test from taking an hour.
         let ended = tokio::time::timeout(Duration::from_secs(60), waiting).await;
         assert_eq!(ended.expect("it ends").expect("no panic"), None);
     }

@@ -1,4 +1,4 @@
-//! How to load: connections that are opened beforehand, and a schedule for each.
+//! A load plan: connections that are opened in advance, and a schedule for each.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -14,35 +14,34 @@ use crate::harness::session::{Session, Target};
 use crate::output::Output;
 use crate::sequence::Sequence;
 
-/// Connections that are being opened at a time.
+/// The most concurrent connection attempts.
 pub(crate) const CONNECTING_MAX: usize = 64;
 /// Between the last connection's opening and the first request.
 pub(crate) const START_PAUSE: Duration = Duration::from_millis(200);
 const BAR_PAUSE: Duration = Duration::from_millis(250);
-/// How long after the end the last answers are awaited.
+/// How long to wait for the last responses after the schedule ends.
 pub(crate) const DRAIN_WAIT: Duration = Duration::from_secs(90);
 
-/// How to load.
 #[derive(Clone, Debug)]
 pub(crate) struct Plan {
     /// The gateways' addresses.
     pub(crate) gateways: Vec<String>,
     /// Connections, spread over the gateways.
     pub(crate) connections: usize,
-    /// Requests a second in all; `None` for the closed loop.
+    /// The total requests per second; `None` for the closed loop.
     pub(crate) rate: Option<f64>,
-    /// How long requests are begun.
+    /// The length of the schedule.
     pub(crate) duration: Duration,
-    /// Makes people and choices differ from run to run.
+    /// Makes the user IDs and random choices differ between runs.
     pub(crate) seed: u64,
     /// A node to kill meanwhile.
     pub(crate) fault: Option<Arc<Fault>>,
-    /// Ends the run before its time.
+    /// Ends the run early.
     pub(crate) ending: Ending,
 }
 
 impl Plan {
-    /// Opens every connection. Nobody's request waits for a handshake later.
+    /// Opens all connections in advance, so that no measured request waits for a handshake.
     pub(crate) async fn connect(&self, recorder: &Arc<Recorder>) -> anyhow::Result<Vec<Session>> {
         let target = Arc::new(Target::new(&self.gateways)?);
         let sessions = (0..self.connections).map(|number| {
@@ -75,7 +74,7 @@ impl Plan {
         pace.until(self.ending.clone())
     }
 
-    /// Waits until every task has ended, showing the time.
+    /// Waits until every task has ended, showing a progress bar.
     pub(crate) async fn watch(
         &self,
         output: Output,

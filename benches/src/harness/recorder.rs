@@ -1,4 +1,4 @@
-//! What is counted while the load runs.
+//! The counters and latency histograms of a run.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU32, AtomicU64, Ordering};
@@ -9,15 +9,14 @@ use hdrhistogram::Histogram;
 use serde::Serialize;
 use spacegrid_client::Code;
 
-/// The longest latency told apart from longer ones, in µs.
+/// Longer latencies are recorded as this value, in µs.
 const LATENCY_US_MAX: u64 = 120_000_000;
 const SIGNIFICANT_DIGITS: u8 = 3;
-/// Connections share the histograms in this many groups, so that they rarely wait for each other.
+/// The histograms are sharded to reduce lock contention between connections.
 const SHARDS: usize = 4;
-/// Seconds after the end in which late answers are still placed.
+/// The timeline extends this many seconds past the end, for late responses.
 const TIMELINE_SECONDS_EXTRA: u64 = 120;
 
-/// What a request is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Kind {
     Hold,
@@ -27,23 +26,23 @@ pub(crate) enum Kind {
     Unit,
 }
 
-/// Their names, in the order of the enum.
+/// The names of the request kinds, in the order of [`Kind`].
 const KINDS: [&str; 5] = ["hold", "confirm", "release", "bid", "unit"];
 
 #[derive(Debug)]
 struct Shard {
     latencies: [Histogram<u64>; KINDS.len()],
-    /// Of all kinds, since the last window was taken.
+    /// The latencies of all kinds since the last window was taken.
     window: Histogram<u64>,
 }
 
-/// The time between successes, which is how long buyers feel a failover.
+/// Measures the time between successes, which is the downtime that buyers see in a failover.
 #[derive(Debug, Default)]
 struct GapMeter {
     last_us: AtomicU64,
     longest_us: AtomicU64,
     longest_at_us: AtomicU64,
-    /// The longest that has ended since the last window was taken.
+    /// The longest gap that has ended since the last window was taken.
     window_us: AtomicU64,
 }
 
@@ -57,14 +56,13 @@ impl GapMeter {
         self.window_us.fetch_max(gap, Ordering::Relaxed);
     }
 
-    /// The longest since it was last taken, with the one that has not ended yet.
+    /// Returns and resets the window's longest gap, including one that is still open.
     fn take_window(&self, now_us: u64) -> u64 {
         let open_us = now_us.saturating_sub(self.last_us.load(Ordering::Relaxed));
         self.window_us.swap(0, Ordering::Relaxed).max(open_us)
     }
 }
 
-/// Counts everything.
 #[derive(Debug)]
 pub(crate) struct Recorder {
     start: Instant,
@@ -85,7 +83,7 @@ pub(crate) struct Recorder {
     marks: Mutex<Marks>,
 }
 
-/// Where the counters stood when the last window was taken.
+/// The counters' values when the last window was taken.
 #[derive(Clone, Copy, Debug, Default)]
 struct Marks {
     at_us: u64,
@@ -96,24 +94,22 @@ struct Marks {
     retries: u64,
 }
 
-/// What was counted between two moments of a run.
+/// The measurements of one interval of a run.
 #[derive(Clone, Copy, Debug, Default, Serialize)]
 pub(crate) struct Window {
-    /// Its length.
     pub(crate) seconds: f64,
-    /// Positive replies.
+    /// Successful requests.
     pub(crate) succeeded: u64,
-    /// Requests that failed for good.
+    /// Requests that failed permanently.
     pub(crate) failed: u64,
-    /// The grid's errors that were followed by another attempt, lost connections included.
+    /// Errors that led to a retry, including lost connections.
     pub(crate) errors: u64,
-    /// Connections that a gateway ended in good order.
+    /// Connections that a gateway closed gracefully.
     pub(crate) goodbyes: u64,
-    /// Requests sent again.
     pub(crate) retries: u64,
-    /// Of the requests decided in it, from the time when each was due.
+    /// Covers the requests that completed in the window, measured from their scheduled times.
     pub(crate) latency: Latency,
-    /// The longest time in which nothing succeeded of one sale.
+    /// The longest time without a success for any one event.
     pub(crate) longest_gap_ms: f64,
 }
 
@@ -129,59 +125,53 @@ pub(crate) struct Latency {
     pub(crate) max_ms: f64,
 }
 
-/// What was counted.
+/// The measurements of a whole run.
 #[derive(Clone, Debug, Serialize)]
 pub(crate) struct Figures {
-    /// From the first request to the last answer.
+    /// From the first request to the last response.
     pub(crate) seconds: f64,
-    /// Decided requests: successes and refusals.
+    /// Completed requests: successes and business rejections.
     pub(crate) requests: u64,
-    /// The same a second.
     pub(crate) requests_per_s: f64,
     /// Successes by kind.
     pub(crate) succeeded: BTreeMap<&'static str, u64>,
-    /// The same a second.
     pub(crate) succeeded_per_s: BTreeMap<&'static str, f64>,
-    /// Of all decided requests together.
+    /// Covers all completed requests.
     pub(crate) latency: Latency,
-    /// By kind.
     pub(crate) latency_by_kind: BTreeMap<&'static str, Latency>,
-    /// The business said no, by code.
+    /// Business rejections, by code.
     pub(crate) refusals: BTreeMap<&'static str, u64>,
-    /// The grid failed, by code.
+    /// Errors of the grid, by code.
     pub(crate) errors: BTreeMap<&'static str, u64>,
-    /// Connections that broke without a goodbye.
+    /// Connections that broke without a `goodbye` message.
     pub(crate) disconnects: u64,
-    /// Connections that could not be opened: the gateway was away.
+    /// Connection attempts that failed because the gateway was unreachable.
     pub(crate) unreachable: u64,
-    /// Connections that a gateway ended in good order.
+    /// Connections that a gateway closed gracefully.
     pub(crate) goodbyes: u64,
-    /// Requests sent again.
     pub(crate) retries: u64,
-    /// Requests that failed for good: those below, and those whose error says not to ask again.
+    /// Requests that failed permanently: those in `gave_up`, and those with a non-retryable error.
     pub(crate) failed: u64,
     /// Requests without an answer within their deadline; their outcome is unknown.
     pub(crate) gave_up: u64,
-    /// The longest time in which nothing succeeded (of one sale or auction).
+    /// The longest time without a success for any one event or auction.
     pub(crate) longest_gap_ms: f64,
-    /// When it began, in seconds after the start.
+    /// The start of that gap, in seconds after the start of the run.
     pub(crate) longest_gap_at_s: f64,
     /// Successes in every second.
     pub(crate) timeline: Vec<u32>,
-    /// The longest latency of the answers in every second, in milliseconds: whether slow answers came
-    /// in one place or everywhere.
+    /// The highest latency in each second, in milliseconds. It shows whether slow responses were clustered or spread out.
     pub(crate) slowest_timeline_ms: Vec<f64>,
 }
 
 impl Figures {
-    /// Errors of all kinds.
     pub(crate) fn error_count(&self) -> u64 {
         self.errors.values().sum::<u64>() + self.disconnects + self.unreachable
     }
 }
 
 impl Recorder {
-    /// `subjects` is how many sales or auctions are watched for gaps.
+    /// `subjects` is the number of events or auctions whose gaps are measured separately.
     pub(crate) fn new(start: Instant, duration: Duration, subjects: usize) -> anyhow::Result<Self> {
         let histogram = Histogram::new_with_bounds(1, LATENCY_US_MAX, SIGNIFICANT_DIGITS)?;
         let shard = || {
@@ -227,7 +217,7 @@ impl Recorder {
         now_us
     }
 
-    /// A positive reply.
+    /// Counts a successful request.
     pub(crate) fn succeeded(&self, kind: Kind, connection: usize, due: Instant) {
         let now_us = self.decided(kind, connection, due);
         self.succeeded[kind as usize].fetch_add(1, Ordering::Relaxed);
@@ -237,7 +227,7 @@ impl Recorder {
         self.gaps[connection % self.gaps.len()].success(now_us);
     }
 
-    /// The business said no. A bid that is too low shows a live grid as well as one that is not.
+    /// Counts a business rejection, such as a bid that is too low. It is a completed request, but does not end a gap.
     pub(crate) fn refused(&self, kind: Kind, connection: usize, due: Instant, code: Code) {
         self.decided(kind, connection, due);
         self.refusals[code as usize].fetch_add(1, Ordering::Relaxed);
@@ -247,22 +237,22 @@ impl Recorder {
         self.errors[code as usize].fetch_add(1, Ordering::Relaxed);
     }
 
-    /// A connection broke without a goodbye.
+    /// Counts a connection that broke without a `goodbye` message.
     pub(crate) fn disconnected(&self) {
         self.disconnects.fetch_add(1, Ordering::Relaxed);
     }
 
-    /// A gateway could not be connected to.
+    /// Counts a failed connection attempt.
     pub(crate) fn unreachable(&self) {
         self.unreachable.fetch_add(1, Ordering::Relaxed);
     }
 
-    /// A gateway said goodbye.
+    /// Counts a connection that a gateway closed gracefully.
     pub(crate) fn goodbye(&self) {
         self.goodbyes.fetch_add(1, Ordering::Relaxed);
     }
 
-    /// The grid will not answer this request.
+    /// Counts a request that failed permanently.
     pub(crate) fn failed(&self) {
         self.failed.fetch_add(1, Ordering::Relaxed);
     }
@@ -275,7 +265,7 @@ impl Recorder {
         self.gave_up.fetch_add(1, Ordering::Relaxed);
     }
 
-    /// What was counted since it was last called, or since the start.
+    /// The measurements since the previous call, or since the start.
     pub(crate) fn take_window(&self) -> anyhow::Result<Window> {
         let read = |counter: &AtomicU64| counter.load(Ordering::Relaxed);
         let sum = |counters: &[AtomicU64]| counters.iter().map(read).sum::<u64>();
@@ -311,7 +301,7 @@ impl Recorder {
         })
     }
 
-    /// Everything so far.
+    /// The measurements of the whole run so far.
     pub(crate) fn figures(&self) -> anyhow::Result<Figures> {
         let read = |counter: &AtomicU64| counter.load(Ordering::Relaxed);
         let seconds = (read(&self.last_answer_us) as f64 / 1e6).max(1e-6);

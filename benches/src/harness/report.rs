@@ -1,4 +1,4 @@
-//! What a load run came to, and the medians of several.
+//! The report of a load run, and the medians of several runs.
 
 use std::time::Duration;
 
@@ -12,17 +12,15 @@ use crate::harness::plan::Plan;
 use crate::harness::recorder::{Figures, Latency, Recorder};
 use crate::output::{Output, grouped, table};
 
-/// One run.
 #[derive(Debug, Serialize)]
 pub(crate) struct Run {
-    /// What was counted.
     pub(crate) figures: Figures,
-    /// What the load generator itself cost, in µs of processor time a request.
+    /// The load generator's own CPU time per request, in µs.
     pub(crate) own_cpu_us_per_request: f64,
-    /// What was killed meanwhile.
+    /// The node that was killed during the run.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) killed: Option<Killed>,
-    /// What was found afterwards.
+    /// The result of the consistency check.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) check: Option<Check>,
 }
@@ -32,12 +30,11 @@ pub(crate) struct Run {
 pub(crate) struct Stopwatch(Duration);
 
 impl Stopwatch {
-    /// Starts.
     pub(crate) fn start() -> Self {
         Self(cpu_time())
     }
 
-    /// Closes a run whose check comes later.
+    /// Returns the run's measurements. The caller adds the consistency check later.
     pub(crate) fn stop(self, recorder: &Recorder, plan: &Plan) -> anyhow::Result<Run> {
         let used = cpu_time().saturating_sub(self.0);
         let figures = recorder.figures()?;
@@ -51,7 +48,7 @@ impl Stopwatch {
     }
 }
 
-/// The value in the middle; of none, nothing.
+/// The median; 0 if there are no values.
 pub(crate) fn median(values: impl Iterator<Item = f64>) -> f64 {
     let mut values: Vec<f64> = values.collect();
     values.sort_by(f64::total_cmp);
@@ -66,15 +63,15 @@ pub(crate) fn median(values: impl Iterator<Item = f64>) -> f64 {
 #[derive(Debug)]
 pub(crate) struct Report {
     machine: Machine,
-    /// What is counted in the headline: holds or bids.
+    /// The request kind in the headline: holds or bids.
     subject: &'static str,
-    /// What the check counts.
+    /// The name of the items that the consistency check counts.
     checked: &'static str,
     runs: Vec<Run>,
 }
 
 impl Report {
-    /// No run yet. `subject` is a kind of request, `checked` what is looked for afterwards.
+    /// An empty report. `subject` is a request kind; `checked` names the items that the consistency check counts.
     pub(crate) fn new(subject: &'static str, checked: &'static str) -> Self {
         Self {
             machine: Machine::read(),
@@ -84,12 +81,11 @@ impl Report {
         }
     }
 
-    /// Adds a run.
     pub(crate) fn add(&mut self, run: Run) {
         self.runs.push(run);
     }
 
-    /// Whether every check came out well.
+    /// Whether every consistency check passed.
     pub(crate) fn is_ok(&self) -> bool {
         self.runs
             .iter()
@@ -124,7 +120,6 @@ impl Report {
         })
     }
 
-    /// Prints everything.
     pub(crate) fn print(&self, output: Output) -> anyhow::Result<()> {
         let document = json!({
             "ok": self.is_ok(),

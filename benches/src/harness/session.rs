@@ -1,4 +1,4 @@
-//! A person's connection: asks, and keeps asking under the same key when a gateway goes away.
+//! A user's WebSocket session. When a gateway fails, it reconnects and retries with the same idempotency key.
 
 use std::pin::pin;
 use std::sync::Arc;
@@ -17,11 +17,10 @@ use crate::harness::recorder::{Kind, Recorder};
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(12);
 /// A request that has no answer this long after it was first sent has failed, and its outcome is unknown.
 const REQUEST_DEADLINE: Duration = Duration::from_secs(30);
-/// The pause before connecting again, doubled each time up to the second.
+/// The initial reconnect backoff. It doubles up to [`RETRY_PAUSE_MAX`].
 const RETRY_PAUSE_MIN: Duration = Duration::from_millis(20);
-/// See [`RETRY_PAUSE_MIN`].
 const RETRY_PAUSE_MAX: Duration = Duration::from_millis(500);
-/// The longest pause that a gateway is obeyed in.
+/// The cap on the retry delay that a gateway requests.
 const RETRY_AFTER_MAX: Duration = Duration::from_secs(5);
 
 /// The gateways.
@@ -36,37 +35,35 @@ impl Target {
             .map_err(|error| Failure::Usage(error.to_string()))
     }
 
-    /// The host and port of one of them, by turns.
+    /// The host and port of a gateway, chosen round-robin by `number`.
     pub(crate) fn authority(&self, number: usize) -> &str {
         self.0.authority(number)
     }
 }
 
-/// What came of a request.
 #[derive(Debug)]
 pub(crate) enum Answer<T> {
     Reply(T),
     Refused,
-    /// Carried out or not: nobody knows.
+    /// The request may or may not have been executed.
     Unknown,
 }
 
-/// What came of one attempt.
 enum AttemptOutcome<T> {
     Reply(T),
     Refused {
         code: Code,
         retry_after: Option<Duration>,
     },
-    /// The gateway closes; what was asked is asked elsewhere.
+    /// The gateway is closing the connection; retry on another one.
     Goodbye {
         retry_after: Duration,
     },
-    /// An answer that is not the protocol's.
+    /// A malformed response.
     Nonsense,
 }
 
-/// A connection that comes back.
+/// A connection that reconnects automatically.
 #[derive(Debug)]
 pub(crate) struct Session {
     target: Arc<Target>,
@@ -96,23 +93,21 @@ impl Session {
         }
     }
 
-    /// Counts what follows elsewhere.
+    /// Records all further requests in `recorder`.
     pub(crate) fn counted_by(mut self, recorder: Arc<Recorder>) -> Self {
         self.recorder = recorder;
         self
     }
 
-    /// Who asks.
     pub(crate) fn user(&self) -> Uuid {
         self.user
     }
 
-    /// Its number among the connections.
     pub(crate) fn number(&self) -> usize {
         self.number
     }
 
-    /// Connects for the first time, to the next gateway where one is away.
+    /// Opens the first connection, skipping gateways that are unreachable.
     pub(crate) async fn open(&mut self) -> Result<(), SocketError> {
         let mut others_left = self.target.0.count().saturating_sub(1);
         loop {
@@ -130,15 +125,15 @@ impl Session {
         }
     }
 
-    /// The person leaves and the next in line comes. A gateway that is away is met at the next request.
+    /// Reconnects as another user. If that fails, the next request reconnects.
     pub(crate) async fn change_user(&mut self, user: Uuid) {
         self.user = user;
         self.socket = None;
         self.socket = self.connect().await.ok();
     }
 
-    /// Waits for the next request's time, and listens as clients do: who is sent away meanwhile, or cut off, is back
-    /// before it has something to ask.
+    /// Waits until the next request is due. Meanwhile it reads the socket as real clients do, and reconnects after a `goodbye` or a
+    /// disconnect, so that the request does not have to.
     pub(crate) async fn next_turn(&mut self, pace: &mut Pace) -> Option<Instant> {
         let mut turn = pin!(pace.next());
         while let Some(socket) = &mut self.socket {
@@ -157,7 +152,7 @@ impl Session {
         turn.await
     }
 
-    /// Turns to the next gateway; returns when.
+    /// Switches to the next gateway after a `goodbye`; returns the delay before reconnecting.
     fn sent_away(&mut self, retry_after: Duration) -> Duration {
         self.recorder.goodbye();
         self.socket = None;
@@ -165,7 +160,7 @@ impl Session {
         retry_after.min(RETRY_AFTER_MAX)
     }
 
-    /// As [`Self::sent_away`], by nobody.
+    /// Like [`Self::sent_away`], for a connection that broke or could not be opened.
     fn cut_off(&mut self, error: &SocketError, pause: Duration) -> Duration {
         tracing::debug!(%error, connection = self.number, "a connection was lost");
         match error {
@@ -181,7 +176,7 @@ impl Session {
         Socket::open(self.target.authority(self.gateway), self.user).await
     }
 
-    /// Asks until there is an answer, and records it; `due` is when it should have been asked.
+    /// Sends a request with retries, and records the outcome. Latency is measured from `due`, its scheduled time.
     pub(crate) async fn request<T: DeserializeOwned>(
         &mut self,
         kind: Kind,
@@ -242,7 +237,7 @@ impl Session {
                 let message = socket.receive().await?;
                 match spacegrid_client::read(message.as_str()) {
                     Incoming::Reply { id: answered, data } if answered == id => {
-                        // Words that are not the protocol's leave the outcome unknown.
+                        // A malformed reply leaves the outcome unknown.
                         return Ok(match serde_json::from_str(data) {
                             Ok(reply) => AttemptOutcome::Reply(reply),
                             Err(_) => AttemptOutcome::Nonsense,
@@ -319,7 +314,7 @@ mod tests {
         let goodbye = r#"{"type":"goodbye","data":{"reason":"draining","retry_after_ms":1}}"#;
         let gateways = async {
             door.send(goodbye.into()).await.expect("heard");
-            // A limit only so that a defect does not take an hour.
+            // The timeout only keeps a failing test from taking an hour.
             let back = tokio::time::timeout(Duration::from_secs(60), accept(&second)).await;
             ending.end();
             back.expect("it comes to the other gateway")

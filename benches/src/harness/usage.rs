@@ -1,29 +1,27 @@
-//! What a node's process on this machine uses: processor time, memory, wake-ups; and how busy the machine is. Read
-//! from /proc.
+//! Reads from /proc the CPU time, memory and wake-ups of a local node's process, and the machine's CPU utilisation.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
 use nix::unistd::{SysconfVar, sysconf};
 
-/// What a process had used at some moment.
+/// A sample of a process's resource usage.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Usage {
     /// Processor time of all its threads, also of those that have ended.
     pub(crate) cpu: Duration,
-    /// What it has in memory.
     pub(crate) resident_kib: u64,
-    /// How often each of its threads has waited and was woken up, by the thread's number.
+    /// The voluntary context switches of each thread, by thread ID.
     wakeups: BTreeMap<u64, u64>,
 }
 
 impl Usage {
-    /// What it has used by now; `None` when there is no such process.
+    /// The current usage; `None` if there is no such process.
     pub(crate) fn read(pid: i32) -> Option<Self> {
         let text = |file: &str| std::fs::read_to_string(format!("/proc/{pid}/{file}")).ok();
         let threads = std::fs::read_dir(format!("/proc/{pid}/task")).ok()?;
         let wakeups = threads.flatten().filter_map(|thread| {
-            // A thread may end while it is looked at.
+            // A thread may exit while it is being read.
             let status = std::fs::read_to_string(thread.path().join("status")).ok()?;
             let number = thread.file_name().to_str()?.parse().ok()?;
             Some((number, number_after(&status, "voluntary_ctxt_switches:")?))
@@ -45,7 +43,7 @@ impl Usage {
     }
 }
 
-/// How long the machine's processors had worked and rested at some moment, in ticks.
+/// The machine's cumulative busy and idle CPU time, in ticks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Processors {
     busy: u64,
@@ -53,15 +51,14 @@ pub(crate) struct Processors {
 }
 
 impl Processors {
-    /// By now; `None` where the system does not say it.
+    /// The current totals; `None` if /proc/stat cannot be read.
     pub(crate) fn read() -> Option<Self> {
         Self::parse(&std::fs::read_to_string("/proc/stat").ok()?)
     }
 
     fn parse(stat: &str) -> Option<Self> {
         let line = stat.lines().find_map(|line| line.strip_prefix("cpu "))?;
-        // user, nice, system, idle, waiting for a disk, interrupts (2), taken by other machines. What follows is
-        // counted in the first two already.
+        // user, nice, system, idle, iowait, irq, softirq, steal. The guest times that follow are already included in the first two.
         let ticks = line.split_whitespace().take(8).map(str::parse);
         let ticks: Vec<u64> = ticks.collect::<Result<_, _>>().ok()?;
         let idle = ticks.get(3)? + ticks.get(4)?;
@@ -69,7 +66,7 @@ impl Processors {
         Some(Self { busy, idle })
     }
 
-    /// The part of all processors' time that was worked since `earlier`, in percent.
+    /// The utilisation of all CPUs since `earlier`, in percent.
     pub(crate) fn busy_percent_since(self, earlier: Self) -> f64 {
         let busy = self.busy.saturating_sub(earlier.busy);
         let all = busy + self.idle.saturating_sub(earlier.idle);
@@ -84,7 +81,7 @@ fn ticks_per_second() -> Option<u64> {
 
 /// The processor time in the text of a process's `stat`.
 fn cpu_time(stat: &str, ticks_per_second: u64) -> Option<Duration> {
-    // The name, in brackets, may hold anything.
+    // The program's name, in parentheses, may contain any character.
     let (_, fields) = stat.rsplit_once(") ")?;
     let mut fields = fields.split(' ').skip(11);
     let user: u64 = fields.next()?.parse().ok()?;

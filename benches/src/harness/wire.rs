@@ -1,14 +1,14 @@
-//! What the load asks for and reads in its own way: amounts in minor units, replies only as far as they are needed.
+//! The load generator's own wire types: amounts in minor units, and only the needed fields of replies.
 
 use serde::Deserialize;
 use uuid::Uuid;
 
-/// Minor units of a currency with two digits as decimal text.
+/// Formats minor units as decimal text, for a currency with two decimal places.
 pub(crate) fn decimal(minor: u64) -> String {
     format!("{}.{:02}", minor / 100, minor % 100)
 }
 
-/// A hold whose seats are known.
+/// The reply to a hold of specific seats.
 #[derive(Debug, Deserialize)]
 pub(crate) struct HoldReply {
     pub(crate) hold_id: Uuid,
@@ -40,7 +40,7 @@ pub(crate) struct BidReply {
     pub(crate) bid_id: Uuid,
 }
 
-/// A reply that says nothing that is needed.
+/// A reply whose content is ignored.
 #[derive(Debug, Deserialize)]
 pub(crate) struct AnyReply {}
 

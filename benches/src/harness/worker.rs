@@ -8,7 +8,6 @@ use serde::de::DeserializeOwned;
 use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader, Lines};
 use tokio::process::{Child, ChildStdin, ChildStdout, Command};
 
-/// See the module.
 #[derive(Debug)]
 pub(crate) struct Worker {
     input: ChildStdin,
@@ -18,7 +17,7 @@ pub(crate) struct Worker {
 }
 
 impl Worker {
-    /// Starts it. No answer may take longer than `patience`.
+    /// Spawns the process. `patience` is the timeout for each answer.
     pub(crate) fn start(command: &mut Command, patience: Duration) -> anyhow::Result<Self> {
         let mut child = command
             .stdin(Stdio::piped())
@@ -38,7 +37,6 @@ impl Worker {
         })
     }
 
-    /// Orders something.
     pub(crate) async fn order(&mut self, order: &str) -> anyhow::Result<()> {
         self.input
             .write_all(format!("{order}\n").as_bytes())

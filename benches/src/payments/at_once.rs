@@ -1,12 +1,12 @@
-//! Many who are at the payment page at the same time: how long after paying they have their tickets.
+//! Many buyers pay at the same time. Measures the time from payment to tickets.
 //!
 //! ```text
-//!   all hold ─► all check out ─► everybody has a page ─► all pay within some seconds ─► told: "paid", with tickets
-//!                                                              └────────── measured ──────────┘
+//!   all hold ─► all check out ─► all have a payment page ─► all pay within seconds ─► notified: "paid", with tickets
+//!                                                                 └────────── measured ──────────┘
 //! ```
 //!
-//! Each buyer has a connection and hears of what is their own, as the page with one's tickets does. And as that page does,
-//! whoever comes back from paying has the grid look once.
+//! Each buyer has a connection and subscribes to the `own` topic, as the tickets page does. Like that page, a buyer who returns
+//! from paying refreshes the order once.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -26,29 +26,28 @@ use crate::harness::wire::BestReply;
 use crate::output::Output;
 use crate::sequence::Sequence;
 
-/// Requests to the payment's pages at a time: this program's files are for the buyers' connections.
+/// The most concurrent requests to payment pages. The process's file descriptors are needed for the buyers' connections.
 const PAYING_AT_A_TIME: usize = 8;
-/// Connections that are being opened at a time.
+/// The most concurrent connection attempts.
 const CONNECTING_MAX: usize = 64;
-/// How long any of it may take: longer than seats are held for somebody who pays.
+/// The timeout for any step: longer than a hold lasts during a checkout.
 const PATIENCE: Duration = Duration::from_secs(1_200);
 const RETRY_PAUSE: Duration = Duration::from_millis(200);
 const LATENCY_MS_MAX: u64 = 3_600_000;
 
-/// Who comes.
+/// The parameters of a run.
 #[derive(Clone, Debug)]
 pub(crate) struct Crowd {
     pub(crate) gateways: Vec<String>,
     pub(crate) event_id: Uuid,
     pub(crate) people: usize,
-    /// Seats for each.
+    /// The seats per buyer.
     pub(crate) seats: u32,
     /// All pay within this time.
     pub(crate) within: Duration,
     pub(crate) seed: u64,
 }
 
-/// How long something took, in seconds.
 #[derive(Debug, Serialize)]
 struct Percentiles {
     p50_s: f64,
@@ -56,22 +55,20 @@ struct Percentiles {
     max_s: f64,
 }
 
-/// What they saw.
 #[derive(Debug, Serialize)]
 pub(crate) struct AtOnce {
     people: usize,
-    /// From checking out to the page where one pays.
+    /// The time from checkout until the payment page is available.
     page: Percentiles,
-    /// From having paid to having tickets.
+    /// The time from payment to tickets.
     tickets: Percentiles,
-    /// Who paid in time and has no tickets.
+    /// The number of buyers who paid in time and have no tickets.
     pub(crate) without_tickets: u64,
-    /// How they were told that it ended, where that was not "paid".
+    /// The final order stages other than "paid".
     told_otherwise: Vec<String>,
 }
 
 impl AtOnce {
-    /// For people.
     pub(crate) fn text(&self) -> String {
         let took = |what: &Percentiles| {
             format!(
@@ -104,7 +101,7 @@ fn took(times: &[Duration]) -> anyhow::Result<Percentiles> {
     })
 }
 
-/// What a gateway tells of one's own.
+/// A message on the `own` topic.
 #[derive(Debug, Deserialize)]
 struct OwnEvent {
     data: OwnEventData,
@@ -113,9 +110,9 @@ struct OwnEvent {
 #[derive(Debug, Default, Deserialize)]
 #[serde(default)]
 struct OwnEventData {
-    /// After something has changed.
+    /// Set in an update.
     order: Option<Order>,
-    /// At the beginning.
+    /// Set in the initial snapshot.
     orders: Vec<Order>,
 }
 
@@ -126,25 +123,24 @@ struct Order {
     url: Option<String>,
 }
 
-/// One of them.
 struct Person {
     target: Arc<Target>,
     number: usize,
     user: Uuid,
     socket: Option<Socket>,
     last_request_id: u64,
-    /// Theirs, as last told. Each buys once.
+    /// The latest known state of the buyer's only order.
     order: Option<Order>,
 }
 
-/// A message of a gateway that is more than news of the order.
+/// A gateway's response to a call, as opposed to an order update.
 enum CallResponse {
     Reply(String),
     Refused(String, Option<Duration>),
 }
 
 impl Person {
-    /// Connects, wherever there is a gateway, and asks for what is their own.
+    /// Connects to any available gateway, and subscribes to the `own` topic.
     async fn connect(&mut self) {
         while self.socket.is_none() {
             let authority = self.target.authority(self.number);
@@ -160,7 +156,8 @@ impl Person {
         }
     }
 
-    /// Hears one message; an answer to request `id`, if it is one. `None` of a lost connection, and of other messages.
+    /// Receives one message, and returns it if it is the response to request `id`. `None` for other messages and for a lost
+    /// connection.
     async fn receive(&mut self, id: u64) -> Option<CallResponse> {
         self.connect().await;
         let received = match &mut self.socket {
@@ -203,7 +200,7 @@ impl Person {
         }
     }
 
-    /// Asks until there is an answer, under the same key.
+    /// Retries a request with the same idempotency key until it gets a response.
     async fn request(&mut self, text: impl Fn(u64) -> String) -> anyhow::Result<String> {
         self.last_request_id += 1;
         let id = self.last_request_id;
@@ -233,7 +230,7 @@ impl Person {
         }
     }
 
-    /// Waits until the order is as wanted.
+    /// Waits until the order satisfies `is_so`.
     async fn until(&mut self, is_so: impl Fn(&Order) -> bool) -> Order {
         loop {
             if let Some(order) = self.order.as_ref().filter(|order| is_so(order)) {
@@ -244,14 +241,12 @@ impl Person {
     }
 }
 
-/// What one of them saw.
 struct BuyerOutcome {
     page: Duration,
     tickets: Duration,
     stage: String,
 }
 
-/// What all of them share.
 struct Shared {
     crowd: Crowd,
     provider: Arc<Provider>,
@@ -289,7 +284,7 @@ async fn buy(
     let url = url.with_context(|| format!("a payment ended before it began: {}", order.stage))?;
     let page = began.elapsed();
     at_the_page.send(()).await?;
-    // Whoever does not read is taken for gone.
+    // Keep reading, or the gateway closes the connection as dead.
     loop {
         tokio::select! {
             began = go.changed() => break began?,
@@ -311,7 +306,7 @@ async fn buy(
             r#"{{"type":"look_again","id":{id},"key":"{id}","data":{{"event_id":"{event_id}","order_id":"{order_id}"}}}}"#
         )
     };
-    // Without it they hear of it as well, only later.
+    // Errors can be ignored: without the refresh, the update only arrives later.
     let _ = person.request(look).await;
     let order = person.until(is_over).await;
     Ok(BuyerOutcome {
@@ -321,13 +316,12 @@ async fn buy(
     })
 }
 
-/// Whether it is known what became of a payment.
+/// Whether the payment's outcome is known.
 fn is_over(order: &Order) -> bool {
     !matches!(order.stage.as_str(), "opening" | "open" | "promised")
 }
 
 impl AtOnce {
-    /// Has all of them buy.
     pub(crate) async fn run(
         output: Output,
         provider: Arc<Provider>,

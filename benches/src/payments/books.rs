@@ -1,8 +1,8 @@
-//! The provider's book, the grid's orders and SQL, held against each other.
+//! Reconciles the provider's records, the grid's orders and the SQL tables.
 //!
-//! An order may have several payments: its buyer tried another card, or chose other seats while the page was open. And
-//! money goes back by many hands. So of each payment both sides must say the same went back, and of each order what was
-//! paid, less that, must be the price of its good tickets.
+//! An order may have several payments, if its buyer tried another card or changed seats while the payment page was open. Refunds
+//! have several sources too. So both sides must agree on each payment's refunded amount, and each order's payments less its refunds
+//! must equal the price of its valid tickets.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
@@ -19,10 +19,10 @@ use crate::failure::Failure;
 use crate::output::{Output, grouped};
 use crate::seat_map::SeatMap;
 
-/// How long a payment may take to be settled after the last one could be made.
+/// How long settlement may take after the last possible payment.
 const SETTLE_TIMEOUT: Duration = Duration::from_secs(300);
 const LOOK_PAUSE: Duration = Duration::from_secs(3);
-/// Differences that are told; the rest is counted.
+/// The most differences that are listed; the rest are only counted.
 const DIFFERENCES_LISTED_MAX: usize = 20;
 
 /// An order as the grid has it.
@@ -65,7 +65,7 @@ struct Dispute {
 }
 
 impl Refund {
-    /// Whether the provider has nothing to do with it.
+    /// Whether the refund bypassed the provider.
     fn is_beside_the_provider(&self) -> bool {
         matches!(self.detail.as_deref(), Some("to_wallet" | "by_hand"))
     }
@@ -88,17 +88,17 @@ impl Order {
         !under_way && !is_disputed && !is_open
     }
 
-    /// Whether nobody of it has anything to get: seats or money.
+    /// Whether the order is settled and has no tickets left.
     pub(crate) fn has_its_money(&self) -> bool {
         self.tickets.is_empty() && self.is_settled()
     }
 
-    /// Whether money of it waits for somebody to have it sent again.
+    /// Whether a failed refund waits for the host to retry it.
     fn needs_somebody(&self) -> bool {
         self.refunds.iter().any(|refund| refund.stage == "failed")
     }
 
-    /// Whether more money went back than for the tickets that did: the host has to say what becomes of the others.
+    /// Whether the refunds exceed the returned tickets' price, so that the host must decide about the remaining tickets.
     fn is_short(&self) -> bool {
         let own = self.refunds.iter();
         let own = own.filter(|refund| refund.payment_reference.is_none());
@@ -112,17 +112,17 @@ impl Order {
         matches!(self.stage.as_str(), "paid" | "too_late")
     }
 
-    /// What its buyer's wallet pays, in minor units.
+    /// The amount paid from the buyer's wallet, in minor units.
     fn wallet_minor(&self) -> Option<i64> {
         sum(&self.from_wallet)
     }
 
-    /// What the provider does not know: paid from the wallet, less what went there or was given by hand.
+    /// The net amount that bypassed the provider: the wallet's share, less refunds to the wallet or by hand.
     fn beside_the_provider(&self) -> Option<i64> {
         let back = self.refunds.iter();
         let back = back.filter(|refund| refund.is_beside_the_provider() && refund.stage == "sent");
         let back = sum(back.map(|refund| &refund.money))?;
-        // Of a purchase that did not come about, the wallet keeps its part.
+        // The wallet's share is only spent if the order was paid.
         let paid = match self.stage.as_str() {
             "paid" => self.wallet_minor()?,
             _ => 0,
@@ -153,8 +153,7 @@ pub(crate) async fn orders<T: DeserializeOwned>(
     }
 }
 
-/// Does what the host does on the page of the sale: has money sent again that came back, and ends tickets whose money went
-/// back without them.
+/// Acts as the host on the event's sales page: retries failed refunds, and cancels tickets whose payment was refunded.
 async fn look_after(api: &Api, event_id: Uuid, orders: &[Order]) -> anyhow::Result<()> {
     let actions = orders.iter().flat_map(|order| {
         let again = order.needs_somebody().then_some("/v1/sales/retry-refunds");
@@ -166,14 +165,14 @@ async fn look_after(api: &Api, event_id: Uuid, orders: &[Order]) -> anyhow::Resu
         let wanted = json!({"event_id": event_id, "order_id": order_id});
         match api.post::<Value>(action, &wanted, None).await {
             Err(error) if error.downcast_ref::<Failure>().is_none() => return Err(error),
-            // Too much at once: the next look finds it again.
+            // Ignore rejections such as overload: the next poll retries.
             _ => {}
         }
     }
     Ok(())
 }
 
-/// Waits until no payment and no refund of an event is under way. What is paid late may come until `last`.
+/// Waits until no payment or refund of an event is pending. Late payments may arrive until `last`.
 pub(crate) async fn settled(
     output: Output,
     api: &Api,
@@ -202,15 +201,15 @@ pub(crate) async fn settled(
     }
 }
 
-/// What the grid and the provider say of an event.
+/// The grid's orders and the provider's payments for an event.
 #[derive(Debug)]
 pub(crate) struct PaymentRecords {
     orders: Vec<Order>,
     book: Vec<Payment>,
 }
 
-/// Says of each order what the provider calls its payment, which the grid tells its buyer alone: of those that were opened for
-/// it, the one that was paid and is no refund's own.
+/// Fills in each order's payment reference, which the grid shows only to the buyer. It is the order's paid payment that no refund
+/// names separately.
 fn name_payments(orders: &mut [Order], book: &[Payment]) {
     for order in orders {
         let is_own = |payment: &&Payment| {
@@ -225,7 +224,7 @@ fn name_payments(orders: &mut [Order], book: &[Payment]) {
     }
 }
 
-/// What the grid says went back of each payment, in minor units.
+/// The refunded amount of each payment according to the grid, in minor units.
 fn refunded_by_grid(orders: &[Order]) -> BTreeMap<&str, i64> {
     let mut refunded = BTreeMap::new();
     for order in orders {
@@ -241,7 +240,7 @@ fn refunded_by_grid(orders: &[Order]) -> BTreeMap<&str, i64> {
     refunded
 }
 
-/// What one book says of a payment and another one does not.
+/// Describes the differences between the grid, the provider and SQL.
 fn differences(
     orders: &[Order],
     book: &[Payment],
@@ -289,7 +288,7 @@ fn differences(
     found
 }
 
-/// What does not add up of one order, with all payments that were opened for it.
+/// Describes the differences between one order and all payments that were opened for it.
 fn differences_of(order: &Order, payments: &[&Payment]) -> Vec<String> {
     let mut found = Vec::new();
     let (id, stage) = (order.order_id, &order.stage);
@@ -303,7 +302,7 @@ fn differences_of(order: &Order, payments: &[&Payment]) -> Vec<String> {
     let kept = at_provider.zip(order.beside_the_provider());
     let kept = kept.map(|(provider, beside)| provider + beside);
     let prices = sum(order.tickets.iter().map(|ticket| &ticket.price));
-    // Whoever has no seats has their money.
+    // The net amount paid must equal the price of the remaining tickets.
     if kept.is_none() || prices != kept {
         found.push(format!(
             "{id} is {stage}: seats for {prices:?}, and {kept:?} were kept"
@@ -331,7 +330,7 @@ fn differences_of(order: &Order, payments: &[&Payment]) -> Vec<String> {
     found
 }
 
-/// What SQL says otherwise than the grid.
+/// Describes the differences between SQL and the grid.
 fn unwritten(orders: &[Order], written: &[WrittenOrder]) -> Vec<String> {
     let rows: BTreeMap<Uuid, &WrittenOrder> =
         written.iter().map(|row| (row.order_id, row)).collect();
@@ -354,29 +353,28 @@ fn unwritten(orders: &[Order], written: &[WrittenOrder]) -> Vec<String> {
     found
 }
 
-/// What the three books say together.
+/// The result of reconciling the three sources.
 #[derive(Debug, Serialize)]
 pub(crate) struct Settled {
     /// Whether they agree, and nothing was sold twice.
     pub(crate) ok: bool,
-    /// Orders by how they ended.
+    /// The number of orders by final stage.
     stages: BTreeMap<String, u64>,
     seats_sold: u64,
-    /// In the event's currency, at the provider.
+    /// The total paid according to the provider, in the event's currency.
     paid: String,
     sent_back: String,
     refunds: u64,
-    /// Refunds that were not sent by the grid to where the money came from, by what they were.
+    /// The number of refunds by kind, except the grid's ordinary refunds to the original payment.
     other_refunds: BTreeMap<String, u64>,
     /// Orders that several payments were opened for.
     paid_in_tries: u64,
-    /// Whether SQL was asked.
+    /// Whether SQL was checked.
     sql: bool,
     differences: Vec<String>,
 }
 
 impl Settled {
-    /// Compares the books.
     pub(crate) fn compare(
         PaymentRecords { orders, book }: &PaymentRecords,
         written: Option<&[WrittenOrder]>,
@@ -426,7 +424,6 @@ impl Settled {
         }
     }
 
-    /// For people.
     pub(crate) fn text(&self) -> String {
         let listed = |counts: &BTreeMap<String, u64>| {
             let counts = counts.iter();
@@ -489,7 +486,7 @@ mod tests {
         json!({"stage": "sent", "money": money, "detail": detail})
     }
 
-    /// A payment of 20.00 EUR, with what went back by refunds and by disputes.
+    /// A payment of 20.00 EUR, with its refunds and disputes.
     fn payment(id: u128, state: &str, refunds: Value, disputes: Value) -> Payment {
         another(&format!("p{id}"), id, state, refunds, disputes)
     }
@@ -518,7 +515,7 @@ mod tests {
         json!({"amount": amount, "state": state})
     }
 
-    /// One order of each kind that there is.
+    /// Consistent records with one order of each kind.
     fn alike() -> (Vec<Order>, Vec<Payment>, Vec<WrittenOrder>) {
         let none = || json!([]);
         let mut from_wallet = order(8, "paid", &["B-1-5", "B-1-6"], none());

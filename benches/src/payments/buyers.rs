@@ -1,8 +1,8 @@
-//! What buyers do besides paying: they change their minds when the payment page is open already, try another card, give
-//! tickets back, or take a part from their wallet.
+//! Buyers' actions besides paying: changing seats while the payment page is open, trying another card, returning tickets, and
+//! paying partly from the wallet.
 //!
-//! The sale itself goes on over its connections. Whoever does more than pay is handed over to here, where a few at a time
-//! are served over HTTP; where too many wait, they just pay.
+//! The on-sale runs on its own connections, and hands these buyers over to this module, which serves a few at a time over HTTP. If
+//! the queue is full, a buyer just pays.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
@@ -18,32 +18,31 @@ use crate::api::{Api, Money};
 use crate::failure::Failure;
 use crate::sequence::Sequence;
 
-/// Buyers who wait to be served; more just pay.
+/// The capacity of the queue; further buyers just pay.
 const WAITING_MAX: usize = 1_000;
 /// Buyers who are served at a time.
 const SERVED_AT_A_TIME: usize = 32;
-/// How long somebody waits to see what became of a payment; those that are made late are not waited for.
+/// How long a buyer waits for a payment's outcome. Deliberately late payments take longer.
 const WATCH_TIMEOUT: Duration = Duration::from_secs(20);
 const LOOK_PAUSE: Duration = Duration::from_millis(250);
-/// What a wallet pays of an order, in cents.
+/// The wallet's share of an order, in cents.
 const WALLET_MINOR: i64 = 1_00;
-/// What all wallets get their money from, in cents.
+/// The balance that funds all wallets, in cents.
 const TREASURY_MINOR: i64 = 10_000_000;
 
-/// What so many of a hundred buyers do.
+/// The share of buyers with each behaviour, in percent.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Habits {
-    /// Begin to pay, and then want one seat more, or one fewer.
+    /// Start a checkout, then add or remove a seat.
     pub(crate) baskets: u8,
-    /// Try again where their card was declined.
+    /// Try again after a declined card.
     pub(crate) second_tries: u8,
-    /// Give a ticket back.
+    /// Return a ticket.
     pub(crate) returns: u8,
-    /// Pay a part from their wallet.
+    /// Pay partly from the wallet.
     pub(crate) wallets: u8,
 }
 
-/// One of them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Habit {
     OneSeatMore,
@@ -66,7 +65,7 @@ impl Habit {
 }
 
 impl Habits {
-    /// Sees to what they need beforehand: money for wallets, and rules by which tickets can be given back.
+    /// Sets up the behaviours' prerequisites: funds for the wallets, and a return policy.
     pub(crate) async fn prepare(&self, api: &Api, event_id: Uuid) -> anyhow::Result<()> {
         if self.wallets > 0 {
             top_up(api, TREASURY_MINOR, "pay").await?;
@@ -99,7 +98,7 @@ impl Habits {
     }
 }
 
-/// Somebody who does more than pay.
+/// A buyer who does more than pay.
 #[derive(Debug)]
 struct Buyer {
     user: Uuid,
@@ -108,23 +107,22 @@ struct Buyer {
     habit: Habit,
 }
 
-/// Where the sale hands buyers over.
+/// The queue through which the on-sale hands buyers over.
 #[derive(Clone, Debug)]
 pub(crate) struct Buyers {
     habits: Habits,
     waiting: mpsc::Sender<Buyer>,
 }
 
-/// What was done, how often, and what was refused.
+/// The counts of completed and of rejected actions.
 #[derive(Debug, Default, Serialize)]
 pub(crate) struct Served {
     pub(crate) done: BTreeMap<&'static str, u64>,
-    /// By code: a hold may have run out, or the money have come meanwhile.
+    /// By code. For example, the hold may have expired, or the payment arrived meanwhile.
     pub(crate) refused: BTreeMap<String, u64>,
 }
 
 impl Served {
-    /// For people.
     pub(crate) fn text(&self) -> String {
         if self.done.is_empty() && self.refused.is_empty() {
             return String::new();
@@ -147,7 +145,7 @@ fn listed<'a>(counts: impl Iterator<Item = (&'a str, u64)>) -> String {
 }
 
 impl Buyers {
-    /// Has those served who are handed over, until nobody is left who could be.
+    /// Returns the queue, and a future that serves it until all senders are dropped.
     pub(crate) fn serve(
         api: &Api,
         event_id: Uuid,
@@ -158,7 +156,7 @@ impl Buyers {
         (Self { habits, waiting }, serving)
     }
 
-    /// Whether a buyer who has a hold does not check out there, but here.
+    /// Draws a buyer's behaviour. Returns `None` if this module takes over the checkout; otherwise the caller checks out.
     pub(crate) fn check_out(
         &self,
         sequence: &mut Sequence,
@@ -172,7 +170,7 @@ impl Buyers {
         }
     }
 
-    /// Goes on with a buyer who has checked out.
+    /// Queues a buyer's follow-up action, if any, after the checkout.
     pub(crate) fn go_on(&self, held: BuyerHold<'_>, after: AfterCheckout) {
         if let AfterCheckout(Some(habit)) = after {
             self.hand_over(held, habit);
@@ -190,7 +188,6 @@ impl Buyers {
     }
 }
 
-/// A buyer's hold.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct BuyerHold<'a> {
     pub(crate) user: Uuid,
@@ -198,7 +195,7 @@ pub(crate) struct BuyerHold<'a> {
     pub(crate) seats: &'a [&'a str],
 }
 
-/// What a buyer does after having checked out.
+/// A buyer's follow-up action after the checkout.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct AfterCheckout(Option<Habit>);
 
@@ -259,15 +256,15 @@ struct Hold {
     hold_id: Option<Uuid>,
 }
 
-/// Where one buyer is served.
+/// Performs one buyer's requests.
 struct Counter<'a> {
-    /// As that buyer.
+    /// Authenticated as that buyer.
     api: &'a Api,
     event_id: Uuid,
 }
 
 impl Counter<'_> {
-    /// Does what the buyer wants; says whether there was an occasion.
+    /// Performs the buyer's action; returns whether it was applicable.
     async fn serve(&self, treasurer: &Api, buyer: &Buyer) -> anyhow::Result<bool> {
         let (event_id, hold_id) = (self.event_id, buyer.hold_id);
         match buyer.habit {
@@ -322,7 +319,7 @@ impl Counter<'_> {
         Ok(())
     }
 
-    /// Waits until it is known what became of a payment, but not for ever.
+    /// Polls for a payment's outcome; `None` after [`WATCH_TIMEOUT`].
     async fn outcome(&self, order_id: Uuid) -> anyhow::Result<Option<Order>> {
         let until = Instant::now() + WATCH_TIMEOUT;
         while Instant::now() < until {

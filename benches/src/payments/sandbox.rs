@@ -1,4 +1,4 @@
-//! The sandbox for payments, as whoever tries a grid with it knows it.
+//! A client for the payment sandbox.
 
 use std::time::{Duration, Instant};
 
@@ -9,7 +9,7 @@ use uuid::Uuid;
 
 use crate::api::{Api, Money};
 
-/// How long a payment into a wallet may take.
+/// The timeout for a wallet top-up.
 const TOP_UP_TIMEOUT: Duration = Duration::from_secs(300);
 const RETRY_PAUSE: Duration = Duration::from_millis(100);
 
@@ -20,12 +20,12 @@ pub(crate) struct Provider {
     http: reqwest::Client,
 }
 
-/// A payment in the provider's book.
+/// A payment in the provider's records.
 #[derive(Clone, Debug, Deserialize)]
 pub(super) struct Payment {
     pub(super) reference: String,
     pub(super) payment_id: Uuid,
-    /// Of which event, where it is for tickets.
+    /// The event, if the payment is for tickets.
     pub(super) entity: Uuid,
     pub(super) amount: String,
     pub(super) currency: String,
@@ -35,14 +35,14 @@ pub(super) struct Payment {
     pub(super) disputes: Vec<Reversal>,
 }
 
-/// Money that went back, or was to: a refund or a dispute.
+/// A refund or a dispute, in any state.
 #[derive(Clone, Debug, Deserialize)]
 pub(super) struct Reversal {
     pub(super) amount: String,
     pub(super) state: String,
 }
 
-/// So much of a currency, in minor units; `None` where it is no amount.
+/// Parses an amount into minor units; `None` if it is invalid.
 pub(super) fn minor(amount: &str, currency: &str) -> Option<i64> {
     let money = Money {
         amount: amount.to_owned(),
@@ -52,19 +52,18 @@ pub(super) fn minor(amount: &str, currency: &str) -> Option<i64> {
 }
 
 impl Payment {
-    /// Whether the person has paid.
     pub(super) fn is_paid(&self) -> bool {
         self.state == "paid"
     }
 
-    /// Whether something is still to become of it by itself.
+    /// Whether the payment, a refund or a dispute is still pending.
     pub(super) fn is_under_way(&self) -> bool {
         let refunds = self.refunds.iter().any(|sent| sent.state == "with_bank");
         let disputes = self.disputes.iter().any(|one| one.state == "open");
         refunds || disputes || matches!(self.state.as_str(), "open" | "processing")
     }
 
-    /// What was paid, in minor units.
+    /// The amount paid, in minor units.
     pub(super) fn paid(&self) -> Option<i64> {
         match self.is_paid() {
             true => minor(&self.amount, &self.currency),
@@ -72,7 +71,7 @@ impl Payment {
         }
     }
 
-    /// What went back of it, in minor units, whoever sent it.
+    /// The total of all refunds and disputes, except failed refunds and won disputes, in minor units.
     pub(super) fn back(&self) -> Option<i64> {
         let refunds = self.refunds.iter().filter(|sent| sent.state != "failed");
         let disputes = self.disputes.iter().filter(|one| one.state != "won");
@@ -82,7 +81,7 @@ impl Payment {
     }
 }
 
-/// Pays into the user's own wallet or declines to; returns where that was.
+/// Starts a top-up of the user's wallet, and pays or declines it. Returns the payment page's URL.
 pub(crate) async fn top_up(api: &Api, minor: i64, choice: &str) -> anyhow::Result<String> {
     #[derive(Deserialize)]
     struct Wallets {
@@ -126,7 +125,7 @@ pub(crate) async fn top_up(api: &Api, minor: i64, choice: &str) -> anyhow::Resul
     }
 }
 
-/// Does what a person does at a payment's page: `pay` or `decline`.
+/// Submits a choice on a payment page: `pay` or `decline`.
 pub(crate) async fn choose(http: &reqwest::Client, url: &str, choice: &str) -> anyhow::Result<()> {
     let page = http.post(url);
     let page = page.header("content-type", "application/x-www-form-urlencoded");
@@ -136,7 +135,7 @@ pub(crate) async fn choose(http: &reqwest::Client, url: &str, choice: &str) -> a
 }
 
 impl Provider {
-    /// Finds the sandbox where a payment leads to.
+    /// Finds the sandbox's address from the payment page of a declined top-up.
     pub(crate) async fn find(api: &Api) -> anyhow::Result<Self> {
         let page = top_up(api, 1_00, "decline").await?;
         let url = reqwest::Url::parse(&page).context("the payment page's address")?;
@@ -146,7 +145,7 @@ impl Provider {
         })
     }
 
-    /// Has it do by itself, and wrong, what is said.
+    /// Configures the sandbox's automatic payments and faults.
     pub(crate) async fn behave(&self, how: &Value) -> anyhow::Result<()> {
         let url = format!("{}/behaviour", self.origin);
         let response = self.http.post(url).json(how).send().await?;
@@ -161,7 +160,7 @@ impl Provider {
         choose(&self.http, url, "pay").await
     }
 
-    /// What people have paid for an event, with their orders' ids.
+    /// The completed payments for an event, each with its order ID.
     pub(crate) async fn taken(&self, event_id: Uuid) -> anyhow::Result<Vec<(Uuid, Money)>> {
         let paid = self.book(event_id).await?.into_iter();
         let paid = paid.filter(Payment::is_paid).map(|payment| {
@@ -171,7 +170,7 @@ impl Provider {
         Ok(paid.collect())
     }
 
-    /// What it knows of payments for an event.
+    /// The provider's records of all payments for an event.
     pub(super) async fn book(&self, event_id: Uuid) -> anyhow::Result<Vec<Payment>> {
         let book = self.http.get(format!("{}/book", self.origin)).send();
         let mut book: Vec<Payment> = book.await?.error_for_status()?.json().await?;

@@ -1,13 +1,13 @@
-//! `grid load transfers`: money between many wallets, as banks of the field are measured: two accounts by chance, a few
-//! of them far more often than others, many requests in flight.
+//! `grid load transfers`: transfers between many wallets, as in the usual ledger benchmarks. Each transfer picks two random
+//! accounts, with a skew towards a few hot ones, and many requests are in flight.
 //!
 //! ```text
-//!   one payment into a treasury ──► every account gets its part ──► transfers by connections, in batches
-//!                                                                     └──► every balance is as they add up to
+//!   top up a treasury ──► fund every account ──► batched transfers on all connections
+//!                                                  └──► every balance must match the acknowledged transfers
 //! ```
 //!
-//! Answers are counted where they arrive. What is not answered is sent again under the same key, also to another
-//! gateway; so every transfer happens once, whoever dies meanwhile.
+//! Responses are counted as they arrive. Unanswered requests are retried with the same idempotency key, on another gateway if
+//! needed, so every transfer happens exactly once even if nodes fail.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::fmt::Write as _;
@@ -31,65 +31,62 @@ use crate::output::{Output, grouped, table};
 use crate::payments::top_up;
 use crate::sequence::Sequence;
 
-/// What each account begins with, in cents.
+/// Each account's initial balance, in cents.
 const ACCOUNT_MINOR: i64 = 1_000_000;
-/// The most of one transfer, in cents.
+/// The largest transfer, in cents.
 const TRANSFER_MINOR_MAX: u64 = 500;
-/// The most transfers of one message: gateways take no more.
+/// The most transfers per message, which is the gateways' limit.
 pub(crate) const BATCH_MAX: usize = 256;
-/// How long one answer may take before another gateway is asked.
+/// The response timeout before switching to another gateway.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(10);
-/// How long what is under way may take to arrive at the end.
+/// How long transfers in transit may take to arrive at the end.
 const SETTLE_TIMEOUT: Duration = Duration::from_secs(60);
 const RETRY_PAUSE: Duration = Duration::from_millis(100);
 
-/// What to do.
 #[derive(Clone, Debug)]
 pub(crate) struct TransferPlan {
     pub(crate) gateways: Vec<String>,
     pub(crate) accounts: usize,
     pub(crate) connections: usize,
-    /// Messages under way on each connection.
+    /// Messages in flight per connection.
     pub(crate) in_flight: usize,
     /// Transfers in a message.
     pub(crate) batch: usize,
     pub(crate) duration: Duration,
-    /// One phase each: 0 for accounts that are all alike, 1.5 for a few that are in most transfers.
+    /// The Zipf exponent of each phase: 0 is uniform; with 1.5, a few accounts take part in most transfers.
     pub(crate) alphas: Vec<f64>,
     pub(crate) seed: u64,
-    /// Of the grid.
+    /// The grid's number of partitions.
     pub(crate) partitions: u32,
 }
 
-/// What came of a phase.
 #[derive(Debug, Serialize)]
 struct Phase {
     alpha: f64,
-    /// The part of all transfers that the busiest account is in.
+    /// The share of transfers that involve the busiest account.
     busiest_percent: f64,
     transfers: u64,
     transfers_per_s: f64,
-    /// Refused for lack of money.
+    /// Transfers rejected for insufficient funds.
     refused: u64,
     /// Messages that were sent again.
     repeated: u64,
-    /// Of a message with all its transfers.
+    /// The latency of a whole batch.
     p50_ms: f64,
     p99_ms: f64,
 }
 
-/// What was seen.
 #[derive(Debug, Serialize)]
 pub(crate) struct Transferred {
     accounts: usize,
     batch: usize,
     phases: Vec<Phase>,
-    /// Whether every balance is as the answers add up to, and nothing is under way.
+    /// Whether every balance matches the acknowledged transfers, with no money in transit.
     ok: bool,
     differences: Vec<String>,
 }
 
-/// Draws accounts: the first most often, by 1 / rank ^ alpha.
+/// Draws accounts with a probability proportional to 1 / rank ^ alpha.
 struct Zipf(Vec<f64>);
 
 impl Zipf {
@@ -119,19 +116,18 @@ impl Zipf {
     }
 }
 
-/// What all connections share.
 struct Bank {
     target: Target,
     treasurer: Uuid,
     accounts: Vec<Uuid>,
-    /// In cents, as the answers add up to.
+    /// The balances expected from the acknowledged transfers, in cents.
     balances: Vec<AtomicI64>,
     treasury: AtomicI64,
     keys: AtomicU64,
     seed: u64,
 }
 
-/// Money that is to move; `None` for the treasury.
+/// A transfer. `from` is `None` for the treasury.
 #[derive(Clone, Copy, Debug)]
 struct Move {
     from: Option<usize>,
@@ -184,7 +180,6 @@ struct Answer {
     code: Option<String>,
 }
 
-/// What one connection counted.
 struct ConnectionCounts {
     moved: u64,
     refused: u64,
@@ -198,7 +193,7 @@ struct PendingBatch {
     at: Instant,
 }
 
-/// Sends what `next` gives until that is nothing, and until all of it is answered.
+/// Sends the batches from `next` until it returns `None`, and waits for all responses.
 async fn work(
     bank: Arc<Bank>,
     number: usize,
@@ -212,7 +207,7 @@ async fn work(
         latency: Histogram::new_with_bounds(1, 120_000_000, 3)?,
     };
     let mut waiting: BTreeMap<u64, PendingBatch> = BTreeMap::new();
-    // What the grid had no time for, under the same keys.
+    // Transfers with a temporary error, to be retried with the same idempotency keys.
     let mut again: VecDeque<Move> = VecDeque::new();
     let (mut gateway, mut id, mut is_over) = (number, 0, false);
     loop {
@@ -262,7 +257,7 @@ async fn work(
                     }
                 }
                 Incoming::Refused { id, .. } => {
-                    // Too much at once: later, as a whole.
+                    // The whole batch was rejected, usually for overload: retry it later.
                     if let Some(sent) = waiting.remove(&id) {
                         again.extend(sent.moves);
                         tokio::time::sleep(RETRY_PAUSE).await;
@@ -379,7 +374,7 @@ async fn phase(bank: &Arc<Bank>, plan: &TransferPlan, alpha: f64) -> anyhow::Res
     })
 }
 
-/// Every wallet of the grid in euros, in cents.
+/// The balance of every EUR wallet in the grid, in cents.
 async fn balances(api: &Api, partitions: u32) -> anyhow::Result<BTreeMap<Uuid, i64>> {
     #[derive(Deserialize)]
     struct Record {
@@ -406,7 +401,7 @@ async fn balances(api: &Api, partitions: u32) -> anyhow::Result<BTreeMap<Uuid, i
     Ok(all)
 }
 
-/// Compares every balance with what the answers add up to, once everything has arrived.
+/// Compares every balance with the acknowledged transfers, waiting for money in transit to arrive.
 async fn check(bank: &Bank, api: &Api, partitions: u32) -> anyhow::Result<Vec<String>> {
     let until = Instant::now() + SETTLE_TIMEOUT;
     loop {
@@ -428,7 +423,6 @@ async fn check(bank: &Bank, api: &Api, partitions: u32) -> anyhow::Result<Vec<St
     }
 }
 
-/// Plays all phases.
 pub(crate) async fn run(
     output: Output,
     plan: &TransferPlan,
@@ -447,7 +441,7 @@ pub(crate) async fn run(
     });
     top_up(api, ACCOUNT_MINOR * plan.accounts as i64, "pay").await?;
     fund(&bank, plan, output).await?;
-    // Money that is under way cannot be spent yet.
+    // Money in transit cannot be spent yet.
     let missing = check(&bank, api, plan.partitions).await?;
     anyhow::ensure!(
         missing.is_empty(),

@@ -1,18 +1,17 @@
-//! `grid load database-away`: the database is gone while buyers buy, then it is back: what the outage
-//! costs, and how fast the pump catches up.
+//! `grid load database-away`: a database outage during an on-sale. Measures the outage's cost, and how fast the pump catches up.
 //!
 //! ```text
-//!   buyers at a fixed rate ─ warm-up ─┬─ the database is away ─────────┬ the sale ends
-//!                                     └ memory, refusals, p99          └ the database is back ─► caught up
-//!                                                                          ─► the machine's bare rate
+//!   buyers at a fixed rate ─ warm-up ─┬─ database outage ──────────────┬ the on-sale ends
+//!                                     └ memory, rejections, p99        └ the database is back ─► caught up
+//!                                                                          ─► the machine's raw write rate
 //! ```
 //!
-//! *Away* is what it is when a server is stopped: its socket is gone and its sessions have ended. The
-//! server itself lives, so that its start is not measured. The pump's rate is told beside the rate at
-//! which the same PostgreSQL takes rows and nothing else (see the pump's `bare_rate.rs`), right afterwards.
+//! The outage looks like a stopped server: its socket is gone and its sessions have ended. The server keeps running, so that its
+//! startup is not measured. The pump's rate is compared with the rate at which the same PostgreSQL accepts plain rows, measured
+//! right afterwards (see the pump's `bare_rate.rs`).
 //!
-//! Memory grows for the first ten minutes of any sale, with what is remembered for clients that ask again:
-//! with a warm-up of that length what an outage costs stands alone.
+//! Memory grows during the first ten minutes of any on-sale, as idempotency records accumulate. A warm-up of that length isolates
+//! the cost of the outage.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::{Duration, Instant};
@@ -34,34 +33,33 @@ use crate::output::{grouped, table};
 use crate::rolling::{millis, process};
 use crate::view::{ClusterView, NodeId};
 
-/// Changes a second at which an outage is to be caught up with.
+/// The target catch-up rate, in change events per second.
 const RATE_GOAL_PER_S: f64 = 60_000.0;
-/// How often memory is looked at.
+/// The interval between memory samples.
 const MEMORY_PERIOD: Duration = Duration::from_secs(1);
-/// Memory before and at the end of the outage is the median of so many looks.
+/// Memory before and at the end of the outage is the median of this many samples.
 const MEMORY_LOOKS: usize = 60;
-/// How often it is looked how far the database is.
+/// The interval for polling the database's checkpoints.
 const CHECKPOINT_PERIOD: Duration = Duration::from_millis(50);
-/// How long the pump may take to run at first.
+/// How long the pump may take to start.
 const RUN_WAIT: Duration = Duration::from_secs(600);
 /// How long catching up may take.
 const CATCH_UP_WAIT: Duration = Duration::from_secs(1_800);
-/// Connections that the bare rate is measured with.
+/// The numbers of connections with which the raw write rate is measured.
 const BARE_CONNECTIONS: [u32; 2] = [1, 2];
 
-/// What to do.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct AwayPlan {
-    /// How long is sold before.
+    /// The duration of ticket sales before the outage.
     pub(crate) warm_up: Duration,
-    /// How long the database is away.
+    /// The duration of the outage.
     pub(crate) away: Duration,
-    /// How long each bare rate is measured.
+    /// The duration of each raw write rate measurement.
     pub(crate) bare: Duration,
 }
 
 impl AwayPlan {
-    /// How long buyers buy.
+    /// The duration of the on-sale.
     pub(crate) fn expected(&self) -> Duration {
         self.warm_up + self.away
     }
@@ -70,17 +68,17 @@ impl AwayPlan {
 /// A node's memory, in MiB.
 #[derive(Clone, Copy, Debug, Default, Serialize)]
 struct Memory {
-    /// Median of the last looks before the outage.
+    /// The median of the last samples before the outage.
     before_mib: u64,
-    /// Median of the last looks of it.
+    /// The median of the last samples during the outage.
     end_mib: u64,
     most_mib: u64,
 }
 
-/// Memory as it is looked at.
+/// Samples the nodes' memory.
 struct Meter<'a> {
     scene: Scene<'a>,
-    /// The latest looks at each node.
+    /// The latest samples of each node.
     latest: BTreeMap<NodeId, VecDeque<u64>>,
     most: BTreeMap<NodeId, u64>,
 }
@@ -111,7 +109,7 @@ impl<'a> Meter<'a> {
         }
     }
 
-    /// Looks until the time is over.
+    /// Takes samples for the given time.
     async fn look_for(&mut self, time: Duration) {
         let until = Instant::now() + time;
         while Instant::now() < until {
@@ -128,27 +126,27 @@ impl<'a> Meter<'a> {
     }
 }
 
-/// What a round saw.
+/// The result of one round.
 #[derive(Debug, Serialize)]
 pub(crate) struct Away {
-    /// What clients saw of the outage.
+    /// The clients' measurements during the outage.
     window: Window,
-    /// Requests that were answered with an error, to be sent again, or failed.
+    /// Requests that got a retryable error, or failed.
     refused: u64,
     memory: BTreeMap<NodeId, Memory>,
-    /// Log that the nodes kept for the database at the end of it.
+    /// The size of the log that each node had retained for the pump at the end of the outage.
     backlog_mib: BTreeMap<NodeId, u64>,
-    /// Changes that were written afterwards.
+    /// The number of change events written after the outage.
     changes: i64,
-    /// From the database's return until all of them were.
+    /// The time from the database's return until all of them were written.
     caught_up_in_ms: u64,
-    /// The pump's pause before it tried again, within that.
+    /// The part of that time before the first commit, which is the pump's retry backoff.
     first_commit_after_ms: u64,
-    /// Changes a second, from the first commit on.
+    /// The catch-up rate, measured from the first commit.
     pub(crate) changes_per_s: f64,
-    /// The same PostgreSQL, rows only.
+    /// The raw write rates of the same PostgreSQL.
     bare: Vec<Bare>,
-    /// The pump's rate over the bare one with the most connections.
+    /// The pump's rate as a fraction of the highest raw write rate.
     part_of_bare: f64,
     goal_per_s: f64,
     met: bool,
@@ -161,7 +159,7 @@ struct Bare {
     changes_per_s: f64,
 }
 
-/// Takes the database away, gives it back, and measures.
+/// Causes the outage, ends it, and measures the catch-up.
 pub(crate) async fn script(
     scene: Scene<'_>,
     plan: AwayPlan,
@@ -170,13 +168,13 @@ pub(crate) async fn script(
     recorder: &Recorder,
 ) -> anyhow::Result<Away> {
     must_be_private(database).await?;
-    // A new database has no tables until the first pump has come to it.
+    // A new database has no tables until the first pump has connected.
     await_running(scene.api, RUN_WAIT).await?;
     let mut meter = Meter::new(scene)?;
     let bar = scene.output.bar(plan.expected().as_secs(), "seconds");
     meter.look_for(plan.warm_up).await;
     bar.set_position(plan.warm_up.as_secs());
-    // Memory that is given back between two looks is no growth.
+    // Use medians, so that memory freed between two samples does not count as growth.
     let before = meter.medians();
     meter.most.clear();
     recorder.take_window()?;
@@ -187,7 +185,7 @@ pub(crate) async fn script(
     bar.finish_and_clear();
     let (end, most) = (meter.medians(), meter.most.clone());
     let backlog_mib = backlog(scene.api).await?;
-    // The last answers are awaited, so that what is caught up with is known.
+    // Wait for the last responses, so that the catch-up target is final.
     tokio::time::sleep(scene.calm).await;
     let wanted: Places = applied(scene.api).await?;
 
@@ -277,7 +275,7 @@ async fn catch_up(
         .output
         .bar(u64::try_from(entries)?, "log entries into SQL");
     let mut first_after = None;
-    // Where it was when; the checkpoint also moves over entries that have no changes, at its leisure.
+    // The checkpoints over time. They also advance over entries without change events, but only lazily.
     let mut history: Vec<(Duration, Places)> = Vec::new();
     loop {
         let places: Places = database.query(&DatabaseQuery::Checkpoints).await?;
@@ -287,7 +285,7 @@ async fn catch_up(
         }
         bar.set_position(u64::try_from(entries - left).unwrap_or(0));
         if left < entries && first_after.is_none() {
-            // The first commit came since the look before.
+            // The first commit happened since the previous poll.
             first_after = Some(back.elapsed().saturating_sub(CHECKPOINT_PERIOD));
         }
         if left == 0 {

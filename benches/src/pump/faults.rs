@@ -1,9 +1,8 @@
-//! `grid load pump-faults`: nodes that pump and the database are killed (kill -9), one or both, at moments
-//! that nobody chose, while buyers buy.
+//! `grid load pump-faults`: kills (kill -9) nodes that run partition writers, and sometimes the database too, at random times
+//! during an on-sale.
 //!
-//! A kill meets a pump wherever it happens to be: before a transaction, among its rows, after the commit
-//! and before its answer. The check afterwards is the point: the database says what the grid says, each
-//! fact is there once, in its order, and nothing is missing between two others.
+//! A kill can hit a writer anywhere: before a transaction, between its rows, or between the commit and its acknowledgement. The
+//! final check verifies that the database matches the grid, and has each change event exactly once, in order and without gaps.
 
 use std::time::{Duration, Instant};
 
@@ -26,21 +25,19 @@ use crate::sequence::Sequence;
 use crate::view::{ClusterView, Fence, NodeId};
 use crate::writers::Writers;
 
-/// About how long a kill takes with everything around it, for the sale's tempo.
+/// The estimated duration of one kill including recovery, used to pace the on-sale.
 pub(crate) const FAULT_TIME: Duration = Duration::from_secs(10);
 /// How long the pump may take to write again.
 const RUN_WAIT: Duration = Duration::from_secs(600);
 
-/// What to do.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct FaultsPlan {
-    /// Kills of nodes that pump; the database is killed beside some of them.
+    /// The number of node kills. Some of them also kill the database.
     pub(crate) kills: u32,
-    /// Chooses whom, and when.
+    /// Decides the targets and times of the kills.
     pub(crate) seed: u64,
 }
 
-/// Whom a kill struck.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case")]
 enum KillTarget {
@@ -59,28 +56,26 @@ impl KillTarget {
     }
 }
 
-/// One kill.
 #[derive(Debug, Serialize)]
 struct Kill {
     struck: KillTarget,
     node: NodeId,
     /// Seconds after the first request.
     at_s: f64,
-    /// How far the pump was behind just before.
+    /// The pump's lag just before the kill.
     behind_entries: u64,
-    /// Until the grid was whole.
+    /// The time until the grid had fully recovered.
     whole_in_ms: u64,
-    /// Until every partition's pump wrote again.
+    /// The time until every partition's writer was running again.
     pumping_in_ms: u64,
 }
 
-/// What was killed, and what came of it.
 #[derive(Debug, Serialize)]
 pub(crate) struct PumpFaults {
     kills: Vec<Kill>,
-    /// Kills of the database among them.
+    /// The number of kills that included the database.
     database_kills: usize,
-    /// What the partition writers that were alive at the end had found on opening.
+    /// The fencing statistics of the partition writers that were alive at the end.
     fence: Fence,
     phase: Phase,
 }
@@ -92,7 +87,7 @@ async fn kill_database(database: &mut Database) -> anyhow::Result<()> {
     kill(Pid::from_raw(pid), Signal::SIGKILL).context("the database cannot be killed")
 }
 
-/// Makes sure that `grid up` runs the database here.
+/// Fails unless the database is the private one that `grid up` runs.
 pub(super) async fn must_be_private(database: &mut Database) -> anyhow::Result<()> {
     let pid: Option<i32> = database.query(&DatabaseQuery::ServerProcess).await?;
     if pid.is_none() {
@@ -103,7 +98,6 @@ pub(super) async fn must_be_private(database: &mut Database) -> anyhow::Result<(
     Ok(())
 }
 
-/// Kills so many times.
 pub(crate) async fn script(
     scene: Scene<'_>,
     plan: FaultsPlan,
@@ -121,7 +115,7 @@ pub(crate) async fn script(
         await_running(scene.api, RUN_WAIT).await?;
         let calm_ms = u64::try_from(scene.calm.as_millis())?.max(1);
         tokio::time::sleep(Duration::from_millis(sequence.below(calm_ms))).await;
-        // A node that leads a partition that somebody writes to pumps it.
+        // A partition's leader also runs its writer.
         let leaders: Vec<NodeId> = {
             let cluster = ClusterView::fetch(scene.api).await?;
             cluster.leaders().map(|(node, _)| node).collect()

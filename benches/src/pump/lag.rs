@@ -1,13 +1,12 @@
-//! `grid load pump-lag`: how far the database is behind while buyers buy, and what writing to it costs
-//! them.
+//! `grid load pump-lag`: the database's lag during an on-sale, and the pump's effect on the buyers' latency.
 //!
 //! ```text
 //!   buyers at a fixed rate ──────────────────────────────────────────────────────────►
-//!     with the pump │ without: paused │ resumed, until it is level │ without │ with │ …
+//!     with the pump │ without: paused │ resumed, until caught up │ without │ with │ …
 //! ```
 //!
-//! The two sides take turns under the same load, in the other order each round, so that what else the
-//! machine does meets both. While the pump is paused its database has nothing to do.
+//! The two phases run under the same load, and swap their order each round, so that other activity on the machine affects both
+//! alike. While the pump is paused, its database is idle.
 
 use std::time::{Duration, Instant};
 
@@ -22,30 +21,27 @@ use crate::harness::report::median;
 use crate::output::{grouped, table};
 use crate::writers::Writers;
 
-/// The database is at most this far behind, in ms, at p99.
+/// The target for the p99 of the database's lag, in ms.
 const LAG_GOAL_MS: f64 = 1_000.0;
-/// The p99 with the pump over that without it.
+/// The target for the p99 latency with the pump, as a multiple of that without it.
 const RATIO_GOAL: f64 = 1.1;
-/// How long the pump may take to come level after a side without it.
+/// How long the pump may take to catch up after a pause.
 const LEVEL_WAIT: Duration = Duration::from_secs(900);
 
-/// What to do.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct LagPlan {
-    /// Each side of each round.
+    /// The duration of each phase.
     pub(crate) side: Duration,
-    /// Rounds.
     pub(crate) rounds: u32,
 }
 
 impl LagPlan {
-    /// About how long it takes, for the sale's tempo.
+    /// The estimated duration of the run, used to pace the on-sale.
     pub(crate) fn expected(&self) -> Duration {
         self.side * self.rounds * 3
     }
 }
 
-/// One round.
 #[derive(Debug, Serialize)]
 struct Round {
     with: Window,
@@ -53,11 +49,10 @@ struct Round {
     without: Window,
 }
 
-/// What was seen.
 #[derive(Debug, Serialize)]
 pub(crate) struct PumpLag {
     rounds: Vec<Round>,
-    /// Of all rounds together.
+    /// The lag over all rounds.
     lag: Lags,
     /// Medians over the rounds.
     p50_with_ms: f64,
@@ -70,7 +65,7 @@ pub(crate) struct PumpLag {
     goal: Goal,
 }
 
-/// Looks at the partition writers for the length of a side.
+/// Samples the partition writers for the duration of a phase.
 async fn watch(scene: Scene<'_>, side: Duration) -> anyhow::Result<Vec<Writers>> {
     let until = Instant::now() + side;
     let mut looks = Vec::new();
@@ -104,14 +99,14 @@ async fn without_pump(
     database.query::<()>(&DatabaseQuery::PausePumps).await?;
     tokio::time::sleep(scene.calm).await;
     recorder.take_window()?;
-    // The same looks, so that they cost both sides alike.
+    // Sample here too, so that both phases bear the same overhead.
     watch(scene, plan.side).await?;
     let window = recorder.take_window();
     database.query::<()>(&DatabaseQuery::ResumePumps).await?;
     window
 }
 
-/// Measures both sides by turns. The pump runs again in the end, whatever happens.
+/// Measures both phases alternately. The pump is resumed at the end, even after an error.
 pub(crate) async fn script(
     scene: Scene<'_>,
     plan: LagPlan,

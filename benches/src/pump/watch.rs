@@ -1,4 +1,4 @@
-//! How far the pump is behind, as the nodes say it, seen again and again.
+//! Polls the pump's lag as the nodes report it.
 
 use std::time::{Duration, Instant};
 
@@ -9,23 +9,23 @@ use crate::failure::Failure;
 use crate::view::{ClusterView, WriterView};
 use crate::writers::Writers;
 
-/// How often it is looked; each look asks every node about every partition.
+/// The polling interval. Each poll queries every node about every partition.
 pub(super) const LOOK_PERIOD: Duration = Duration::from_millis(250);
-/// A pump is level when its oldest change waits no longer than this.
+/// The pump has caught up when its oldest unwritten change is no older than this.
 const LEVEL_MS: u64 = 1_000;
-/// How long new venues may take to be in the database.
+/// How long new events may take to reach the database.
 const VENUES_WAIT: Duration = Duration::from_secs(300);
-/// It must be so in this many looks running.
+/// The pump must be caught up in this many consecutive polls.
 const LEVEL_LOOKS: u32 = 3;
 
-/// Waits until every partition writer runs and is level with the sale.
+/// Waits until every partition writer is running and has caught up.
 pub(super) async fn await_level(api: &Api, patience: Duration) -> anyhow::Result<()> {
     let is_level = |writers: &Writers| writers.all_run && writers.behind_ms <= LEVEL_MS;
     await_writers(api, patience, "come level", LEVEL_LOOKS, is_level).await
 }
 
-/// Waits until venues that were just made are in the database, where the grid writes to one: in a real sale
-/// they are long before it begins.
+/// Waits until newly created events are in the database, if the grid writes to one. Real events are there long before their on-sale
+/// begins.
 pub(crate) async fn await_venues_written(api: &Api) -> anyhow::Result<()> {
     let cluster = ClusterView::fetch(api).await?;
     let mut writers = cluster.pumps().flat_map(|pump| &pump.writers).peekable();
@@ -35,12 +35,12 @@ pub(crate) async fn await_venues_written(api: &Api) -> anyhow::Result<()> {
     await_level(api, VENUES_WAIT).await
 }
 
-/// Waits until every partition has a writer that writes, however far it is behind.
+/// Waits until every partition has a running writer, regardless of its lag.
 pub(super) async fn await_running(api: &Api, patience: Duration) -> anyhow::Result<()> {
     await_writers(api, patience, "run", 1, |writers| writers.all_run).await
 }
 
-/// Waits until so many looks running find what is wanted.
+/// Waits until `is_so` holds in `looks_wanted` consecutive polls.
 async fn await_writers(
     api: &Api,
     patience: Duration,
@@ -69,7 +69,7 @@ async fn await_writers(
     }
 }
 
-/// Lags over a time, in milliseconds.
+/// Percentiles of the pump's lag, in milliseconds.
 #[derive(Clone, Debug, Default, Serialize)]
 pub(super) struct Lags {
     samples: usize,

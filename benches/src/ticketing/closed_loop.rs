@@ -27,20 +27,19 @@ use crate::ticketing::venue::{EventView, create};
 
 /// Copies that are ready before they are needed.
 const COPIES_AHEAD: u64 = 3;
-/// Holds a second for which there are copies when the clock starts, ...
+/// The hold rate for which copies are created before the measurement starts.
 const HOLDS_FORESEEN_PER_S: f64 = 40_000.0;
-/// ... unless that takes more seats than this.
+/// The most seats that are created before the measurement starts.
 const SEATS_FORESEEN_MAX: f64 = 600_000.0;
 const LOOK_PAUSE: Duration = Duration::from_millis(20);
 
-/// What is known of a seat.
+/// The state of a seat's hold, as the client knows it.
 const OUTCOME_UNKNOWN: u8 = 1;
 const ACKNOWLEDGED: u8 = 2;
 
 /// One copy of the event.
 #[derive(Debug)]
 pub(crate) struct Stage {
-    /// The event.
     pub(crate) event_id: Uuid,
     seats: Vec<AtomicU8>,
 }
@@ -75,7 +74,7 @@ struct Rush {
 }
 
 impl Rush {
-    /// The next seat: which copy, and its place there.
+    /// The next seat, as the index of its copy and its index in that copy.
     fn take(&self) -> (usize, usize) {
         let number = self.next.fetch_add(1, Ordering::Relaxed);
         let seats = self.labels.len() as u64;
@@ -147,7 +146,7 @@ async fn hold_on(mut session: Session, rush: Arc<Rush>, mut pace: Pace) {
     }
 }
 
-/// Makes copies until the end, always some ahead.
+/// Creates copies until `end`, staying ahead of the buyers.
 async fn make_copies(
     api: &Api,
     rush: &Rush,

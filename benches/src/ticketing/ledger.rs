@@ -1,4 +1,4 @@
-//! What the grid acknowledged, kept by those who were told, for the check afterwards.
+//! The clients' record of acknowledged holds and tickets, for the consistency check.
 
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
@@ -8,21 +8,19 @@ use uuid::Uuid;
 /// A ticket that was acknowledged.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Sold {
-    /// The seat's place in the layout.
+    /// The seat's index in the layout.
     pub(crate) seat: u32,
-    /// The ticket.
     pub(crate) ticket_id: Uuid,
-    /// Who has it.
     pub(crate) buyer: Uuid,
 }
 
 /// The seats of one event, as their buyers know them.
 #[derive(Debug)]
 pub(crate) struct Ledger {
-    /// Who holds or has each seat: a connection's number plus one, or 0.
+    /// Each seat's holder or owner: a connection's number plus one, or 0 for none.
     holders: Vec<AtomicU64>,
     sold: Vec<AtomicBool>,
-    /// How many of them are not known to be sold.
+    /// The number of seats that are not known to be sold.
     unsold: AtomicUsize,
     held_twice: AtomicU64,
     holds: AtomicU64,
@@ -31,16 +29,16 @@ pub(crate) struct Ledger {
     outstanding: Mutex<Vec<u32>>,
 }
 
-/// A ledger that is closed.
+/// The final contents of a [`Ledger`].
 #[derive(Debug, Default)]
 pub(crate) struct Account {
     /// Every acknowledged ticket.
     pub(crate) tickets: Vec<Sold>,
-    /// Seats whose outcome nobody was told.
+    /// Seats whose last request has an unknown outcome.
     pub(crate) unknown: Vec<u32>,
     /// Seats that were held at the end.
     pub(crate) outstanding: Vec<u32>,
-    /// Acknowledged holds of all time.
+    /// The total number of acknowledged holds.
     pub(crate) holds: u64,
     /// Seats that were acknowledged to two people at one time.
     pub(crate) held_twice: u64,
@@ -73,7 +71,7 @@ impl Ledger {
         }
     }
 
-    /// A release is about to be sent: from now on others may have the seats.
+    /// Call before sending a release: from then on, other buyers may get the seats.
     pub(crate) fn begin_release(&self, seats: &[u32]) {
         for seat in seats {
             if let Some(place) = self.holders.get(*seat as usize) {
@@ -109,17 +107,16 @@ impl Ledger {
         self.unsold.load(Ordering::Relaxed) == 0
     }
 
-    /// Nobody was told what became of these.
+    /// Records seats whose last request has an unknown outcome.
     pub(crate) fn unknown(&self, seats: &[u32]) {
         push(&self.unknown, seats.iter().copied());
     }
 
-    /// These are held when the run ends.
+    /// Records seats that are still held when the run ends.
     pub(crate) fn outstanding(&self, seats: &[u32]) {
         push(&self.outstanding, seats.iter().copied());
     }
 
-    /// Closes it.
     pub(crate) fn close(&self) -> Account {
         Account {
             tickets: take(&self.tickets),
@@ -131,7 +128,7 @@ impl Ledger {
     }
 }
 
-/// A poisoned list is one whose writer panicked between two pushes: still a list.
+/// Ignores lock poisoning, since a panic between two pushes leaves the list valid.
 fn push<T>(list: &Mutex<Vec<T>>, entries: impl IntoIterator<Item = T>) {
     list.lock()
         .unwrap_or_else(std::sync::PoisonError::into_inner)

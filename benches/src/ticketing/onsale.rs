@@ -1,8 +1,7 @@
-//! An on-sale as buyers make it: hold, then pay or let go, and the next in line comes.
+//! A realistic on-sale: each buyer holds seats, then pays or releases them, and the next buyer takes over the connection.
 //!
-//! The share of holds that are paid follows the clock, so that the event sells out over the run. Buyers
-//! choose among the seats that they do not know to be sold, as on a seat map; that others hold one
-//! they find out by being refused.
+//! The share of holds that are paid is paced, so that the event sells out over the run. Buyers choose among the seats that they do
+//! not know to be sold, as on a seat map; they learn of other buyers' holds through rejections.
 
 use std::ops::Range;
 use std::sync::Arc;
@@ -28,13 +27,13 @@ use crate::sequence::Sequence;
 use crate::ticketing::ledger::{Account, Ledger, Sold};
 use crate::ticketing::venue::{places, rows};
 
-/// Of a hundred holds, how many let the grid choose.
+/// The share of holds that ask for the best available seats.
 const BEST_AVAILABLE_PERCENT: u64 = 15;
-/// How many seats a buyer wants: one draw of these.
+/// The distribution of the number of seats per hold.
 const QUANTITIES: [u32; 10] = [1, 1, 2, 2, 2, 2, 3, 3, 4, 4];
-/// The part of the run after which the last seat may be sold.
+/// The fraction of the run after which the last seat may be sold.
 const SOLD_OUT_AT: f64 = 0.95;
-/// How often a buyer looks for seats that are not sold before trying any.
+/// The number of random attempts to find adjacent unsold seats, before taking any seat.
 const LOOKS_MAX: u32 = 12;
 
 /// A sale under way.
@@ -77,7 +76,7 @@ impl Sale {
         }
     }
 
-    /// Whether the buyer of so many seats pays, to keep to the pace.
+    /// Whether a buyer may pay for `seats` seats without getting ahead of the pace. If so, they are counted as selling.
     fn takes(&self, seats: u64) -> bool {
         let elapsed = self.start.elapsed().as_secs_f64() / self.tempo.over.as_secs_f64();
         let due = (self.for_sale as f64 * elapsed.min(1.0)) as u64;
@@ -92,7 +91,7 @@ impl Sale {
         self.selling.fetch_sub(seats, Ordering::Relaxed);
     }
 
-    /// Neighbouring seats that are not known to be sold, if a few looks find any.
+    /// Picks adjacent seats that are not known to be sold, falling back to a single seat.
     fn choose(&self, sequence: &mut Sequence, quantity: u32, chosen: &mut Vec<u32>) {
         for _ in 0..LOOKS_MAX {
             chosen.clear();
@@ -108,7 +107,7 @@ impl Sale {
         if self.ledger.is_sold_out() {
             return;
         }
-        // Little is left: any seat will do, if there is one.
+        // Few seats are left, so take any unsold one.
         let seats = self.labels.len() as u64;
         let from = sequence.below(seats);
         let free = (from..seats).chain(0..from).map(|seat| seat as u32);
@@ -119,7 +118,6 @@ impl Sale {
     }
 }
 
-/// A buyer's hold.
 #[derive(Debug)]
 struct ActiveHold {
     hold_id: Uuid,
@@ -183,7 +181,7 @@ impl Buyer {
                         seats,
                     }
                 }
-                // Which seats an unknown hold took is unknown too; it runs out by itself.
+                // The seats of a hold with an unknown outcome are unknown too; the hold will expire.
                 Answer::Refused | Answer::Unknown => return,
             }
         } else {
@@ -233,7 +231,7 @@ impl Buyer {
         {
             Answer::Reply(reply) => {
                 for ticket in reply.tickets {
-                    // A seat that the event does not have shows as one that is missing.
+                    // The check reports a ticket for an unknown seat as missing.
                     let seat = self
                         .sale
                         .places
@@ -255,7 +253,7 @@ impl Buyer {
         }
     }
 
-    /// Pays elsewhere, and does not wait for it: the provider says what came of it.
+    /// Starts a checkout without waiting for the payment, whose outcome the provider reports later.
     async fn check_out(&mut self, due: Instant, held: &ActiveHold, buyers: Option<&Buyers>) {
         let sale = Arc::clone(&self.sale);
         let labels = held.seats.iter();
@@ -280,7 +278,7 @@ impl Buyer {
             .session
             .request::<AnyReply>(Kind::Confirm, request, due);
         match answer.await {
-            // They may be free again at any time.
+            // The payment may fail, so the seats may become free at any time.
             Answer::Reply(_) => {
                 sale.ledger.begin_release(&held.seats);
                 if let Some((buyers, after)) = after {
@@ -314,38 +312,35 @@ impl Buyer {
 /// An event to be sold.
 #[derive(Debug)]
 pub(crate) struct Offer {
-    /// The event.
     pub(crate) event_id: Uuid,
     /// Seats that one buyer may hold and own.
     pub(crate) limit: u32,
-    /// Its seats as they stand.
+    /// The current state of its seats.
     pub(crate) map: SeatMap,
 }
 
 /// How fast seats are paid for.
 #[derive(Clone, Debug)]
 pub(crate) struct Tempo {
-    /// The time in which the seats that are for sale go.
+    /// The time over which the seats are sold.
     pub(crate) over: Duration,
-    /// The part of the house that is for sale; the rest is only held and let go, for ever.
+    /// The fraction of the seats that is sold; the rest are only held and released.
     pub(crate) share: f64,
-    /// Who takes the money.
     pub(crate) till: Till,
 }
 
-/// Who takes the money.
+/// How buyers pay.
 #[derive(Clone, Debug)]
 pub(crate) enum Till {
-    /// The shop, which then confirms the hold.
+    /// The shop takes the payment itself, and confirms the hold.
     Shop,
-    /// A payment provider that the grid asks; with those buyers who do more than pay.
+    /// Through the grid's payment provider, optionally with buyers who do more than pay.
     Provider(Option<Buyers>),
 }
 
-/// Sales under way.
+/// Running on-sales.
 #[derive(Debug)]
 pub(crate) struct Selling {
-    /// Counts.
     pub(crate) recorder: Arc<Recorder>,
     /// When the first request is due.
     pub(crate) start: Instant,
@@ -354,13 +349,13 @@ pub(crate) struct Selling {
 }
 
 impl Selling {
-    /// Connects the buyers, who take turns at the events, and lets them begin.
+    /// Connects the buyers, assigns them to the events round-robin, and starts them.
     pub(crate) async fn open(
         plan: &Plan,
         offers: Vec<Offer>,
         tempo: Tempo,
     ) -> anyhow::Result<Self> {
-        // Opening takes its time, so the recorder that counts begins afterwards.
+        // Connecting takes time, so the real recorder starts afterwards.
         let warm_up = Arc::new(Recorder::new(Instant::now(), plan.duration, 1)?);
         let sessions = plan.connect(&warm_up).await?;
         let start = Instant::now() + START_PAUSE;
@@ -387,12 +382,12 @@ impl Selling {
         })
     }
 
-    /// The buyers, for whoever watches them by itself.
+    /// Takes the buyers' tasks, for a caller that awaits them itself.
     pub(crate) fn take_tasks(&mut self) -> JoinSet<()> {
         std::mem::take(&mut self.tasks)
     }
 
-    /// Waits until every buyer has gone home, which they do once the plan's schedule has ended.
+    /// Waits until all buyers have finished, which they do when the plan's schedule ends.
     pub(crate) async fn ended(&mut self) -> anyhow::Result<()> {
         while let Some(ended) = self.tasks.join_next().await {
             ended.context("a connection's task ended early")?;
@@ -400,7 +395,7 @@ impl Selling {
         Ok(())
     }
 
-    /// What was acknowledged, by event.
+    /// The acknowledged writes, by event.
     pub(crate) fn close(&self) -> Vec<(Uuid, Account)> {
         let sales = self.sales.iter();
         sales
@@ -409,7 +404,7 @@ impl Selling {
     }
 }
 
-/// Sells an event and returns what was acknowledged.
+/// Sells an event, and returns the measurements and the acknowledged writes.
 pub(crate) async fn run(
     output: Output,
     plan: &Plan,

@@ -11,12 +11,12 @@ use uuid::Uuid;
 use crate::api::{Api, Money};
 use crate::seat_map::SeatMap;
 
-/// What one buyer may have in a copy without a limit of its own.
+/// The seat limit per buyer in an "unlimited" copy.
 const UNLIMITED_SEATS: u32 = 1_000_000;
 /// How long a hold lasts in a copy: long enough to be checked afterwards.
 const COPY_HOLD_SECONDS: u64 = 86_400;
 
-/// An event as it is shown.
+/// An event as the API returns it.
 #[derive(Clone, Debug, Deserialize)]
 pub(crate) struct EventView {
     name: String,
@@ -40,13 +40,12 @@ struct Created {
 }
 
 impl EventView {
-    /// Reads an event.
     pub(crate) async fn read(api: &Api, event_id: Uuid) -> anyhow::Result<Self> {
         api.get(&format!("/v1/events/{event_id}")).await
     }
 
-    /// The body that creates this event again. Without a limit, one buyer may have every seat, and
-    /// holds outlast the run.
+    /// The request body that creates a copy of this event. Without `has_limit`, one buyer may take every seat, and holds outlast
+    /// the run.
     pub(crate) fn copy(&self, map: &SeatMap, number: u32, has_limit: bool) -> Value {
         let now = Timestamp::now();
         let sections: Vec<Value> = self
@@ -94,12 +93,12 @@ pub(crate) async fn create(api: &Api, body: &Value) -> anyhow::Result<Uuid> {
     Ok(created.event_id)
 }
 
-/// Where each label stands.
+/// The seat index of each label.
 pub(crate) fn places(labels: &[String]) -> FixedHashMap<String, u32> {
     labels.iter().cloned().zip(0..).collect()
 }
 
-/// Neighbouring labels that differ in the seat only are a row.
+/// Groups consecutive labels that differ only in the seat into rows.
 pub(crate) fn rows(labels: &[String]) -> Vec<Range<u32>> {
     let row_of = |label: &str| label.rsplit_once('-').map(|(row, _)| row.to_owned());
     let mut rows: Vec<Range<u32>> = Vec::new();

@@ -30,37 +30,36 @@ use crate::harness::http_pool::HttpPool;
 use crate::output::Output;
 use crate::sequence::Sequence;
 
-/// People who buy at the same time, at most; the next ones wait for them.
+/// The most concurrent buyers; further admitted users wait.
 const BUYING_MAX: usize = 2_000;
-/// How often the marker is read.
+/// The interval for polling the waiting room's admission marker.
 const LOOK_PAUSE: Duration = Duration::from_millis(200);
 const RETRY_PAUSE: Duration = Duration::from_millis(50);
 const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(5);
-/// How long one request is tried for.
+/// How long one request is retried.
 const PATIENCE: Duration = Duration::from_secs(60);
-/// A run in which nothing happens for so long is given up.
+/// The run fails if no user is admitted for this long.
 const STALL: Duration = Duration::from_secs(120);
 
-/// How to rush.
 #[derive(Debug)]
 pub(crate) struct CrowdPlan {
-    /// Where requests go, in turn.
+    /// The gateways, used round-robin.
     pub(crate) gateways: Vec<String>,
-    /// The sale, which has a waiting room.
+    /// The event, which has a waiting room.
     pub(crate) event_id: Uuid,
-    /// People.
+    /// The number of users.
     pub(crate) arrivals: usize,
     /// How long they take to arrive.
     pub(crate) over: Duration,
-    /// HTTP connections, at most so many joins under way.
+    /// The number of HTTP connections, which limits the concurrent joins.
     pub(crate) connections: usize,
-    /// Makes people differ from run to run.
+    /// Makes the user IDs differ between runs.
     pub(crate) seed: u64,
     /// A node to kill meanwhile.
     pub(crate) fault: Option<Arc<Fault>>,
 }
 
-/// A person's place, as they were told.
+/// A user's place in the queue, as the gateway returned it.
 #[derive(Clone, Debug, Deserialize)]
 struct QueuePlace {
     number: u32,
@@ -84,22 +83,20 @@ struct Ticket {
     seat: String,
 }
 
-/// What the run came to.
 #[derive(Debug, Default)]
 pub(crate) struct CrowdFigures {
     /// How long joining took, from its time in the schedule, in microseconds.
     pub(crate) joins_us: Vec<u64>,
     /// How long holding took for those who were admitted, in microseconds.
     pub(crate) holds_us: Vec<u64>,
-    /// Seats that buyers were told they have.
+    /// The seats of the acknowledged tickets.
     seats: Vec<String>,
-    /// People whose request never got an answer.
+    /// Users whose request never got a response.
     pub(crate) unanswered: u64,
-    /// People who were admitted and refused a seat, by the code.
+    /// Admitted users who were rejected, by code.
     pub(crate) refused: BTreeMap<String, u64>,
 }
 
-/// One rush.
 #[derive(Debug)]
 struct Crowd {
     pool: HttpPool,
@@ -108,18 +105,18 @@ struct Crowd {
     holds: String,
     retries: AtomicU64,
     figures: Mutex<CrowdFigures>,
-    /// Who has which number in the room, as far as they were told.
+    /// The users by queue number, as far as their joins have been acknowledged.
     people: Mutex<BTreeMap<u32, Uuid>>,
-    /// Whether everybody has been told.
+    /// Whether all joins have completed.
     is_gathered: AtomicBool,
 }
 
-/// A request that got no good answer.
+/// The reason why a request did not succeed.
 #[derive(Debug)]
 enum NoAnswer {
-    /// The grid said no, with this code.
+    /// The grid rejected it with this code.
     Refused(String),
-    /// Nobody answered for a long time.
+    /// No gateway responded in time.
     Silence,
 }
 
@@ -132,7 +129,7 @@ impl Crowd {
         self.people.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Asks one gateway after the other until one answers for good. `key` makes that safe.
+    /// Tries one gateway after another until the response is final. The idempotency key `key` makes the retries safe.
     async fn request<T: serde::de::DeserializeOwned>(
         &self,
         method: Method,
@@ -192,7 +189,7 @@ impl Crowd {
         }
     }
 
-    /// What an admitted person does: gets the pass, holds the best seat, pays.
+    /// An admitted user gets the pass, holds the best seat, and pays.
     async fn buy(&self, user: Uuid) {
         if let Err(error) = self.try_to_buy(user).await {
             self.figures().note(error);
@@ -237,7 +234,7 @@ fn micros(time: Duration) -> u64 {
     u64::try_from(time.as_micros()).unwrap_or(u64::MAX)
 }
 
-/// A percentile in milliseconds; 0 of nothing.
+/// A percentile in milliseconds; 0 if there are no samples.
 pub(crate) fn percentile_ms(times_us: &mut [u64], percent: usize) -> f64 {
     times_us.sort_unstable();
     let place = (times_us.len() * percent).div_ceil(100).max(1) - 1;
@@ -246,7 +243,7 @@ pub(crate) fn percentile_ms(times_us: &mut [u64], percent: usize) -> f64 {
         .map_or(0.0, |time_us| *time_us as f64 / 1_000.0)
 }
 
-/// Lets them come, buy, and go; then checks.
+/// Runs the arrivals and the purchases, then checks the result.
 pub(crate) async fn run(output: Output, plan: &CrowdPlan, api: &Api) -> anyhow::Result<Value> {
     let crowd = Arc::new(Crowd {
         pool: HttpPool::new(&plan.gateways),
@@ -312,7 +309,7 @@ pub(crate) async fn run(output: Output, plan: &CrowdPlan, api: &Api) -> anyhow::
     }))
 }
 
-/// Everybody joins on schedule. Returns each person's place, by person.
+/// All users join on schedule. Returns their places in the queue, by user index.
 async fn arrive(
     output: Output,
     plan: &CrowdPlan,
@@ -345,7 +342,7 @@ async fn arrive(
     Ok(joined)
 }
 
-/// Lets everybody buy whose turn it is, until the seats are sold or nobody waits. Returns how long it took.
+/// Starts a purchase for each admitted user, until the seats are sold or the queue is empty. Returns the elapsed time.
 async fn serve(api: &Api, event: &str, crowd: &Arc<Crowd>) -> anyhow::Result<Duration> {
     let started = Instant::now();
     let mut drawn: Option<Vec<u32>> = None;
@@ -362,7 +359,7 @@ async fn serve(api: &Api, event: &str, crowd: &Arc<Crowd>) -> anyhow::Result<Dur
         while let Some(drawn) = &drawn
             && next < room.next_rank
         {
-            // Whoever came late is admitted in the order of coming.
+            // Users who arrived after the lottery are admitted in order of arrival.
             let number = drawn.get(next as usize).copied().unwrap_or(next);
             let user = crowd.people().get(&number).copied();
             if let Some(user) = user {
@@ -373,7 +370,7 @@ async fn serve(api: &Api, event: &str, crowd: &Arc<Crowd>) -> anyhow::Result<Dur
                     drop(permit);
                 });
             } else if !is_gathered {
-                // They are about to be told their number.
+                // The response to this user's join has not arrived yet.
                 break;
             }
             next += 1;
@@ -392,7 +389,7 @@ async fn serve(api: &Api, event: &str, crowd: &Arc<Crowd>) -> anyhow::Result<Dur
     }
 }
 
-/// The numbers of the early ones in the order that was drawn.
+/// The queue numbers of the lottery's participants, in the order that was drawn.
 async fn drawn_order(api: &Api, event: &str, room: &Room) -> anyhow::Result<Vec<u32>> {
     let mut numbers = vec![0; room.early as usize];
     for row in draw::read_order(api, event).await? {
@@ -403,7 +400,7 @@ async fn drawn_order(api: &Api, event: &str, room: &Room) -> anyhow::Result<Vec<
     Ok(numbers)
 }
 
-/// Counts what must not be: each is 0 when all is well.
+/// Counts the violations of each kind; all are 0 in a correct run.
 async fn check(
     api: &Api,
     event: &str,

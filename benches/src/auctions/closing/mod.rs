@@ -37,7 +37,7 @@ use model::{EXTENSION_MS, GOES_ON_MS, judge};
 
 /// From adding a lot to its planned end.
 const LOT_TIME: Duration = Duration::from_secs(2);
-/// A lot is bid for so long after its planned end: into the last seconds of its going on.
+/// Bidding continues this long after a lot's planned end, into the last seconds of its outage extension.
 const BIDDING_ON: Duration = Duration::from_millis(GOES_ON_MS as u64 + 3_000);
 /// How long the lots may take to end after the last kill.
 const END_WAIT: Duration = Duration::from_secs(180);
@@ -52,7 +52,7 @@ const EXAMPLES_MAX: usize = 10;
 pub(crate) struct ClosingPlan {
     pub(crate) kills: u32,
     pub(crate) bidders: u32,
-    /// Whether lots that go on after the last kill are withdrawn, not waited for.
+    /// Whether lots that are still open after the last kill are withdrawn instead of awaited.
     pub(crate) is_hurried: bool,
 }
 
@@ -61,7 +61,7 @@ pub(crate) struct ClosingPlan {
 pub(crate) struct Closed {
     pub(crate) ok: bool,
     sale_id: Uuid,
-    /// Of each kill: how long before its lot's end, as that stood then.
+    /// For each kill, the time left until its lot's end as scheduled at that moment.
     kills_before_end_ms: Vec<i64>,
     kills_in_last_second: usize,
     accepted_bids: usize,
@@ -75,11 +75,11 @@ pub(crate) struct Closed {
     deposits_held: usize,
     /// Whether `grid verify` passed.
     verified: bool,
-    /// The first few.
+    /// The first few violations.
     wrong: Vec<String>,
 }
 
-/// Adds a lot and has it bid for until so long after its planned end. Returns its number and that end.
+/// Adds a lot that gets bids until `on` after its planned end. Returns its number and that end.
 async fn add_lot(
     sale: &mut Sale<'_>,
     floor: &Floor,
@@ -136,7 +136,7 @@ fn check_bidder(person: &Person, paid: &Paid, expected: &Expected) -> Vec<String
     wrong
 }
 
-/// Returns each kill's lot, and its time in ms since 1970.
+/// Performs the kills. Returns each kill's lot, and its time in ms since the Unix epoch.
 async fn strike(
     (context, api): (&Context, &Api),
     plan: ClosingPlan,
@@ -151,7 +151,7 @@ async fn strike(
     let mut kills = Vec::new();
     for _ in 0..plan.kills {
         let (lot, end) = add_lot(sale, floor, BIDDING_ON).await?;
-        // Leaders are handed back to a node that has returned, so it is asked as late as can be.
+        // Leadership returns to a restarted node, so the leader is looked up as late as possible.
         let before = Duration::from_millis(300 + random.below(700));
         tokio::time::sleep_until((end - before).into()).await;
         let leader = leader_of(api, partitions, sale.id).await?;

@@ -8,15 +8,15 @@ use crate::auctions::lots::STEP_MINOR;
 
 /// A lot ends no sooner than this after its last bid, in ms. While bids come it is therefore always in its last second.
 pub(super) const EXTENSION_MS: i64 = 1_000;
-/// So long before its end a lot is looked at, as far as that is ahead when the end is set, in ms.
+/// The grid checks a lot at these times before its end, in ms. Checks that are already past when the end is set are skipped.
 const LOOKS_MS: [i64; 3] = [1_000, 500, 0];
-/// From noting a kill's time until the node is surely dead, in ms.
+/// The longest time from recording a kill until the node is dead, in ms.
 const DYING_MS: i64 = 50;
-/// After a look that comes later than this, in ms ...
+/// A check that is delayed by more than this, in ms, indicates an outage.
 const LATE_MS: i64 = 500;
-/// ... the lot goes on for so long, in ms ...
+/// After such an outage, the lot is extended by this long, in ms.
 pub(super) const GOES_ON_MS: i64 = 30_000;
-/// ... at most so often.
+/// The most outage extensions of one lot.
 const LATE_MAX: u32 = 10;
 
 /// A bid that the gateway confirmed to its bidder.
@@ -71,7 +71,7 @@ pub(super) struct Verdict {
     pub(super) wrong: Vec<String>,
 }
 
-/// Goes through all steps of a sale whose leader was killed at these times.
+/// Checks all steps of a sale whose leader was killed at the times in `kills`.
 pub(super) fn judge(steps: &[Step], accepted: &[Accepted], kills: &[i64]) -> Verdict {
     let mut judged = Verdict::default();
     let mut left: BTreeMap<u64, Accepted> = accepted.iter().map(|bid| (bid.step, *bid)).collect();

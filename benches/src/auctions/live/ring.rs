@@ -129,7 +129,6 @@ impl OnlineBidder {
     }
 }
 
-/// See the module's documentation.
 pub(super) struct Ring {
     clerk: Clerk,
     /// The next to bid comes first.

@@ -9,7 +9,6 @@ const SWITCHING: &str = "HTTP/1.1 101 ";
 /// The buffer limit for an incomplete message. A gateway never sends a larger one.
 const REST_BYTES_MAX: usize = 1 << 20;
 
-/// One message.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum WatcherMessage<'a> {
     /// A snapshot, or the confirmation that a subscription was resumed.

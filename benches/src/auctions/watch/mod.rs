@@ -223,10 +223,9 @@ impl Room {
     }
 }
 
-/// Measures and reports.
 pub(crate) async fn run(output: Output, plan: &WatchPlan, api: &Api) -> anyhow::Result<Watched> {
     let mut room = Room::open(output, plan, api).await?;
-    // The first event finds caches cold and the audience not listed yet.
+    // Warm-up: the first event meets cold caches, and the subscriber list is not built yet.
     room.publisher.publish_now().await?;
     arrived(&mut room.crew, room.connected as u64, LOOK_PAUSE).await?;
 

@@ -18,7 +18,6 @@ use crate::harness::wire::decimal;
 const OPEN_HOURS: i64 = 24;
 const ANSWER_WAIT: Duration = Duration::from_secs(10);
 
-/// See the module's documentation.
 #[derive(Debug)]
 pub(super) struct Publisher {
     auction: Uuid,

@@ -178,7 +178,6 @@ async fn auction_round(
     Ok(())
 }
 
-/// Measures.
 pub(crate) async fn run(
     output: Output,
     (plan, turns): (&WatchPlan, Turns),
@@ -204,7 +203,7 @@ pub(crate) async fn run(
     };
     let mut room = Room::open(output, plan, api).await?;
     let mut auction = side(room.connected);
-    // The first message finds caches cold; the sale's is that of its added lots.
+    // Warm up the caches. For the sale, the messages about its added lots do that.
     room.publisher.publish_now().await?;
     auction.catch_up(&mut room.crew, 1).await?;
 

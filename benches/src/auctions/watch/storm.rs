@@ -37,7 +37,6 @@ pub(crate) struct Stormed {
     pub(crate) ok: bool,
 }
 
-/// Measures and reports.
 pub(crate) async fn run(output: Output, plan: &WatchPlan, api: &Api) -> anyhow::Result<Stormed> {
     let mut room = Room::open(output, plan, api).await?;
     let before = resumes(&plan.gateways).await?;

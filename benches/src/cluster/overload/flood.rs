@@ -1,4 +1,4 @@
-//! One connection that asks for what the schedule wants as long as it has a free seat to ask for.
+//! One connection of the overload test. It sends the scheduled requests as long as it has a seat without a request in flight.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -12,37 +12,37 @@ use super::meter::Meter;
 use crate::harness::session::Target;
 use crate::harness::wire::HoldReply;
 
-/// Requests that are due are sent together this often, so that thousands of connections cost little.
+/// Due requests are sent in batches at this interval, so that thousands of connections cost little CPU.
 const TICK: Duration = Duration::from_millis(20);
-/// Requests under way on a connection in the closed loop.
+/// Requests in flight per connection in the closed loop.
 const CLOSED_IN_FLIGHT: usize = 2;
-/// The pause before an unanswered request is sent again, and before connecting again.
+/// The pause before a retry or a reconnect.
 const RETRY_PAUSE: Duration = Duration::from_millis(100);
-/// The longest pause that a gateway is obeyed in.
+/// The cap on the retry delay that a gateway requests.
 const RETRY_AFTER_MAX: Duration = Duration::from_secs(5);
-/// How long the last answers of a phase are awaited.
+/// How long to wait for the last responses of a phase.
 const DRAIN_WAIT: Duration = Duration::from_secs(10);
 
-/// When to ask.
+/// The request schedule of one phase.
 #[derive(Clone, Debug)]
 pub(super) struct Schedule {
     pub(super) start: Instant,
     pub(super) end: Instant,
-    /// Of this connection; `None` for the closed loop.
+    /// This connection's rate; `None` for the closed loop.
     pub(super) rate_per_s: Option<f64>,
     pub(super) meter: Arc<Meter>,
 }
 
-/// A seat that this connection holds and lets go in turns.
+/// A seat that this connection alternately holds and releases.
 #[derive(Debug)]
 struct Seat {
     label: String,
     hold: Option<Uuid>,
-    /// The request under way, with the time when it was due. Kept to be sent again.
+    /// The request in flight, kept for retries, and its scheduled time.
     in_flight: Option<(Utf8Bytes, Instant)>,
 }
 
-/// A connection with its seats. A request's id says which seat it is about.
+/// A connection with its seats. A request's ID encodes its seat.
 #[derive(Debug)]
 pub(super) struct Flood {
     target: Arc<Target>,
@@ -51,9 +51,9 @@ pub(super) struct Flood {
     user: Uuid,
     event_id: Uuid,
     seats: Vec<Seat>,
-    /// Seats that can be asked for.
+    /// Seats that are available for a new request.
     free: VecDeque<usize>,
-    /// Seats that wait, and until when.
+    /// Seats that are backing off, each with the end of its delay.
     resting: Vec<(Instant, usize)>,
     socket: Option<Socket>,
     next_number: u64,
@@ -102,11 +102,11 @@ impl Flood {
             .count()
     }
 
-    /// Follows the schedule to its end, waits for the last answers, and gives itself back.
+    /// Runs the schedule, waits for the last responses, and returns the connection for the next phase.
     pub(super) async fn run(mut self, schedule: Schedule) -> Self {
         tokio::time::sleep_until(schedule.start.into()).await;
         let mut issued = 0;
-        // Connections take turns within one interval of the schedule.
+        // Stagger the connections within one interval of the schedule.
         let turn = self.number as f64 * 0.618_034 % 1.0;
         loop {
             let now = Instant::now();
@@ -169,7 +169,7 @@ impl Flood {
         }
     }
 
-    /// Lets go of what has rested; what was asked and not answered is asked again.
+    /// Frees the seats whose backoff has ended, or retries their unanswered requests.
     async fn wake(&mut self, now: Instant) -> Result<(), SocketError> {
         let rested: Vec<usize> = self
             .resting
@@ -195,7 +195,7 @@ impl Flood {
         }
     }
 
-    /// Asks for up to so many free seats; returns for how many.
+    /// Sends requests for up to `wanted` free seats; returns how many were sent.
     async fn request(&mut self, wanted: u64, now: Instant) -> Result<u64, SocketError> {
         let mut sent = 0;
         while sent < wanted {
@@ -278,7 +278,7 @@ impl Flood {
         });
         let now = Instant::now();
         if is_rejection {
-            // Nothing was done, so the next customer's turn is a new request.
+            // The request was not executed, so the seat's next use is a new request.
             seat.in_flight = None;
             let wait = retry_after.unwrap_or(RETRY_PAUSE).min(RETRY_AFTER_MAX);
             match self.is_impatient {
@@ -288,8 +288,8 @@ impl Flood {
         } else if code.is_retryable() {
             self.resting.push((now + RETRY_PAUSE, place));
         } else {
-            // What is held is not known; the seat is left alone, except that a hold that is gone may be
-            // taken anew.
+            // The seat's state is unknown, so stop using it. After a failed release the hold is gone, and the seat can be held
+            // again.
             seat.in_flight = None;
             if seat.hold.take().is_some() {
                 self.free.push_back(place);
@@ -297,7 +297,7 @@ impl Flood {
         }
     }
 
-    /// After a lost connection: another gateway, and everything that was not answered once more.
+    /// Switches to the next gateway after a lost connection, and schedules a retry of all unanswered requests.
     async fn come_back(&mut self) {
         self.socket = None;
         self.gateway += 1;

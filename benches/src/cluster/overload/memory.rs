@@ -5,7 +5,7 @@ use crate::harness::usage::Usage;
 use crate::rolling::process;
 use crate::view::NodeId;
 
-/// The processes that are looked at.
+/// The node processes whose memory is sampled.
 #[derive(Debug)]
 pub(super) struct Memory {
     data_dir: DataDir,
@@ -13,7 +13,7 @@ pub(super) struct Memory {
 }
 
 impl Memory {
-    /// The nodes of the grid in a data directory; none where there is no such grid.
+    /// Watches the nodes of the grid in a data directory; none if the directory has no grid.
     pub(super) fn new(data_dir: &DataDir) -> Self {
         let grid = data_dir.read().ok().flatten();
         let nodes = grid.iter().flat_map(|grid| &grid.nodes);
@@ -23,7 +23,7 @@ impl Memory {
         }
     }
 
-    /// Raises each node's figure, in MiB, to what it uses now.
+    /// Updates each node's peak memory, in MiB, with its current usage.
     pub(super) fn note_most(&self, most: &mut Vec<(NodeId, u64)>) {
         for node in &self.nodes {
             let usage = process(&self.data_dir, *node).and_then(Usage::read);

@@ -1,4 +1,4 @@
-//! What is counted in one phase, second by second.
+//! The per-second counters of one phase.
 
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
@@ -6,31 +6,29 @@ use std::time::Duration;
 use hdrhistogram::Histogram;
 use serde::Serialize;
 
-/// The longest latency told apart from longer ones, in µs.
+/// Longer latencies are recorded as this value, in µs.
 const LATENCY_US_MAX: u64 = 60_000_000;
 const SIGNIFICANT_DIGITS: u8 = 3;
 
-/// One second; answers count when they come, requests when they are due.
+/// The counters of one second. Responses count when they arrive, and requests when they are due.
 #[derive(Clone, Debug, Default, Serialize)]
 pub(super) struct Second {
-    /// Requests that were sent.
     pub(super) sent: u64,
     /// Requests that were due and for which no seat was free.
     pub(super) unsent: u64,
-    /// Requests that were carried out.
+    /// Requests that succeeded.
     pub(super) ok: u64,
-    /// Requests that were refused with `overloaded`.
+    /// Requests that were rejected with `overloaded`.
     pub(super) refused: u64,
     /// Requests that failed otherwise, broken connections included.
     pub(super) errors: u64,
-    /// Requests that were answered at all.
+    /// Requests that received a response.
     pub(super) decided: u64,
-    /// Their latencies together.
+    /// The sum of their latencies.
     pub(super) latency_us: u64,
 }
 
 impl Second {
-    /// Of answered requests.
     pub(super) fn mean_ms(&self) -> f64 {
         self.latency_us as f64 / 1e3 / self.decided.max(1) as f64
     }
@@ -42,11 +40,10 @@ struct PhaseCounts {
     done: Histogram<u64>,
 }
 
-/// Counts one phase. The generator has one thread as a rule, so one lock is never waited for long.
+/// Counts one phase. The generator usually has one thread, so a single lock sees little contention.
 #[derive(Debug)]
 pub(super) struct Meter(Mutex<PhaseCounts>);
 
-/// What a phase came to.
 #[derive(Clone, Debug, Default, Serialize)]
 pub(super) struct PhaseFigures {
     pub(super) sent_per_s: f64,
@@ -54,7 +51,7 @@ pub(super) struct PhaseFigures {
     pub(super) refused_per_s: f64,
     pub(super) unsent_per_s: f64,
     pub(super) errors: u64,
-    /// Of requests that were carried out, as all that follow.
+    /// This and the following latencies cover successful requests only.
     pub(super) mean_ms: f64,
     pub(super) p50_ms: f64,
     pub(super) p99_ms: f64,
@@ -70,8 +67,7 @@ impl Meter {
         })))
     }
 
-    /// Counts something that happened so long after the phase's start. What comes later than the phase's
-    /// end is of no phase.
+    /// Updates the counters of the second that is `after` the phase's start. Times past the phase's end are ignored.
     pub(super) fn count(&self, after: Duration, count: impl FnOnce(&mut Second)) {
         let mut counted = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some(second) = counted.seconds.get_mut(after.as_secs() as usize) {
@@ -79,7 +75,7 @@ impl Meter {
         }
     }
 
-    /// Counts a request that was carried out.
+    /// Counts a successful request.
     pub(super) fn done(&self, after: Duration, latency: Duration) {
         let latency_us = (latency.as_micros() as u64).max(1);
         self.count(after, |second| {
@@ -91,13 +87,11 @@ impl Meter {
         counted.done.saturating_record(latency_us);
     }
 
-    /// Every second.
     pub(super) fn seconds(&self) -> Vec<Second> {
         let counted = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         counted.seconds.clone()
     }
 
-    /// The whole phase.
     pub(super) fn figures(&self) -> PhaseFigures {
         let counted = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let sum = |of: fn(&Second) -> u64| counted.seconds.iter().map(of).sum::<u64>();

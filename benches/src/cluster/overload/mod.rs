@@ -38,66 +38,63 @@ use flood::{Flood, Schedule};
 use memory::Memory;
 use meter::{Meter, PhaseFigures, Second};
 
-/// The least part of the peak that must still be done under overload.
+/// The minimum goodput under overload, as a fraction of the peak.
 const GOODPUT_RATIO_MIN: f64 = 0.8;
-/// The time in which everything is as before afterwards, at most, in seconds.
+/// The longest acceptable recovery time after the overload, in seconds.
 const RECOVERY_S_MAX: usize = 5;
-/// The least part of the base rate that counts as normal.
+/// The lowest goodput that counts as normal, as a fraction of the base rate.
 const NORMAL_GOODPUT_RATIO: f64 = 0.9;
-/// A second's mean latency is normal up to so many times the mean of all before...
+/// A second's mean latency is normal up to this multiple of the mean before the overload.
 const NORMAL_LATENCY_FACTOR: f64 = 2.0;
-/// ... or this much more, in ms.
+/// It is also normal up to this many ms above that mean.
 const NORMAL_LATENCY_EXTRA_MS: f64 = 20.0;
 
-/// What to do.
 #[derive(Clone, Debug)]
 pub(crate) struct OverloadPlan {
     /// The gateways' addresses.
     pub(crate) gateways: Vec<String>,
     /// Connections, spread over the gateways.
     pub(crate) connections: usize,
-    /// Requests under way on one connection, at most.
+    /// The most requests in flight per connection.
     pub(crate) in_flight_max: usize,
-    /// Copies of the event, in different partitions where it can be helped.
+    /// The number of copies of the event, in different partitions if possible.
     pub(crate) events: usize,
-    /// How many times the peak is asked for.
+    /// The offered load during the overload, as a multiple of the peak.
     pub(crate) factor: f64,
-    /// The part of the peak that is asked for before and afterwards.
+    /// The load before and after the overload, as a fraction of the peak.
     pub(crate) base: f64,
     /// How long the overload lasts.
     pub(crate) overload: Duration,
     /// How long each of the other phases lasts.
     pub(crate) calm: Duration,
-    /// Clients that are told to wait do not.
+    /// Whether clients ignore the retry delay that the grid requests.
     pub(crate) impatient: bool,
-    /// Makes people differ from run to run.
+    /// Makes the user IDs differ between runs.
     pub(crate) seed: u64,
 }
 
-/// One phase.
 #[derive(Debug, Serialize)]
 struct Phase {
     name: &'static str,
-    /// Requests a second that the schedule wanted; absent in the closed loop.
+    /// The scheduled request rate; absent in the closed loop.
     wanted_per_s: Option<f64>,
     figures: PhaseFigures,
     /// The most memory that each node used, in MiB; empty without the grid's data directory.
     rss_mib: Vec<(u64, u64)>,
-    /// How busy this machine's processors were, whoever used them.
+    /// The CPU utilisation of the whole machine, including other processes.
     busy_percent: Option<f64>,
     seconds: Vec<Second>,
 }
 
-/// What came of it.
 #[derive(Debug, Serialize)]
 pub(crate) struct OverloadReport {
-    /// Whether all is as it should be.
+    /// Whether the run met its criteria.
     pub(crate) ok: bool,
     machine: Machine,
     phases: Vec<Phase>,
-    /// The goodput under overload as a part of the peak.
+    /// The goodput under overload, as a fraction of the peak.
     goodput_ratio: f64,
-    /// Seconds after the overload until everything was as before; absent if it never was.
+    /// Seconds from the end of the overload to recovery; absent if the grid did not recover.
     recovered_in_s: Option<usize>,
 }
 
@@ -144,7 +141,7 @@ async fn open(
         })
 }
 
-/// Runs one phase over all connections and gives them back.
+/// Runs one phase on all connections, and returns them for reuse.
 async fn phase(
     output: Output,
     floods: Vec<Flood>,
@@ -227,9 +224,8 @@ pub(crate) async fn run(
     })
 }
 
-/// The second from which on everything was as before the overload. One odd second between normal ones is no
-/// sign of it: a busy machine has such seconds before an overload as well, and where every one counted, a run without
-/// any overload would fail as often.
+/// The first second from which goodput and latency are back to normal. Isolated outliers are ignored: a busy machine has them
+/// before an overload too, so counting them would fail runs without any overload just as often.
 fn recovered_in_s(before: &Phase, after: &Phase) -> Option<usize> {
     let goodput = before.figures.goodput_per_s * NORMAL_GOODPUT_RATIO;
     let usual_ms = before.figures.mean_ms;
@@ -247,7 +243,6 @@ fn recovered_in_s(before: &Phase, after: &Phase) -> Option<usize> {
 }
 
 impl OverloadReport {
-    /// Prints everything.
     pub(crate) fn print(&self, output: Output) -> anyhow::Result<()> {
         output.result(&json!(self), || self.text())
     }

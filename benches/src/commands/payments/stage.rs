@@ -1,4 +1,4 @@
-//! What is played: a sale with whatever goes wrong meanwhile, and what follows.
+//! The steps of `grid load payments`: an on-sale with injected faults, then settlement and cancellation.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -26,23 +26,23 @@ use crate::seat_map::SeatMap;
 use crate::ticketing::onsale::{Offer, Selling, Tempo, Till};
 use crate::ticketing::venue::{EventView, create};
 
-/// How long seats are held, in seconds; whoever begins to pay has `PAYING_S` more.
+/// The duration of a hold, in seconds. A checkout extends it by `PAYING_S`.
 pub(super) const HOLD_S: u64 = 60;
 pub(super) const PAYING_S: u64 = 300;
-/// So much later than the last moment is late.
+/// How long after the deadline a late payment arrives.
 pub(super) const LATE_S: u64 = 10;
-/// How soon most people have paid.
+/// The time that most buyers take to pay.
 const PAYS_AFTER_MS: u64 = 300;
-/// How long banks take, and after how long somebody thinks of sending money back.
+/// The duration of bank operations, and the delay before an external refund or a dispute.
 const BANK_MS: u64 = 4_000;
-/// Of the seats that are for sale, more are paid for than there are: some payments fail.
+/// Checkouts per seat on sale. Above 1, because some payments fail.
 const DEMAND: f64 = 1.2;
-/// So much of the rate is asked for again by those who come when seats are free again.
+/// The request rate of the second wave, which buys the expired holds' seats, as a fraction of `--rate`.
 const SECOND_WAVE: f64 = 0.2;
 /// How long refunds of a cancelled event may take.
 const REFUNDS_TIMEOUT: Duration = Duration::from_secs(1_200);
 
-/// What all of it needs.
+/// The context that all steps share.
 pub(super) struct Stage<'a> {
     pub(super) context: &'a Context,
     pub(super) api: &'a Api,
@@ -63,7 +63,7 @@ impl Stage<'_> {
         }
     }
 
-    /// Has the provider do by itself, and wrong, what was ordered, and be away for so long.
+    /// Configures the sandbox's automatic payments and faults, and starts an outage of length `away`.
     pub(super) async fn misbehave(&self, away: Duration) -> anyhow::Result<()> {
         let late = self.args.late;
         self.provider.behave(&self.misbehaviour(away, late)).await
@@ -75,7 +75,7 @@ impl Stage<'_> {
         let gateway = gateway.filter(|_| args.webhooks == Switch::On);
         let webhooks =
             gateway.map(|gateway| json!({"url": format!("{gateway}/v1/payment-news/sandbox")}));
-        // What the grid hears of by news alone would be found by its daily look.
+        // Without webhooks, the grid would only detect these cases in its daily reconciliation.
         let with_webhooks = |percent: u8| if webhooks.is_some() { percent } else { 0 };
         let people_choose = args.at_once.is_some();
         json!({
@@ -129,8 +129,7 @@ impl Stage<'_> {
         })
     }
 
-    /// Waits until seats that were not paid for in time are free again, and sells them to others: whoever pays now is too
-    /// late.
+    /// Waits until the unpaid holds have expired, and sells their seats to other buyers, so that the late payments find them taken.
     pub(super) async fn sell_again(&self, event_id: Uuid, free_at: Instant) -> anyhow::Result<()> {
         let left = free_at.saturating_duration_since(Instant::now());
         let bar = self
@@ -160,7 +159,7 @@ impl Stage<'_> {
             .await
     }
 
-    /// Sells a copy of the event, with whatever goes wrong meanwhile.
+    /// Sells a copy of the event, with the configured faults.
     pub(super) async fn sell(&self, offer: Offer) -> anyhow::Result<(Run, Vec<Killed>, Served)> {
         let (buyers, serving) = Buyers::serve(self.api, offer.event_id, self.habits());
         let selling = self.sell_to(offer, buyers);
@@ -248,7 +247,7 @@ impl Stage<'_> {
         let began = Instant::now();
         let cancel = json!({"event_id": event_id, "reason": "The singer has a cold."});
         let _: Value = self.api.post("/v1/sales/cancel", &cancel, None).await?;
-        // Looking at the orders costs the sale too, so it is done seldom.
+        // Listing the orders slows down the other on-sale, so poll rarely.
         while began.elapsed() < REFUNDS_TIMEOUT {
             tokio::time::sleep(Duration::from_secs(5)).await;
             let all: Vec<Order> = orders(self.api, event_id).await?;

@@ -1,4 +1,4 @@
-//! The hall that is sold, what the organiser does to it, and what a page reads in its layout.
+//! The hall on sale, the organiser's edits to it, and the layout as a page reads it.
 
 use jiff::{SignedDuration, Timestamp};
 use serde::{Deserialize, Serialize};
@@ -9,9 +9,9 @@ use crate::api::Money;
 use crate::auctions::lots::euros;
 use crate::harness::wire::decimal;
 
-/// Where every second shopper picks seats by their labels ...
+/// The section in which every second shopper picks seats by label.
 const STALLS: &str = "Stalls";
-/// ... and where the others take the best available. All its seats have one price at a time.
+/// The section in which the other shoppers take the best available seats. All its seats have the same price.
 pub(super) const BALCONY: &str = "Balcony";
 /// The most seats that a shopper wants.
 pub(super) const PARTY_MAX: u32 = 4;
@@ -19,14 +19,14 @@ const PARTIES_IN_ROW: u32 = 10;
 const SEATS_IN_ROW: u32 = PARTY_MAX * PARTIES_IN_ROW;
 const STALLS_MINOR: u64 = 50_00;
 const BALCONY_MINOR: u64 = 30_00;
-/// Prices only rise, so that no price that was shown comes back.
+/// Prices only rise, so that a price that was shown never recurs.
 const RISE_MINOR: u64 = 1_25;
 /// Longer than any run.
 const HOLD_SECONDS: u32 = 3_600;
-/// After so many edits the same kinds come again.
+/// The length of the cycle of edits.
 const KINDS: u32 = 6;
 
-/// The seats of the stalls that this shopper has an eye on, and nobody else.
+/// The row and seats in the stalls that this shopper picks. No other shopper picks them.
 pub(super) fn picked(shopper: u32, quantity: u32) -> (String, Vec<String>) {
     let party = shopper / 2;
     let first = party % PARTIES_IN_ROW * PARTY_MAX + 1;
@@ -34,7 +34,7 @@ pub(super) fn picked(shopper: u32, quantity: u32) -> (String, Vec<String>) {
     ((party / PARTIES_IN_ROW + 1).to_string(), seats.collect())
 }
 
-/// The label of such a seat.
+/// The label of a seat in the stalls.
 pub(super) fn label(row: &str, seat: &str) -> String {
     format!("{STALLS}-{row}-{seat}")
 }
@@ -47,7 +47,6 @@ pub(super) struct Hall {
     balcony_minor: u64,
 }
 
-/// One edit.
 #[derive(Debug)]
 pub(super) struct Edit {
     pub(super) what: &'static str,
@@ -60,7 +59,7 @@ fn row(number: u32) -> Value {
 }
 
 impl Hall {
-    /// With room for all of them, also after a row was taken out.
+    /// A hall with room for all shoppers, even after a row is taken out.
     pub(super) fn for_shoppers(shoppers: u32) -> Self {
         Self {
             rows: shoppers.div_ceil(2 * PARTIES_IN_ROW) + 1,
@@ -69,7 +68,7 @@ impl Hall {
         }
     }
 
-    /// The body that creates it.
+    /// The request body that creates the event.
     pub(super) fn event(&self) -> Value {
         let now = Timestamp::now();
         let rows: Vec<Value> = (1..=self.rows).map(row).collect();
@@ -87,7 +86,7 @@ impl Hall {
         })
     }
 
-    /// The edit of that number, from 0. The first makes every seat dearer.
+    /// The edit with this number, counted from 0. The first raises all prices.
     pub(super) fn edit(&mut self, event_id: Uuid, number: u32) -> Edit {
         let round = number / KINDS + 1;
         let of_hall = |what, mut body: Value| {
@@ -106,7 +105,7 @@ impl Hall {
                 let add = json!([{"name": BALCONY, "price": price, "rows": rows}]);
                 of_hall("a row added", json!({"add": add}))
             }
-            // The front of the balcony is sold first, so people are in it.
+            // The front of the balcony sells first, so this row has buyers to move.
             4 => {
                 let out = json!([{"section": BALCONY, "row": round.to_string(), "seat_use": "taken_out"}]);
                 of_hall("a row taken out", json!({"changes": out, "buyers": "move"}))
@@ -124,7 +123,7 @@ impl Hall {
     }
 }
 
-/// What the edits change of a `Show`.
+/// The fields of a `Show` that the edits change.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Deserialize, Serialize)]
 pub(super) struct Edition {
     pub(super) version: u32,
@@ -133,7 +132,6 @@ pub(super) struct Edition {
     pub(super) prices: Vec<Price>,
 }
 
-/// One of an edition's.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Deserialize, Serialize)]
 pub(super) struct Price {
     amount: String,
@@ -173,7 +171,7 @@ impl Layout {
         rows.map(|row| row.seats).sum()
     }
 
-    /// What it says that each of a shopper's seats costs, in cents: in a row of the stalls, or else in the balcony.
+    /// The price of each of a shopper's seats, in cents: in the given row of the stalls, or else in the balcony.
     pub(super) fn price(&self, in_stalls: Option<&str>) -> Option<u64> {
         let name = in_stalls.map_or(BALCONY, |_| STALLS);
         let section = self.sections.iter().find(|section| section.name == name)?;

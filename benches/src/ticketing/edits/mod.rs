@@ -35,26 +35,25 @@ use prices::Books;
 use report::{EditLog, EditsReport};
 use visitors::{PATIENCE, VisitorStats};
 
-/// Visitors in one process, below the 20,000 files that one may have open.
+/// Visitors per process; stays below the limit of 20,000 open files.
 const VISITORS_PER_PROCESS_MAX: u32 = 18_000;
-/// A process answers when its own patience is over, and takes a while to say all.
+/// A worker answers at the latest after its own timeout, and needs time to write its report.
 const ANSWER_WAIT: Duration = PATIENCE.saturating_add(Duration::from_secs(60));
 const LOOK_PAUSE: Duration = Duration::from_millis(100);
 
-/// What to do.
 #[derive(Clone, Debug)]
 pub(crate) struct EditsPlan {
-    /// Where the pages connect, as URLs.
+    /// The URLs of the gateways that the pages connect to.
     pub(crate) gateways: Vec<String>,
     pub(crate) buyers: u32,
-    /// So many of them hold and pay ...
+    /// The number of visitors who hold seats and pay.
     pub(crate) shoppers: u32,
-    /// ... and so many in a hundred of those at the provider.
+    /// The share of shoppers who pay at the provider.
     pub(crate) paying_percent: u8,
     pub(crate) edits: u32,
-    /// Before each edit.
+    /// The pause before each edit.
     pub(crate) pause: Duration,
-    /// How often pages want to hear of seats.
+    /// The rate of seat updates that pages request.
     pub(crate) updates_per_s: Option<f64>,
 }
 
@@ -90,7 +89,7 @@ async fn order_all(crew: &mut [Worker], order: &str) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Waits until everybody has been moved from the seats that were taken out.
+/// Waits until all buyers have been moved from the seats that were taken out.
 async fn await_cleared(api: &Api, event_id: Uuid) -> anyhow::Result<()> {
     #[derive(Deserialize)]
     struct Office {
@@ -105,7 +104,7 @@ async fn await_cleared(api: &Api, event_id: Uuid) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Plays it, and checks.
+/// Runs the workload and checks the result.
 pub(crate) async fn run(
     output: Output,
     api: &Api,

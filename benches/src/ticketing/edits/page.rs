@@ -1,4 +1,4 @@
-//! One open page of an event: its connection, which comes back after a cut, and the layout that it fetches by version.
+//! A simulated event page: a connection that reconnects, and the layout that the page fetches by version.
 
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
@@ -18,21 +18,21 @@ use crate::harness::session::Target;
 
 /// Connections that a process opens at a time.
 const CONNECTING_MAX: usize = 64;
-/// Layouts that it fetches at a time: its files are for the pages' sockets.
+/// The most concurrent layout fetches per process. Its file descriptors are needed for the pages' sockets.
 const FETCHING_MAX: usize = 32;
 const RETRY_PAUSE: Duration = Duration::from_millis(250);
-/// The ids of the subscriptions; requests have those after them.
+/// The subscriptions' IDs; requests use higher ones.
 const SHOW: u64 = 1;
 const SEATS: u64 = 2;
 const OWN: u64 = 3;
 
-/// The machine's clock, which all processes of a run share, in ms since 1970.
+/// The machine's clock, which all processes of a run share, in ms since the Unix epoch.
 pub(super) fn now_ms() -> u64 {
     let since = SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default();
     u64::try_from(since.as_millis()).unwrap_or(u64::MAX)
 }
 
-/// What all pages of a process share.
+/// The state shared by all pages of a process.
 #[derive(Debug)]
 pub(super) struct Site {
     pub(super) event_id: Uuid,
@@ -73,15 +73,15 @@ impl Site {
 pub(super) struct Drawn {
     pub(super) version: u32,
     pub(super) seats: usize,
-    /// What it says that each of the seats costs which its visitor has an eye on, in cents.
+    /// The price of each seat that the visitor wants, in cents.
     pub(super) price: Option<u64>,
-    /// Each version that came, and when.
+    /// Each version received, with its arrival time.
     pub(super) came: Vec<(u32, u64)>,
-    /// Answers that were older than was asked for.
+    /// Responses with an older version than requested.
     pub(super) stale: u64,
 }
 
-/// Fetches the layout whenever a newer one is wanted, beside the page's listening.
+/// A background task that fetches the layout whenever the page needs a newer version.
 async fn draw(
     site: Arc<Site>,
     (mut turn, user, row): (usize, Uuid, Option<String>),
@@ -140,17 +140,16 @@ struct OwnOrders {
     orders: Vec<Order>,
 }
 
-/// A shopper's, who buys once.
+/// A shopper's only order.
 #[derive(Debug, Deserialize)]
 pub(super) struct Order {
     pub(super) stage: String,
     pub(super) url: Option<String>,
 }
 
-/// A reply's `data`, or a refusal's code.
+/// A reply's `data`, or a rejection's code.
 pub(super) type Answer = Result<Value, String>;
 
-/// See the module.
 pub(super) struct Page {
     pub(super) site: Arc<Site>,
     user: Uuid,
@@ -159,13 +158,13 @@ pub(super) struct Page {
     socket: Option<Socket>,
     last_request_id: u64,
     answer: Option<Answer>,
-    /// The cursor and the epoch from which `show` goes on.
+    /// The cursor and epoch from which the `show` subscription resumes.
     resume: (Option<String>, Option<String>),
     wanted: watch::Sender<u32>,
     pub(super) drawn: watch::Receiver<Drawn>,
-    /// What it began with, then each edit that it was told, with when.
+    /// The initial state and each edit received, with their arrival times.
     pub(super) editions: Vec<(Edition, u64)>,
-    /// How many seats the last snapshot of them had.
+    /// The number of seats in the last seat snapshot.
     pub(super) states: usize,
     pub(super) order: Option<Order>,
     pub(super) seat_messages: u64,
@@ -174,7 +173,7 @@ pub(super) struct Page {
 }
 
 impl Page {
-    /// `row` is that of the stalls which its visitor has an eye on.
+    /// `row` is the row of the stalls that the visitor wants, if any.
     pub(super) fn new(
         site: Arc<Site>,
         (number, user): (usize, Uuid),
@@ -236,7 +235,7 @@ impl Page {
         tokio::time::sleep(RETRY_PAUSE).await;
     }
 
-    /// Goes on by one message, one layout or one attempt to connect. Nothing is lost where it is cancelled.
+    /// Handles one message, one layout or one connection attempt. Cancel safe.
     pub(super) async fn receive(&mut self) {
         let Some(socket) = &mut self.socket else {
             match self.connect().await {
@@ -258,7 +257,7 @@ impl Page {
     }
 
     fn take(&mut self, text: &str) -> anyhow::Result<()> {
-        // Nearly all that comes, and this process shares its machine with the gateways.
+        // Fast path for nearly all messages, since this process shares its machine with the gateways.
         if text.starts_with(r#"{"type":"seats_changed""#) {
             self.seat_messages += 1;
             return Ok(());
@@ -300,14 +299,14 @@ impl Page {
         Ok(())
     }
 
-    /// Listens until it is so.
+    /// Receives messages until `is_so` holds.
     pub(super) async fn until(&mut self, is_so: impl Fn(&Self) -> bool) {
         while !is_so(self) {
             self.receive().await;
         }
     }
 
-    /// Listens until something else has happened.
+    /// Receives messages until `other` completes.
     pub(super) async fn during<T>(&mut self, other: impl Future<Output = T>) -> T {
         tokio::select! {
             done = other => done,
@@ -315,7 +314,7 @@ impl Page {
         }
     }
 
-    /// Asks under one key until there is an answer that does not say to ask again.
+    /// Retries a call with the same idempotency key until it gets a reply or a non-retryable error.
     pub(super) async fn request(&mut self, call: &str, mut data: Value) -> anyhow::Result<Answer> {
         self.last_request_id += 1;
         data["event_id"] = json!(self.site.event_id);

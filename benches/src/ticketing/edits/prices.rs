@@ -1,4 +1,4 @@
-//! Tickets, orders and the provider's payments, held against what each buyer's page showed.
+//! Compares tickets, orders and the provider's payments with the prices that each buyer's page showed.
 
 use std::collections::BTreeMap;
 
@@ -30,12 +30,12 @@ struct OrderTicket {
     moved_from: Option<String>,
 }
 
-/// What the grid and the provider have of an event.
+/// The grid's and the provider's records of an event.
 #[derive(Debug)]
 pub(super) struct Books {
     pub(super) tickets: Vec<Ticket>,
     pub(super) orders: Vec<Order>,
-    /// By their orders.
+    /// Each payment with its order ID.
     pub(super) payments: Vec<(Uuid, Money)>,
 }
 
@@ -59,13 +59,13 @@ impl Books {
         })
     }
 
-    /// Tickets whose seats were taken out, and that have others.
+    /// The number of tickets that were moved because their seats were taken out.
     pub(super) fn moved(&self) -> usize {
         let tickets = self.orders.iter().flat_map(|order| &order.tickets);
         tickets.filter(|ticket| ticket.moved_from.is_some()).count()
     }
 
-    /// All that has another price than its buyer was shown, or is missing.
+    /// Describes each record that is missing, or whose price differs from the one shown to its buyer.
     pub(super) fn differences(&self, purchases: &[Purchase]) -> Vec<String> {
         let of_buyer: BTreeMap<_, _> = purchases.iter().map(|it| (it.buyer, it)).collect();
         let of_hold: BTreeMap<_, _> = purchases.iter().map(|it| (it.hold_id, it)).collect();

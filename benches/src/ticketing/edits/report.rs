@@ -1,4 +1,4 @@
-//! What came of the edits: who had them, how soon, and what was paid.
+//! The report of `grid load edits`: the delivery and latency of the edits, and the prices paid.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -12,21 +12,21 @@ use super::visitors::VisitorStats;
 use crate::harness::machine::Machine;
 use crate::output::{Output, grouped};
 
-/// What is wrong is told so often.
+/// The most violations that are listed.
 const EXAMPLES_MAX: usize = 10;
 
-/// What the organiser did.
+/// The organiser's edits.
 #[derive(Debug)]
 pub(super) struct EditLog {
     pub(super) event_id: Uuid,
     pub(super) arrived_s: f64,
     /// The event before the first edit, and after each.
     pub(super) editions: Vec<Edition>,
-    /// Each edit, and when it was sent, in ms since 1970.
+    /// Each edit, and when it was sent, in ms since the Unix epoch.
     pub(super) edits: Vec<(&'static str, u64)>,
 }
 
-/// From sending an edit until pages had it.
+/// The time from sending an edit until the pages received it.
 #[derive(Debug, Serialize)]
 struct EditLatency {
     pages: usize,
@@ -69,11 +69,10 @@ struct Reach {
     what: &'static str,
     version: u32,
     told: EditLatency,
-    /// Where the hall is another.
+    /// Present if the edit changed the hall.
     layout: Option<EditLatency>,
 }
 
-/// What was seen.
 #[derive(Debug, Serialize)]
 pub(crate) struct EditsReport {
     pub(crate) ok: bool,
@@ -82,21 +81,21 @@ pub(crate) struct EditsReport {
     buyers: u32,
     arrived_s: f64,
     edits: Vec<Reach>,
-    /// Pages that were told each edit once, in order, and nothing else.
+    /// Pages that received each edit once, in order, and nothing else.
     once_in_order: u64,
     seat_messages: u64,
     cuts: BTreeMap<String, u64>,
-    /// How shoppers ended, with how many each.
+    /// The number of shoppers by outcome.
     shoppers: BTreeMap<String, u64>,
     price_changed: u32,
-    /// Shoppers who paid what they had been shown when the list said more.
+    /// Shoppers who paid the price they were shown, although the list price had risen.
     paid_after_a_rise: usize,
     tickets: usize,
     tickets_moved: usize,
     orders: usize,
     payments: usize,
     price_differences: usize,
-    /// The first few.
+    /// The first few violations.
     wrong: Vec<String>,
 }
 

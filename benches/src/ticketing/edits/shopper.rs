@@ -1,4 +1,4 @@
-//! A visitor who buys: looks at the page, thinks, holds for the sum that it showed, thinks again, and pays.
+//! A visitor who buys: reads the price, pauses, holds seats for the total shown, pauses again, and pays.
 
 use std::time::Duration;
 
@@ -15,14 +15,14 @@ use crate::harness::wire::HoldReply;
 use crate::payments::choose;
 use crate::sequence::Sequence;
 
-/// Requests to the payment's pages at a time: the process's files are for the pages' sockets.
+/// The most concurrent requests to payment pages. The process's file descriptors are needed for the pages' sockets.
 const PAYING_AT_A_TIME: usize = 8;
-/// Between looking and holding, and between holding and paying, at most.
+/// The longest pause before holding, and before paying.
 const THINKING_MS_MAX: u64 = 1_500;
-/// Of so many shoppers two are [`ShopperTiming::Early`] and two [`ShopperTiming::Hesitant`], one in each section.
+/// In every group of this many shoppers, two are [`ShopperTiming::Early`] and two [`ShopperTiming::Hesitant`], one per section.
 const WAYS_CYCLE: u32 = 20;
 
-/// The sandbox's pages.
+/// A client for the sandbox's payment pages.
 #[derive(Debug)]
 pub(super) struct Till {
     http: reqwest::Client,
@@ -43,31 +43,31 @@ impl Till {
     }
 }
 
-/// When somebody acts. Two ways meet an edit however quick the machine is.
+/// When a shopper acts. The first two timings overlap with an edit however fast the machine is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum ShopperTiming {
     /// Holds before the first edit, and pays when the page shows another price.
     Early,
-    /// Looks before the first edit, and asks for that sum when the price is another.
+    /// Reads the price before the first edit, and tries to hold at that total after the price has changed.
     Hesitant,
-    /// Comes at some time during the edits.
+    /// Arrives at a random time during the edits.
     Usual,
 }
 
-/// What became of a shopper.
+/// A shopper's outcome.
 #[derive(Clone, Debug, Default, Deserialize, Serialize)]
 pub(super) struct Purchase {
     pub(super) buyer: Uuid,
     pub(super) quantity: u32,
-    /// What their page showed for each seat when they chose, in cents.
+    /// The price per seat that the page showed when the shopper chose, in cents.
     pub(super) shown_minor: u64,
     pub(super) hold_id: Option<Uuid>,
-    /// Whether they went to the provider, and did not confirm.
+    /// Whether the shopper pays at the provider instead of confirming the hold.
     pub(super) is_paying: bool,
     pub(super) prices_changed: u32,
     /// Whether the page showed another price by the time that they paid.
     pub(super) was_repriced: bool,
-    /// `confirmed`, an order's stage, or a refusal's code; nothing while they are not through.
+    /// `confirmed`, an order's stage, or a rejection's code; `None` until the shopper has finished.
     pub(super) end: Option<String>,
 }
 
@@ -77,11 +77,10 @@ impl Purchase {
     }
 }
 
-/// See the module.
 #[derive(Debug)]
 pub(super) struct Shopper {
     way: ShopperTiming,
-    /// A row of the stalls and seats of it; nothing for the best available of the balcony.
+    /// A row of the stalls and seats in it; `None` for the best available seats in the balcony.
     pub(super) picked: Option<(String, Vec<String>)>,
     random: Sequence,
     pub(super) purchase: Purchase,
@@ -113,7 +112,7 @@ impl Shopper {
         }
     }
 
-    /// What they do before the first edit.
+    /// The shopper's actions before the first edit.
     pub(super) async fn arrive(&mut self, page: &mut Page) -> anyhow::Result<()> {
         self.purchase.shown_minor = shown(page)?;
         if self.way == ShopperTiming::Early {
@@ -122,7 +121,7 @@ impl Shopper {
         Ok(())
     }
 
-    /// What they do while edits go on for so long.
+    /// The shopper's actions during the edits, which last for `over`.
     pub(super) async fn shop(
         &mut self,
         page: &mut Page,
@@ -166,7 +165,7 @@ impl Shopper {
         page.until(|page| page.drawn.borrow().price != before).await;
     }
 
-    /// Who is told that the price has changed takes the next one from their own page, not from the refusal.
+    /// Holds the seats. After `price_changed`, it retries with the new price from the page, not from the rejection.
     async fn hold(&mut self, page: &mut Page) -> anyhow::Result<()> {
         let quantity = self.purchase.quantity;
         let mut seat_request = match &self.picked {
@@ -214,11 +213,11 @@ async fn pay(page: &mut Page, till: &Till, hold_id: Uuid) -> anyhow::Result<Stri
         .await;
     if let Some(url) = url(page) {
         let paid = page.during(till.pay(&url)).await;
-        // A payment is closed when its seats are taken out; then the order says so.
+        // A payment is closed when its seats are taken out; the order's stage then shows that.
         if let Err(error) = paid {
             tracing::warn!(%error, "a payment's page took no money");
         }
-        // Without it they hear of it as well, only later.
+        // Errors can be ignored: without the refresh, the update only arrives later.
         let _ = page
             .request("look_again", json!({"order_id": hold_id}))
             .await?;

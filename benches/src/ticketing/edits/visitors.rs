@@ -1,8 +1,8 @@
-//! A process full of visitors of the page, for one may have only some 20,000 files open. It takes orders on standard input
-//! and answers each with a line of JSON:
+//! A worker process with many visitors, needed because a process may only have about 20,000 open files. It reads commands from
+//! standard input, and answers with lines of JSON:
 //!
 //! ```text
-//!   arrive ─► how many see the page      shop ─► nothing: edits begin      report VERSION ─► what they saw, once they have that
+//!   arrive ─► number of loaded pages    shop ─► no answer; edits begin    report VERSION ─► statistics, once pages have it
 //! ```
 
 use std::collections::BTreeMap;
@@ -24,10 +24,10 @@ use super::shopper::{Purchase, Shopper, Till};
 use crate::output::Output;
 use crate::sequence::Sequence;
 
-/// How long everybody may take to see the page, and to be through after the last edit.
+/// How long the visitors may take to load the page, and to finish after the last edit.
 pub(super) const PATIENCE: Duration = Duration::from_secs(240);
 
-/// A process full of visitors
+/// A worker process with many visitors
 #[derive(Debug, Args)]
 pub(crate) struct VisitorsArgs {
     #[arg(long, value_delimiter = ',')]
@@ -52,14 +52,13 @@ pub(crate) struct VisitorsArgs {
     updates_per_s: Option<f64>,
 }
 
-/// What visitors saw.
 #[derive(Debug, Default, Deserialize, Serialize)]
 pub(super) struct VisitorStats {
-    /// What pages were told, one after the other, with how many pages each.
+    /// Each distinct sequence of editions, with the number of pages that received it.
     pub(super) stories: Vec<(Vec<Edition>, u64)>,
-    /// When each version of the event came to a page, in ms since 1970 ...
+    /// The arrival times of each event version at the pages, in ms since the Unix epoch.
     pub(super) told_ms: BTreeMap<u32, Vec<u64>>,
-    /// ... and when a page had each version of the hall, or a later one.
+    /// The times at which the pages had each hall version, or a later one.
     pub(super) drawn_ms: BTreeMap<u32, Vec<u64>>,
     /// Pages that in the end lack the last edit, its hall, or the state of a seat.
     pub(super) behind: u64,
@@ -96,7 +95,7 @@ impl VisitorStats {
         }
     }
 
-    /// Adds what another process's have seen.
+    /// Merges the statistics of another process.
     pub(super) fn add(&mut self, other: Self) {
         self.stories.extend(other.stories);
         for (version, times) in other.told_ms {
@@ -115,11 +114,11 @@ impl VisitorStats {
     }
 }
 
-/// What the visitors of a process wait for, and where they say how far they are.
+/// Synchronises the visitors of a process with the commands from its parent.
 struct Cues {
     till: Till,
     over: Duration,
-    /// Each adds a permit when they see the page, and one when they are through.
+    /// Each visitor adds a permit when its page has loaded, and another when it has finished.
     reached: Semaphore,
     shop: CancellationToken,
     /// The event's last version, once there is one.
@@ -128,7 +127,7 @@ struct Cues {
 }
 
 impl Cues {
-    /// Waits until so many have reached their next stop, but not for ever. Returns how many have.
+    /// Waits until `visitors` have reached their next checkpoint, at most [`PATIENCE`]. Returns how many have.
     async fn await_all(&self, visitors: u32) -> usize {
         let all = tokio::time::timeout(PATIENCE, self.reached.acquire_many(visitors)).await;
         drop(all);
@@ -155,7 +154,7 @@ async fn visit(
     let last = last.await?.unwrap_or_default();
     page.until(|page| page.shows(last)).await;
     cues.reached.add_permits(1);
-    // What comes twice may come late.
+    // Keep listening, because a duplicate may arrive late.
     page.during(std::future::pending()).await
 }
 
@@ -165,7 +164,7 @@ fn send_in(args: &VisitorsArgs, cues: &Arc<Cues>) -> anyhow::Result<Visits> {
     let site = Arc::new(Site::new(&args.gateways, args.event, args.updates_per_s)?);
     let mut random = Sequence::new(args.event.as_u128() as u64 ^ u64::from(args.first));
     let mut visits = JoinSet::new();
-    // Gateways are taken by turns within each process.
+    // Each process assigns gateways round-robin.
     for (turn, number) in (args.first..args.buyers).step_by(args.every).enumerate() {
         let user = random.uuid();
         let mut shopper = (number < args.shoppers).then(|| Shopper::new(number, user, args.paying));
@@ -182,9 +181,8 @@ fn send_in(args: &VisitorsArgs, cues: &Arc<Cues>) -> anyhow::Result<Visits> {
     Ok(visits)
 }
 
-/// Does as it is told until it has reported.
 pub(crate) async fn run(args: &VisitorsArgs) -> anyhow::Result<()> {
-    // Whoever started it reads it, whatever that was asked to print.
+    // The parent process parses the output, so it is always JSON.
     let output = Output { json: true };
     let cues = Arc::new(Cues {
         till: Till::new()?,
