@@ -203,6 +203,7 @@ fn no_domain_knows_the_list_of_them() {
         "lib",
         "domains",
         "unit",
+        "unit/feed_key",
         "unit/preparation",
         "archive/unpacked",
         "archive/inquiry",

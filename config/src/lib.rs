@@ -20,6 +20,7 @@ mod payments;
 mod quotas;
 mod secret;
 mod settings;
+mod tracing;
 mod video;
 mod wallets;
 mod webhooks;
@@ -43,6 +44,7 @@ pub use settings::{
     ClusterSettings, GatewaySettings, NodeSettings, PARTITIONS_MAX, PumpSettings, Settings,
     WalSync, is_gateway_url,
 };
+pub use tracing::TracingSettings;
 pub use video::{VideoOrigins, VideoSettings};
 pub use wallets::WalletSettings;
 pub use webhooks::WebhookSettings;

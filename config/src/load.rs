@@ -58,6 +58,7 @@ pub fn load(file: Option<&Path>) -> Result<Settings, ConfigError> {
         error
     })?;
     settings.gateway.wallets = settings.wallets;
+    settings.gateway.tracing = settings.tracing.clone();
     settings.gateway.video = settings.video.origins();
     Ok(settings)
 }

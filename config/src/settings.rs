@@ -17,6 +17,7 @@ use crate::passes::PassSettings;
 use crate::payments::PaymentSettings;
 use crate::quotas::QuotaSettings;
 use crate::secret::SharedSecret;
+use crate::tracing::TracingSettings;
 use crate::video::{VideoOrigins, VideoSettings};
 use crate::wallets::WalletSettings;
 use crate::webhooks::WebhookSettings;
@@ -54,6 +55,8 @@ pub struct Settings {
     pub signals: WebhookSettings,
     /// The media server of live sales.
     pub video: VideoSettings,
+    /// Distributed tracing.
+    pub tracing: TracingSettings,
 }
 
 /// When a command is acknowledged.
@@ -254,6 +257,8 @@ pub struct GatewaySettings {
     pub idle_timeout_ms: u64,
     /// The minimum interval between seat updates to one subscriber. Default 200 ms (5 a second).
     pub seat_update_interval_ms: u64,
+    /// `GET /v1/route` steers the clients of one auction, event or sale to this many gateways. Default 0: to all of them.
+    pub gateways_per_topic: usize,
     /// The gateway's URL for clients, `http://…` or `https://…`. Set it behind a proxy, in a container, or when listening on all
     /// addresses. Default: the listen address, which is advertised only locally if other machines cannot use it.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -297,12 +302,17 @@ pub struct GatewaySettings {
     /// A copy of the section `[wallets]`, made while loading. It cannot be set here.
     #[serde(skip)]
     pub wallets: WalletSettings,
+    /// A copy of the section `[tracing]`, in the same way.
+    #[serde(skip)]
+    pub tracing: TracingSettings,
 }
 
 impl Default for GatewaySettings {
     fn default() -> Self {
         Self {
             connections_max: 50_000,
+            gateways_per_topic: 0,
+            tracing: TracingSettings::default(),
             message_bytes_max: 64 << 10,
             body_bytes_max: 16 << 20,
             send_queue_max: 1_024,
@@ -459,6 +469,7 @@ impl Settings {
         let mistake = mistake.or_else(|| self.mail.mistake());
         let mistake = mistake.or_else(|| self.export.mistake());
         let mistake = mistake.or_else(|| self.video.mistake());
+        let mistake = mistake.or_else(|| self.tracing.mistake());
         let mistake = mistake.or_else(|| self.signals.mistake());
         if let Some((setting, rule)) = mistake.or_else(|| gateway.tls.mistake()) {
             let setting = setting.to_owned();

@@ -32,11 +32,12 @@ use crate::connection::{Admission, Connections, Readiness};
 use crate::edge::Edge;
 use crate::failure::Failure;
 use crate::grid::{CommandKeys, Grid};
-use crate::observe::{Metrics, MetricsText, PurchaseNote, Purchases, ServedRequests};
+use crate::observe::{Metrics, MetricsText, PurchaseNote, Purchases, ServedRequests, Tracer};
 use crate::pages::WebFiles;
 use crate::people::{Hashing, Identity, KeysError, Mailboxes, Mode};
 use crate::pictures::{PictureCache, PictureUploads};
 use crate::quotas::Quotas;
+use crate::response_cache::ResponseCache;
 use crate::shared::{Shared, time_zone};
 use crate::tasks::Tasks;
 use crate::topics::Hub;
@@ -184,6 +185,8 @@ impl Gateway {
         let places = Arc::new(Semaphore::new(settings.connections_max));
         let shared = Arc::new(Shared {
             units: Catalog::new(grid.layout),
+            response_cache: ResponseCache::default(),
+            tracer: Tracer::new(&settings.tracing),
             grid,
             hub,
             edge,
@@ -376,6 +379,8 @@ fn run(shared: &Arc<Shared>) {
     tasks.spawn_until_stop(async move { one.identity.keep_keys().await });
     let one = Arc::clone(shared);
     tasks.spawn_until_stop(async move { one.connections.close_revoked(&one.identity).await });
+    let one = Arc::clone(shared);
+    tasks.spawn_until_stop(async move { one.connections.keep_reporting(&one.grid.client).await });
     let one = Arc::clone(shared);
     tasks.spawn_until_stop(async move { one.readiness.keep_polling(&one.grid).await });
     let one = Arc::clone(shared);

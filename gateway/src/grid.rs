@@ -24,6 +24,7 @@ use crate::failure::Failure;
 
 pub(crate) use command_key::{CommandKey, CommandKeys};
 pub(crate) use known_halls::Document;
+pub(crate) use placement::SaleKind;
 
 /// Auctions whose currency is cached.
 const AUCTIONS_CACHED_MAX: usize = 65_536;

@@ -40,6 +40,7 @@ mod people;
 mod pictures;
 mod protocol;
 mod quotas;
+mod response_cache;
 mod shared;
 mod tasks;
 mod topics;

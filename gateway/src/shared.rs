@@ -19,11 +19,12 @@ use crate::connection::{Admission, Connections, Readiness};
 use crate::edge::Edge;
 use crate::failure::Failure;
 use crate::grid::Grid;
-use crate::observe::{Metrics, MetricsText, Purchases};
+use crate::observe::{Metrics, MetricsText, Purchases, Tracer};
 use crate::pages::WebFiles;
 use crate::people::{Hashing, Identity, Mailboxes, Naming};
 use crate::pictures::{PictureCache, PictureUploads};
 use crate::quotas::Quotas;
+use crate::response_cache::ResponseCache;
 use crate::tasks::Tasks;
 use crate::topics::Hub;
 
@@ -74,6 +75,8 @@ pub(crate) struct Shared {
     pub(crate) picture_uploads: PictureUploads,
     pub(crate) picture_cache: PictureCache,
     pub(crate) units: Catalog,
+    pub(crate) response_cache: ResponseCache,
+    pub(crate) tracer: Tracer,
 }
 
 impl Shared {
@@ -90,11 +93,9 @@ impl Shared {
         self.admin.as_ref().ok_or_else(Failure::wrong_gateway)
     }
 
-    /// Whether clients of a partition can be served. A standalone gateway starts without state, so it must also know its position
-    /// in the partition's change feed.
+    /// Whether clients of a partition can be served.
     pub(crate) fn is_ready_for(&self, partition: PartitionId) -> bool {
-        let is_placed = self.hub.is_placed(partition) || self.admin.is_some();
-        self.grid.client.is_ready_for(partition) && is_placed
+        self.grid.client.is_ready_for(partition)
     }
 }
 

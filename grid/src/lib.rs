@@ -36,6 +36,7 @@ mod replica;
 mod service;
 mod snapshot;
 mod storage;
+pub mod trace;
 mod transport;
 mod wal;
 
@@ -44,6 +45,7 @@ pub use client::{
     Answered, CommandRequest, EncodedCommand, Executed, GridClient, LogError, LoggedEntry,
     NodeClient, OpenJobs, Read, Router, RoutingClient, SpaceClient,
 };
+pub use cluster::elastic;
 pub use cluster::{
     ClusterMap, Deposit, GroupEntry, Inquiry, KeyId, KeyOrder, KeyVerdict, META, MemberAction,
     MemberChange, MembershipStatus, Move, MovePlan, MoveReason, NodeEntry, NodeState, Rejection,
@@ -52,6 +54,7 @@ pub use cluster::{
 #[expect(deprecated, reason = "released paths")]
 pub use deprecated::{DiskTrouble, OpenErrands, Refusal};
 pub use error::{GridError, OperationError, StartError};
+pub use feed::filtered::{FeedKeys, FilteredBatch, FilteredFeed, FilteredSlice, KeyLease};
 pub use feed::{Feed, FeedError, FeedSlice, Reach};
 pub use health::status::{
     BacklogState, BacklogStatus, ClockJump, DamagedFile, DiskProblem, Divergence, FollowerStatus,

@@ -46,6 +46,8 @@ pub const LEVEL_TERMS: u16 = 19;
 pub const LEVEL_CONSIGNMENT: u16 = 20;
 /// A clerk conducts live lots in rings.
 pub const LEVEL_LIVE: u16 = 21;
+/// The cluster map has a placement policy, and nodes serve filtered feeds, batched queries and traced commands.
+pub const LEVEL_ELASTIC: u16 = 22;
 
 /// The newest level that this build knows.
-pub(crate) const LEVEL_NEWEST: u16 = LEVEL_LIVE;
+pub(crate) const LEVEL_NEWEST: u16 = LEVEL_ELASTIC;

@@ -4,14 +4,15 @@
 //! waiting room part only if there are rooms), then the other domains' parts by name. Deadlines due at the same time fire in
 //! the order of [`Domains`].
 
+mod feed_key;
 mod preparation;
 
 use grid_core::entry::TICK_DEADLINES_MAX;
 use grid_core::relay::outbox::OutboxJob;
 use grid_core::wire_codec::{self, WireCodec};
 use grid_core::{
-    CodecError, EntitySize, Part, PartitionMessage, Slot, SlowAnswer, Space, SpaceKind, SpaceView,
-    Timestamp, codec, erased,
+    CodecError, Demand, EntitySize, FeedKey, Part, PartitionMessage, Slot, SlowAnswer, Space,
+    SpaceKind, SpaceView, Timestamp, codec, erased,
 };
 use serde::{Deserialize, Serialize};
 use serde_bytes::ByteBuf;
@@ -336,6 +337,10 @@ impl Space for Unit {
         }
     }
 
+    fn feed_key(change: &Change) -> FeedKey {
+        feed_key::of(change)
+    }
+
     fn apply(&mut self, context: Context, command: Command) -> Reply {
         if let Some(away) = self.away_of(&command) {
             return reply_while_away(&command, away);
@@ -479,6 +484,12 @@ impl Space for Unit {
 
     fn largest_entities(&self) -> Vec<EntitySize> {
         self.domains.largest(&self.large)
+    }
+
+    fn visit_demand(&self, visit: &mut dyn FnMut(Demand)) {
+        let domains = &self.domains;
+        domains.sales.visit_demand(&domains.orders, visit);
+        domains.saleroom.visit_demand(visit);
     }
 
     fn view(&self) -> UnitView {

@@ -191,6 +191,8 @@ export type AskAuctions = {
 export type AskCatalogue = {
   /** The page size: 50 by default, at most 500. */
   limit?: number | null;
+  /** With `stale`, the response may be half a second old, and is the one that a visitor without a login gets. */
+  read?: "latest" | "stale";
   /** The ID of the sale. */
   sale_id: string;
   /** Return only the lots of this section. */
@@ -1051,6 +1053,8 @@ export type CounterSale = {
 
 /** Create a draft of an auction sale with lots. */
 export type CreateSale = {
+  /** Whether the sale gets a partition of its own, and nodes of its own while it is busy. Only for managers. */
+  dedicated?: boolean;
   /** The sale's terms. */
   terms: SaleTerms;
 };
@@ -1544,6 +1548,8 @@ export type FindLots = {
   price_to?: number | null;
   /** Words, or their prefixes, to find in the label, title, category, section or description; or a lot number, such as `lot 250`. One typo is tolerated in four letters and two in eight, except after the first 500 bytes of a description. */
   q?: string | null;
+  /** With `stale`, the response may be half a second old, and is the one that a visitor without a login gets. */
+  read?: "latest" | "stale";
   /** Return only lots of this sale. */
   sale_id?: string | null;
   /** The number of lots to skip. `skip` plus `limit` is at most 1,000. */
@@ -2595,6 +2601,8 @@ export type NewEvent = {
   billing?: EventBilling | null;
   codes?: Array<PriceCode> | null;
   currency: string;
+  /** Whether the event gets a partition of its own, and nodes of its own while it is busy. Only for managers. */
+  dedicated?: boolean;
   /** Whether the event is a draft: not listed, and not on sale, until `edit_event` publishes it. */
   draft?: boolean;
   /** Prices by group. */
@@ -3208,6 +3216,8 @@ export type OwnSale = {
   earlier_invoices?: Array<number>;
   /** Their invoices and credit notes: the newest ones, up to about 8 MiB. */
   invoices: Array<Invoice>;
+  /** Whether the caller is staff of the sale. */
+  is_staff?: boolean;
   /** The lots that the user watches or has bid on, at most 500. */
   lots: Array<OwnLot>;
   /** The user's paddle, if they have registered. */

@@ -57,7 +57,7 @@ function showSale() {
   at("sale-description").textContent = head.terms.description ?? "";
   show(at("sale-description"), Boolean(head.terms.description));
   at("sale-office").href = `/selling/${sale.id}`;
-  show(at("sale-office"), list.isStaff || Boolean(sale.own?.selling));
+  show(at("sale-office"), list.isStaff || Boolean(sale.own?.is_staff || sale.own?.selling));
   at("draft-office").href = `/selling/${sale.id}`;
   show(at("draft-note"), head.stage === "draft");
   isLot || setTitle(head.terms.title);

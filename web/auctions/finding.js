@@ -42,6 +42,7 @@ function priceAsked(name, round) {
 function question() {
   const withinMs = WITHIN_MS[asked("end")];
   const all = {
+    read: "stale",
     q: asked("q"),
     category: asked("category"),
     place: asked("place"),

@@ -15,6 +15,8 @@ const NEXT_SHOWN = 4;
 const NEXT_READ = 32;
 /** Between readings that steps ask for: a hundred lots may be added at once. */
 const STEPS_PAUSE_MS = 2_000;
+/** A little longer than the gateway's cache keeps a page. */
+const CACHE_MS = 550;
 
 export class LotList {
   /** @param {LiveSale} sale @param {() => Promise<boolean>} register */
@@ -22,6 +24,8 @@ export class LotList {
     this.sale = sale;
     this.bidding = { onBid: sale.readOwn, register };
     this.isStaff = false;
+    /** The latest step that asked for a new reading. */
+    this.wantedStep = 0;
     /** @type {LotLine[]} */
     this.lines = [];
     /** @type {FoundLot[]} */
@@ -45,17 +49,24 @@ export class LotList {
   async readNow() {
     const { sale } = this;
     const [section, unfinished] = [asked("section") || undefined, asked("open") !== ""];
+    const wantedStep = Math.max(this.wantedStep, sale.heardAfter ?? 0);
     at("lots").ariaBusy = "true";
     const [page, next] = await Promise.all([
-      grid.call("catalogue", { sale_id: sale.id, section, unfinished, skip: (pageAsked() - 1) * LOTS_A_PAGE, limit: LOTS_A_PAGE }),
-      grid.call("find_lots", { sale_id: sale.id, limit: NEXT_READ }),
+      grid.call("catalogue", { sale_id: sale.id, section, unfinished, skip: (pageAsked() - 1) * LOTS_A_PAGE, limit: LOTS_A_PAGE, read: "stale" }),
+      grid.call("find_lots", { sale_id: sale.id, limit: NEXT_READ, read: "stale" }),
     ]).finally(() => (at("lots").ariaBusy = "false"));
     if (!at("lot-view").hidden) {
       return;
     }
     Object.assign(this, { lines: page.lots, isStaff: Boolean(page.is_staff), next: next.lots, hasMoreNext: next.total > next.lots.length });
     page.lots.forEach((line) => sale.take(line.now));
-    sale.takeHead(page.sale);
+    if (page.sale.step > (sale.head?.step ?? -1)) {
+      sale.takeHead(page.sale);
+    }
+    // The cached page predates steps that the subscription will not deliver.
+    if (page.sale.step < wantedStep) {
+      setTimeout(this.read, CACHE_MS);
+    }
     at("lots-title").textContent = t("{count} lots", { count: page.total });
     at("lots-open").checked = unfinished;
     show(at("no-lots"), page.lots.length === 0);
@@ -79,6 +90,7 @@ export class LotList {
     const isShown = this.lines.some((line) => line.now.lot === now.lot);
     const isRunningOut = !isUnfinished(now) && this.hasMoreNext && this.closingNext().length <= NEXT_SHOWN;
     if (event === "added" || event === "released" || (event === "changed" && isShown) || isRunningOut) {
+      this.wantedStep = Math.max(this.wantedStep, now.step);
       void this.readSoon();
     }
   }

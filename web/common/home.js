@@ -111,7 +111,7 @@ const lists = [new List("events", isFront ? FRONT_ROWS : PAGE_ROWS, readEvents),
 const nextLots = new LotCards(at("next-lots"));
 
 /** The pages do without them. @param {Record<string, string>} which @returns {Promise<Partial<FoundLots>>} */
-const findLots = (which) => grid.get(`/v1/saleroom/find?${new URLSearchParams({ ...which, limit: String(LOTS_MAX) })}`).catch(() => ({}));
+const findLots = (which) => grid.get(`/v1/saleroom/find?${new URLSearchParams({ ...which, limit: String(LOTS_MAX), read: "stale" })}`).catch(() => ({}));
 
 /** The sales that end next and some lots of the first, or the lots that a search finds. */
 async function readSales() {

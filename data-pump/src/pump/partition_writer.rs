@@ -408,6 +408,7 @@ impl PartitionWriter {
             }
             self.confirmed_index = Some(place.applied_index);
             self.note(place.applied_index, &written, took);
+            grid::trace::note_written(self.partition, place.applied_index);
             unwritten = unwritten.saturating_sub(changes.len());
             if !changes.is_empty() {
                 self.report.reportable_index = place.applied_index;

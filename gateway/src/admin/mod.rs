@@ -8,6 +8,7 @@
 
 mod access;
 mod clock;
+pub(crate) mod elastic;
 pub(crate) mod ended;
 mod feature_level;
 pub(crate) mod guard;

@@ -6,8 +6,8 @@ use axum::Router;
 use axum::routing::{get, post};
 
 use super::{
-    clock, ended, feature_level, history, members, messages, operate, outbox, people, sessions,
-    status, units,
+    clock, elastic, ended, feature_level, history, members, messages, operate, outbox, people,
+    sessions, status, units,
 };
 use crate::shared::Shared;
 
@@ -44,6 +44,12 @@ pub(crate) fn routes() -> Router<Arc<Shared>> {
         .route("/members", get(members::list))
         .route("/members/{id}/{action}", post(members::change))
         .route("/replicas", post(members::set_replicas))
+        .route("/scale", get(elastic::scale).post(elastic::set_scale))
+        .route(
+            "/placement",
+            get(elastic::placement).post(elastic::set_placement),
+        )
+        .route("/reservations/{id}/release", post(elastic::release))
         .route("/feature-level/raise", post(feature_level::follow_newest))
         .route("/clock/confirm", post(clock::confirm))
         .route("/sessions/{user}/revoke", post(sessions::revoke))

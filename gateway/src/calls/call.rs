@@ -10,6 +10,7 @@ use schemars::JsonSchema;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
+use super::cached;
 use super::context::{Answer, Answered, CallContext, Work};
 use super::guard::Guard;
 use super::operation::Requester;
@@ -112,6 +113,8 @@ pub struct Call {
     pub(crate) is_positioned: bool,
     /// Whether it is a list that takes `partial`.
     pub(crate) takes_partial: bool,
+    /// Whether it takes `read`, and may then be served from the gateway's cache.
+    pub(crate) is_cached: bool,
     /// Whether typos in the fields beside `type` are rejected too.
     is_strict: bool,
     purpose: Purpose,
@@ -207,6 +210,7 @@ impl Call {
             is_flat: false,
             is_positioned: A::IS_POSITIONED,
             takes_partial: A::MAY_BE_PARTIAL,
+            is_cached: false,
             is_strict: false,
             purpose: Purpose::Act,
             summary: None,
@@ -254,6 +258,12 @@ impl Call {
 
     pub(crate) const fn priced(mut self, price: Price) -> Self {
         self.price = price;
+        self
+    }
+
+    /// The call is a public query without path parameters, whose response may be shared among callers.
+    pub(crate) const fn cached(mut self) -> Self {
+        self.is_cached = true;
         self
     }
 
@@ -345,6 +355,9 @@ impl Call {
         if self.takes_partial {
             partial::describe_request(fields.get_or_insert_default());
         }
+        if self.is_cached {
+            cached::describe_request(fields.get_or_insert_default());
+        }
         fields
     }
 
@@ -364,7 +377,7 @@ impl Call {
 
     /// Parses the request, and starts the call for an authorised caller.
     pub(crate) fn begin<'a>(
-        &self,
+        &'a self,
         (shared, by): (&'a Shared, Requester<'a>),
         (address, sent): (&Parts<'_>, Sent<'a>),
         fresh: Read,
@@ -373,6 +386,17 @@ impl Call {
         if json.len() > self.bytes_max {
             let text = format!("that is too long: at most {} bytes", self.bytes_max);
             return Err(Failure::new(ErrorCode::MessageTooLarge, text));
+        }
+        if self.is_cached
+            && let Some((is_stale, rest)) = cached::split(sent)?
+        {
+            return Ok(Box::pin(async move {
+                let run = |by| self.begin((shared, by), (&Parts::default(), rest.sent()), fresh);
+                match is_stale {
+                    true => cached::serve((shared, by), (self.name, rest.sent()), run).await,
+                    false => run(by)?.await,
+                }
+            }));
         }
         let whole = sent;
         let split = match self.takes_partial {

@@ -2,7 +2,6 @@
 
 use futures_util::future::BoxFuture;
 use grid::Read;
-use grid_core::PartitionId;
 use schemars::JsonSchema;
 use serde::Serialize;
 use uuid::Uuid;
@@ -10,7 +9,8 @@ use uuid::Uuid;
 use super::operation::{Operation, Requester, minted_id};
 use crate::failure::Failure;
 use crate::grid::scatter::Coverage;
-use crate::grid::{Grid, Reflected};
+use crate::grid::{Grid, Reflected, SaleKind};
+use crate::protocol::code::ErrorCode;
 use crate::protocol::shape;
 use crate::shared::Shared;
 
@@ -69,10 +69,29 @@ impl<'a> CallContext<'a> {
         }
     }
 
-    /// Every partition, and whether a list needs them all.
-    pub(crate) fn partitions(&self) -> (impl Iterator<Item = PartitionId> + use<>, Coverage) {
-        let count = self.grid().layout.partitions();
-        ((0..count).map(PartitionId), self.coverage)
+    /// Like [`Self::new_id`] for an event, a sale or an auction's item, which must avoid reserved partitions. A dedicated one
+    /// reserves a partition instead.
+    pub(crate) async fn new_sale_id(
+        &self,
+        kind: SaleKind,
+        is_dedicated: bool,
+    ) -> Result<Uuid, Failure> {
+        let grid = self.grid();
+        let mint = |purpose: &[u8]| Ok(minted_id(self.by.key(grid)?, purpose));
+        match (is_dedicated, self.by.key) {
+            (true, _) if !self.by.caller.is_manager => Err(Failure::new(
+                ErrorCode::Forbidden,
+                "only a manager can create a dedicated sale, since it takes nodes from others",
+            )),
+            (true, _) => Box::pin(grid.reserve(mint(b"reservation")?)).await,
+            (false, Some(_)) => Box::pin(grid.place_keyed_sale(kind, mint)).await,
+            (false, None) => Box::pin(grid.place_sale(|| mint(kind.purpose()))).await,
+        }
+    }
+
+    /// The grid, and whether a list needs all of its partitions.
+    pub(crate) fn partitions(&self) -> (&'a Grid, Coverage) {
+        (self.grid(), self.coverage)
     }
 
     /// The request's JSON, with its fields in a fixed order.

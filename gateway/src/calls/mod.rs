@@ -13,6 +13,7 @@
 //! A call may have a standard name and path beside its released ones. [`named`] finds it by either name.
 
 pub(crate) mod builders;
+mod cached;
 pub(crate) mod call;
 pub(crate) mod context;
 #[cfg(test)]

@@ -24,7 +24,7 @@ impl<T: Serialize + JsonSchema> Answer for Partial<T> {
     }
 }
 
-/// A request's fields without `partial`.
+/// A request's fields without one parameter.
 pub(super) enum Rest {
     Query(Uri),
     Data(String),
@@ -39,17 +39,12 @@ impl Rest {
     }
 }
 
-/// Splits `partial` off a request. `None` if the request does not have it.
-pub(super) fn split(sent: Sent<'_>) -> Result<Option<(Coverage, Rest)>, Failure> {
-    #[derive(Deserialize)]
-    struct Parameter {
-        partial: Option<bool>,
-    }
-
+/// A request's other fields; `None` if it does not have `parameter`.
+pub(super) fn without(sent: Sent<'_>, parameter: &str) -> Result<Option<Rest>, Failure> {
     let rest = if let Sent::Query(uri) = sent {
         let pairs = uri.query().unwrap_or_default().split('&');
         let (own, others): (Vec<_>, Vec<_>) =
-            pairs.partition(|pair| pair.split('=').next() == Some(PARAMETER));
+            pairs.partition(|pair| pair.split('=').next() == Some(parameter));
         if own.is_empty() {
             return Ok(None);
         }
@@ -58,10 +53,23 @@ pub(super) fn split(sent: Sent<'_>) -> Result<Option<(Coverage, Rest)>, Failure>
     } else {
         // The call's own parser reports malformed JSON.
         let mut fields: Map<String, Value> = serde_json::from_str(sent.json()).unwrap_or_default();
-        if fields.remove(PARAMETER).is_none() {
+        if fields.remove(parameter).is_none() {
             return Ok(None);
         }
         Rest::Data(Value::from(fields).to_string())
+    };
+    Ok(Some(rest))
+}
+
+/// Splits `partial` off a request. `None` if the request does not have it.
+pub(super) fn split(sent: Sent<'_>) -> Result<Option<(Coverage, Rest)>, Failure> {
+    #[derive(Deserialize)]
+    struct Parameter {
+        partial: Option<bool>,
+    }
+
+    let Some(rest) = without(sent, PARAMETER)? else {
+        return Ok(None);
     };
     let invalid = |_| Failure::bad_request("`partial` is true or false");
     let coverage = match sent.read::<Parameter>().map_err(invalid)?.partial {

@@ -3,12 +3,13 @@
 use grid::Read;
 use grid_core::PartitionId;
 use processing_unit::domains::{Answer, DomainQuery};
+use processing_unit::{Named, Query};
 use uuid::Uuid;
 
 use super::context::CallContext;
 use super::domains::{answer_of, check_allowed};
 use crate::failure::Failure;
-use crate::grid::scatter::Partial;
+use crate::grid::scatter::{self, Partial};
 
 /// Queries one partition. An answer that the caller may not see is an error.
 pub(crate) async fn query_partition(
@@ -36,13 +37,13 @@ pub(crate) async fn query_all<T>(
     query: DomainQuery,
     pick: fn(Answer) -> Option<Vec<T>>,
 ) -> Result<Partial<Vec<T>>, Failure> {
-    let (partitions, coverage) = context.partitions();
-    let queries = partitions.map(|partition| {
-        let query = query.clone();
-        async move {
-            let rows = pick(query_partition(context, partition, query).await?);
-            rows.ok_or_else(|| Failure::unexpected("a list was asked for"))
+    let query = Query::Domain(Named(query.with_caller(context.by.caller.actor())));
+    let rows = |answer| match answer {
+        processing_unit::Answer::Domain(Named(answer)) => {
+            check_allowed(&answer)?;
+            pick(answer).ok_or_else(scatter::not_a_list)
         }
-    });
-    coverage.concat(queries).await
+        _ => Err(scatter::not_a_list()),
+    };
+    scatter::concat_all(context.partitions(), &query, rows).await
 }

@@ -51,7 +51,9 @@ impl<'a> Sent<'a> {
         let is_expected = |name: &str| match self {
             Self::Query(_) | Self::Body(_) => false,
             Self::Data(_) => is_of_address(name),
-            Self::Message(_) => is_of_address(name) || matches!(name, "type" | "id" | "key"),
+            Self::Message(_) => {
+                is_of_address(name) || matches!(name, "type" | "id" | "key" | "traceparent")
+            }
         };
         unknown_fields::read(self.json(), purpose, &is_expected).map_err(Failure::bad_request)
     }

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Duration;
 
 use parking_lot::Mutex;
 
@@ -14,6 +15,8 @@ use crate::topics::{EndReason, Outlet};
 const RECONNECTS_PER_S: u64 = 4_000;
 /// The minimum window over which those reconnects are spread.
 const RECONNECT_MS_SPREAD_MIN: u64 = 50;
+/// How often the autoscaler gets the number of connections.
+const REPORT_PERIOD: Duration = Duration::from_secs(1);
 
 /// The open connections of this gateway, at most `connections_max`.
 #[derive(Debug, Default)]
@@ -32,6 +35,14 @@ impl Connections {
 
     pub(super) fn close(&self, number: u64) {
         self.open.lock().remove(&number);
+    }
+
+    /// Keeps the number of connections in this process's load reports current.
+    pub(crate) async fn keep_reporting(&self, router: &grid::Router) {
+        loop {
+            router.report_connections(self.open.lock().len() as u64);
+            tokio::time::sleep(REPORT_PERIOD).await;
+        }
     }
 
     /// Makes every connection drain and send `goodbye`.

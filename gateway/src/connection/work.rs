@@ -104,13 +104,19 @@ pub(crate) async fn batch(
 
 async fn answer(shared: &Arc<Shared>, caller: &Caller, envelope: &Envelope) -> Bytes {
     let started = Instant::now();
-    let Envelope { id, key, request } = envelope;
+    let Envelope {
+        id,
+        key,
+        traceparent,
+        request,
+    } = envelope;
     let kind = kind_of(request);
     let Request::Call(called) = request else {
         return message::error(id.as_deref(), &Failure::unexpected("a call was expected"));
     };
     let span = tracing::debug_span!(target: REQUEST_LOG, "request", id = id.as_deref(), kind = called.call.name);
-    let result = match span.in_scope(|| begin(shared, (caller, key.as_deref()), called)) {
+    let begun = span.in_scope(|| begin(shared, (caller, key.as_deref()), called));
+    let result = match traced(shared, called.call.name, traceparent.as_deref(), begun) {
         Ok(work) => work.instrument(span).await,
         Err(failure) => Err(failure),
     };
@@ -127,6 +133,29 @@ async fn answer(shared: &Arc<Shared>, caller: &Caller, envelope: &Envelope) -> B
         Ok(answered) => message::reply_of(id.as_deref(), &answered.json),
         Err(failure) => message::error(id.as_deref(), failure),
     }
+}
+
+/// Wraps a sampled call in its span. Other calls stay as they are, and their futures as small.
+fn traced<'a>(
+    shared: &Shared,
+    call: &'static str,
+    traceparent: Option<&str>,
+    begun: Result<Work<'a>, Failure>,
+) -> Result<Work<'a>, Failure> {
+    let Some(span) = shared.tracer.start(|| traceparent, &shared.edge.chance) else {
+        return begun;
+    };
+    Ok(Box::pin(span.context.scope(async move {
+        let result = async { begun?.await }.await;
+        span.finish(
+            call,
+            result
+                .as_ref()
+                .err()
+                .map(|failure| (failure.code, failure.name())),
+        );
+        result
+    })))
 }
 
 fn begin<'a>(

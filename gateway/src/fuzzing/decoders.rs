@@ -11,6 +11,7 @@ use schemars::JsonSchema;
 use serde::de::DeserializeOwned;
 use uuid::Uuid;
 
+use crate::admin::elastic::{PlacementBody, ScaleBody};
 use crate::admin::ended::Archive;
 use crate::admin::members::{MemberBody, ReplicasBody};
 use crate::admin::operate::Target;
@@ -41,7 +42,7 @@ fn act<T: DeserializeOwned + JsonSchema>(bytes: &[u8]) -> Result<T, Failure> {
 type Decoder = fn(&[u8]) -> Result<(), Failure>;
 
 /// The decoders, each with the name of its corpus folder.
-pub(crate) const BODIES: [(&str, Decoder); 30] = [
+pub(crate) const BODIES: [(&str, Decoder); 32] = [
     ("item", |bytes| {
         let body = read::<ItemBody>(bytes, Purpose::Create)?;
         drop(auctions::new_item(Uuid::nil(), body));
@@ -104,6 +105,8 @@ pub(crate) const BODIES: [(&str, Decoder); 30] = [
     ("archive", |bytes| act::<Archive>(bytes).map(drop)),
     ("member", |bytes| act::<MemberBody>(bytes).map(drop)),
     ("replicas", |bytes| act::<ReplicasBody>(bytes).map(drop)),
+    ("scale", |bytes| act::<ScaleBody>(bytes).map(drop)),
+    ("placement", |bytes| act::<PlacementBody>(bytes).map(drop)),
     ("unit_change", |bytes| {
         act::<changes::Options>(bytes).map(drop)
     }),

@@ -1,4 +1,4 @@
-//! Chooses IDs for new entities so that they land in a partition that is up.
+//! Chooses IDs for new entities so that they land in a partition that is up, and for sales in one that is not reserved.
 //!
 //! The gateway probes instead of trusting its last known leaders, which stay set when a partition loses its quorum.
 
@@ -7,14 +7,18 @@ use std::time::{Duration, Instant};
 
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
-use grid::Read;
+use grid::{Read, Rejection};
 use grid_core::PartitionId;
-use processing_unit::auctions::auction;
-use processing_unit::{AuctionId, Query};
+use processing_unit::auctions::auction::{self, Actor};
+use processing_unit::auctions::saleroom;
+use processing_unit::domains::{self, DomainQuery};
+use processing_unit::ticketing::box_office;
+use processing_unit::{Answer, AuctionId, EventId, ItemId, Named, Query, UserId};
 use uuid::Uuid;
 
 use super::Grid;
-use crate::failure::Failure;
+use crate::failure::{Detail, Failure};
+use crate::protocol::code::ErrorCode;
 
 /// How long the first choice has before all partitions are probed.
 const FIRST_CHOICE_WAIT: Duration = Duration::from_millis(250);
@@ -24,8 +28,130 @@ const PROBE_WAIT: Duration = Duration::from_secs(2);
 const COLLECT_WAIT: Duration = Duration::from_millis(50);
 /// Draws per partition of the grid. With a single partition up, all of them miss it with a chance of e^-32.
 const DRAWS_PER_PARTITION_MAX: u32 = 32;
+/// The most IDs that are tried for a sale. At most half of the partitions are reserved, so all fail with a chance of 2^-32.
+const CANDIDATES_MAX: u8 = 32;
+
+/// The entities that bring a sale's traffic to their partition.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum SaleKind {
+    Event,
+    Sale,
+    /// A single auction lives with its item.
+    Item,
+}
+
+impl SaleKind {
+    /// Part of the derivation of IDs, so it must never change.
+    pub(crate) const fn purpose(self) -> &'static [u8] {
+        match self {
+            Self::Event => b"event",
+            Self::Sale => b"sale",
+            Self::Item => b"item",
+        }
+    }
+
+    fn lookup(self, id: Uuid) -> Query {
+        match self {
+            Self::Event => Query::BoxOffice(box_office::Query::Event {
+                event_id: EventId(id),
+            }),
+            Self::Item => Query::Auction(auction::Query::Item {
+                item_id: ItemId(id),
+            }),
+            Self::Sale => {
+                let head = DomainQuery::from(saleroom::OwnSaleQuery { sale_id: id });
+                // A manager sees drafts too.
+                Query::Domain(Named(head.with_caller(Actor::new(UserId(id), true))))
+            }
+        }
+    }
+}
 
 impl Grid {
+    /// Reserves a partition for a dedicated sale, and returns the sale's ID. The same `token` gives the same ID.
+    pub(crate) async fn reserve(&self, token: Uuid) -> Result<Uuid, Failure> {
+        let reserved = self
+            .client
+            .reserve_partition(token, self.deadline())
+            .await?;
+        reserved.map_err(|rejection| match rejection {
+            Rejection::UpgradeUnfinished { .. } => Failure::needs_upgrade("dedicated sales"),
+            _ => {
+                let reason = rejection.code();
+                Failure::new(ErrorCode::MembershipRefused, rejection.to_string())
+                    .with(Detail::Reason { reason })
+            }
+        })
+    }
+
+    /// Like [`Self::place`], outside the reserved partitions.
+    pub(crate) async fn place_sale(
+        &self,
+        draw: impl Fn() -> Result<Uuid, Failure>,
+    ) -> Result<Uuid, Failure> {
+        let policy = self.client.policy();
+        let draw_unreserved = || {
+            for _ in 1..CANDIDATES_MAX {
+                let id = draw()?;
+                if !policy.is_reserved(self.layout.partition_of(id)) {
+                    return Ok(id);
+                }
+            }
+            draw()
+        };
+        self.place(draw_unreserved).await
+    }
+
+    /// The ID for a sale whose request has an idempotency key: the first of a fixed sequence that is outside the reserved
+    /// partitions. Reservations may have changed since the first attempt, so an ID that it may have chosen is looked up first.
+    pub(crate) async fn place_keyed_sale(
+        &self,
+        kind: SaleKind,
+        mint: impl Fn(&[u8]) -> Result<Uuid, Failure>,
+    ) -> Result<Uuid, Failure> {
+        let policy = self.client.policy();
+        let first = mint(kind.purpose())?;
+        if !policy.was_reserved(self.layout.partition_of(first)) {
+            return Ok(first);
+        }
+        let mut chosen = None;
+        for number in 0..CANDIDATES_MAX {
+            let id = match number {
+                0 => first,
+                _ => mint(&[kind.purpose(), &[number]].concat())?,
+            };
+            let partition = self.layout.partition_of(id);
+            if self.exists(kind, id).await? {
+                return Ok(id);
+            }
+            if !policy.is_reserved(partition) {
+                chosen.get_or_insert(id);
+            }
+            if !policy.was_reserved(partition) {
+                break;
+            }
+        }
+        Ok(chosen.unwrap_or(first))
+    }
+
+    async fn exists(&self, kind: SaleKind, id: Uuid) -> Result<bool, Failure> {
+        let (answer, _) = self
+            .query(
+                self.layout.partition_of(id),
+                kind.lookup(id),
+                Read::Linearizable,
+            )
+            .await?;
+        Ok(!matches!(
+            answer,
+            Answer::BoxOffice(box_office::Answer::Event(None))
+                | Answer::Auction(auction::Answer::Item(None))
+                | Answer::Domain(Named(domains::Answer::Saleroom(saleroom::Answer::Refused(
+                    _
+                ))))
+        ))
+    }
+
     /// Draws random IDs until one belongs to a partition that answers.
     ///
     /// Not for requests with an idempotency key: a retry must reach the partition that stores the first reply.

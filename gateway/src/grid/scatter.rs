@@ -8,8 +8,7 @@ use std::time::{Duration, Instant};
 use futures_util::future::try_join_all;
 use grid::Read;
 use grid_core::PartitionId;
-use processing_unit::auctions::auction;
-use processing_unit::ticketing::box_office;
+use processing_unit::{Answer, Query};
 
 use crate::failure::Failure;
 use crate::grid::Grid;
@@ -126,10 +125,10 @@ struct PartitionRows<T> {
     is_missing: bool,
 }
 
-/// The first `limit` rows over all partitions, plus a few more, unsorted. `query` returns a partition's first rows in the order
-/// of `key`; unordered rows all have the same key. The other partitions fill the page in place of missing ones.
-pub(crate) async fn gather<T, K, F>(
-    (partitions, coverage): (impl Iterator<Item = PartitionId>, Coverage),
+/// Completes a [`page`]. `first_round` has the rows of each partition that has answered for its share, and `query` asks one
+/// partition. The other partitions fill the page in place of missing ones.
+async fn gather<T, K, F>(
+    (first_round, coverage): (impl ExactSizeIterator<Item = Option<Vec<T>>>, Coverage),
     limit: usize,
     query: impl Fn(PartitionId, usize) -> F,
     key: impl Fn(&T) -> K,
@@ -138,21 +137,28 @@ where
     K: Ord,
     F: Future<Output = Result<Vec<T>, Failure>>,
 {
-    let given = partitions.map(|partition| PartitionRows {
-        partition,
-        asked: 0,
-        rows: Vec::new(),
-        is_missing: false,
-    });
+    let share = share_of(limit, first_round.len());
+    let given = (0..)
+        .zip(first_round)
+        .map(|(partition, rows)| PartitionRows {
+            partition: PartitionId(partition),
+            asked: if rows.is_some() { share } else { 0 },
+            rows: rows.unwrap_or_default(),
+            is_missing: false,
+        });
     let mut all: Vec<PartitionRows<T>> = given.collect();
-    let share = share_of(limit, all.len());
     loop {
         let mut keys: Vec<K> = all.iter().flat_map(|given| &given.rows).map(&key).collect();
         let last = (keys.len() >= limit).then(|| {
             keys.select_nth_unstable(limit - 1);
             keys.swap_remove(limit - 1)
         });
+        // The page's last key is unknown until every partition has been asked for its share.
+        let is_first_round = all.iter().any(|given| given.asked == 0);
         let may_have_more = |given: &&mut PartitionRows<T>| {
+            if is_first_round && given.asked > 0 {
+                return false;
+            }
             let is_within = match (&last, given.rows.last()) {
                 (Some(last), Some(row)) => key(row) <= *last,
                 _ => true,
@@ -194,28 +200,58 @@ pub(crate) fn first<T, K: Ord>(mut rows: Vec<T>, limit: usize, key: impl Fn(&T) 
     rows
 }
 
-/// A partition's answer to an auction query.
-pub(crate) async fn query_auctions<T>(
-    grid: &Grid,
-    partition: PartitionId,
-    query: auction::Query,
-    pick: impl Fn(auction::Answer) -> Option<Vec<T>>,
-) -> Result<Vec<T>, Failure> {
-    let asking = grid.query_auctions(partition, query, Read::Linearizable);
-    let (answer, _) = asking.await?;
-    pick(answer).ok_or_else(|| Failure::unexpected("a list was asked for"))
+/// Runs `query` on every partition, with one request per node, and concatenates the rows that `pick` takes from the answers.
+pub(crate) async fn concat_all<T>(
+    (grid, coverage): (&Grid, Coverage),
+    query: &Query,
+    pick: impl Fn(Answer) -> Result<Vec<T>, Failure>,
+) -> Result<Partial<Vec<T>>, Failure> {
+    let (mut rows, mut unanswered) = (Vec::new(), Vec::new());
+    for (partition, answer) in grid
+        .layout
+        .iter()
+        .zip(grid.client.query_each(query, coverage.deadline(grid)).await)
+    {
+        match answer {
+            Some(answer) => rows.append(&mut pick(answer)?),
+            None => unanswered.push(query_one(grid, partition, query.clone(), &pick)),
+        }
+    }
+    let rest = coverage.concat(unanswered.into_iter()).await?;
+    Ok(rest.map(|rest| rows.into_iter().chain(rest).collect()))
 }
 
-/// A partition's answer to a box-office query.
-pub(crate) async fn query_box_office<T>(
+/// The first `limit` rows over all partitions, plus a few more, unsorted. `query` makes the query for a partition's first rows in
+/// the order of `key`; unordered rows all have the same key. The first round takes one request per node.
+pub(crate) async fn page<T, K: Ord>(
+    (grid, coverage): (&Grid, Coverage),
+    limit: usize,
+    (query, pick): (impl Fn(usize) -> Query, impl Fn(Answer) -> Option<Vec<T>>),
+    key: impl Fn(&T) -> K,
+) -> Result<Partial<Vec<T>>, Failure> {
+    let share = share_of(limit, grid.layout.partitions() as usize);
+    let answers = grid
+        .client
+        .query_each(&query(share), coverage.deadline(grid))
+        .await;
+    let first_round = answers.into_iter().map(|answer| answer.and_then(&pick));
+    let pick = |answer| pick(answer).ok_or_else(not_a_list);
+    let one = |partition, limit| Box::pin(query_one(grid, partition, query(limit), &pick));
+    gather((first_round, coverage), limit, one, key).await
+}
+
+pub(crate) fn not_a_list() -> Failure {
+    Failure::unexpected("a list was asked for")
+}
+
+/// The rows of one partition, with retries until its leader answers.
+pub(crate) async fn query_one<T>(
     grid: &Grid,
     partition: PartitionId,
-    query: box_office::Query,
-    pick: impl Fn(box_office::Answer) -> Option<Vec<T>>,
+    query: Query,
+    pick: impl Fn(Answer) -> Result<Vec<T>, Failure>,
 ) -> Result<Vec<T>, Failure> {
-    let asking = grid.query_box_office(partition, query, Read::Linearizable);
-    let (answer, _) = asking.await?;
-    pick(answer).ok_or_else(|| Failure::unexpected("a list was asked for"))
+    pick(grid.query(partition, query, Read::Linearizable).await?.0)
 }
 
 #[cfg(test)]
@@ -233,7 +269,14 @@ mod tests {
             read.set(read.get() + rows.len());
             async move { Ok(rows) }
         };
-        let all = (0..partitions.len() as u32).map(PartitionId);
+        // Every other partition has answered the batched first round.
+        let share = share_of(limit, partitions.len());
+        let all = partitions.iter().enumerate().map(|(number, rows)| {
+            let rows =
+                (number % 2 == 1).then(|| rows.iter().copied().take(share).collect::<Vec<_>>());
+            read.set(read.get() + rows.as_ref().map_or(0, Vec::len));
+            rows
+        });
         let rows = gather((all, Coverage::Complete), limit, query, |row| *row)
             .await
             .expect("answers")
@@ -271,7 +314,7 @@ mod tests {
         let query = |partition: PartitionId, count: usize| async move {
             Ok(vec![partition; count.min(40)])
         };
-        let all = [PartitionId(0), PartitionId(1)].into_iter();
+        let all = [None, None].into_iter();
         let rows = gather((all, Coverage::Complete), 50, query, |_| ())
             .await
             .expect("answers");
@@ -291,7 +334,7 @@ mod tests {
                 _ => Ok((0..count).collect()),
             }
         };
-        let all = [PartitionId(0), PartitionId(1)].into_iter();
+        let all = [None, None].into_iter();
         gather((all, coverage), 100, query, |row| *row).await
     }
 

@@ -4,9 +4,11 @@ mod metrics;
 mod purchases;
 mod request_kind;
 mod request_stats;
+pub(crate) mod tracer;
 
 pub(crate) use metrics::{Metrics, MetricsText, ResumedFrom};
 pub use purchases::PurchaseNote;
 pub(crate) use purchases::Purchases;
 pub(crate) use request_kind::RequestKind;
 pub use request_stats::ServedRequests;
+pub(crate) use tracer::Tracer;

@@ -199,6 +199,9 @@ pub(crate) struct EventBody {
     /// Whether the event is a draft: not listed, and not on sale, until `edit_event` publishes it.
     #[serde(default)]
     pub(crate) draft: bool,
+    /// Whether the event gets a partition of its own, and nodes of its own while it is busy. Only for managers.
+    #[serde(default)]
+    pub(crate) dedicated: bool,
     /// The venue's time zone, such as `America/New_York`. Defaults to that of the city at the end of `venue`, else to the
     /// operator's.
     pub(crate) time_zone: Option<String>,

@@ -86,6 +86,8 @@ pub(crate) struct Envelope {
     /// The client's request ID, as JSON.
     pub(crate) id: Option<Box<str>>,
     pub(crate) key: Option<String>,
+    /// The W3C trace context of the caller.
+    pub(crate) traceparent: Option<Box<str>>,
     pub(crate) request: Request,
 }
 
@@ -105,6 +107,9 @@ struct Fields<'a> {
     id: Option<&'a RawValue>,
     #[serde(borrow)]
     key: Option<Text<'a>>,
+    /// Raw, because an invalid one must not fail the request.
+    #[serde(borrow)]
+    traceparent: Option<&'a RawValue>,
     auction_id: Option<Uuid>,
     event_id: Option<Uuid>,
     #[serde(borrow)]
@@ -159,8 +164,16 @@ impl Envelope {
                 });
             }
         };
+        let traceparent = fields
+            .traceparent
+            .map(|raw| raw.get().trim_matches('"').into());
         match fields.request(text) {
-            Ok((key, request)) => Ok(Self { id, key, request }),
+            Ok((key, request)) => Ok(Self {
+                id,
+                key,
+                traceparent,
+                request,
+            }),
             Err(reason) => Err(BadMessage { id, reason }),
         }
     }

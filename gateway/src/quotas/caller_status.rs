@@ -134,20 +134,16 @@ async fn runs_a_sale(context: CallContext<'_>) -> Option<bool> {
 }
 
 async fn has_a_paid_ticket(context: CallContext<'_>) -> Option<bool> {
-    let (partitions, coverage) = context.partitions();
     let paid = |answer| match answer {
-        box_office::Answer::TicketsOf(mut tickets) => {
+        processing_unit::Answer::BoxOffice(box_office::Answer::TicketsOf(mut tickets)) => {
             tickets.retain(|own| own.ticket.price > 0);
-            Some(tickets)
+            Ok(tickets)
         }
-        _ => None,
+        _ => Err(scatter::not_a_list()),
     };
-    let queries = partitions.map(|partition| {
-        let (buyer, limit) = (context.by.user(), TICKETS_MAX);
-        let query = box_office::Query::TicketsOf { buyer, limit };
-        scatter::query_box_office(context.grid(), partition, query, paid)
-    });
-    has_any(coverage.concat(queries).await)
+    let (buyer, limit) = (context.by.user(), TICKETS_MAX);
+    let query = processing_unit::Query::BoxOffice(box_office::Query::TicketsOf { buyer, limit });
+    has_any(scatter::concat_all(context.partitions(), &query, paid).await)
 }
 
 async fn try_query(

@@ -24,13 +24,14 @@ pub(super) const ID: Uuid = Uuid::from_u128(1);
 pub(super) const ANNA: UserId = UserId(Uuid::from_u128(10));
 pub(super) const BEN: UserId = UserId(Uuid::from_u128(11));
 
-pub(super) fn batch(index: u64, changes: Vec<Change>) -> ChangeBatch<Change> {
-    ChangeBatch {
+pub(super) fn batch(index: u64, changes: Vec<Change>) -> grid::FilteredBatch<Change> {
+    let batch = ChangeBatch {
         index,
         at: Timestamp::from_millis(1_000 + index),
         hash: StateHash::default(),
         changes,
-    }
+    };
+    Arc::new(batch).into()
 }
 
 pub(super) fn bid_of(bidder: UserId, auction: Uuid, amount: i64) -> Change {

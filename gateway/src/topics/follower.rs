@@ -1,4 +1,4 @@
-//! Follows every partition's change feed while the gateway runs, and delivers the resulting messages.
+//! Follows the change events of this gateway's topics, and delivers the resulting messages.
 //!
 //! One task per partition does both, so subscribers get a partition's events in order; helper tasks share a large audience (see
 //! [`super::delivery`]). The task reads the feed no faster than it delivers, and the backlog stays in the grid's memory.
@@ -6,9 +6,9 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use grid::{Feed, FeedError, FeedSlice};
+use grid::{FeedError, FilteredSlice};
 use grid_core::PartitionId;
-use processing_unit::{Change, Unit};
+use processing_unit::Change;
 use tokio::time::Instant;
 
 use super::hub::Hub;
@@ -18,90 +18,91 @@ use crate::protocol::pace::Pace;
 const FEED_RETRY_MS: u64 = 200;
 /// A replica that stays behind the follower's cursor for longer than this is assumed to have a different history.
 const FEED_AHEAD_MS_MAX: u64 = 5_000;
+/// How often idle topics are checked for expiry, which also ends their share of the feed.
+const EVICTION_PERIOD_MS: u64 = 10_000;
 
 impl Hub {
-    /// Starts one follower per partition. On return, the registries of this node's own partitions know their feed's start
-    /// position; the others learn it from the first slice.
+    /// Starts one follower per partition. A follower opens no feed until the partition has a topic.
     pub(crate) fn follow_all(self: &Arc<Self>) {
         for partition in self.grid.layout.iter() {
-            let feed = self.grid.client.follow(partition, None);
-            self.registry(partition).restart(feed.cursor().index);
-            self.note_placed(partition, !feed.is_unplaced());
             let hub = Arc::clone(self);
-            self.tasks
-                .spawn_until_stop(async move { hub.follow(partition, feed).await });
+            self.tasks.spawn_until_stop(async move {
+                loop {
+                    hub.partition(partition).keys.until_needed().await;
+                    hub.follow(partition).await;
+                }
+            });
         }
     }
 
-    fn note_placed(&self, partition: PartitionId, is_placed: bool) {
-        self.partition(partition).is_placed.send_replace(is_placed);
-    }
-
-    async fn follow(&self, partition: PartitionId, mut feed: Feed<Unit>) {
-        let client = &self.grid.client;
+    /// Returns when the partition has no topic left, or when the feed has a gap and its subscribers have been made to resume.
+    async fn follow(&self, partition: PartitionId) {
+        let (client, keys) = (&self.grid.client, &self.partition(partition).keys);
+        let mut feed = client.follow_keys(partition, None, keys);
         let mut timetable = Timetable::new(self.seat_update_interval_ms);
-        let mut ahead_since = None;
-        loop {
-            client.bring_home(&mut feed);
-            let is_unplaced = feed.is_unplaced();
+        let mut eviction = tokio::time::interval(Duration::from_millis(EVICTION_PERIOD_MS));
+        let (mut has_begun, mut ahead_since) = (false, None);
+        while !keys.is_empty() {
+            client.bring_filtered_home(&mut feed);
+            let start = feed.position();
             // `feed.next()` is cancel-safe.
             let next = tokio::select! {
                 biased;
-                pace = timetable.due() => Err(pace),
-                next = feed.next() => Ok(next),
+                pace = timetable.due() => {
+                    self.publish(partition, pace, &mut timetable).await;
+                    continue;
+                }
+                _ = eviction.tick() => {
+                    self.registry(partition).forget_idle();
+                    continue;
+                }
+                next = feed.next() => next,
             };
             match next {
-                Err(pace) => {
-                    let dispatches = {
-                        let mut registry = self.registry(partition);
-                        registry.publish(pace);
-                        registry.untold().for_each(|pace| timetable.want(pace));
-                        registry.take_dispatches()
-                    };
-                    self.deliver(dispatches).await;
-                }
-                Ok(Ok(slice)) if is_unplaced => {
-                    self.registry(partition).restart(slice.upto_index);
-                    self.note_placed(partition, true);
-                }
-                Ok(Ok(slice)) => {
+                Ok(slice) => {
                     ahead_since = None;
+                    if !std::mem::replace(&mut has_begun, true) {
+                        self.registry(partition)
+                            .restart(start.map_or(slice.upto_index, |start| start.index));
+                    }
                     self.dispatch(partition, &slice).await;
                     let mut registry = self.registry(partition);
                     registry.advance(slice.upto_index);
                     registry.untold().for_each(|pace| timetable.want(pace));
+                    keys.confirm(slice.serial);
+                    continue;
                 }
-                Ok(Err(FeedError::Stopped)) => {
-                    let from = (!is_unplaced).then(|| feed.cursor());
-                    tokio::time::sleep(Duration::from_millis(FEED_RETRY_MS)).await;
-                    feed = client.follow(partition, from);
-                    if is_unplaced && !feed.is_unplaced() {
-                        self.registry(partition).restart(feed.cursor().index);
-                        self.note_placed(partition, true);
-                    }
-                }
+                Err(FeedError::Stopped) => {}
                 // The cursor came from a faster replica. This one will catch up shortly, so subscribers need not resume.
-                Ok(Err(FeedError::CursorAhead))
-                    if is_recent(*ahead_since.get_or_insert_with(Instant::now)) =>
-                {
-                    tokio::time::sleep(Duration::from_millis(FEED_RETRY_MS)).await;
-                    feed = client.follow(partition, Some(feed.cursor()));
-                }
-                Ok(Err(error @ (FeedError::CursorTooOld | FeedError::CursorAhead))) => {
-                    ahead_since = None;
+                Err(FeedError::CursorAhead)
+                    if is_recent(*ahead_since.get_or_insert_with(Instant::now)) => {}
+                Err(error @ (FeedError::CursorTooOld | FeedError::CursorAhead)) => {
                     tracing::warn!(%partition, %error, "this node's feed begins anew; its subscribers resume");
-                    tokio::time::sleep(Duration::from_millis(FEED_RETRY_MS)).await;
-                    feed = client.follow(partition, None);
-                    self.note_placed(partition, !feed.is_unplaced());
-                    self.registry(partition).restart(feed.cursor().index);
+                    keys.confirm(0);
+                    self.registry(partition).restart(0);
+                    return tokio::time::sleep(Duration::from_millis(FEED_RETRY_MS)).await;
                 }
             }
+            tokio::time::sleep(Duration::from_millis(FEED_RETRY_MS)).await;
+            feed = client.follow_keys(partition, feed.position().filter(|_| has_begun), keys);
         }
     }
 
+    async fn publish(&self, partition: PartitionId, pace: Pace, timetable: &mut Timetable) {
+        let dispatches = {
+            let mut registry = self.registry(partition);
+            registry.publish(pace);
+            registry.untold().for_each(|pace| timetable.want(pace));
+            registry.take_dispatches()
+        };
+        self.deliver(dispatches).await;
+    }
+
     /// Dispatches a slice, and delivers its immediate messages after each batch.
-    async fn dispatch(&self, partition: PartitionId, slice: &FeedSlice<Change>) {
+    async fn dispatch(&self, partition: PartitionId, slice: &FilteredSlice<Change>) {
         for batch in &slice.batches {
+            self.changes_received
+                .increment(batch.batch.changes.len() as u64);
             let dispatches = {
                 let mut registry = self.registry(partition);
                 registry.dispatch(batch);

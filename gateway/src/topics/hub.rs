@@ -3,10 +3,10 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
-use grid::GridError;
+use grid::{FeedKeys, GridError, KeyLease};
 use grid_core::PartitionId;
 use parking_lot::{Mutex, MutexGuard};
-use tokio::sync::{Mutex as Turn, MutexGuard as HeldTurn, watch};
+use tokio::sync::{Mutex as Turn, MutexGuard as HeldTurn};
 use uuid::Uuid;
 
 use super::outlet::Outlet;
@@ -28,14 +28,15 @@ pub(crate) struct Hub {
     pub(super) tasks: Tasks,
     /// The minimum interval between seat updates.
     pub(super) seat_update_interval_ms: u64,
+    pub(super) changes_received: metrics::Counter,
     partitions: Vec<Partition>,
 }
 
 #[derive(Debug)]
 pub(super) struct Partition {
     registry: Mutex<Registry>,
-    /// Whether the position in the change feed is known. A subscription opened earlier would have to restart.
-    pub(super) is_placed: watch::Sender<bool>,
+    /// The IDs of the topics that the registry has, or is about to get.
+    pub(super) keys: Arc<FeedKeys>,
     /// Serialises queries to the grid on behalf of subscribers.
     asking: Turn<()>,
     /// Serialises replays that read the log.
@@ -48,11 +49,14 @@ impl Hub {
         tasks: &Tasks,
         seat_update_interval_ms: u64,
     ) -> Arc<Self> {
-        let partition = |partition| Partition {
-            registry: Mutex::new(Registry::new(partition, &grid.epoch)),
-            is_placed: watch::Sender::new(false),
-            asking: Turn::new(()),
-            reading_log: Turn::new(()),
+        let partition = |partition| {
+            let registry = Registry::new(partition, &grid.epoch);
+            Partition {
+                keys: registry.keys(),
+                registry: Mutex::new(registry),
+                asking: Turn::new(()),
+                reading_log: Turn::new(()),
+            }
         };
         Arc::new(Self {
             grid: Arc::clone(grid),
@@ -60,6 +64,7 @@ impl Hub {
             metrics: Arc::clone(metrics),
             tasks: tasks.clone(),
             seat_update_interval_ms,
+            changes_received: metrics::counter!("gateway_feed_changes_total"),
             partitions: grid.layout.iter().map(partition).collect(),
         })
     }
@@ -82,22 +87,17 @@ impl Hub {
         self.partition(partition).asking.lock().await
     }
 
-    /// Whether the position in a partition's change feed is known.
-    pub(crate) fn is_placed(&self, partition: PartitionId) -> bool {
-        *self.partition(partition).is_placed.borrow()
-    }
-
-    /// Waits until the feed position of the topic's partition is known. A node accepts clients shortly before that.
+    /// Adds a topic to its partition's feed, and waits until the registry gets all of its further events. Hold the lease until the
+    /// subscriber is registered.
     ///
     /// # Errors
-    /// `unavailable` if no replica reports the position within the request timeout.
-    pub(super) async fn placed(&self, topic: Topic) -> Result<(), Failure> {
+    /// `unavailable` if no replica serves the feed within the request timeout.
+    pub(super) async fn follow_topic(&self, topic: Topic) -> Result<KeyLease, Failure> {
         let partition = self.grid.layout.partition_of(topic.id());
-        let mut is_placed = self.partition(partition).is_placed.subscribe();
-        let placed = is_placed.wait_for(|is_placed| *is_placed);
-        match tokio::time::timeout_at(self.grid.deadline().into(), placed).await {
-            Ok(Ok(_)) => Ok(()),
-            Ok(Err(_)) | Err(_) => Err(GridError::Unavailable.into()),
+        let lease = self.partition(partition).keys.lease(topic.id());
+        match tokio::time::timeout_at(self.grid.deadline().into(), lease.confirmed()).await {
+            Ok(()) => Ok(lease),
+            Err(_) => Err(GridError::Unavailable.into()),
         }
     }
 

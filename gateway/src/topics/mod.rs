@@ -10,7 +10,7 @@
 //!
 //! Invariants: events are queued to each subscriber in the feed's order; a new subscriber gets the cursor after which it
 //! misses nothing; a seat update covers all changes before its cursor, and is a snapshot if one of them is a visible edit;
-//! a partition without subscribers costs only its position.
+//! a node sends a gateway only the events of the gateway's topics, and a partition without topics is not followed at all.
 //!
 //! The hub never waits for a client, and keeps only recent events. Older replays come from the grid, one at a time per
 //! partition, and are cached for the next client. Replays that need the log have their own queue, so they delay no others.

@@ -15,7 +15,8 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
-use grid_core::{ChangeBatch, Cursor, PartitionId};
+use grid::{FeedKeys, FilteredBatch, KeyLease};
+use grid_core::{Cursor, PartitionId};
 use processing_unit::{Change, Currency, UserId, units};
 use uuid::Uuid;
 
@@ -53,6 +54,9 @@ pub(crate) struct Registry {
     position: u64,
     streams: BTreeMap<Topic, Stream>,
     events: BTreeMap<Uuid, EventTopic>,
+    keys: Arc<FeedKeys>,
+    /// One for each entry of `streams` and `events`.
+    leases: BTreeMap<Topic, KeyLease>,
     untold: PendingUpdates,
     /// Messages that the follower has not yet taken for delivery.
     dispatches: Vec<Dispatch>,
@@ -66,8 +70,29 @@ impl Registry {
             position: 0,
             streams: BTreeMap::new(),
             events: BTreeMap::new(),
+            keys: Arc::default(),
+            leases: BTreeMap::new(),
             untold: Default::default(),
             dispatches: Vec::new(),
+        }
+    }
+
+    /// The keys that the partition's feed must deliver.
+    pub(super) fn keys(&self) -> Arc<FeedKeys> {
+        Arc::clone(&self.keys)
+    }
+
+    fn keep_following(&mut self, topic: Topic) {
+        self.leases
+            .entry(topic)
+            .or_insert_with(|| self.keys.lease(topic.id()));
+    }
+
+    fn remove(&mut self, topic: Topic) {
+        self.leases.remove(&topic);
+        match topic {
+            Topic::Event(id) => drop(self.events.remove(&id)),
+            _ => drop(self.streams.remove(&topic)),
         }
     }
 
@@ -90,6 +115,7 @@ impl Registry {
         for outlet in all.flat_map(Subscribers::into_outlets) {
             outlet.end(EndReason::Resync);
         }
+        self.leases.clear();
         self.untold = Default::default();
         self.dispatches.clear();
         self.position = index;
@@ -104,6 +130,7 @@ impl Registry {
         by_login: bool,
         outlet: Arc<Outlet>,
     ) -> Cursor {
+        self.keep_following(topic);
         let position = self.cursor();
         let new = || Stream::new(currency, position);
         let stream = self.streams.entry(topic).or_insert_with(new);
@@ -129,14 +156,14 @@ impl Registry {
         subscribers.remove(key);
         match subscribers.idle_since() {
             // A user's own topic is not retained: its snapshot covers all missed events.
-            Some(_) if topic.is_own() => drop(self.streams.remove(&topic)),
+            Some(_) if topic.is_own() => self.remove(topic),
             Some(_) => self.forget_idle(),
             None => {}
         }
     }
 
     /// Evicts topics that have been idle too long, and the longest idle ones beyond [`IDLE_TOPICS_MAX`].
-    fn forget_idle(&mut self) {
+    pub(super) fn forget_idle(&mut self) {
         let streams = self
             .streams
             .iter()
@@ -155,10 +182,7 @@ impl Registry {
             since.elapsed() >= Duration::from_millis(IDLE_TOPIC_MS_MAX)
         });
         for (_, topic) in idle.iter().take(too_many.max(too_old)) {
-            match topic {
-                Topic::Event(id) => drop(self.events.remove(id)),
-                _ => drop(self.streams.remove(topic)),
-            }
+            self.remove(*topic);
         }
     }
 
@@ -204,13 +228,14 @@ impl Registry {
     }
 
     /// Dispatches a batch. Mergeable changes are published later (see [`Self::untold`]).
-    pub(crate) fn dispatch(&mut self, batch: &ChangeBatch<Change>) {
+    pub(crate) fn dispatch(&mut self, filtered: &FilteredBatch<Change>) {
+        let batch = &filtered.batch;
         if !self.streams.is_empty() || !self.events.is_empty() {
-            for (seq, change) in batch.changes.iter().enumerate() {
+            for (seq, change) in filtered.changes() {
                 let cursor = Cursor {
                     partition: self.partition,
                     index: batch.index,
-                    seq: u32::try_from(seq).unwrap_or(u32::MAX),
+                    seq,
                 };
                 match change {
                     Change::BoxOffice(change) => self.dispatch_box_office(change, cursor),

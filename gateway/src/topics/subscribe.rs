@@ -93,7 +93,7 @@ impl Hub {
         past: &ResumeRequest,
     ) -> Result<Opening, Failure> {
         let past = past.read(&self.grid, topic)?;
-        self.placed(topic).await?;
+        let _lease = self.follow_topic(topic).await?;
         match topic {
             Topic::Auction(id) => self.open_auction(subscriber, id, past).await,
             Topic::Event(id) => self.open_event(subscriber, id, past).await,

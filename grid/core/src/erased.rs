@@ -19,13 +19,15 @@ use std::ops::ControlFlow;
 use std::sync::Arc;
 
 use serde::Serialize;
+use uuid::Uuid;
 
 use crate::codec::{self, CodecError};
+use crate::demand::Demand;
 use crate::key::PartitionId;
 use crate::partition::{ApplyError, ChangeBatch, Outcome, PartitionState};
 use crate::relay::Post;
 use crate::snapshot::{PartitionView, Restore, RestoreError};
-use crate::space::{EntitySize, Part, Preparation, SlowAnswer, Space, SpaceView};
+use crate::space::{EntitySize, FeedKey, Part, Preparation, SlowAnswer, Space, SpaceView};
 use crate::state_hash::StateHash;
 use crate::time::Timestamp;
 
@@ -61,6 +63,24 @@ pub trait SpaceKind: fmt::Debug + Send + Sync + 'static {
     /// # Errors
     /// The value is not an answer of this space (a bug of the caller), or cannot be encoded (a bug of the space's types).
     fn encode_answer(&self, answer: &dyn Any) -> Result<Vec<u8>, CodecError>;
+
+    /// Appends the encoding of a batch that has only the change events for the keys that `follows` accepts, and returns their
+    /// sequence numbers. Appends nothing if there are none.
+    ///
+    /// # Errors
+    /// The batch belongs to another space, or a change cannot be encoded. Both are bugs.
+    fn encode_filtered(
+        &self,
+        batch: &dyn Batch,
+        follows: &dyn Fn(Uuid) -> bool,
+        out: &mut Vec<u8>,
+    ) -> Result<Vec<u32>, CodecError> {
+        let _ = follows;
+        if batch.count() > 0 {
+            batch.encode_into(out)?;
+        }
+        Ok((0..).take(batch.count()).collect())
+    }
 }
 
 /// The [`SpaceKind`] of `S`. [`Space::kind`] returns it by default.
@@ -98,6 +118,34 @@ impl<S: Space> SpaceKind for KindOf<S> {
         let answer = answer.downcast_ref::<S::Answer>();
         let another = || CodecError::Encode("an answer of another space".to_owned());
         codec::encode(answer.ok_or_else(another)?)
+    }
+
+    fn encode_filtered(
+        &self,
+        batch: &dyn Batch,
+        follows: &dyn Fn(Uuid) -> bool,
+        out: &mut Vec<u8>,
+    ) -> Result<Vec<u32>, CodecError> {
+        let batch = (batch as &dyn Any).downcast_ref::<ChangeBatch<S::Change>>();
+        let another = || CodecError::Encode("a batch of another space".to_owned());
+        let batch = batch.ok_or_else(another)?;
+        let is_followed = |(_, change): &(u32, &S::Change)| match S::feed_key(change) {
+            FeedKey::None => false,
+            FeedKey::One(key) => follows(key),
+            FeedKey::Every => true,
+        };
+        let (numbers, changes): (Vec<u32>, Vec<&S::Change>) =
+            (0..).zip(&batch.changes).filter(is_followed).unzip();
+        if !changes.is_empty() {
+            let filtered = ChangeBatch {
+                index: batch.index,
+                at: batch.at,
+                hash: batch.hash,
+                changes,
+            };
+            codec::encode_into(&filtered, out)?;
+        }
+        Ok(numbers)
     }
 }
 
@@ -165,6 +213,11 @@ pub trait Partition: Any + Send + Sync {
     /// See [`Space::largest_entities`].
     fn largest_entities(&self) -> Vec<EntitySize>;
 
+    /// See [`Space::visit_demand`].
+    fn visit_demand(&self, visit: &mut dyn FnMut(Demand)) {
+        let _ = visit;
+    }
+
     /// See [`Space::slow_answer`].
     fn slow_answer(&self, query: &dyn Any) -> Option<SlowAnswer<AnyValue>>;
 
@@ -222,6 +275,10 @@ impl<S: Space> Partition for PartitionState<S> {
 
     fn post(&self) -> &Post {
         &self.post
+    }
+
+    fn visit_demand(&self, visit: &mut dyn FnMut(Demand)) {
+        self.space().visit_demand(visit);
     }
 
     fn remembered_commands(&self) -> usize {

@@ -21,6 +21,7 @@
 
 pub mod codec;
 pub mod cow;
+pub mod demand;
 mod deprecated;
 pub mod entry;
 pub mod erased;
@@ -42,6 +43,7 @@ pub mod work;
 
 pub use codec::CodecError;
 pub use cow::{CowVec, SlotMap};
+pub use demand::Demand;
 #[expect(deprecated, reason = "released paths")]
 pub use deprecated::{Letter, courier};
 pub use entry::{CommandRecord, Entry};
@@ -53,7 +55,9 @@ pub use position::{Cursor, CursorParseError};
 pub use relay::messages::PartitionMessage;
 pub use relay::{Delivery, Post};
 pub use sharded_map::ShardedMap;
-pub use space::{ApplyContext, EntitySize, Part, Preparation, SlowAnswer, Space, SpaceView};
+pub use space::{
+    ApplyContext, EntitySize, FeedKey, Part, Preparation, SlowAnswer, Space, SpaceView,
+};
 pub use state_hash::StateHash;
 pub use time::Timestamp;
 pub use wire_codec::WireCodec;

@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use crate::codec::{self, CodecError};
+use crate::demand::Demand;
 use crate::erased::{self, SpaceKind};
 use crate::key::{PartitionId, Slot};
 use crate::relay::PendingSends;
@@ -89,6 +90,12 @@ pub trait Space: Default + Send + Sync + 'static {
         encoded_bytes
     }
 
+    /// The key under which a change event is sent to readers that follow only some keys.
+    fn feed_key(change: &Self::Change) -> FeedKey {
+        let _ = change;
+        FeedKey::Every
+    }
+
     /// Applies one command and returns its reply. Emit change events through `context`.
     fn apply(
         &mut self,
@@ -161,6 +168,12 @@ pub trait Space: Default + Send + Sync + 'static {
         Vec::new()
     }
 
+    /// Calls `visit` for each entity that has a peak of traffic, past or future. The leader calls this every second, and applies
+    /// no entry meanwhile.
+    fn visit_demand(&self, visit: &mut dyn FnMut(Demand)) {
+        let _ = visit;
+    }
+
     /// Takes a view for a snapshot. This must take only microseconds, regardless of the size of the state.
     fn view(&self) -> Self::View;
 
@@ -176,6 +189,17 @@ pub trait Space: Default + Send + Sync + 'static {
     /// # Errors
     /// A description of the first violated invariant. The caller must stop serving.
     fn check_invariants(&self) -> Result<(), String>;
+}
+
+/// The readers of a filtered feed that receive a change event; see [`Space::feed_key`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum FeedKey {
+    /// No filtered reader.
+    None,
+    /// The readers that follow this key. It must belong to the event's partition.
+    One(Uuid),
+    /// All readers.
+    Every,
 }
 
 /// Computes an answer from captured state; see [`Space::slow_answer`].

@@ -18,7 +18,10 @@ use crate::platform::{self, monotonic_now, remaining, whole_ms};
 use crate::proposer::admission::CommandClass;
 use crate::proposer::command::EncodedCommand;
 use crate::replica::member::OutcomeReceiver;
-use crate::service::wire::{ErasedOutcome, ExecuteReply, ExecuteRequest, SERVICE_EXECUTE};
+use crate::service::wire::{
+    ErasedOutcome, ExecuteReply, ExecuteRequest, SERVICE_EXECUTE, SERVICE_EXECUTE_TRACED,
+};
+use crate::trace;
 use crate::transport::{Lane, PendingReply, TransportError};
 
 /// The retry delay returned to a client when the send queue to the leader's node is full.
@@ -226,9 +229,13 @@ impl Router {
             remaining_ms: whole_ms(timeout),
             body,
         };
-        let payload = codec::encode(&message).map_err(|_| Attempt::Failed(GridError::Malformed))?;
+        let (service, payload) = match trace::current().filter(|_| self.grid_view.is_elastic()) {
+            Some(parent) => (SERVICE_EXECUTE_TRACED, codec::encode(&(parent, &message))),
+            None => (SERVICE_EXECUTE, codec::encode(&message)),
+        };
+        let payload = payload.map_err(|_| Attempt::Failed(GridError::Malformed))?;
         let transport = &self.grid_view.transport;
-        match transport.send_request(node, Lane::Control, SERVICE_EXECUTE, payload.into()) {
+        match transport.send_request(node, Lane::Control, service, payload.into()) {
             Ok(pending) => Ok((PendingAttempt::There(pending), now + timeout)),
             Err(error) => Err(attempt_after(&error)),
         }

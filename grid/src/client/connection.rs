@@ -30,6 +30,7 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
 use crate::client::{Router, RoutingClient, SpaceClient};
+use crate::cluster::elastic::reporter;
 use crate::cluster::grid_view::GridView;
 use crate::cluster::{Briefing, ClusterMap, Report, SERVICE_REPORT, peer_specs};
 use crate::error::{StartError, await_reason};
@@ -190,7 +191,13 @@ impl Connection {
             })?;
         let peers = peers_of(&map, number);
         let transport = dial(&options, number, briefing.grid_id, peers)?;
-        let grid_view = Arc::new(GridView::new(number, briefing.grid_id, layout, transport));
+        let grid_view = Arc::new(GridView::new(
+            kind,
+            number,
+            briefing.grid_id,
+            layout,
+            transport,
+        ));
         let (failed, failure) = watch::channel(None);
         let (announced, announcing) = watch::channel(String::new());
         let mut keeper = Refresher {
@@ -349,7 +356,7 @@ async fn visit(transport: &Transport, address: &str) -> Result<Option<Briefing>,
     Ok(briefing.news.map.is_some().then_some(briefing))
 }
 
-/// The background task that keeps the cluster map, leaders, revocations and gateways up to date.
+/// The background task that keeps the cluster map, policy, leaders, revocations and gateways up to date.
 struct Refresher {
     kind: &'static dyn SpaceKind,
     grid_view: Arc<GridView>,
@@ -398,7 +405,11 @@ impl Refresher {
         let grid_view = Arc::clone(&self.grid_view);
         let call = |node| grid_view.call(node, SERVICE_REPORT, &report, ANSWER_WAIT);
         let pending = grid_view.reachable().into_iter().map(call);
-        let answers: Vec<Option<Briefing>> = futures_util::future::join_all(pending).await;
+        let load = reporter::report_of(&grid_view);
+        let (answers, ()): (Vec<Option<Briefing>>, ()) = tokio::join!(
+            futures_util::future::join_all(pending),
+            reporter::send(&grid_view, &load)
+        );
         for briefing in answers.into_iter().flatten() {
             self.take(briefing);
         }

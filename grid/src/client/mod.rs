@@ -9,6 +9,7 @@
 pub(crate) mod admin;
 mod commands;
 pub(crate) mod connection;
+mod each;
 mod inquiries;
 mod reads;
 mod relay;

@@ -1,6 +1,7 @@
 //! Reads: queries at a chosen consistency level, change feeds, and raw log entries.
 
 use std::any::Any;
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use async_recursion::async_recursion as boxed;
@@ -10,13 +11,15 @@ use grid_core::{CodecError, Cursor, PartitionId, Space, StateHash, codec};
 
 use super::{ATTEMPT_TIMEOUT, GridClient, NodeClient, Router, SpaceClient};
 use crate::error::GridError;
+use crate::feed::filtered::{FeedKeys, FilteredFeed};
 use crate::feed::{Feed, Reach, Reader, ReplayPace};
 use crate::node_id::NodeId;
 use crate::platform::{self, remaining, whole_ms};
 use crate::replica::member::ReplicaAnswer;
 use crate::replica::state::resume_after;
 use crate::service::wire::{
-    FeedHeader, Freshness, QueryReply, QueryRequest, SERVICE_FEED, SERVICE_QUERY, SERVICE_REPLAY,
+    FeedHeader, Freshness, QueryReply, QueryRequest, SERVICE_FEED, SERVICE_FILTERED_FEED,
+    SERVICE_QUERY, SERVICE_REPLAY,
 };
 use crate::transport::Lane;
 
@@ -160,15 +163,46 @@ impl<S: Space, H: AsRef<Router>> SpaceClient<S, H> {
     /// Switches a remote feed to the local replica, once that replica can serve the feed's cursor from memory. This avoids
     /// encoding, sending and decoding change events that are available locally.
     pub fn bring_home(&self, feed: &mut Feed<S>) {
+        if let Some(local) = self.local_successor(feed) {
+            *feed = local;
+        }
+    }
+
+    /// Like [`Self::bring_home`], for a filtered feed.
+    pub fn bring_filtered_home(&self, feed: &mut FilteredFeed<S>) {
+        if let Some(local) = self.local_successor(&feed.feed) {
+            feed.replace(local);
+        }
+    }
+
+    fn local_successor(&self, feed: &Feed<S>) -> Option<Feed<S>> {
         if !feed.is_remote() || feed.is_unplaced() {
-            return;
+            return None;
         }
         let at = feed.cursor();
-        if let Some(member) = self.as_ref().serving(at.partition)
-            && member.replica.is_recent(resume_after(at))
-        {
-            *feed = Feed::of(member.feed(Some(at), ReplayPace::Usual));
-        }
+        let member = self.as_ref().serving(at.partition)?;
+        let is_recent = member.replica.is_recent(resume_after(at));
+        is_recent.then(|| Feed::of(member.feed(Some(at), ReplayPace::Usual)))
+    }
+
+    /// Like [`Self::follow`], for the change events of `keys` only.
+    #[must_use]
+    pub fn follow_keys(
+        &self,
+        partition: PartitionId,
+        from: Option<Cursor>,
+        keys: &Arc<FeedKeys>,
+    ) -> FilteredFeed<S> {
+        let router = self.as_ref();
+        let filters = router.grid_view.is_elastic();
+        let service = if filters {
+            SERVICE_FILTERED_FEED
+        } else {
+            SERVICE_FEED
+        };
+        let feed = Feed::of(router.follow_through(service, partition, from, ReplayPace::Usual));
+        let is_filtered = filters && feed.is_remote();
+        FilteredFeed::new(feed, Arc::clone(keys), is_filtered)
     }
 
     /// Opens a feed of a partition's change events after `from`, for one reconnecting client. However many clients replay, they
@@ -285,6 +319,17 @@ impl Router {
     }
 
     fn follow_at(&self, partition: PartitionId, from: Option<Cursor>, pace: ReplayPace) -> Reader {
+        self.follow_through(SERVICE_FEED, partition, from, pace)
+    }
+
+    /// `service` is used for a remote feed that is no replay.
+    fn follow_through(
+        &self,
+        service: u8,
+        partition: PartitionId,
+        from: Option<Cursor>,
+        pace: ReplayPace,
+    ) -> Reader {
         if let Some(member) = self.serving(partition) {
             return member.feed(from, pace);
         }
@@ -295,7 +340,7 @@ impl Router {
         let header = FeedHeader { partition, from };
         let (service, header) = match pace.reach() {
             Some(reach) => (SERVICE_REPLAY, codec::encode(&(header, reach))),
-            None => (SERVICE_FEED, codec::encode(&header)),
+            None => (service, codec::encode(&header)),
         };
         let opened = header.ok().and_then(|header| {
             let transport = &self.grid_view.transport;

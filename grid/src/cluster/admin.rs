@@ -225,6 +225,7 @@ async fn prepare_connected(
         let conditions = Conditions {
             down: down(components, &map),
             disks: disks(components, &map).await,
+            policy: components.present_policy(),
         };
         let prepared = prepare(&map, action, &conditions);
         let may_pass = matches!(prepared, Err(Rejection::NoQuorum { .. }));

@@ -6,11 +6,11 @@
 //! ```
 //!
 //! [`may_request`] and [`may_follow`] are the allow-list: commands, queries, change feeds, the report above, a user's own
-//! logout, [`deposits`](super::deposits), [`inquiries`](super::inquiries), and key checks. Node-to-node services (consensus,
-//! membership, rebuilding, node status) are excluded. A new service is denied until it is added here.
+//! logout, [`deposits`](super::deposits), [`inquiries`](super::inquiries), key checks, load reports and reservations. Node-to-node
+//! services (consensus, membership, rebuilding, node status) are excluded. A new service is denied until it is added here.
 //!
 //! Invariants: the table is bounded; a gateway expires from it after [`PRESENCE`] without a report; the only cluster metadata
-//! that a gateway can change is the revocation list, and it can only make that stricter.
+//! that a gateway can change are the revocation list, which it can only make stricter, and the reservations of partitions.
 //!
 //! This module does not persist gateways, which are stateless, and does not inspect commands or queries.
 
@@ -24,7 +24,10 @@ use super::messages::GossipUpdate;
 use super::revocations::{Revocation, RevocationUpdate};
 use crate::health::status::GatewayEntry;
 use crate::platform::monotonic_now;
-use crate::service::wire::{SERVICE_EXECUTE, SERVICE_FEED, SERVICE_QUERY, SERVICE_REPLAY};
+use crate::service::wire::{
+    SERVICE_EXECUTE, SERVICE_EXECUTE_TRACED, SERVICE_FEED, SERVICE_FILTERED_FEED, SERVICE_QUERY,
+    SERVICE_QUERY_EACH, SERVICE_REPLAY,
+};
 
 /// Gateway heartbeat: a [`Report`], answered with a [`Briefing`].
 pub(crate) const SERVICE_REPORT: u8 = 50;
@@ -37,6 +40,10 @@ pub(crate) const SERVICE_DEPOSIT: u8 = 52;
 pub(crate) const SERVICE_KEY: u8 = 53;
 /// Answers an [inquiry](super::inquiries).
 pub(crate) const SERVICE_INQUIRY: u8 = 54;
+/// Takes a process's load report, and returns a newer placement policy.
+pub(crate) const SERVICE_LOAD: u8 = 55;
+/// Reserves a partition for a dedicated sale.
+pub(crate) const SERVICE_RESERVE: u8 = 56;
 
 /// How long a gateway counts as present after its last report.
 const PRESENCE: Duration = Duration::from_millis(5_000);
@@ -56,12 +63,19 @@ pub(crate) fn may_request(service: u8) -> bool {
             | SERVICE_DEPOSIT
             | SERVICE_KEY
             | SERVICE_INQUIRY
+            | SERVICE_LOAD
+            | SERVICE_RESERVE
+            | SERVICE_QUERY_EACH
+            | SERVICE_EXECUTE_TRACED
     )
 }
 
 /// Whether a gateway may open a stream to this service of a node.
 pub(crate) fn may_follow(service: u8) -> bool {
-    matches!(service, SERVICE_FEED | SERVICE_REPLAY)
+    matches!(
+        service,
+        SERVICE_FEED | SERVICE_FILTERED_FEED | SERVICE_REPLAY
+    )
 }
 
 /// A gateway's heartbeat.
@@ -182,18 +196,18 @@ mod tests {
     }
 
     #[test]
-    fn gateways_may_ask_nine_things() {
+    fn gateways_may_use_only_the_services_of_clients() {
         let allowed: Vec<u8> = (0..=u8::MAX)
             .filter(|service| may_request(*service))
             .collect();
         assert_eq!(
             allowed,
-            [10, 11, 50, 51, 52, 53, 54],
-            "commands, queries, reports, logouts, deposits, keys, inquiries"
+            [10, 11, 30, 31, 50, 51, 52, 53, 54, 55, 56],
+            "commands, queries, reports, logouts, deposits, keys, inquiries, load, reservations"
         );
         let followed: Vec<u8> = (0..=u8::MAX)
             .filter(|service| may_follow(*service))
             .collect();
-        assert_eq!(followed, [12, 18], "changes, the past");
+        assert_eq!(followed, [12, 18, 32], "feeds and replays");
     }
 }

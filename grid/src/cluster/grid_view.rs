@@ -7,14 +7,16 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::sync::atomic::AtomicU64;
 use std::time::Duration;
 
 use bytes::Bytes;
-use grid_core::{PartitionId, SlotLayout, codec};
+use grid_core::{PartitionId, SlotLayout, SpaceKind, codec};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use tokio::sync::watch;
 
+use super::elastic::policy::{Policy, Rank};
 use super::gateways::Gateways;
 use super::map::{ClusterMap, META};
 use super::revocations::{RevocationUpdate, Revocations};
@@ -25,6 +27,9 @@ use crate::node_id::NodeId;
 use crate::service::wire::SERVICE_STATUS;
 use crate::transport::{Lane, Transport, TransportError};
 
+/// Builds of this feature level and later know the placement policy, filtered feeds, batched queries and traced commands.
+const ELASTIC_LEVEL: u16 = 22;
+
 pub(crate) struct GridView {
     /// This node's ID. A client-only process uses an ID that no node has.
     pub(crate) node: NodeId,
@@ -34,6 +39,12 @@ pub(crate) struct GridView {
     pub(crate) map: watch::Sender<Option<Arc<ClusterMap>>>,
     /// The local copy of the revocation list.
     pub(crate) revocations: watch::Sender<Arc<Revocations>>,
+    /// The local copy of the placement policy.
+    pub(crate) policy: watch::Sender<Arc<Policy>>,
+    /// [`ELASTIC_LEVEL`], or the newest level of a space that has fewer.
+    pub(crate) elastic_level: u16,
+    /// The client connections of this process's gateway.
+    pub(crate) connections: AtomicU64,
     /// The live standalone gateways.
     pub(crate) gateways: Gateways,
     /// Latency of the commands from this process's clients, on whichever node they execute.
@@ -44,6 +55,7 @@ pub(crate) struct GridView {
 impl GridView {
     /// Creates a view with no map and no known leaders.
     pub(crate) fn new(
+        kind: &dyn SpaceKind,
         node: NodeId,
         grid_id: u128,
         layout: SlotLayout,
@@ -59,6 +71,9 @@ impl GridView {
                 .collect(),
             map: watch::Sender::new(None),
             revocations: watch::Sender::new(Arc::default()),
+            policy: watch::Sender::new(Arc::default()),
+            elastic_level: kind.feature_level().min(ELASTIC_LEVEL),
+            connections: AtomicU64::new(0),
             gateways: Gateways::default(),
             command_delay: SmoothedDelay::of_commands(),
             transport,
@@ -68,6 +83,34 @@ impl GridView {
     /// The newest cluster map seen here; `None` before the grid is founded.
     pub(crate) fn present_map(&self) -> Option<Arc<ClusterMap>> {
         self.map.borrow().clone()
+    }
+
+    pub(crate) fn present_policy(&self) -> Arc<Policy> {
+        self.policy.borrow().clone()
+    }
+
+    /// Replaces the cached policy if `policy` has a higher serial.
+    pub(crate) fn learn_policy(&self, policy: Policy) {
+        self.policy.send_if_modified(|known| {
+            let is_newer = known.serial < policy.serial;
+            if is_newer {
+                *known = Arc::new(policy);
+            }
+            is_newer
+        });
+    }
+
+    /// Whether all nodes have the services of [`ELASTIC_LEVEL`].
+    pub(crate) fn is_elastic(&self) -> bool {
+        let map = self.map.borrow();
+        map.as_ref()
+            .is_some_and(|map| map.rules >= self.elastic_level)
+    }
+
+    /// How suitable a node is to lead a group, according to the cached policy.
+    pub(crate) fn rank(&self, partition: PartitionId, node: NodeId) -> Rank {
+        let rank = |map: Arc<ClusterMap>| self.present_policy().rank(&map, partition, node);
+        self.present_map().map_or(Rank::Preferred, rank)
     }
 
     /// The nodes with a replica of a group, according to the cached map.
@@ -167,5 +210,18 @@ impl GridView {
         let payload = codec::encode(request).ok()?;
         let reply = self.request(peer, service, payload, wait).await;
         codec::decode(&reply.ok()?).ok()
+    }
+
+    /// Like [`Self::call`], for the services whose messages are JSON.
+    pub(crate) async fn call_json<A: DeserializeOwned>(
+        &self,
+        peer: NodeId,
+        service: u8,
+        request: &impl Serialize,
+        wait: Duration,
+    ) -> Option<A> {
+        let payload = serde_json::to_vec(request).ok()?;
+        let reply = self.request(peer, service, payload, wait).await;
+        serde_json::from_slice(&reply.ok()?).ok()
     }
 }

@@ -14,7 +14,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::gossip::fetch_update;
 use super::map::{ClusterMap, GroupEntry, META, NodeState};
-use super::meta::present;
+use super::meta::{learn_policy, present};
 use super::newcomer;
 use super::space::MapSpace;
 use crate::error::StartError;
@@ -298,7 +298,7 @@ async fn has_adopted(components: &Components, nodes: &BTreeSet<NodeId>) -> bool 
     true
 }
 
-/// Publishes the map and the revocations whenever the local meta replica applies entries.
+/// Publishes the map, the policy and the revocations whenever the local meta replica applies entries.
 fn follow_meta(components: &Arc<Components>, meta: Arc<Member>) {
     let followed = Arc::clone(components);
     let stop = meta.stop.clone();
@@ -309,6 +309,7 @@ fn follow_meta(components: &Arc<Components>, meta: Arc<Member>) {
                 if let Some(map) = present(&meta) {
                     followed.learn_map(map);
                 }
+                learn_policy(&followed, &meta);
                 meta.replica.read_as(|state: &PartitionState<MapSpace>| {
                     let present = state.space().revocations();
                     let known = followed.revocations.borrow().serial();

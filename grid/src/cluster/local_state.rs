@@ -11,6 +11,8 @@ use parking_lot::Mutex;
 use tokio::sync::watch;
 
 use super::disks::Disks;
+use super::elastic::load::LoadTable;
+use super::elastic::{Assessment, ScalingSettings};
 use crate::node_id::NodeId;
 use crate::platform::{self, monotonic_now};
 
@@ -23,6 +25,10 @@ pub(crate) struct LocalState {
     /// The WAL lengths that the peers have reported.
     pub(crate) disks: Disks,
     pub(crate) reconciling: Mutex<ReconcilerStatus>,
+    /// The load reports that this node has received as the meta leader.
+    pub(crate) loads: Mutex<LoadTable>,
+    /// The autoscaler's latest decision on this node, with the settings that it was based on.
+    pub(crate) assessment: Mutex<Option<(ScalingSettings, Assessment)>>,
     /// Set when the node starts handing over its leaderships. From then on it accepts no new ones.
     draining: AtomicBool,
     pub(crate) leaving: Departure,

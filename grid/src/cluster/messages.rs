@@ -27,6 +27,8 @@ pub(super) const SERVICE_ADMIN: u8 = 26;
 pub(super) const SERVICE_REVOCATIONS: u8 = 27;
 /// Reports the sender's WAL length. Older builds do not support it.
 pub(super) const SERVICE_DISK: u8 = 28;
+/// Reads or changes the placement policy on the meta leader.
+pub(super) const SERVICE_POLICY: u8 = 29;
 
 /// The reply to a discovery request.
 #[derive(Debug, Serialize, Deserialize)]

@@ -143,3 +143,17 @@ pub(super) fn present(meta: &Member) -> Option<ClusterMap> {
     let read = |state: &PartitionState<MapSpace>| state.space().map().cloned();
     meta.replica.read_as(read).flatten()
 }
+
+/// Updates the node's copy of the placement policy from a local meta replica.
+pub(super) fn learn_policy(components: &Components, meta: &Member) {
+    let known = components.present_policy().serial;
+    let newer = |state: &PartitionState<MapSpace>| {
+        let stored = state.space().policy();
+        (stored.serial > known).then(|| serde_json::from_str(&stored.json))
+    };
+    match meta.replica.read_as(newer).flatten() {
+        Some(Ok(policy)) => components.learn_policy(policy),
+        Some(Err(error)) => tracing::error!(%error, "the placement policy cannot be read"),
+        None => {}
+    }
+}

@@ -17,7 +17,7 @@
 //! * a node deletes a replica only after the map confirms that the group's membership excludes the node;
 //! * a node that has lost its WAL is readmitted only after every group has removed it, and then rejoins as a learner.
 //!
-//! This module does not replace a node that is merely unreachable (an operator decides that), choose leaders, or move slots
+//! This module does not replace a node that is merely unreachable (an operator decides that), elect leaders, or move slots
 //! between partitions.
 
 mod admin;
@@ -26,6 +26,7 @@ mod departure;
 pub(crate) mod deposits;
 mod disk_check;
 pub(crate) mod disks;
+pub mod elastic;
 pub(crate) mod gateways;
 mod gossip;
 pub(crate) mod grid_view;

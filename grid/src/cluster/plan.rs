@@ -1,22 +1,26 @@
-//! Plans replica placement and the order of moves. A pure function of the map, the unreachable nodes, and the disk problems.
+//! Plans replica placement and the order of moves. A pure function of the map, the placement policy, the unreachable nodes,
+//! and the disk problems.
 //!
 //! A plan is a list of moves, each of one replica of one group. The priorities are: evict replicas from nodes that are
 //! draining, being removed or back with an empty disk; add missing replicas; drop surplus replicas; separate replicas that
-//! share a zone; balance the load. Each move is chosen on the map that results from the previous moves. So the first move is
-//! always the next step, and planning again resumes an interrupted plan.
+//! share a zone; follow the policy; balance the weights. Each move is chosen on the map that results from the previous moves. So
+//! the first move is always the next step, and planning again resumes an interrupted plan.
 //!
 //! Invariants:
 //! * no move leaves a group without a reachable quorum, or with fewer replicas than the eligible nodes allow;
-//! * planning terminates: a replica is moved for balance only if the loads differ by two or more.
+//! * planning terminates: a replica is moved for balance only if that brings two nodes' loads closer together.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use grid_core::PartitionId;
 use grid_core::entry::LEVEL_FIRST;
 use serde::{Deserialize, Serialize};
 
+use super::elastic::policy::{Policy, Rank};
 use super::map::{ClusterMap, GroupEntry, META, NodeEntry, NodeInfo};
 use crate::health::status::DiskProblem;
+use crate::leadership::transfers::gain;
 use crate::node_id::NodeId;
 
 const MOVES_MAX: usize = 4_096;
@@ -33,8 +37,12 @@ pub enum MoveReason {
     SurplusCopy,
     /// Two replicas of the group share a zone.
     Zone,
-    /// The source node holds at least two more replicas than the target.
+    /// The source node holds more than its share of replicas, by weight.
     Balance,
+    /// The group has no replica on a node that should lead.
+    LeaderZone,
+    /// A hot dedicated sale moves to its nodes, or another group leaves them.
+    Dedicated,
 }
 
 /// One replica's move.
@@ -68,13 +76,14 @@ impl Move {
     }
 }
 
-/// Current node health, which the map does not record.
+/// The planner's inputs that the map does not record.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Conditions {
     /// Unreachable nodes.
     pub(crate) down: BTreeSet<NodeId>,
     /// Reported disk problems. A disk without a report counts as healthy.
     pub(crate) disks: BTreeMap<NodeId, DiskProblem>,
+    pub(crate) policy: Arc<Policy>,
 }
 
 impl Conditions {
@@ -126,7 +135,7 @@ pub(crate) fn next_move(map: &ClusterMap, conditions: &Conditions) -> Option<Mov
         .evict()
         .or_else(|| planner.grow())
         .or_else(|| planner.shrink())
-        .or_else(|| planner.separate())
+        .or_else(|| planner.improve())
         .or_else(|| planner.balance())
 }
 
@@ -190,12 +199,25 @@ pub(crate) fn found(nodes: Vec<NodeInfo>, partitions: u32, replicas: u32) -> Clu
     map
 }
 
+/// How far a group's replicas are from the ideal. The fields are in order of importance.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct Penalty {
+    /// The pairs of replicas that share a zone.
+    collisions: usize,
+    /// The rank of the best leader among the replicas.
+    leader: Option<Rank>,
+    /// See [`Policy::misplaced`].
+    misplaced: usize,
+}
+
 struct Planner<'a> {
     map: &'a ClusterMap,
+    policy: &'a Policy,
     down: &'a BTreeSet<NodeId>,
     disks: &'a BTreeMap<NodeId, DiskProblem>,
     eligible: BTreeSet<NodeId>,
-    loads: BTreeMap<NodeId, usize>,
+    /// The sum of the weights of each node's replicas.
+    loads: BTreeMap<NodeId, u32>,
     /// The replica count, capped by the number of eligible nodes.
     copies: usize,
 }
@@ -203,17 +225,18 @@ struct Planner<'a> {
 impl<'a> Planner<'a> {
     fn new(map: &'a ClusterMap, conditions: &'a Conditions) -> Self {
         let eligible = map.eligible();
-        let mut loads: BTreeMap<NodeId, usize> = eligible.iter().map(|node| (*node, 0)).collect();
-        for group in map.groups.values() {
+        let mut loads: BTreeMap<NodeId, u32> = eligible.iter().map(|node| (*node, 0)).collect();
+        for (partition, group) in &map.groups {
             for node in &group.replicas {
                 if let Some(load) = loads.get_mut(node) {
-                    *load += 1;
+                    *load += conditions.policy.weight(*partition);
                 }
             }
         }
         let copies = (map.replicas as usize).min(eligible.len());
         Self {
             map,
+            policy: &conditions.policy,
             down: &conditions.down,
             disks: &conditions.disks,
             eligible,
@@ -222,7 +245,7 @@ impl<'a> Planner<'a> {
         }
     }
 
-    fn load(&self, node: NodeId) -> usize {
+    fn load(&self, node: NodeId) -> u32 {
         self.loads.get(&node).copied().unwrap_or(0)
     }
 
@@ -241,6 +264,15 @@ impl<'a> Planner<'a> {
         pairs
             .filter(|(one, other)| one.is_some() && one == other)
             .count()
+    }
+
+    fn penalty(&self, partition: PartitionId, nodes: &[NodeId]) -> Penalty {
+        let rank = |node: &NodeId| self.policy.leaders.rank(self.map, *node);
+        Penalty {
+            collisions: self.collisions(nodes),
+            leader: nodes.iter().map(rank).min(),
+            misplaced: self.policy.misplaced(partition, nodes),
+        }
     }
 
     /// Whether a majority of these nodes is reachable.
@@ -264,9 +296,9 @@ impl<'a> Planner<'a> {
         self.disks.get(&node) == Some(&DiskProblem::Slow)
     }
 
-    /// The best node for a replica in addition to `others`. Prefers a separate zone, then a disk that is not slow, then the
-    /// lowest load.
-    fn best_target(&self, others: &[NodeId]) -> Option<NodeId> {
+    /// The best node for a replica in addition to `others`. Prefers the lowest penalty, then a disk that is not slow, then
+    /// the lowest load.
+    fn best_target(&self, partition: PartitionId, others: &[NodeId]) -> Option<NodeId> {
         let candidates = self
             .eligible
             .iter()
@@ -276,7 +308,12 @@ impl<'a> Planner<'a> {
             let mut with: Vec<NodeId> = others.to_vec();
             with.push(*node);
             let is_slow = self.is_slow(*node);
-            (self.collisions(&with), is_slow, self.load(*node), *node)
+            (
+                self.penalty(partition, &with),
+                is_slow,
+                self.load(*node),
+                *node,
+            )
         })
     }
 
@@ -310,7 +347,7 @@ impl<'a> Planner<'a> {
                 .filter(|node| {
                     self.eligible.contains(node) && !others.contains(node) && self.can_take(*node)
                 });
-            let to = successor.or_else(|| self.best_target(&others));
+            let to = successor.or_else(|| self.best_target(partition, &others));
             let is_spare = others.len() >= self.copies;
             let candidate = Move {
                 partition,
@@ -332,7 +369,7 @@ impl<'a> Planner<'a> {
             let candidate = Move {
                 partition,
                 from: None,
-                to: Some(self.best_target(&group.replicas)?),
+                to: Some(self.best_target(partition, &group.replicas)?),
                 reason: MoveReason::MissingCopy,
             };
             self.allowed(group, &candidate).then_some(candidate)
@@ -355,7 +392,7 @@ impl<'a> Planner<'a> {
             let from = group.replicas.iter().copied().min_by_key(|node| {
                 let is_up = !self.down.contains(node);
                 let load = std::cmp::Reverse(self.load(*node));
-                (is_up, self.collisions(&without(*node)), load, *node)
+                (is_up, self.penalty(partition, &without(*node)), load, *node)
             })?;
             let candidate = Move {
                 partition,
@@ -367,43 +404,53 @@ impl<'a> Planner<'a> {
         })
     }
 
-    /// A swap that reduces the number of a group's replicas that share a zone.
-    fn separate(&self) -> Option<Move> {
+    /// A swap that lowers a group's penalty. While the policy is frozen, only zones are a reason.
+    fn improve(&self) -> Option<Move> {
         self.groups().find_map(|(partition, group)| {
-            let present = self.collisions(&group.replicas);
-            if present == 0 {
+            let present = self.penalty(partition, &group.replicas);
+            if (present.collisions, present.leader, present.misplaced)
+                == (0, Some(Rank::Preferred), 0)
+            {
                 return None;
             }
             let swaps = self.swaps(partition, group, MoveReason::Zone);
-            let better = swaps.filter_map(|(candidate, after)| {
-                let collisions = self.collisions(&after);
-                (collisions < present && self.allowed(group, &candidate))
-                    .then_some((candidate, collisions))
+            let better = swaps.filter_map(|mut candidate| {
+                let penalty = self.penalty(partition, &candidate.applied_to(&group.replicas));
+                if penalty.collisions == present.collisions {
+                    candidate.reason = match penalty.leader == present.leader {
+                        _ if self.policy.is_frozen => return None,
+                        true => MoveReason::Dedicated,
+                        false => MoveReason::LeaderZone,
+                    };
+                }
+                (penalty < present && self.allowed(group, &candidate))
+                    .then_some((candidate, penalty))
             });
             better
-                .min_by_key(|(candidate, collisions)| {
+                .min_by_key(|(candidate, penalty)| {
                     let from = candidate.from.map_or(0, |node| self.load(node));
                     let to = candidate.to.map_or(0, |node| self.load(node));
-                    (*collisions, to, std::cmp::Reverse(from))
+                    (*penalty, to, std::cmp::Reverse(from))
                 })
                 .map(|(candidate, _)| candidate)
         })
     }
 
-    /// The swap that reduces the largest load difference without adding zone collisions. It never targets a slow disk.
+    /// The swap that evens out the loads most without raising a penalty. It never targets a slow disk.
     fn balance(&self) -> Option<Move> {
-        let candidates = self.groups().flat_map(|(partition, group)| {
-            let present = self.collisions(&group.replicas);
+        let groups = self.groups().filter(|_| !self.policy.is_frozen);
+        let gains = groups.flat_map(|(partition, group)| {
+            let present = self.penalty(partition, &group.replicas);
+            let weight = self.policy.weight(partition);
             self.swaps(partition, group, MoveReason::Balance)
-                .filter(move |(candidate, after)| {
-                    let is_slow = candidate.to.is_some_and(|node| self.is_slow(node));
-                    !is_slow && self.collisions(after) <= present && self.allowed(group, candidate)
+                .filter_map(move |candidate| {
+                    let (from, to) = candidate.from.zip(candidate.to)?;
+                    let gain = gain(weight, self.load(from), self.load(to))?;
+                    let is_harmless =
+                        self.penalty(partition, &candidate.applied_to(&group.replicas)) <= present;
+                    (is_harmless && !self.is_slow(to) && self.allowed(group, &candidate))
+                        .then_some((gain, candidate))
                 })
-        });
-        let gains = candidates.filter_map(|(candidate, _)| {
-            let from = candidate.from.map(|node| self.load(node))?;
-            let to = candidate.to.map(|node| self.load(node))?;
-            (from >= to + 2).then(|| (from - to, candidate))
         });
         // Ties go to the first candidate, so that the choice is deterministic.
         gains
@@ -417,22 +464,18 @@ impl<'a> Planner<'a> {
         partition: PartitionId,
         group: &'a GroupEntry,
         reason: MoveReason,
-    ) -> impl Iterator<Item = (Move, Vec<NodeId>)> {
+    ) -> impl Iterator<Item = Move> {
         let targets = self
             .eligible
             .iter()
             .copied()
             .filter(|node| !group.replicas.contains(node) && self.can_take(*node));
         targets.flat_map(move |to| {
-            group.replicas.iter().map(move |from| {
-                let candidate = Move {
-                    partition,
-                    from: Some(*from),
-                    to: Some(to),
-                    reason,
-                };
-                let after = candidate.applied_to(&group.replicas);
-                (candidate, after)
+            group.replicas.iter().map(move |from| Move {
+                partition,
+                from: Some(*from),
+                to: Some(to),
+                reason,
             })
         })
     }

@@ -143,6 +143,7 @@ async fn turn(components: &Arc<Components>) -> bool {
 pub(super) async fn conditions(components: &Components, map: &ClusterMap) -> Conditions {
     let mut conditions = Conditions {
         down: down(components, map),
+        policy: components.present_policy(),
         ..Conditions::default()
     };
     if next_move(map, &conditions).is_some_and(|next| next.to.is_some()) {
@@ -246,7 +247,18 @@ async fn move_on(
         Step::Flatten => MembershipChange::Flatten,
         Step::AddLearner(node) => MembershipChange::AddLearner(node),
         Step::Promote(node) => MembershipChange::Promote(node),
-        Step::TransferLeader(node) => MembershipChange::TransferLeader(node),
+        Step::TransferLeader(node) => {
+            let ready = wanted
+                .difference(down)
+                .copied()
+                .filter(|other| view.is_caught_up(*other));
+            // Of equal ranks, the first is taken.
+            let heir = [node]
+                .into_iter()
+                .chain(ready)
+                .min_by_key(|other| components.rank(partition, *other));
+            MembershipChange::TransferLeader(heir.unwrap_or(node))
+        }
         Step::SetVoters(voters) => MembershipChange::SetVoters(voters),
         Step::DropLearner(node) => MembershipChange::DropLearner(node),
         Step::CatchUp { .. } | Step::NoQuorum => return true,

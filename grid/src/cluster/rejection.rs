@@ -144,6 +144,21 @@ pub enum Rejection {
         /// The feature level that the command requires.
         needed: u16,
     },
+    /// A setting of the placement policy is not valid.
+    #[error("{mistake}")]
+    Policy {
+        /// The setting and its rule.
+        mistake: String,
+    },
+    /// As many partitions are reserved as the grid allows.
+    #[error(
+        "this grid has room for {most} dedicated sales at a time, and none is free; release one with `grid placement \
+         release`, or create the sale without `dedicated`"
+    )]
+    NoPartitionFree {
+        /// Half of the partitions.
+        most: u32,
+    },
 }
 
 fn names_of(groups: &[PartitionId]) -> String {
@@ -174,6 +189,8 @@ impl Rejection {
             Self::ReplicaCount { .. } => "replica_count",
             Self::TooFewNodes { .. } => "too_few_nodes",
             Self::UpgradeUnfinished { .. } => "upgrade_unfinished",
+            Self::Policy { .. } => "invalid_policy",
+            Self::NoPartitionFree { .. } => "no_partition_free",
         }
     }
 }

@@ -8,15 +8,17 @@ use grid_core::codec;
 
 use super::admin::{administer, check_upgraded};
 use super::disks::DiskReport;
+use super::elastic::{reporter, requests};
 use super::gateways::{
-    Briefing, Report, RevokeRequest, SERVICE_DEPOSIT, SERVICE_INQUIRY, SERVICE_KEY, SERVICE_REPORT,
-    SERVICE_REVOKE,
+    Briefing, Report, RevokeRequest, SERVICE_DEPOSIT, SERVICE_INQUIRY, SERVICE_KEY, SERVICE_LOAD,
+    SERVICE_REPORT, SERVICE_RESERVE, SERVICE_REVOKE,
 };
 use super::gossip::update_since;
 use super::map::{ClusterMap, NodeInfo};
 use super::messages::{
     IntroductionReply, JoinReply, SERVICE_ADMIN, SERVICE_DISK, SERVICE_GOSSIP, SERVICE_GROUP,
-    SERVICE_INTRODUCE, SERVICE_JOIN, SERVICE_MAP, SERVICE_META, SERVICE_REVOCATIONS,
+    SERVICE_INTRODUCE, SERVICE_JOIN, SERVICE_MAP, SERVICE_META, SERVICE_POLICY,
+    SERVICE_REVOCATIONS,
 };
 use super::meta::{execute_here, execute_meta};
 use super::operations;
@@ -101,6 +103,8 @@ pub(crate) fn serve(
                 },
             )
         }
+        SERVICE_LOAD => reporter::serve(components, from, payload, reply),
+        SERVICE_POLICY | SERVICE_RESERVE => requests::serve(components, service, payload, reply),
         SERVICE_DEPOSIT => components.deposits.take_up(from, payload, reply),
         SERVICE_INQUIRY => components.inquiries.take_up(payload, reply),
         SERVICE_KEY => spawn_decoded(components, payload, async |components, request| {

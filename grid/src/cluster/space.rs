@@ -7,6 +7,7 @@ use grid_core::entry::LEVEL_FIRST;
 use grid_core::{ApplyContext, CodecError, PartitionId, Slot, Space, SpaceView, Timestamp, codec};
 use serde::{Deserialize, Serialize};
 
+use super::elastic::policy::StoredPolicy;
 use super::keys::{KeyId, KeyOrder, Keys};
 use super::map::{ClusterMap, NodeInfo, NodeState};
 pub(super) use super::rejection::Rejection;
@@ -25,6 +26,8 @@ const MAP_SLOT: u16 = 0;
 const REVOCATIONS_SLOT: u16 = 1;
 /// The slot of the key IDs, if there are any.
 const KEYS_SLOT: u16 = 2;
+/// The slot of the placement policy, once there is one.
+const POLICY_SLOT: u16 = 3;
 
 /// A change of the map. Stored by position: add variants last.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -76,6 +79,8 @@ pub(crate) enum MapCommand {
     /// Makes room in a full map by dropping the removed node with the lowest ID. Propose it only when all members can decode
     /// it.
     ForgetRemoved,
+    /// Replaces the placement policy, if the serial follows the current one. Propose it only when all members can decode it.
+    SetPolicy(StoredPolicy),
 }
 
 /// The map's epoch after the command, or the rejection.
@@ -87,6 +92,7 @@ pub(crate) struct MapSpace {
     map: Option<ClusterMap>,
     revocations: Revocations,
     keys: Keys,
+    policy: StoredPolicy,
 }
 
 impl MapSpace {
@@ -97,6 +103,10 @@ impl MapSpace {
 
     pub(crate) fn revocations(&self) -> &Revocations {
         &self.revocations
+    }
+
+    pub(crate) fn policy(&self) -> &StoredPolicy {
+        &self.policy
     }
 
     #[cfg(test)]
@@ -436,6 +446,10 @@ impl MapSpace {
             MapCommand::Follow { rules } => follow(map, rules)?,
             MapCommand::SetReplicas { replicas } => set_replicas(map, replicas)?,
             MapCommand::ForgetRemoved => forget_removed(map)?,
+            MapCommand::SetPolicy(policy) if policy.serial == self.policy.serial + 1 => {
+                self.policy = policy
+            }
+            MapCommand::SetPolicy(_) => return Err(Rejection::Outdated),
         }
         Ok(map.epoch)
     }
@@ -447,7 +461,8 @@ impl SpaceView for MapSpace {
         let revocations = Slot::new(REVOCATIONS_SLOT).filter(|_| has_revocations);
         let keys = Slot::new(KEYS_SLOT).filter(|_| !self.keys.is_empty());
         let map = Slot::new(MAP_SLOT).into_iter();
-        map.chain(revocations).chain(keys).collect()
+        let policy = Slot::new(POLICY_SLOT).filter(|_| self.policy.serial > 0);
+        map.chain(revocations).chain(keys).chain(policy).collect()
     }
 
     fn encode_slot(&self, slot: Slot, out: &mut Vec<u8>) -> Result<(), CodecError> {
@@ -455,6 +470,8 @@ impl SpaceView for MapSpace {
             codec::encode_into(&self.revocations, out)
         } else if Some(slot) == Slot::new(KEYS_SLOT) {
             codec::encode_into(&self.keys, out)
+        } else if Some(slot) == Slot::new(POLICY_SLOT) {
+            codec::encode_into(&self.policy, out)
         } else {
             codec::encode_into(&self.map, out)
         }
@@ -493,6 +510,8 @@ impl Space for MapSpace {
             self.revocations = codec::decode(bytes)?;
         } else if Some(slot) == Slot::new(KEYS_SLOT) {
             self.keys = codec::decode(bytes)?;
+        } else if Some(slot) == Slot::new(POLICY_SLOT) {
+            self.policy = codec::decode(bytes)?;
         } else {
             self.map = codec::decode(bytes)?;
         }

@@ -33,6 +33,12 @@ pub(crate) struct GroupView {
 }
 
 impl GroupView {
+    /// Whether a follower is close enough to the leader to take over.
+    pub(crate) fn is_caught_up(&self, node: NodeId) -> bool {
+        let matched = self.matched.get(&node).copied().unwrap_or(0);
+        self.last_index.saturating_sub(matched) <= CATCH_UP_ENTRIES_MAX
+    }
+
     /// Whether a quorum of voters has replicated the leader's log up to `index`.
     pub(crate) fn is_kept(&self, index: u64) -> bool {
         let has = |node: &&NodeId| match **node == self.leader {

@@ -9,6 +9,7 @@
 //! holds if it cancels a read and reads again. Only a few replays run on a node at a time, because each holds
 //! one partition's state in memory.
 
+pub(crate) mod filtered;
 mod history;
 pub(crate) mod pieces;
 
@@ -195,7 +196,13 @@ impl<S: Space> Feed<S> {
     /// # Errors
     /// See [`FeedError`].
     pub async fn next(&mut self) -> Result<FeedSlice<S::Change>, FeedError> {
-        let slice = match self.reader.next().await? {
+        let slice = self.reader.next().await?;
+        self.accept(slice)
+    }
+
+    /// Gives a slice its types, and advances the cursor past it.
+    fn accept(&mut self, slice: Slice) -> Result<FeedSlice<S::Change>, FeedError> {
+        let slice = match slice {
             Slice::Here {
                 batches,
                 upto_index,

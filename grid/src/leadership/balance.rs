@@ -5,7 +5,7 @@
 //! more groups than another. The plan is empty while the grid recovers, that is, while a group has no leader or
 //! a live replica lags. [`View::obstacles`] lists those cases.
 //!
-//! This module does not execute the plan, and it ignores load and zones.
+//! This module does not execute the plan, and it ignores load and zones: the balancer adds those.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -152,7 +152,7 @@ pub fn plan(view: &View) -> Vec<Move> {
 
 /// Finds the shortest chain of transfers from the busiest node to a node that leads at least two fewer groups. If the two share
 /// no group, an intermediate node takes one leadership and gives up another.
-fn chain(
+pub(super) fn chain(
     nodes: &BTreeSet<NodeId>,
     led: &[Led],
     leads: &BTreeMap<NodeId, u32>,

@@ -1,94 +1,180 @@
-//! Executes the plan of [`crate::leadership::balance`] for this node's leaderships. Transfers run one at a time, with a pause
-//! between them, and only after the grid has been stable for a while.
+//! Executes the plan of [`crate::leadership::transfers`] for this node's leaderships.
 //!
-//! Every node computes the same plan from the same status reports. A node executes only the plan's first transfer, and only if it
-//! is that group's leader. So two nodes rarely transfer at once. If they do, the next plan starts from the result.
+//! Every node computes the same plan from the same status reports. A node executes its own transfers that the preferences demand
+//! right away. Transfers for balance run one at a time, and only after the grid has been stable for a while: a node executes only
+//! the plan's first one, and only if it is that group's leader. So two nodes rarely balance at once. If they do, the next plan
+//! starts from the result.
 
 use std::time::{Duration, Instant};
 
 use tokio_util::sync::CancellationToken;
 
 use crate::client::NodeClient;
-use crate::leadership::balance::{self, View};
+use crate::cluster::elastic::Policy;
+use crate::cluster::{ClusterMap, META};
+use crate::leadership::balance::{Led, View};
 use crate::leadership::handover;
+use crate::leadership::transfers::{self, Transfer, TransferReason};
 use crate::node::components::Components;
 use crate::node_id::NodeId;
 use crate::platform::{self, monotonic_now};
 
 /// Interval between balance checks.
 const PERIOD: Duration = Duration::from_millis(2_000);
-/// How long the grid must be stable before a transfer: the same nodes respond, and no group is recovering.
+/// The interval while a plan is being executed.
+const BUSY_PERIOD: Duration = Duration::from_millis(500);
+/// How long the grid must be stable before a transfer for balance: the same nodes respond, and no group is recovering.
 const REST_MIN: Duration = Duration::from_secs(8);
 /// Timeout for the nodes' status reports.
 const REQUEST_WAIT: Duration = Duration::from_millis(1_000);
 
+/// Since when the same nodes have responded, with no group recovering.
+type Rest = Option<(Vec<NodeId>, Instant)>;
+
 /// Runs until `stop` is cancelled or the node starts draining.
 pub(crate) async fn run(client: NodeClient, stop: CancellationToken) {
-    let components = &*client.components;
-    let mut rest: Option<(Vec<NodeId>, Instant)> = None;
-    while platform::goes_on_after(PERIOD, &stop).await {
-        if components.local_state.is_draining() {
-            return;
-        }
-        if !leads_much(components) {
-            rest = None;
-            continue;
-        }
-        let answers = client.cluster_status(monotonic_now() + REQUEST_WAIT).await;
-        let view = View::of(
-            answers
-                .iter()
-                .map(|report| (report.node_id, report.status.as_ref())),
-        );
-        let present: Vec<NodeId> = answers
-            .iter()
-            .filter(|report| report.status.is_some())
-            .map(|report| report.node_id)
-            .collect();
-        if !view.obstacles.is_empty() {
-            rest = None;
-            continue;
-        }
-        let since = match rest.take() {
-            Some((known, since)) if known == present => since,
-            _ => monotonic_now(),
-        };
-        rest = Some((present, since));
-        if platform::since(since) < REST_MIN {
-            continue;
-        }
-        let Some(step) = balance::plan(&view).first().copied() else {
-            continue;
-        };
-        if step.from != components.node {
-            continue;
-        }
-        // While replicas are being moved, the code that moves them also transfers the leaderships.
-        let is_moving = components
-            .present_map()
-            .is_some_and(|map| map.moving().is_some());
-        if is_moving {
-            rest = None;
-            continue;
-        }
-        if let Some(member) = components.held.get(step.partition)
-            && member.leadership.borrow().is_local
-            && handover::candidates(components, &member).contains(&step.to)
-        {
-            // A failed transfer causes an election, so the stability period starts again.
-            if !handover::hand_to(&member, components.node, step.to).await {
-                rest = None;
-            }
-        }
+    let mut rest: Rest = None;
+    let mut period = PERIOD;
+    while platform::goes_on_after(period, &stop).await
+        && !client.components.local_state.is_draining()
+    {
+        let is_busy = turn(&client, &mut rest).await;
+        period = if is_busy { BUSY_PERIOD } else { PERIOD };
     }
 }
 
-/// Whether this node leads more than an equal share of the groups, according to its own replicas. If not, it has no leadership to
-/// give up and can skip the status requests.
-fn leads_much(components: &Components) -> bool {
-    let own = handover::leads(components)
-        .get(&components.node)
-        .copied()
-        .unwrap_or(0);
-    own as usize > components.layout.partitions() as usize / components.nodes().len().max(1)
+/// Returns whether transfers for balance are under way in the grid.
+async fn turn(client: &NodeClient, rest: &mut Rest) -> bool {
+    let components = &*client.components;
+    let (Some(map), policy) = (components.present_map(), components.present_policy()) else {
+        return false;
+    };
+    let balances = components.opener.settings.balance_leaders;
+    let is_own = |step: &Transfer| {
+        step.from == components.node && (balances || step.reason != TransferReason::Balance)
+    };
+    let rank = |node: NodeId| policy.rank(&map, META, node);
+    let meta_heirs = components
+        .holders(META)
+        .into_iter()
+        .filter(|node| rank(*node) < rank(components.node));
+    let gives_meta = components.leader(META) == Some(components.node) && meta_heirs.count() > 0;
+    // Status requests are expensive, so they are sent only if this node may have a leadership to give up.
+    if !gives_meta
+        && !transfers::plan(&assumed_view(components, &map), &map, &policy)
+            .iter()
+            .any(is_own)
+    {
+        *rest = None;
+        return false;
+    }
+    let reports = client.cluster_status(monotonic_now() + REQUEST_WAIT).await;
+    let view = View::of(
+        reports
+            .iter()
+            .map(|report| (report.node_id, report.status.as_ref())),
+    );
+    let present = reports.iter().filter(|report| report.status.is_some());
+    let present: Vec<NodeId> = present.map(|report| report.node_id).collect();
+    let since = match rest.take() {
+        Some((known, since)) if known == present => since,
+        _ => monotonic_now(),
+    };
+    if gives_meta {
+        give_meta(components, &map, &policy, &view).await;
+    }
+    let plan = transfers::plan(&view, &map, &policy);
+    let demanded = plan
+        .iter()
+        .filter(|step| step.reason != TransferReason::Balance);
+    for step in demanded.filter(|step| is_own(step)) {
+        if !execute(components, step).await {
+            return false;
+        }
+    }
+    // While replicas are being moved, the code that moves them also transfers the leaderships.
+    let is_moving = components
+        .present_map()
+        .is_some_and(|map| map.moving().is_some());
+    if !view.obstacles.is_empty() || is_moving {
+        return false;
+    }
+    *rest = Some((present, since));
+    let first = plan
+        .first()
+        .filter(|step| step.reason == TransferReason::Balance);
+    let Some(step) = first.filter(|_| platform::since(since) >= REST_MIN) else {
+        return false;
+    };
+    // A failed transfer causes an election, so the stability period starts again.
+    if is_own(step) && !execute(components, step).await {
+        *rest = None;
+    }
+    rest.is_some()
+}
+
+/// Returns `false` if the transfer began and failed.
+async fn execute(components: &Components, step: &Transfer) -> bool {
+    let is_moving = components.present_map().is_some_and(|map| {
+        map.moving()
+            .is_some_and(|(group, _)| group == step.partition)
+    });
+    match components.held.get(step.partition) {
+        Some(member)
+            if !is_moving
+                && member.leadership.borrow().is_local
+                && handover::candidates(components, &member).contains(&step.to) =>
+        {
+            handover::hand_to(&member, components.node, step.to).await
+        }
+        _ => true,
+    }
+}
+
+/// The meta group is not balanced, but it follows the preferences.
+async fn give_meta(components: &Components, map: &ClusterMap, policy: &Policy, view: &View) {
+    let Some(meta) = components
+        .held
+        .meta()
+        .filter(|meta| meta.leadership.borrow().is_local)
+    else {
+        return;
+    };
+    let rank = |node: &NodeId| policy.rank(map, META, *node);
+    let candidates = handover::candidates(components, &meta).into_iter();
+    let better =
+        candidates.filter(|node| view.nodes.contains(node) && rank(node) < rank(&components.node));
+    let is_moving = map.moving().is_some_and(|(group, _)| group == META);
+    if let Some(to) = better.min_by_key(rank).filter(|_| !is_moving) {
+        handover::hand_to(&meta, components.node, to).await;
+    }
+}
+
+/// The view that follows from the map and the known leaders, if every reachable replica is fit to lead.
+fn assumed_view(components: &Components, map: &ClusterMap) -> View {
+    let members = map.members().map(|(node, _)| node);
+    let mut view = View {
+        nodes: members.filter(|node| components.reaches(*node)).collect(),
+        ..View::default()
+    };
+    for (&partition, group) in map
+        .groups
+        .iter()
+        .filter(|(partition, _)| **partition != META)
+    {
+        if let Some(leader) = components.leader(partition) {
+            let followers = group
+                .replicas
+                .iter()
+                .copied()
+                .filter(|node| *node != leader);
+            let candidates = followers.filter(|node| view.nodes.contains(node)).collect();
+            view.led.push(Led {
+                partition,
+                leader,
+                candidates,
+            });
+        }
+    }
+    view
 }

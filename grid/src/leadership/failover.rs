@@ -21,6 +21,7 @@ use grid_core::PartitionId;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
+use crate::cluster::elastic::policy::Rank;
 use crate::leadership::Leadership;
 use crate::node::components::Components;
 use crate::node_id::NodeId;
@@ -125,7 +126,8 @@ fn orphans(components: &Components, due: Instant) -> BTreeMap<PartitionId, LostL
         .collect()
 }
 
-/// Returns the group's leader if it is unreachable. `None` if it is reachable, unknown or local, or if this node is no voter.
+/// Returns the group's leader if it is unreachable. `None` if it is reachable, unknown or local, or if this node is no voter or
+/// should never lead.
 fn loss(
     components: &Components,
     partition: PartitionId,
@@ -138,9 +140,11 @@ fn loss(
         return None;
     }
     let voters = held.group.state().voters;
-    let place = order(partition, voters, leader)
-        .into_iter()
-        .position(|node| node == components.node)?;
+    let rank = |node: &NodeId| components.rank(partition, *node);
+    let mut order = order(partition, voters, leader);
+    order.retain(|node| rank(node) != Rank::Never);
+    order.sort_by_key(rank);
+    let place = order.into_iter().position(|node| node == components.node)?;
     Some(LostLeader {
         leader,
         term,

@@ -137,7 +137,8 @@ fn led_here(components: &Components) -> Vec<(PartitionId, Arc<Member>)> {
         .collect()
 }
 
-/// Picks the candidate that has the fewest leaderships and is not draining. A candidate with a disk problem is the last resort.
+/// Picks the candidate that the policy ranks best, has the fewest leaderships and is not draining. A candidate with a disk
+/// problem is the last resort.
 async fn choose(components: &Components, member: &Member, looks_left: &mut u32) -> Option<NodeId> {
     loop {
         if !member.leadership.borrow().is_local {
@@ -145,7 +146,8 @@ async fn choose(components: &Components, member: &Member, looks_left: &mut u32) 
         }
         let mut choice = candidates(components, member);
         let leads = leads(components);
-        choice.sort_by_key(|node| (leads.get(node).copied().unwrap_or(0), *node));
+        let rank = |node: NodeId| components.rank(member.replica.partition(), node);
+        choice.sort_by_key(|node| (rank(*node), leads.get(node).copied().unwrap_or(0), *node));
         let is_anyone_here = !choice.is_empty();
         let mut next_best = None;
         for node in choice {

@@ -1,10 +1,12 @@
 //! Leadership of Raft groups: the current leader, balancing, leadership transfer and failover.
 
+pub(crate) mod abstention;
 pub mod balance;
 pub(crate) mod balancer;
 pub(crate) mod disk_fitness;
 pub(crate) mod failover;
 pub(crate) mod handover;
+pub(crate) mod transfers;
 
 use crate::node_id::NodeId;
 

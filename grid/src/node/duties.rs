@@ -8,8 +8,8 @@ use tokio_util::sync::CancellationToken;
 use crate::client::NodeClient;
 use crate::clock;
 use crate::cluster;
-use crate::leadership::balancer;
-use crate::leadership::failover;
+use crate::cluster::elastic::{coordinator, reporter};
+use crate::leadership::{abstention, balancer, failover};
 use crate::node::components::Components;
 use crate::proposer::backlog;
 use crate::replica::divergence;
@@ -55,9 +55,10 @@ pub(super) fn begin(components: &Arc<Components>, keep_for_pump: bool, level: Ro
         interval: Duration::from_secs(settings.scrub_interval_s),
     };
     tasks.spawn(scrubber.run(stop.clone()));
-    if settings.balance_leaders {
-        tasks.spawn(balancer::run(client(), stop.clone()));
-    }
+    tasks.spawn(balancer::run(client(), stop.clone()));
+    tasks.spawn(abstention::run(Arc::clone(components), stop.clone()));
+    tasks.spawn(reporter::run(Arc::clone(components), stop.clone()));
+    tasks.spawn(coordinator::run(Arc::clone(components), stop.clone()));
 }
 
 /// Stops the node when its WAL fails, so that a failed write is never treated as durable.

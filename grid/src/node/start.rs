@@ -69,7 +69,7 @@ pub(super) async fn start(
         what: "cannot listen".to_owned(),
         source,
     })?;
-    let grid_view = Arc::new(GridView::new(node, grid_id, layout, transport));
+    let grid_view = Arc::new(GridView::new(kind, node, grid_id, layout, transport));
     let (cluster, settings, log) = (&options.cluster, options.settings, (wal, recovered));
     let opener = Opener::new(&grid_view, cluster.clone(), settings, log, claimed.is_new);
     let components = Arc::new(Components {

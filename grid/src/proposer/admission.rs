@@ -73,8 +73,26 @@ pub(crate) struct AdmissionLimits {
     pub(crate) delay_target: Duration,
 }
 
+/// The traffic of a queue since the previous sample.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Sample {
+    /// The commands that arrived, rejected ones included.
+    pub(crate) commands: u64,
+    pub(crate) rejections: u64,
+    takes: u32,
+    delay: Duration,
+}
+
+impl Sample {
+    /// The mean, over the proposer's takes, of the time that the oldest command had waited.
+    pub(crate) fn mean_delay(&self) -> Duration {
+        self.delay.checked_div(self.takes).unwrap_or_default()
+    }
+}
+
 #[derive(Debug, Default)]
 struct State {
+    sample: Sample,
     commands: usize,
     bytes: usize,
     /// Since when the queue has been non-empty without the proposer taking a command.
@@ -115,23 +133,24 @@ impl Admission {
         now: Instant,
     ) -> Result<(), AdmissionRejection> {
         let mut state = self.state.lock();
+        state.sample.commands += 1;
         if state.commands > 0 {
-            let retry_after_ms = state.retry_after_ms();
-            let refused = |reason| {
+            let refused = |state: &mut State, reason| {
+                state.sample.rejections += 1;
                 Err(AdmissionRejection {
-                    retry_after_ms,
+                    retry_after_ms: state.retry_after_ms(),
                     reason,
                 })
             };
             if state.commands >= class.share(self.limits.commands_max) {
-                return refused("queue");
+                return refused(&mut state, "queue");
             }
             if state.bytes + bytes > class.share(self.limits.bytes_max) {
-                return refused("bytes");
+                return refused(&mut state, "bytes");
             }
             if class == CommandClass::New && (state.refuses_new || self.is_stuck(&state, now)) {
                 state.overloaded_at = Some(now);
-                return refused("delay");
+                return refused(&mut state, "delay");
             }
         }
         state.commands += 1;
@@ -155,6 +174,8 @@ impl Admission {
         state.untouched_since = (state.commands > 0).then_some(now);
         state.measure(commands, now);
         let delay = now.saturating_duration_since(oldest);
+        state.sample.takes = state.sample.takes.saturating_add(1);
+        state.sample.delay = state.sample.delay.saturating_add(delay);
         if delay < self.limits.delay_target {
             state.late_since = None;
             state.refuses_new = false;
@@ -174,6 +195,11 @@ impl Admission {
         let mut state = self.state.lock();
         state.commands = state.commands.saturating_sub(1);
         state.bytes = state.bytes.saturating_sub(bytes);
+    }
+
+    /// Returns the traffic since the previous call.
+    pub(crate) fn take_sample(&self) -> Sample {
+        std::mem::take(&mut self.state.lock().sample)
     }
 
     /// Number of queued commands.

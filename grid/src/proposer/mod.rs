@@ -70,6 +70,8 @@ pub(crate) struct OutcomeRef<'a> {
     pub(crate) place: usize,
     /// The entry's log index.
     pub(crate) index: u64,
+    /// When the entry was handed to the Raft group.
+    pub(crate) proposed_at: Instant,
 }
 
 type OutcomeCallback = Box<dyn FnOnce(Decision<'_>) + Send>;
@@ -376,7 +378,7 @@ impl Proposer {
                 commit_seconds.record(took.as_secs_f64());
             }
             replica.commit_delay().note(took);
-            answer(waiting, noted, result, partition);
+            answer(waiting, noted, result, (partition, present));
         };
         // If the group has stopped, the callbacks are dropped, and their callers notice that.
         if self.group.propose(bytes, ended).await.is_err() {
@@ -389,7 +391,7 @@ fn answer(
     waiting: Vec<OutcomeCallback>,
     noted: Vec<CommitCallback>,
     result: Result<(u64, Option<Box<dyn Outcomes>>), ProposalError>,
-    partition: grid_core::PartitionId,
+    (partition, proposed_at): (grid_core::PartitionId, Instant),
 ) {
     match result {
         Ok((index, mut outcomes)) => {
@@ -410,6 +412,7 @@ fn answer(
                         outcomes,
                         place,
                         index,
+                        proposed_at,
                     }));
                 }
             }

@@ -35,6 +35,8 @@ const BEHIND_LOOK: Duration = Duration::from_millis(50);
 struct Obstacles {
     /// The node is draining.
     is_leaving: bool,
+    /// The operator has set the node never to lead. An explicit campaign is still possible.
+    is_abstaining: bool,
     /// A lease promise from before the restart may still be in force.
     is_bound: bool,
     /// The replica's state has diverged from the other replicas.
@@ -160,6 +162,11 @@ impl Group {
     /// Permanently stops this replica from campaigning.
     pub(crate) fn leave_elections(&self) {
         self.change_obstacles(|obstacles| obstacles.is_leaving = true);
+    }
+
+    /// While abstaining, the replica starts no election when its timeout expires.
+    pub(crate) fn set_abstaining(&self, is_abstaining: bool) {
+        self.change_obstacles(|obstacles| obstacles.is_abstaining = is_abstaining);
     }
 
     /// Allows or forbids leading. While forbidden, the replica neither campaigns nor accepts a leadership transfer.

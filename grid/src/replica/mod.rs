@@ -2,6 +2,7 @@
 //! divergence checks against the other replicas.
 
 pub(crate) mod divergence;
+mod each;
 pub(crate) mod hash_trail;
 pub(crate) mod member;
 pub(crate) mod recency;

@@ -19,6 +19,7 @@ use crate::platform::{self, DeferredDrop, monotonic_now};
 use crate::recovery::replay_cost::{ReplayCost, ReplayMark};
 use crate::replica::hash_trail::HashTrail;
 use crate::replica::sync_point::AwaitedMoment;
+use crate::trace::ApplyTimes;
 
 /// The most batches that one feed read returns.
 const FEED_BATCHES_MAX: usize = 4_096;
@@ -108,6 +109,7 @@ pub(crate) struct ReplicaState {
     /// The newest index at which another replica had the same hash; 0 for none.
     compared_index: AtomicU64,
     apply_seconds: metrics::Histogram,
+    pub(crate) apply_times: ApplyTimes,
     commit_delay: SmoothedDelay,
     replay_cost: ReplayCost,
     slow_queries: Arc<Semaphore>,
@@ -135,6 +137,7 @@ impl ReplicaState {
             ring: Mutex::new(DeferredDrop::new(ring)),
             fault: Mutex::new(None),
             awaited_moment: AwaitedMoment::default(),
+            apply_times: ApplyTimes::default(),
             commit_delay: SmoothedDelay::of_entries(),
             replay_cost: ReplayCost::default(),
             slow_queries: Arc::new(Semaphore::new(SLOW_QUERIES_MAX)),
@@ -160,6 +163,7 @@ impl ReplicaState {
         self.replay_cost.applied(bytes.len());
         let took = platform::since(started);
         self.apply_seconds.record(took.as_secs_f64());
+        self.apply_times.note(index, started, started + took);
         if tracing::enabled!(target: REQUEST_LOG, tracing::Level::DEBUG) {
             self.log_commands(index, bytes);
         }

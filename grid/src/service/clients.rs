@@ -17,12 +17,20 @@ use crate::platform;
 use crate::proposer::command::EncodedCommand;
 use crate::raft::ProposalError;
 use crate::replica::member::ReplicaAnswer;
+use crate::trace::SpanContext;
 use crate::transport::{PAYLOAD_BYTES_MAX, Replier, StreamReceiver, StreamSender};
 
 /// Slices of a remote feed sent and not yet acknowledged.
-const FEED_SLICES_IN_FLIGHT_MAX: usize = 8;
+pub(super) const FEED_SLICES_IN_FLIGHT_MAX: usize = 8;
+/// The size of the reply to a batched query. The caller requests the answers that do not fit one by one.
+const ANSWERS_BYTES_MAX: usize = 4 << 20;
 
-pub(super) fn execute(components: &Arc<Components>, payload: &Bytes, reply: Replier) {
+pub(super) fn execute(
+    components: &Arc<Components>,
+    payload: &Bytes,
+    parent: Option<SpanContext>,
+    reply: Replier,
+) {
     let Ok(request) = codec::decode_borrowed::<ExecuteRequest<'_>>(payload) else {
         return;
     };
@@ -37,7 +45,7 @@ pub(super) fn execute(components: &Arc<Components>, payload: &Bytes, reply: Repl
         body: payload.slice_ref(request.body),
     };
     let deadline = platform::monotonic_now() + Duration::from_millis(request.remaining_ms);
-    member.submit(command, deadline, move |decision| {
+    member.submit_traced((command, parent), deadline, move |decision| {
         reply_encoded(reply, encode_decision(decision))
     });
 }
@@ -94,6 +102,24 @@ pub(super) async fn query(components: &Arc<Components>, payload: &Bytes, reply: 
         }
         Err(refused) => reply_with(reply, &refused),
     }
+}
+
+/// Replies with a flag for each requested partition, followed by its answer if the flag is set.
+pub(super) async fn query_each(components: &Components, payload: &Bytes, reply: Replier) {
+    let Ok((partitions, query)) = codec::decode_prefix::<Vec<PartitionId>>(payload) else {
+        return;
+    };
+    let Ok(query) = components.kind.decode_query(query) else {
+        return;
+    };
+    let mut message = Vec::new();
+    for answer in components.held.answer_each(&partitions, &*query).await {
+        let encoded = answer.and_then(|answer| components.kind.encode_answer(&*answer).ok());
+        let encoded = encoded.filter(|bytes| message.len() + bytes.len() <= ANSWERS_BYTES_MAX);
+        message.push(u8::from(encoded.is_some()));
+        message.extend(encoded.unwrap_or_default());
+    }
+    reply.send(message.into());
 }
 
 pub(super) async fn feed(

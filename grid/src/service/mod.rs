@@ -1,6 +1,7 @@
 //! Dispatches peers' requests and streams to their handlers. The message types are in [`wire`].
 
 mod clients;
+mod filtered_feed;
 pub(crate) mod wire;
 
 use std::sync::{Arc, OnceLock};
@@ -21,11 +22,12 @@ use crate::recovery::rebuild::{self, FetchRequest};
 use crate::replica::divergence::{self, DivergedOrder, HashesRequest};
 use crate::transport::{Handler, Replier, StreamReceiver, StreamSender};
 
-use clients::{bring, execute, feed, query};
+use clients::{bring, execute, feed, query, query_each};
 use wire::{
-    SERVICE_DIGEST, SERVICE_DIVERGED, SERVICE_EXECUTE, SERVICE_FEED, SERVICE_FETCH,
-    SERVICE_FRONTIER, SERVICE_HASHES, SERVICE_POST, SERVICE_QUERY, SERVICE_REBUILD, SERVICE_REPLAY,
-    SERVICE_STATUS, SERVICE_TAKE_SNAPSHOT, reply_with, spawn_decoded,
+    SERVICE_DIGEST, SERVICE_DIVERGED, SERVICE_EXECUTE, SERVICE_EXECUTE_TRACED, SERVICE_FEED,
+    SERVICE_FETCH, SERVICE_FILTERED_FEED, SERVICE_FRONTIER, SERVICE_HASHES, SERVICE_POST,
+    SERVICE_QUERY, SERVICE_QUERY_EACH, SERVICE_REBUILD, SERVICE_REPLAY, SERVICE_STATUS,
+    SERVICE_TAKE_SNAPSHOT, reply_with, spawn_decoded,
 };
 
 /// Serves the peers. Requests get no reply until the node's components exist and have been set.
@@ -49,7 +51,16 @@ impl Handler for Services {
             return;
         };
         match service {
-            SERVICE_EXECUTE => execute(components, &payload, reply),
+            SERVICE_EXECUTE => execute(components, &payload, None, reply),
+            SERVICE_EXECUTE_TRACED => {
+                if let Ok((parent, request)) = codec::decode_prefix(&payload) {
+                    execute(components, &payload.slice_ref(request), Some(parent), reply);
+                }
+            }
+            SERVICE_QUERY_EACH => {
+                let components = Arc::clone(components);
+                tokio::spawn(async move { query_each(&components, &payload, reply).await });
+            }
             SERVICE_POST => {
                 let components = Arc::clone(components);
                 tokio::spawn(async move { bring(&components, &payload, reply).await });
@@ -182,6 +193,11 @@ impl Handler for Services {
             SERVICE_FEED => spawn_decoded(components, &header, |components, header| {
                 feed(components, header, ReplayPace::Usual, (sender, receiver))
             }),
+            SERVICE_FILTERED_FEED => {
+                spawn_decoded(components, &header, async |components, header| {
+                    filtered_feed::serve(&components, header, (sender, receiver)).await;
+                })
+            }
             SERVICE_REPLAY => spawn_decoded(components, &header, |components, (header, reach)| {
                 feed(components, header, Reach::into(reach), (sender, receiver))
             }),

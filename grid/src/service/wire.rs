@@ -12,6 +12,7 @@ use grid_core::{
 };
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
+use uuid::Uuid;
 
 use crate::feed::FeedError;
 use crate::proposer::admission::CommandClass;
@@ -37,6 +38,13 @@ pub(crate) const SERVICE_REPLAY: u8 = 18;
 
 /// Service: accept a batch of cross-partition messages.
 pub(crate) const SERVICE_POST: u8 = 19;
+
+/// Service: answer one query for several partitions that this node leads.
+pub(crate) const SERVICE_QUERY_EACH: u8 = 30;
+/// Service: like [`SERVICE_EXECUTE`], with a trace context before the request.
+pub(crate) const SERVICE_EXECUTE_TRACED: u8 = 31;
+/// Service: a stream of the changes for some keys.
+pub(crate) const SERVICE_FILTERED_FEED: u8 = 32;
 
 /// Service: running hashes at given indexes.
 pub(crate) const SERVICE_HASHES: u8 = 40;
@@ -99,6 +107,7 @@ impl ErasedOutcome {
             outcomes,
             place,
             index,
+            ..
         } = placed;
         Self::Here(outcomes.take(place), index)
     }
@@ -195,6 +204,27 @@ pub(crate) struct FeedHeader {
     pub(crate) partition: PartitionId,
     /// `None` starts at the current position, which the first slice reports. That slice has no changes.
     pub(crate) from: Option<Cursor>,
+}
+
+/// A reader's change of the keys that it follows. The first message of a filtered feed has all keys. An empty frame in its place
+/// acknowledges one frame of the node.
+#[derive(Debug, Default, Serialize, Deserialize)]
+pub(crate) struct KeyUpdate {
+    pub(crate) serial: u64,
+    pub(crate) added: Vec<Uuid>,
+    pub(crate) removed: Vec<Uuid>,
+    /// The reader has too many keys to list, and gets the changes of all keys from now on.
+    pub(crate) is_overflow: bool,
+}
+
+/// The start of a filtered feed's message. The batches follow.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) struct FilteredHead {
+    /// All later messages follow the keys of the [`KeyUpdate`] with this serial.
+    pub(crate) serial: u64,
+    pub(crate) upto_index: u64,
+    /// For each batch, the sequence numbers of its changes within their entry.
+    pub(crate) numbers: Vec<Vec<u32>>,
 }
 
 /// A digest on the wire.
@@ -326,6 +356,7 @@ mod tests {
             outcomes: &mut outcomes,
             place: 1,
             index: 70_000,
+            proposed_at: std::time::Instant::now(),
         };
         let bytes = encode_decision(Ok(placed)).expect("plain");
         let whole = WholeExecuteReply::Decided {
@@ -344,6 +375,7 @@ mod tests {
             outcomes: &mut outcomes,
             place: 1,
             index: 70_000,
+            proposed_at: std::time::Instant::now(),
         });
         assert_eq!(here.read(codec::decode_prefix), Some((outcome, 70_000)));
     }

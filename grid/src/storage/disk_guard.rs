@@ -181,9 +181,10 @@ fn receiver(
         return None;
     }
     let candidates = handover::candidates(components, member).into_iter();
+    let rank = |node: NodeId| components.rank(member.replica.partition(), node);
     candidates
         .filter(|node| fit.contains(node))
-        .min_by_key(|node| (leads.get(node).copied().unwrap_or(0), *node))
+        .min_by_key(|node| (rank(*node), leads.get(node).copied().unwrap_or(0), *node))
 }
 
 async fn give(components: &Components, member: &Member, to: NodeId) -> bool {

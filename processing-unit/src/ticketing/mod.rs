@@ -1,6 +1,7 @@
 //! Ticketing: events, seats, waiting rooms, orders and wallet passes.
 
 pub mod box_office;
+mod demand;
 pub(crate) mod on_sale;
 pub mod order;
 pub mod passes;

@@ -38,7 +38,7 @@ pub(super) struct Schedule {
 struct Seat {
     label: String,
     hold: Option<Uuid>,
-    /// The request in flight, kept for retries, and its scheduled time.
+    /// The request in flight, kept for retries, and when it was sent.
     in_flight: Option<(Utf8Bytes, Instant)>,
 }
 

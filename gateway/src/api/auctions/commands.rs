@@ -15,6 +15,7 @@ use super::views;
 use crate::calls::{Call, CallContext, Operation, Who, minted};
 use crate::convert;
 use crate::failure::Failure;
+use crate::grid::SaleKind;
 use crate::protocol::amount::{AmountText, MoneyView};
 use crate::protocol::body::{AuctionBody, BidBody, ItemBody};
 use crate::protocol::schema::Time;
@@ -106,7 +107,7 @@ async fn create_item(
     body: ItemBody,
 ) -> Result<ItemCreated, Failure> {
     let key = context.by.key(context.grid())?;
-    let item_id = context.new_id(b"item").await?;
+    let item_id = context.new_sale_id(SaleKind::Item, false).await?;
     let command = auction::Command::CreateItem {
         owner: context.by.user(),
         item: Box::new(new_item(item_id, body)),
@@ -139,7 +140,7 @@ async fn create(
     let (item_id, item) = match (body.item_id, body.item.take()) {
         (Some(item_id), None) => (item_id, ItemChoice::Existing(ItemId(item_id))),
         (None, Some(item)) => {
-            let item_id = context.new_id(b"item").await?;
+            let item_id = context.new_sale_id(SaleKind::Item, false).await?;
             (item_id, ItemChoice::New(new_item(item_id, item)))
         }
         _ => return Err(Failure::bad_request("either `item_id` or `item` is needed")),

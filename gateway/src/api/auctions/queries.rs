@@ -5,6 +5,7 @@ use std::cmp::Reverse;
 use axum::http::Method;
 use grid::Read;
 use processing_unit::auctions::auction::{self, Answer, Query};
+use processing_unit::{Answer as UnitAnswer, Query as UnitQuery};
 use processing_unit::{AuctionId, ItemId};
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -70,25 +71,24 @@ async fn list(
     (): (),
     list: AuctionsQuery,
 ) -> Result<Partial<Page<AuctionView>>, Failure> {
-    let grid = context.grid();
     let status = list.status.as_deref().map(convert::status_from);
     let (status, after) = (status.transpose()?, list.after.get()?.map(AuctionId));
-    let query = |partition, limit| {
-        let query = Query::Auctions {
+    let query = |limit| {
+        UnitQuery::Auction(Query::Auctions {
             status,
             category: list.category.clone(),
             text: list.q.clone(),
             after,
             limit,
-        };
-        scatter::query_auctions(grid, partition, query, |answer| match answer {
-            Answer::Auctions(auctions) => Some(auctions),
-            _ => None,
         })
+    };
+    let pick = |answer| match answer {
+        UnitAnswer::Auction(Answer::Auctions(auctions)) => Some(auctions),
+        _ => None,
     };
     let limit = list.limit.get();
     let id = |auction: &auction::AuctionView| auction.terms.auction_id;
-    let found = scatter::gather(context.partitions(), limit, query, id).await?;
+    let found = scatter::page(context.partitions(), limit, (query, pick), id).await?;
     Ok(found.map(|found| {
         let found = scatter::first(found, limit, id).into_iter();
         let views = found.map(|auction| views::auction(auction, context.by.hosting_viewer()));
@@ -159,16 +159,14 @@ async fn own_bids(
     (): (),
     list: FirstOnes,
 ) -> Result<Partial<Page<OwnBidView>>, Failure> {
-    let (grid, bidder, limit) = (context.grid(), context.by.user(), list.limit.get());
-    let query = |partition, limit| {
-        let query = Query::BidsOf { bidder, limit };
-        scatter::query_auctions(grid, partition, query, |answer| match answer {
-            Answer::BidsOf(bids) => Some(bids),
-            _ => None,
-        })
+    let (bidder, limit) = (context.by.user(), list.limit.get());
+    let query = |limit| UnitQuery::Auction(Query::BidsOf { bidder, limit });
+    let pick = |answer| match answer {
+        UnitAnswer::Auction(Answer::BidsOf(bids)) => Some(bids),
+        _ => None,
     };
     let newest = |own: &auction::OwnBidView| Reverse(own.bid.at);
-    let all = scatter::gather(context.partitions(), limit, query, newest).await?;
+    let all = scatter::page(context.partitions(), limit, (query, pick), newest).await?;
     Ok(all.map(|all| {
         let bids = scatter::first(all, limit, |own| {
             (newest(own), own.auction_id, Reverse(own.bid.number))

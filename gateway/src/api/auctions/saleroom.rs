@@ -35,6 +35,7 @@ use crate::calls::domains::refused;
 use crate::calls::guard::Guard;
 use crate::calls::queries::{query_all, query_entity, query_partition};
 use crate::failure::Failure;
+use crate::grid::SaleKind;
 use crate::grid::scatter::{Partial, first};
 use crate::people::authorisation::Who::{Bidder, Known, Seller, Staff, Watcher};
 use crate::people::random_secret;
@@ -70,9 +71,12 @@ pub(crate) fn calls() -> Vec<Call> {
     ];
     let looking = [
         query_with("list_sales", "/v1/saleroom/sales", Watcher, list).priced(Price::AllPartitions),
-        query_with("find_lots", "/v1/saleroom/find", Watcher, find).priced(Price::AllPartitions),
+        query_with("find_lots", "/v1/saleroom/find", Watcher, find)
+            .priced(Price::AllPartitions)
+            .cached(),
         query::<CatalogueQuery, Catalogue>("catalogue", "/v1/saleroom/catalogue", Watcher)
-            .priced(Price::Entries),
+            .priced(Price::Entries)
+            .cached(),
         query::<LotQuery, LotPage>("lot", "/v1/saleroom/lot", Watcher),
         query::<LotCostQuery, LotCost>("lot_cost", "/v1/saleroom/cost", Watcher),
         query::<DrawsQuery, PromoterDraws>("promoter_draws", "/v1/saleroom/draws", Watcher)
@@ -130,14 +134,17 @@ impl OwnQuery for Reputation {
 struct CreateSale {
     /// The sale's terms.
     terms: Box<SaleTerms>,
+    /// Whether the sale gets a partition of its own, and nodes of its own while it is busy. Only for managers.
+    #[serde(default)]
+    dedicated: bool,
 }
 
 async fn create(
     context: CallContext<'_>,
     (): (),
-    CreateSale { terms }: CreateSale,
+    CreateSale { terms, dedicated }: CreateSale,
 ) -> DomainResult<SaleHead> {
-    let sale_id = context.new_id(b"sale").await?;
+    let sale_id = context.new_sale_id(SaleKind::Sale, dedicated).await?;
     let with = |seed| {
         Command::from(Create {
             sale_id,

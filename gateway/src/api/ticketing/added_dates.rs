@@ -24,6 +24,7 @@ use crate::calls::domains::{execute, refused};
 use crate::calls::queries::query_entity;
 use crate::convert;
 use crate::failure::Failure;
+use crate::grid::SaleKind;
 use crate::protocol::code::ErrorCode;
 
 /// Add a date to an event's series: a new event that the caller hosts, with the same hall, texts, prices, staff and policies. The
@@ -195,7 +196,7 @@ pub(super) async fn add_date(
         shared_codes,
         rules,
     } = read(context, old_id).await?;
-    let event_id = EventId(context.new_id(b"event").await?);
+    let event_id = EventId(context.new_sale_id(SaleKind::Event, false).await?);
     let about = AboutEvent {
         series_id: terms.about.series_id.or(Some(old_id.0)),
         ..terms.about

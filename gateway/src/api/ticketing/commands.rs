@@ -28,6 +28,7 @@ use crate::api::ticketing::waiting_room;
 use crate::calls::{self, Call, CallContext, Operation, Who};
 use crate::convert;
 use crate::failure::{Detail, Failure};
+use crate::grid::SaleKind;
 use crate::people::Role;
 use crate::protocol::amount::MoneyView;
 use crate::protocol::body::{ConfirmBody, EventBody, HoldBody};
@@ -110,7 +111,7 @@ async fn create_event(
 ) -> Result<EventCreated, Failure> {
     let (shared, requester) = (context.shared, context.by);
     let key = requester.key(&shared.grid)?;
-    let event_id = context.new_id(b"event").await?;
+    let event_id = context.new_sale_id(SaleKind::Event, body.dedicated).await?;
     let follows = shared.grid.client.feature_level() >= LEVEL_TICKETS;
     let zone = match body.time_zone.as_deref() {
         Some(named) if !follows => {

@@ -6,8 +6,8 @@ use axum::http::Method;
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
 use grid::Read;
-use grid_core::PartitionId;
 use processing_unit::ticketing::box_office::{self, Answer, Query};
+use processing_unit::{Answer as UnitAnswer, Query as UnitQuery};
 use processing_unit::{EventId, UserId};
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -19,7 +19,7 @@ use crate::api::ticketing::waiting_room;
 use crate::calls::{Call, CallContext, Positioned, Price, Who};
 use crate::failure::Failure;
 use crate::grid::scatter::Partial;
-use crate::grid::{Grid, Reflected, no_event, scatter};
+use crate::grid::{Reflected, no_event, scatter};
 use crate::protocol::code::ErrorCode;
 use crate::protocol::page::{After, FirstOnes, Limit, PAGE_LIMIT_MAX, Page, Paging};
 use crate::protocol::view::{
@@ -94,20 +94,20 @@ async fn list(
     list: EventsQuery,
 ) -> Result<Partial<Page<EventView>>, Failure> {
     let (grid, after) = (context.grid(), list.after.get()?.map(EventId));
-    let query = |partition, limit| {
+    let query = |limit| {
         let text = list.q.clone();
-        let query = match schedule::is_supported(context) {
+        UnitQuery::BoxOffice(match schedule::is_supported(context) {
             true => Query::PublishedEvents { text, after, limit },
             false => Query::Events { text, after, limit },
-        };
-        scatter::query_box_office(grid, partition, query, |answer| match answer {
-            Answer::Events(events) => Some(events),
-            _ => None,
         })
+    };
+    let pick = |answer| match answer {
+        UnitAnswer::BoxOffice(Answer::Events(events)) => Some(events),
+        _ => None,
     };
     let limit = list.limit.get();
     let id = |event: &box_office::EventView| event.event_id;
-    let found = scatter::gather(context.partitions(), limit, query, id).await?;
+    let found = scatter::page(context.partitions(), limit, (query, pick), id).await?;
     let mut page = found.map(|found| {
         let events = scatter::first(found, limit, id).into_iter();
         Page::of(events.map(views::event).collect(), limit, |event| {
@@ -230,16 +230,14 @@ async fn own_holds(
     (): (),
     list: FirstOnes,
 ) -> Result<Partial<Page<HoldView>>, Failure> {
-    let (grid, buyer, limit) = (context.grid(), context.by.user(), list.limit.get());
-    let query = |partition, limit| {
-        let query = Query::HoldsOf { buyer, limit };
-        scatter::query_box_office(grid, partition, query, |answer| match answer {
-            Answer::HoldsOf(holds) => Some(holds),
-            _ => None,
-        })
+    let (buyer, limit) = (context.by.user(), list.limit.get());
+    let query = |limit| UnitQuery::BoxOffice(Query::HoldsOf { buyer, limit });
+    let pick = |answer| match answer {
+        UnitAnswer::BoxOffice(Answer::HoldsOf(holds)) => Some(holds),
+        _ => None,
     };
     // A partition does not return them in the order of expiry.
-    let all = scatter::gather(context.partitions(), limit, query, |_| ()).await?;
+    let all = scatter::page(context.partitions(), limit, (query, pick), |_| ()).await?;
     Ok(all.map(|all| {
         let first = scatter::first(all, limit, |hold| (hold.expires_at, hold.hold_id));
         Page::only(first.into_iter().map(views::hold))
@@ -251,9 +249,12 @@ async fn own_tickets(
     (): (),
     list: FirstOnes,
 ) -> Result<Partial<Page<OwnTicketView>>, Failure> {
-    let (grid, buyer, limit) = (context.grid(), context.by.user(), list.limit.get());
-    let query = |partition, limit| tickets_in(grid, partition, buyer, limit);
-    let all = scatter::gather(context.partitions(), limit, query, |own| own.event_id).await?;
+    let (buyer, limit) = (context.by.user(), list.limit.get());
+    let query = |limit| UnitQuery::BoxOffice(Query::TicketsOf { buyer, limit });
+    let all = scatter::page(context.partitions(), limit, (query, tickets_of), |own| {
+        own.event_id
+    })
+    .await?;
     Ok(all.map(|all| {
         let first = scatter::first(all, limit, |own| (own.event_id, own.ticket.ticket_id));
         Page::only(
@@ -264,17 +265,11 @@ async fn own_tickets(
     }))
 }
 
-async fn tickets_in(
-    grid: &Grid,
-    partition: PartitionId,
-    buyer: UserId,
-    limit: usize,
-) -> Result<Vec<box_office::OwnTicketView>, Failure> {
-    let pick = |answer| match answer {
-        Answer::TicketsOf(tickets) => Some(tickets),
+fn tickets_of(answer: UnitAnswer) -> Option<Vec<box_office::OwnTicketView>> {
+    match answer {
+        UnitAnswer::BoxOffice(Answer::TicketsOf(tickets)) => Some(tickets),
         _ => None,
-    };
-    scatter::query_box_office(grid, partition, Query::TicketsOf { buyer, limit }, pick).await
+    }
 }
 
 /// The buyer's ticket with this ID, or any of their tickets without one. Returns as soon as a partition has it, so a lost
@@ -287,7 +282,9 @@ pub(crate) async fn find_ticket(
     let limit = ticket_id.map_or(1, |_| PAGE_LIMIT_MAX);
     let mut queries = FuturesUnordered::new();
     for partition in shared.grid.layout.iter() {
-        queries.push(tickets_in(&shared.grid, partition, buyer, limit));
+        let query = UnitQuery::BoxOffice(Query::TicketsOf { buyer, limit });
+        let pick = |answer| tickets_of(answer).ok_or_else(scatter::not_a_list);
+        queries.push(scatter::query_one(&shared.grid, partition, query, pick));
     }
     let is_wanted =
         |own: &box_office::OwnTicketView| ticket_id.is_none_or(|id| own.ticket.ticket_id.0 == id);

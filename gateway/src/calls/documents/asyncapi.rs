@@ -109,6 +109,8 @@ fn request(call: &Call, named: &Option<Value>) -> Value {
     }
     payload["properties"]["id"] = id();
     payload["properties"]["key"] = json!({"type": "string", "minLength": 1, "maxLength": 256, "description": "Idempotency key."});
+    payload["properties"]["traceparent"] =
+        json!({"type": "string", "description": "W3C trace context."});
     json!({MARK: true, "summary": call.summary(), "payload": payload})
 }
 

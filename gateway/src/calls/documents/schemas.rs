@@ -98,6 +98,13 @@ impl ApiSchemas {
             partial::describe_request(resolve(sent.get_or_insert_default(), &mut schemas));
             partial::describe_response(resolve(answer, &mut schemas));
         }
+        for call in CALLS.iter().filter(|call| call.is_cached) {
+            let (sent, _) = calls.get_mut(call.name).expect("described above");
+            crate::calls::cached::describe_request(resolve(
+                sent.get_or_insert_default(),
+                &mut schemas,
+            ));
+        }
         for schema in schemas.values_mut() {
             name_choices(schema);
             schema[MARK] = true.into();

@@ -17,6 +17,7 @@ use crate::body_budget::SMALL_BYTES_MAX;
 use crate::connection::admission::WorkPermit;
 use crate::failure::Failure;
 use crate::observe::RequestKind;
+use crate::observe::tracer::RequestSpan;
 use crate::people::PeerAddress;
 use crate::protocol::code::ErrorCode;
 use crate::shared::Shared;
@@ -47,6 +48,7 @@ pub(super) async fn observe(
         path = request.uri().path()
     );
     let peer = request.extensions().get::<PeerAddress>().copied();
+    let traced = start_span(&shared, kind, &request);
     let unread = Unread::default();
     if matches!(*request.method(), Method::POST | Method::PUT) {
         request.extensions_mut().insert(unread.clone());
@@ -54,7 +56,11 @@ pub(super) async fn observe(
     let mut response = if shared.identity.admits_origin(peer, request.headers()) {
         match admit(&shared, &request) {
             Ok(permit) => {
-                let response = next.run(request).instrument(span).await;
+                let serving = next.run(request).instrument(span);
+                let response = match traced {
+                    Some((traced, _)) => Box::pin(traced.context.scope(serving)).await,
+                    None => serving.await,
+                };
                 drop(permit);
                 unread.add_to(response).await
             }
@@ -66,11 +72,28 @@ pub(super) async fn observe(
     };
     let code = response.extensions().get::<ErrorCode>().copied();
     shared.metrics.count(kind, code, started.elapsed());
+    if let Some((traced, call)) = traced {
+        traced.finish(call, code.map(|code| (code, code.as_str())));
+    }
     let headers = response.headers_mut();
     headers.insert(REQUEST_ID, request_id);
     let caching = headers.entry(header::CACHE_CONTROL);
     caching.or_insert(HeaderValue::from_static("no-store"));
     response
+}
+
+/// The span of a sampled request, with the name of its call.
+fn start_span(
+    shared: &Shared,
+    kind: RequestKind,
+    request: &Request,
+) -> Option<(RequestSpan, &'static str)> {
+    if kind == RequestKind::HttpOperator {
+        return None;
+    }
+    let traceparent = || request.headers().get("traceparent")?.to_str().ok();
+    let span = shared.tracer.start(traceparent, &shared.edge.chance)?;
+    Some((span, call_of(request).map_or("other", |call| call.name)))
 }
 
 /// The client's request ID if it is safe to log, otherwise a new one.

@@ -1,9 +1,9 @@
 //! Gateway discovery: `GET /v1/route`.
 //!
-//! Every gateway follows each partition once, regardless of its subscribers, so nothing is gained by putting all subscribers of
-//! an auction on one gateway: the cost is the fan-out. Each response therefore lists the gateways in a new random order, which
-//! spreads 100,000 clients over six gateways evenly to within one percent. A new or restarted gateway gets its share of later
-//! requests. Connected clients are not moved.
+//! By default each response lists the gateways in a new random order, which spreads 100,000 clients over six gateways evenly to
+//! within one percent. With `gateway.gateways_per_topic`, the clients of one auction, event or sale are steered to the same few
+//! gateways, so that the others need not receive its change events. Those gateways are chosen by rendezvous hashing: every
+//! gateway computes the same ones, and a gateway that starts or stops changes at most one of them. Connected clients are not moved.
 //!
 //! Loopback and unspecified addresses are returned only to clients on this machine.
 
@@ -15,6 +15,7 @@ use axum::http::{HeaderMap, Uri};
 use axum::response::Response;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
+use xxhash_rust::xxh3::xxh3_64;
 
 use super::answer::ok;
 use super::problem::Problem;
@@ -31,6 +32,7 @@ const ROUTE_GATEWAYS_MAX: usize = 16;
 pub(super) struct About {
     auction_id: Option<Uuid>,
     event_id: Option<Uuid>,
+    sale_id: Option<Uuid>,
 }
 
 #[derive(Serialize)]
@@ -78,10 +80,18 @@ pub(super) async fn route(
     headers: HeaderMap,
     about: Result<Query<About>, axum::extract::rejection::QueryRejection>,
 ) -> Result<Response, Problem> {
-    let Query(about) = about
-        .map_err(|_| Failure::bad_request("`auction_id` or `event_id` may be given, as a UUID"))?;
-    if about.auction_id.is_some() && about.event_id.is_some() {
-        return Err(Failure::bad_request("either `auction_id` or `event_id`").into());
+    let Query(about) = about.map_err(|_| {
+        Failure::bad_request("`auction_id`, `event_id` or `sale_id` may be given, as a UUID")
+    })?;
+    let mut topics = [about.auction_id, about.event_id, about.sale_id]
+        .into_iter()
+        .flatten();
+    let topic = topics.next();
+    if topics.next().is_some() {
+        return Err(Failure::bad_request(
+            "give only one of `auction_id`, `event_id` and `sale_id`",
+        )
+        .into());
     }
     let mut gateways = shared.grid.client.gateways();
     let peer = peer.map(|Extension(peer)| peer);
@@ -91,12 +101,23 @@ pub(super) async fn route(
     // Nodes behind one balancer share its address.
     gateways.sort_unstable();
     gateways.dedup();
-    shuffle(&mut gateways, || shared.edge.chance.unique());
+    let preferred = match (topic, shared.settings.gateways_per_topic) {
+        (Some(topic), count @ 1..) => steer(&mut gateways, topic, count),
+        _ => &mut gateways,
+    };
+    shuffle(preferred, || shared.edge.chance.unique());
     let places = gateways.into_iter().filter_map(GatewayAddress::at);
     ok(&Route {
         gateways: places.take(ROUTE_GATEWAYS_MAX).collect(),
         retry_after_ms: shared.edge.chance.retry_after_ms(),
     })
+}
+
+/// Sorts the gateways by their affinity to a topic, and returns the first `count`.
+fn steer(gateways: &mut [String], topic: Uuid, count: usize) -> &mut [String] {
+    gateways.sort_by_cached_key(|url| xxh3_64(&[topic.as_bytes(), url.as_bytes()].concat()));
+    let count = count.min(gateways.len());
+    &mut gateways[..count]
 }
 
 /// An unbiased Fisher-Yates shuffle.
@@ -111,6 +132,27 @@ mod tests {
     use xxhash_rust::xxh3;
 
     use super::*;
+
+    #[test]
+    fn topics_are_spread_over_the_gateways_and_keep_theirs_when_another_starts() {
+        let urls = |count| {
+            (0..count)
+                .map(|number| format!("http://gateway-{number}"))
+                .collect::<Vec<_>>()
+        };
+        let mut firsts = std::collections::BTreeSet::new();
+        for topic in (0..100).map(Uuid::from_u128) {
+            let (mut six, mut seven) = (urls(6), urls(7));
+            let (before, after) = (steer(&mut six, topic, 2), steer(&mut seven, topic, 2));
+            assert!(
+                after
+                    .iter()
+                    .all(|url| before.contains(url) || url.ends_with('6'))
+            );
+            firsts.insert(before[0].clone());
+        }
+        assert_eq!(firsts.len(), 6);
+    }
 
     #[test]
     fn watchers_are_spread_evenly() {

@@ -26,6 +26,7 @@ impl Registry {
         (key, pace): (SubscriberKey, Pace),
         outlet: Arc<Outlet>,
     ) -> (Cursor, bool) {
+        self.keep_following(Topic::Event(event_id));
         let position = self.position;
         let topic = self
             .events

@@ -574,6 +574,7 @@ async fn every_described_address_answers_as_described() {
     walk.units().await;
     walk.probes_and_pages().await;
     walk.operators(&auction, &event).await;
+    walk.elastic().await;
     let described = walk.document.map("/paths").iter();
     let missed: Vec<String> = described
         .filter(|(address, _)| !saleroom::has_address(address) && !shows::has_address(address))

@@ -4,6 +4,7 @@
 mod both;
 mod desk;
 mod document;
+mod elastic;
 mod http;
 mod routes;
 mod saleroom;

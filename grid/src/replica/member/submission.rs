@@ -16,6 +16,7 @@ use crate::proposer::command::EncodedCommand;
 use crate::proposer::{CommitCallback, Decision, Submission, overloaded};
 use crate::raft::ProposalError;
 use crate::service::wire::{BatchAck, ErasedOutcome};
+use crate::trace::{self, SpanContext};
 
 /// The retry delay returned when the proposer's channel is full.
 const OVERLOAD_RETRY_AFTER_MS: u64 = 100;
@@ -31,7 +32,7 @@ pub(crate) type OutcomeReceiver = oneshot::Receiver<Result<ErasedOutcome, Propos
 impl Member {
     /// Puts a command into the proposer's queue. `decided` is called once, immediately if the command is rejected on arrival. It
     /// is never called if the group stops first.
-    pub(crate) fn submit(
+    fn submit(
         &self,
         command: EncodedCommand,
         deadline: Instant,
@@ -59,6 +60,29 @@ impl Member {
             tokio::time::sleep(delay).await;
             drop(turn);
             enqueue(&admission, &submissions, class, submission);
+        });
+    }
+
+    /// Like [`Self::submit`], and emits the command's spans if it has a parent and this process traces.
+    pub(crate) fn submit_traced(
+        &self,
+        (command, parent): (EncodedCommand, Option<SpanContext>),
+        deadline: Instant,
+        decided: impl FnOnce(Decision<'_>) + Send + 'static,
+    ) {
+        let Some(parent) = parent.filter(|_| trace::is_enabled()) else {
+            return self.submit(command, deadline, decided);
+        };
+        let (replica, queued_at) = (Arc::clone(&self.replica), monotonic_now());
+        self.submit(command, deadline, move |decision| {
+            let entry = decision
+                .as_ref()
+                .ok()
+                .map(|outcome| (outcome.index, outcome.proposed_at));
+            replica
+                .apply_times
+                .emit_stages(parent, replica.partition(), queued_at, entry);
+            decided(decision);
         });
     }
 
@@ -128,7 +152,7 @@ impl Member {
     /// Submits a command without awaiting its outcome. If the group stops meanwhile, the receiver closes without a value.
     pub(crate) fn begin(&self, command: EncodedCommand, deadline: Instant) -> OutcomeReceiver {
         let (sender, decision) = oneshot::channel();
-        self.submit(command, deadline, move |decided| {
+        self.submit_traced((command, trace::current()), deadline, move |decided| {
             // The caller may have stopped waiting. The decision is final regardless.
             let _ = sender.send(decided.map(ErasedOutcome::here));
         });

@@ -308,6 +308,7 @@ impl Sale {
             contact: bidder
                 .map(|bidder| bidder.contact.clone())
                 .unwrap_or_default(),
+            is_staff: self.is_staff(by),
         }
     }
 

@@ -30,6 +30,7 @@ mod corrections;
 mod cost;
 mod credit_notes;
 mod deadlines;
+mod demand;
 mod deposits;
 mod hammer;
 mod host;

@@ -57,7 +57,7 @@ impl SaleroomSpace {
         self.sale(sale_id).filter(is_seen).ok_or_else(no_sale)
     }
 
-    fn sales_from(&self, first: Uuid) -> impl Iterator<Item = &Sale> {
+    pub(super) fn sales_from(&self, first: Uuid) -> impl Iterator<Item = &Sale> {
         self.ids
             .range(first..)
             .filter_map(|sale_id| self.sale(*sale_id))

@@ -193,6 +193,11 @@ impl BoxOfficeSpace {
         }
     }
 
+    /// In ascending order, drafts included.
+    pub(crate) fn event_ids(&self) -> impl Iterator<Item = EventId> + '_ {
+        self.listed.search(&[], None).map(|(event_id, _)| event_id)
+    }
+
     /// The status of an event's on-sale, for its waiting room.
     #[must_use]
     pub fn on_sale_status(&self, event_id: EventId) -> Option<OnSaleStatus> {

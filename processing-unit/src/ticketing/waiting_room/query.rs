@@ -1,5 +1,7 @@
 //! Answers from the present state.
 
+use grid_core::Demand;
+
 use super::index::RoomIndex;
 use super::lottery;
 use super::messages::{
@@ -15,6 +17,23 @@ use crate::ticketing::box_office::{BoxOfficeSpace, OnSaleStatus};
 const PACE_MS: u64 = 60_000;
 
 impl WaitingRoomSpace {
+    /// Adjusts the demand of an on-sale to its room, if it has one: buying starts when both are open, and goes on while the room
+    /// admits users.
+    pub(crate) fn add_demand(&self, event_id: EventId, demand: &mut Demand) {
+        let Some((room, _)) = self.room(event_id) else {
+            return;
+        };
+        let done = room.counts.admitted + room.counts.left;
+        let waiting = (room.entries.len() as u64).saturating_sub(done.into());
+        demand.kind = "waiting room";
+        demand.starts_at = demand.starts_at.map(|at| at.max(room.opens_at));
+        demand.busy_until = demand.busy_until.max(room.opens_at);
+        if waiting > 0 && demand.users > 0 {
+            demand.busy_until = demand.busy_until.max(room.credited_at);
+        }
+        demand.users = demand.users.max(waiting);
+    }
+
     /// Answers a query, using the current state of the on-sale.
     #[must_use]
     pub fn query(&self, sales: &BoxOfficeSpace, query: &Query) -> Answer {

@@ -333,6 +333,9 @@ pub struct OwnSale {
     /// The contact details from the registration.
     #[serde(default, skip_serializing_if = "is_default")]
     pub contact: Contact,
+    /// Whether the caller is staff of the sale.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub is_staff: bool,
 }
 
 /// A lot that the user watches or has bid on.

@@ -1,0 +1,132 @@
+//! Admin routes for the autoscaler and the placement policy.
+
+use std::sync::Arc;
+
+use axum::extract::{Path, State};
+use axum::response::Response;
+use grid::elastic::{LeaderPreferences, ScalingSettings};
+use grid::{GridError, NodeId, Rejection};
+use serde::Deserialize;
+use serde_json::{Map, Value, json};
+
+use super::members::membership_refused;
+use crate::connection::http::{self, AuthenticatedCaller, Body, Problem, ok};
+use crate::failure::Failure;
+use crate::shared::Shared;
+
+/// The body of `POST /admin/v1/scale`.
+#[derive(Debug, Deserialize, schemars::JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct ScaleBody {
+    /// The settings to change. The others keep their values.
+    settings: Map<String, Value>,
+}
+
+/// The body of `POST /admin/v1/placement`. An absent list keeps its value.
+#[derive(Debug, Deserialize, schemars::JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct PlacementBody {
+    leader_zones: Option<Vec<String>>,
+    never_lead: Option<Vec<NodeId>>,
+    #[serde(default)]
+    dry_run: bool,
+}
+
+fn decided<T>(result: Result<Result<T, Rejection>, GridError>) -> Result<T, Failure> {
+    result?.map_err(|rejection| match rejection {
+        Rejection::Policy { mistake } => Failure::bad_request(mistake),
+        rejection => membership_refused(&rejection),
+    })
+}
+
+pub(super) async fn scale(State(shared): State<Arc<Shared>>) -> Result<Response, Problem> {
+    ok(&decided(
+        shared.node()?.scale(None, shared.grid.deadline()).await,
+    )?)
+}
+
+pub(super) async fn set_scale(
+    State(shared): State<Arc<Shared>>,
+    known: AuthenticatedCaller,
+    body: Body,
+) -> Result<Response, Problem> {
+    known.must_manage("only a manager configures the autoscaler")?;
+    let ScaleBody { settings: changes } = body.json().await?;
+    let node = shared.node()?;
+    let before = decided(node.scale(None, shared.grid.deadline()).await)?;
+    let settings = changed(before.policy.scaling, changes)?;
+    ok(&decided(
+        node.scale(Some(settings), shared.grid.deadline()).await,
+    )?)
+}
+
+fn changed(
+    mut settings: ScalingSettings,
+    changes: Map<String, Value>,
+) -> Result<ScalingSettings, Failure> {
+    for (name, value) in changes {
+        let mut all = json!(settings);
+        let field = all.get_mut(&name);
+        *field.ok_or_else(|| {
+            Failure::bad_request(format!("the autoscaler has no setting `{name}`"))
+        })? = value;
+        settings = serde_json::from_value(all)
+            .map_err(|error| Failure::bad_request(format!("`{name}`: {error}")))?;
+    }
+    Ok(settings)
+}
+
+pub(super) async fn placement(State(shared): State<Arc<Shared>>) -> Result<Response, Problem> {
+    ok(&decided(
+        shared
+            .node()?
+            .placement(None, false, shared.grid.deadline())
+            .await,
+    )?)
+}
+
+pub(super) async fn set_placement(
+    State(shared): State<Arc<Shared>>,
+    known: AuthenticatedCaller,
+    body: Body,
+) -> Result<Response, Problem> {
+    known.must_manage("only a manager changes the placement")?;
+    let body: PlacementBody = body.json().await?;
+    let node = shared.node()?;
+    let before = decided(node.scale(None, shared.grid.deadline()).await)?
+        .policy
+        .leaders;
+    let leaders = LeaderPreferences {
+        zones: body
+            .leader_zones
+            .map_or(before.zones, FromIterator::from_iter),
+        never: body
+            .never_lead
+            .map_or(before.never, FromIterator::from_iter),
+    };
+    ok(&decided(
+        node.placement(Some(leaders), body.dry_run, shared.grid.deadline())
+            .await,
+    )?)
+}
+
+pub(super) async fn release(
+    State(shared): State<Arc<Shared>>,
+    known: AuthenticatedCaller,
+    Path(id): Path<String>,
+) -> Result<Response, Problem> {
+    known.must_manage("only a manager releases a partition")?;
+    let entity = http::id(&id)?;
+    match decided(
+        shared
+            .node()?
+            .release_partition(entity, shared.grid.deadline())
+            .await,
+    )? {
+        true => ok(&json!({"released": entity})),
+        false => Err(Failure::not_found(
+            "no partition is reserved for that sale; `grid placement` lists the reservations",
+        )
+        .into()),
+    }
+}

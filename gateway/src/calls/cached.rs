@@ -1,0 +1,99 @@
+//! The `read` parameter of public lists: with `stale`, the response comes from the gateway's
+//! [cache](crate::response_cache), and is the one that a visitor without a login gets.
+
+use serde::Deserialize;
+use serde_json::{Value, json};
+use tokio::time::Instant;
+use uuid::Uuid;
+
+use super::context::{Answered, Work};
+use super::operation::Requester;
+use super::partial::{Rest, without};
+use super::sent::Sent;
+use crate::failure::Failure;
+use crate::people::Caller;
+use crate::protocol::code::ErrorCode;
+use crate::shared::Shared;
+
+const PARAMETER: &str = "read";
+
+/// Splits `read` off a request, and returns whether it is `stale`. `None` if the request does not have it.
+pub(super) fn split(sent: Sent<'_>) -> Result<Option<(bool, Rest)>, Failure> {
+    #[derive(Deserialize)]
+    struct Parameter {
+        read: Option<String>,
+    }
+
+    let Some(rest) = without(sent, PARAMETER)? else {
+        return Ok(None);
+    };
+    match sent
+        .read::<Parameter>()
+        .map(|given| given.read)
+        .as_ref()
+        .map(Option::as_deref)
+    {
+        Ok(Some("stale")) => Ok(Some((true, rest))),
+        Ok(Some("latest") | None) => Ok(Some((false, rest))),
+        _ => Err(Failure::bad_request("`read` is `latest` or `stale`")),
+    }
+}
+
+/// Serves a request from the cache, or else by `run`.
+pub(super) async fn serve<'a>(
+    (shared, by): (&Shared, Requester<'a>),
+    (name, sent): (&str, Sent<'_>),
+    run: impl Fn(Requester<'a>) -> Result<Work<'a>, Failure>,
+) -> Result<Answered, Failure> {
+    let (cache, arrived_at) = (&shared.response_cache, Instant::now());
+    let request = match sent {
+        Sent::Query(uri) => format!("{name} {uri}"),
+        _ => format!("{name} {}", sent.json()),
+    };
+    let hit = || {
+        let json = cache.get(&request, arrived_at)?;
+        metrics::counter!("gateway_cache_hits_total").increment(1);
+        Some(Answered {
+            json,
+            reflected: None,
+            unread: Vec::new(),
+        })
+    };
+    if let Some(answered) = hit() {
+        return Ok(answered);
+    }
+    let lock = cache.lock(&request).await;
+    if let Some(answered) = hit() {
+        return Ok(answered);
+    }
+    let visitor = Caller::guest(
+        Uuid::from_u128(shared.edge.chance.unique()),
+        by.caller.address,
+    );
+    let asked_at = Instant::now();
+    let public = run(Requester {
+        caller: visitor,
+        key: None,
+    })?
+    .await;
+    if let Ok(answered) = &public {
+        cache.insert(request, &answered.json, asked_at);
+    }
+    drop(lock);
+    match public {
+        // Staff see a draft that visitors do not.
+        Err(failure) if failure.code == ErrorCode::NotFound && !by.caller.is_guest => {
+            run(by)?.await
+        }
+        result => result,
+    }
+}
+
+/// Adds `read` to the schema of a request.
+pub(super) fn describe_request(schema: &mut Value) {
+    schema["properties"][PARAMETER] = json!({
+        "type": "string",
+        "enum": ["latest", "stale"],
+        "description": "With `stale`, the response may be half a second old, and is the one that a visitor without a login gets.",
+    });
+}

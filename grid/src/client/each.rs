@@ -1,0 +1,104 @@
+//! Sends one query to all partitions with one request per leading node.
+
+use std::any::Any;
+use std::collections::BTreeMap;
+use std::time::{Duration, Instant};
+
+use async_recursion::async_recursion as boxed;
+use bytes::Bytes;
+use grid_core::erased::AnyValue;
+use grid_core::{PartitionId, Space, codec};
+
+use super::{Router, SpaceClient};
+use crate::node_id::NodeId;
+use crate::platform::remaining;
+use crate::service::wire::SERVICE_QUERY_EACH;
+
+/// A node that takes longer is left to the caller's queries of single partitions, which retry.
+const ANSWER_WAIT: Duration = Duration::from_millis(500);
+
+/// One node's answers for its partitions.
+enum Answers {
+    Here(Vec<Option<AnyValue>>),
+    There(Bytes),
+}
+
+impl<S: Space, H: AsRef<Router>> SpaceClient<S, H> {
+    /// Runs a linearizable query on every partition, and returns the answers by partition number. This is one attempt: the
+    /// answer is `None` where the leader is unknown, has changed, or is slow. Use [`Self::query`] for those partitions.
+    pub async fn query_each(&self, query: &S::Query, deadline: Instant) -> Vec<Option<S::Answer>> {
+        let router = self.as_ref();
+        let mut all: Vec<Option<S::Answer>> = router.layout().iter().map(|_| None).collect();
+        let Ok(encoded) = S::wire_codec().encode_query(query) else {
+            return all;
+        };
+        for (partitions, answers) in router.ask_leaders(query, &encoded, deadline).await {
+            let places = partitions.into_iter().map(|partition| partition.0 as usize);
+            match answers {
+                Answers::Here(answers) => {
+                    for (place, answer) in places.zip(answers) {
+                        all[place] = answer.and_then(|answer| Some(*answer.downcast().ok()?));
+                    }
+                }
+                Answers::There(message) => {
+                    let mut rest = &message[..];
+                    for place in places {
+                        (all[place], rest) = match rest.split_first() {
+                            Some((0, rest)) => (None, rest),
+                            Some((_, rest)) => match S::wire_codec().decode_answer(rest) {
+                                Ok((answer, rest)) => (Some(answer), rest),
+                                Err(_) => break,
+                            },
+                            None => break,
+                        };
+                    }
+                }
+            }
+        }
+        all
+    }
+}
+
+impl Router {
+    #[boxed]
+    async fn ask_leaders(
+        &self,
+        query: &(dyn Any + Send + Sync),
+        encoded: &[u8],
+        deadline: Instant,
+    ) -> Vec<(Vec<PartitionId>, Answers)> {
+        let grid_view = &self.grid_view;
+        let mut led: BTreeMap<NodeId, Vec<PartitionId>> = BTreeMap::new();
+        if grid_view.is_elastic() {
+            for (partition, known) in grid_view
+                .leaderships
+                .range(..PartitionId(grid_view.layout.partitions()))
+            {
+                if let Some(leader) = known.borrow().leader {
+                    led.entry(leader).or_default().push(*partition);
+                }
+            }
+        }
+        let requests = led.into_iter().map(async |(node, partitions)| {
+            let answers = match self.node().filter(|components| components.node == node) {
+                Some(components) => {
+                    Answers::Here(components.held.answer_each(&partitions, query).await)
+                }
+                None => {
+                    let mut payload = codec::encode(&partitions).ok()?;
+                    payload.extend_from_slice(encoded);
+                    let wait = remaining(deadline).min(ANSWER_WAIT);
+                    Answers::There(
+                        grid_view
+                            .request(node, SERVICE_QUERY_EACH, payload, wait)
+                            .await
+                            .ok()?,
+                    )
+                }
+            };
+            Some((partitions, answers))
+        });
+        let answered = futures_util::future::join_all(requests).await;
+        answered.into_iter().flatten().collect()
+    }
+}

@@ -1,0 +1,257 @@
+//! Computes the wanted numbers of nodes and gateways, with reasons. Pure: the caller supplies the load and the time.
+
+use super::hysteresis::{Hysteresis, Periods};
+use super::load::GridLoad;
+use super::pins::need_for;
+use super::policy::{Policy, ScaleTarget};
+use super::settings::{ScalingSettings, ms};
+use super::status::Assessment;
+use crate::cluster::map::{ClusterMap, NodeState};
+use crate::cluster::plan::Conditions;
+use crate::node_id::NodeId;
+
+/// The grid shrinks only to a size that the load fills to at most this share, so that load near a boundary changes nothing.
+const SHRINK_FILL_PERCENT: u64 = 80;
+
+/// The inputs of one decision.
+#[derive(Clone, Copy)]
+pub(super) struct Observation<'a> {
+    pub(super) map: &'a ClusterMap,
+    pub(super) load: &'a GridLoad,
+    pub(super) conditions: &'a Conditions,
+    /// From a monotonic clock.
+    pub(super) now_ms: u64,
+}
+
+/// A number of processes, with the reason for it.
+struct Need(u32, String);
+
+/// Remembers for how long the load has been high or low. A new meta leader starts with no such memory.
+#[derive(Debug, Default)]
+pub(super) struct Autoscaler {
+    nodes: Hysteresis,
+    gateways: Hysteresis,
+}
+
+fn count(amount: u64, capacity: u32) -> u32 {
+    u32::try_from(amount.div_ceil(capacity.max(1).into())).unwrap_or(u32::MAX)
+}
+
+/// The processes that `amount` needs, with a margin if that is fewer than `current`.
+fn count_from(current: u32, amount: u64, capacity: u32) -> u32 {
+    let padded = count(amount.saturating_mul(100) / SHRINK_FILL_PERCENT, capacity);
+    count(amount, capacity).max(padded.min(current))
+}
+
+fn largest(needs: impl IntoIterator<Item = Need>) -> Need {
+    let larger = |best: Need, next: Need| if next.0 > best.0 { next } else { best };
+    needs
+        .into_iter()
+        .reduce(larger)
+        .unwrap_or(Need(0, String::new()))
+}
+
+impl Autoscaler {
+    /// Returns the next target. While the autoscaler is off, that is only advice, and starts from the grid's current size.
+    pub(super) fn assess(&mut self, policy: &Policy, seen: Observation<'_>) -> Assessment {
+        let settings = &policy.scaling;
+        let periods = Periods {
+            rise_ms: ms(settings.grow_after_s),
+            fall_ms: ms(settings.shrink_after_s),
+        };
+        let current = policy.target.unwrap_or(ScaleTarget {
+            nodes: seen.map.eligible().len() as u32,
+            gateways: seen.load.gateways,
+        });
+        let nodes_min = settings.nodes_min.max(seen.map.replicas);
+        let nodes = Dimension {
+            name: "nodes",
+            current: current.nodes,
+            bounds: (nodes_min, settings.nodes_max.max(nodes_min)),
+            planned: planned_nodes(policy, seen),
+            measured: measured_nodes(settings, current.nodes, seen),
+        };
+        let (users, connections) = (
+            seen.load.sum(|load| load.expected_users),
+            seen.load.connections,
+        );
+        let gateways = Dimension {
+            name: "gateways",
+            current: current.gateways,
+            bounds: (settings.gateways_min, settings.gateways_max),
+            planned: Need(
+                count(users, settings.gateway_connections),
+                format!("{users} users are expected"),
+            ),
+            measured: Need(
+                count_from(current.gateways, connections, settings.gateway_connections),
+                format!("{connections} clients are connected"),
+            ),
+        };
+        let (nodes, nodes_reason) = nodes.decide(&mut self.nodes, seen, periods);
+        let (gateways, gateways_reason) = gateways.decide(&mut self.gateways, seen, periods);
+        let mut assessment = Assessment {
+            wanted: ScaleTarget { nodes, gateways },
+            nodes_reason,
+            gateways_reason: (settings.gateways_max > 0).then_some(gateways_reason),
+            ..Assessment::default()
+        };
+        if settings.enabled {
+            match next_removal(policy, nodes, seen) {
+                Ok(node) => assessment.drains = node,
+                Err(waiting) => assessment.waiting = Some(waiting),
+            }
+        }
+        assessment
+    }
+}
+
+/// The nodes or the gateways.
+struct Dimension {
+    name: &'static str,
+    current: u32,
+    bounds: (u32, u32),
+    /// Takes effect at once.
+    planned: Need,
+    /// Takes effect once it has lasted.
+    measured: Need,
+}
+
+impl Dimension {
+    fn decide(
+        self,
+        hysteresis: &mut Hysteresis,
+        seen: Observation<'_>,
+        periods: Periods,
+    ) -> (u32, String) {
+        let (least, most) = self.bounds;
+        let current = self.current.max(self.planned.0).clamp(least, most);
+        let floor = Need(least, "this is the minimum".to_owned());
+        let Need(need, mut reason) = largest([floor, self.planned, self.measured]);
+        if need > most {
+            reason = format!(
+                "{reason}, which needs {need} {}, and the maximum is {most}",
+                self.name
+            );
+        }
+        let mut need = need.min(most);
+        if need < current && !seen.load.is_complete() {
+            need = current;
+            "load reports are missing, so the load is unknown".clone_into(&mut reason);
+        }
+        let next = hysteresis.follow(current, need, seen.now_ms, periods);
+        if let Some(left_ms) = hysteresis.falls_in_ms(seen.now_ms, periods) {
+            let left_s = left_ms.div_ceil(1_000);
+            reason =
+                format!("{need} would do ({reason}); shrinks in {left_s} s if the load stays low");
+        } else if need > next {
+            reason = format!("{reason}; grows to {need} if that lasts");
+        } else if next < current {
+            reason = format!("the load has been low for {} s", periods.fall_ms / 1_000);
+        }
+        (next, reason)
+    }
+}
+
+/// The nodes that the schedule needs. Traffic that has already arrived for a peak is not counted twice.
+fn planned_nodes(policy: &Policy, seen: Observation<'_>) -> Need {
+    let settings = &policy.scaling;
+    let dedicated = policy.pins().count() as u32;
+    let isolated = Need(
+        if dedicated == 0 {
+            0
+        } else {
+            seen.map.replicas * (1 + dedicated)
+        },
+        format!(
+            "each hot dedicated sale needs {} nodes of its own ({dedicated} now)",
+            seen.map.replicas
+        ),
+    );
+    let expected = settings.commands_of(seen.load.sum(|load| load.expected_users));
+    let Some(peak) = seen.load.peaks().into_iter().find(|peak| peak.is_hot) else {
+        return isolated;
+    };
+    let reason = format!(
+        "{expected} commands/s are expected; the largest peak is the {} of {}, with {} users",
+        peak.kind, peak.entity, peak.users
+    );
+    largest([
+        Need(count(expected, settings.node_commands_per_s), reason),
+        isolated,
+    ])
+}
+
+/// The nodes that the measured load needs, together with the peaks that have not arrived yet.
+fn measured_nodes(settings: &ScalingSettings, current: u32, seen: Observation<'_>) -> Need {
+    let load = seen.load;
+    let arrived = load.sum(|load| load.commands_per_s);
+    let rate = load.sum(|load| {
+        load.commands_per_s
+            .max(settings.commands_of(load.expected_users))
+    });
+    let by_rate = Need(
+        count_from(current, rate, settings.node_commands_per_s),
+        match rate - arrived {
+            0 => format!("{arrived} commands/s arrive"),
+            more => format!("{arrived} commands/s arrive, and {more} more are expected"),
+        },
+    );
+    let (rejections, delay_ms) = (
+        load.sum(|load| load.rejections_per_s),
+        load.queue_delay_ms(),
+    );
+    let strain = match rejections {
+        0 if delay_ms <= settings.queue_delay_ms.into() => return by_rate,
+        0 => format!("commands wait {delay_ms} ms for their leader"),
+        _ => format!("{rejections} commands/s are rejected as overloaded"),
+    };
+    // Another node is added only once the previous one has taken its share.
+    let has_settled = seen.map.eligible().len() as u32 >= current && seen.map.moving().is_none();
+    largest([by_rate, Need(current + u32::from(has_settled), strain)])
+}
+
+/// The node to drain now, if any, or the reason why the grid is not at its target yet.
+fn next_removal(
+    policy: &Policy,
+    target: u32,
+    seen: Observation<'_>,
+) -> Result<Option<NodeId>, String> {
+    let (map, eligible) = (seen.map, seen.map.eligible());
+    if let Some((node, entry)) = map.members().find(|(_, entry)| !entry.is_eligible()) {
+        return Err(match entry.state {
+            NodeState::Draining if entry.remove_when_empty => {
+                format!("node {node} is being drained")
+            }
+            NodeState::Draining => {
+                format!("an operator has drained node {node}; activate or remove it")
+            }
+            _ => format!("node {node} is returning with an empty disk"),
+        });
+    }
+    let size = eligible.len() as u32;
+    if size < target {
+        return Err(format!(
+            "{size} of {target} nodes have joined. If that lasts, check that a driver runs, and read the new nodes' logs"
+        ));
+    }
+    // A StatefulSet can only lose its highest ordinal.
+    let Some(&node) = eligible.last().filter(|_| size > target) else {
+        return Ok(None);
+    };
+    let problems = seen.conditions.in_words();
+    let obstacle = if !problems.is_empty() {
+        problems.as_str()
+    } else if !seen.load.is_complete() {
+        "load reports are missing"
+    } else if policy.is_frozen {
+        "a peak is starting"
+    } else if map.moving().is_some() {
+        "a replica is being moved"
+    } else if let Some(need) = need_for(map, &policy.leaders, &eligible, node) {
+        need
+    } else {
+        return Ok(Some(node));
+    };
+    Err(format!("node {node} stays for now: {obstacle}"))
+}

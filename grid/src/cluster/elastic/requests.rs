@@ -1,0 +1,380 @@
+//! Requests about the policy, from operators, drivers and gateways. The meta leader answers them.
+
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::time::{Duration, Instant};
+
+use async_recursion::async_recursion as boxed;
+use serde::{Deserialize, Serialize};
+use uuid::Uuid;
+
+use super::controller::reserve;
+use super::coordinator::{commit, read_as_leader};
+use super::policy::{LeaderPreferences, Policy, Rank};
+use super::settings::ScalingSettings;
+use super::status::{PartitionPlacement, PlacementStatus, ScaleStatus};
+use crate::client::{NodeClient, Router};
+use crate::cluster::gateways::SERVICE_RESERVE;
+use crate::cluster::map::{ClusterMap, META};
+use crate::cluster::messages::SERVICE_POLICY;
+use crate::cluster::plan::{Conditions, plan};
+use crate::cluster::reconciler::down;
+use crate::cluster::rejection::Rejection;
+use crate::error::GridError;
+use crate::leadership::balance::View;
+use crate::leadership::transfers;
+use crate::node::components::Components;
+use crate::platform::{monotonic_now, remaining};
+use crate::transport::Replier;
+
+/// Timeout of one request to the meta leader.
+const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(6);
+const RETRY_PAUSE: Duration = Duration::from_millis(50);
+/// Timeout for the nodes' status reports.
+const STATUS_WAIT: Duration = Duration::from_secs(1);
+/// Every process fetches the policy once a second, so this long after a reservation no gateway places a sale in its partition.
+const SPREAD_WAIT: Duration = Duration::from_millis(1_500);
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+enum Request {
+    Scale,
+    SetScaling(ScalingSettings),
+    /// Returns the placement, after changing the preferences if there are any.
+    Placement {
+        leaders: Option<LeaderPreferences>,
+        dry_run: bool,
+    },
+    Reserve {
+        token: Uuid,
+    },
+    Release {
+        entity: Uuid,
+    },
+}
+
+#[derive(Debug, Serialize, Deserialize)]
+enum Response {
+    Scale(Box<ScaleStatus>),
+    Placement(Box<PlacementStatus>),
+    Reserved(Uuid),
+    /// Whether the entity had a reservation.
+    Released(bool),
+    Rejected(Rejection),
+    /// This node does not lead the meta group, or another change came first.
+    Retry,
+}
+
+impl Request {
+    fn service(&self) -> u8 {
+        match self {
+            Self::Reserve { .. } => SERVICE_RESERVE,
+            _ => SERVICE_POLICY,
+        }
+    }
+}
+
+/// Serves a peer. A request must come through its own service, because gateways may use only one of the two.
+pub(crate) fn serve(components: &Arc<Components>, service: u8, payload: &[u8], reply: Replier) {
+    let request = serde_json::from_slice::<Request>(payload).ok();
+    let Some(request) = request.filter(|request| request.service() == service) else {
+        return;
+    };
+    let components = Arc::clone(components);
+    tokio::spawn(async move {
+        if let Ok(bytes) = serde_json::to_vec(&answer(&components, request).await) {
+            reply.send(bytes.into());
+        }
+    });
+}
+
+async fn answer(components: &Arc<Components>, request: Request) -> Response {
+    match try_answer(components, request).await {
+        Ok(response) => response.unwrap_or(Response::Retry),
+        Err(rejection) => Response::Rejected(rejection),
+    }
+}
+
+async fn try_answer(
+    components: &Arc<Components>,
+    request: Request,
+) -> Result<Option<Response>, Rejection> {
+    let Some((map, before)) = read_as_leader(components).await else {
+        return Ok(None);
+    };
+    let load = components
+        .local_state
+        .loads
+        .lock()
+        .summary(&map, monotonic_now());
+    let now = components.opener.clock.now();
+    let mut policy = Policy::clone(&before);
+    let mut is_dry_run = false;
+    let decided = match (&request, now) {
+        (Request::Scale | Request::Placement { leaders: None, .. }, _) => None,
+        (Request::SetScaling(settings), _) => {
+            if let Some(mistake) = settings.mistake() {
+                return Err(Rejection::Policy { mistake });
+            }
+            policy.scaling = *settings;
+            policy.target = policy.target.filter(|_| settings.enabled);
+            None
+        }
+        (
+            Request::Placement {
+                leaders: Some(leaders),
+                dry_run,
+            },
+            _,
+        ) => {
+            check_leaders(&map, leaders, &before.leaders)?;
+            (policy.leaders, is_dry_run) = (leaders.clone(), *dry_run);
+            None
+        }
+        (Request::Reserve { token }, Some(now)) => Some(Response::Reserved(reserve(
+            &mut policy,
+            *token,
+            (components.layout, &load),
+            now,
+        )?)),
+        (Request::Release { entity }, Some(now)) => {
+            let found = policy
+                .reservations
+                .iter_mut()
+                .find(|known| known.entity == *entity);
+            let released = found.map(|known| {
+                (known.released_at, known.pin) = (known.released_at.or(Some(now)), None)
+            });
+            Some(Response::Released(released.is_some()))
+        }
+        (Request::Reserve { .. } | Request::Release { .. }, None) => return Ok(None),
+    };
+    if policy != *before && !is_dry_run {
+        if !commit(components, policy.clone()).await {
+            return Ok(None);
+        }
+        policy.serial += 1;
+    }
+    Ok(Some(match (decided, request) {
+        (Some(response), _) => response,
+        (None, Request::Placement { .. }) => {
+            let mut status = placement(components, &map, policy).await;
+            for row in &mut status.partitions {
+                row.commands_per_s = load
+                    .partitions
+                    .get(&row.partition)
+                    .map(|load| load.commands_per_s);
+            }
+            Response::Placement(Box::new(status))
+        }
+        (None, _) => {
+            let latest = components.local_state.assessment.lock().clone();
+            let assessment = latest.filter(|(settings, _)| *settings == policy.scaling);
+            Response::Scale(Box::new(ScaleStatus {
+                members: map.members().map(|(node, _)| node).collect(),
+                assessment: assessment.map(|(_, assessment)| assessment),
+                policy,
+                load,
+            }))
+        }
+    }))
+}
+
+/// Catches typos. Names that are already in the policy may stay, even if their nodes have left since.
+fn check_leaders(
+    map: &ClusterMap,
+    leaders: &LeaderPreferences,
+    before: &LeaderPreferences,
+) -> Result<(), Rejection> {
+    let mut nodes = leaders.never.difference(&before.never);
+    if let Some(&node) = nodes.find(|node| map.members().all(|(member, _)| member != **node)) {
+        return Err(Rejection::UnknownNode { node });
+    }
+    let mut zones = leaders.zones.difference(&before.zones);
+    let is_unknown =
+        |zone: &&String| zone.is_empty() || map.members().all(|(_, entry)| entry.zone != **zone);
+    let mistake = if let Some(zone) = zones.find(is_unknown) {
+        format!("no node is in the zone \"{zone}\"; `grid node list` shows the zones")
+    } else if map
+        .eligible()
+        .iter()
+        .all(|node| leaders.rank(map, *node) == Rank::Never)
+    {
+        "at least one active node must be allowed to lead".to_owned()
+    } else {
+        return Ok(());
+    };
+    Err(Rejection::Policy { mistake })
+}
+
+async fn placement(
+    components: &Arc<Components>,
+    map: &ClusterMap,
+    policy: Policy,
+) -> PlacementStatus {
+    let client = NodeClient::new(Arc::clone(components));
+    let reports = client.cluster_status(monotonic_now() + STATUS_WAIT).await;
+    let view = View::of(
+        reports
+            .iter()
+            .map(|report| (report.node_id, report.status.as_ref())),
+    );
+    let conditions = Conditions {
+        down: down(components, map),
+        policy: Arc::new(policy.clone()),
+        ..Conditions::default()
+    };
+    let groups = map
+        .groups
+        .iter()
+        .filter(|(partition, _)| **partition != META);
+    let partitions = groups.map(|(partition, group)| PartitionPlacement {
+        partition: *partition,
+        leader: view
+            .led
+            .iter()
+            .find(|led| led.partition == *partition)
+            .map(|led| led.leader),
+        replicas: group.replicas.clone(),
+        weight: policy.weight(*partition),
+        commands_per_s: None,
+    });
+    PlacementStatus {
+        partitions: partitions.collect(),
+        moves: plan(map, &conditions),
+        transfers: transfers::plan(&view, map, &policy),
+        obstacles: view.obstacles,
+        policy,
+    }
+}
+
+/// The result of a request about the policy. The outer error means that no meta leader answered in time; every request is safe to
+/// retry.
+type Decided<T> = Result<Result<T, Rejection>, GridError>;
+
+impl Router {
+    #[boxed]
+    async fn ask_about_policy(&self, request: Request, deadline: Instant) -> Decided<Response> {
+        let grid_view = &self.grid_view;
+        if !grid_view.is_elastic() {
+            let (followed, needed) = (self.feature_level(), grid_view.elastic_level);
+            return Ok(Err(Rejection::UpgradeUnfinished { followed, needed }));
+        }
+        let mut attempt = 0;
+        loop {
+            // The known leader may be outdated, so every other attempt goes to another replica.
+            let holders = grid_view.holders(META);
+            let other = holders.get(attempt / 2 % holders.len().max(1)).copied();
+            let node = grid_view
+                .leader(META)
+                .filter(|_| attempt % 2 == 0)
+                .or(other);
+            let response = match (node, self.node()) {
+                (Some(node), Some(components)) if node == components.node => {
+                    Some(answer(components, request.clone()).await)
+                }
+                (Some(node), _) => {
+                    let wait = remaining(deadline).min(ATTEMPT_TIMEOUT);
+                    grid_view
+                        .call_json(node, request.service(), &request, wait)
+                        .await
+                }
+                (None, _) => None,
+            };
+            match response {
+                Some(Response::Rejected(rejection)) => return Ok(Err(rejection)),
+                Some(Response::Retry) | None => {}
+                Some(response) => return Ok(Ok(response)),
+            }
+            if remaining(deadline).is_zero() {
+                return Err(GridError::Unavailable);
+            }
+            attempt += 1;
+            tokio::time::sleep(RETRY_PAUSE.min(remaining(deadline))).await;
+        }
+    }
+
+    /// This process's copy of the placement policy, which is at most about a second old.
+    #[must_use]
+    pub fn policy(&self) -> Arc<Policy> {
+        self.grid_view.present_policy()
+    }
+
+    /// Sets the number of client connections that this process reports to the autoscaler.
+    pub fn report_connections(&self, connections: u64) {
+        self.grid_view
+            .connections
+            .store(connections, Ordering::Relaxed);
+    }
+
+    /// Reserves a partition, and returns an ID in it for the dedicated sale. The same `token` gives the same ID. Returns once
+    /// the other processes have had time to learn of the reservation.
+    ///
+    /// # Errors
+    /// [`GridError::Unavailable`]; retry with the same token. The inner error is the grid's rejection.
+    #[boxed]
+    pub async fn reserve_partition(&self, token: Uuid, deadline: Instant) -> Decided<Uuid> {
+        let entity = match self
+            .ask_about_policy(Request::Reserve { token }, deadline)
+            .await?
+        {
+            Ok(Response::Reserved(entity)) => entity,
+            Ok(_) => return Err(GridError::Unavailable),
+            Err(rejection) => return Ok(Err(rejection)),
+        };
+        tokio::time::sleep(SPREAD_WAIT.min(remaining(deadline))).await;
+        Ok(Ok(entity))
+    }
+}
+
+impl NodeClient {
+    /// Ends a sale's reservation. Returns whether the policy knows one for it.
+    ///
+    /// # Errors
+    /// As for [`Self::scale`].
+    #[boxed]
+    pub async fn release_partition(&self, entity: Uuid, deadline: Instant) -> Decided<bool> {
+        let response = self
+            .ask_about_policy(Request::Release { entity }, deadline)
+            .await?;
+        Ok(response.map(|response| matches!(response, Response::Released(true))))
+    }
+
+    /// Returns the autoscaler's state, after replacing its settings if some are given.
+    ///
+    /// # Errors
+    /// [`GridError::Unavailable`]; the call is safe to retry. The inner error is the grid's rejection.
+    #[boxed]
+    pub async fn scale(
+        &self,
+        settings: Option<ScalingSettings>,
+        deadline: Instant,
+    ) -> Decided<ScaleStatus> {
+        let request = settings.map_or(Request::Scale, Request::SetScaling);
+        match self.ask_about_policy(request, deadline).await? {
+            Ok(Response::Scale(status)) => Ok(Ok(*status)),
+            Ok(_) => Err(GridError::Unavailable),
+            Err(rejection) => Ok(Err(rejection)),
+        }
+    }
+
+    /// Returns the placement and its plan, after replacing the preferences for leaders if some are given. A dry run only plans.
+    ///
+    /// # Errors
+    /// As for [`Self::scale`].
+    #[boxed]
+    pub async fn placement(
+        &self,
+        leaders: Option<LeaderPreferences>,
+        dry_run: bool,
+        deadline: Instant,
+    ) -> Decided<PlacementStatus> {
+        match self
+            .ask_about_policy(Request::Placement { leaders, dry_run }, deadline)
+            .await?
+        {
+            Ok(Response::Placement(status)) => Ok(Ok(*status)),
+            Ok(_) => Err(GridError::Unavailable),
+            Err(rejection) => Ok(Err(rejection)),
+        }
+    }
+}

@@ -1,0 +1,32 @@
+//! The peaks of traffic that on-sales and their waiting rooms will cause.
+
+use grid_core::Demand;
+
+use super::on_sale::Sales;
+use super::order::OrderSpace;
+use super::show::schedule::Opening;
+
+impl Sales {
+    /// Visits every event that is not cancelled. Each unsold seat counts as one buyer, unless more users are waiting.
+    pub(crate) fn visit_demand(&self, orders: &OrderSpace, visit: &mut dyn FnMut(Demand)) {
+        for event_id in self.box_office.event_ids() {
+            let status = self.box_office.on_sale_status(event_id);
+            let Some((status, (_, file))) = status.zip(self.box_office.file(event_id)) else {
+                continue;
+            };
+            if orders.is_cancelled(event_id) {
+                continue;
+            }
+            let has_date = !file.is_draft && file.opening != Opening::Awaited;
+            let mut demand = Demand {
+                entity: event_id.0,
+                kind: "on-sale",
+                starts_at: has_date.then_some(status.on_sale_at),
+                busy_until: status.on_sale_at,
+                users: status.unsold.into(),
+            };
+            self.waiting_rooms.add_demand(event_id, &mut demand);
+            visit(demand);
+        }
+    }
+}
