@@ -6,7 +6,7 @@ use clap::{Parser, Subcommand};
 
 use crate::commands::accounts::{email_templates, person, session};
 use crate::commands::auctions::auction;
-use crate::commands::cluster::{clock, leaders, members, partition, restart, upgrade};
+use crate::commands::cluster::{clock, leaders, members, partition, placement, restart, upgrade};
 use crate::commands::operations::{doctor, entities, outbox, status, verify};
 use crate::commands::security::{certs, token};
 use crate::commands::server::{gateway, video};
@@ -14,7 +14,7 @@ use crate::commands::sql::{replay, report};
 use crate::commands::storage::{backup, restore, snapshot};
 use crate::commands::ticketing::{event, waiting_room};
 use crate::commands::tools::{call, completions, load, manual, sample};
-use crate::commands::{audit, export, import, pump, units, up};
+use crate::commands::{audit, export, import, pump, scale, units, up};
 use crate::context::GlobalArgs;
 use crate::failure::EXIT_CODES;
 
@@ -53,6 +53,10 @@ pub(crate) enum Command {
     Doctor(doctor::DoctorArgs),
     /// Show which node leads which partition
     Leaders(leaders::LeadersArgs),
+    /// Show where leaders and replicas are and will go, and set preferences for leaders
+    Placement(placement::PlacementCommand),
+    /// Show how many nodes and gateways the grid needs and why, and configure the autoscaler
+    Scale(scale::ScaleCommand),
     /// List the entities that have used the most of their byte budgets
     Entities(entities::EntitiesArgs),
     /// Show partitions, or rebuild a replica
@@ -140,6 +144,7 @@ impl Command {
     pub(crate) fn serves(&self) -> bool {
         match self {
             Self::Node(command) => command.runs_a_node(),
+            Self::Scale(command) => command.runs_a_driver(),
             Self::Gateway(_) | Self::Video(_) => true,
             _ => false,
         }

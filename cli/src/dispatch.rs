@@ -2,8 +2,8 @@
 
 use crate::cli::Command;
 use crate::commands::{
-    accounts, auctions, audit, cluster, export, import, operations, pump, security, server, sql,
-    storage, ticketing, tools, units, up,
+    accounts, auctions, audit, cluster, export, import, operations, pump, scale, security, server,
+    sql, storage, ticketing, tools, units, up,
 };
 use crate::context::Context;
 
@@ -29,6 +29,8 @@ async fn dispatch(context: Context, command: Command) -> anyhow::Result<()> {
         Command::Status(args) => operations::status::run(&context, args).await,
         Command::Doctor(args) => operations::doctor::run(&context, args).await,
         Command::Leaders(args) => cluster::leaders::run(&context, args).await,
+        Command::Placement(command) => cluster::placement::run(&context, command).await,
+        Command::Scale(command) => scale::run(&context, command).await,
         Command::Entities(args) => operations::entities::run(&context, args).await,
         Command::Partition(command) => cluster::partition::run(&context, command).await,
         Command::Pump(command) => pump::run(&context, command).await,

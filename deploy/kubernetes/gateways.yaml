@@ -18,7 +18,8 @@ spec:
   selector:
     matchLabels: {app: spacegrid-gateway}
 ---
-# Needs an adapter that gives Kubernetes the metrics of Prometheus, such as prometheus-adapter.
+# Needs an adapter that gives Kubernetes the metrics of Prometheus, such as prometheus-adapter. Delete it if the grid's own
+# autoscaler scales the gateways (`grid scale set --gateways-max`): the two would undo each other's changes.
 apiVersion: autoscaling/v2
 kind: HorizontalPodAutoscaler
 metadata:

@@ -7,6 +7,7 @@ resources:
   - settings.yaml
   - nodes.yaml
   - gateways.yaml
+  # - autoscaler.yaml    # see docs/operating/scaling.md#kubernetes first
 images:
   - name: spacegrid
     newName: registry.example/spacegrid

@@ -28,7 +28,7 @@ metadata:
 spec:
   serviceName: spacegrid-nodes
   # The number of nodes. A new node joins by itself. To scale down, run `grid node remove N --drain` for the highest N, then
-  # lower this. The volume may be kept: see --instance-id below.
+  # lower this. The volume may be kept: see --instance-id below. With autoscaler.yaml, delete this line after the first start.
   replicas: 3
   ordinals: {start: 1}
   # The grid begins when all of its first nodes are there.

@@ -24,6 +24,8 @@ pub mod private_file;
 pub mod rolling;
 pub mod seat_map;
 pub mod sequence;
+pub mod svg;
 pub mod token;
+pub mod value_axis;
 pub mod view;
 pub mod writers;

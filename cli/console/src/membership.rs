@@ -56,6 +56,17 @@ pub fn note_removed(node_dir: &Path, grid_id: Uuid) -> anyhow::Result<()> {
     private_file::replace(&node_dir.join(REMOVED_FILE), grid_id.to_string().as_bytes())
 }
 
+/// Undoes [`note_removed`].
+///
+/// # Errors
+/// If the marker file exists and cannot be deleted.
+pub fn note_member(node_dir: &Path) -> std::io::Result<()> {
+    match fs::remove_file(node_dir.join(REMOVED_FILE)) {
+        Err(error) if error.kind() == std::io::ErrorKind::NotFound => Ok(()),
+        removed => removed,
+    }
+}
+
 /// Whether the node's directory records its removal from this grid.
 #[must_use]
 pub fn was_removed(node_dir: &Path, grid_id: Uuid) -> bool {

@@ -8,6 +8,7 @@ pub(crate) mod export;
 pub(crate) mod import;
 pub(crate) mod operations;
 pub(crate) mod pump;
+pub(crate) mod scale;
 pub(crate) mod security;
 pub(crate) mod server;
 pub(crate) mod sql;

@@ -2,5 +2,6 @@
 
 pub(crate) mod cause;
 pub(crate) mod confirm;
+pub(crate) mod https;
 pub(crate) mod moment;
 pub(crate) mod time_format;

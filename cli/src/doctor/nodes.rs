@@ -350,6 +350,12 @@ fn leaders(observed: &Observations) -> Option<Finding> {
         // While a node is down, the others have to lead more than their share.
         return None;
     }
+    if observed
+        .placement()
+        .is_some_and(|placement| placement.has_uneven_leaders)
+    {
+        return None;
+    }
     let fair = observed.health.partitions.len().div_ceil(nodes.len());
     let most = nodes.iter().max_by_key(|node| node.leads)?;
     let limit = (fair + fair * LEADERS_ABOVE_FAIR_PERCENT / 100).max(fair + 1);

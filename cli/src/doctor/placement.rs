@@ -65,6 +65,7 @@ mod tests {
     fn placed(zones: [&str; 3], map_replicas: &[u64]) -> Observations {
         let placement = Placement {
             epoch: 2,
+            has_uneven_leaders: false,
             replicas: 3,
             zones: (1..).zip(zones.map(str::to_owned)).collect(),
             map_replicas: map_replicas.to_vec(),

@@ -1,5 +1,6 @@
-//! Chart axes: a time axis that stretches its busiest period, and a value axis with round steps.
+//! Chart axes: a time axis that stretches its busiest period, and the shared value axis.
 
+pub(crate) use grid_console::value_axis::{ValueAxis, round_step};
 use grid_core::Timestamp;
 
 use super::svg::{Anchor, FAINT_INK, GRID, Svg};
@@ -17,8 +18,6 @@ const DENSE_MARGIN: f64 = 0.06;
 /// The width of a time label, without and with the date.
 const LABEL_PX: f64 = 76.0;
 const DAY_LABEL_PX: f64 = 112.0;
-/// The maximum number of steps on the value axis.
-const VALUE_STEPS_MAX: i64 = 6;
 
 const S: u64 = 1_000;
 const MINUTE: u64 = 60 * S;
@@ -252,68 +251,6 @@ fn dense_part(from_ms: u64, to_ms: u64, times: &[Timestamp]) -> Option<(u64, u64
         .find(is_short)
 }
 
-/// A vertical axis for amounts or counts.
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct ValueAxis {
-    low: i64,
-    high: i64,
-    step: i64,
-    top: f64,
-    bottom: f64,
-}
-
-impl ValueAxis {
-    /// Maps a value range, widened to round steps, to a pixel range.
-    pub(crate) fn new((low, high): (i64, i64), (top, bottom): (f64, f64)) -> Self {
-        let range = high.saturating_sub(low).max(1);
-        let step = round_step(range);
-        let low = low.div_euclid(step) * step;
-        let high = high.saturating_add(step - 1).div_euclid(step) * step;
-        Self {
-            low,
-            high: high.max(low + step),
-            step,
-            top,
-            bottom,
-        }
-    }
-
-    pub(crate) fn y(&self, value: i64) -> f64 {
-        let share = (value - self.low) as f64 / (self.high - self.low) as f64;
-        self.bottom - share.clamp(0.0, 1.0) * (self.bottom - self.top)
-    }
-
-    /// Draws the axis to the left of a plot, with horizontal grid lines.
-    pub(crate) fn draw(&self, svg: &mut Svg, left: f64, right: f64, label: impl Fn(i64) -> String) {
-        let mut value = self.low;
-        while value <= self.high {
-            let y = self.y(value);
-            svg.line((left, y), (right, y), &format!("stroke=\"{GRID}\""));
-            svg.text(
-                (left - 8.0, y + 4.0),
-                Anchor::End,
-                (FAINT_INK, 12),
-                &label(value),
-            );
-            value += self.step;
-        }
-    }
-}
-
-/// 1, 2 or 5 times a power of ten, so that a range has few steps.
-pub(crate) fn round_step(range: i64) -> i64 {
-    let mut power = 1_i64;
-    loop {
-        for factor in [1, 2, 5] {
-            let step = power.saturating_mul(factor);
-            if range / step < VALUE_STEPS_MAX {
-                return step;
-            }
-        }
-        power = power.saturating_mul(10);
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -335,17 +272,5 @@ mod tests {
         assert!(places.is_sorted(), "{places:?}");
         assert_eq!((axis.x(at(0)), axis.x(at(1_000_000))), (0.0, 100.0));
         assert!(axis.has(at(1_000_000)) && !axis.has(at(1_000_001)));
-    }
-
-    #[test]
-    fn steps_are_round() {
-        for (range, step) in [(1, 1), (5, 1), (9, 2), (10, 2), (47, 10), (9_999, 2_000)] {
-            assert_eq!(round_step(range), step, "{range}");
-        }
-        assert!(round_step(i64::MAX) > 0);
-        let axis = ValueAxis::new((10_000, 16_500), (0.0, 100.0));
-        assert_eq!((axis.low, axis.high, axis.step), (10_000, 18_000, 2_000));
-        let flat = ValueAxis::new((7, 7), (0.0, 100.0));
-        assert_eq!((flat.y(7), flat.y(8)), (100.0, 0.0));
     }
 }

@@ -1,4 +1,5 @@
 //! SVG shapes and axes, shared by report charts and replay pictures.
 
 pub(crate) mod axis;
-pub(crate) mod svg;
+
+pub(crate) use grid_console::svg;

@@ -3,7 +3,8 @@
 
 use std::collections::BTreeMap;
 
-use grid::{ClusterMap, META, NodeClient, NodeId, ZoneRisk};
+use grid::elastic::{LeaderPreferences, Policy};
+use grid::{ClusterMap, META, NodeClient, NodeId, Router, ZoneRisk};
 use serde::{Deserialize, Serialize};
 
 use crate::status::cluster::ATTACHED_PLACEMENT;
@@ -21,10 +22,12 @@ pub(crate) struct Placement {
     /// The nodes with a replica of the map itself.
     pub(crate) map_replicas: Vec<NodeId>,
     pub(crate) zone_risks: Vec<ZoneRisk>,
+    /// Whether preferences, weights or dedicated sales make some nodes lead more partitions than others.
+    pub(crate) has_uneven_leaders: bool,
 }
 
 impl Placement {
-    fn of(map: &ClusterMap) -> Self {
+    fn of(map: &ClusterMap, policy: &Policy) -> Self {
         let eligible = map.members().filter(|(_, entry)| entry.is_eligible());
         let meta = map.groups.get(&META);
         Self {
@@ -35,14 +38,21 @@ impl Placement {
                 .collect(),
             map_replicas: meta.map(|group| group.replicas.clone()).unwrap_or_default(),
             zone_risks: map.zone_risks(),
+            has_uneven_leaders: policy.leaders != LeaderPreferences::default()
+                || !policy.weights.is_empty()
+                || policy.active().any(|reservation| reservation.pin.is_some()),
         }
     }
 
     /// Adds the current placement to a node's status from now on.
     pub(crate) fn attach(client: &NodeClient) {
         let maps = client.cluster_map();
+        let router = Router::clone(client);
         client.attach(ATTACHED_PLACEMENT, move || {
-            let placement = maps.borrow().as_deref().map(Self::of);
+            let placement = maps
+                .borrow()
+                .as_deref()
+                .map(|map| Self::of(map, &router.policy()));
             serde_json::to_value(placement).unwrap_or_default()
         });
     }

@@ -5,6 +5,8 @@ use std::process::{ExitStatus, Stdio};
 use std::time::{Duration, Instant};
 
 use anyhow::Context;
+use nix::sys::signal::{Signal, kill};
+use nix::unistd::Pid;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::process::{Child, ChildStdout, Command};
 use tokio::sync::watch;
@@ -74,6 +76,7 @@ pub(crate) struct NodeProcess {
     spec: NodeSpec,
     state: watch::Receiver<ChildState>,
     stop: CancellationToken,
+    retire: CancellationToken,
     task: tokio::task::JoinHandle<()>,
 }
 
@@ -84,7 +87,8 @@ impl NodeProcess {
         orders: watch::Receiver<Option<Instruction>>,
     ) -> anyhow::Result<Self> {
         let (sender, state) = watch::channel(ChildState::default());
-        let stop = CancellationToken::new();
+        let retire = CancellationToken::new();
+        let stop = retire.child_token();
         let keeper = Supervisor {
             program: std::env::current_exe().context("cannot find this program's file")?,
             spec: spec.clone(),
@@ -92,12 +96,14 @@ impl NodeProcess {
             state: sender,
             orders,
             stop: stop.clone(),
+            retire: retire.clone(),
         };
         let task = tokio::spawn(keeper.run());
         Ok(Self {
             spec,
             state,
             stop,
+            retire,
             task,
         })
     }
@@ -105,6 +111,10 @@ impl NodeProcess {
     /// Such as `node 3`.
     pub(crate) fn name(&self) -> String {
         format!("{} {}", self.spec.kind, self.spec.id)
+    }
+
+    pub(crate) fn id(&self) -> u64 {
+        self.spec.id
     }
 
     pub(crate) fn state(&self) -> ChildState {
@@ -116,6 +126,12 @@ impl NodeProcess {
         NodeLog::in_directory(&self.spec.directory, self.spec.kind)
             .path()
             .to_owned()
+    }
+
+    /// Like [`Self::stop`] while the grid keeps running: the process first sends its clients to other gateways.
+    pub(crate) async fn retire(self) {
+        self.retire.cancel();
+        self.stop().await;
     }
 
     /// Requests a stop, and waits until the process has exited.
@@ -135,6 +151,8 @@ struct Supervisor {
     state: watch::Sender<ChildState>,
     orders: watch::Receiver<Option<Instruction>>,
     stop: CancellationToken,
+    /// The parent of `stop`.
+    retire: CancellationToken,
 }
 
 impl Supervisor {
@@ -265,7 +283,9 @@ impl Supervisor {
             tokio::select! {
                 ended = child.wait() => return Some(describe(ended, last_words(output).await)),
                 () = self.stop.cancelled() => {
-                    if let Some(mut pipe) = input.take()
+                    if self.retire.is_cancelled() {
+                        terminate(&child);
+                    } else if let Some(mut pipe) = input.take()
                         && let Ok(mut line) = serde_json::to_vec(&Instruction::Stop)
                     {
                         line.push(b'\n');
@@ -299,6 +319,13 @@ impl std::fmt::Display for ChildExit {
             Self::Removed => f.write_str("it was removed from the grid"),
             Self::Refused(how) | Self::Died(how) => f.write_str(how),
         }
+    }
+}
+
+fn terminate(child: &Child) {
+    if let Some(pid) = child.id().and_then(|pid| i32::try_from(pid).ok()) {
+        // The process may have just exited.
+        let _ = kill(Pid::from_raw(pid), Signal::SIGTERM);
     }
 }
 

@@ -133,6 +133,7 @@ pub(super) const SECTIONS: &[Section] = &[
             Counter Count grid_deferred_commands_total [] "commands that did not fit into the work budget of their log entry, and were sent again"
             Gauge Count grid_letters_waiting [partition] "cross-partition messages not yet acknowledged, such as transfers"
             Counter Count grid_queries_total [] "queries to the node's replicas"
+            Counter Count grid_query_batches_total [] "requests that queried several of the node's partitions at once, for lists"
         },
     },
     Section {
@@ -235,6 +236,9 @@ pub(super) const SECTIONS: &[Section] = &[
             Gauge Count gateway_connections [] "clients that are connected"
             Counter Count gateway_refused_connections_total [] "connections rejected at the connection limit"
             Counter Count gateway_slow_disconnects_total [] "clients disconnected for reading too slowly"
+            Counter Count gateway_feed_changes_total [] "change events that the gateway received from the partitions"
+            Counter Count gateway_cache_hits_total [] "queries with `read=stale` that the gateway answered from its cache"
+            Counter Count grid_spans_total [outcome: exported dropped] "spans of traced requests, by whether the collector got them"
             Counter Count gateway_deliveries_total [] "events handed out, each counted for every subscriber"
             Gauge Count gateway_waiting_events [] "events that wait for slow clients"
             Counter Count gateway_merged_deliveries_total [] "seat updates left out for them"

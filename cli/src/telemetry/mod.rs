@@ -11,13 +11,16 @@ mod catalogue;
 #[cfg(test)]
 mod manual;
 mod node_gauges;
+mod otlp;
 mod process_gauges;
 mod stale;
 mod unit_gauges;
 
 use std::time::Duration;
 
+use anyhow::Context as _;
 use gateway::Gateway;
+use grid_config::TracingSettings;
 use grid_core::PartitionId;
 use metrics::{Label, counter, gauge, histogram};
 use metrics_exporter_prometheus::{BuildError, Matcher, PrometheusBuilder, PrometheusHandle};
@@ -46,11 +49,15 @@ pub(crate) struct Telemetry {
 }
 
 impl Telemetry {
-    /// Installs the global recorder. Call it once per process.
-    ///
-    /// # Errors
-    /// When a recorder is already installed.
-    pub(crate) fn install() -> Result<Self, BuildError> {
+    /// Starts metrics and tracing. Call it once per process, before any metric is created. `instance` names the process in spans.
+    pub(crate) fn start(tracing: &TracingSettings, instance: &str) -> anyhow::Result<Self> {
+        let telemetry = Self::install().context("the metrics cannot be recorded")?;
+        tokio::spawn(telemetry.clone().upkeep());
+        otlp::install(tracing, instance)?;
+        Ok(telemetry)
+    }
+
+    fn install() -> Result<Self, BuildError> {
         let handle = PrometheusBuilder::new()
             .set_buckets_for_metric(Matcher::Suffix("_seconds".to_owned()), &SECONDS)?
             .set_buckets_for_metric(Matcher::Suffix("_commands".to_owned()), &COUNTS)?
@@ -81,7 +88,7 @@ impl Telemetry {
     }
 
     /// Aggregates histogram samples periodically. Never returns, so spawn it.
-    pub(crate) async fn upkeep(self) {
+    async fn upkeep(self) {
         let mut ticks = tokio::time::interval(UPKEEP_INTERVAL);
         ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
         loop {

@@ -42,14 +42,17 @@ pub(crate) async fn send_picture(api: &Api, file: &[u8]) -> anyhow::Result<Uploa
 }
 
 /// Creates a draft sale.
-pub(crate) async fn create(api: &Api, terms: &Value) -> anyhow::Result<Uuid> {
+pub(crate) async fn create(api: &Api, terms: &Value, is_dedicated: bool) -> anyhow::Result<Uuid> {
     #[derive(Deserialize)]
     struct CreatedSale {
         sale_id: Uuid,
     }
-    let created: CreatedSale = api
-        .post("/v1/saleroom/create", &json!({"terms": terms}), None)
-        .await?;
+    let mut body = json!({"terms": terms});
+    // Gateways of earlier releases reject the field.
+    if is_dedicated {
+        body["dedicated"] = true.into();
+    }
+    let created: CreatedSale = api.post("/v1/saleroom/create", &body, None).await?;
     Ok(created.sale_id)
 }
 

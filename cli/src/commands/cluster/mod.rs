@@ -6,5 +6,6 @@ pub(crate) mod join_file;
 pub(crate) mod leaders;
 pub(crate) mod members;
 pub(crate) mod partition;
+pub(crate) mod placement;
 pub(crate) mod restart;
 pub(crate) mod upgrade;

@@ -57,6 +57,9 @@ pub(crate) struct VenueArgs {
     /// Skip the seats that a table marks as not on sale
     #[arg(long)]
     only_open: bool,
+    /// Reserve a partition for the event, which gets nodes of its own during the on-sale
+    #[arg(long)]
+    dedicated: bool,
     /// Idempotency key. A venue can be imported many times, but only once per key
     #[arg(long)]
     key: Option<String>,
@@ -136,7 +139,10 @@ pub(crate) async fn import_venue(context: &Context, args: &VenueArgs) -> anyhow:
     }
     let file_name = args.file.file_stem().unwrap_or_default().to_string_lossy();
     let body = terms.body(&plan, &file_name);
-    let body = body.map_err(|mistakes| refuse(&args.file, &mistakes))?;
+    let mut body = body.map_err(|mistakes| refuse(&args.file, &mistakes))?;
+    if args.dedicated {
+        body["dedicated"] = true.into();
+    }
     if args.dry_run {
         let mut document = json!({
             "dry_run": true,

@@ -24,6 +24,7 @@ use super::outbox_runner::introduce_events;
 use super::payment_providers::{for_gateway, take_payments};
 use super::process::{ControlInputs, StopReason, listen, lock, share_secret};
 use super::shared_keys::{SharedKeys, refuse_foreign};
+use crate::api::random_uuid;
 use crate::commands::security::certs::gateway_number;
 use crate::context::Context;
 use crate::data_dir::SECRET_BYTES;
@@ -138,9 +139,7 @@ async fn run_until_end(
     audit_log::open(&directory)
         .map_err(|error| anyhow::anyhow!("the audit log cannot be written: {error}"))?;
     container::warn(&settings.gateway.identity);
-    // The recorder must be installed before any metric is created.
-    let telemetry = Telemetry::install()?;
-    tokio::spawn(telemetry.clone().upkeep());
+    let telemetry = Telemetry::start(&settings.tracing, &format!("gateway-{}", random_uuid()?))?;
 
     let starting = async {
         let connection = connect(&args, &settings).await?;

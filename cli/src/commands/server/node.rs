@@ -226,9 +226,7 @@ async fn run_until_end(
     let _lock = lock(&args.node_dir, "node").await?;
     audit_log::open(&args.node_dir).context("the audit log cannot be written")?;
     container::warn(&settings.gateway.identity);
-    // The recorder must be installed before any metric is created.
-    let telemetry = Telemetry::install().context("the metrics cannot be recorded")?;
-    tokio::spawn(telemetry.clone().upkeep());
+    let telemetry = Telemetry::start(&settings.tracing, &format!("node-{}", args.node_id))?;
     let admin_token = admin_token_of_node(
         context.admin_token_file(),
         settings.gateway.admin_token_file.as_deref(),

@@ -78,36 +78,38 @@ impl Instance {
         tracing::warn!(
             "this node was removed before this instance was deployed; it discards its replicas and joins again"
         );
-        self.discard()
+        discard(&self.node_dir)
             .with_context(|| format!("cannot empty {}", self.node_dir.display()))?;
         // The metrics recorder and the audit log can be installed only once in a process.
         let mut again = Command::new(std::env::current_exe()?);
         let error = again.args(std::env::args_os().skip(1)).exec();
         Err(error).context("cannot restart the node")
     }
+}
 
-    /// Removes the log, which makes the node start as a new disk and drop its map and snapshots. The audit log and the
-    /// purchase records that wait for the database stay.
-    fn discard(&self) -> anyhow::Result<()> {
-        if let Some(record) = NodeRecord::read(&self.node_dir)? {
-            let peers = record
-                .map
-                .members()
-                .filter(|(node, _)| *node != record.node_id);
-            let seeds: Vec<&str> = peers
-                .map(|(_, entry)| entry.peer_address.as_str())
-                .collect();
-            private_file::replace(&self.node_dir.join(SEEDS_FILE), seeds.join("\n").as_bytes())?;
-        }
-        for name in ["removed", "forgone-records", "wal.discarded"] {
-            remove(&self.node_dir.join(name))?;
-        }
-        // Renamed first, so that a crash leaves the whole log or none: part of one would count as damage.
-        let discarded = self.node_dir.join("wal.discarded");
-        fs::rename(self.node_dir.join("wal"), &discarded)?;
-        fs::File::open(&self.node_dir)?.sync_all()?;
-        remove(&discarded)
+/// Removes the log, which makes the node start as a new disk and drop its map and snapshots. The audit log and the
+/// purchase records that wait for the database stay.
+pub(crate) fn discard(node_dir: &Path) -> anyhow::Result<()> {
+    if let Some(record) = NodeRecord::read(node_dir)? {
+        let peers = record
+            .map
+            .members()
+            .filter(|(node, _)| *node != record.node_id);
+        let seeds: Vec<&str> = peers
+            .map(|(_, entry)| entry.peer_address.as_str())
+            .collect();
+        private_file::replace(&node_dir.join(SEEDS_FILE), seeds.join("\n").as_bytes())?;
     }
+    for name in ["removed", "forgone-records", "wal.discarded"] {
+        remove(&node_dir.join(name))?;
+    }
+    // Renamed first, so that a crash leaves the whole log or none: part of one would count as damage.
+    let discarded = node_dir.join("wal.discarded");
+    if node_dir.join("wal").exists() {
+        fs::rename(node_dir.join("wal"), &discarded)?;
+    }
+    fs::File::open(node_dir)?.sync_all()?;
+    remove(&discarded)
 }
 
 /// Removes a file or directory, if it exists.

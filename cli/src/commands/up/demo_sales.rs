@@ -52,7 +52,7 @@ impl Sale {
         terms["issuer"] =
             json!({"name": "Sample Auction House", "address": "Musterkai 1\n20457 Hamburg"});
         let lots: Vec<NewLot> = samples.iter().map(Sample::lot).collect();
-        let id = sale_client::create(api, &terms).await?;
+        let id = sale_client::create(api, &terms, false).await?;
         sale_client::set_lots(api, id, &lots).await?;
         sale_client::publish(api, id).await?;
         Ok(Self { id, title, samples })

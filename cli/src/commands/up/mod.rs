@@ -5,6 +5,7 @@
 //!                 └──► database, in parallel ────────────┘ (the grid does not wait for it)
 //! ```
 
+mod autoscale;
 mod clock;
 mod database;
 mod demo;
@@ -24,15 +25,20 @@ use std::time::{Duration, Instant};
 use anyhow::Context as _;
 use clap::{ArgGroup, Args};
 use data_pump::database::DatabaseOptions;
-use grid_config::PARTITIONS_MAX;
+use futures_util::future::join_all;
+use grid_config::{PARTITIONS_MAX, Settings};
 use outbox::sandbox::Sandbox;
+use serde_json::json;
 use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::sync::watch;
 
 use super::cluster::join;
+use super::scale;
 use super::server::gateway::public_url;
 use super::server::gateway_tls;
+use autoscale::LocalDriver;
 use database::{DatabaseKeeper, DatabaseState};
+use processes::Launcher;
 use readiness::{await_ready, await_return};
 use ready::Ready;
 use video::Video;
@@ -99,6 +105,9 @@ pub(crate) struct UpArgs {
     /// Use mutual TLS between nodes. Certificates are created in the data directory, and later starts keep using them
     #[arg(long)]
     tls: bool,
+    /// Turn the autoscaler on, and start and stop nodes and gateways on this machine as it decides (see `grid scale`)
+    #[arg(long)]
+    autoscale: bool,
     /// Create sample events, sales with lots and a few auctions, and print how to try them
     #[arg(long, group = "samples")]
     demo: bool,
@@ -156,11 +165,16 @@ pub(crate) async fn run(mut context: Context, mut args: UpArgs) -> anyhow::Resul
     });
     context.data_dir.write(&whole)?;
     let video = Video::prepare(&context, &settings.video, args.video || args.showcase)?;
-    let outside = (&args, sandbox.as_ref(), &video);
-    let nodes = processes::start_nodes(&context, outside, (&grid, &whole, &tls), &ordered)?;
-    // Standalone gateways do not get the database's address.
-    let (_no_orders, unordered) = watch::channel(None);
-    let gateways = processes::start_gateways(&context, outside, (&grid, &tls), &unordered)?;
+    let launcher = Launcher {
+        context: &context,
+        args: &args,
+        sandbox: sandbox.as_ref(),
+        video: &video,
+        grid: &grid,
+        orders: ordered,
+    };
+    let nodes = launcher.start_nodes(&whole, &tls)?;
+    let gateways = launcher.start_gateways(&tls)?;
     let (state, database) = watch::channel(match args.no_database {
         true => DatabaseState::None,
         false => DatabaseState::Starting,
@@ -176,30 +190,65 @@ pub(crate) async fn run(mut context: Context, mut args: UpArgs) -> anyhow::Resul
     };
     let (stop_database, stopping) = watch::channel(false);
 
-    let stage = sandbox.as_ref().map(|sandbox| demo::Stage {
+    let serving = async {
+        let outcome = supervise(
+            &launcher,
+            (&settings, is_new, &tls),
+            (nodes, gateways),
+            database,
+            &mut signals,
+        )
+        .await;
+        stop_database.send_replace(true);
+        outcome
+    };
+    let (outcome, ()) = tokio::join!(serving, keeper.run(args.no_database, stopping));
+    outcome
+}
+
+/// Serves until a signal or an error, and then stops all processes.
+async fn supervise(
+    launcher: &Launcher<'_>,
+    (settings, is_new, tls): (&Settings, bool, &[SocketAddr]),
+    (nodes, gateways): (Vec<NodeProcess>, Vec<NodeProcess>),
+    database: watch::Receiver<DatabaseState>,
+    signals: &mut StopSignals,
+) -> anyhow::Result<()> {
+    let Launcher {
+        context,
+        args,
+        video,
+        grid,
+        ..
+    } = *launcher;
+    let stage = launcher.sandbox.map(|sandbox| demo::Stage {
         mails: format!("{}/mail", sandbox.url),
         sandbox_pays: settings.payments.stripe.is_none() && settings.payments.yookassa.is_none(),
         pictured: args.demo_pictures,
         is_showcase: args.showcase,
     });
-    let serving = async {
-        let outcome = tokio::select! {
-            outcome = serve(&context, (stage, &video), (&grid, is_new, &tls), (&nodes, &gateways), database) => outcome,
-            never = video.run(&context) => match never {},
-            name = signals.next() => {
-                tracing::info!(name, "stopping");
-                Ok(())
-            }
-        };
-        context.output.say("stopping ...")?;
-        let stops = gateways.into_iter().map(NodeProcess::stop);
-        futures_util::future::join_all(stops).await;
-        let stops = nodes.into_iter().map(NodeProcess::stop);
-        futures_util::future::join_all(stops).await;
-        stop_database.send_replace(true);
-        outcome
+    let limits = (NODES_MAX as usize, GATEWAYS_MAX as usize);
+    let mut driver = args
+        .autoscale
+        .then(|| LocalDriver::new(launcher, &nodes, limits, settings.gateway.tls.listen));
+    let outcome = tokio::select! {
+        outcome = serve(context, (stage, video), (grid, is_new, tls), (&nodes, &gateways), database, driver.as_mut()) => outcome,
+        never = video.run(context) => match never {},
+        name = signals.next() => {
+            tracing::info!(name, "stopping");
+            Ok(())
+        }
     };
-    let (outcome, ()) = tokio::join!(serving, keeper.run(args.no_database, stopping));
+    context.output.say("stopping ...")?;
+    let (added_nodes, added_gateways) = driver.map(LocalDriver::into_processes).unwrap_or_default();
+    join_all(
+        gateways
+            .into_iter()
+            .chain(added_gateways)
+            .map(NodeProcess::stop),
+    )
+    .await;
+    join_all(nodes.into_iter().chain(added_nodes).map(NodeProcess::stop)).await;
     outcome
 }
 
@@ -379,9 +428,15 @@ async fn serve(
     (grid, is_new, tls): (&GridFile, bool, &[SocketAddr]),
     (nodes, gateways): (&[NodeProcess], &[NodeProcess]),
     mut database: watch::Receiver<DatabaseState>,
+    driver: Option<&mut LocalDriver<'_>>,
 ) -> anyhow::Result<()> {
     let started = Instant::now();
     let absent = await_ready(context, (grid, is_new), nodes, gateways).await?;
+    if driver.is_some()
+        && let Err(error) = scale::configure(&context.api()?, json!({"enabled": true})).await
+    {
+        tracing::warn!("the autoscaler is not on; run `grid scale on` later: {error:#}");
+    }
     let settled = database.wait_for(|state| !matches!(state, DatabaseState::Starting));
     // A database that takes longer is reported as starting.
     let _ = tokio::time::timeout(DATABASE_WAIT, settled).await;
@@ -422,7 +477,14 @@ async fn serve(
         }
         Ok(())
     };
+    let driving = async {
+        match driver {
+            Some(driver) => Box::pin(driver.run()).await,
+            None => Ok(()),
+        }
+    };
     tokio::try_join!(
+        driving,
         completing,
         await_return(context, absent),
         renew_certificates(context, grid)

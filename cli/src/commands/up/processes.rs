@@ -12,7 +12,7 @@ use super::video::Video;
 use crate::admin_token;
 use crate::commands::cluster::join_file::JoinFile;
 use crate::context::Context;
-use crate::data_dir::GridFile;
+use crate::data_dir::{GatewayPlace, GridFile, NodeEntry};
 use crate::failure::Failure;
 use crate::security::keys::Keys as _;
 use crate::supervise::{Instruction, LocalNodes, NodeProcess, NodeSpec};
@@ -47,162 +47,170 @@ fn text(path: PathBuf) -> Result<String, Failure> {
     })
 }
 
-pub(super) fn start_nodes(
-    context: &Context,
-    (args, sandbox, video): (&UpArgs, Option<&Sandbox>, &Video),
-    (grid, whole, tls): (&GridFile, &GridFile, &[SocketAddr]),
-    orders: &watch::Receiver<Option<Instruction>>,
-) -> anyhow::Result<Vec<NodeProcess>> {
-    let members = whole.nodes.iter();
-    let members: Vec<String> = members
-        .map(|node| format!("{}={}", node.id, node.raft_address()))
-        .collect();
-    let members = members.join(",");
-    let certificates = context.data_dir.certificates();
-    let admin_token_file = admin_token_file(context)?;
-    let config = config(args)?;
-    let threads = threads(grid);
-    let local_nodes = LocalNodes::new(grid.nodes.len());
-    grid.nodes
-        .iter()
-        .enumerate()
-        .map(|(place, node)| {
-            let directory = context.data_dir.node(node.id);
-            let joined = JoinFile::read(&directory)?;
-            let (raft, gateway) = match node.joined {
-                Some(listens) => (listens.raft.to_string(), listens.gateway.to_string()),
-                None => (
-                    format!("127.0.0.1:{}", node.raft_port),
-                    format!("127.0.0.1:{}", node.gateway_port),
-                ),
-            };
-            let mut arguments = vec![
-                "node".to_owned(),
-                "--supervised".to_owned(),
-                format!("--grid-id={}", grid.grid_id),
-                format!("--node-id={}", node.id),
-                format!("--members={members}"),
-                format!("--raft-listen={raft}"),
-                format!("--gateway-listen={gateway}"),
-                format!("--partitions={}", grid.partitions),
-                format!("--node-dir={}", text(directory.clone())?),
-                format!("--ticket-key={}", text(context.data_dir.ticket_key_path())?),
-                format!("--audit-key={}", text(context.data_dir.audit_key_path())?),
-                format!(
-                    "--identity-key={}",
-                    text(context.data_dir.identity_key_path())?
-                ),
-                format!("--threads={threads}"),
-            ];
-            if let Some(address) = tls.get(place) {
-                arguments.push(format!("--gateway-tls-listen={address}"));
-            }
-            if certificates.has_ca() {
-                arguments.push(format!("--certs={}", text(certificates.path().to_owned())?));
-            }
-            if let Some(file) = &admin_token_file {
-                arguments.push(format!("--admin-token-file={}", text(file.clone())?));
-            }
-            if let Some(config) = &config {
-                arguments.push(format!("--config={}", text(config.clone())?));
-            }
-            if let Some(url) = &args.public_url {
-                arguments.push(format!("--public-url={url}"));
-            }
-            if args.no_database {
-                arguments.push("--no-database".to_owned());
-            }
-            if args.new_keys {
-                arguments.push("--new-keys".to_owned());
-            }
-            if let Some(sandbox) = sandbox {
-                arguments.push(format!("--payments={}", sandbox.url));
-                arguments.push(format!("--mail={}", sandbox.mail_url));
-                let first = grid.nodes.first().unwrap_or(node).gateway_port;
-                arguments.push(format!("--demo-pages=http://127.0.0.1:{first}"));
-            }
-            if let Some(joined) = joined {
-                joined.options.replace_in(&mut arguments);
-            }
-            NodeProcess::start(
-                NodeSpec {
-                    kind: "node",
-                    id: node.id,
-                    arguments,
-                    directory,
-                    environment: video.environment(),
-                    local_nodes: Some(local_nodes.clone()),
-                },
-                orders.clone(),
-            )
-        })
-        .collect()
+/// Everything that the command lines of the child processes depend on.
+pub(super) struct Launcher<'a> {
+    pub(super) context: &'a Context,
+    pub(super) args: &'a UpArgs,
+    pub(super) sandbox: Option<&'a Sandbox>,
+    pub(super) video: &'a Video,
+    /// The processes that `grid up` starts with.
+    pub(super) grid: &'a GridFile,
+    /// Carries the database's address to the nodes.
+    pub(super) orders: watch::Receiver<Option<Instruction>>,
 }
 
-/// Starts the standalone gateways, with only the keys and options that they need.
-pub(super) fn start_gateways(
-    context: &Context,
-    (args, sandbox, video): (&UpArgs, Option<&Sandbox>, &Video),
-    (grid, tls): (&GridFile, &[SocketAddr]),
-    orders: &watch::Receiver<Option<Instruction>>,
-) -> anyhow::Result<Vec<NodeProcess>> {
-    let nodes = grid.nodes.iter();
-    let nodes: Vec<String> = nodes
-        .map(|node| format!("127.0.0.1:{}", node.raft_port))
-        .collect();
-    let nodes = nodes.join(",");
-    let data_dir = &context.data_dir;
-    let certificates = data_dir.certificates();
-    let config = config(args)?;
-    let threads = threads(grid);
-    // The first TLS addresses belong to the nodes' gateways.
-    let tls = tls.iter().skip(grid.nodes.len()).map(Some);
-    let places = grid.gateways.iter();
-    places
-        .zip(tls.chain(std::iter::repeat(None)))
-        .map(|(gateway, tls)| {
-            let directory = data_dir.gateway(gateway.id);
-            let mut arguments = vec![
-                "gateway".to_owned(),
-                "--supervised".to_owned(),
-                format!("--nodes={nodes}"),
-                format!("--grid-id={}", grid.grid_id),
-                format!("--listen=127.0.0.1:{}", gateway.port),
-                format!("--gateway-dir={}", text(directory.clone())?),
-                format!("--ticket-key={}", text(data_dir.ticket_key_path())?),
-                format!(
-                    "--identity-public-key={}",
-                    text(data_dir.identity_public_key_path())?
-                ),
-                format!("--threads={threads}"),
-            ];
-            if certificates.has_ca() {
-                arguments.push(format!("--certs={}", text(certificates.path().to_owned())?));
-                arguments.push(format!("--name=gateway-{}", gateway.id));
-            }
-            if let Some(address) = tls {
-                arguments.push(format!("--tls-listen={address}"));
-            }
-            if let Some(config) = &config {
-                arguments.push(format!("--config={}", text(config.clone())?));
-            }
-            if let Some(url) = &args.public_url {
-                arguments.push(format!("--public-url={url}"));
-            }
-            if let Some(sandbox) = sandbox {
-                arguments.push(format!("--payments={}", sandbox.url));
-            }
-            NodeProcess::start(
-                NodeSpec {
-                    kind: "gateway",
-                    id: gateway.id,
-                    arguments,
-                    directory,
-                    environment: video.environment(),
-                    local_nodes: None,
-                },
-                orders.clone(),
-            )
-        })
-        .collect()
+impl Launcher<'_> {
+    /// `whole` also has the nodes that run separately.
+    pub(super) fn start_nodes(
+        &self,
+        whole: &GridFile,
+        tls: &[SocketAddr],
+    ) -> anyhow::Result<Vec<NodeProcess>> {
+        let members: Vec<_> = whole
+            .nodes
+            .iter()
+            .map(|node| (node.id, node.raft_address()))
+            .collect();
+        let local_nodes = LocalNodes::new(self.grid.nodes.len());
+        let nodes = self.grid.nodes.iter().enumerate();
+        nodes
+            .map(|(place, node)| {
+                self.start_node(node, &members, tls.get(place), Some(local_nodes.clone()))
+            })
+            .collect()
+    }
+
+    pub(super) fn start_gateways(&self, tls: &[SocketAddr]) -> anyhow::Result<Vec<NodeProcess>> {
+        // The first TLS addresses belong to the nodes' gateways.
+        let places = self.grid.gateways.iter().zip(self.grid.nodes.len()..);
+        places
+            .map(|(gateway, place)| self.start_gateway(gateway, tls.get(place)))
+            .collect()
+    }
+
+    /// The arguments that nodes and gateways have in common.
+    fn common_arguments(&self, kind: &str) -> anyhow::Result<Vec<String>> {
+        let data_dir = &self.context.data_dir;
+        let mut arguments = vec![
+            kind.to_owned(),
+            "--supervised".to_owned(),
+            format!("--grid-id={}", self.grid.grid_id),
+            format!("--ticket-key={}", text(data_dir.ticket_key_path())?),
+            format!("--threads={}", threads(self.grid)),
+        ];
+        let certificates = data_dir.certificates();
+        if certificates.has_ca() {
+            arguments.push(format!("--certs={}", text(certificates.path().to_owned())?));
+        }
+        if let Some(config) = config(self.args)? {
+            arguments.push(format!("--config={}", text(config)?));
+        }
+        if let Some(url) = &self.args.public_url {
+            arguments.push(format!("--public-url={url}"));
+        }
+        if let Some(sandbox) = self.sandbox {
+            arguments.push(format!("--payments={}", sandbox.url));
+        }
+        Ok(arguments)
+    }
+
+    pub(super) fn start_node(
+        &self,
+        node: &NodeEntry,
+        members: &[(u64, String)],
+        tls: Option<&SocketAddr>,
+        local_nodes: Option<LocalNodes>,
+    ) -> anyhow::Result<NodeProcess> {
+        let data_dir = &self.context.data_dir;
+        let directory = data_dir.node(node.id);
+        let members: Vec<String> = members
+            .iter()
+            .map(|(id, address)| format!("{id}={address}"))
+            .collect();
+        let (raft, gateway) = match node.joined {
+            Some(listens) => (listens.raft.to_string(), listens.gateway.to_string()),
+            None => (
+                format!("127.0.0.1:{}", node.raft_port),
+                format!("127.0.0.1:{}", node.gateway_port),
+            ),
+        };
+        let mut arguments = self.common_arguments("node")?;
+        arguments.extend([
+            format!("--node-id={}", node.id),
+            format!("--members={}", members.join(",")),
+            format!("--raft-listen={raft}"),
+            format!("--gateway-listen={gateway}"),
+            format!("--partitions={}", self.grid.partitions),
+            format!("--node-dir={}", text(directory.clone())?),
+            format!("--audit-key={}", text(data_dir.audit_key_path())?),
+            format!("--identity-key={}", text(data_dir.identity_key_path())?),
+        ]);
+        arguments.extend(tls.map(|address| format!("--gateway-tls-listen={address}")));
+        if let Some(file) = admin_token_file(self.context)? {
+            arguments.push(format!("--admin-token-file={}", text(file)?));
+        }
+        if self.args.no_database {
+            arguments.push("--no-database".to_owned());
+        }
+        if self.args.new_keys {
+            arguments.push("--new-keys".to_owned());
+        }
+        if let Some(sandbox) = self.sandbox {
+            arguments.push(format!("--mail={}", sandbox.mail_url));
+            let first = self.grid.nodes.first().unwrap_or(node).gateway_port;
+            arguments.push(format!("--demo-pages=http://127.0.0.1:{first}"));
+        }
+        if let Some(joined) = JoinFile::read(&directory)? {
+            joined.options.replace_in(&mut arguments);
+        }
+        let spec = NodeSpec {
+            kind: "node",
+            id: node.id,
+            arguments,
+            directory,
+            environment: self.video.environment(),
+            local_nodes,
+        };
+        NodeProcess::start(spec, self.orders.clone())
+    }
+
+    /// Starts a standalone gateway, with only the keys and options that it needs.
+    pub(super) fn start_gateway(
+        &self,
+        gateway: &GatewayPlace,
+        tls: Option<&SocketAddr>,
+    ) -> anyhow::Result<NodeProcess> {
+        let data_dir = &self.context.data_dir;
+        let directory = data_dir.gateway(gateway.id);
+        let nodes: Vec<String> = self
+            .grid
+            .nodes
+            .iter()
+            .map(NodeEntry::raft_address)
+            .collect();
+        let mut arguments = self.common_arguments("gateway")?;
+        arguments.extend([
+            format!("--nodes={}", nodes.join(",")),
+            format!("--listen=127.0.0.1:{}", gateway.port),
+            format!("--gateway-dir={}", text(directory.clone())?),
+            format!(
+                "--identity-public-key={}",
+                text(data_dir.identity_public_key_path())?
+            ),
+        ]);
+        if data_dir.certificates().has_ca() {
+            arguments.push(format!("--name=gateway-{}", gateway.id));
+        }
+        arguments.extend(tls.map(|address| format!("--tls-listen={address}")));
+        let spec = NodeSpec {
+            kind: "gateway",
+            id: gateway.id,
+            arguments,
+            directory,
+            environment: self.video.environment(),
+            local_nodes: None,
+        };
+        // Standalone gateways do not get the database's address.
+        NodeProcess::start(spec, watch::channel(None).1)
+    }
 }

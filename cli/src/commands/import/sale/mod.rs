@@ -54,6 +54,9 @@ pub(super) struct SaleArgs {
     /// Create the sale as an unpublished draft
     #[arg(long, requires = "sale")]
     draft: bool,
+    /// Reserve a partition for a new sale, which gets nodes of its own while its lots close
+    #[arg(long, requires = "sale")]
+    dedicated: bool,
     /// Confirm changes to lots that have bids. Their bidders are notified, and may withdraw if a description changes
     #[arg(long, requires = "one_sale")]
     confirm: bool,
@@ -206,6 +209,11 @@ pub(super) async fn import(
                 .to_owned(),
         );
     }
+    if args.dedicated && existing.is_some() {
+        notes.push(
+            "not used: --dedicated, because the sale exists and stays in its partition".to_owned(),
+        );
+    }
     let mut sources = PictureSources::find((file.path, &file.lots), args, notes)?;
     let currency = file.lots.first().context("there are no lots")?.currency;
     let title = existing
@@ -230,7 +238,7 @@ pub(super) async fn import(
     let api = context.api()?;
     let sale_id = match &existing {
         Some(sale) => sale.head.sale_id,
-        None if args.terms.are_given() => sale_client::create(&api, &terms).await?,
+        None if args.terms.are_given() => sale_client::create(&api, &terms, args.dedicated).await?,
         None => {
             let text =
                 "a new sale writes invoices: say in whose name with --issuer and --issuer-address";

@@ -3,33 +3,37 @@
 use std::fmt::Write as _;
 
 /// A colour-blind-safe palette (Okabe and Ito), with darker colours at the end.
-pub(crate) const COLOURS: [&str; 8] = [
+pub const COLOURS: [&str; 8] = [
     "#0072b2", "#e69f00", "#009e73", "#cc79a7", "#56b4e9", "#d55e00", "#5a3c8c", "#6e6e6e",
 ];
 /// The colour of primary text.
-pub(crate) const INK: &str = "#222";
+pub const INK: &str = "#222";
 /// The colour of secondary text and axes.
-pub(crate) const FAINT_INK: &str = "#777";
+pub const FAINT_INK: &str = "#777";
 /// The colour of grid lines.
-pub(crate) const GRID: &str = "#e4e4e4";
+pub const GRID: &str = "#e4e4e4";
 
 /// The SVG `text-anchor` attribute.
 #[derive(Clone, Copy, Debug)]
-pub(crate) enum Anchor {
+pub enum Anchor {
+    /// The text begins at the point.
     Start,
+    /// The text is centred on the point.
     Middle,
+    /// The text ends at the point.
     End,
 }
 
 /// An SVG document under construction.
 #[derive(Debug)]
-pub(crate) struct Svg {
+pub struct Svg {
     text: String,
 }
 
 impl Svg {
     /// Starts a document with a white background.
-    pub(crate) fn new(width: u32, height: u32, title: &str) -> Self {
+    #[must_use]
+    pub fn new(width: u32, height: u32, title: &str) -> Self {
         let mut text = String::new();
         // Writing to a string cannot fail.
         let _ = write!(
@@ -43,12 +47,13 @@ impl Svg {
     }
 
     /// Appends markup. The caller must escape any user input.
-    pub(crate) fn raw(&mut self, markup: &str) {
+    pub fn raw(&mut self, markup: &str) {
         self.text.push_str(markup);
         self.text.push('\n');
     }
 
-    pub(crate) fn text(
+    /// Draws one line of text, which is escaped.
+    pub fn text(
         &mut self,
         (x, y): (f64, f64),
         anchor: Anchor,
@@ -65,28 +70,33 @@ impl Svg {
         ));
     }
 
-    pub(crate) fn line(&mut self, from: (f64, f64), to: (f64, f64), style: &str) {
+    /// `style` holds SVG attributes, and is not escaped.
+    pub fn line(&mut self, from: (f64, f64), to: (f64, f64), style: &str) {
         let (x1, y1, x2, y2) = (px(from.0), px(from.1), px(to.0), px(to.1));
         self.raw(&format!(
             "<line x1=\"{x1}\" y1=\"{y1}\" x2=\"{x2}\" y2=\"{y2}\" {style}/>"
         ));
     }
 
-    pub(crate) fn rect(&mut self, (x, y): (f64, f64), (width, height): (f64, f64), style: &str) {
+    /// A negative size counts as 0.
+    pub fn rect(&mut self, (x, y): (f64, f64), (width, height): (f64, f64), style: &str) {
         let (x, y, width, height) = (px(x), px(y), px(width.max(0.0)), px(height.max(0.0)));
         self.raw(&format!(
             "<rect x=\"{x}\" y=\"{y}\" width=\"{width}\" height=\"{height}\" {style}/>"
         ));
     }
 
-    pub(crate) fn finish(mut self) -> String {
+    /// Returns the document's text.
+    #[must_use]
+    pub fn finish(mut self) -> String {
         self.text.push_str("</svg>\n");
         self.text
     }
 }
 
 /// Builds a `<text>` element with extra attributes and child elements.
-pub(crate) fn text_element(
+#[must_use]
+pub fn text_element(
     (x, y): (f64, f64),
     anchor: Anchor,
     (colour, size_px): (&str, u32),
@@ -111,7 +121,8 @@ pub(crate) fn text_element(
 }
 
 /// Formats a length with at most one decimal.
-pub(crate) fn px(value: f64) -> String {
+#[must_use]
+pub fn px(value: f64) -> String {
     let text = format!("{value:.1}");
     match text.strip_suffix(".0") {
         Some("-0") => "0".to_owned(),
@@ -121,7 +132,8 @@ pub(crate) fn px(value: f64) -> String {
 }
 
 /// Escapes text for XML. Characters that XML forbids become U+FFFD.
-pub(crate) fn escaped(text: &str) -> String {
+#[must_use]
+pub fn escaped(text: &str) -> String {
     let mut escaped = String::with_capacity(text.len());
     for letter in text.chars() {
         match letter {
@@ -140,7 +152,8 @@ pub(crate) fn escaped(text: &str) -> String {
 }
 
 /// Truncates text to `chars_max` characters, including the ellipsis.
-pub(crate) fn shortened(text: &str, chars_max: usize) -> String {
+#[must_use]
+pub fn shortened(text: &str, chars_max: usize) -> String {
     if text.chars().count() <= chars_max {
         return text.to_owned();
     }
