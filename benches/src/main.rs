@@ -35,7 +35,7 @@ use clap::{Parser, Subcommand};
 // Modules shared with `grid`, re-imported so that paths such as `crate::api` resolve.
 use grid_console::{
     api, beside, context, data_dir, database_query, draw, failure, output, rolling, seat_map,
-    sequence, view, writers,
+    sequence, svg, value_axis, view, writers,
 };
 use tracing_subscriber::EnvFilter;
 

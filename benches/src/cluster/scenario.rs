@@ -12,6 +12,7 @@
 //! A run is `ok` if no request failed and the final check found nothing lost or duplicated. Timings depend on the machine, so they
 //! are only compared with their targets in the report.
 
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use serde::Serialize;
@@ -223,7 +224,7 @@ pub(crate) async fn play<T>(
     plan: &Plan,
     offers: Vec<Offer>,
     expected: Duration,
-    script: impl AsyncFnOnce(&Recorder, Instant) -> anyhow::Result<T>,
+    script: impl AsyncFnOnce(&Arc<Recorder>, Instant) -> anyhow::Result<T>,
 ) -> anyhow::Result<ScenarioReport<T>> {
     let sales = offers.len();
     let tempo = Tempo {
@@ -263,6 +264,13 @@ impl<T: ScenarioResult> ScenarioReport<T> {
         &self.accounts
     }
 
+    /// Adds the writes of buyers that the script has started. The run then has no single rate.
+    pub(crate) fn include(&mut self, accounts: Vec<(Uuid, Account)>, connections: usize) {
+        self.accounts.extend(accounts);
+        (self.rate_per_s, self.sales) = (None, self.accounts.len());
+        self.connections += connections;
+    }
+
     /// Adds the results of the consistency checks.
     pub(crate) fn checked(&mut self, checks: Vec<Check>) {
         let check = Check::all_of(checks);
@@ -277,11 +285,13 @@ impl<T: ScenarioResult> ScenarioReport<T> {
     pub(crate) fn text(&self) -> String {
         let figures = &self.figures;
         let mut text = format!(
-            "{}\n{} requests in {:.1} s, {:.0}/s wanted, {} connections, {} sales\n\n{}\n",
+            "{}\n{} requests in {:.1} s, {}{} connections, {} sales\n\n{}\n",
             self.machine.text(),
             grouped(figures.requests),
             figures.seconds,
-            self.rate_per_s.unwrap_or_default(),
+            self.rate_per_s
+                .map(|rate| format!("{rate:.0}/s wanted, "))
+                .unwrap_or_default(),
             self.connections,
             self.sales,
             self.story.text(),

@@ -5,6 +5,7 @@ mod closing;
 mod common;
 mod desk;
 mod edits;
+mod elastic;
 mod live;
 mod neighbours;
 mod payments;
@@ -38,6 +39,7 @@ use closing::ClosingArgs;
 use common::{CommonArgs, chosen_event, positive};
 use desk::DeskArgs;
 use edits::EditsArgs;
+use elastic::ElasticArgs;
 use live::LiveArgs;
 use neighbours::NeighboursArgs;
 use payments::PaymentsArgs;
@@ -94,6 +96,9 @@ pub(crate) enum LoadCommand {
     Restart(RestartArgs),
     /// Sell seats while one node joins the grid and another is removed. The new node stays afterwards
     Scale(ScaleArgs),
+    /// Play a compressed day with a scheduled on-sale, an unannounced rush and a quiet night. Checks that the grid grows and
+    /// shrinks by itself and that no request fails, and draws a chart (needs `grid up --autoscale`)
+    Elastic(ElasticArgs),
     /// Measure the resources that each node uses while the grid is idle
     Idle(IdleArgs),
     /// Sell seats while repeatedly taking snapshots of the largest partition. Measures the effect on p99 latency and
@@ -136,6 +141,10 @@ pub(crate) struct OnsaleArgs {
     /// The event to sell [default: the one imported last]
     #[arg(long, value_name = "UUID")]
     event: Option<Uuid>,
+    /// Let buyers hold and then pay or release as with --rate, but as fast as responses arrive. Unlike the default, this
+    /// sells the event itself and not copies of it
+    #[arg(long, conflicts_with = "rate")]
+    saturate: bool,
 }
 
 /// `grid load bidding`
@@ -211,6 +220,7 @@ impl LoadCommand {
             Self::Neighbours(_) | Self::Transfers(_) | Self::Desk(_) | Self::Year(_) => 1,
             Self::Closing(_) | Self::WatchSale(_) | Self::Watchers(_) | Self::BareWriter(_) => 1,
             Self::Edits(_) | Self::Visitors(_) | Self::Units(_) | Self::Live(_) => 1,
+            Self::Elastic(_) => 1,
             Self::Snapshot(args) => args.common.threads,
             Self::Recovery(args) => args.threads,
             Self::PumpLag(args) => args.common.threads,
@@ -241,6 +251,7 @@ pub(crate) async fn run(context: &Context, command: LoadCommand) -> anyhow::Resu
         LoadCommand::Faults(args) => scenarios::faults(context, args).await,
         LoadCommand::Restart(args) => scenarios::restart(context, args).await,
         LoadCommand::Scale(args) => scenarios::scale(context, args).await,
+        LoadCommand::Elastic(args) => elastic::run(context, args).await,
         LoadCommand::Snapshot(args) => scenarios::snapshot(context, args).await,
         LoadCommand::Recovery(args) => scenarios::recovery(context, args).await,
         LoadCommand::PumpLag(args) => pump_loads::lag(context, args).await,
@@ -261,16 +272,13 @@ async fn run_onsale(context: &Context, api: &Api, args: &OnsaleArgs) -> anyhow::
     let event_id = chosen_event(context, api, args.event).await?;
     let event = EventView::read(api, event_id).await?;
     let seed = random_uuid()?.as_u128() as u64;
-    let checked = if common.rate.is_some() {
-        "tickets"
-    } else {
-        "holds"
-    };
+    let has_buyers = common.rate.is_some() || args.saturate;
+    let checked = if has_buyers { "tickets" } else { "holds" };
     let mut report = Report::new("hold", checked);
     for number in 1..=common.runs {
         let plan = common.plan(context, api, seed.wrapping_add(u64::from(number)))?;
         let map = SeatMap::read(api, event_id).await?;
-        if common.rate.is_none() {
+        if !has_buyers {
             let watch = Stopwatch::start();
             let (recorder, stages) = crate::ticketing::closed_loop::run(
                 context.output,

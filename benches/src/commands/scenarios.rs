@@ -270,7 +270,7 @@ pub(super) async fn run<T: ScenarioResult>(
 }
 
 /// Checks the acknowledged writes, and prints the report.
-async fn finish<T: ScenarioResult>(
+pub(super) async fn finish<T: ScenarioResult>(
     context: &Context,
     api: &Api,
     check: &CheckArgs,

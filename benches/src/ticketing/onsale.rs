@@ -355,11 +355,24 @@ impl Selling {
         offers: Vec<Offer>,
         tempo: Tempo,
     ) -> anyhow::Result<Self> {
+        Self::open_beside(None, plan, offers, tempo).await
+    }
+
+    /// Like [`Self::open`]. With a recorder, the requests are counted together with those of other buyers.
+    pub(crate) async fn open_beside(
+        recorder: Option<Arc<Recorder>>,
+        plan: &Plan,
+        offers: Vec<Offer>,
+        tempo: Tempo,
+    ) -> anyhow::Result<Self> {
         // Connecting takes time, so the real recorder starts afterwards.
         let warm_up = Arc::new(Recorder::new(Instant::now(), plan.duration, 1)?);
         let sessions = plan.connect(&warm_up).await?;
         let start = Instant::now() + START_PAUSE;
-        let recorder = Arc::new(Recorder::new(start, plan.duration, offers.len())?);
+        let recorder = match recorder {
+            Some(shared) => shared,
+            None => Arc::new(Recorder::new(start, plan.duration, offers.len())?),
+        };
         let sales: Vec<Arc<Sale>> = offers
             .into_iter()
             .map(|offer| Arc::new(Sale::new(offer, start, tempo.clone())))
