@@ -51,6 +51,9 @@ pub(crate) struct Run {
     /// Number of partitions, overriding the number derived from the seed.
     #[arg(long)]
     pub(crate) partitions: Option<u32>,
+    /// Run the autoscaler and the placement policy in every seed.
+    #[arg(long)]
+    pub(crate) elastic: bool,
     /// Write a trace of every step to this file (requires --seed).
     #[arg(long, requires = "seed")]
     pub(crate) trace: Option<PathBuf>,
@@ -80,7 +83,8 @@ impl Run {
         let bug = self.bug.iter().map(|bug| format!("--bug={bug}"));
         let partitions = self.partitions.iter();
         let partitions = partitions.map(|count| format!("--partitions={count}"));
-        bug.chain(partitions).collect()
+        let elastic = self.elastic.then(|| "--elastic".to_owned());
+        bug.chain(partitions).chain(elastic).collect()
     }
 }
 

@@ -26,6 +26,9 @@ pub(crate) fn run_here(arguments: &Run, seed: u64) -> io::Result<bool> {
             .init();
     }
     let mut plan = Plan::of(seed);
+    if arguments.elastic && !plan.is_elastic {
+        plan = plan.elastic();
+    }
     plan.partitions = arguments.partitions.unwrap_or(plan.partitions);
     if let Some(bug) = &arguments.bug {
         plant(bug)?;

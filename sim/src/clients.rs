@@ -63,7 +63,7 @@ impl Job {
     fn key(&self) -> Option<IdempotencyKey> {
         match &self.operation {
             Operation::Execute(request) => Some(request.key),
-            Operation::Query(..) | Operation::Pumped(_) | Operation::Order(_) => None,
+            _ => None,
         }
     }
 

@@ -6,6 +6,7 @@ use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
 
+use grid::elastic::ScaleStatus;
 use grid::simulation::{self, CrashLoss, DiskFaults};
 use grid::{ClusterMap, GridClient, ReplicaRole};
 use processing_unit::Unit;
@@ -180,6 +181,14 @@ impl Cluster<'_> {
             fed.into_iter().map(|fed| (*node, fed)).collect::<Vec<_>>()
         };
         self.nodes.iter().flat_map(take).collect()
+    }
+
+    /// The autoscaler's states that the nodes returned since the last call.
+    pub(crate) fn take_scale_statuses(&mut self) -> Vec<ScaleStatus> {
+        let nodes = self.nodes.values();
+        nodes
+            .flat_map(|shared| std::mem::take(&mut shared.borrow_mut().scale_statuses))
+            .collect()
     }
 
     /// Nodes that stopped by themselves, and why.

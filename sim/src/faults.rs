@@ -11,6 +11,7 @@
 
 mod clocks;
 mod orders;
+mod scaling;
 mod stories;
 
 use std::collections::BTreeSet;
@@ -23,6 +24,8 @@ use crate::plan::{FaultMix, Plan};
 use crate::random::Random;
 use clocks::Clocks;
 use orders::Orders;
+use scaling::Scaling;
+pub use scaling::ScalingCounts;
 use stories::StoryProgress;
 
 /// The time between two faults, in simulated milliseconds.
@@ -69,6 +72,7 @@ pub(crate) struct Faults {
     wiped: Option<u64>,
     clocks: Clocks,
     orders: Orders,
+    scaling: Option<Scaling>,
     story_progress: StoryProgress,
     /// Nodes that must not start again.
     gone: BTreeSet<u64>,
@@ -90,6 +94,7 @@ impl Faults {
             wiped: None,
             clocks: Clocks::new(plan),
             orders: Orders::new(plan),
+            scaling: plan.is_elastic.then(|| Scaling::new(plan)),
             story_progress: StoryProgress::new(plan.story),
             gone: BTreeSet::new(),
             excused: Vec::new(),
@@ -102,9 +107,28 @@ impl Faults {
         self.count + self.orders.count()
     }
 
-    /// Whether the node's removal or replacement was requested.
+    /// Whether the node's removal or replacement was requested, or the autoscaler may have removed it.
     pub(crate) fn has_ordered_out(&self, node: u64) -> bool {
-        self.orders.has_ordered_out(node)
+        self.orders.has_ordered_out(node) || self.scaling.is_some() && node > 3
+    }
+
+    /// Runs the autoscaler's driver, which goes on after the faults are healed.
+    pub(crate) fn scale(&mut self, cluster: &mut Cluster<'_>, now_ms: u64) {
+        if let Some(scaling) = &mut self.scaling {
+            scaling.act(cluster, &mut self.gone, now_ms);
+        }
+    }
+
+    pub(crate) fn scaling_counts(&self) -> ScalingCounts {
+        self.scaling
+            .as_ref()
+            .map(|scaling| scaling.counts)
+            .unwrap_or_default()
+    }
+
+    /// Describes why the autoscaler or the balancer is not done yet, if so.
+    pub(crate) fn unsettled_scaling(&self, cluster: &Cluster<'_>) -> Option<String> {
+        self.scaling.as_ref()?.unsettled(cluster)
     }
 
     /// Heals expired faults, and injects the next one if it is due.
@@ -173,6 +197,9 @@ impl Faults {
         for fault in std::mem::take(&mut self.active) {
             self.undo(cluster, fault.what, now_ms);
         }
+        if let Some(scaling) = &mut self.scaling {
+            scaling.calm_down();
+        }
     }
 
     /// Whether a disk fault justifies that the node stopped by itself.
@@ -199,6 +226,9 @@ impl Faults {
         self.story_progress.empty(node);
         if for_good {
             self.gone.insert(node);
+            if let Some(scaling) = &mut self.scaling {
+                scaling.counts.removed += 1;
+            }
         } else {
             self.keep(FaultKind::Down(node), now);
         }

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::rc::Rc;
 use std::time::Duration;
 
+use grid::elastic::ScaleStatus;
 use grid::simulation::{Listener, enter};
 use grid::{FeedError, FeedSlice, GridClient, GridNode, MemberChange, NodeOptions, StartError};
 use grid_config::{ClusterSettings, NodeSettings};
@@ -49,6 +50,7 @@ pub(crate) struct Shared {
     pub(crate) inbox: VecDeque<Request>,
     pub(crate) results: Vec<(Ticket, Result)>,
     pub(crate) fed: Vec<FeedBatch>,
+    pub(crate) scale_statuses: Vec<ScaleStatus>,
     /// Set while the node runs.
     pub(crate) client: Option<GridClient<Unit>>,
     pub(crate) stopped: Option<Stopped>,
@@ -64,6 +66,11 @@ pub(crate) fn host_name(node: u64) -> String {
 
 pub(crate) fn address(node: u64) -> String {
     format!("{}:{PORT}", host_name(node))
+}
+
+/// The zone of a node in a run with the autoscaler: one of three, in turn.
+pub(crate) fn zone(node: u64) -> String {
+    format!("zone-{}", node % 3)
 }
 
 /// The settings that all nodes share.
@@ -91,6 +98,11 @@ fn options(plan: &Plan, node: u64, listener: Listener, seeds: Vec<String>) -> No
             snapshot_every_entries: plan.snapshot_every_entries,
             feed_bytes_max: plan.feed_bytes_max,
             log_keep_bytes: 0,
+            zone: if plan.is_elastic {
+                zone(node)
+            } else {
+                String::new()
+            },
             tls_allow_plaintext: true,
             ..NodeSettings::default()
         },
@@ -174,6 +186,28 @@ async fn serve(client: GridClient<Unit>, request: Request, shared: Rc<RefCell<Sh
             };
             let answered = client.change_members(change, deadline).await;
             Result::Ordered(format!("{answered:?}"))
+        }
+        Operation::Scale(settings) => {
+            let status = client
+                .scale(settings, deadline)
+                .await
+                .ok()
+                .and_then(|decided| decided.ok());
+            let text = format!(
+                "{:?}",
+                status
+                    .as_ref()
+                    .map(|status| (&status.members, &status.assessment))
+            );
+            shared.borrow_mut().scale_statuses.extend(status);
+            Result::Ordered(text)
+        }
+        Operation::Prefer(leaders) => {
+            let answered = client.placement(Some(leaders), false, deadline).await;
+            Result::Ordered(format!(
+                "{:?}",
+                answered.map(|decided| decided.map(|status| status.transfers))
+            ))
         }
     };
     shared.borrow_mut().results.push((ticket, result));

@@ -25,6 +25,8 @@ pub struct Plan {
     pub has_market: bool,
     /// Whether clients also deploy and call the parking example. Every seed that ends in 3 does.
     pub has_unit: bool,
+    /// Whether the autoscaler and the placement policy change the grid. Every seed that ends in 7 does, unless it has a story.
+    pub is_elastic: bool,
     /// A scripted scenario that replaces the random faults.
     pub story: Option<Story>,
     /// The kinds of faults to inject. Each run has only a subset, because together they would mask each other.
@@ -53,6 +55,8 @@ impl Story {
 
 /// The length of the fault injection phase in a run with a story.
 const STORY_MS: u64 = 25_000;
+/// The same with the autoscaler: long enough to grow, shrink and grow again.
+const ELASTIC_MS: u64 = 25_000;
 
 /// Which kinds of faults a run has.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -115,6 +119,7 @@ impl Plan {
         let plan = Self {
             seed,
             story: None,
+            is_elastic: false,
             nodes: if random.chance(70) { 3 } else { 5 },
             partitions: random.between(1, 3).max(partitions_min) as u32,
             clients: random.between(3, 8) as usize,
@@ -126,7 +131,32 @@ impl Plan {
             has_unit,
             faults,
         };
-        Story::of(seed).map_or(plan.clone(), |story| plan.with(story))
+        match Story::of(seed) {
+            Some(story) => plan.with(story),
+            None if seed % 10 == 7 => plan.elastic(),
+            None => plan,
+        }
+    }
+
+    /// Lets the autoscaler change the membership instead of an operator. No disk is lost, so the grid has no excuse for a
+    /// missing replica.
+    #[must_use]
+    pub fn elastic(self) -> Self {
+        let has_story = self.story.is_some();
+        Self {
+            is_elastic: true,
+            story: None,
+            nodes: self.nodes.max(3),
+            safety_ms: ELASTIC_MS,
+            faults: FaultMix {
+                crashes: self.faults.crashes || has_story,
+                bit_flips: false,
+                membership: false,
+                wiped_disks: false,
+                ..self.faults
+            },
+            ..self
+        }
     }
 
     fn with(self, story: Story) -> Self {
@@ -148,7 +178,7 @@ impl Plan {
     #[must_use]
     pub fn wrong_clocks_max(&self) -> usize {
         // Membership changes may shrink the grid to three nodes, but no further.
-        let nodes = if self.faults.membership {
+        let nodes = if self.faults.membership || self.is_elastic {
             3
         } else {
             self.nodes

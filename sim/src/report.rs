@@ -62,6 +62,9 @@ pub(crate) fn outcome(outcome: &Outcome, plan: &Plan, changes: &[String], json: 
             "unit_migrations": summary.unit.migrations,
             "unit_expiries": summary.unit.expiries,
             "unit_transfers": summary.unit.transfers,
+            "nodes_started": summary.scaling.started,
+            "nodes_removed": summary.scaling.removed,
+            "has_weighed": summary.scaling.has_weighed,
             "violation": wrong,
         });
         println!("{line}");

@@ -2,6 +2,7 @@
 //!
 //! The network between a client and a node is not simulated: a request reaches its node at once, or is lost when the node crashes.
 
+use grid::elastic::{LeaderPreferences, ScalingSettings};
 use grid::{Answered, CommandRequest, Executed, FeedSlice, GridError, MemberAction, Read};
 use grid_core::PartitionId;
 use processing_unit::{Answer, Change, Command, Query, Reply};
@@ -22,6 +23,10 @@ pub(crate) enum Operation {
     Pumped(u64),
     /// Change the membership.
     Order(MemberAction),
+    /// Read the autoscaler's state, after replacing its settings if some are given.
+    Scale(Option<ScalingSettings>),
+    /// Replace the preferences for leaders.
+    Prefer(LeaderPreferences),
 }
 
 #[derive(Clone, Debug)]
@@ -36,7 +41,7 @@ pub(crate) enum Result {
     Executed(std::result::Result<Executed<Reply>, GridError>),
     Answered(std::result::Result<Answered<Answer>, GridError>),
     Pumped,
-    /// The response to a membership change, as text.
+    /// The response to an operator's request, as text.
     #[expect(dead_code, reason = "the trace has it")]
     Ordered(String),
     /// The node stopped while the request was in flight.

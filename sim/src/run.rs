@@ -10,7 +10,7 @@ use grid_core::{PartitionId, SlotLayout, Timestamp};
 
 use crate::clients::{Clients, Reached};
 use crate::cluster::{Cluster, STEP_MS};
-use crate::faults::Faults;
+use crate::faults::{Faults, ScalingCounts};
 use crate::history::History;
 use crate::invariants::{Invariants, ReplicaState, RunEvent, UnitCounts, Violation};
 use crate::node::Stopped;
@@ -53,6 +53,8 @@ pub struct Summary {
     pub reached: Reached,
     /// The figures of a run with a deployed unit.
     pub unit: UnitCounts,
+    /// The figures of a run with the autoscaler.
+    pub scaling: ScalingCounts,
 }
 
 /// How a run ended.
@@ -113,7 +115,10 @@ pub fn run(plan: &Plan) -> Outcome {
     };
     let cluster = Cluster::start(plan);
     let unit_counts = Rc::default();
-    let invariants = Invariants::new(layout, cluster.provider(), Rc::clone(&unit_counts));
+    let mut invariants = Invariants::new(layout, cluster.provider(), Rc::clone(&unit_counts));
+    if plan.is_elastic {
+        invariants.require_redundancy();
+    }
     let mut run = Run {
         cluster,
         clients: Clients::new(plan, layout),
@@ -151,6 +156,7 @@ impl Run<'_> {
             reached: counts.reached,
             unit: self.unit_counts.get(),
             faults: self.faults.count(),
+            scaling: self.faults.scaling_counts(),
             displaced: self.history.displaced(),
         }
     }
@@ -230,6 +236,7 @@ impl Run<'_> {
             self.check(&RunEvent::Fed { node, fed: &fed })?;
         }
         self.look_after_stopped(now_ms)?;
+        self.faults.scale(&mut self.cluster, now_ms);
         self.clients.act(&mut self.cluster, &self.history, now_ms);
         if self.steps.is_multiple_of(STATUS_EVERY) {
             self.check_status()?;
@@ -420,7 +427,10 @@ impl Run<'_> {
 
     /// Describes why the cluster has not converged yet, if it has not.
     fn unsettled(&self) -> Option<String> {
-        if let Some(what) = self.unsettled_members() {
+        if let Some(what) = self
+            .unsettled_members()
+            .or_else(|| self.faults.unsettled_scaling(&self.cluster))
+        {
             return Some(what);
         }
         for (partition, log) in self.history.logs() {

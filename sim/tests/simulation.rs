@@ -78,3 +78,14 @@ fn a_deployed_unit_runs_through_an_upgrade_and_a_rollback() {
         assert!(run[figure].as_u64() > Some(0), "no {figure}: {run}");
     }
 }
+
+#[test]
+fn the_autoscaler_grows_and_shrinks_the_grid_under_faults() {
+    let (passed, text) = simulate(&["run", "--seed", "17", "--elastic", "--json"]);
+    assert!(passed, "{text}");
+    let run: serde_json::Value = serde_json::from_str(&text).expect("one line of JSON");
+    assert_eq!(run["has_weighed"], true, "{run}");
+    for figure in ["nodes_started", "nodes_removed", "faults"] {
+        assert!(run[figure].as_u64() > Some(0), "no {figure}: {run}");
+    }
+}

@@ -16,6 +16,7 @@ mod one_leader;
 mod one_owner;
 mod parking;
 mod prices;
+mod redundancy;
 mod rejected_commands;
 mod replicas_agree;
 mod seats_and_bids;
@@ -63,6 +64,11 @@ impl Invariants {
             Box::new(state_time::StateTime::default()),
             Box::new(node_failures::NodeFailures),
         ])
+    }
+
+    /// Adds the invariant that holds only while no operator changes the membership and no disk is lost.
+    pub(crate) fn require_redundancy(&mut self) {
+        self.0.push(Box::new(redundancy::Redundancy::default()));
     }
 
     /// Passes a run event to each invariant.
