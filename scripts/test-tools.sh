@@ -30,6 +30,14 @@ install_wasm_target() {
     export TEST_WASM_TOOLCHAIN="$place/bin"
 }
 
+# A real API server and its controllers, for the autoscaler's driver. Debian has no package of them.
+install_kubernetes() {
+    local place="$PWD/target/kubernetes"
+    PATH="$PATH:$place/bin"
+    command -v kube-apiserver >/dev/null && command -v etcd >/dev/null && return
+    command -v micromamba >/dev/null && micromamba create -q -y -p "$place" -c conda-forge kubernetes-server=1.34 etcd >&2
+}
+
 # A tool that cannot be installed is no error here: the tests that need it report themselves as skipped.
 install_test_tools() {
     PATH="$PATH:/usr/sbin:$PWD/target/nginx/usr/sbin:$PWD/target/nats-server/usr/sbin"
@@ -50,6 +58,7 @@ install_test_tools() {
     done
 
     install_media_server || echo "cannot install MediaMTX" >&2
+    install_kubernetes || echo "cannot install kube-apiserver and etcd" >&2
     install_wasm_target || echo "cannot install Rust's target $wasm_target" >&2
 
     # Debian 12's package is too old for the sample client.

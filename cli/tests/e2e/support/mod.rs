@@ -76,10 +76,14 @@ pub(crate) fn grid_command() -> Command {
     command
 }
 
+pub(crate) fn is_on_path(program: &str) -> bool {
+    let folders = std::env::var_os("PATH").unwrap_or_default();
+    std::env::split_paths(&folders).any(|folder| folder.join(program).is_file())
+}
+
 /// Whether MediaMTX is installed. If not, the test reports itself as skipped.
 pub(crate) fn has_media_server() -> bool {
-    let folders = std::env::var_os("PATH").unwrap_or_default();
-    let has = std::env::split_paths(&folders).any(|folder| folder.join("mediamtx").is_file());
+    let has = is_on_path("mediamtx");
     if !has {
         test_support::skip!(
             "video, because mediamtx is not on the PATH: see docs/operating/video.md"

@@ -112,6 +112,15 @@ impl Fleet {
         child.wait().expect("our child");
     }
 
+    /// The exit code of a process that has ended by itself.
+    pub(super) fn has_ended(&mut self, id: u64) -> Option<i32> {
+        self.running
+            .get_mut(&id)?
+            .try_wait()
+            .expect("our child")?
+            .code()
+    }
+
     /// Waits until a process ends by itself, and returns its exit code.
     pub(super) async fn exit_code(&mut self, id: u64) -> Option<i32> {
         let child = self.running.get_mut(&id).expect("it was started");

@@ -1,6 +1,10 @@
 //! Scaling a running grid up and down, and losing most of its nodes.
 
+mod autoscaler;
+mod control_plane;
 mod fleet;
+mod interest;
+mod kubernetes;
 mod lost_quorum;
 mod rejoining;
 mod replica_count;
