@@ -7,8 +7,11 @@ import secrets
 import socket
 import subprocess
 import threading
+import time
 from collections.abc import Iterator
-from contextlib import ExitStack, contextmanager, suppress
+from contextlib import ExitStack, closing, contextmanager, suppress
+from http import HTTPStatus
+from http.client import HTTPConnection
 from pathlib import Path
 
 from gateways import Gateways
@@ -18,6 +21,7 @@ from runs import ended
 HOST = "127.0.0.1"
 NODES = (1, 2, 3)
 FAR = 3
+START_S_MAX = 60
 CHUNK_BYTES = 1 << 16
 
 
@@ -72,8 +76,21 @@ def grid_with_far_node(program: str, directory: Path, relays: Relays) -> Iterato
             command += [f"--node-dir={directory}/node-{node}", f"--ticket-key={directory}/ticket.key", "--no-database"]
             log = stack.enter_context((directory / f"node-{node}.log").open("w"))
             stack.enter_context(ended(subprocess.Popen(command, stdout=log, stderr=log, text=True)))
+        for port in client.values():
+            await_ready(port)
         urls = ",".join(f"http://{HOST}:{client[node]}" for node in NODES if node != FAR)
         yield Gateways([program, "--json", f"--url={urls}", token, f"--data-dir={directory}"])
+
+
+def await_ready(port: int) -> None:
+    deadline = time.monotonic() + START_S_MAX
+    while time.monotonic() < deadline:
+        with suppress(OSError), closing(HTTPConnection(HOST, port)) as connection:
+            connection.request("GET", "/ready")
+            if connection.getresponse().status == HTTPStatus.OK:
+                return
+        time.sleep(0.2)
+    raise SystemExit(f"the node on port {port} does not become ready")
 
 
 @contextmanager

@@ -41,7 +41,9 @@ def compare(title: str, sides: Sides, pairs: int) -> None:
     for _ in range(pairs):
         for name, measure in sides.items():
             found[name].append(measure())
-            print(f"  {name}: " + ", ".join(f"{key} {value:,.2f}" for key, value in found[name][-1].items()), flush=True)
+            print(
+                f"  {name}: " + ", ".join(f"{key} {value:,.2f}" for key, value in found[name][-1].items()), flush=True
+            )
     *others, last = found
     for name in others:
         print(figures_text(title, {name: found[name], last: found[last]}), end="\n\n", flush=True)
@@ -52,7 +54,9 @@ def started(program: str, *options: str) -> Iterator[tuple[Gateways, Path, Any]]
     """A grid without a database, with its directory and its ready line."""
     with tempfile.TemporaryDirectory() as directory:
         command = [program, "--json", f"--data-dir={directory}"]
-        up = subprocess.Popen([*command, "up", "--port=0", "--no-database", *options], stdout=subprocess.PIPE, text=True)
+        up = subprocess.Popen(
+            [*command, "up", "--port=0", "--no-database", *options], stdout=subprocess.PIPE, text=True
+        )
         with ended(up):
             assert up.stdout
             yield Gateways(command), Path(directory), json.loads(up.stdout.readline())

@@ -42,12 +42,12 @@ pub(crate) fn draw(day: &Day) -> String {
         if place % 2 == 1 {
             svg.rect((from, 40.0), (to - from, BOTTOM - 40.0), "fill=\"#f3f3f3\"");
         }
-        svg.text(
-            (from.midpoint(to), 56.0),
-            Anchor::Middle,
-            (INK, 12),
-            phase.name,
-        );
+        // The first phase is narrower than its name.
+        let (at, anchor) = match place {
+            0 => (to - 4.0, Anchor::End),
+            _ => (from.midpoint(to), Anchor::Middle),
+        };
+        svg.text((at, 56.0), anchor, (INK, 12), phase.name);
         from = to;
     }
     for (place, panel) in (0..).zip(PANELS) {
