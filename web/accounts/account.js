@@ -1,4 +1,4 @@
-/** The visitor's account: who they are, how they log in, where they are logged in, and erasing it. */
+/** The account page: profile, login methods, active sessions and account deletion. */
 /** @import { OwnAccount } from "./calls.js" */
 import { askCode, deviceLabel } from "./accounts.js";
 import { withFreshLogin } from "./again.js";
@@ -68,7 +68,7 @@ function endSession(which) {
   });
 }
 
-/** The number in the field, without what people write between its digits; nothing where it is empty. */
+/** The typed phone number without spaces or punctuation; empty if the field is empty. */
 function typedPhone() {
   const phone = at("own-phone").value.replace(/[\s()./\p{Pd}\p{Cf}]/gu, "").replace(/^00/, "+");
   if (!/^(\+\d{6,15})?$/.test(phone)) {
@@ -77,7 +77,7 @@ function typedPhone() {
   return phone;
 }
 
-/** A new address or number counts once the code that went there is typed. @param {"mail" | "phone"} kind @param {() => string} typed */
+/** Sets up the form that changes the email address or phone number. The new value must be confirmed with a code sent to it. @param {"mail" | "phone"} kind @param {() => string} typed */
 function offerChange(kind, typed) {
   const [form, message, code, codePart] = [at(`${kind}-form`), at(`${kind}-said`), at(`own-${kind}-code`), at(`own-${kind}-code-part`)];
   at(`own-${kind}`).addEventListener("input", () => show(codePart, false));
@@ -139,7 +139,7 @@ function listen() {
   at("end-others").addEventListener("click", () => endSession({ others: true }));
   at("leave").addEventListener("click", () => attempt(at("problem"), logOut));
   at("erase").addEventListener("click", () => attempt(at("erase-said"), erase));
-  // It may have been changed on another device. Without an answer it stays as it is shown.
+  // The account may have been changed on another device. If the request fails, the page keeps the old data.
   onNews(({ kind }) => kind === "account_changed" && void grid.get("/v1/account").then(draw, () => {}));
 }
 

@@ -1,4 +1,4 @@
-/** Getting into an account: the code that is sent, and the login with it or with another proof. */
+/** Account login: requests a one-time code, and logs in with that code or another credential. */
 /** @import { Entered } from "./calls.js" */
 /** @import { Identity } from "./spacegrid.js" */
 import { becomeStranger, description, hasAccount, hasLogin, identity, renewingFetch, startAccount } from "./identity.js";
@@ -7,20 +7,20 @@ import { withLoginSteps } from "./loginsteps.js";
 import { bearer, Spacegrid, SpacegridError } from "./spacegrid.js";
 import { device, forgetTexts, store, stored } from "./storage.js";
 
-/** By which the gateway knows this device again, also after a logout: strangers' tries do not slow it. */
+/** Storage key of the device token. It survives a logout, and exempts this device from throttling caused by other people's login attempts. */
 const DEVICE_AS = "spacegrid.device";
-/** The header does without the name after that. */
+/** Timeout for fetching the user's name. After it, the header shows no name. */
 const NAME_MS_MAX = 3_000;
 
-/** Browsers and systems name each other too, so the first that fits counts. */
+/** User-agent strings also name other browsers and systems, so the first match wins. */
 const BROWSERS = Object.entries({ Edge: /Edg\w*\//, Opera: /OPR\//, Yandex: /YaBrowser/, "Samsung Internet": /SamsungBrowser/, Firefox: /Firefox|FxiOS/, Chrome: /Chrome|CriOS/, Safari: /Safari/ });
 const SYSTEMS = Object.entries({ iPhone: /iPhone/, iPad: /iPad/, Android: /Android/, Windows: /Windows/, Mac: /Macintosh/, ChromeOS: /CrOS/, Linux: /Linux/ });
 
-/** By which people tell this device from their others: "Firefox, Android". */
+/** A label that lets users recognise this device in their session list: "Firefox, Android". */
 export const deviceLabel = () => [BROWSERS, SYSTEMS].flatMap((all) => all.find(([, sign]) => sign.test(navigator.userAgent))?.[0] ?? []).join(", ");
 
 /**
- * Asks as somebody, and as nobody where their login has ended: that is when people want a new one.
+ * Posts as `asker`. If that session has expired, retries anonymously, since an expired session is the usual reason to log in.
  * @param {Identity | undefined} asker
  * @param {string} path
  * @param {object} body
@@ -40,7 +40,7 @@ async function ask(asker, path, body) {
   }
 }
 
-/** Has a code sent to an address, a phone, or the owner of a login name. @param {string} who @returns {Promise<{good_for_s: number}>} */
+/** Requests a one-time code for an email address, a phone number or a username. @param {string} who @returns {Promise<{good_for_s: number}>} */
 export const askCode = (who) => ask(identity(), "/v1/accounts/code", { who });
 
 /** @param {Identity | undefined} asker @param {object} proof @returns {Promise<Entered>} */
@@ -59,7 +59,7 @@ async function take(entered, more) {
   startAccount(entered, { name, ...more });
 }
 
-/** Logs in as who the visitor is now, so that what they have bought comes along. @param {object} proof */
+/** Logs in from the visitor's current identity, so that their earlier purchases carry over to the account. @param {object} proof */
 export async function logIn(proof) {
   const wasGuest = !hasLogin();
   const entered = await prove(identity(), proof);
@@ -69,7 +69,7 @@ export async function logIn(proof) {
   await take(entered);
 }
 
-/** Logs in and brings nothing along: a link that nobody asked for on this device may be of a stranger's account. @param {object} proof */
+/** Logs in without carrying purchases over: a login link that was not requested on this device may belong to a stranger's account. @param {object} proof */
 export async function logInAfresh(proof) {
   const entered = await prove(undefined, proof);
   if (hasAccount()) {
@@ -78,7 +78,7 @@ export async function logInAfresh(proof) {
   await take(entered);
 }
 
-/** Enters the account that a provider's login is linked to. Returns whether there is one. @param {string} token */
+/** Logs in to the account linked to an identity provider's token. Returns false if there is no such account. @param {string} token */
 export async function logInLinked(token) {
   try {
     await take(await prove(bearer(async () => token), { provider: true }), { isOfProvider: true });

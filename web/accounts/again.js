@@ -1,4 +1,4 @@
-/** Changes that could take an account away from its owner want a fresh login: the dialog that asks for one. */
+/** The reauthentication dialog. Changes that could lock the owner out of an account require a recent login. */
 /** @import { OwnAccount } from "./calls.js" */
 import { askCode, logIn } from "./accounts.js";
 import { attempt, filled, typedCode } from "./forms.js";
@@ -6,7 +6,7 @@ import { t } from "./language.js";
 import { answerOf, at, codeOf, Said, say, show } from "./page.js";
 import { hasPasskeys, provePasskey } from "./passkeys.js";
 
-/** Returns whether they logged in. @param {OwnAccount} account */
+/** Returns whether the user logged in. @param {OwnAccount} account */
 async function logInAgain({ mail: who, has_password: hasPassword, passkeys }) {
   const [dialog, message] = [at("again-dialog"), at("again-message")];
   const enter = async (/** @type {object} */ proof) => {
@@ -44,7 +44,7 @@ async function logInAgain({ mail: who, has_password: hasPassword, passkeys }) {
 }
 
 /**
- * Does something; where the login is too old for it, once more after a new one.
+ * Runs `deed`. If the gateway requires a more recent login, reauthenticates the user and runs it once more.
  * @template Answer
  * @param {OwnAccount} account
  * @param {() => Promise<Answer>} deed

@@ -1,25 +1,25 @@
-/** News on every page: how much is unread, and what comes while the page is open. */
+/** The notification bell on every page: the unread count, and toasts for notifications that arrive while the page is open. */
 /** @import { News, NewsCame } from "./calls.js" */
 /** @import { OwnHandlers, Spacegrid } from "./spacegrid.js" */
 import { make } from "./elements.js";
 import { t } from "./language.js";
 
-/** Pieces of news that stand over a page at once; the oldest goes first. */
+/** The most toasts shown at once; the oldest is removed first. */
 const SHOWN_MAX = 2;
-/** After that it is still in the list. */
+/** How long a toast is shown. The notification stays in the list afterwards. */
 const SHOWN_MS = 20_000;
-/** What a page that is about them says by itself. */
+/** Notification kinds that their target page already displays, so that page shows no toast for them. */
 const TOLD_BY_PAGES = ["outbid", "won", "lost", "lot_soon", "hold_ending", "request_answered", "tickets_ready", "ticket_came", "payment_failed", "account_changed", "invoice_paid", "lot_withdrawn"];
 
 /** @type {Set<(entry: News) => void>} */
 const listeners = new Set();
-/** By their numbers. @type {Set<number>} */
+/** The sequence numbers of unread notifications. @type {Set<number>} */
 const unread = new Set();
 /** @type {(count: number) => void} */
 let showCount = () => {};
 let readUpTo = -1;
 
-/** Has the listener told of each piece of news that comes. @param {(entry: News) => void} listener */
+/** Registers a listener for incoming notifications. @param {(entry: News) => void} listener */
 export function onNews(listener) {
   listeners.add(listener);
 }
@@ -30,7 +30,7 @@ function count(entries) {
   showCount(unread.size);
 }
 
-/** Counts news up to that number no more. @param {number} number */
+/** Removes notifications up to and including `number` from the unread count. @param {number} number */
 export function haveRead(number) {
   readUpTo = number;
   [...unread].filter((one) => one <= number).forEach((one) => unread.delete(one));
@@ -54,9 +54,9 @@ async function ring(grid, place, entry) {
 }
 
 /**
- * Returns what is to hear the topic `own`.
+ * Returns the handlers for a subscription to the topic `own`.
  * @param {Spacegrid} grid
- * @param {(count: number) => void} onCount told how much is unread
+ * @param {(count: number) => void} onCount receives the unread count
  * @returns {OwnHandlers}
  */
 export function startBell(grid, onCount) {
@@ -64,7 +64,7 @@ export function startBell(grid, onCount) {
   const place = make("div", { id: "bell-notes", class: "bell-notes", role: "status" });
   document.body.append(place);
   return {
-    // Also after a cut: the topic does not tell what was missed. Without an answer the count stays as it is.
+    // Also runs after a reconnect, because the topic does not replay missed notifications. If the request fails, the count is unchanged.
     onSnapshot: () => void grid.get("/v1/news").then(({ news }) => count(news), () => {}),
     onEvent: (type, data) => {
       if (type === "news_came") {
@@ -72,7 +72,7 @@ export function startBell(grid, onCount) {
         count([news]);
         listeners.forEach((listener) => listener(news));
         ring(grid, place, news).catch(() => {
-          // The bell counts it, and the list has it.
+          // Only the toast is lost: the notification is still counted and listed.
         });
       }
     },

@@ -1,4 +1,4 @@
-/** What the visitor says of themselves: at the checkout, and the code that proves a new mail address. */
+/** The buyer's name and email fields at checkout, and the form that confirms a new email address with a code. */
 /** @import { Person } from "./calls.js" */
 import { language, t } from "./language.js";
 import { rename } from "./identity.js";
@@ -7,13 +7,13 @@ import { announce, at, failureText, grid, say, show } from "./page.js";
 /** @returns {Promise<Person>} */
 export const readPerson = () => grid.call("person", {});
 
-/** Fills in name and mail address as they are known, also from the login. @param {Person} person */
+/** Prefills empty name and email fields from the profile, or else from the login. @param {Person} person */
 export function showBuyer(person) {
   at("buyer-name").value ||= person.name ?? person.login?.name ?? "";
   at("buyer-mail").value ||= person.new_mail ?? person.mail ?? person.login?.mail ?? "";
 }
 
-/** Keeps what is typed there, where it is new. @param {Person} person as it was */
+/** Saves the typed name and email address if they changed. @param {Person} person the profile before the edit */
 export async function keepBuyer(person) {
   const name = at("buyer-name").value.trim();
   const mail = at("buyer-mail").value.trim();
@@ -25,7 +25,7 @@ export async function keepBuyer(person) {
   }
 }
 
-/** Has the code for a new address typed. Returns what shows whether one is wanted. @param {() => void} onProven */
+/** Sets up the confirmation code form. Returns a function that shows the form if a profile has an unconfirmed email address. @param {() => void} onProven */
 export function offerCode(onProven) {
   let mail = "";
   const said = at("code-said");

@@ -1,6 +1,6 @@
-/** The part of the login page that is for accounts: logging in, registering, a forgotten password, and the link of a mail. */
+/** The account part of the login page: login, registration, password reset, and login links from emails. */
 /** @typedef {"log_in" | "register" | "forgotten"} Purpose */
-/** @typedef {{who: string, purpose: Purpose, name?: string, consent?: string, path: string, until: number}} Asked a code, and what for */
+/** @typedef {{who: string, purpose: Purpose, name?: string, consent?: string, path: string, until: number}} Asked a pending request for a one-time code */
 import { askCode, logIn, logInAfresh } from "./accounts.js";
 import { attempt, filled, offerToShowPasswords, onSubmit, typedCode, typedMail } from "./forms.js";
 import { comeBackTo, goBack, wayBack } from "./identity.js";
@@ -10,13 +10,13 @@ import { at, say, show } from "./page.js";
 import { hasPasskeys, provePasskey } from "./passkeys.js";
 import { device, store, stored } from "./storage.js";
 
-/** On the device: the link opens another tab, and a phone may drop this one while the mail is read. */
+/** Key in local storage, not session storage: the login link opens a new tab, and a phone may discard this one while the user reads the email. */
 const ASKED_AS = "spacegrid.code-asked";
 
 /** @type {Asked | null} */
 let asked = null;
 let link = "";
-/** What the page says while it asks for no code. */
+/** The intro text shown while the page is not asking for a code. */
 let welcome = "";
 /** The checkbox of the registration form, if the operator has set terms. @type {ReturnType<typeof consentField> | undefined} */
 let consentBox;
@@ -120,7 +120,7 @@ function listen() {
   });
 }
 
-/** Takes the link of a mail out of the address, and asks for a click: programs that check mails open links, too. */
+/** Removes an emailed login token from the URL. Logging in still takes a click, because email scanners also open links. */
 function takeLink() {
   const shown = new URLSearchParams(location.hash.slice(1)).get("link");
   if (shown) {
@@ -130,7 +130,7 @@ function takeLink() {
   }
 }
 
-/** @param {{phone: boolean, consent?: {version: string, url: string}}} accounts what people log in by here @param {string} text what the page says at first */
+/** @param {{phone: boolean, consent?: {version: string, url: string}}} accounts the gateway's login options @param {string} text the intro text */
 export function offerAccounts({ phone, consent }, text) {
   welcome = text;
   if (consent) {

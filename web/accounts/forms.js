@@ -1,8 +1,8 @@
-/** What the forms about accounts and transfers share: one deed at a time with its failure said, and passwords that can be shown. */
+/** Helpers for the account and transfer forms: validation, one action at a time with error display, and password visibility toggles. */
 import { t } from "./language.js";
 import { failureText, make, Said, say } from "./page.js";
 
-/** A field is not filled in as it must be; the message is for people. */
+/** A validation error in a field, with a message for the user. */
 export class Mistake extends Said {
   /** @param {HTMLElement} field @param {string} message */
   constructor(field, message) {
@@ -11,9 +11,9 @@ export class Mistake extends Said {
   }
 }
 
-/** What is typed into a field that must not be empty. @param {HTMLInputElement | HTMLTextAreaElement} field @param {string} otherwise */
+/** The value of a required field. Throws a `Mistake` with the message `otherwise` if it is empty. @param {HTMLInputElement | HTMLTextAreaElement} field @param {string} otherwise */
 export function filled(field, otherwise) {
-  // Addresses that are copied from text of another script bring marks along that nobody sees.
+  // Addresses copied from text in another writing system can contain invisible formatting characters.
   const text = field.type === "password" || field.dataset.isPassword ? field.value : field.value.replace(/\p{Cf}/gu, "").trim();
   if (text === "") {
     throw new Mistake(field, otherwise);
@@ -21,10 +21,10 @@ export function filled(field, otherwise) {
   return text;
 }
 
-/** Whether it can be a mail address; the gateway knows better. @param {string} text */
+/** A loose syntax check for an email address; the gateway validates it fully. @param {string} text */
 export const isMail = (text) => /^[^\s@]+@[^\s@]+\.[^\s@]+$/.test(text);
 
-/** The mail address in a field. @param {HTMLInputElement} field */
+/** The email address in a field. Throws a `Mistake` if it is missing or malformed. @param {HTMLInputElement} field */
 export function typedMail(field) {
   const wanted = t("Please enter an email address, such as ann@example.com.");
   const mail = filled(field, wanted);
@@ -34,13 +34,13 @@ export function typedMail(field) {
   return mail;
 }
 
-/** The code in a field, also where it was pasted with spaces. @param {HTMLInputElement} field */
+/** The one-time code in a field, without any pasted whitespace. @param {HTMLInputElement} field */
 export const typedCode = (field) => filled(field, t("Please enter the code.")).replace(/\s/g, "");
 
-/** Where a deed is under way. Buttons are not disabled for it: they would lose the focus. @type {Set<HTMLElement>} */
+/** The message elements of running actions. Buttons stay enabled meanwhile, because disabling one would drop its focus. @type {Set<HTMLElement>} */
 const busy = new Set();
 
-/** Does something, unless the last deed is still under way. @param {HTMLElement} message where its failure is said @param {() => Promise<unknown>} deed */
+/** Runs an action, unless another with the same message element is still running. @param {HTMLElement} message displays the error @param {() => Promise<unknown>} deed */
 export async function attempt(message, deed) {
   if (busy.has(message)) {
     return;
@@ -71,7 +71,7 @@ export function onSubmit(form, message, deed) {
   });
 }
 
-/** Puts a button that shows it beside each field for a password. */
+/** Adds a show/hide button next to each password field. */
 export function offerToShowPasswords() {
   for (const field of /** @type {NodeListOf<HTMLInputElement>} */ (document.querySelectorAll("input[type=password]"))) {
     const showIt = (/** @type {boolean} */ isShown) => {
@@ -85,7 +85,7 @@ export function offerToShowPasswords() {
     field.autocapitalize = "off";
     field.after(button);
     showIt(false);
-    // Password managers keep only what was sent as a password.
+    // Password managers only save fields that have the type `password` on submit.
     field.form?.addEventListener("submit", () => showIt(false));
   }
 }

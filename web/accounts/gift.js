@@ -1,4 +1,4 @@
-/** Where the link of a transfer leads: what is offered, and accepting or declining it. */
+/** The page that a transfer link opens: shows the offered ticket or money, and lets the recipient accept or decline. */
 /** @import { OfferedGift } from "./calls.js" */
 /** @import { EventDescription } from "./spacegrid.js" */
 import { attempt } from "./forms.js";
@@ -9,12 +9,12 @@ import { at, codeOf, failureText, grid, say, show, startPage } from "./page.js";
 import { eventSeatName, learnRows } from "./paying.js";
 import { when } from "./times.js";
 
-/** How often it is looked whether a ticket has arrived, and how many times. */
+/** Interval and maximum number of polls for an accepted ticket to arrive. */
 const LOOK_PERIOD_MS = 500;
 const LOOKS_MAX = 60;
 
 const link = location.hash.slice(1);
-/** Whether it was this visitor who accepted. */
+/** Whether this visitor accepted the transfer. */
 let isMine = false;
 
 /** @returns {Promise<OfferedGift>} */
@@ -54,7 +54,7 @@ async function showGift(gift) {
     at("gift-title").textContent = name ? t("{name} has sent you a ticket", { name }) : t("A ticket for you");
     await learnRows(ticket.event_id);
     at("gift-detail").textContent = eventSeatName(ticket.event_id, ticket.seat);
-    /** The seat is shown without it. @type {EventDescription | null} */
+    /** If the event cannot be loaded, the seat is still shown. @type {EventDescription | null} */
     const event = await grid.get(`/v1/events/${ticket.event_id}?read=stale`).catch(() => null);
     at("gift-name").textContent = event?.name ?? t("Ticket");
     at("gift-when").textContent = event ? `${when(event.starts_at, event.time_zone)} · ${event.venue}` : "";
@@ -93,7 +93,7 @@ async function take(decline) {
 
 async function start() {
   const [known, hasAccounts] = [await isKnown(), await offersAccounts()];
-  // What is accepted by a number that only this browser knows is lost with it.
+  // A guest user ID exists only in this browser. If it were lost, the accepted ticket or money would be lost too.
   const mayAccept = hasAccounts ? hasLogin() && !isPassing() : known;
   show(at("gift-enter"), !mayAccept);
   show(at("gift-accept"), mayAccept);

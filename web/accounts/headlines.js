@@ -1,4 +1,4 @@
-/** What a piece of news says, and where it leads. */
+/** The text and the link target of each notification. */
 /** @import { News } from "./calls.js" */
 /** @import { Spacegrid } from "./spacegrid.js" */
 import { catalogueAddress, invoiceAddress, lotAddress } from "./addresses.js";
@@ -63,7 +63,7 @@ const kinds = () => ({
   seller_paid: [t("Your proceeds were paid out"), "/selling/"],
 });
 
-/** @param {string} page that of its kind @param {News} entry */
+/** @param {string} page the default path for the notification's kind @param {News} entry */
 function addressOf(page, { about = "", event_id: eventId = "", lot, invoice, statement }) {
   if (statement) {
     return `/selling/${about}?statement=${statement}`;
@@ -77,7 +77,7 @@ function addressOf(page, { about = "", event_id: eventId = "", lot, invoice, sta
   return { "/auction/": page + about, "/selling/": page + about, "/catalogue/": catalogueAddress(about), "/event/": page + eventId }[page] ?? page;
 }
 
-/** Each asked for once. @type {Map<string, Promise<string>>} */
+/** Cache by event ID, so that each name is fetched once. @type {Map<string, Promise<string>>} */
 const eventNames = new Map();
 
 /** @param {Spacegrid} grid @param {string} id */

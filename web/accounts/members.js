@@ -1,11 +1,11 @@
 /**
- * What a page for people with an account shows to those who have none.
+ * The fallback that account-only pages show to visitors without an account.
  */
 import { at, show } from "./elements.js";
 import { goToLogin, hasAccount, offersAccounts, onSession } from "./identity.js";
 
 /**
- * Whether the visitor has an account. Where they have none, or once their login ends, the way to one stands in the place of `parts`.
+ * Returns whether the visitor has an account. If not, or when their session ends, replaces `parts` with a login prompt.
  * @param {...Element} parts
  */
 export async function admitsMember(...parts) {

@@ -1,4 +1,4 @@
-/** The visitor's news, and the one place where they choose what comes by mail and what by push. */
+/** The notifications page: the list, and the email and push preferences. */
 /** @import { News, Person, Subject } from "./calls.js" */
 import { haveRead, onNews } from "./bell.js";
 import { attempt } from "./forms.js";
@@ -22,9 +22,9 @@ const SUBJECTS = [
   ["requests", t("Replies from support")],
 ];
 
-/** What was unread when this page showed it first stays marked while it is open. @type {Set<number>} */
+/** Notifications that were unread when first displayed. They stay marked as new while the page is open. @type {Set<number>} */
 const fresh = new Set();
-/** Choices are saved one after the other: each says all of them. */
+/** Saves run one at a time, because each sends the full list of muted subjects. */
 let saving = Promise.resolve();
 
 /** @param {News} entry */
@@ -50,7 +50,7 @@ async function look() {
 
 const lookAgain = () => void look().catch((error) => say(at("problem"), "error", failureText(error)));
 
-/** @param {"muted" | "muted_push"} way @param {HTMLInputElement} box the one that was changed */
+/** @param {"muted" | "muted_push"} way @param {HTMLInputElement} box the changed checkbox, reverted if saving fails */
 async function save(way, box) {
   const boxes = /** @type {NodeListOf<HTMLInputElement>} */ (at("choices").querySelectorAll(`input[name=${way}]:not(:checked)`));
   try {
@@ -94,7 +94,7 @@ async function offerPush(key) {
   }
   at("push-on").addEventListener("click", () => attempt(at("push-said"), () => turnPushOn(key).then(() => showPush(true))));
   at("push-off").addEventListener("click", () => attempt(at("push-said"), () => turnPushOff().then(() => showPush(false))));
-  // So that it has the visitor's present language. Turning push on says it where it fails.
+  // Registers the service worker again so that it uses the current language. A failure is reported when the user turns push on.
   await startWorker().catch(() => {});
   let isOn = false;
   await attempt(at("push-said"), async () => (isOn = await isPushOn(key)));

@@ -1,14 +1,14 @@
 /**
- * Shows what is pushed to this device, also while no page is open. A service worker: push.js registers it, with the words for
- * turning news off in its address.
+ * The service worker that displays push notifications, even when no page is open. push.js registers it, and passes the translated
+ * label of the unsubscribe action in the script's URL.
  */
 /** @typedef {{title: string, body?: string, url?: string, tag?: string, stop?: string}} Pushed */
 
-/** What the browser has for service workers, and pages have not. @type {any} */
+/** The service worker's global scope, which the DOM types do not cover. @type {any} */
 const background = self;
 const STOP_TITLE = new URL(location.href).searchParams.get("stop") ?? "";
 
-/** A push leads nowhere but to this site. @param {string | undefined} path */
+/** Resolves a path to a same-origin URL, so that a push cannot link to another site. @param {string | undefined} path */
 function ownAddress(path) {
   const address = new URL(path ?? "/news", location.origin);
   return address.origin === location.origin ? address.href : `${location.origin}/news`;
@@ -27,7 +27,7 @@ async function openPage(address) {
   await (pages.find((page) => page.url === address)?.focus() ?? background.clients.openWindow(address));
 }
 
-/** Where that fails, the page with all choices opens. @param {string} stop */
+/** Unsubscribes. If that fails, opens the notification settings. @param {string} stop */
 async function turnOff(stop) {
   const answer = await fetch(ownAddress(stop), { method: "POST" }).catch(() => null);
   if (!answer?.ok) {

@@ -1,11 +1,11 @@
-/** The numbers under which somebody bought before they had an account: what is there stays there, and is asked for as that number. */
+/** Guest user IDs that the visitor used before they had an account. Purchases stay under those IDs, so each is queried with its own token. */
 /** @import { OwnAccount } from "./calls.js" */
 import { accountToken, hasAccount } from "./identity.js";
 import { grid } from "./page.js";
 import { PageClient } from "./partial.js";
 import { bearer } from "./spacegrid.js";
 
-/** A token is not used any more so long before its end. */
+/** A token is renewed this long before it expires. */
 const TOKEN_MARGIN_MS = 30_000;
 
 /** @type {Map<string, PageClient>} */
@@ -26,7 +26,7 @@ function clientOf(user) {
   return client;
 }
 
-/** A client for each number that has moved into the visitor's account. */
+/** One client for each guest user ID that was merged into the visitor's account. */
 export async function earlierNumbers() {
   if (!hasAccount()) {
     return [];

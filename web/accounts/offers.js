@@ -1,4 +1,4 @@
-/** What the visitor has offered to others: how each offer stands, when it ends, and withdrawing it. */
+/** The visitor's outgoing transfers: status, expiry and cancellation. */
 /** @import { OwnGift } from "./calls.js" */
 /** @import { Spacegrid } from "./spacegrid.js" */
 /** @typedef {{client: Spacegrid, gift: OwnGift}} Offer */
@@ -10,7 +10,7 @@ import { eventSeatName, learnRows } from "./paying.js";
 import { when } from "./times.js";
 import { showLink } from "./transfer.js";
 
-/** Of those that have ended, the newest. */
+/** Only this many of the newest finished transfers are shown. */
 const ENDED_SHOWN_MAX = 5;
 
 /** @type {Record<OwnGift["state"], [kind: string, text: string]>} */
@@ -43,7 +43,7 @@ export async function offersOf(client) {
 function row({ client, gift }, onChange) {
   const [kind, text] = STATES[gift.state];
   const withdraw = async () => {
-    // Where it is refused, somebody has just accepted: the list is to say so.
+    // A rejection means that the recipient has just accepted, so the list is refreshed in either case.
     await client.post("/v1/gifts/withdraw", { gift_id: gift.gift_id }).finally(onChange);
     sayForNow(at("offers-said"), "good", t("The transfer has been cancelled."));
   };
@@ -67,12 +67,12 @@ function row({ client, gift }, onChange) {
 
 let shownAs = "";
 
-/** @param {Offer[]} offers @param {() => Promise<void>} onChange one was withdrawn */
+/** @param {Offer[]} offers @param {() => Promise<void>} onChange called after an attempt to cancel a transfer */
 export function showOffers(offers, onChange) {
   const ended = offers.filter(({ gift }) => !isOpen(gift)).slice(0, ENDED_SHOWN_MAX);
   const shown = [...offers.filter(({ gift }) => isOpen(gift)), ...ended];
   const now = JSON.stringify(shown.map(({ gift }) => gift));
-  // Buttons keep the focus while nothing changes.
+  // Skip the redraw if the data is unchanged, so that buttons keep the focus.
   if (now !== shownAs) {
     shownAs = now;
     at("offers").replaceChildren(...shown.map((offer) => row(offer, onChange)));

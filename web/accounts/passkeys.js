@@ -1,4 +1,4 @@
-/** Passkeys: having the browser make one for an account, and prove one. The gateway checks what it gives. */
+/** Passkeys (WebAuthn): registration and authentication in the browser. The gateway verifies the responses. */
 /** @import { OwnAccount } from "./calls.js" */
 import { t } from "./language.js";
 import { base64Url, bytesOf } from "./openid.js";
@@ -7,7 +7,7 @@ import { grid, Said } from "./page.js";
 /** ES256, EdDSA and RS256, as COSE numbers them. An authenticator takes the first that it has, and browsers support ES256 best. */
 const ALGORITHMS = [-7, -8, -257];
 
-/** A passkey belongs to a site's name: browsers make none for an address in digits. */
+/** Passkeys are bound to a domain name, so browsers do not create them on a site served from an IP address. */
 export const hasPasskeys = () => "PublicKeyCredential" in globalThis && !/^[\d.]+$|^\[/.test(location.hostname);
 
 const challenge = async () => bytesOf((await grid.post("/v1/accounts/challenge", {})).challenge);
@@ -27,7 +27,7 @@ async function given(asked) {
   return /** @type {PublicKeyCredential} */ (credential);
 }
 
-/** A new passkey, as `change_account` takes it. @param {OwnAccount} account @param {string} name @param {string} label */
+/** Creates a passkey, in the format that `change_account` expects. @param {OwnAccount} account @param {string} name @param {string} label */
 export async function makePasskey({ user, mail, passkeys }, name, label) {
   const id = Uint8Array.from(user.match(/[0-9a-f]{2}/g) ?? [], (pair) => parseInt(pair, 16));
   /** @type {PublicKeyCredentialCreationOptions} */
@@ -50,7 +50,7 @@ export async function makePasskey({ user, mail, passkeys }, name, label) {
   };
 }
 
-/** The proof of a passkey, as `log_in` takes it: one of these, or any that the visitor chooses. @param {string[]} [ids] */
+/** Gets a passkey assertion for `log_in`, from one of `ids` or, without them, from any passkey that the user picks. @param {string[]} [ids] */
 export async function provePasskey(ids = []) {
   /** @type {PublicKeyCredentialRequestOptions} */
   const publicKey = {

@@ -1,4 +1,4 @@
-/** What a person says of themselves, what they agree to, and what they want mails about. */
+/** The profile page: personal details, consent, email preferences, and data export and deletion. */
 /** @import { Person, Subject } from "./calls.js" */
 import { answerOf, at, failureText, grid, make, say, sayForNow, show, startPage } from "./page.js";
 import { hasAccount, isByLink, isKnown, offersAccounts, rename } from "./identity.js";
@@ -12,7 +12,7 @@ import { when } from "./times.js";
 
 const NEWS = "news";
 const LIST_LIMIT = 1_000;
-/** How long the database is waited for; without it the file says why it lacks what is archived. */
+/** Timeout for the archive database. If it fails, the export has the error text in place of the archived data. */
 const ARCHIVE_WAIT_MS = 4_000;
 /** @type {[Subject, HTMLInputElement][]} */
 const SUBJECTS = [
@@ -26,7 +26,7 @@ let person = {};
 
 const showCode = offerCode(() => void look());
 
-/** Has the language chosen that is nearest to one, such as "de" for "de-AT". @param {string} wanted */
+/** Selects the closest available language, such as "de" for "de-AT". @param {string} wanted */
 function chooseLanguage(wanted) {
   const select = at("mail-language");
   const names = [...select.options].map((option) => option.value);
@@ -75,7 +75,7 @@ async function save(submit) {
   at("save").disabled = false;
 }
 
-/** What the grid has of the visitor's transfers and account, and under the numbers that moved into it. */
+/** Export data for the visitor's transfers and account, and for the guest user IDs merged into it. */
 async function ofAccount() {
   const gifts = await grid.get("/v1/gifts");
   if (!hasAccount()) {
@@ -89,7 +89,7 @@ async function ofAccount() {
   return { ...gifts, account: await grid.get("/v1/account"), ...(await grid.get("/v1/news")), earlier_numbers: await Promise.all(earlier) };
 }
 
-/** Saves everything that the grid has of the visitor as a file. */
+/** Downloads all data stored about the visitor as a JSON file. */
 async function download() {
   try {
     const lists = ["tickets", "holds", "bids"].map((what) => grid.get(`/v1/me/${what}?limit=${LIST_LIMIT}`, { partial: false }));

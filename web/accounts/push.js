@@ -1,14 +1,14 @@
-/** Push on this device: turning it on and off. What arrives is shown by notify.js. */
+/** Turns push notifications on and off for this device. notify.js displays them. */
 import { t } from "./language.js";
 import { base64Url, bytesOf } from "./openid.js";
 import { codeOf, grid, Said } from "./page.js";
 
-/** No page lies there: the worker serves none. */
+/** The service worker's scope. It contains no pages, so the worker controls none. */
 const SCOPE = "/web/";
 
 export const hasPush = () => "serviceWorker" in navigator && "PushManager" in globalThis && "Notification" in globalThis;
 
-/** The worker has no sentences of its own, so its address brings the one that it needs. */
+/** Registers the service worker. It has no translations, so its one label is passed in the script's URL. */
 export async function startWorker() {
   const registration = await navigator.serviceWorker.register(`/web/notify.js?${new URLSearchParams({ stop: t("Turn these off") })}`, { scope: SCOPE });
   const coming = registration.active ? null : (registration.installing ?? registration.waiting);
@@ -37,7 +37,7 @@ async function tellGateway(own) {
   }
 }
 
-/** Whether pushes come here. The gateway is told again: it forgets the address when a login ends. @param {string} key the gateway's */
+/** Whether this device is subscribed. Resends the subscription, which the gateway drops when a session ends. @param {string} key the gateway's public VAPID key */
 export async function isPushOn(key) {
   const own = await subscription();
   if (own && base64Url(own.options.applicationServerKey ?? new Uint8Array()) !== key) {
@@ -48,7 +48,7 @@ export async function isPushOn(key) {
   return own !== null;
 }
 
-/** @param {string} key the gateway's */
+/** @param {string} key the gateway's public VAPID key */
 export async function turnPushOn(key) {
   if ((await Notification.requestPermission()) !== "granted") {
     throw new Said(t("Your browser blocks notifications from this site. You can allow them in its settings."));
@@ -68,13 +68,13 @@ export async function turnPushOff() {
   }
 }
 
-/** For the end of a login, with which the gateway forgets the address by itself: nothing is left to be read on the device. */
+/** On logout, closes displayed notifications so that they cannot be read later, and unregisters the worker. The gateway drops the subscription itself. */
 export async function dropPush() {
   try {
     const registration = await navigator.serviceWorker.getRegistration(SCOPE);
     (await registration?.getNotifications())?.forEach((shown) => shown.close());
     await registration?.unregister();
   } catch {
-    // A browser without workers has none, and nothing may keep people from logging out.
+    // The browser may not support service workers, and an error here must not block the logout.
   }
 }

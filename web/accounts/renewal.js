@@ -1,20 +1,20 @@
 /**
- * One renewal for all tabs that have the same login. A tab that was duplicated has a copy of the refresh token, and
- * where those are good once, the provider ends the login of all when one comes a second time.
+ * Shares one token refresh among all tabs of a session. A duplicated tab has a copy of the refresh token, and a provider
+ * with single-use refresh tokens revokes the session for all tabs when one is reused.
  *
- * So one tab renews while the others wait, and leaves them the login that followed. It lies in the browser, also for
- * tabs that slept meanwhile, sealed with the refresh token whose place it took: whoever has not had that cannot read it.
+ * So one tab refreshes while the others wait, and saves the new session in local storage, where suspended tabs also find it
+ * later. The entry is encrypted with a key derived from the replaced refresh token, so only holders of that token can read it.
  */
 /**
  * @import { Session } from "./identity.js"
- * @typedef {{name: string, start: string, sealed: string}} Left all in base64
+ * @typedef {{name: string, start: string, sealed: string}} Left a stored entry: lookup name, IV and ciphertext, all in base64
  */
 import { device, store, stored } from "./storage.js";
 
-/** What a tab holds while it renews. */
+/** Name of the Web Lock that a tab holds during a refresh. */
 const TURN = "spacegrid.renewal";
 const LEFT_AS = "spacegrid.renewed";
-/** Logins that are left for others; the oldest go first. */
+/** The most sessions stored for other tabs; the oldest are dropped first. */
 const LEFT_MAX = 16;
 
 /** @param {ArrayBuffer | Uint8Array<ArrayBuffer>} bytes */
@@ -22,7 +22,7 @@ const written = (bytes) => btoa(String.fromCharCode(...new Uint8Array(bytes)));
 /** @param {string} text */
 const read = (text) => Uint8Array.from(atob(text), (letter) => letter.charCodeAt(0));
 
-/** The name and the key of what is left for those who have a session. @param {Session} session */
+/** Derives an entry's lookup name and encryption key from a session's refresh token. @param {Session} session */
 async function sealFor({ refreshToken }) {
   const digest = await crypto.subtle.digest("SHA-512", new TextEncoder().encode(refreshToken ?? ""));
   const key = await crypto.subtle.importKey("raw", digest.slice(0, 32), "AES-GCM", false, ["encrypt", "decrypt"]);
@@ -43,7 +43,7 @@ async function leave(before, next) {
   store(device, LEFT_AS, [...allLeft(), { name, start: written(iv), sealed: written(sealed) }].slice(-LEFT_MAX));
 }
 
-/** What other tabs have made of a session, as far as they left it. @param {Session} session @returns {Promise<Session>} */
+/** Follows the refreshes that other tabs have stored, and returns the latest session. @param {Session} session @returns {Promise<Session>} */
 async function lastOf(session) {
   const { name, key } = await sealFor(session);
   const left = allLeft().findLast((one) => one.name === name);
@@ -55,7 +55,7 @@ async function lastOf(session) {
 }
 
 /**
- * The session that follows one: another tab's if that is still fresh, or what `renew` makes of the last there was.
+ * Returns the next session: another tab's if it is still fresh, or else the result of `renew` on the latest one.
  * @param {Session} session
  * @param {(session: Session) => boolean} isFresh
  * @param {(session: Session) => Promise<Session>} renew
@@ -68,7 +68,7 @@ export async function successor(session, isFresh, renew) {
       return last;
     }
     const next = await renew(last);
-    // A refresh token that stays as it is serves each tab by itself.
+    // A refresh token that is not rotated stays valid in every tab, so it need not be shared.
     if (next.refreshToken !== last.refreshToken) {
       await leave(last, next);
     }
@@ -76,7 +76,7 @@ export async function successor(session, isFresh, renew) {
   });
 }
 
-/** Takes away what was left for other tabs. */
+/** Deletes the sessions stored for other tabs. */
 export function leaveNothing() {
   store(device, LEFT_AS, null);
 }

@@ -1,4 +1,4 @@
-/** Where managers give roles to people with an account, and take them. */
+/** The page where managers grant and revoke the roles of accounts. */
 /** @import { StaffMember as Member } from "./calls.js" */
 import { filled, Mistake, onSubmit } from "./forms.js";
 import { transfer } from "./hosttransfer.js";
@@ -16,7 +16,7 @@ const ROLES = [
 /** @type {Member[]} */
 let staff = [];
 
-/** Ticks what somebody has: saving takes away what is not ticked. @param {Member} member */
+/** Ticks the member's current roles, because saving revokes every unticked role. @param {Member} member */
 function tick({ roles }) {
   ROLES.forEach(({ role, box }) => (box.checked = roles.some((own) => own === role)));
 }

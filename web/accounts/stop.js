@@ -1,4 +1,4 @@
-/** Stops mails by the link in one of them, also for somebody who is not logged in. */
+/** The page behind the unsubscribe link in emails. It needs no login. */
 import { t } from "./language.js";
 import { errorOf } from "./spacegrid.js";
 import { at, codeOf, failureText, say, show, startPage } from "./page.js";
@@ -6,7 +6,7 @@ import { at, codeOf, failureText, say, show, startPage } from "./page.js";
 async function stop() {
   at("stop").disabled = true;
   try {
-    // The address is signed: it says whose mails, and which.
+    // The URL is signed, and identifies the recipient and the kind of email.
     const answer = await fetch(location.href, { method: "POST" });
     if (!answer.ok) {
       const { code, detail } = await answer.json();

@@ -1,12 +1,12 @@
-/** The dialog by which a ticket or money goes to somebody else: to an address, by a link or a code to scan, or to a number. */
+/** The dialog that transfers a ticket or money: to an email address, by a link or QR code, or to a user ID. */
 /** @import { OwnGift, Money } from "./calls.js" */
 /** @import { Spacegrid } from "./spacegrid.js" */
 /**
  * @typedef {object} Thing
- * @property {Spacegrid} client of whom it is
- * @property {string} name what people call it
+ * @property {Spacegrid} client authenticated as the owner
+ * @property {string} name the display name
  * @property {{ticket: {event_id: string, ticket_id: string}} | {money: Money}} gift
- * @property {(user: string, note: string, key: string) => Promise<unknown>} send to a number, at once
+ * @property {(user: string, note: string, key: string) => Promise<unknown>} send transfers to a user ID immediately
  * @property {(text: string) => void} onDone
  */
 import { attempt, filled, isMail, Mistake, onSubmit } from "./forms.js";
@@ -26,7 +26,7 @@ const button = (id, text, click) => make("button", { id, type: "button", click }
 const hint = (/** @type {string} */ text) => make("p", { class: "hint" }, text);
 const messagePlace = () => make("p", { id: "transfer-message", class: "message", role: "alert", hidden: true });
 
-/** Has the dialog show a step. @param {string} title @param {(Node | null)[]} parts */
+/** Replaces the dialog's content with one step, and opens it. @param {string} title @param {(Node | null)[]} parts */
 function showStep(title, ...parts) {
   const heading = make("h2", { id: "transfer-title", tabindex: -1 }, title);
   const form = make("form", { class: "stack", novalidate: true }, heading, ...parts);
@@ -34,12 +34,12 @@ function showStep(title, ...parts) {
   if (!dialog.open) {
     dialog.showModal();
   }
-  // Not on the button that sends: Enter, pressed twice, is not to confirm what nobody has read.
+  // Focus the heading, not the submit button, so that pressing Enter twice cannot confirm an unread step.
   heading.focus();
   return form;
 }
 
-/** Shows the link of an offer, and its code to scan. @param {OwnGift} gift @param {string} name of what is offered */
+/** Shows a transfer's link and QR code. @param {OwnGift} gift @param {string} name the display name of the ticket or amount */
 export async function showLink({ link = "", until }, name) {
   const page = `${location.origin}/gift`;
   const url = `${page}#${link}`;
@@ -48,10 +48,10 @@ export async function showLink({ link = "", until }, name) {
   const picture = make("img", { id: "transfer-code", class: "code-picture", alt: t("QR code"), width: 220, height: 220, hidden: true });
   const copy = button("transfer-copy", t("Copy"), async () => {
     field.select();
-    // Without a clipboard the link is marked, to be copied by hand.
+    // Without clipboard access the link stays selected, so the user can copy it by hand.
     await navigator.clipboard?.writeText(url).then(() => announce((copy.textContent = t("Copied"))), () => {});
   });
-  // It fails when people change their mind.
+  // `share` rejects when the user cancels.
   const share = "share" in navigator ? button("transfer-share", t("Share"), () => void navigator.share({ url }).catch(() => {})) : null;
   showStep(
     name,
@@ -60,7 +60,7 @@ export async function showLink({ link = "", until }, name) {
     make("div", {}, make("label", { for: "transfer-link" }, t("Link")), field),
     make("div", { class: "row wrap end" }, share, copy, button("transfer-close", t("Close"), () => dialog.close())),
   ).addEventListener("submit", (submit) => submit.preventDefault());
-  // The link does without it.
+  // If the QR code cannot be loaded, the link still works.
   const { qr } = await grid.get(`/v1/gift?${new URLSearchParams({ link, page })}`).catch(() => ({}));
   if (qr) {
     picture.src = `data:image/svg+xml,${encodeURIComponent(qr)}`;
@@ -68,7 +68,7 @@ export async function showLink({ link = "", until }, name) {
   }
 }
 
-/** Whom it would reach, and how. @param {string} to @param {{is_known: boolean, name?: string}} whom @returns {[string, string]} */
+/** The confirmation texts: the recipient, and how the transfer reaches them. @param {string} to @param {{is_known: boolean, name?: string}} whom @returns {[string, string]} */
 function reach(to, { is_known: isKnown, name }) {
   const who = name ? `${name} (${to})` : to;
   if (isMail(to)) {
@@ -79,7 +79,7 @@ function reach(to, { is_known: isKnown, name }) {
   return [text, t("The transfer is immediate and cannot be undone.")];
 }
 
-/** @param {Thing} thing @param {string} to an address or a number */
+/** @param {Thing} thing @param {string} to an email address or a user ID */
 async function confirm(thing, to) {
   const isOffer = isMail(to);
   const whom = await thing.client.get(`/v1/whom?${new URLSearchParams({ [isOffer ? "mail" : "user"]: to })}`);
@@ -104,7 +104,7 @@ async function confirm(thing, to) {
   onSubmit(form, message, async () => {
     const deed = isOffer ? thing.client.post("/v1/gifts/offer", { ...thing.gift, mail: to, language }, { key }) : thing.send(to, note.value.trim(), key);
     await deed.catch((error) => {
-      // Where nobody knows what came of it, the next try must not count a second time.
+      // If the outcome is unknown, keep the idempotency key, so that a retry cannot transfer twice.
       key = error.isRetryable ? key : newKey();
       throw error;
     });
@@ -113,7 +113,7 @@ async function confirm(thing, to) {
   });
 }
 
-/** Asks where something is to go, and sends it there. @param {Thing} thing @param {string} typed what was typed before */
+/** Asks for the recipient, then makes the transfer. @param {Thing} thing @param {string} typed the recipient to prefill */
 export function transfer(thing, typed = "") {
   const field = make("input", { id: "transfer-to", value: typed, inputmode: "email", autocomplete: "off", autocapitalize: "off", spellcheck: "false", dir: "ltr" });
   const message = messagePlace();

@@ -1,4 +1,4 @@
-/** The visitor in the header: their name, the ways in and out, and what happens where a page must know who they are. */
+/** The user controls in the header (name, login, logout), and the login prompts for actions that need an identity. */
 import { grid } from "./client.js";
 import { at, say, show } from "./elements.js";
 import { description, forget, goToLogin, hasAccount, hasLogin, isByLink, isKnown, isPassing, isStillLoggedIn, leave, logOut, offersAccounts, onSession, rename, rise, visitorName } from "./identity.js";
@@ -6,7 +6,7 @@ import { t } from "./language.js";
 import { codeOf, failureText } from "./refusals.js";
 import { forgetTexts } from "./storage.js";
 
-/** Whether all that the header has to offer the visitor is to log in. */
+/** Whether the visitor is anonymous, so that the header shows only "Log in". */
 async function isStranger() {
   return !(await isKnown()) || (!hasLogin() && (await offersAccounts()) && (await visitorName()) === "");
 }
@@ -55,7 +55,7 @@ function askToLogIn(text) {
   show(at("session"), true);
 }
 
-/** Has whoever came by a link type a code, which goes to the address of their mails. Returns whether they did. */
+/** Asks a visitor who came by an email link for a code sent to that email address. Returns whether they entered the right code. */
 async function letFurther() {
   const [dialog, message] = [at("access-dialog"), at("access-message")];
   at("access-code").value = "";
@@ -80,7 +80,7 @@ async function letFurther() {
   });
 }
 
-/** Whoever came by a link looks; where a page needs to know that it is they (`data-person`), they show a code first. */
+/** An email link gives read-only access. Actions marked `data-person` first ask for a code to verify the visitor. */
 function askLinksForCode() {
   for (const kind of ["click", "submit"]) {
     const ask = (/** @type {Event} */ event) => {
@@ -103,7 +103,7 @@ function askLinksForCode() {
   }
 }
 
-/** Guests look; where a page needs to know who they are (`data-person`), they log in first and come back. */
+/** Guests have read-only access. Actions marked `data-person` send them to the login page, which returns here. */
 function sendGuestsToLogin() {
   document.querySelectorAll(".for-guests").forEach((hint) => show(hint, true));
   for (const kind of ["click", "submit"]) {
@@ -118,7 +118,7 @@ function sendGuestsToLogin() {
   }
 }
 
-/** A login that ends, or was taken back, is said where it can be renewed. */
+/** Handles session changes. An expiring, expired or revoked session shows a banner with a login button. */
 function startSession() {
   const ended = () => {
     forget();
@@ -127,7 +127,7 @@ function startSession() {
   };
   onSession((what, token) => {
     if (what === "renewed") {
-      // Where it comes too late the next connection shows the fresh token.
+      // If this fails, the next connection authenticates with the new token.
       grid.authenticate(token).catch(() => {});
     } else if (what === "named") {
       void showVisitor();
@@ -152,7 +152,7 @@ export async function startVisitor() {
   startButtons();
   const { guests_may_watch: isPublic } = await description();
   const isGuest = !(await isKnown());
-  // A transfer is seen by whoever has its link.
+  // The transfer page needs only its link, not a login.
   if (isGuest && !isPublic && !["/login", "/gift"].includes(location.pathname)) {
     goToLogin();
   } else if (isGuest) {

@@ -1,4 +1,4 @@
-/** Where sales, their lots and their invoices are to be seen. */
+/** URLs of the pages for sales, lots and invoices. */
 
 /** @param {string} saleId */
 export const catalogueAddress = (saleId) => `/catalogue/${saleId}`;

@@ -1,4 +1,4 @@
-/** The invoice of a single auction that is sold: its host has one sent, and its winner is led to it. */
+/** The invoice of a sold single auction: the host can issue it, and the winner gets a link to it. */
 /** @import { OwnSale } from "./calls.js" */
 import { invoiceAddress, sellingAddress } from "./addresses.js";
 import { percentField } from "./fields.js";
@@ -25,7 +25,7 @@ function askInvoice(auctionId) {
   });
 }
 
-/** @param {string} auctionId @param {boolean} isHost else the winner @param {OwnSale | null} own the sale that an invoice makes of the auction */
+/** @param {string} auctionId @param {boolean} isHost false for the winner @param {OwnSale | null} own the sale that is created when the auction is invoiced */
 function draw(auctionId, isHost, own) {
   const invoice = own?.invoices.findLast(({ state }) => state !== "credit_note");
   at("to-invoice").href = invoice ? invoiceAddress(auctionId, invoice.number) : sellingAddress(auctionId);
@@ -38,7 +38,7 @@ function draw(auctionId, isHost, own) {
 
 let isOffered = false;
 
-/** @param {string} auctionId @param {boolean} isHost else the winner */
+/** @param {string} auctionId @param {boolean} isHost false for the winner */
 export function offerInvoice(auctionId, isHost) {
   if (isOffered) {
     return;

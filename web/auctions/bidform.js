@@ -24,9 +24,9 @@ export class BidForm {
   constructor(sale, paddle) {
     this.sale = sale;
     this.paddle = paddle;
-    /** Nothing is shown before `show` has given it. @type {{about: NewLot, now: LotNow}} */
+    /** Set by `show`; the form renders nothing before that. @type {{about: NewLot, now: LotNow}} */
     this.lot;
-    /** Whether the amount is the visitor's own; else it follows the least bid. */
+    /** Whether the visitor typed the amount. If not, it tracks the minimum bid. */
     this.isTyped = false;
     /** The latest cost query, and its inputs. @type {{of: string, answer: Promise<LotCost>} | null} */
     this.cost = null;
@@ -160,7 +160,7 @@ export class BidForm {
     return this.cost.answer;
   }
 
-  /** The sums of another amount go at once; their lines stay, so that the button does. @param {Money | null} bid */
+  /** When the amount changes, the old sums are cleared at once, but their rows stay so that the button does not move. @param {Money | null} bid */
   showCost(bid) {
     const [place, of] = [at("offer-cost"), bid ? this.costOf(bid) : ""];
     if (of === this.costShownOf) {
@@ -187,7 +187,7 @@ export class BidForm {
     this.costTimer = setTimeout(ask, this.isTyped ? TYPING_PAUSE_MS : 0);
   }
 
-  /** Whether the visitor means it. @param {Money} bid @param {boolean} isMaximum */
+  /** Asks the visitor to confirm a bid, and returns whether they did. @param {Money} bid @param {boolean} isMaximum */
   async isConfirmed(bid, isMaximum) {
     const { about } = this.lot;
     const values = { money: money(bid) };
@@ -202,7 +202,7 @@ export class BidForm {
   async submit() {
     const { intended: bid, isMaximum, sale } = this;
     const { lot } = this.lot.now;
-    // The browser's own way back leads to another lot also while the dialog is open.
+    // The browser's back button can switch to another lot even while the dialog is open.
     if ((!sale.mayBid && !(await this.paddle.register())) || lot !== this.lot.now.lot) {
       return;
     }

@@ -4,7 +4,7 @@ import { OwnSales } from "./ownsales.js";
 import { at, failureText, say, show, startPage } from "./page.js";
 import { OwnBids } from "./standings.js";
 
-/** Each that is running is a subscription, as each open sale is, of which a connection has 256. */
+/** Each running auction and each open sale needs a subscription, and a connection allows 256. */
 const LOTS_MAX = 100;
 
 const bids = new OwnBids(at("own-bids"), LOTS_MAX, showWhatThereIs);

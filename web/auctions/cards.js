@@ -11,7 +11,7 @@ import { moment } from "./times.js";
 /** @param {string} text @param {string} kind */
 export const badge = (text, kind) => make("span", { class: `badge ${kind}` }, text);
 
-/** On a page of one list there is no heading between the page's and the cards'. */
+/** The cards' heading level. A page with a single list has no `h2` above them. */
 export const HEADING = document.querySelector("main h2") ? "h3" : "h2";
 
 const STATUS = { open: [t("Live"), "good"], scheduled: [t("Upcoming"), ""], ended: [t("Ended"), "muted"], cancelled: [t("Cancelled"), "muted"] };
@@ -49,7 +49,7 @@ export function saleStand(sale) {
   const next = {
     scheduled: terms.opens_at ? t("Starts {time}", { time: moment(terms.opens_at, now) }) : "",
     open: isClosing ? t("Last lot closes {time}", { time: moment(sale.last_end, now) }) : t("First lot closes {time}", { time: moment(terms.first_end, now) }),
-    // Its last lots may have been withdrawn before their time.
+    // A sale can end before `last_end` if its last lots were withdrawn.
     ended: Date.parse(sale.last_end) <= now ? moment(sale.last_end, now) : "",
     cancelled: "",
   };

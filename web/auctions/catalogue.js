@@ -23,7 +23,7 @@ function sayFailure(error) {
     return;
   }
   const isAbsent = ["not_found", "bad_request"].includes(codeOf(error));
-  // Without the sale there is nothing else to read.
+  // If the sale failed to load, the page has no other content, so the error stays visible.
   (sale.head ? sayForNow : say)(at("problem"), "error", isAbsent && !sale.head ? t("This auction was not found.") : failureText(error));
   at("main").ariaBusy = "false";
 }
@@ -109,7 +109,7 @@ sale.hearers.add({
   onStep: (step, atMs) => (lot.isOpen ? lot.hear(step, atMs) : list.hear(step)),
   onChange: showSale,
 });
-// A draft has no topic, and its staff sees it all the same.
+// A draft has no topic to subscribe to, but its staff can still load it.
 sale.watch(() => void sale.readHead().then(() => sale.head && followAddress(null)));
 followLinks(followAddress);
 onOld((isOld) => {

@@ -11,7 +11,7 @@ import { addressWith, asked, followLinks, pageAsked, showGroups, showPages } fro
 import { offerBids } from "./quickbid.js";
 
 const LOTS_A_PAGE = 24;
-/** So far the grid pages a search. */
+/** The most search results that the server pages through. */
 const FOUND_MAX = 1_000;
 const SALES_AT_FIRST = 4;
 const COMING_MAX = 24;

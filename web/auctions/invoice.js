@@ -27,7 +27,7 @@ const PAYMENTS = {
 const NOT_THEIRS = new Said(t("This invoice was not found. Are you logged in as its buyer?"));
 
 const saleId = idInAddress();
-/** Payment providers lead back without one. */
+/** The invoice number. It is missing from the URL after a return from a payment provider. */
 let number = Number(new URLSearchParams(location.search).get("number"));
 /** @type {{page: InvoicePage, own: OwnSale, corrected: Invoice | null} | null} */
 let known = null;
@@ -60,7 +60,7 @@ function showWallet({ due }, own) {
   show(at("pay-top-up"), isShort);
 }
 
-/** The same words again would be read aloud again. @type {typeof say} */
+/** Skips an unchanged message, which a screen reader would otherwise read again. @type {typeof say} */
 function sayOnce(element, kind, text) {
   element.textContent === text || say(element, kind, text);
 }

@@ -4,10 +4,10 @@
  * @import { SaleEvents } from "./spacegrid.js"
  * @typedef {SaleEvents["lot_step"]} Step
  * @typedef {object} Hearer
- * @property {() => void} [onUnknown] at first and after steps were missed: the lots that are shown must be read
+ * @property {() => void} [onUnknown] called initially and after missed steps: the visible lots must be reloaded
  * @property {(step: Step, atMs: number) => void} [onStep]
  * @property {(ring: number, notices: RingNotices) => void} [onNotices]
- * @property {() => void} [onChange] something may look otherwise
+ * @property {() => void} [onChange] the page may need a redraw
  */
 import { mayBidIn } from "./bidding.js";
 import { isKnown } from "./identity.js";
@@ -15,7 +15,7 @@ import { standingOf } from "./lots.js";
 import { grid } from "./page.js";
 import { rereading } from "./rereading.js";
 
-/** Steps that come within it are shown together. */
+/** Steps that arrive within this time are rendered together. */
 const TOGETHER_MS = 40;
 const OWN_PAUSE_MS = 400;
 
@@ -26,7 +26,7 @@ export class LiveSale {
     this.onError = onError;
     /** @type {SaleHead | null} */
     this.head = null;
-    /** Null until it is read, and for those who only look. @type {OwnSale | null} */
+    /** The visitor's paddle and bids. Null until loaded, and for visitors who only watch. @type {OwnSale | null} */
     this.own = null;
     /** @type {Map<number, OwnLot>} */
     this.ownLots = new Map();
@@ -86,7 +86,7 @@ export class LiveSale {
   /** @param {Step} step @param {number} atMs */
   hear(step, atMs) {
     this.take(step.now);
-    // Steps carry neither the use of the limit nor the reach of a beaten maximum.
+    // Steps do not say how much of the bidding limit is used, or how high a beaten maximum bid went.
     if (this.ownLots.get(step.now.lot)?.maximum || (step.paddle !== undefined && step.paddle === this.paddle)) {
       void this.readOwn();
     }

@@ -13,7 +13,7 @@ const LOTS_A_PAGE = 36;
 const NEXT_SHOWN = 4;
 /** More lots are read than shown, so that a closing lot does not make every watcher query again. */
 const NEXT_READ = 32;
-/** Between readings that steps ask for: a hundred lots may be added at once. */
+/** The pause between reloads that steps trigger, since a hundred lots may be added at once. */
 const STEPS_PAUSE_MS = 2_000;
 /** A little longer than the gateway's cache keeps a page. */
 const CACHE_MS = 550;
@@ -105,7 +105,7 @@ export class LotList {
     const next = this.closingNext().slice(0, NEXT_SHOWN);
     this.nextCards.show(next.map((lot) => ({ ...lot, ...sale.ownPart(lot.lot ?? 0) })));
     [this.cards, this.nextCards].forEach((cards) => offerBids(cards, this.bidding, sale.head !== null && !opensLater(sale.head)));
-    // Before the first end it would only repeat the catalogue's beginning.
+    // Until the first lot closes, this section would only repeat the start of the catalogue.
     const isBeginning = next.every((lot, place) => lot.lot === lots[place]?.lot);
     show(at("next-part"), next.length > 0 && (!isBeginning || !at("next-part").hidden));
   }

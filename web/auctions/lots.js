@@ -3,7 +3,7 @@
  * @import { FoundLot, LotLine, LotNow, LotState, Money, OwnLot } from "./calls.js"
  * @typedef {[kind: string, text: string]} Badge
  * @typedef {Pick<FoundLot, "id" | "lot" | "label" | "title" | "picture" | "price" | "bids" | "ends_at" | "state"> & Pick<LotNow, "live">} Listed
- * @typedef {Listed & {note?: string, standing?: Badge | null, isWatched?: boolean}} Shown without `isWatched` it has no star
+ * @typedef {Listed & {note?: string, standing?: Badge | null, isWatched?: boolean}} Shown without `isWatched`, the card has no watch star
  */
 import { lotAddress } from "./addresses.js";
 import { t } from "./language.js";
@@ -13,7 +13,7 @@ import { photo } from "./photos.js";
 import { moment } from "./times.js";
 
 const TICK_MS = 500;
-/** So long before a lot's end its clock is marked. */
+/** A lot's countdown is highlighted this long before it closes. */
 export const URGENT_MS = 120_000;
 
 /** @type {Record<LotState, Badge>} */
@@ -145,7 +145,7 @@ export class LotCards {
   constructor(list, onStar = () => {}) {
     this.list = list;
     this.onStar = onStar;
-    /** By their addresses. @type {Map<string, Card>} */
+    /** The cards, by their lot's URL. @type {Map<string, Card>} */
     this.cards = new Map();
   }
 

@@ -34,9 +34,9 @@ export class LotView {
   /** @param {LiveSale} sale @param {PaddleCard} paddle */
   constructor(sale, paddle) {
     this.sale = sale;
-    /** The one that is wanted; 0 for none. */
+    /** The number of the requested lot; 0 for none. */
     this.number = 0;
-    /** The one that is shown. @type {LotPage | null} */
+    /** The lot on display. @type {LotPage | null} */
     this.page = null;
     this.isWaitingToOpen = false;
     this.form = new BidForm(sale, paddle);
@@ -83,12 +83,12 @@ export class LotView {
     if (page && number === this.number) {
       this.page = page;
       sale.take(page.now);
-      // A step has overtaken the answer.
+      // A newer step arrived before this response, so reload.
       sale.latest(page.now).step > page.now.step && void this.readSoon();
     }
   }
 
-  /** A timed lot's steps say all, so that those who watch need not ask. @param {Step} step @param {number} atMs */
+  /** Applies a step. A timed lot's steps carry its full state, so watchers need no further query. @param {Step} step @param {number} atMs */
   hear({ event, paddle, now }, atMs) {
     const { page } = this;
     const isThis = page?.now.lot === now.lot && now.step > (page.steps[0]?.step ?? 0);
@@ -106,7 +106,7 @@ export class LotView {
     grid.isUrgent = leftMs <= URGENT_MS;
     write(at("lot-clock"), leftMs > 0 ? duration(leftMs) : t("now"));
     at("lot-clock").classList.toggle("urgent", leftMs <= URGENT_MS && !this.isWaitingToOpen);
-    // No step says that a sale has opened.
+    // The opening of a sale produces no step.
     this.isWaitingToOpen && leftMs <= 0 && this.sale.changed();
   }
 

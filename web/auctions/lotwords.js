@@ -53,7 +53,7 @@ export function whyText({ why, bids, reserve_met: isMet, state }) {
   return state === "withdrawn" ? "" : `${t("{count} bids", { count: bids })} · ${reserve}. ${why ? REASONS[why] : ""}`;
 }
 
-/** Of a lot that takes no bids. @param {LotNow} now @param {number | undefined} paddle @returns {Badge} */
+/** The status badge of a lot that takes no bids. @param {LotNow} now @param {number | undefined} paddle @returns {Badge} */
 function outcome({ state, leader, price }, paddle) {
   if (state === "sold" && price) {
     return leader === paddle ? ["good", t("✓ You won at {price}.", { price: money(price) })] : ["muted", t("Sold to {winner} for {price}.", { winner: nameOf(leader, paddle), price: money(price) })];

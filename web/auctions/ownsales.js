@@ -17,7 +17,7 @@ import { showSecondOffers } from "./secondoffers.js";
 import { row } from "./standings.js";
 import { moment } from "./times.js";
 
-/** Of one sale, until all are asked for. */
+/** The lots shown per sale until the user expands the list. */
 const LOTS_AT_FIRST = 12;
 const READ_PAUSE_MS = 500;
 
@@ -82,7 +82,7 @@ export class OwnSales {
   constructor(onShown, onError) {
     this.onShown = onShown;
     this.onError = onError;
-    /** By their sales' ids. @type {Map<string, Part>} */
+    /** By sale ID. @type {Map<string, Part>} */
     this.parts = new Map();
     this.isWatching = false;
     this.read = rereading(() => this.readNow(), onError, READ_PAUSE_MS);

@@ -14,7 +14,7 @@ import { answerOf, at, grid, make, Said, say, show } from "./page.js";
 import { payAt } from "./paying.js";
 import { depositText } from "./saleterms.js";
 
-/** For the wallet's answer, or the provider's page. */
+/** Timeout for the wallet's response or the payment provider's page. */
 const PATIENCE_MS = 20_000;
 
 export class PaddleCard {
@@ -76,7 +76,7 @@ export class PaddleCard {
     at("enrol-deposit-hint").textContent = head ? depositText(head.terms) : "";
     at("enrol-go").textContent = deposit ? t("Register with a deposit of {money}", { money: money(deposit) }) : mayBid ? t("Save") : t("Register to bid");
     const answer = answerOf(at("enrol-dialog"));
-    // The form can be filled in without them.
+    // If prefilling fails, the user can still fill in the form.
     this.suggest(deposit).catch(() => {});
     return (await answer) === "registered";
   }
@@ -96,7 +96,7 @@ export class PaddleCard {
     at("enrol-wallet").checked ||= Number(available?.amount) >= Number(deposit.amount);
   }
 
-  /** Until the wallet has answered, or the provider's page is there. */
+  /** Waits until the wallet has responded or the payment provider's page is ready. */
   async settled() {
     const { sale } = this;
     const isSettled = () => {

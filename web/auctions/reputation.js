@@ -1,4 +1,4 @@
-/** One's reputation mark by mark, and objecting to one; for managers, deciding the objections of others. */
+/** The user's reputation marks and objections to them. Managers also decide other users' objections here. */
 /** @import { Mark, MarkKind, ObjectionGround, ObjectionState, Objections, Reputation } from "./calls.js" */
 import { askAddress } from "./about.js";
 import { invoiceAddress, lotAddress } from "./addresses.js";
@@ -39,7 +39,7 @@ const look = rereading(read, sayProblem);
 /** @param {{at: string}} objection */
 const lastDay = (objection) => day(Date.parse(objection.at) + OBJECTION_MS);
 
-/** @param {Parameters<typeof askFirst>[0]} question @param {HTMLElement} list where the button was, which is gone then */
+/** @param {Parameters<typeof askFirst>[0]} question @param {HTMLElement} list gets the focus afterwards, because the button is removed */
 async function carryOut(question, list) {
   if (await askFirst(question)) {
     await look();

@@ -2,7 +2,7 @@
 /**
  * @import { Auction, AuctionEvents, OwnBid, Page, Subscription } from "./spacegrid.js"
  * @typedef {[kind: string, text: string]} Badge
- * @typedef {{bid: OwnBid, auction?: Auction, watch?: Subscription, isHeard: boolean}} Lot with the visitor's last bid that stands
+ * @typedef {{bid: OwnBid, auction?: Auction, watch?: Subscription, isHeard: boolean}} Lot an auction with the visitor's latest valid bid
  */
 import { refill } from "./elements.js";
 import { t } from "./language.js";
@@ -35,7 +35,7 @@ function standing({ status, outcome, current_price: price }, bid, isCurrent) {
 }
 
 export class OwnBids {
-  /** @param {HTMLElement} list @param {number} lotsMax those that are running first, then the newest @param {() => void} onShown */
+  /** @param {HTMLElement} list @param {number} lotsMax the most auctions shown: running ones first, then the newest @param {() => void} onShown */
   constructor(list, lotsMax, onShown) {
     this.list = list;
     this.lotsMax = lotsMax;

@@ -31,9 +31,9 @@ export async function watchLot(auctionId, isWanted) {
   store(device, WATCHED_AS, (isWanted ? [...others, entry] : others).slice(-WATCHED_LOTS_MAX));
 }
 
-/** Asks for a word before a hold ends. @param {string} eventId @param {string} holdId */
+/** Requests a reminder before a hold expires. @param {string} eventId @param {string} holdId */
 export function followHold(eventId, holdId) {
   tellGrid({ event_id: eventId, hold_id: holdId }).catch(() => {
-    // The seats are held all the same, and the page counts down.
+    // Without the reminder the seats are still held, and the page shows a countdown.
   });
 }

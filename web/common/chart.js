@@ -1,12 +1,12 @@
-/** Charts, each with what it shows as a table: columns of days, columns of spans of time, and bars. */
+/** Charts, each with its data as a table: daily columns, columns by time interval, and horizontal bars. */
 import { t } from "./language.js";
 import { make } from "./page.js";
 
-/** @typedef {{name: string, kind: "first" | "second" | "third", values: (number | null)[]}} Row of a chart, by day */
+/** @typedef {{name: string, kind: "first" | "second" | "third", values: (number | null)[]}} Row a data series with one value per day */
 
 /**
  * @param {string} title
- * @param {[short: string, long: string][]} days as people call them
+ * @param {[short: string, long: string][]} days labels for the axis and for the table
  * @param {Row[]} rows
  * @param {(value: number) => string} text
  */
@@ -36,7 +36,7 @@ export function chart(title, days, rows, text) {
   );
 }
 
-/** A table whose first column names its lines. @param {string} title @param {string[]} heads @param {(string | Node)[][]} lines */
+/** A table whose first column holds the row headers. @param {string} title @param {string[]} heads @param {(string | Node)[][]} lines */
 export function table(title, heads, lines) {
   const head = make("tr", {}, ...heads.map((text) => make("th", { scope: "col" }, text)));
   const body = lines.map(([name, ...cells]) => make("tr", {}, make("th", { scope: "row" }, name), ...cells.map((cell) => make("td", {}, cell))));
@@ -44,14 +44,14 @@ export function table(title, heads, lines) {
   return make("div", { class: "scroll", tabindex: 0, role: "group", "data-key": title, "aria-label": t("{title}, as a table", { title }) }, whole);
 }
 
-/** @param {string} title @param {HTMLElement[]} parts none where there is nothing to show */
+/** @param {string} title @param {HTMLElement[]} parts empty if there is no data */
 const framed = (title, parts) => make("figure", { class: "card chart" }, make("figcaption", {}, title), ...(parts.length > 0 ? parts : [make("p", { class: "empty" }, t("None yet."))]));
 
 /**
- * Many thin columns; the table has those that are not empty, the latest first.
+ * A chart of many thin columns. Its table lists the non-zero intervals, latest first.
  * @param {string} title
- * @param {string[]} heads of the table
- * @param {{name: string, value: number, cells: string[]}[]} spans without gaps, the earliest first
+ * @param {string[]} heads the table's column headers
+ * @param {{name: string, value: number, cells: string[]}[]} spans contiguous intervals, earliest first
  * @param {(value: number) => string} text
  */
 export function spanChart(title, heads, spans, text) {
@@ -73,11 +73,11 @@ export function spanChart(title, heads, spans, text) {
 }
 
 /**
- * A table with a bar in each line.
+ * A table with a horizontal bar in each row.
  * @param {string} title
  * @param {string[]} heads
- * @param {{name: string, shares: number[], cells: string[]}[]} lines `shares` of the bar's whole width, one for each of `kinds`
- * @param {{name: string, kind: Row["kind"] | "rest"}[]} kinds where a bar has several parts
+ * @param {{name: string, shares: number[], cells: string[]}[]} lines `shares` are fractions of the full width, one for each of `kinds`
+ * @param {{name: string, kind: Row["kind"] | "rest"}[]} kinds the segments of a stacked bar
  */
 export function barChart(title, heads, lines, kinds = []) {
   const rows = lines.map(({ name, shares, cells }) => {

@@ -1,10 +1,10 @@
-/** Finding, making and showing elements, and messages in them. */
+/** DOM helpers: find, create and show elements, and display messages. */
 
-/** How long it takes to read what passes. */
+/** How long a temporary message stays visible. */
 const PASSING_MS = 20_000;
 
 /**
- * The element of an id. `Ids` is made of the pages' HTML by scripts/lint.
+ * A typed `getElementById`. scripts/lint generates `Ids` from the pages' HTML.
  * @type {<Id extends keyof Ids>(id: Id) => Ids[Id]}
  */
 export const at = (id) => /** @type {any} */ (document.getElementById(id));
@@ -31,37 +31,37 @@ export function make(tag, attributes = {}, ...children) {
   return element;
 }
 
-/** Shows or hides. @param {Element} element @param {boolean} isShown */
+/** @param {Element} element @param {boolean} isShown */
 export function show(element, isShown) {
   element.toggleAttribute("hidden", !isShown);
 }
 
-/** Says something to those who listen rather than look. @param {string} text */
+/** Announces a text to screen readers through the live region. @param {string} text */
 export function announce(text) {
   at("announcer").textContent = text;
 }
 
-/** A message by a form. @param {HTMLElement} element @param {"error" | "good" | "info"} kind @param {string} text */
+/** Shows a status message next to a form. An empty text hides it. @param {HTMLElement} element @param {"error" | "good" | "info"} kind @param {string} text */
 export function say(element, kind, text) {
   element.className = `message ${kind}`;
   element.textContent = text;
   show(element, text !== "");
 }
 
-/** A message of something that passes: it goes by itself, unless another has taken its place. @type {typeof say} */
+/** Shows a temporary message, which is cleared after `PASSING_MS` unless another has replaced it. @type {typeof say} */
 export function sayForNow(element, kind, text) {
   say(element, kind, text);
   setTimeout(() => element.textContent === text && say(element, kind, ""), PASSING_MS);
 }
 
-/** What a dialog was answered; the empty text where it was only closed. @param {HTMLDialogElement} dialog */
+/** Opens a modal dialog and resolves to its `returnValue`, which is empty if the dialog was dismissed. @param {HTMLDialogElement} dialog */
 export function answerOf(dialog) {
   dialog.returnValue = "";
   dialog.showModal();
   return new Promise((done) => dialog.addEventListener("close", () => done(dialog.returnValue), { once: true }));
 }
 
-/** Gives a list of links other rows, unless they are the same; the link that has the focus keeps it. @param {Element} list @param {Element[]} rows */
+/** Replaces the rows of a list of links if they differ, and restores the focus to the same link. @param {Element} list @param {Element[]} rows */
 export function refill(list, rows) {
   if (rows.length === list.children.length && rows.every((row, place) => row.isEqualNode(list.children[place]))) {
     return;

@@ -1,4 +1,4 @@
-/** Labelled fields for the forms of a sale's office. `read` throws a `Mistake` where something is typed that cannot be meant. */
+/** Labelled form fields for a sale's back office. `read` throws a `Mistake` for invalid input. */
 /**
  * @import { Money } from "./calls.js"
  * @typedef {{currency: string, digits: number}} Unit
@@ -17,7 +17,7 @@ export class Field {
    * @param {string} label
    * @param {HTMLInputElement | HTMLTextAreaElement | HTMLSelectElement} input
    * @param {Options} options
-   * @param {(text: string) => Value} parse of what is not empty
+   * @param {(text: string) => Value} parse called only for non-empty input
    */
   constructor(name, label, input, { hint, isFixed = false }, parse) {
     this.label = label;
@@ -40,9 +40,9 @@ export class Field {
     throw new Mistake(this.input, `${this.label}: ${text}`);
   }
 
-  /** Undefined where it is empty. */
+  /** Returns undefined if the field is empty. */
   read() {
-    // A date without its time has no value, and is not meant as none.
+    // A date without a time has an empty `value`, but must not count as an empty field.
     this.input.validity.badInput && this.refuse(t("Please fill in this field."));
     const text = this.input.value.trim();
     return text === "" ? undefined : this.parse(text);
@@ -53,7 +53,7 @@ export class Field {
   }
 }
 
-/** @param {string} name @param {string} label @param {string | null | undefined} value @param {Options & {max?: number, rows?: number}} options `max` in letters */
+/** @param {string} name @param {string} label @param {string | null | undefined} value @param {Options & {max?: number, rows?: number}} options `max` in characters */
 export function textField(name, label, value, { max = 300, rows, ...options } = {}) {
   const input = rows ? make("textarea", { rows, maxlength: max, dir: "auto" }) : make("input", { maxlength: max, dir: "auto", autocomplete: "off" });
   input.value = value ?? "";
@@ -94,7 +94,7 @@ export function wholeField(name, label, value, [least, most], options = {}) {
 }
 
 /**
- * By the clocks of a `zone`, else by those of the house.
+ * A date and time field in the time zone `zone`, by default the operator's.
  * @param {string} name @param {string} label @param {string | null | undefined} value @param {Options & {zone?: () => string | undefined}} options
  * @returns {Field<string>}
  */
@@ -102,7 +102,7 @@ export function timeField(name, label, value, { zone, ...options } = {}) {
   const shown = value ? forField(value, zone?.()) : "";
   /** @type {Field<string>} */
   const field = new Field(name, label, make("input", { type: "datetime-local", value: shown }), options, (text) =>
-    // The field has no seconds, and what is not touched keeps them.
+    // The input has no seconds, so an unedited field returns the original value to preserve them.
     (text === shown ? value : fromField(text, zone?.())) ?? field.refuse(t("Please fill in this field.")),
   );
   return field;
@@ -119,8 +119,8 @@ export function choiceField(name, label, value, choices, { none, ...options } = 
   return new Field(name, label, input, options, (text) => /** @type {Choice} */ (text));
 }
 
-/** Fields that stand side by side where there is room. @param {{element: HTMLElement}[]} fields */
+/** Lays out fields side by side if there is room. @param {{element: HTMLElement}[]} fields */
 export const beside = (...fields) => make("div", { class: "filters" }, ...fields.map(({ element }) => element));
 
-/** Fields that few need. @param {string} title @param {(HTMLElement | null)[]} parts */
+/** A collapsed section for rarely used fields. @param {string} title @param {(HTMLElement | null)[]} parts */
 export const folded = (title, ...parts) => make("details", {}, make("summary", {}, title), make("div", { class: "stack" }, ...parts));

@@ -1,4 +1,4 @@
-/** What stands around every page, but for the visitor: the title, the menu, signs of what is unread, and the choice of a language. */
+/** The layout shared by all pages: title, menu, unread badges and language picker. visitor.js has the user controls. */
 /** @import { OwnRequest, OwnRequestChanged } from "./calls.js" */
 import { startBell } from "./bell.js";
 import { grid, overhearOwn, watchOwn } from "./client.js";
@@ -7,7 +7,7 @@ import { description, hasAccount, hasLogin, hasRole, isKnown, isPassing, ownName
 import { chooseLanguage, language, languages, t } from "./language.js";
 import { store, stored, tab } from "./storage.js";
 
-/** The page does not wait longer for the grid to take note of a language. */
+/** Timeout for saving the language to the profile before the page reloads. */
 const NOTE_LANGUAGE_MS = 2_000;
 
 const STAFF_AS = "spacegrid.staff";
@@ -15,7 +15,7 @@ const STAFF_AS = "spacegrid.staff";
 export const houseName = document.documentElement.dataset.house ?? "";
 
 let title = document.title;
-/** Answers that the visitor has not read, by request. @type {Map<string, number>} */
+/** The number of unread support replies, by request ID. @type {Map<string, number>} */
 const unread = new Map();
 const unreadCount = () => [...unread.values()].reduce((sum, one) => sum + one, 0);
 
@@ -23,13 +23,13 @@ function showTitle() {
   document.title = unreadCount() > 0 ? `(${unreadCount()}) ${title}` : title;
 }
 
-/** Names the page; the house's name follows. @param {string} text */
+/** Sets the document title, followed by the operator's name. @param {string} text */
 export function setTitle(text) {
   title = `${text} · ${houseName}`;
   showTitle();
 }
 
-/** Shows in the header how many answers wait to be read. @param {OwnRequest[]} requests those that may stand otherwise */
+/** Updates the header's count of unread support replies. @param {OwnRequest[]} requests the requests that may have changed */
 export function countAnswers(requests) {
   const before = unreadCount();
   requests.forEach((request) => unread.set(request.request_id, request.unread));
@@ -49,7 +49,7 @@ function countNews(count) {
   show(at("bell-count"), count > 0);
 }
 
-/** Mails follow where the grid can be told; the pages follow in any case. @param {string} tag */
+/** Switches the page language, and tries to save it to the profile so that emails use it too. @param {string} tag */
 async function speak(tag) {
   chooseLanguage(tag);
   if (await isKnown().catch(() => false)) {
@@ -58,7 +58,7 @@ async function speak(tag) {
   location.reload();
 }
 
-/** Each language by its own name, so that it is found by those who cannot read the page. @param {string} tag */
+/** Labels each language in that language, so that users who cannot read the current page can find theirs. @param {string} tag */
 function languageButton(tag) {
   const name = new Intl.DisplayNames(tag, { type: "language" }).of(tag) ?? tag;
   const attributes = { type: "button", lang: tag, "aria-pressed": String(tag === language), click: () => void speak(tag) };
@@ -73,7 +73,7 @@ function markWay() {
   link?.setAttribute("aria-current", list === path ? "page" : "true");
 }
 
-/** Whether the visitor may run events, or works for one. No login says the latter: the grid is asked, once a tab. */
+/** Whether the visitor may run events or is on an event's staff. Tokens do not carry staff membership, so it is queried once per tab. */
 async function isOrganiser() {
   if (["host", "manager", "admin"].some(hasRole) || (await description()).mode === "trusted") {
     return true;
@@ -96,7 +96,7 @@ async function isOrganiser() {
 export function startFrame() {
   markWay();
   isOrganiser().then((isSo) => show(at("frame-organiser"), isSo), () => {
-    // The next page asks again.
+    // The next page load retries.
   });
   at("frame-languages").append(...languages.map(languageButton));
   overhearOwn({

@@ -1,4 +1,4 @@
-/** A lot's pictures: a row to swipe through, small ones to choose by, and each as a link to itself in full. */
+/** A lot's picture gallery: a swipeable row with thumbnails. Each picture links to its full-size file. */
 import { t } from "./language.js";
 import { at, make, show } from "./page.js";
 import { photo, photoAddress } from "./photos.js";
@@ -11,7 +11,7 @@ function markShown() {
   [...at("gallery-small").children].forEach((button, its) => (button.ariaPressed = String(its === place)));
 }
 
-/** @param {string[]} pictures @param {string} title the lot's */
+/** @param {string[]} pictures @param {string} title the lot's title, used as alt text */
 export function showGallery(pictures, title) {
   const wanted = [title, ...pictures].join();
   if (wanted === shownAs) {

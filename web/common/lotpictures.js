@@ -1,4 +1,4 @@
-/** The pictures of a lot, an event or an artist in its form: sending files to the house, choosing the first, and taking some away. */
+/** The picture field in the form of a lot, an event or an artist: upload, choose the main picture, and remove. */
 import { identity, renewingFetch } from "./identity.js";
 import { t } from "./language.js";
 import { failureText, make, Said, say } from "./page.js";
@@ -25,11 +25,11 @@ export async function uploadPicture(file) {
 }
 
 export class LotPictures {
-  /** @param {string[]} ids @param {{isOne?: boolean}} options where there is one alone, the next takes its place */
+  /** @param {string[]} ids @param {{isOne?: boolean}} options with `isOne`, an upload replaces the single picture */
   constructor(ids, { isOne = false } = {}) {
     this.isOne = isOne;
     this.ids = [...ids];
-    /** Files go one after another, so that they keep their order. Says whether all arrived. */
+    /** Uploads run one at a time to keep their order. Resolves to whether the latest batch succeeded. */
     this.sending = Promise.resolve(true);
     this.isSending = false;
     this.list = make("ul", { class: "office-pictures" });
@@ -84,7 +84,7 @@ export class LotPictures {
     this.list.replaceChildren(...items);
   }
 
-  /** Waits for those on their way. Whoever has not seen yet that one failed is told before the lot is saved without it. */
+  /** Waits for running uploads and returns the picture IDs. Throws if one of them fails, so that the form is not saved without it unnoticed. */
   async read() {
     if (this.isSending && !(await this.sending)) {
       throw new Said(this.message.textContent ?? "");

@@ -1,4 +1,4 @@
-/** What the visitor has going, on the front page: seats that are held for them, tickets, the lots that they bid on, and invoices. */
+/** The visitor's section of the front page: held seats, tickets, lots that they bid on, and invoices. */
 /** @import { Order, OwnOrders, OwnSale } from "./calls.js" */
 /** @import { EventDescription, OwnHold, OwnTicket, Page } from "./spacegrid.js" */
 import { invoiceAddress } from "./addresses.js";
@@ -10,13 +10,13 @@ import { at, countAnswers, grid, show, watchOwn } from "./page.js";
 import { OwnBids, row } from "./standings.js";
 import { hasEnded, moment, when } from "./times.js";
 
-/** Of each kind, the newest. */
+/** Only this many of the newest entries of each kind are shown. */
 const SHOWN_MAX = 6;
 const LIST_LIMIT = 1_000;
-/** Changes that come within it are read together. */
+/** Debounce delay for reloading after change events. */
 const TOGETHER_MS = 300;
 
-/** By what they belong to, in order. @template {{event_id: string}} Thing @param {Thing[]} things */
+/** Groups items by event, in their original order, and keeps the first `SHOWN_MAX` groups. @template {{event_id: string}} Thing @param {Thing[]} things */
 function byEvent(things) {
   /** @type {Map<string, Thing[]>} */
   const groups = new Map();
@@ -30,12 +30,12 @@ const eventOf = (id) => grid.get(`/v1/events/${id}?read=stale`);
 /** @param {EventDescription} event */
 const cancelledRow = (event) => row("/orders", ["bad", t("Cancelled")], event.name, when(event.starts_at, event.time_zone));
 
-/** @typedef {OwnHold & {order?: Order}} Held with the order that was begun for it */
+/** @typedef {OwnHold & {order?: Order}} Held a hold with its order, if checkout has started */
 
-/** @param {Held} held until when it can be paid for */
+/** @param {Held} held the hold whose payment deadline is returned */
 const endOf = ({ order, expires_at }) => order?.pay_until ?? expires_at;
 
-/** @param {Held[]} holds @param {boolean} isPromised whether they are paid for, and wait for the buyer's bank */
+/** @param {Held[]} holds @param {boolean} isPromised whether their payment is pending at the buyer's bank */
 function holdRows(holds, isPromised) {
   return byEvent(holds).map(async ([id, own]) => {
     const event = await eventOf(id);
@@ -48,7 +48,7 @@ function holdRows(holds, isPromised) {
   });
 }
 
-/** Holds with what was begun to be paid of them. @param {OwnHold[]} holds @returns {Promise<Held[]>} */
+/** Attaches to each hold its order, if checkout has started. @param {OwnHold[]} holds @returns {Promise<Held[]>} */
 async function withOrders(holds) {
   if (holds.length === 0) {
     return [];
@@ -69,7 +69,7 @@ function ticketRows(tickets) {
   });
 }
 
-/** Who leads is not said: these sales are not heard from here. @param {OwnSale[]} sales */
+/** The rows do not show who leads, because this page does not subscribe to these sales. @param {OwnSale[]} sales */
 function saleRows(sales) {
   const rows = sales.flatMap(({ sale, lots, invoices }) => {
     const { title } = sale.terms;
@@ -89,7 +89,7 @@ const showPart = () => show(at("mine-part"), at("mine-part").querySelector("li")
 /** @type {OwnBids | null} */
 let bids = null;
 let isWatching = false;
-/** Answers may overtake each other: only the last reading is shown. */
+/** Counts the loads. Responses can arrive out of order, so only the latest load is rendered. */
 let readings = 0;
 
 /** @param {() => void} onChange */
@@ -100,20 +100,20 @@ function watch(onChange) {
     timer = setTimeout(onChange, TOGETHER_MS);
   };
   isWatching = true;
-  // A snapshot too: something may have happened between reading and watching.
+  // Reload on a snapshot too: the data may have changed between the load and the subscription.
   watchOwn({ onSnapshot: soon, onEvent: (type) => ["own_order_changed", "ticket_came", "own_sale_changed"].includes(type) && soon() });
 }
 
 /**
- * Reads and shows it; who has nothing sees nothing. Returns when something of it may be otherwise, by the server's clock.
- * @param {() => void} onChange told when something has become of the visitor's seats
+ * Loads and renders the section, which is hidden if empty. Returns the server time in ms of the next payment deadline, or Infinity.
+ * @param {() => void} onChange called when the visitor's orders, tickets or sales change
  */
 export async function showMine(onChange) {
   if (!(await isKnown())) {
     return Infinity;
   }
   const reading = ++readings;
-  // Without it the rest is shown all the same.
+  // If this request fails, the rest of the section is still shown.
   void grid.get("/v1/requests").then(({ requests }) => countAnswers(requests), () => {});
   bids ??= new OwnBids(at("own-bids"), SHOWN_MAX, showPart);
   /** @type {Promise<OwnSale[]>} */

@@ -1,4 +1,4 @@
-/** For those who came to an address that there is not. */
+/** The 404 page. */
 import { startPage } from "./page.js";
 
 startPage();

@@ -1,22 +1,22 @@
 /**
- * Has a page open without a network, as it was loaded last. A service worker, which a page registers with its own address as
- * the scope; `?also=` names a file that the page needs besides its script and style, such as its sentences. All that is kept here
- * is the same for everybody: what people wrote is in unsent.js and requests.js, their tickets are in pocket.js.
+ * A service worker that serves the last loaded version of a page offline. The page registers it with its own path as the scope;
+ * `?also=` names a file that it needs besides its script and style, such as its translations. This cache holds no personal
+ * data: unsent.js and requests.js store the user's messages, and pocket.js stores their tickets.
  */
-/** What the browser has for service workers, and pages have not. @type {any} */
+/** The service worker's global scope, which the DOM types do not cover. @type {any} */
 const worker = self;
 
 const PAGE = new URL(worker.registration.scope).pathname;
 const KEPT_AS = `spacegrid.${PAGE.slice(1)}`;
 const ALSO = new URL(location.href).searchParams.get("also") ?? "";
-/** After so long without an answer what is kept is as good. */
+/** Network timeout, after which the cached response is served. */
 const PATIENCE_MS = 3_000;
 
-/** Keeps a page with the files that it names, in the place of older ones. @param {Response} page */
+/** Caches a page and the files that it references, and deletes older entries. @param {Response} page */
 async function keep(page) {
   const cache = await caches.open(KEPT_AS);
   const named = (await page.clone().text()).match(/\/web\/[\w./-]+\?v=\w+/g) ?? [];
-  // Of the languages one is enough, where the page has said which.
+  // If the page has named its translation file, skip the other languages.
   const isNeeded = (/** @type {string} */ file) => ALSO === "" || !file.includes(".json?") || file.split("?")[0] === ALSO.split("?")[0];
   const all = new Set([PAGE, "/v1/login", ...named.filter(isNeeded)].map((path) => new URL(path, location.origin).href));
   await cache.addAll([...all].slice(1));
@@ -28,7 +28,7 @@ async function keep(page) {
 /** @param {string} address */
 const kept = (address) => caches.match(address, { cacheName: KEPT_AS, ignoreVary: true });
 
-/** The gateway's answer, or what is kept where that fails or is late. @param {Promise<Response>} asked @param {string} address */
+/** Network first: falls back to the cache on a network error, a 5xx status or a timeout. @param {Promise<Response>} asked @param {string} address */
 async function freshOrKept(asked, address) {
   const old = await kept(address);
   if (old === undefined) {
@@ -49,7 +49,7 @@ worker.addEventListener("fetch", (/** @type {any} */ event) => {
   } else if (pathname === "/v1/login") {
     event.respondWith(freshOrKept(fetch(request), request.url));
   } else if (pathname.startsWith("/web/")) {
-    // Their addresses change with their content.
+    // Cache first, because asset URLs change with their content.
     event.respondWith(kept(request.url).then((file) => file ?? fetch(request)));
   }
 });

@@ -1,9 +1,9 @@
-/** How pages begin that show people what is theirs, and managers more. */
+/** Start-up code for pages that show users their own data, and show managers more. */
 import { actAs, description, goToLogin, hasLogin, hasRole, isByLink, isKnown } from "./identity.js";
 import { t } from "./language.js";
 import { at, failureText, grid, make, say, startPage } from "./page.js";
 
-/** Where the gateway believes everybody, the address says who is a manager: else nobody could see what sellers and bidders see. */
+/** In mode `trusted`, this query parameter turns on the manager role. If it were always on, the seller and bidder views would be unreachable. */
 const AS_MANAGER = "manager";
 let actsAsManager = false;
 
@@ -13,28 +13,28 @@ export const isManager = () => actsAsManager || hasRole("manager") || hasRole("a
 
 const isBelieved = async () => !hasLogin() && (await description()).mode === "trusted";
 
-/** Whether the visitor may make sales. */
+/** Whether the visitor may create sales. */
 export const isHost = async () => isManager() || hasRole("host") || (await description()).mode === "trusted";
 
-/** An address of another such page, where the visitor is what they are here. @param {string} address */
+/** Adds the manager parameter to a link if this page has it. @param {string} address */
 export const withRole = (address) => (actsAsManager ? `${address}${address.includes("?") ? "&" : "?"}${AS_MANAGER}` : address);
 
-/** Offers to be a manager, where saying so is enough. */
+/** Adds a link to the manager view in mode `trusted`, where the role needs no login. */
 export async function offerToManage() {
   if (!actsAsManager && (await isBelieved())) {
     at("main").append(make("p", {}, make("a", { class: "ask", href: `?${AS_MANAGER}` }, t("View this page as a manager"))));
   }
 }
 
-/** Asks over HTTP, which alone carries a role that is only said. @param {string} path @param {Record<string, string | number | boolean>} wanted */
+/** Queries over HTTP, because the WebSocket does not carry the role claimed in mode `trusted`. @param {string} path @param {Record<string, string | number | boolean>} wanted */
 export function ask(path, wanted) {
   return grid.get(`${path}?${new URLSearchParams(Object.entries(wanted).map(([name, value]) => [name, String(value)]))}`);
 }
 
-/** Says why the page may not be right; of nothing, that it is again. @param {unknown} [error] */
+/** Shows an error at page level. Without an argument, clears it. @param {unknown} [error] */
 export const sayProblem = (error) => say(at("problem"), "error", error ? failureText(error) : "");
 
-/** @param {() => Promise<unknown>} start once it is known who the visitor is */
+/** @param {() => Promise<unknown>} start runs once the visitor is identified */
 async function admit(start) {
   if (!(await isKnown())) {
     const button = make("button", { type: "button", class: "primary", click: goToLogin }, t("Log in"));

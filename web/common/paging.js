@@ -1,15 +1,15 @@
-/** Lists whose state is in the address: links that change it without loading the page anew, and the way from page to page. */
+/** Lists that keep their state in the URL: links that change it without a page load, and pagination. */
 /** @import { LotGroup } from "./calls.js" */
 import { make, refill, show } from "./elements.js";
 import { locale, t } from "./language.js";
 
-/** What the address says of something; the empty text where it says nothing. @param {string} name */
+/** The value of a query parameter; empty if it is absent. @param {string} name */
 export const asked = (name) => new URLSearchParams(location.search).get(name)?.trim() ?? "";
 
-/** From 1 on. */
+/** The current page number, starting at 1. */
 export const pageAsked = () => (/^[1-9]\d{0,3}$/.test(asked("page")) ? Number(asked("page")) : 1);
 
-/** This address with other values, on its first page unless they name one. @param {Record<string, string>} changes the empty text takes one away */
+/** The current URL with changed parameters, reset to page 1 unless they set `page`. @param {Record<string, string>} changes an empty value removes the parameter */
 export function addressWith(changes) {
   const all = Object.entries({ ...Object.fromEntries(new URLSearchParams(location.search)), page: "", ...changes });
   const search = String(new URLSearchParams(all.filter(([, value]) => value !== "")));
@@ -17,8 +17,8 @@ export function addressWith(changes) {
 }
 
 /**
- * Has links to this page only change the address.
- * @param {(link: HTMLAnchorElement | null) => void} onMoved told the link; none for the browser's own ways back and forth
+ * Handles links to the current path with `pushState` instead of a page load.
+ * @param {(link: HTMLAnchorElement | null) => void} onMoved receives the clicked link, or null on back and forward navigation
  */
 export function followLinks(onMoved) {
   document.addEventListener("click", (click) => {
@@ -33,7 +33,7 @@ export function followLinks(onMoved) {
   addEventListener("popstate", () => onMoved(null));
 }
 
-/** Links to the first page, the last, and those beside this one. @param {HTMLElement} nav @param {number} pages */
+/** Renders links to the first, last, current and adjacent pages. @param {HTMLElement} nav @param {number} pages */
 export function showPages(nav, pages) {
   const here = pageAsked();
   const near = [...new Set([1, here - 1, here, here + 1, pages])].filter((page) => page >= 1 && page <= pages).sort((a, b) => a - b);
@@ -46,7 +46,7 @@ export function showPages(nav, pages) {
   show(nav, pages > 1 || here > 1);
 }
 
-/** Links that choose one of the groups, or all. @param {HTMLElement} nav @param {string} name in the address @param {LotGroup[]} groups */
+/** Renders filter links for each group, and one for all. @param {HTMLElement} nav @param {string} name the query parameter @param {LotGroup[]} groups */
 export function showGroups(nav, name, groups) {
   const isChosen = (/** @type {string} */ group) => group.toLowerCase() === asked(name).toLowerCase();
   const link = (/** @type {string} */ group, /** @type {(Node | string)[]} */ ...words) =>

@@ -1,13 +1,13 @@
-/** A dialog that asks before something is done, and stays open to say why if that fails. */
+/** A confirmation dialog that runs an action, and stays open to show the error if the action fails. */
 import { onSubmit } from "./forms.js";
 import { t } from "./language.js";
 import { answerOf, at, make } from "./page.js";
 
 /**
- * Returns whether the deed was done.
+ * Returns whether the action succeeded.
  * @param {object} question
  * @param {string} question.title
- * @param {string} [question.text] what comes of it
+ * @param {string} [question.text] explains the consequences
  * @param {(HTMLElement | null)[]} [question.parts] fields
  * @param {string} question.yes
  * @param {() => Promise<unknown>} question.deed
@@ -30,7 +30,7 @@ export async function askFirst({ title, text, parts = [], yes, deed, isWide = fa
     make("div", { class: "row wrap end" }, no, make("button", { id: "question-yes", class: "primary" }, yes)),
   );
   dialog.append(form);
-  /** What was pressed goes on when the dialog is closed, so its outcome is waited for. @type {Promise<boolean>} */
+  /** A submitted action keeps running if the dialog is closed, so its result is awaited. @type {Promise<boolean>} */
   let outcome = Promise.resolve(false);
   onSubmit(form, message, async () => {
     const doing = deed();

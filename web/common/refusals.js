@@ -1,4 +1,4 @@
-/** What went wrong, for people. The gateway's own words are English and name fields as programs do, so they are never shown. */
+/** User-facing error messages. The gateway's own messages are never shown, because they are in English and use API field names. */
 /** @import { Money } from "./calls.js" */
 /** @typedef {{wait_s?: number, why?: string, reason?: string, ask?: Money, room?: Money, total?: Money, left?: number, days?: number, off_sale_at?: string}} Particulars */
 import { t } from "./language.js";
@@ -6,7 +6,7 @@ import { show as money } from "./money.js";
 import { SpacegridError } from "./spacegrid.js";
 import { lasting } from "./times.js";
 
-/** A failure whose message is for people, in their language. */
+/** An error whose message is already translated and can be shown to the user. */
 export class Said extends Error {
   isSaid = true;
 }
@@ -22,7 +22,7 @@ const CHECK_LINK = t("This link is incomplete. Please copy the whole link.");
 const FEWER_WORDS = t("Please use fewer words.");
 const IN_FUTURE = t("Please choose a time in the future.");
 
-/** The sentence of each code; scripts/lint sees that none is missing. @type {Record<string, string>} */
+/** The message for each error code; scripts/lint checks that none is missing. @type {Record<string, string>} */
 const BY_CODE = {
   bad_request: t("Some of your details are not valid. Please check them and try again."),
   unauthenticated: t("Please log in to continue."),
@@ -121,7 +121,7 @@ const BY_CODE = {
   aborted: t("This was interrupted. Please try again."),
 };
 
-/** A `bad_request` names the field that is wrong first: "starts_at: in the future". @type {Record<string, string>} */
+/** Messages by field. A `bad_request` message starts with the invalid field: "starts_at: in the future". @type {Record<string, string>} */
 const BY_FIELD = {
   amount: CHECK_AMOUNT,
   money: CHECK_AMOUNT,
@@ -173,7 +173,7 @@ const BY_FIELD = {
   lots: t("Please choose lots that are still on the invoice."),
 };
 
-/** What the field alone does not say, by how the rule begins. @type {[RegExp, string][]} */
+/** More specific messages, matched against the gateway's message before `BY_FIELD` is tried. @type {[RegExp, string][]} */
 const BY_RULE = [
   [/: at most \d+ bytes/, TOO_LONG],
   [/: write something/, t("Please enter a message.")],
@@ -193,10 +193,10 @@ const WEAK_PASSWORDS = {
   long: t("This password is too long. Please choose a shorter one."),
 };
 
-/** The code of a request's failure; of any other error none. @param {unknown} error */
+/** The code of an API error; empty for any other error. @param {unknown} error */
 export const codeOf = (error) => (error instanceof SpacegridError ? error.code : "");
 
-/** What says more than the code does. @param {SpacegridError} error */
+/** A more specific message than the error code's, if the error's details allow one. @param {SpacegridError} error */
 function particularly({ code, message, detail }) {
   const { wait_s: waitS, why, reason, ask, room, total, left, days, off_sale_at: end } = /** @type {Particulars} */ (detail ?? {});
   if (code === "bad_request") {
@@ -229,7 +229,7 @@ function particularly({ code, message, detail }) {
   return code === "weak_password" ? WEAK_PASSWORDS[why ?? ""] : undefined;
 }
 
-/** An error as text for people. @param {unknown} error */
+/** The user-facing message for any error. @param {unknown} error */
 export function failureText(error) {
   if (error instanceof SpacegridError) {
     return particularly(error) ?? BY_CODE[error.code] ?? NOT_NOW;

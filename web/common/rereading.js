@@ -1,11 +1,11 @@
-/** Reading something again whenever it may have changed, however often that is. */
+/** Coalesces frequent refresh requests into sequential reads. */
 
 /**
- * Returns what has it read. One reading runs at a time, so that no answer overtakes another, and all wishes that come meanwhile
- * share the next. Its promise is kept once a reading that began after the wish is over.
+ * Returns a function that requests a read. Reads run one at a time, so responses stay in order, and all calls made meanwhile
+ * share the next read. The function's promise resolves when a read that started after the call has finished.
  * @param {() => Promise<void>} read
  * @param {(error: unknown) => void} onError
- * @param {number} pauseMs from the end of one reading to the beginning of the next
+ * @param {number} pauseMs the minimum pause between reads
  */
 export function rereading(read, onError, pauseMs = 0) {
   /** @type {Promise<unknown>} */

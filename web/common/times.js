@@ -1,6 +1,6 @@
 /**
- * Times as the clocks of the house show them, or those of the hall where an event has its own, with their zone named; whose own
- * clock shows another time gets that beside it. What the house's zone is stands in the page, which the gateway fills in.
+ * Formats times in the operator's time zone, or the venue's if the event has one, with the zone's name. The visitor's local
+ * time is added if it differs. The gateway writes the operator's zone into the page.
  */
 /** @typedef {Intl.DateTimeFormatOptions} Fields */
 import { locale, t } from "./language.js";
@@ -12,7 +12,7 @@ const TIME = { hour: "2-digit", minute: "2-digit" };
 /** @type {Fields} */
 const SECONDS = { ...TIME, second: "2-digit", hourCycle: "h23" };
 
-/** Making one takes longer than using it. @type {Map<string, Intl.DateTimeFormat>} */
+/** Cached, because creating a formatter costs more than using it. @type {Map<string, Intl.DateTimeFormat>} */
 const formats = new Map();
 
 /** @param {Fields} fields @param {string} [timeZone] by default the visitor's */
@@ -23,7 +23,7 @@ function format(fields, timeZone) {
   return known;
 }
 
-/** A zone, if the browser knows it. @param {string | undefined} named @param {string} [otherwise] */
+/** Returns the time zone if the browser supports it, or else the fallback. @param {string | undefined} named @param {string} [otherwise] */
 function known(named, otherwise) {
   try {
     format(TIME, named);
@@ -46,51 +46,51 @@ function inBoth(date, fields, zone) {
   return t("{there} ({here} your time)", { there: here, here: isSameDay ? time : format({ weekday: "short", ...TIME }).format(date) });
 }
 
-/** "Sat, Jun 1, 2030, 09:00 PM GMT+2 (03:00 PM your time)" @param {string} text @param {string} [timeZone] the hall's */
+/** "Sat, Jun 1, 2030, 09:00 PM GMT+2 (03:00 PM your time)" @param {string} text @param {string} [timeZone] the venue's */
 export function when(text, timeZone) {
   return inBoth(new Date(text), { ...DAY, ...TIME }, known(timeZone, house));
 }
 
-/** The same without the date where it is today. @param {string} text @param {number} nowMs */
+/** Like `when`, but omits the date if it is today. @param {string} text @param {number} nowMs */
 export function moment(text, nowMs) {
   const date = new Date(text);
   const isToday = format(DAY, house).format(date) === format(DAY, house).format(nowMs);
   return inBoth(date, isToday ? TIME : { ...DAY, ...TIME }, house);
 }
 
-/** The same without the date where it is that of another time. @param {string} text @param {string} other @param {string} [timeZone] the hall's */
+/** Like `when`, but omits the date if `other` is on the same day. @param {string} text @param {string} other @param {string} [timeZone] the venue's */
 export function timeThere(text, other, timeZone) {
   const [date, zone] = [new Date(text), known(timeZone, house)];
   return inBoth(date, format(DAY, zone).format(date) === format(DAY, zone).format(new Date(other)) ? TIME : { ...DAY, ...TIME }, zone);
 }
 
-/** ["1", "Jun"], as the leaf of a calendar has them. @param {string} text @param {string} [timeZone] the hall's */
+/** Day and month for a calendar tile: ["1", "Jun"]. @param {string} text @param {string} [timeZone] the venue's */
 export function dayAndMonth(text, timeZone) {
   const parts = format(DAY, known(timeZone, house)).formatToParts(new Date(text));
   return ["day", "month"].map((type) => parts.find((part) => part.type === type)?.value ?? "");
 }
 
-/** The day by the clocks of the house, as documents have it. @param {string | number} time */
+/** The date in the operator's time zone, as printed on documents. @param {string | number} time */
 export const day = (time) => format({ dateStyle: "medium" }, house).format(new Date(time));
 
-/** The time of day to the second, as short as it can be. @param {string | number} time */
+/** The time of day with seconds, in 24-hour format and the operator's time zone. @param {string | number} time */
 export function clockTime(time) {
   return format(SECONDS, house).format(new Date(time));
 }
 
-/** The time of day by the visitor's own clock, as messengers tell it. @param {string} text */
+/** The time of day in the visitor's time zone, as in chat apps. @param {string} text */
 export const timeHere = (text) => format(TIME).format(new Date(text));
 
 /** @param {string} text @param {number} nowMs */
 const isTodayHere = (text, nowMs) => format(DAY).format(new Date(text)) === format(DAY).format(nowMs);
 
-/** The day by the same clock. @param {string} text @param {number} nowMs */
+/** The date in the visitor's time zone, or "Today". @param {string} text @param {number} nowMs */
 export const dayHere = (text, nowMs) => (isTodayHere(text, nowMs) ? t("Today") : format(DAY).format(new Date(text)));
 
 /** "Today, 04:11 PM" @param {string} text @param {number} nowMs */
 export const momentHere = (text, nowMs) => `${dayHere(text, nowMs)}, ${timeHere(text)}`;
 
-/** The time of something of today, and the day of anything else, as lists of messages have it. @param {string} text @param {number} nowMs */
+/** For message lists: the time if it is today, or else the date. @param {string} text @param {number} nowMs */
 export function briefly(text, nowMs) {
   return isTodayHere(text, nowMs) ? timeHere(text) : dayHere(text, nowMs);
 }
@@ -104,7 +104,7 @@ export const hasEnded = (startsAt, endsAt, nowMs) => Math.max(Date.parse(startsA
 /** @param {number} count @param {string} unit */
 const inUnit = (count, unit) => new Intl.NumberFormat(locale, { style: "unit", unit, maximumFractionDigits: 0 }).format(count);
 
-/** How long something took, to one figure or two: "40 sec", "12 min", "3 hr", "2 days". @param {number} seconds */
+/** A rounded duration: "40 sec", "12 min", "3 hr", "2 days". @param {number} seconds */
 export function lasting(seconds) {
   const [minutes, hours] = [seconds / 60, seconds / 3_600];
   if (minutes < 1.5) {
@@ -119,13 +119,13 @@ export function lasting(seconds) {
 /** @type {[unit: string, seconds: number][]} */
 const UNITS = [["day", 86_400], ["hour", 3_600], ["minute", 60]];
 
-/** A span of a rule, which is not to be rounded: "7 days", "2 min", "90 sec". @param {number} seconds */
+/** An exact duration, for rules and terms that must not be rounded: "7 days", "2 min", "90 sec". @param {number} seconds */
 export function exactly(seconds) {
   const [unit, each] = UNITS.find(([, each]) => seconds >= each && seconds % each === 0) ?? ["second", 1];
   return inUnit(seconds / each, unit);
 }
 
-/** By which fields of forms know a time: the hall's clock, in digits that every browser reads. @param {number} time @param {string} [timeZone] */
+/** Formats a time in the venue's zone as a `datetime-local` value, with ASCII digits in every locale. @param {number} time @param {string} [timeZone] */
 function fieldText(time, timeZone) {
   const fields = /** @type {Fields} */ ({ year: "numeric", month: "2-digit", day: "2-digit", hour: "2-digit", minute: "2-digit", hourCycle: "h23" });
   const parts = new Intl.DateTimeFormat("en-GB", { ...fields, timeZone: known(timeZone, house) }).formatToParts(time);
@@ -133,17 +133,17 @@ function fieldText(time, timeZone) {
   return `${part("year")}-${part("month")}-${part("day")}T${part("hour")}:${part("minute")}`;
 }
 
-/** What a field for a date and time shows of it. @param {string} text @param {string} [timeZone] */
+/** Converts a timestamp to the value of a `datetime-local` input. @param {string} text @param {string} [timeZone] */
 export const forField = (text, timeZone) => fieldText(Date.parse(text), timeZone);
 
-/** The time that such a field means; undefined where it has none. @param {string} text @param {string} [timeZone] */
+/** Converts a `datetime-local` value to an ISO timestamp; undefined if it is empty or invalid. @param {string} text @param {string} [timeZone] */
 export function fromField(text, timeZone) {
   const wanted = Date.parse(`${text}Z`);
   if (Number.isNaN(wanted)) {
     return undefined;
   }
   let at = wanted;
-  // Twice: the clocks may have been changed between the first guess and the time itself.
+  // Two rounds, because a daylight saving change may lie between the first guess and the actual time.
   for (let round = 0; round < 2; round += 1) {
     at += wanted - Date.parse(`${fieldText(at, timeZone)}Z`);
   }

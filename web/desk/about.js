@@ -1,4 +1,4 @@
-/** What requests are about: what people call it, and where it is to be seen. */
+/** The topic of a support request (an event, order, ticket, auction or payment): its label and its links. */
 /** @import { About, AboutKind, RequestStatus } from "./calls.js" */
 import { t } from "./language.js";
 import { grid } from "./page.js";
@@ -6,10 +6,10 @@ import { grid } from "./page.js";
 /** @type {Record<AboutKind, string>} */
 export const KINDS = { event: t("Event"), order: t("Order"), ticket: t("Ticket"), auction: t("Auction"), payment: t("Payment"), other: t("Something else") };
 
-/** Each asked for once. @type {Map<string, Promise<string>>} */
+/** Cache by URL, so that each name is fetched once. @type {Map<string, Promise<string>>} */
 const names = new Map();
 
-/** What an event or an auction is called; nothing where it cannot be read. @param {"events" | "auctions"} what @param {string} id */
+/** The name of an event or an auction; empty if it cannot be loaded. @param {"events" | "auctions"} what @param {string} id */
 export function nameOf(what, id) {
   const address = `/v1/${what}/${encodeURIComponent(id)}?read=stale`;
   const known = names.get(address) ?? grid.get(address).then(({ name, title }) => name ?? title);
@@ -31,22 +31,22 @@ export async function aboutText(about) {
   return [KINDS[kind], name].filter(Boolean).join(" · ");
 }
 
-/** Where whoever has it sees it. @param {About} about */
+/** The page where the customer sees the request's topic. @param {About} about */
 export function ownAddress({ kind, id }) {
   const pages = { event: `/event/${id}`, auction: `/auction/${id}`, order: "/orders", ticket: "/orders", payment: "/wallets", other: "" };
   return pages[kind];
 }
 
-/** The page where one asks about something. @param {About} about */
+/** The URL of the form for a new request about a topic. @param {About} about */
 export function askAddress({ kind, id, event_id: eventId }) {
   return `/requests?${new URLSearchParams({ about: kind, id, ...(eventId ? { event_id: eventId } : {}) })}`;
 }
 
-/** What an address asks about; nothing where it does not say so. @param {URLSearchParams} parameters @returns {About | null} */
+/** The topic in a URL's query parameters; null if there is none. @param {URLSearchParams} parameters @returns {About | null} */
 export function aboutOf(parameters) {
   const [kind, id, eventId] = ["about", "id", "event_id"].map((name) => parameters.get(name) ?? "");
   return kind in KINDS && id ? { kind: /** @type {AboutKind} */ (kind), id, ...(eventId ? { event_id: eventId } : {}) } : null;
 }
 
-/** Whether nobody can write there any more. @param {RequestStatus} status */
+/** Whether a request accepts no more messages. @param {RequestStatus} status */
 export const isOver = (status) => status === "closed" || status === "cancelled";

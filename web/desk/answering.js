@@ -1,4 +1,4 @@
-/** The request that is open at the desk: what is known of it, and what can be done with it besides writing. */
+/** The agent's view of the selected request: its details, and the actions for status, assignment and refund. */
 /** @import { DeskRequest, Order, RequestStatus, StaffNow, Why } from "./calls.js" */
 /** @import { Thread } from "./thread.js" */
 import { t } from "./language.js";
@@ -18,7 +18,7 @@ export const STATUS = {
   cancelled: ["muted", t("Closed by customer")],
 };
 
-/** Why somebody has a request. @param {Why} why @param {string} owner @param {(user: string) => string} nameOf */
+/** Explains why a request was assigned to its agent. @param {Why} why @param {string} owner @param {(user: string) => string} nameOf */
 function whyText({ by, load, present }, owner, nameOf) {
   const name = nameOf(owner);
   if (by) {
@@ -37,7 +37,7 @@ export class Answering {
     this.onChange = onChange;
     /** @type {DeskRequest | null} */
     this.request = null;
-    /** What was drawn last: choices that are the same stay as they are, with whatever is chosen there. */
+    /** The data last rendered. If it is unchanged, the selects are not rebuilt and keep their selection. */
     this.drawn = "";
     at("stands").addEventListener("change", () => void this._stand(/** @type {RequestStatus} */ (at("stands").value)));
     at("solve").addEventListener("click", () => void this._stand("solved"));
@@ -73,7 +73,7 @@ export class Answering {
     const { about } = request;
     show(at("refund-part"), !isOver(status) && (about?.kind === "ticket" || about?.kind === "order") && refunds.length === 0);
     if (document.activeElement === at("give")) {
-      // Somebody is choosing.
+      // Do not rebuild the select while the user is choosing from it.
       return;
     }
     const present = staff.filter((one) => (one.is_present && one.user !== request.client) || one.user === owner);
@@ -138,7 +138,7 @@ export class Answering {
     await this._do(() => grid.call("assign", { ...this._of, ...(to ? { to } : {}) }), to ? t("Assigned to {name}.", { name: this.nameOf(to) }) : t("Assigned to you."));
   }
 
-  /** Gives back what a request is about, once the sum is said. */
+  /** Refunds the request's ticket or order, after a confirmation that shows the amount. */
   async _refund() {
     const { about } = /** @type {DeskRequest} */ (this.request);
     const eventId = about?.event_id;
@@ -158,7 +158,7 @@ export class Answering {
   }
 }
 
-/** What tickets are to bring back, for those who may read orders. @param {string} eventId @param {string} kind @param {string} id */
+/** The confirmation text for a refund. It includes the amount if the agent may read orders. @param {string} eventId @param {string} kind @param {string} id */
 async function costOf(eventId, kind, id) {
   /** @type {number | null | undefined} */
   let before;
@@ -178,7 +178,7 @@ async function costOf(eventId, kind, id) {
     } while (before);
     return t("None of these tickets is still valid. They may have been refunded already.");
   } catch {
-    // Whoever answers requests need not run sales.
+    // Support agents do not always have permission to read orders.
     return t("The price of these tickets will be refunded. The amount is shown once the refund has started.");
   }
 }

@@ -1,4 +1,4 @@
-/** The form in which somebody asks the house: what it is about, chosen from what is theirs, and the question. */
+/** The form for a new support request: a topic, chosen from the customer's tickets, orders, bids and payments, and the question. */
 /** @import { About, Own, OwnRequest } from "./calls.js" */
 /** @import { OwnBid, OwnTicket, Page } from "./spacegrid.js" */
 /** @import { Outbox } from "./unsent.js" */
@@ -11,17 +11,17 @@ import { eventSeatName, learnRows } from "./paying.js";
 import { newKey } from "./spacegrid.js";
 import { dayHere } from "./times.js";
 
-/** Of each kind, the newest. */
+/** Only this many of the newest topics of each kind are offered. */
 const OFFERED_MAX = 30;
 const SUBJECT_BYTES_MAX = 200;
-/** What a list shows of it anyway. */
+/** Lists show no more of a subject than this. */
 const SUBJECT_CHARS_MAX = 80;
-/** The draft of a question is kept as if it were in this request. */
+/** The placeholder request ID under which the draft of a new question is stored. */
 const NEW = "new";
 
 /** @typedef {{about: About, text: Promise<string> | string}} Choice */
 
-/** The first line of a question, as far as a subject can have it. @param {string} text */
+/** The first line of a question, truncated to fit a subject. @param {string} text */
 export function subjectOf(text) {
   const line = text.trim().split("\n")[0].trim();
   const letters = Array.from(new Intl.Segmenter().segment(line.slice(0, 1_000)), ({ segment }) => segment);
@@ -38,11 +38,11 @@ export class Asking {
   constructor(outbox, onFiled) {
     this.outbox = outbox;
     this.onFiled = onFiled;
-    /** What the choices stand for. @type {Map<string, About>} */
+    /** The topics, by option value. @type {Map<string, About>} */
     this.abouts = new Map();
-    /** What the address asks about. @type {About | null} */
+    /** The topic given in the URL. @type {About | null} */
     this.wanted = null;
-    /** The last try, with its key. */
+    /** The body and idempotency key of the last submission. */
     this.tried = { text: "", key: "" };
     at("question").addEventListener("input", () => this._typed());
     at("asking").addEventListener("submit", (submit) => {
@@ -62,7 +62,7 @@ export class Asking {
     at("question").focus();
   }
 
-  /** Offers what is somebody's. @param {Own} own */
+  /** Fills the topic select with the customer's tickets, orders, auctions and payments. @param {Own} own */
   async offer(own) {
     const lists = ["tickets", "bids"].map((what) => grid.get(`/v1/me/${what}?limit=${OFFERED_MAX}`).catch(() => ({ items: [] })));
     const [tickets, bids] = /** @type {[Page<OwnTicket>, Page<OwnBid>]} */ (await Promise.all(lists));
@@ -98,7 +98,7 @@ export class Asking {
     at("about-what").value = this.abouts.has(chosen) ? chosen : "";
   }
 
-  /** Has that chosen which the address names, also where it is nobody's own, as an event is. */
+  /** Selects the topic given in the URL. Adds an option if it is not among the customer's own, such as an event. */
   _choose() {
     const about = this.wanted;
     if (!about) {
@@ -132,7 +132,7 @@ export class Asking {
     const request = { subject: subjectOf(text), text, ...(about ? { about } : {}) };
     const tried = JSON.stringify(request);
     if (this.tried.text !== tried) {
-      // The same question a second time is the same request: no answer came, perhaps.
+      // Only a changed question gets a new idempotency key. An unchanged one may be a retry after a lost response.
       this.tried = { text: tried, key: newKey() };
     }
     at("file").disabled = true;

@@ -1,6 +1,6 @@
 /**
- * A conversation on the screen, for those who ask and for those who answer: what was said, what is on its way, and what is being
- * written. The page says which one, and what can be done there.
+ * The chat view for customers and agents: sent messages, pending messages and the input field. The page chooses the conversation
+ * and the available actions.
  */
 /** @import { ChatSide } from "./calls.js" */
 /** @import { Said, Thread } from "./thread.js" */
@@ -9,18 +9,18 @@ import { locale, t } from "./language.js";
 import { at, failureText, grid, make, say, show } from "./page.js";
 import { dayHere, timeHere } from "./times.js";
 
-/** The longest message. */
+/** The maximum message size, in UTF-8. */
 const BYTES_MAX = 4_000;
-/** Messages of one person that are closer together than this stand below one name. */
+/** Messages from one author less than this far apart are grouped under one name. */
 const TOGETHER_MS = 5 * 60_000;
-/** Whether there is a keyboard at hand: on a phone one that comes by itself would cover the messages. */
+/** Whether the device probably has a physical keyboard. On a phone, autofocus would open a keyboard that covers the messages. */
 const hasKeys = () => matchMedia("(hover: hover)").matches;
 const ADDRESS = /(https?:\/\/[^\s<>"]*[^\s<>"'.,;:!?)\]])/;
 
-/** As the grid counts. @param {string} text */
+/** The length in UTF-8 bytes, which is how the server measures it. @param {string} text */
 export const bytesOf = (text) => new TextEncoder().encode(text).length;
 
-/** What is said of a text that is longer than a message can be; nothing of others. @param {string} text */
+/** The error message for a text that exceeds the size limit; empty if it fits. @param {string} text */
 export function lengthText(text) {
   const share = bytesOf(text.trim()) / BYTES_MAX;
   if (share <= 1) {
@@ -33,9 +33,9 @@ export function lengthText(text) {
   return t("This message is {percent} over the maximum length. Please send it in parts.", { percent });
 }
 
-/** A text as it was written. Addresses in it can be followed. @param {string} text */
+/** Renders plain text, with its URLs as links. @param {string} text */
 export function written(text) {
-  // Every second part is an address.
+  // Splitting on a capture group puts the URLs at the odd indexes.
   const parts = text.split(ADDRESS).map((part, index) => (index % 2 === 0 ? part : make("a", { href: part, target: "_blank", rel: "noopener noreferrer" }, part)));
   return make("p", { dir: "auto" }, ...parts);
 }
@@ -43,10 +43,10 @@ export function written(text) {
 export class Chat {
   /**
    * @param {object} options
-   * @param {ChatSide} options.side on which the visitor is
+   * @param {ChatSide} options.side the visitor's side of the conversation
    * @param {Outbox} options.outbox
    * @param {(message: Said) => string} options.nameOf
-   * @param {{answer: HTMLInputElement, note: HTMLInputElement}} [options.sides] who reads what is written, where that can be chosen
+   * @param {{answer: HTMLInputElement, note: HTMLInputElement}} [options.sides] for agents, the choice between a reply and an internal note
    */
   constructor({ side, outbox, nameOf, sides }) {
     this.side = side;
@@ -55,7 +55,7 @@ export class Chat {
     this.sides = sides;
     /** @type {Thread | null} */
     this.thread = null;
-    /** Messages that are on the screen. @type {Said[]} */
+    /** The messages currently rendered. @type {Said[]} */
     this.drawn = [];
     at("writing").addEventListener("submit", (submit) => {
       submit.preventDefault();
@@ -63,7 +63,7 @@ export class Chat {
     });
     [at("message"), sides?.answer, sides?.note].forEach((field) => field?.addEventListener("input", () => this._typed()));
     at("message").addEventListener("keydown", (event) => {
-      // On a phone it begins a line, and the button sends.
+      // On a phone, Enter inserts a line break and only the button sends.
       if (event.key === "Enter" && !event.shiftKey && !event.isComposing && hasKeys()) {
         event.preventDefault();
         at("writing").requestSubmit();
@@ -94,14 +94,14 @@ export class Chat {
     at("log").scrollTop = 0;
   }
 
-  /** Has the next keys go into the message. */
+  /** Focuses the input field, except on touch devices. */
   focus() {
     if (this.thread && hasKeys()) {
       at("message").focus();
     }
   }
 
-  /** Brings the screen up to what the thread has. What is there already stays: somebody may be marking it. */
+  /** Renders the thread's new messages. Existing elements are kept, because the user may be selecting their text. */
   draw() {
     const { thread } = this;
     if (!thread) {
@@ -116,7 +116,7 @@ export class Chat {
       const before = messages.filter(({ number }) => number < first);
       const isFirst = this.drawn.length === 0;
       if (!isFirst && before.length > 0) {
-        // What stood first may have no day or name above it any more.
+        // The previously first message may no longer need its date or author heading.
         at("messages").firstElementChild?.replaceWith(this._item(this.drawn[0], before.at(-1)));
       }
       at("messages").prepend(...before.map((message, index) => this._item(message, before[index - 1])));
@@ -168,7 +168,7 @@ export class Chat {
     return Boolean(this.sides?.note.checked);
   }
 
-  /** Keeps what is being written, and for whom: a note must not become an answer. */
+  /** Saves the draft together with its kind, so that an internal note is never restored as a reply. */
   _typed() {
     if (this.thread) {
       const { request_id: id } = this.thread.of;
@@ -188,7 +188,7 @@ export class Chat {
     this._measure();
   }
 
-  /** Says before it is sent that a text is too long. */
+  /** Shows an error and disables sending while the text is too long. */
   _measure() {
     const text = lengthText(at("message").value);
     say(at("length"), "error", text);

@@ -1,4 +1,4 @@
-/** The desk: what waits for an answer, and the conversation that is open. */
+/** The support desk page for agents: the request queues and the selected conversation. */
 /** @import { DeskNow, DeskRequest } from "./calls.js" */
 /** @import { Here } from "./following.js" */
 /** @import { Talk } from "./talks.js" */
@@ -18,9 +18,9 @@ import { Thread } from "./thread.js";
 import { lasting } from "./times.js";
 import { Outbox } from "./unsent.js";
 
-/** How often it is told anew since when clients wait. */
+/** Interval for refreshing the customers' waiting times. */
 const CLOCK_MS = 10_000;
-/** Later than every time. */
+/** Sorts after every timestamp. */
 const NEVER = "9999";
 
 const YES_OR_NO = /** @type {const} */ ([() => true, () => false]);
@@ -31,20 +31,20 @@ const here = named ? { desk_id: named } : {};
 
 /** @type {DeskNow | null} */
 let desk = null;
-/** The visitor's number. */
+/** The visitor's user ID. */
 let me = "";
-/** Whether they give requests to others and see how the desk does. */
+/** Whether the visitor may assign requests to others and see the desk's statistics. */
 let isLead = false;
-/** Requests that this page has heard of. @type {Map<string, DeskRequest>} */
+/** The requests known to this page, by ID. @type {Map<string, DeskRequest>} */
 const requests = new Map();
 /** @type {Map<string, Thread>} */
 const threads = new Map();
 /** The agents' profile names, which the desk's topic does not have. @type {Map<string, string>} */
 const profileNames = new Map();
-/** Which one is open. */
+/** The ID of the selected request, or empty. */
 let chosen = "";
 
-/** Notes are counted, too. @param {DeskRequest} request */
+/** The number of messages, including internal notes. @param {DeskRequest} request */
 const countOf = ({ messages, notes }) => messages + notes;
 
 /** @param {Of} of */
@@ -54,7 +54,7 @@ function threadOf(of) {
   return thread;
 }
 
-/** What people of the desk are called there. @param {string} user */
+/** An agent's display name at this desk. @param {string} user */
 function nameOf(user) {
   const { name } = /** @type {{name?: string}} */ (desk?.staff.find((one) => one.user === user) ?? {});
   return user === me ? t("You") : (name ?? profileNames.get(user) ?? t("Unnamed user {number}", { number: user.slice(0, 8) }));
@@ -71,7 +71,7 @@ const answering = new Answering({ nameOf, onChange: take });
 const presence = new Presence(here);
 const overview = new Overview(here, nameOf);
 
-/** As lists have it. @param {DeskRequest} request @returns {Talk} */
+/** Converts a request to a list row. @param {DeskRequest} request @returns {Talk} */
 function talkOf(request) {
   const { request_id: id, number, about, status, waits_since: since, unread, assigned_to: owner } = request;
   const waitsS = since ? Math.max(0, grid.serverNow() - Date.parse(since)) / 1_000 : 0;
@@ -93,7 +93,7 @@ function draw() {
     return;
   }
   const open = [...requests.values()].filter(({ status, client }) => ["new", "open", "waiting"].includes(status) && client !== me);
-  // Whoever waits longest comes first, and who waits for nothing last.
+  // Longest wait first; requests that are not waiting for a reply come last.
   open.sort((a, b) => (a.waits_since ?? NEVER).localeCompare(b.waits_since ?? NEVER) || a.number - b.number);
   const mine = open.filter((request) => request.assigned_to === me);
   const waiting = open.filter((request) => request.waits_since && request.assigned_to !== me);
@@ -117,7 +117,7 @@ function drawOpen() {
   }
 }
 
-/** Reads what is new in the open request, and notes that it was read. */
+/** Loads the selected request's new messages, and marks them as read. */
 async function readOpen() {
   const of = openOne();
   const thread = of && threadOf(of);
@@ -137,12 +137,12 @@ async function readOpen() {
   if (request && request.unread > 0 && thread.of.request_id === chosen && document.visibilityState === "visible") {
     request.unread = 0;
     void grid.call("mark_read", { ...thread.of, upto: thread.last }).catch(() => {
-      // It is said again with the next look.
+      // The request is marked again the next time it is viewed.
     });
   }
 }
 
-/** The open request, of which this page may have heard nothing yet. */
+/** The reference to the selected request, which may not be loaded yet. */
 const openOne = () => (chosen ? threadOf(requests.get(chosen) ?? { request_id: chosen, ...here }).of : null);
 
 /** @param {DeskRequest} request */
@@ -151,7 +151,7 @@ function take(request) {
   requests.set(request.request_id, request);
   const thread = threadOf(request);
   if (thread.subject === null) {
-    // Changes are told without it.
+    // Change events do not include the subject.
     void thread.newer(countOf(request), 1).then(draw, fail);
   }
   if (request.assigned_to === me && before?.assigned_to !== me) {
@@ -166,7 +166,7 @@ function takeDesk(now) {
   const isFirst = desk === null;
   desk = now;
   const lines = [...now.mine, ...now.waiting];
-  // The open one is read anew where nobody waits in it.
+  // If the selected request is in neither queue, `readOpen` loads it again.
   requests.clear();
   lines.forEach(({ subject, request }) => {
     threadOf(request).subject = subject;
@@ -188,7 +188,7 @@ function fail(error) {
   }
 }
 
-/** Shows what the address says. */
+/** Renders the view that the URL selects. */
 function route() {
   const parameters = new URLSearchParams(location.search);
   const view = isLead ? (parameters.get("view") ?? "") : "";
@@ -200,7 +200,7 @@ function route() {
     link.ariaCurrent = (new URL(link.href).searchParams.get("view") ?? "") === view ? "page" : null;
   }
   if (chosen === "") {
-    // Where one comes back to.
+    // The back link returns to this list view.
     at("back").href = location.href;
   }
   const of = openOne();
@@ -210,10 +210,10 @@ function route() {
   void readOpen().catch(fail);
 }
 
-/** Finds out what the visitor may do here. Returns whether they may see the desk at all. */
+/** Determines the visitor's permissions. Returns whether they may see the desk at all. */
 async function findOutRole() {
   me = (await grid.call("wallets", undefined)).user;
-  // Whatever the staff says, a manager may do what leads do.
+  // Probe with a call that only leads may make: managers have lead permissions even if the staff list does not say so.
   const mayLead = grid.call("signals", here).then(...YES_OR_NO);
   const now = await grid.call("desk", here).catch((error) => {
     if (codeOf(error) !== "forbidden") {
@@ -235,7 +235,7 @@ async function findOutRole() {
   return now !== undefined;
 }
 
-/** Puts a manager on the staff. */
+/** Adds the visitor, a manager, to the desk's staff as a lead. */
 async function join() {
   try {
     const { settings } = await grid.get(`/v1/desk?${new URLSearchParams(here)}`);

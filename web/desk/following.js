@@ -1,22 +1,22 @@
-/** How the desk's page learns of what changes there: the one place that knows. */
+/** The desk page's subscription to changes. All of its live updates come through this module. */
 /** @import { DeskNow, DeskRequest } from "./calls.js" */
 /** @import { DeskEvents } from "./spacegrid.js" */
 import { grid } from "./page.js";
 
-/** How long it takes at most until it is seen who is there, ... */
+/** The longest delay before the desk is reloaded after other events, such as a change of presence. */
 const SOON_MS = 300;
-/** ... and how much they have to do, which is told with the whole desk alone. */
+/** The longest delay before the desk is reloaded after a request changes. Only the full desk state has the agents' workloads. */
 const LOADS_AFTER_MS = 10_000;
 
-/** Which desk the page is for; none for the house's. @typedef {{desk_id?: string}} Here */
+/** Selects the page's desk; without `desk_id`, the operator's own. @typedef {{desk_id?: string}} Here */
 /**
  * @typedef {object} Followers
- * @property {(now: DeskNow) => void} onDesk how everything stands
- * @property {(request: DeskRequest) => void} onRequest one has gone on
+ * @property {(now: DeskNow) => void} onDesk receives the full desk state
+ * @property {(request: DeskRequest) => void} onRequest receives a changed request
  * @property {(error: unknown) => void} onError
  */
 
-/** Tells how the desk stands, at first and with each change. @param {Here} here @param {Followers} followers */
+/** Reports the desk's state initially and after changes. @param {Here} here @param {Followers} followers */
 export function followDesk(here, { onDesk, onRequest, onError }) {
   let [timer, due] = [0, Infinity];
   const ask = () => {

@@ -1,4 +1,4 @@
-/** What leads and managers see besides: all requests, who answers, and how the desk does. */
+/** The extra views for leads and managers: all requests, the agents, and statistics. */
 /** @import { DeskNow, RequestLine } from "./calls.js" */
 /** @import { Here } from "./following.js" */
 import { locale, t } from "./language.js";
@@ -11,7 +11,7 @@ import { Running } from "./running.js";
 import { talkItem } from "./talks.js";
 import { briefly, lasting } from "./times.js";
 
-/** Half of them are done in so long, and nine of ten. @typedef {{p50: number, p90: number}} Spread in seconds */
+/** Median and 90th percentile. @typedef {{p50: number, p90: number}} Spread in seconds */
 /** @typedef {{from: string, filed: number, answered: number, solved: number, first_answer_s?: Spread, solution_s?: Spread}} Day */
 /** @typedef {{user: string, name?: string, answered: number, solved: number, first_answer_s?: Spread}} Person */
 /** @typedef {{days: Day[], staff: Person[]}} Figures */
@@ -29,14 +29,14 @@ export class Overview {
     this.desk = null;
     /** @type {number | null | undefined} */
     this.next = null;
-    /** By person. @type {Map<string, Person>} */
+    /** Statistics by the agent's user ID. @type {Map<string, Person>} */
     this.people = new Map();
     at("filter").addEventListener("submit", (submit) => submit.preventDefault());
     at("filter").addEventListener("change", () => void this._readAll());
     at("more-all").addEventListener("click", () => void this._readAll(this.next));
   }
 
-  /** Shows one part, or none. @param {string} view @param {string} client whose requests are wanted, if somebody's */
+  /** Shows one view, or none. @param {string} view @param {string} client the user ID of a customer to filter by, or empty */
   open(view, client) {
     for (const name of /** @type {View[]} */ (["all", "people", "figures", "settings"])) {
       show(at(`${name}-part`), view === name);

@@ -1,16 +1,16 @@
 /**
- * Who has the desk's page open is there, and gets requests. The page says so again and again; whoever closes it is away a moment
- * later, and whoever only loads it anew stays.
+ * Agent presence. An agent with the desk page open is online and is assigned requests. The page sends heartbeats; closing it sets
+ * the agent to away after a short grace period, which a reload survives.
  */
 /** @import { Here } from "./following.js" */
 import { t } from "./language.js";
 import { at, failureText, grid, make, say, show } from "./page.js";
 import { device, store, stored } from "./storage.js";
 
-/** A page in the background is heard once a minute. */
+/** How long a heartbeat is valid. It allows for background tabs, whose timers fire only once a minute. */
 const FOR_S = 150;
 const AGAIN_MS = 45_000;
-/** How long a page takes at most to come back that is loaded anew. */
+/** The grace period after the page closes, long enough for a reload. */
 const LEAVING_S = 10;
 const NAME_AS = "spacegrid.desk-name";
 const LEFT_AS = "spacegrid.desk-left";
@@ -19,9 +19,9 @@ export class Presence {
   /** @param {Here} here */
   constructor(here) {
     this.here = here;
-    /** Whether the visitor wants to get requests. */
+    /** Whether the agent wants to be assigned requests. */
     this.isThere = false;
-    /** What clients read above their answers; an empty one takes away what they read before. @type {string | null} */
+    /** The display name that customers see above this agent's replies. An empty string clears the previous name. @type {string | null} */
     this.name = stored(device, NAME_AS);
     at("be-there").addEventListener("click", () => void this._set(!this.isThere));
     at("called").value = this.name ?? "";
@@ -36,11 +36,11 @@ export class Presence {
       void this._say(LEAVING_S);
       store(device, LEFT_AS, Date.now());
     });
-    // Another tab was closed, and this one is open.
+    // Another tab was closed, so send a heartbeat from this one before the grace period ends.
     addEventListener("storage", ({ key }) => key === LEFT_AS && setTimeout(() => void this._say(FOR_S), (LEAVING_S * 1_000) / 4));
   }
 
-  /** Whoever opens the page is there. */
+  /** Opening the page sets the agent to online. */
   begin() {
     return this._set(true);
   }

@@ -1,4 +1,4 @@
-/** What the visitor has asked the house, with the answers: a list, a form, and a chat. */
+/** The customer's support page: the list of their requests, the form for a new one, and the chat. */
 /** @import { About, Own, OwnRequest, OwnRequestChanged, RequestStatus } from "./calls.js" */
 /** @import { Talk } from "./talks.js" */
 /** @import { Of, Said } from "./thread.js" */
@@ -16,13 +16,13 @@ import { Outbox } from "./unsent.js";
 
 const OWNER_AS = `${TEXTS}owner`;
 const KEPT_AS = `${TEXTS}requests`;
-/** What this device keeps of them: so many letters in all, the newest first. */
+/** The size limit of the offline cache, in characters. The newest messages have priority. */
 const KEPT_CHARS_MAX = 300_000;
-/** Changes that come together are kept together. */
+/** Debounce delay for writing the offline cache. */
 const KEEP_AFTER_MS = 500;
-/** Requests that are shown at a time, and asked for their subjects. */
+/** The list's page size. Subjects are fetched only for the requests shown. */
 const SHOWN_STEP = 20;
-/** Requests that are read at the same time. */
+/** The number of requests loaded concurrently. */
 const READERS = 4;
 
 /** @type {Record<RequestStatus, [kind: string, text: string]>} */
@@ -34,7 +34,7 @@ const STATUS = {
   closed: ["muted", t("Closed")],
   cancelled: ["muted", t("Closed by you")],
 };
-/** What follows from it for whoever would write. @type {Partial<Record<RequestStatus, string>>} */
+/** The notice that says, for each status, whether the customer can still reply. @type {Partial<Record<RequestStatus, string>>} */
 const ENDINGS = {
   solved: t("We have marked this request as solved. If you still need help, reply to reopen it."),
   closed: t("This request is closed."),
@@ -48,11 +48,11 @@ const requests = new Map();
 /** @type {Map<string, Thread>} */
 const threads = new Map();
 let shownMax = SHOWN_STEP;
-/** Which one is open. */
+/** The ID of the selected request, or empty. */
 let chosen = "";
-/** When what is shown was right; null while it is. @type {string | null} */
+/** When the displayed data was last up to date; null while it is live. @type {string | null} */
 let asOf = null;
-/** Whether it is known by now what there is. */
+/** Whether the list of requests has been loaded. */
 let isRead = false;
 let keeping = 0;
 
@@ -79,13 +79,13 @@ const serverTime = () => new Date(grid.serverNow()).toISOString();
 /** The newest first. */
 const sorted = () => [...requests.values()].sort((a, b) => b.written_at.localeCompare(a.written_at));
 
-/** Whether there is something in it that this page has not read. @param {OwnRequest} request */
+/** Whether a request has a subject or messages that this page has not loaded. @param {OwnRequest} request */
 function isNews(request) {
   const thread = threadOf(request);
   return thread.subject === null || (thread.subject !== "" && thread.last < request.messages);
 }
 
-/** As the list has it. @param {OwnRequest} request @returns {Talk} */
+/** Converts a request to a list row. @param {OwnRequest} request @returns {Talk} */
 function talkOf(request) {
   const { request_id: id, number, status, unread, written_at: writtenAt } = request;
   const { subject, messages } = threadOf(request);
@@ -132,7 +132,7 @@ function drawChosen() {
   chat.draw();
 }
 
-/** Notes that the open chat was read, while somebody looks at it. */
+/** Marks the selected chat as read, if the page is visible. */
 function markRead() {
   const request = requests.get(chosen);
   const { last } = request ? threadOf(request) : { last: 0 };
@@ -140,12 +140,12 @@ function markRead() {
     request.unread = 0;
     const { request_id, desk_id } = request;
     void grid.call("mark_read", { request_id, desk_id, upto: last }).catch(() => {
-      // It is said again with the next look.
+      // The request is marked again the next time it is viewed.
     });
   }
 }
 
-/** Reads what is new in the requests that are shown, the newest first. */
+/** Loads new messages for the listed requests, newest request first. */
 async function readNews() {
   const wanted = sorted().slice(0, shownMax).filter(isNews);
   const open = requests.get(chosen);
@@ -154,7 +154,7 @@ async function readNews() {
   }
   const read = async () => {
     for (let request = wanted.shift(); request; request = wanted.shift()) {
-      // Of what is over a list needs the last message only; the rest is kept for when there is no network.
+      // For a finished request, the list needs only the last message. Other requests load more, for offline use.
       await threadOf(request).newer(request.messages, isOver(request.status) && request.request_id !== chosen ? 1 : undefined);
       draw();
       markRead();
@@ -168,10 +168,10 @@ async function readNews() {
   }
 }
 
-/** Keeps on this device what fits, without what is over: its texts go from the grid one day, and then from here. */
+/** Writes the offline cache, up to its size limit. Finished requests are left out, so that no copy remains when the server deletes their texts. */
 function keep() {
   if (stored(device, OWNER_AS) === null) {
-    // They have logged out in another tab, or want to be forgotten.
+    // The user has logged out in another tab, or has asked for their data to be erased.
     return;
   }
   let left = KEPT_CHARS_MAX;
@@ -193,7 +193,7 @@ function keepSoon() {
   keeping = setTimeout(keep, KEEP_AFTER_MS);
 }
 
-/** Shows what this device has kept of the same person. */
+/** Restores the offline cache, or clears it if it belongs to another user. */
 async function recall() {
   const [owner, before] = [await ownName(), stored(device, OWNER_AS)];
   if (before !== null && before !== owner) {
@@ -209,7 +209,7 @@ async function recall() {
   asOf = all?.at ?? null;
 }
 
-/** Shows what the address says. */
+/** Renders the view that the URL selects. */
 async function route() {
   const parameters = new URLSearchParams(location.search);
   const about = aboutOf(parameters);
@@ -247,7 +247,7 @@ async function showAbout(about) {
   }
 }
 
-/** @param {string} address @param {boolean} [isInstead] whether one does not come back to where one was */
+/** @param {string} address @param {boolean} [isInstead] replaces the current history entry instead of adding one */
 function go(address, isInstead = false) {
   isInstead ? history.replaceState(null, "", address) : history.pushState(null, "", address);
   void route();
@@ -296,7 +296,7 @@ function takeAll(own) {
 
 async function start() {
   startPage();
-  // There is none where the connection is not encrypted.
+  // Service workers are unavailable without HTTPS.
   void navigator.serviceWorker?.register("/offline.js", { scope: "/requests" }).catch(() => {});
   at("more").addEventListener("click", () => {
     shownMax += SHOWN_STEP;
@@ -313,7 +313,7 @@ async function start() {
     return;
   }
   if (isByLink()) {
-    // A mail may be read by others.
+    // An email link is not enough to see requests, because other people may read the email.
     at("unlock").addEventListener("click", () => location.reload());
     show(at("locked-part"), true);
     return;

@@ -1,4 +1,4 @@
-/** How a desk is run: its staff, times and weights, and the systems that are told of its requests. */
+/** A desk's settings: staff, time limits, workload weights and outgoing webhooks. */
 /** @import { DeskSettings, DeskSignals, ReceiverNow, SignalKind, SignalNow, Staff } from "./calls.js" */
 /** @import { Here } from "./following.js" */
 import { t } from "./language.js";
@@ -7,7 +7,7 @@ import { KINDS } from "./about.js";
 import { isNumber } from "./paying.js";
 import { momentHere } from "./times.js";
 
-/** Signals of each system that are shown. */
+/** The most deliveries shown for each webhook receiver. */
 const SIGNALS_SHOWN_MAX = 10;
 /** @type {Record<SignalKind, string>} */
 const SIGNALS = {
@@ -22,7 +22,7 @@ export class Running {
   constructor(here, nameOf) {
     this.here = here;
     this.nameOf = nameOf;
-    /** What was filled in last: what somebody is changing stays. */
+    /** The settings last written into the form. If they are unchanged, the form keeps the user's unsaved edits. */
     this.filled = "";
     /** @type {Staff[]} */
     this.staff = [];
@@ -96,7 +96,7 @@ export class Running {
     }
   }
 
-  /** Reads what other systems were told. */
+  /** Loads the webhook receivers and their deliveries. */
   async read() {
     try {
       /** @type {DeskSignals} */
@@ -107,7 +107,7 @@ export class Running {
     }
   }
 
-  /** @param {ReceiverNow} [receiver] none for a new one */
+  /** @param {ReceiverNow} [receiver] omitted for a new receiver */
   _receiverItem(receiver) {
     const field = (/** @type {string} */ label, /** @type {string} */ name, /** @type {string} */ value, /** @type {string} */ type) =>
       make("label", { class: "grow" }, label, make("input", { name, type, value, autocomplete: "off", spellcheck: "false" }));
@@ -134,7 +134,7 @@ export class Running {
       }
     };
     const answer = status ? t("HTTP status {status}", { status: String(status) }) : "";
-    // For whoever looks after the other system, as the network has said it.
+    // The raw network error, untranslated, for the administrator of the receiving system.
     const why = stage === "taken" ? "" : reason ? make("code", { lang: "en", translate: "no" }, reason) : answer;
     return make(
       "li",
@@ -153,7 +153,7 @@ export class Running {
       return { name, url };
     });
     try {
-      // Only managers may, and their role is told with each request of its own.
+      // Only managers may change receivers. This uses HTTP, which sends the role with each request.
       await grid.post("/v1/desk/receivers", { ...this.here, receivers: receivers.filter(({ name, url }) => name || url) });
       sayForNow(at("receivers-said"), "good", t("Saved."));
       await this.read();

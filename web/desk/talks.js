@@ -1,4 +1,4 @@
-/** Lists of requests, drawn anew under the hands of whoever uses them, and the way from one page of them to the next. */
+/** Request lists that can be redrawn while the user interacts with them, and navigation without a page load. */
 import { t } from "./language.js";
 import { make } from "./page.js";
 
@@ -10,12 +10,12 @@ import { make } from "./page.js";
  * @property {string} subject
  * @property {string} time
  * @property {boolean} [isLate]
- * @property {string} about what stands below the subject
+ * @property {string} about the line below the subject
  * @property {number} [unread]
  * @property {[kind: string, text: string]} badge
  */
 
-/** Whether somebody is pressing something: a row that goes meanwhile would not hear of it. */
+/** Whether a pointer is down. Redraws wait until it is released, because a replaced row would miss the click. */
 let isPressed = false;
 /** @type {Map<HTMLElement, Talk[]>} */
 const waiting = new Map();
@@ -47,7 +47,7 @@ export function talkItem({ href, isOpen = false, subject, time, isLate = false, 
   );
 }
 
-/** Shows requests in a list; what had the focus there keeps it. @param {HTMLElement} list @param {Talk[]} talks */
+/** Renders requests into a list, and restores the focus to the same link. @param {HTMLElement} list @param {Talk[]} talks */
 export function drawTalks(list, talks) {
   if (isPressed) {
     waiting.set(list, talks);
@@ -58,7 +58,7 @@ export function drawTalks(list, talks) {
   focused && /** @type {HTMLElement | null} */ (list.querySelector(`a[href="${focused}"]`))?.focus();
 }
 
-/** Has links of a page that lead to itself go there at once. @param {HTMLElement} main @param {(address: string) => void} go */
+/** Handles links to the current path with `go` instead of a page load. @param {HTMLElement} main @param {(address: string) => void} go */
 export function stayHere(main, go) {
   main.addEventListener("click", (event) => {
     const link = event.target instanceof Element ? event.target.closest("a") : null;

@@ -1,24 +1,24 @@
 /**
- * What was said in a request, as far as this page has read it: without gaps, up to the last message that it knows of.
+ * The messages of a support request that this page has loaded: a contiguous range that ends at the latest known message.
  */
 /** @import { ChatMessage, DeskRequest, RequestNow } from "./calls.js" */
 import { grid } from "./page.js";
 
-/** Messages that one answer of the grid has at most. */
+/** The most messages in one response. */
 const PAGE = 50;
 
-/** With the name under which somebody answers. @typedef {ChatMessage & {name?: string | null}} Said */
-/** Which request, and at which desk; the house's, unless it says so. @typedef {{request_id: string, desk_id?: string}} Of */
+/** A message with the agent's display name. @typedef {ChatMessage & {name?: string | null}} Said */
+/** Identifies a request and its desk; without `desk_id`, the operator's own desk. @typedef {{request_id: string, desk_id?: string}} Of */
 
 export class Thread {
   /** @param {Of} of */
   constructor({ request_id, desk_id }) {
     this.of = { request_id, desk_id };
-    /** Null until it was asked for, and empty once all texts are gone. @type {string | null} */
+    /** Null until loaded, and empty once the request's texts have been deleted. @type {string | null} */
     this.subject = null;
     /** @type {Said[]} */
     this.messages = [];
-    /** How it stands, for those who answer. @type {DeskRequest | null} */
+    /** The request's state, for agents only. @type {DeskRequest | null} */
     this.desk = null;
     /** The client's name, for the staff. @type {string | undefined} */
     this.clientName = undefined;
@@ -35,13 +35,13 @@ export class Thread {
   }
 
   /**
-   * Reads what came after the last message. Of a request of which nothing is known, the newest are read.
-   * @param {number} count how many messages it has; 0 where that is not known
-   * @param {number} [newest] how many of them to begin with
+   * Loads the messages after the last known one, or the newest messages if none are loaded yet.
+   * @param {number} count the request's total number of messages; 0 if unknown
+   * @param {number} [newest] how many messages to load initially
    */
   newer(count, newest = PAGE) {
     return this._inTurn(async () => {
-      // Another turn may have read them meanwhile.
+      // An earlier queued read may have loaded them already.
       const isRead = count > 0 && this.last >= count && this.subject !== null;
       /** @type {number | null | undefined} */
       let after = this.last || Math.max(0, count - newest);
@@ -51,7 +51,7 @@ export class Thread {
     });
   }
 
-  /** Reads what is new, and before that as much as fills a screen. @param {number} count */
+  /** Loads new messages, then older ones if they do not fill a page. @param {number} count */
   async fill(count) {
     await this.newer(count);
     if (this.messages.length < PAGE) {
@@ -59,7 +59,7 @@ export class Thread {
     }
   }
 
-  /** Reads those before the first one. */
+  /** Loads the page of messages before the first loaded one. */
   older() {
     return this._inTurn(async () => {
       if (this.first > 1) {
@@ -75,12 +75,12 @@ export class Thread {
     this.desk = now.desk ?? null;
     this.clientName = now.client_name ?? undefined;
     const known = new Map([...this.messages, ...now.messages].map((message) => [message.number, message]));
-    // Its texts go some time after it is over, and with the person who asked.
+    // The server deletes the texts some time after the request ends, or when the customer's data is erased.
     this.messages = now.subject === "" ? [] : [...known.values()].sort((a, b) => a.number - b.number);
     return now;
   }
 
-  /** One after the other, so that there is never a gap. @param {() => Promise<void>} deed @returns {Promise<void>} */
+  /** Runs reads one at a time, so that the loaded range never has a gap. @param {() => Promise<void>} deed @returns {Promise<void>} */
   _inTurn(deed) {
     const done = this._reading.then(deed);
     this._reading = done.catch(() => {});

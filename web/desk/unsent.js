@@ -1,32 +1,32 @@
 /**
- * Messages that were typed and that the grid has not taken yet, and those that are still being typed. They stay in the browser
- * until then. Each is sent under a key of its own, so that a line that breaks neither loses nor doubles one.
+ * Drafts, and messages that the server has not acknowledged yet. Both are kept in browser storage. Each message has its own
+ * idempotency key, so that a dropped connection neither loses nor duplicates it.
  */
 /** @import { Of, Thread } from "./thread.js" */
 import { failureText, grid } from "./page.js";
 import { newKey, SpacegridError } from "./spacegrid.js";
 import { store, stored } from "./storage.js";
 
-/** The grid knows a key for ten minutes. */
+/** The server remembers an idempotency key for ten minutes; this leaves a margin. */
 const KEY_MS = 9 * 60_000;
-/** What is longer is kept for as long as the page alone: no message can have it. */
+/** Longer drafts are not stored and last only as long as the page: they would not fit in a message anyway. */
 const DRAFT_CHARS_MAX = 10_000;
-/** The oldest go first. */
+/** When a limit is reached, the oldest entries are dropped. */
 const DRAFTS_MAX = 20;
 const UNSENT_MAX = 50;
 
-/** Between two tries where the page itself has too much on its way. */
+/** The pause between retries, for when the client has too many requests in flight. */
 const PAUSE_MS = 1_000;
 
 /**
  * @typedef {{id: string, of: Of, text: string, isNote: boolean, at: number}} Typed `at` by the server's clock
- * @typedef {Typed & {number?: number, problem?: string}} Unsent with its number among the messages once the grid has it, or what
- *   was wrong with it
+ * @typedef {Typed & {number?: number, problem?: string}} Unsent `number` is its position in the thread once acknowledged;
+ *   `problem` is the error message if it was rejected
  */
 
 export class Outbox {
   /**
-   * @param {string} name under which they are stored
+   * @param {string} name the storage key
    * @param {() => Storage} storage
    * @param {(of: Of) => Thread} threadOf
    * @param {(of: Of) => void} onChange
@@ -42,7 +42,7 @@ export class Outbox {
     this._turns = new Map();
   }
 
-  /** Goes on with what an earlier visit has left. */
+  /** Resends the messages left over from an earlier visit. */
   resume() {
     this.all.forEach((typed) => this._sendInTurn(typed));
   }
@@ -60,15 +60,15 @@ export class Outbox {
     this._sendInTurn(typed);
   }
 
-  /** Gives one up. @param {Unsent} typed */
+  /** Removes a message from the outbox. @param {Unsent} typed */
   drop(typed) {
     this.all = this.all.filter((other) => other !== typed);
-    // Other tabs have theirs in the same place.
+    // Other tabs use the same storage key, so remove only this message.
     this._store(this._stored().filter(({ id }) => id !== typed.id));
     this.onChange(typed.of);
   }
 
-  /** What is being typed in a request. @param {string} requestId @returns {string} */
+  /** The saved draft for a request, or empty. @param {string} requestId @returns {string} */
   draft(requestId) {
     return this._drafts()[requestId] ?? "";
   }
@@ -98,7 +98,7 @@ export class Outbox {
     store(this.storage, this.name, all.length > 0 ? all : null);
   }
 
-  /** In the order in which they were typed. @param {Unsent} typed */
+  /** Queues a message, so that each request's messages are sent in the order they were typed. @param {Unsent} typed */
   _sendInTurn(typed) {
     const id = typed.of.request_id;
     const turn = (this._turns.get(id) ?? Promise.resolve()).then(() => this._send(typed));
@@ -133,13 +133,13 @@ export class Outbox {
     }
     const thread = this.threadOf(of);
     if (thread.last < (typed.number ?? 0)) {
-      // Where this fails, it is read with what comes next.
+      // If this fails, the message is loaded with the next update.
       await thread.newer(typed.number ?? 0).catch(() => {});
     }
     this.drop(typed);
   }
 
-  /** Whether a message is there already whose key nobody knows any more. @param {Unsent} typed */
+  /** Whether the thread already contains a message whose idempotency key has expired. @param {Unsent} typed */
   async _hasCome({ of, text, at }) {
     const thread = this.threadOf(of);
     await thread.newer(0);

@@ -1,10 +1,10 @@
-/** The fields for whom an invoice names, and for how lots reach them. */
+/** Form fields for an invoice's billing details, and for the choice between collection and shipping. */
 /** @import { Handover, Party } from "./calls.js" */
 import { make } from "./elements.js";
 import { filled } from "./forms.js";
 import { t } from "./language.js";
 
-/** In letters; the grid counts bytes, and says so where they are too many. */
+/** In characters. The server's limits are in bytes, and it rejects values that exceed them. */
 const LENGTHS_MAX = { name: 300, address: 500, taxId: 40 };
 
 /** @param {string} text @param {HTMLElement} field */
@@ -32,7 +32,7 @@ export class BillingFields {
     this.taxId.value = party?.tax_id ?? "";
   }
 
-  /** Throws a `Mistake` where something is missing. @returns {Party} */
+  /** Throws a `Mistake` if the name or address is empty. @returns {Party} */
   read() {
     const name = filled(this.name, t("Please enter the name for the invoice."));
     const address = filled(this.address, t("Please enter the billing address."));

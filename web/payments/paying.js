@@ -1,4 +1,4 @@
-/** What pages that sell and show tickets and money have in common: seats' names, codes, one's number, the way to a payment page and back, and how money that goes back stands. */
+/** Helpers for the ticket and wallet pages: seat names, QR codes, user IDs, payment page redirects and refund status texts. */
 /** @import { Money, Order, Refund, RefundDetail, RefundStage, RowKind } from "./calls.js" */
 import { t } from "./language.js";
 import { digitsOf, minorOf, show as moneyText, sum } from "./money.js";
@@ -6,7 +6,7 @@ import { announce, at, grid, make } from "./page.js";
 
 const LAYOUT_DEADLINE_MS = 3_000;
 
-/** Codes by ticket, each asked for once: they never change. @type {Map<string, HTMLImageElement>} */
+/** QR code images by ticket ID. They never change, so each is fetched once. @type {Map<string, HTMLImageElement>} */
 const pictures = new Map();
 
 /** The standing areas and tables of events, by event and then by `section-row`. @type {Map<string, Map<string, RowKind>>} */
@@ -34,10 +34,10 @@ async function readRows(eventId) {
   layout ? rowKinds.set(eventId, kinds) : readings.delete(eventId);
 }
 
-/** A seat's name, as far as `learnRows` has found its kind. @param {string} eventId @param {string} label */
+/** A seat's display name. Standing areas and tables are recognised only after `learnRows`. @param {string} eventId @param {string} label */
 export const eventSeatName = (eventId, label) => seatName(label, rowKinds.get(eventId)?.get(label.slice(0, label.lastIndexOf("-"))));
 
-/** "Block 1, row 2, seat 3" of "Block 1-2-3": only the section's name may have a dash. @param {string} label @param {RowKind} [kind] */
+/** Turns "Block 1-2-3" into "Block 1, row 2, seat 3". Only the section's name may contain a hyphen. @param {string} label @param {RowKind} [kind] */
 export function seatName(label, kind = "seats") {
   const parts = label.split("-");
   const seat = parts.pop() ?? "";
@@ -56,7 +56,7 @@ export function seatName(label, kind = "seats") {
 /** The start of an order's ID, which emails show and the staff can search for. @param {Pick<Order, "order_id">} order */
 export const orderNumber = (order) => order.order_id.slice(0, 8);
 
-/** What is scanned at the door. Without it the code's text is still there. @param {string} ticketId @param {string} seat as people say it @param {number} size */
+/** A ticket's QR code image. If it fails to load, the code is still shown as text. @param {string} ticketId @param {string} seat the display name @param {number} size */
 export function codePicture(ticketId, seat, size) {
   const known = pictures.get(ticketId);
   if (known) {
@@ -74,7 +74,7 @@ export function codePicture(ticketId, seat, size) {
   return image;
 }
 
-/** The payment page, which leads back. @param {string} url @param {string} back an address of this site */
+/** The payment page's URL, with a return URL added. @param {string} url @param {string} back the URL on this site to return to */
 export function payAt(url, back) {
   const page = new URL(url);
   if (!/^https?:$/.test(page.protocol)) {
@@ -84,10 +84,10 @@ export function payAt(url, back) {
   return page.href;
 }
 
-/** Whether it is a person's number, by which others send them money and tickets. @param {string} text */
+/** Whether a text is a user ID (a UUID), to which money and tickets can be transferred. @param {string} text */
 export const isNumber = (text) => /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/i.test(text);
 
-/** Has the button beside one's own number copy it. */
+/** Sets up the button that copies the visitor's user ID. */
 export function offerNumber() {
   at("copy").addEventListener("click", async () => {
     await navigator.clipboard.writeText(at("number").textContent ?? "");
@@ -96,7 +96,7 @@ export function offerNumber() {
   });
 }
 
-/** Whether an order's money went back without its tickets: part of it, or all, and then no door takes them. @param {Order} order @returns {"" | "part" | "all"} */
+/** Whether an order was partly or fully refunded without its tickets being returned. After a full refund, they are rejected at check-in. @param {Order} order @returns {"" | "part" | "all"} */
 export function shortOf({ total, tickets = [], refunds = [] }) {
   const minor = (/** @type {Money[]} */ all) => minorOf(sum(all)?.amount ?? "0", digitsOf(total.amount));
   const own = refunds.filter((refund) => !refund.payment_reference);
@@ -108,13 +108,13 @@ export function shortOf({ total, tickets = [], refunds = [] }) {
 }
 
 /**
- * What is said of a refund by its stage, and where more is known by stage and detail.
+ * Refund texts by stage, with optional more specific ones by stage and detail.
  * @template [Words=string]
  * @typedef {Record<RefundStage, Words> & Partial<Record<`${RefundStage} ${RefundDetail}`, Words>>} RefundWords
  */
 
 /**
- * How a refund stands.
+ * Picks the most specific text for a refund's status.
  * @template Words
  * @param {RefundWords<Words>} words
  * @param {Pick<Refund, "stage" | "detail">} refund
@@ -140,5 +140,5 @@ const REFUNDS = {
   "failed came_back": (money) => t("Refund of {money} rejected by the buyer's bank", { money }),
 };
 
-/** A sum that goes back and how it stands, for people of the house. @param {Pick<Refund, "money" | "stage" | "detail">} refund */
+/** A refund's amount and status, worded for staff. @param {Pick<Refund, "money" | "stage" | "detail">} refund */
 export const refundText = (refund) => wordsFor(REFUNDS, refund)(moneyText(refund.money));

@@ -1,4 +1,4 @@
-/** A person's wallets: what is there, what moved, and paying in, transferring, exchanging and paying out. */
+/** The wallet page: balances, transactions, top-ups, transfers, currency exchange and withdrawals. */
 /** @import { Entry, Movement, Payment, PaymentChanged, Posted, Quoted, Rates, Wallets } from "./calls.js" */
 /** @import { Login, Money, Spacegrid } from "./spacegrid.js" */
 import { at, announce, answerOf, failureText, grid, make, say, sayForNow, show, startPage, watchOwn } from "./page.js";
@@ -16,9 +16,9 @@ import { earlierNumbers } from "./numbers.js";
 import { offersOf, showOffers } from "./offers.js";
 import { transfer } from "./transfer.js";
 
-/** Where the house says no rates yet. */
+/** The currencies offered until the operator has set exchange rates. */
 const CURRENCIES = ["EUR", "USD", "GBP", "JPY"];
-/** Movements that are shown. */
+/** The most transactions shown. */
 const SHOWN_MAX = 20;
 
 /** @typedef {"top_up" | "send" | "exchange" | "withdraw"} Deed */
@@ -58,7 +58,7 @@ const REASONS = {
   seller_paid: t("Paid out"),
   debt_set_off: t("Set off against your debt"),
 };
-/** Movements at whose other end is a sale, not a person, and where more is told of them. @type {Partial<Record<Movement, (saleId: string) => string>>} */
+/** Transaction kinds whose counterparty is a sale rather than a user, each with the page that has the details. @type {Partial<Record<Movement, (saleId: string) => string>>} */
 const SALE_PAGES = {
   deposit_held: catalogueAddress,
   deposit_released: catalogueAddress,
@@ -71,7 +71,7 @@ const SALE_PAGES = {
   sale_earned: sellingAddress,
   debt_set_off: sellingAddress,
 };
-/** What the house may not offer, and where it stands. @type {[NonNullable<Login["not_offered"]>[number], HTMLElement[]][]} */
+/** Features that the operator can turn off, each with its elements. @type {[NonNullable<Login["not_offered"]>[number], HTMLElement[]][]} */
 const PARTS = [
   ["transfers", [at("do-send"), at("number-part")]],
   ["exchange", [at("do-exchange")]],
@@ -82,10 +82,10 @@ const PARTS = [
 let deed = "top_up";
 /** @type {Wallets | null} */
 let mine = null;
-/** The payment that this page has begun, and goes to. */
+/** The ID of the payment that this page started. The browser is redirected when its payment page is ready. */
 let begun = "";
 
-/** How many digits a currency has, as the wallet shows or else as the browser knows. @param {string} currency */
+/** A currency's number of decimal places, from the wallet's balance or else from the browser's locale data. @param {string} currency */
 function digits(currency) {
   const known = mine?.wallets.find(({ balance }) => balance.available.currency === currency);
   return known ? digitsOf(known.balance.available.amount) : usualDigits(currency);
@@ -98,7 +98,7 @@ function offer(select, currencies) {
   select.value = currencies.includes(chosen) ? chosen : (currencies[0] ?? "");
 }
 
-/** Offers the own wallets' currencies and these. @param {string[]} known */
+/** Fills the currency selects with the wallets' currencies plus `known`. @param {string[]} known */
 function offerAll(known) {
   const own = mine?.wallets.map(({ balance }) => balance.available.currency) ?? [];
   const all = [...new Set([...own, ...known])];
@@ -110,7 +110,7 @@ function offerAll(known) {
   at("go").disabled = false;
 }
 
-/** Offers some currencies at once, and soon those that the house has rates for. */
+/** Offers the default currencies immediately, then the ones that have exchange rates. */
 async function offerCurrencies() {
   offerAll(CURRENCIES);
   try {
@@ -118,14 +118,14 @@ async function offerCurrencies() {
     const rates = await grid.get("/v1/rates");
     offerAll([rates.base, ...Object.keys(rates.rates)]);
   } catch {
-    // There are none yet.
+    // No rates are set yet, so keep the defaults.
   }
 }
 
-/** A movement of a payment has its number. @param {string} id */
+/** A link to the support form. A payment's transaction has the same ID as the payment. @param {string} id */
 const askAbout = (id) => make("a", { class: "ask", href: askAddress({ kind: "payment", id }) }, t("Get help"));
 
-/** The way to the sale that a movement is of, if it is of one. @param {Entry} entry */
+/** A link to the transaction's sale or invoice; null if it has none. @param {Entry} entry */
 function saleLink({ movement, with: saleId, note = "" }) {
   const page = SALE_PAGES[movement];
   if (!page || !saleId) {
@@ -154,7 +154,7 @@ function row(entry) {
   );
 }
 
-/** Whether nobody waits for a payment any more, unless money comes all the same. @param {Payment | undefined} payment */
+/** Whether a payment was cancelled or abandoned. Its money may still arrive. @param {Payment | undefined} payment */
 const isGivenUp = (payment) => payment?.detail === "ended" || payment?.detail === "left";
 
 /** @param {Payment} payment */
@@ -281,13 +281,13 @@ function sum() {
   return amount === null ? null : { amount, currency };
 }
 
-/** Asks before money is exchanged: the quote is what counts. @param {Quoted} quote */
+/** Asks the user to confirm the quoted amounts, which are the ones that the exchange uses. @param {Quoted} quote */
 async function confirmed(quote) {
   at("quote-text").textContent = t("Exchange {sold} for {bought}?", { sold: money(quote.sell), bought: money(quote.buy) });
   return (await answerOf(at("quote-dialog"))) === "yes";
 }
 
-/** Whether somebody without an account can be led back to their money; asks for their mail address if not. */
+/** Whether the user can regain access to their wallet later. A guest without an email address cannot, and is asked to add one. */
 async function canComeBack() {
   if (!isPassing() || (await readPerson()).mail) {
     return true;
@@ -299,7 +299,7 @@ async function canComeBack() {
 }
 
 async function readOffers() {
-  // The wallet is shown without them.
+  // If the transfers fail to load, the wallet is still shown.
   const offers = await offersOf(grid).catch(() => null);
   offers && showOffers(offers.filter(({ gift }) => gift.money), readOffers);
 }
@@ -329,7 +329,7 @@ function earlierRow(client, sum, to) {
   return make("li", { class: "card" }, make("strong", {}, money(sum)), make("span", { class: "hint note" }, t("From before you registered")), button);
 }
 
-/** Shows what lies under numbers that have moved into the account. @param {string} user the account's own */
+/** Shows the balances of guest user IDs that were merged into the account. @param {string} user the account's user ID */
 async function showEarlierMoney(user) {
   const found = (await earlierNumbers()).map(async (client) => {
     /** @type {Wallets} */
@@ -351,7 +351,7 @@ async function carryOut(wanted) {
     const payment = await grid.call("top_up", { money: wanted });
     begun = payment.payment_id;
     say(at("said"), "info", t("Taking you to the payment page…"));
-    // It may be ready before the answer is read.
+    // A change event with the payment page's URL may have arrived before this response.
     const known = mine?.payments.find(({ payment_id }) => payment_id === begun);
     follow(known ?? payment);
     return;
@@ -390,7 +390,7 @@ async function order() {
   }
 }
 
-/** Hides what the house does not offer. */
+/** Hides the features that the operator has turned off. */
 async function hideParts() {
   const { not_offered: lacking = [] } = await description();
   PARTS.filter(([part]) => lacking.includes(part)).forEach(([, elements]) => elements.forEach((element) => show(element, false)));
@@ -414,7 +414,7 @@ async function start() {
     return;
   }
   if (isByLink()) {
-    // A mail may be read by others.
+    // An email link is not enough to see the wallet, because other people may read the email.
     at("unlock").addEventListener("click", () => location.reload());
     show(at("locked-part"), true);
     show(at("deeds"), false);

@@ -15,7 +15,7 @@ import { writeAmount } from "./ringboard.js";
 
 /** After its amount has changed, the button ignores presses for this long: they were meant for the old amount. */
 const GUARD_MS = 700;
-/** The client resends a bid after a reconnection. A later one would surprise its bidder. */
+/** The client resends a bid after a reconnection, but only for this long: a later bid would surprise the bidder. */
 const DEADLINE_MS = 5_000;
 
 /** @type {Record<LiveBidOutcome, string>} */
@@ -40,12 +40,12 @@ export class BidButton {
     this.offer = null;
     this.guardTimer = 0;
     this.isSending = false;
-    /** Whether the guard was up at any time since the finger came down. */
+    /** Whether presses were being ignored at any time since this press began. */
     this.isPressSpoilt = false;
     /** The lot that the message is about. */
     this.saidLot = 0;
     this.cost = { of: "", text: "" };
-    // The bid does not depend on it, and the fallback text says that charges are added.
+    // Errors are ignored: bidding works without the cost, and the fallback text says that charges are added.
     this.readCost = rereading(() => this.readCostNow(), () => {});
     const button = at("room-bid");
     const press = () => (this.isPressSpoilt = this.guardTimer !== 0);

@@ -61,7 +61,7 @@ export class Player {
     this.control.abort();
     Object.assign(this, { source, control: new AbortController(), failures: 0 });
     this.showNothing();
-    // It ends only by being aborted.
+    // `run` ends only when it is aborted, so its rejection is ignored.
     source === "none" || this.run(source, this.control.signal).catch(() => {});
   }
 

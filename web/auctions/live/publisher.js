@@ -73,7 +73,7 @@ export class Publisher {
     this.failures = 0;
     show(at("publish-stop"), true);
     say(at("publish-state"), "info", t("Connecting…"));
-    // It ends only by being stopped.
+    // `run` ends only when it is stopped, so its rejection is ignored.
     this.run(kind, this.control.signal).catch(() => {});
   }
 

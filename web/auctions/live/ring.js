@@ -191,7 +191,7 @@ export class Ring {
     if (!this.sale.head) {
       say(at("problem"), "error", ["not_found", "bad_request"].includes(codeOf(error)) ? t("This auction was not found.") : failureText(error));
     } else if (grid.isLive) {
-      // Otherwise the banner about the connection says it.
+      // A lost connection is reported by the connection banner instead.
       sayForNow(at("problem"), "error", failureText(error));
     }
   }

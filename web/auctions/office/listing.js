@@ -39,7 +39,7 @@ export class Listing {
    * @param {() => Column<Row>[]} kind.columns the first one names the row
    * @param {(row: Row) => number} kind.keyOf
    * @param {(row: Row) => string} kind.nameOf
-   * @param {(row: Row) => unknown[]} kind.wordsOf what the search looks at
+   * @param {(row: Row) => unknown[]} kind.wordsOf a row's searchable text
    * @param {(row: Row) => Action[]} [kind.actionsOf]
    * @param {[text: string, matches: (row: Row) => boolean, order?: (one: Row, other: Row) => number][]} [kind.filters]
    * @param {HTMLElement[]} [kind.tools] shown above the table

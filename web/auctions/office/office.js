@@ -3,7 +3,7 @@
  * @import { ConsignorLine, Correction, InvoicePage, LotNow, Money, PaddleLine, SaleAccount, SaleHead, SoldLot } from "./calls.js"
  * @import { Unit } from "./fields.js"
  * @import { SaleEvents, Subscription } from "./spacegrid.js"
- * @typedef {object} Office what the lists and forms need of the page
+ * @typedef {object} Office the page's interface for its lists and forms
  * @property {string} saleId
  * @property {() => SaleHead} sale
  * @property {() => Unit} unit

@@ -80,7 +80,7 @@ function askStatements({ saleId }, lines, onIssued) {
 
 /** @param {Office} office @param {ConsignorLine[]} lines */
 function askPayouts(office, lines) {
-  // A seller without a bank account was hardly part of a payment run.
+  // A seller without a bank account is unlikely to have been in a payment run, so starts unticked.
   const boxes = lines.map((line) => tick([sellerName(line), money(line.due), !line.details.bank && t("No bank account")].filter(Boolean).join(" · "), lines.length === 1 || Boolean(line.details.bank)));
   const amount = lines.length === 1 ? moneyField("amount", t("Amount in {currency}", { currency: lines[0].due.currency }), lines[0].due, office.unit) : null;
   const method = choiceField("method", t("Payment method"), "bank_transfer", PAYMENT_METHODS);
