@@ -1,11 +1,11 @@
-/** What of an event needs somebody, and who did what to it. */
+/** The activity tab: an event's orders that need attention, and its activity log. */
 /** @import { BuyerName, DeedKind, EventDeed, EventOrders, FoundOrders, Order } from "./calls.js" */
 import { showOrders } from "./boxorder.js";
 import { ask, may, number, redraw, shortTime, stand } from "./boxstand.js";
 import { t } from "./language.js";
 import { at, make, show } from "./page.js";
 
-/** Of further orders that need somebody, the buyer's number is shown. */
+/** Buyer names are looked up for at most this many orders that need attention. The rest are shown without a name. */
 const NAMED_MAX = 20;
 /** @type {Record<DeedKind, string>} */
 const DEEDS = {
@@ -32,7 +32,7 @@ const DEEDS = {
   unpublished: t("Event reverted to draft"),
 };
 
-/** A user's name, or else their part in the event. @param {string} user */
+/** A user's name or, failing that, their role in the event. @param {string} user */
 function actorName(user) {
   const { people, host, terms } = stand.office;
   const role = user === host ? t("Organiser") : terms?.staff?.some((member) => member.user === user) ? t("Team member") : t("Manager or former team member");
@@ -50,7 +50,7 @@ function deedLine({ at: time, by, kind, seats, note }) {
   );
 }
 
-/** Who has those orders, by order; each takes a search. @type {Map<string, BuyerName[]>} */
+/** Cached names by order ID, because each lookup costs a search request. @type {Map<string, BuyerName[]>} */
 let names = new Map();
 
 /** @param {Order[]} orders */
@@ -61,7 +61,7 @@ async function peopleOf(orders) {
   return [...names.values()].flat();
 }
 
-/** Whatever tab is open: its link says how many orders need somebody. */
+/** Refreshes the orders that need attention. Runs on every tab, because the activity tab's link shows their count. */
 export async function countNeeding() {
   const sees = may("orders", "refunds");
   /** @type {Partial<EventOrders>} */

@@ -1,8 +1,8 @@
 /**
- * The counter: what is wished is priced by a dry run, and sold for the sum that was shown.
+ * The box office counter: a dry run prices the seat request, and the sale is made only at the total that was shown.
  *
  *     empty ──► asking ──► ready ──► selling ──► empty
- *                  └─► refused          └─► doubt: no answer came. Only the same sale, under the same key, can be sent then.
+ *                  └─► refused          └─► doubt: no response. Only the same sale can be resent, with the same idempotency key.
  */
 /**
  * @import { CounterSale, FoundOrders, Money, Order } from "./calls.js"
@@ -22,11 +22,11 @@ import { newKey } from "./spacegrid.js";
 import { device, store, stored, tab } from "./storage.js";
 
 const PATH = "/v1/shows/counter";
-/** So that not every key is a dry run. */
+/** Debounce delay, so that not every keystroke triggers a dry run. */
 const TYPING_MS = 150;
-/** After a refusal: the second half of a double click must not sell for a sum that nobody has read. */
+/** Delay after a rejection, so that the second click of a double click cannot sell at a total the seller has not read. */
 const READING_MS = 800;
-/** Half of the time for which the grid remembers a key. */
+/** Half the time for which the server remembers an idempotency key. */
 const RETRY_MS_MAX = 300_000;
 const SALES_SHOWN_MAX = 10;
 const SENDING_AS = `spacegrid.counter.${eventId}`;
@@ -34,15 +34,15 @@ const PRINTS_AS = "spacegrid.counter.prints";
 
 /** @type {State} */
 let state = "empty";
-/** What the last dry run has said. @type {CounterSale | null} */
+/** The result of the last dry run. @type {CounterSale | null} */
 let offer = null;
-/** Counts the wishes: the price of an earlier one is not shown. */
+/** Sequence number of the seat request, so that the price of an outdated request is ignored. */
 let wishes = 0;
-/** It outlasts a reload of the page. @type {Sending | null} */
+/** The sale in flight. It survives a page reload. @type {Sending | null} */
 let sending = stored(tab, SENDING_AS);
-/** The newest first. Sales online would push them out of what the grid tells, so they are kept. @type {Order[]} */
+/** Recent counter sales, newest first. Kept here because online sales would push them out of the server's list. @type {Order[]} */
 let sales = [];
-/** The one of them whose button was pressed last: it is looked up by itself. */
+/** The ID of the recent sale that was clicked last. It is refreshed with a request of its own. */
 let touched = "";
 
 /** @param {State} next @param {CounterSale | null} priced */
@@ -60,7 +60,7 @@ function become(next, priced = offer) {
   showChange();
 }
 
-/** What the buyer gets back; null where nothing is typed. Throws a `Mistake` where it is too little. @param {Money} total */
+/** The change due, or null if no cash amount is entered. Throws a `Mistake` if the amount is invalid or too low. @param {Money} total */
 function change(total) {
   const field = at("counter-given");
   if (!at("counter-cash").checked || field.value.trim() === "") {
@@ -83,7 +83,7 @@ function showChange() {
     const back = offer && change(offer.total);
     at("counter-change").textContent = back ? money(back) : "–";
   } catch {
-    // It is being typed; selling says what is wrong with it.
+    // The amount may be half typed. The error is shown on submit.
     at("counter-change").textContent = "–";
   }
 }
@@ -109,7 +109,7 @@ function refusalText(error) {
   return own[codeOf(error)] ?? failureText(error);
 }
 
-/** Asks what the wish costs. @param {string} why it is asked again, for the seller */
+/** Prices the seat request with a dry run. @param {string} why the reason for repricing, shown to the seller */
 async function price(why = "") {
   const own = (wishes += 1);
   say(at("counter-message"), "error", why);
@@ -138,7 +138,7 @@ function remember(next) {
   store(tab, SENDING_AS, next);
 }
 
-/** Nothing is wished then, so a second click sells nothing. */
+/** Clears the seat request, so that a second click sells nothing. */
 function startOver() {
   wishes += 1;
   remember(null);
@@ -204,7 +204,7 @@ async function sell() {
   }
 }
 
-/** @param {Order[]} orders as they stand now */
+/** @param {Order[]} orders in their current state */
 function keep(orders) {
   const all = new Map([...sales, ...orders].map((order) => [order.order_id, order]));
   const todays = [...all.values()].filter((order) => order.counter && isToday(order.ordered_at));

@@ -1,4 +1,4 @@
-/** What staff do to an order. Whatever mails somebody or moves money asks first. */
+/** Staff actions on an order. Any action that sends an email or moves money asks for confirmation first. */
 /** @import { EventOrders, GivenBack, Order, OrderTicket, Refund } from "./calls.js" */
 /** @import { HallPicker } from "./hallpicker.js" */
 import { followHall, isToBeHad, newHall, placeName, typedLabel } from "./boxhall.js";
@@ -11,13 +11,13 @@ import { grid, make, Said } from "./page.js";
 import { orderNumber, shortOf } from "./paying.js";
 import { askFirst } from "./question.js";
 
-/** Those that its buyer has not passed on. @param {Order} order */
+/** The tickets that the buyer has not transferred. @param {Order} order */
 export const ownTickets = ({ tickets = [], buyer }) => tickets.filter(({ passed_to: to }) => !to || to.user === buyer);
 
 /** @param {Pick<OrderTicket, "seat" | "group">} ticket */
 export const ticketName = ({ seat, group }) => [placeName(seat), group].filter(Boolean).join(" · ");
 
-/** Whether somebody at the counter still has to pay it out. @param {Refund} refund */
+/** Whether the refund still has to be paid out at the box office. @param {Refund} refund */
 export const isOwedAtCounter = ({ stage, detail }) => stage === "failed" && detail === "at_counter";
 
 /** @param {string} orderId @returns {Promise<Order | undefined>} */
@@ -33,7 +33,7 @@ function tick(text, checked) {
   return { input, element: make("label", { class: "choice" }, input, text) };
 }
 
-/** A tick for each of some tickets. @param {OrderTicket[]} tickets */
+/** A checkbox for each ticket. @param {OrderTicket[]} tickets */
 function ticketChoice(tickets) {
   const ticks = tickets.map((ticket) => tick(`${ticketName(ticket)} · ${money(ticket.price)}`, true));
   const chosen = () => tickets.filter((_, place) => ticks[place].input.checked);
@@ -46,7 +46,7 @@ function ticketChoice(tickets) {
   return { chosen, needed, element: make("fieldset", {}, make("legend", { class: "unseen" }, t("Tickets")), ...ticks.map(({ element }) => element)) };
 }
 
-/** Notes that the counter has paid out what it owes for some seats. @param {string} orderId @param {string[]} seats */
+/** Records that the box office has paid out the refunds it owed for these seats. @param {string} orderId @param {string[]} seats */
 async function notePaidOut(orderId, seats) {
   const { refunds = [] } = (await freshOrder(orderId)) ?? {};
   for (const { refund_id } of refunds.filter((one) => isOwedAtCounter(one) && one.seats?.some((seat) => seats.includes(seat)))) {
@@ -108,14 +108,14 @@ export function refund(order) {
       if (!atOnce) {
         return done(t("Refund of {money} in progress", back));
       }
-      // The tickets have ended whatever comes of this; money that is not noted stays among the errors.
+      // The tickets are cancelled even if this fails. A refund that is not recorded as paid out stays listed as an error.
       const isNoted = atOnce.input.checked && (await notePaidOut(order_id, given.seats).then(() => true, () => false));
       return done(isNoted ? t("Tickets cancelled. Pay out {money}.", back) : t("{money} is still to be refunded at the box office.", back));
     },
   });
 }
 
-/** One drawing serves all moves. @type {{element: HTMLElement, picker: HallPicker, onChoice: (label: string) => void} | null} */
+/** One seating plan is reused for all seat changes. @type {{element: HTMLElement, picker: HallPicker, onChoice: (label: string) => void} | null} */
 let drawing = null;
 
 function hallForMoves() {
@@ -168,7 +168,7 @@ export async function printTickets(order, ticketId) {
   save(file, `${stand.event.name} ${orderNumber(order)}.pdf`);
 }
 
-/** Asks which, where there are several. @param {Order} order */
+/** Prints tickets. If the order has several, asks which to print. @param {Order} order */
 export async function printSome(order) {
   const tickets = ownTickets(order);
   if (tickets.length === 1) {
@@ -179,7 +179,7 @@ export async function printSome(order) {
   await askFirst({ title: t("Print tickets"), parts: [which.element], yes: t("Print"), deed: () => printTickets(order, which.read()) });
 }
 
-/** @param {Order} order @param {Refund[]} refunds those that could not be sent */
+/** @param {Order} order @param {Refund[]} refunds the failed refunds */
 export function sendMoneyAgain({ order_id, total }, refunds) {
   return askFirst({
     title: t("Retry the refund?"),
@@ -192,7 +192,7 @@ export function sendMoneyAgain({ order_id, total }, refunds) {
   });
 }
 
-/** Has money that was given by other means no longer sent. @param {Order} order @param {Refund} refund */
+/** Marks a refund as paid by other means, which stops the automatic refund. @param {Order} order @param {Refund} refund */
 export function settle({ order_id }, { refund_id, money: owed }) {
   return askFirst({
     title: t("Mark as refunded?"),

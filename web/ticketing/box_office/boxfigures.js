@@ -1,4 +1,4 @@
-/** The overview of a sale: money, sales and doors, with charts. */
+/** The dashboard's overview tab: revenue, ticket sales and check-ins, with charts. */
 /** @import { EventFigures, FiguresOverTime, Money, PaidBy } from "./calls.js" */
 import { ask, dayAndTime, figure, number, redraw, stand } from "./boxstand.js";
 import { barChart, spanChart } from "./chart.js";
@@ -7,9 +7,9 @@ import { less, show as money } from "./money.js";
 import { at } from "./page.js";
 import { exactly } from "./times.js";
 
-/** With fewer, one sale would be a wall. */
+/** With fewer columns, a single sale would fill the chart. */
 const COLUMNS_MIN = 12;
-/** Earlier spans are left out; only a sale of years has them. */
+/** Older intervals are dropped. Only an on-sale that lasts for years has that many. */
 const COLUMNS_MAX = 120;
 
 /** @type {Record<PaidBy, string>} */
@@ -30,7 +30,7 @@ function withoutGaps({ span_seconds: seconds, spans }) {
   });
 }
 
-/** Each sum as a share of the largest; good enough for drawing. @param {Money[]} sums */
+/** Each amount as a fraction of the largest. Floating point is precise enough for a chart. @param {Money[]} sums */
 function shares(sums) {
   const largest = Math.max(...sums.map(({ amount }) => Number(amount)));
   return sums.map(({ amount }) => [Number(amount) / largest]);

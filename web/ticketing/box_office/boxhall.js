@@ -1,4 +1,4 @@
-/** The event's hall for its staff: what its seats are called, and drawings to choose them on, kept as hall and seats stand. */
+/** The event's hall for staff: seat names and seat pickers, kept in sync with the layout and the seat states. */
 /** @import { EventEvents, Subscription } from "./spacegrid.js" */
 /** @import { Hall, Seat } from "./venue.js" */
 import { eventId, stand } from "./boxstand.js";
@@ -8,17 +8,17 @@ import { seatName } from "./paying.js";
 import { seatsWords, seatWords } from "./seatwords.js";
 import { Venue } from "./venue.js";
 
-/** The counter's, and the one for moving tickets. @type {HallPicker[]} */
+/** The counter's picker and the picker for seat changes. @type {HallPicker[]} */
 const pickers = [];
-/** Without the states of its seats. */
+/** The layout only, without seat states. */
 let venue = new Venue({ sections: [], currency: "" });
 /** @type {Subscription | null} */
 let watching = null;
-/** What is loaded, or about to be. */
+/** Identifies the layout that is loaded or being loaded. */
 let shown = "";
 let showing = Promise.resolve();
 
-/** Whether the house can give it to somebody. @param {Seat} seat of a drawing */
+/** Whether staff can assign the seat: it is available or held back. @param {Seat} seat from a picker */
 export const isToBeHad = ({ state, use }) => state === "available" || (state === "kept" && use === "held_back");
 
 async function load() {
@@ -31,7 +31,7 @@ async function load() {
     return;
   }
   pickers.forEach((picker) => picker.show(hall));
-  // A drawing that is new needs a snapshot.
+  // Resubscribe, because a newly drawn plan needs a snapshot of the seat states.
   watching?.close();
   watching = grid.watchEvent(eventId, {
     onSnapshot: (data) => pickers.forEach((picker) => picker.setStates(data.sections)),
@@ -44,7 +44,7 @@ async function load() {
   });
 }
 
-/** Resolves when names and drawings are those of the hall as it is now. */
+/** Resolves once seat names and pickers match the current layout. */
 export function followHall() {
   const { hall_version: version, about } = stand.office.show;
   const wanted = JSON.stringify([pickers.length, version, about.landmarks]);
@@ -58,20 +58,20 @@ export function followHall() {
   return showing;
 }
 
-/** It is empty until `followHall`. @param {HTMLElement} element @param {{most: number, wholeTables?: boolean, onChange: (labels: string[]) => void}} options */
+/** Creates a picker, which is empty until `followHall` runs. @param {HTMLElement} element @param {{most: number, wholeTables?: boolean, onChange: (labels: string[]) => void}} options */
 export function newHall(element, options) {
   const picker = new HallPicker(element, { canSelect: isToBeHad, seatsOnly: true, ...options });
   pickers.push(picker);
   return picker;
 }
 
-/** A seat, a place at a table or a standing place, as people say it. @param {string} label */
+/** The display name of a seat, a table seat or a standing place. @param {string} label */
 export function placeName(label) {
   const seat = venue.seat(label);
   return seat ? seatWords(seat) : seatName(label);
 }
 
-/** Several in few words. @param {string[]} labels */
+/** A compact description of several seats. @param {string[]} labels */
 export function placesName(labels) {
   const seats = labels.flatMap((label) => venue.seat(label) ?? []);
   return seats.length === labels.length ? seatsWords(seats) : labels.map(placeName).join("; ");
@@ -80,7 +80,7 @@ export function placesName(labels) {
 /** @param {string} text */
 const loosely = (text) => text.toLowerCase().split(/[\s,/\u2010-]+/).filter(Boolean).join(" ");
 
-/** The label of a seat that somebody has typed, in any case and with any of the usual marks between its parts. @param {string} text */
+/** Resolves typed text to a seat label, ignoring case and accepting spaces, commas, slashes or hyphens as separators. @param {string} text */
 export function typedLabel(text) {
   const wanted = loosely(text);
   const sections = venue.sections.filter(({ name }) => wanted.startsWith(loosely(name)));

@@ -1,4 +1,4 @@
-/** An order as staff see it: who, which seats, what is wrong with its money, and what they may do about it. */
+/** The staff view of an order: buyer, seats, payment problems and the permitted actions. */
 /**
  * @import { BuyerName, DisputeState, Order, OrderTicket, Stage } from "./calls.js"
  * @import { RefundWords } from "./paying.js"
@@ -23,7 +23,7 @@ const STAGES = {
   lapsed: t("not paid"),
   too_late: t("paid too late"),
 };
-/** What somebody can do about it. @type {RefundWords} */
+/** Advice for staff, by refund status. @type {RefundWords} */
 const REMEDIES = {
   under_way: t("This is taking longer than usual. Check the status in the payment provider's dashboard."),
   "under_way with_bank": t("Banks can take several days. No action is needed."),
@@ -33,14 +33,14 @@ const REMEDIES = {
   failed: t("The payment provider rejected it: see their dashboard for the reason. Retry it, or refund the buyer manually."),
   "failed came_back": t("The buyer's card or account may be closed. Ask for their bank details and refund them manually."),
 };
-/** What becomes of a payment that the buyer's bank was asked to take back. @type {Record<DisputeState, (money: string) => string>} */
+/** Status texts for a disputed payment (chargeback). @type {Record<DisputeState, (money: string) => string>} */
 const DISPUTES = {
   open: (money) => t("{money} disputed, awaiting the bank's decision", { money }),
   won: (money) => t("Dispute over {money} won", { money }),
   lost: (money) => t("Dispute over {money} lost and charged back", { money }),
 };
 const DISPUTE_REMEDY = t("Respond in the payment provider's dashboard before the deadline. These tickets are blocked until the bank has decided.");
-/** Money that is on its way for longer is worth a word, as the grid has it. */
+/** A refund that is pending for longer than this is flagged. The server uses the same threshold. */
 const LATE_MS = 600_000;
 
 /** @param {string} user @param {BuyerName[]} people */
@@ -49,7 +49,7 @@ function nameOf(user, people) {
   return name ?? mail ?? t("Unnamed customer");
 }
 
-/** What is over, or going well; and what needs somebody. @param {Order} order */
+/** Payment notes: `well` lists those that are finished or on track, `wrong` those that need attention. @param {Order} order */
 function moneyNotes(order) {
   const { refunds = [], disputes = [], from_wallet: wallet } = order;
   const isWell = (/** @type {(typeof refunds)[number]} */ one) => one.stage === "sent" || (one.stage === "under_way" && grid.serverNow() - Date.parse(one.since) < LATE_MS);
@@ -77,7 +77,7 @@ function buttons(order, people) {
   const button = (/** @type {string} */ name, /** @type {string} */ text, /** @type {() => Promise<unknown>} */ deed) =>
     make("button", { type: "button", class: name === "retry" && "primary", "data-deed": name, "data-key": `${id} ${name}`, click: () => trying(deed) }, text);
   const failed = may("refunds") ? refunds.filter(({ stage }) => stage === "failed") : [];
-  // What was sent at the provider's page is sent again there.
+  // A refund started in the payment provider's dashboard must be retried there.
   const again = failed.filter((one) => !one.provider_reference && !isOwedAtCounter(one));
   const looksAfter = may("orders") || (Boolean(counter) && may("counter"));
   const person = people.find(({ user }) => user === buyer);
@@ -135,7 +135,7 @@ function card(order, people) {
   );
 }
 
-/** @param {Element} list @param {Order[]} orders @param {BuyerName[]} people those whose names are known */
+/** @param {Element} list @param {Order[]} orders @param {BuyerName[]} people the users whose names are known */
 export function showOrders(list, orders, people) {
   const { may: rights, show } = stand.office;
   redraw(list, [orders, people, rights, show.billing], () => orders.map((order) => card(order, people)));

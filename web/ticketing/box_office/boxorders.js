@@ -1,4 +1,4 @@
-/** Finding an event's orders, and the list of all its tickets. */
+/** The orders tab: searching an event's orders, and exporting all its tickets as CSV. */
 /** @import { BuyerName, FoundOrders, Order } from "./calls.js" */
 import { WAYS } from "./boxfigures.js";
 import { showOrders } from "./boxorder.js";
@@ -7,17 +7,17 @@ import { saveTable } from "./download.js";
 import { t } from "./language.js";
 import { at } from "./page.js";
 
-/** As many as the grid tells at most. */
+/** The most orders that the server returns per request. */
 const FOUND_MAX = 50;
-/** A search looks at every buyer's name, so it is repeated seldom. */
+/** A search scans every buyer's name, so it is refreshed rarely. */
 const SEARCH_PERIOD_MS = 30_000;
 
-/** What was searched for; the field may have something else by now. */
+/** The submitted query. The input may have changed since. */
 let query = "";
 let searchedAtMs = 0;
 let isListing = false;
 
-/** @param {boolean} isRoutine whether nothing but time has passed since the last look */
+/** @param {boolean} isRoutine whether this is only a periodic refresh */
 export async function lookAtOrders(isRoutine = false) {
   const asked = query;
   if (isRoutine && asked !== "" && Date.now() - searchedAtMs < SEARCH_PERIOD_MS) {

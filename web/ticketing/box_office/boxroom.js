@@ -1,4 +1,4 @@
-/** An event's waiting room for its host: making it, running it, how it stands, and whether its draw was fair. */
+/** The organiser's waiting room tab: creating the room, controlling it, showing its status and verifying its draw. */
 /** @typedef {import("./spacegrid.js").WaitingRoom & Record<"rate_per_minute" | "passes_open" | "passes_open_max" | "admitted" | "bought" | "expired" | "given_back" | "left", number>} Room */
 import { done, eventId, figure, number, redraw, stand, tell, trying } from "./boxstand.js";
 import { checkDraw, sealOf } from "./draw.js";
@@ -9,7 +9,7 @@ import { askFirst } from "./question.js";
 import { fromField, when } from "./times.js";
 
 const PATH = `/v1/events/${eventId}/waiting-room`;
-/** The grid's limits, and what `grid waitingroom create` takes unless it is told. */
+/** The server's limits, and the defaults of `grid waitingroom create`. */
 const RATE = { most: 240_000, usual: 600 };
 const PASS_SECONDS = { most: 86_400, usual: 600 };
 const PASSES_PERCENT = { least: 100, most: 1_000 };

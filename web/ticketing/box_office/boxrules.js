@@ -1,4 +1,4 @@
-/** What holds for all orders of an event: returns, slow banks, the hall's clocks; moving it, and the end of it all. */
+/** Settings for all orders of an event: return policy, slow bank payments and time zone. Also rescheduling and cancellation. */
 /** @import { EventFigures, ReturnStep } from "./calls.js" */
 import { ask, done, eventId, isNew, may, order, seats, stand, tell, trying } from "./boxstand.js";
 import { textField } from "./fields.js";
@@ -8,7 +8,7 @@ import { at, grid, make, show } from "./page.js";
 import { askFirst } from "./question.js";
 import { forField, fromField, when } from "./times.js";
 
-/** As the grid has it. */
+/** Matches the server's limit. */
 const STEPS_MAX = 10;
 const REASON_CHARS_MAX = 240;
 
@@ -64,13 +64,13 @@ async function saveZone() {
   done(t("Saved. Pages, emails and tickets now use this time zone."));
 }
 
-/** How many tickets there are at this moment. */
+/** A sentence with the current number of sold tickets. */
 async function concerned() {
   stand.event = await grid.get(`/v1/events/${eventId}`);
   return t("This affects {count} tickets.", { count: seats("sold") });
 }
 
-/** Moves the event if something else stands there than is so: everybody who has a ticket is written to. */
+/** Reschedules the event if the form's date or venue differs from the current one. All ticket holders get an email. */
 async function move() {
   const { starts_at: before, venue: place, time_zone: zone } = stand.event;
   const [typed, venue] = [at("new-start").value, at("new-venue").value.trim()];
@@ -120,7 +120,7 @@ async function cancel() {
   });
 }
 
-/** A form is filled when what it is about has changed; else what somebody has typed stays. */
+/** Refills a form only when its saved values have changed, so that unsaved input is otherwise kept. */
 export function lookAtRules() {
   const { event, rules } = stand;
   show(at("cancel-part"), !rules.cancelled && may("own"));

@@ -1,4 +1,4 @@
-/** What is the host's of an event's money, as a sheet to print and as CSV. */
+/** The organiser's settlement for an event, as a printable sheet and as CSV. */
 /** @import { EventFigures, Money } from "./calls.js" */
 import { WAYS } from "./boxfigures.js";
 import { ask, number, redraw, stand, trying } from "./boxstand.js";
@@ -14,7 +14,7 @@ import { when } from "./times.js";
 const now = () => new Date(grid.serverNow()).toISOString();
 const negative = (/** @type {Money} */ sum) => less(less(sum, sum), sum);
 
-/** The last is what the others add up to. @param {EventFigures} figures @returns {[string, Money][]} */
+/** The last line is the sum of the others. @param {EventFigures} figures @returns {[string, Money][]} */
 const sums = ({ settlement: sum }) => [
   [t("Gross sales"), sum.paid],
   [t("Refunds, including pending"), negative(sum.gone_back)],

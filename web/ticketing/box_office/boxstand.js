@@ -1,4 +1,4 @@
-/** What all tabs of an event's sale share: how the event stands, what the visitor may do, and the ways to ask, order and redraw. */
+/** Shared by all dashboard tabs: the event's state, the visitor's permissions, and helpers for queries, commands and redrawing. */
 /**
  * @import { Calls, Right, SaleRules } from "./calls.js"
  * @import { EventDescription } from "./spacegrid.js"
@@ -14,7 +14,7 @@ export const eventId = idInAddress();
 /** Filled before any tab is shown. */
 export const stand = /** @type {Stand} */ ({});
 
-/** Whether the visitor has one of these. @param {Right[]} rights */
+/** Whether the visitor has any of these permissions. @param {Right[]} rights */
 export const may = (...rights) => rights.some((right) => stand.office.may.includes(right));
 
 /** @param {string} path @param {Record<string, string>} more */
@@ -23,13 +23,13 @@ export const ask = (path, more = {}) => grid.get(`${path}?${new URLSearchParams(
 /** @param {"sold" | "held" | "available"} what */
 export const seats = (what) => stand.event.sections.reduce((sum, section) => sum + section[what], 0);
 
-/** Whether what failed may have been done all the same. @param {unknown} error */
+/** Whether the failed request may have taken effect anyway. @param {unknown} error */
 export const isInDoubt = (error) => !(error instanceof SpacegridError) || ["deadline_exceeded", "unavailable", "internal", "aborted"].includes(error.code);
 
-/** The key of the last command, while nobody knows what came of it. */
+/** The last command and its idempotency key, kept while its outcome is unknown. */
 let doubted = { said: "", key: "" };
 
-/** Orders something of the event. Sent again after no answer came, it counts once. @param {string} path @param {object} fields */
+/** Sends a command for the event. A retry after an unknown outcome reuses the idempotency key. @param {string} path @param {object} fields */
 export async function order(path, fields) {
   const body = { event_id: eventId, ...fields };
   const said = path + JSON.stringify(body);
@@ -45,10 +45,10 @@ export async function order(path, fields) {
   }
 }
 
-/** Has the page look at everything anew. */
+/** Makes the page refresh all its data. */
 export const lookAgain = () => at("main").dispatchEvent(new Event("outdated"));
 
-/** Says what came of something; it lies over the page, so it goes by itself. @param {"error" | "good" | "info"} kind @param {string} text */
+/** Shows the outcome of an action. The message covers part of the page, so it disappears by itself. @param {"error" | "good" | "info"} kind @param {string} text */
 export const tell = (kind, text) => sayForNow(at("said"), kind, text);
 
 /** @param {string} text */
@@ -57,13 +57,13 @@ export function done(text) {
   lookAgain();
 }
 
-/** Does something that has no form of its own to say its failure in. @param {() => Promise<unknown>} deed */
+/** Runs an action that has no form to show errors in, and reports a failure as a page message. @param {() => Promise<unknown>} deed */
 export const trying = (deed) => void deed().catch((error) => tell("error", failureText(error)));
 
-/** What elements were made of last. @type {WeakMap<Element, string>} */
+/** The data that each element was last rendered from, as JSON. @type {WeakMap<Element, string>} */
 const drawn = new WeakMap();
 
-/** Whether an element is to show something else than the last time. @param {Element} element @param {unknown} data */
+/** Records an element's data, and returns whether it differs from the last call. @param {Element} element @param {unknown} data */
 export function isNew(element, data) {
   const text = JSON.stringify(data);
   const before = drawn.get(element);
@@ -72,7 +72,7 @@ export function isNew(element, data) {
 }
 
 /**
- * Fills an element anew if its data has changed. Children with a `data-key` keep the focus, and how far they are scrolled.
+ * Rerenders an element if its data has changed. Children with a `data-key` keep their focus and scroll position.
  * @param {Element} element @param {unknown} data @param {() => (Node | null)[]} children
  */
 export function redraw(element, data, children) {
@@ -91,24 +91,24 @@ export function redraw(element, data, children) {
   }
 }
 
-/** Of the hall's time, which is given to them as if it were UTC. */
+/** These formatters receive the venue's local time as if it were UTC. */
 const TIME = new Intl.DateTimeFormat(locale, { hour: "2-digit", minute: "2-digit", timeZone: "UTC" });
 const DAY_AND_TIME = new Intl.DateTimeFormat(locale, { day: "numeric", month: "short", hour: "2-digit", minute: "2-digit", timeZone: "UTC" });
 
 const inHall = (/** @type {string | number} */ time) => forField(new Date(time).toISOString(), stand.event.time_zone);
 
-/** By the hall's clocks, as all that follows. @param {string | number} time */
+/** Uses the venue's time zone, as do the functions below. @param {string | number} time */
 export const isToday = (time) => inHall(time).split("T")[0] === inHall(grid.serverNow()).split("T")[0];
 
 /** @param {string | number} time */
 export const dayAndTime = (time) => DAY_AND_TIME.format(new Date(`${inHall(time)}Z`));
 
-/** Without the day where it is today. @param {string} time */
+/** Omits the date if it is today. @param {string} time */
 export const shortTime = (time) => (isToday(time) ? TIME.format(new Date(`${inHall(time)}Z`)) : dayAndTime(time));
 
 export const number = (/** @type {number} */ count) => count.toLocaleString(locale);
 
-/** One of the figures of a `dl`. @param {string} label @param {string} value @param {string} [note] */
+/** One labelled figure in a `dl`. @param {string} label @param {string} value @param {string} [note] */
 export function figure(label, value, note) {
   return make("div", {}, make("dt", { class: "label" }, label), make("dd", { class: "time" }, value), note ? make("dd", { class: "hint" }, note) : null);
 }

@@ -1,4 +1,4 @@
-/** What somebody at the counter wants: so many of the best seats or these, for whom, and with which code. */
+/** The counter's seat request form: best available or specific seats, concessions and a promo code. */
 /** @import { SeatGroup, Wish } from "./calls.js" */
 /** @import { HallPicker } from "./hallpicker.js" */
 import { followHall, newHall, typedLabel } from "./boxhall.js";
@@ -6,10 +6,10 @@ import { isNew, number, redraw, stand, trying } from "./boxstand.js";
 import { t } from "./language.js";
 import { at, make, Said, show } from "./page.js";
 
-/** Of one sale, as the grid has it. */
+/** The server's limit for one sale. */
 const SEATS_MAX = 100;
 
-/** Drawn when it is first wanted. @type {HallPicker | null} */
+/** Created on first use. @type {HallPicker | null} */
 let hall = null;
 
 const groupFields = () => [...at("counter-groups").querySelectorAll("input")];
@@ -33,7 +33,7 @@ function labelOf(text) {
   return label;
 }
 
-/** Null where nothing is wanted yet. Throws what is wrong with it, for people. @returns {{wish: Wish, groups: SeatGroup[]} | null} */
+/** Returns null if no seats are requested yet. Throws a user-facing error for invalid input. @returns {{wish: Wish, groups: SeatGroup[]} | null} */
 export function readWish() {
   const groups = groupFields().flatMap((field) => Array.from({ length: countIn(field) }, () => ({ group: field.name })));
   const code = at("counter-code").value.trim() || undefined;
@@ -51,7 +51,7 @@ export function readWish() {
   return quantity > 0 ? { wish: { quantity, wheelchairs, section: at("counter-section").value || undefined, apart: at("counter-apart").checked, code }, groups } : null;
 }
 
-/** The section stays: the next in the queue mostly wants the same. */
+/** Keeps the section, because the next customer usually wants the same one. */
 export function clearWish() {
   for (const field of [at("counter-quantity"), at("counter-wheelchairs"), at("counter-seats"), at("counter-code"), ...groupFields()]) {
     field.value = "";
@@ -60,7 +60,7 @@ export function clearWish() {
   hall?.select([]);
 }
 
-/** Offers the sections, groups and codes that the event has now. */
+/** Updates the form with the event's current sections, concessions and promo code field. */
 export function showChoices() {
   const { groups, takes_codes: takesCodes } = stand.office.show;
   const { sections } = stand.event;
@@ -71,7 +71,7 @@ export function showChoices() {
   }
   sections.forEach(({ name, available }, place) => {
     const text = t("{section}: {number} available", { section: name, number: number(available) });
-    // A list that is open would close.
+    // Changing an option would close an open dropdown.
     if (list.options[place + 1].textContent === "" || document.activeElement !== list) {
       list.options[place + 1].textContent = text;
     }
@@ -123,6 +123,6 @@ export function startWish(onChange) {
     const reduced = groupFields().reduce((sum, field) => sum + Number(field.value), 0);
     step(at("counter-by-best").checked ? Math.max(0, reduced - Number(at("counter-quantity").value)) : 0);
   });
-  // Enter ends a code or a seat, as a scanner does too; it sells only from the quantity and the cash.
+  // Typists and scanners end a code or a seat with Enter, so Enter submits only from the quantity and cash fields.
   at("counter-wish").addEventListener("keydown", (key) => key.key === "Enter" && key.target instanceof HTMLInputElement && key.target !== at("counter-quantity") && key.preventDefault());
 }

@@ -1,11 +1,11 @@
 /**
- * The door of an event: scans tickets, and lets each in once. What was a mistake can be taken back.
+ * Check-in at the door: scans tickets and admits each only once. A mistaken check-in can be undone.
  *
- * A hand scanner presses the keys of an American keyboard, whatever keyboard the computer has. So the keys themselves are read,
- * beside the text that they make.
+ * A handheld scanner sends the keystrokes of a US keyboard, regardless of the computer's layout. So the page reads the physical
+ * key codes as well as the text that they produce.
  *
- * Without a network it goes by the signature in the code and by what was scanned here, and tells the grid later. Then the grid's
- * word counts: who had come in elsewhere is shown here afterwards.
+ * Offline, the page relies on the code's signature and on this device's scans, and syncs them later. The server then has the
+ * final say: tickets that were already checked in elsewhere are reported here after the sync.
  */
 /** @import { Admission, PriceGroup, SaleRules } from "./calls.js" */
 /** @import { EventDescription } from "./spacegrid.js" */
@@ -17,14 +17,14 @@ import { clockTime, when } from "./times.js";
 import { device, store, stored } from "./storage.js";
 import { SpacegridError } from "./spacegrid.js";
 
-/** One that is held before the camera is read again and again. */
+/** Repeats of a code are ignored for this long, because the camera reads the same code continuously. */
 const SAME_CODE_MS = 4_000;
 const CAMERA_PAUSE_MS = 150;
 const TELL_PAUSE_MS = 5_000;
 const SCANS_SHOWN_MAX = 20;
-/** Doors open no longer than this before the beginning: who scans earlier is trying things out. */
+/** Doors open at most this long before the start. An earlier scan is probably a test. */
 const EARLY_MS = 12 * 3_600_000;
-/** Failures that say nothing of the ticket: the grid was not reached. */
+/** Error codes that mean the server was not reached, and so imply nothing about the ticket. */
 const OFFLINE = ["unavailable", "deadline_exceeded", "overloaded", "rate_limited"];
 
 /** @typedef {{code: string, seat: string, at: string, door: string}} Scan */
@@ -32,21 +32,21 @@ const OFFLINE = ["unavailable", "deadline_exceeded", "overloaded", "rate_limited
 const eventId = idInAddress();
 const seatName = (/** @type {string} */ label) => eventSeatName(eventId, label);
 const SCANS_AS = `spacegrid.door.${eventId}`;
-/** What was scanned without a network: to be told, and told. @type {{untold: Scan[], seen: Record<string, string>}} */
+/** `untold` holds offline scans still to be synced; `seen` holds check-in times by code. @type {{untold: Scan[], seen: Record<string, string>}} */
 const kept = stored(device, SCANS_AS) ?? { untold: [], seen: {} };
 /** @type {CryptoKey | null} */
 let key = null;
 let last = { code: "", at: 0 };
 let letIn = 0;
-/** When the event begins, by its hall's clock; unknown without a network. @type {EventDescription | null} */
+/** The event, for its start time and time zone. Null if it could not be loaded, as when offline. @type {EventDescription | null} */
 let evening = null;
-/** Who pays less, and what they show for it. @type {PriceGroup[]} */
+/** The concessions, and the proof that each requires. @type {PriceGroup[]} */
 let groups = [];
-/** Whether whoever stands here has said that it is no mistake to scan so early. */
+/** Whether the steward has confirmed that scanning this early is intended. */
 let isSure = false;
-/** What was pressed since the field was empty. */
+/** The keys pressed since the field was last empty, read as a US layout. */
 let pressed = "";
-/** What the last scan let in, while that can be taken back. @type {{code: string, seat: string, ticketId: string | null} | null} */
+/** The last check-in, while it can be undone. @type {{code: string, seat: string, ticketId: string | null} | null} */
 let latest = null;
 
 /** @param {string} text */
@@ -55,7 +55,7 @@ function bytesOf(text) {
   return Uint8Array.from(atob(base64), (character) => character.charCodeAt(0));
 }
 
-/** The character of a key on an American keyboard. @param {KeyboardEvent} event */
+/** The character that a key produces on a US keyboard. @param {KeyboardEvent} event */
 function characterOf({ code, shiftKey }) {
   const [, letter, digit] = /^(?:Key([A-Z])|(?:Digit|Numpad)([0-9]))$/.exec(code) ?? [];
   if (letter) {
@@ -67,14 +67,14 @@ function characterOf({ code, shiftKey }) {
   return digit ?? "";
 }
 
-/** What was scanned: the text that is there, or the keys that made it where only those are signed. @param {string} text */
+/** The scanned code: the field's text, or the raw keystrokes if only those have a valid signature. @param {string} text */
 async function readScanned(text) {
   const keys = pressed;
   pressed = "";
   return keys !== text && (await seatOf(text)) === null && (await seatOf(keys)) !== null ? keys : text;
 }
 
-/** Asks once whether people come in long before the beginning. */
+/** Asks once for confirmation before checking people in long before the start. */
 async function mayOpen() {
   if (isSure || evening === null || Date.parse(evening.starts_at) - grid.serverNow() < EARLY_MS) {
     return true;
@@ -85,13 +85,13 @@ async function mayOpen() {
   return isSure;
 }
 
-/** Notes who can be let out again. @param {{code: string, seat: string, ticketId: string | null} | null} scanned */
+/** Records the check-in that can be undone. @param {{code: string, seat: string, ticketId: string | null} | null} scanned */
 function offerUndo(scanned) {
   latest = scanned;
   show(at("undo-part"), scanned !== null);
 }
 
-/** Takes back the last admission of this door. */
+/** Undoes the last check-in at this door. */
 async function undo() {
   if (latest === null) {
     return;
@@ -115,7 +115,7 @@ async function undo() {
   at("code").focus();
 }
 
-/** The seat of a code that the house has signed for this event; null for any other. @param {string} code */
+/** The seat in a code that the server signed for this event; null for any other code. @param {string} code */
 async function seatOf(code) {
   try {
     const bytes = bytesOf(code);
@@ -140,7 +140,7 @@ function say(kind, text, detail) {
   navigator.vibrate?.(kind === "good" ? 60 : [120, 80, 120]);
 }
 
-/** Stands out, for it is the one thing that a welcome leaves to do. @param {string} group */
+/** Highlighted, because checking the proof is the only task left after a successful scan. @param {string} group */
 function askForProof(group) {
   const proof = groups.find(({ name }) => name === group)?.proof;
   at("verdict").append(make("b", { class: "verdict-group" }, proof ? t("{group}: ask for {proof}", { group, proof }) : t("Concession: {group}", { group })));
@@ -161,10 +161,10 @@ function before(first) {
   return door ? t("{seat}: checked in at {time}, entrance {door}", { seat, time, door }) : t("{seat}: checked in at {time}", { seat, time });
 }
 
-/** What is said where the payment for a ticket is in doubt: the ticket itself is the right one. */
+/** The message for a ticket that is genuine but whose payment is disputed. */
 const DISPUTED = /** @type {const} */ ([t("Payment disputed"), t("The payment for this ticket is disputed. Please refer the guest to the organiser.")]);
 
-/** What the grid says of a scan. @param {Scan} scan @param {boolean} isLate */
+/** Sends a scan to the server and returns the admission. @param {Scan} scan @param {boolean} isLate */
 async function tell({ code, at: time, door }, isLate) {
   const more = { ...(door ? { door } : {}), ...(isLate ? { at: time } : {}) };
   /** @type {Admission} */
@@ -239,7 +239,7 @@ async function scan(text) {
   showCounts();
 }
 
-/** Tells the grid what was scanned without a network. */
+/** Syncs the offline scans to the server. */
 async function tellLater() {
   while (kept.untold.length > 0) {
     const [oldest] = kept.untold;
@@ -264,7 +264,7 @@ async function tellLater() {
   }
 }
 
-/** Reads codes from the camera, where the browser can. */
+/** Reads codes from the camera, in browsers that support it. */
 async function useCamera() {
   const Detector = /** @type {any} */ (globalThis).BarcodeDetector;
   const detector = new Detector({ formats: ["qr_code"] });
@@ -317,9 +317,9 @@ async function start() {
   setInterval(() => void tellLater(), TELL_PAUSE_MS);
   void learnRows(eventId);
   const { public_key: publicKey } = await grid.get("/v1/ticket-key");
-  // A browser that cannot check signatures lets nobody in without a network.
+  // A browser that cannot verify signatures rejects every ticket while offline.
   key = await crypto.subtle.importKey("raw", bytesOf(publicKey), "Ed25519", false, ["verify"]).catch(() => null);
-  // Without a network the door still works, and nothing is said of this.
+  // Check-in still works offline, so failures here are not reported.
   const takeRules = (/** @type {SaleRules | null} */ rules) => {
     forgetLapsed(rules?.check_ins_lapsed_at);
     readEvent().catch(() => {});

@@ -1,4 +1,4 @@
-/** A sale for those who run it: which tabs they have, and looking again at the one that is open. Each tab is a file `box….js`. */
+/** An event's dashboard: shows the tabs that the visitor may use, and refreshes the open one. Each tab is a file `box….js`. */
 /**
  * @import { Right } from "./calls.js"
  * @typedef {"overview" | "orders" | "counter" | "settlement" | "room" | "activity" | "rules"} TabName
@@ -18,7 +18,7 @@ import { at, codeOf, failureText, grid, say, setTitle, show, startPage } from ".
 import { when } from "./times.js";
 
 const LOOK_PERIOD_MS = 5_000;
-/** Whoever has one of its rights has the tab. @type {{name: TabName, rights: Right[], look: (isRoutine: boolean) => unknown}[]} */
+/** A tab is shown to users who have any of its `rights`. @type {{name: TabName, rights: Right[], look: (isRoutine: boolean) => unknown}[]} */
 const TABS = [
   { name: "overview", rights: ["figures"], look: lookAtFigures },
   { name: "orders", rights: ["orders", "refunds"], look: lookAtOrders },
@@ -29,7 +29,7 @@ const TABS = [
   { name: "rules", rights: ["edit"], look: lookAtRules },
 ];
 
-/** Counts the looks: one that a later one has overtaken shows nothing. */
+/** Sequence number of the refresh, so that a refresh overtaken by a later one is discarded. */
 let looks = 0;
 
 /** @returns {[text: string, kind: string]} */
@@ -55,7 +55,7 @@ function showHead() {
   const [text, kind] = stage();
   Object.assign(at("box-stage"), { textContent: text, className: `badge ${kind}`, hidden: false });
   const ended = rules.cancelled ? [t("This event is cancelled."), rules.cancelled.reason].filter(Boolean).join(" ") : "";
-  // The same words again would be read aloud again.
+  // Setting the same text again would make screen readers repeat it.
   if (at("cancelled").textContent !== ended) {
     say(at("cancelled"), "error", ended);
   }
@@ -65,7 +65,7 @@ function showHead() {
   show(at("box-links"), true);
 }
 
-/** Shows the tab that the address names, or the first that the visitor has, and returns it. */
+/** Shows and returns the tab named in the URL hash, or else the visitor's first permitted tab. */
 function showTab() {
   const own = TABS.filter(({ rights }) => may(...rights));
   const open = own.find(({ name }) => `#${name}` === location.hash) ?? own.at(0);
@@ -121,7 +121,7 @@ function start() {
   at("main").addEventListener("outdated", () => look());
   grid.watchRules(eventId, { onEvent: () => look() });
   grid.watchShow(eventId, { onEvent: () => look() });
-  // A slow answer is waited for, or the next look would overtake each.
+  // Wait for each refresh to finish. Otherwise, with slow responses, every refresh would be overtaken by the next.
   const lookOn = async () => {
     if (document.visibilityState === "visible" || !stand.office) {
       await look(true);

@@ -1,4 +1,4 @@
-/** The seats of a hall for whoever cannot use a map, or would rather not: a section, a row, and its seats with all that the map says. */
+/** An accessible alternative to the seat map: choose a section and a row, and get a list of its seats with the same details. */
 /** @import { HallView } from "./hallview.js" */
 /** @import { Row, Seat } from "./venue.js" */
 import { t } from "./language.js";
@@ -6,10 +6,10 @@ import { make, show } from "./elements.js";
 import { priceWords, rowWords, signWords } from "./seatwords.js";
 import { pricesOf } from "./venue.js";
 
-/** Of a longer row so many are listed at a time. */
+/** Page size for long rows. */
 const SEATS_AT_A_TIME = 200;
 
-/** Gives a choice other options, and keeps what is chosen. @param {HTMLSelectElement} select @param {[value: string, words: string][]} options */
+/** Replaces a select's options, keeping the selected value. @param {HTMLSelectElement} select @param {[value: string, words: string][]} options */
 function offer(select, options) {
   const { value } = select;
   select.replaceChildren(...options.map(([own, words]) => make("option", { value: own, selected: own === value }, words)));
@@ -26,7 +26,7 @@ export class HallList {
     this.seats = make("ul", { class: "hall-seats" });
     /** @type {[Seat, HTMLButtonElement][]} */
     this.lines = [];
-    // What is free is counted when somebody is about to look, not under their hands.
+    // Availability is recounted on focus, so that the options do not change while the user is choosing.
     this.section.addEventListener("focus", () => this.showSections());
     const fields = make("div", { class: "filters" }, make("label", {}, t("Section"), this.section), make("label", {}, t("Row or table"), this.row));
     element.className = "";
@@ -45,7 +45,7 @@ export class HallList {
     return [name, priceWords(pricesOf(seats).map(this.view.map.priceNow)), free, ...signWords(seats)].filter(Boolean).join(" · ");
   }
 
-  /** After the hall or its prices have changed. */
+  /** Call after the hall or its prices have changed. */
   build() {
     const hasAny = [...this.view.venue.seats.values()].some((seat) => seat.accessible && this.view.isDrawn(seat));
     show(this.filter, hasAny);
@@ -98,7 +98,7 @@ export class HallList {
     this.update();
   }
 
-  /** After seats have changed: the lines stay where they are, and so does the focus. */
+  /** Call after seats have changed. Updates the lines in place, which keeps the focus. */
   update() {
     const { view } = this;
     for (const [seat, button] of this.lines) {

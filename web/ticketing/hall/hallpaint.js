@@ -1,6 +1,6 @@
 /**
- * Paints a floor of a hall on a canvas. Far away a section is one shape, filled as far as it is free; nearer, every seat is a dot, and
- * then a mark whose shape tells its state without its colour. A standing area is always one shape.
+ * Paints one floor of a hall on a canvas. Zoomed out, a section is one shape, filled in proportion to its availability. Zoomed in, each
+ * seat is a dot, and closer still a mark whose shape shows its state without relying on colour. A standing area is always one shape.
  */
 /** @import { Block, Box, Part, Point } from "./hallplan.js" */
 /** @import { SeatMap } from "./seatmap.js" */
@@ -11,24 +11,24 @@ import { contextOf, darkTheme, markOf, priceColour, signOf, theme } from "./seat
 import { priceWords, rowWords } from "./seatwords.js";
 import { pricesOf } from "./venue.js";
 
-/** From so many pixels a seat, seats are dots, marks, and have their rows' and their own names. */
+/** Zoom thresholds in pixels per seat, for drawing dots, marks, row names and seat names. */
 export const DOTS_FROM_PX = 3.4;
 const MARKS_FROM_PX = 10;
 const ROW_NAMES_FROM_PX = 15;
 const NAMES_FROM_PX = 24;
-/** How much of its colour a shape has, and a seat of a price that was not asked for. */
+/** The opacity of shapes, and of seats that the price filter excludes. */
 const PALE = 0.22;
 export const FLASH_MS = 900;
 
 export class HallPainter {
-  /** @param {SeatMap} map what it shows, and from how near */
+  /** @param {SeatMap} map provides the content and the zoom level */
   constructor(map) {
     this.map = map;
     this.context = contextOf(map.canvas);
     this.spritesFor = "";
     /** @type {Map<string, HTMLCanvasElement>} */
     this.sprites = new Map();
-    /** What each standing area costs, found once. @type {WeakMap<Part, Block["prices"]>} */
+    /** Cached prices of each standing area. @type {WeakMap<Part, Block["prices"]>} */
     this.areaPrices = new WeakMap();
   }
 
@@ -65,21 +65,21 @@ export class HallPainter {
     context.globalAlpha = 1;
   }
 
-  /** Around what was filled last. @param {string} colour */
+  /** Outlines the shape that was filled last. @param {string} colour */
   stroke(colour, width = 1) {
     this.context.lineWidth = width;
     this.context.strokeStyle = colour;
     this.context.stroke();
   }
 
-  /** @param {string} text @param {Point} point on the screen @param {number} size @param {string} colour */
+  /** @param {string} text @param {Point} point in screen coordinates @param {number} size @param {string} colour */
   text(text, [x, y], size, colour, weight = 500) {
     this.context.font = `${weight} ${size}px system-ui, sans-serif`;
     this.context.fillStyle = colour;
     this.context.fillText(text, x, y);
   }
 
-  /** As many of some lines as have room in what is seen of a box. @param {string[]} lines @param {Box} box */
+  /** Draws as many lines of text as fit in the visible part of a box. @param {string[]} lines @param {Box} box */
   caption([first, ...more], box) {
     const { map } = this;
     const [[left, top], [right, bottom]] = [map.toScreen(box), map.toScreen(box.slice(2))];
@@ -95,7 +95,7 @@ export class HallPainter {
     }
   }
 
-  /** The colour of the first of some prices that is asked for, and how strong. @param {Block["prices"]} prices @returns {[string, number]} */
+  /** The colour and opacity of the first price that matches the price filter. @param {Block["prices"]} prices @returns {[string, number]} */
   tint(prices) {
     const { venue, only } = this.map;
     const ranks = prices.map((price) => venue.ranks.get(price));
@@ -132,7 +132,7 @@ export class HallPainter {
     this.caption([own > 0 ? `✓ ${own} · ${rowWords(row)}` : rowWords(row), priceWords(prices.map(this.map.priceNow)), free], boxOf(shape));
   }
 
-  /** A table, or the name of a row before its first seat. @param {Part} part */
+  /** Draws a table, or a row's name in front of its first seat. @param {Part} part */
   furniture({ row, seats, shape }) {
     const { map } = this;
     const { scale } = map.view;
@@ -153,7 +153,7 @@ export class HallPainter {
     const price = priceWords(prices.map(map.priceNow));
     const box = boxOf(hull);
     if (seats.length > 0 && isFar) {
-      // A block that is turned fills less than its box.
+      // A rotated block does not fill its bounding box.
       const inset = (box[2] - box[0]) / 9;
       this.caption([section.name, price], [box[0] + inset, box[1], box[2] - inset, box[3]]);
     } else if (seats.length > 0) {
@@ -184,7 +184,7 @@ export class HallPainter {
       const isPale = kind === "available" && map.only !== null && rank !== map.only;
       if (scale < MARKS_FROM_PX) {
         const colour = kind === "available" && !isPale ? colours[rank ?? 0] : stage;
-        // Setting it costs more than a dot does.
+        // Setting `fillStyle` is slower than drawing a dot.
         if (colour !== dot) {
           context.fillStyle = dot = colour;
         }
@@ -204,7 +204,7 @@ export class HallPainter {
     context.globalAlpha = 1;
   }
 
-  /** The visitor's own seats, which are seen from far away too; seats that have just changed; and the cursor. */
+  /** Draws the visitor's own seats (visible even when zoomed out), seats that have just changed, and the cursor. */
   highlights() {
     const { context, map } = this;
     const { scale } = map.view;

@@ -1,14 +1,14 @@
-/** A hall for those who run an event: drawn as buyers see it, with a selection of seats, rows or sections. */
+/** A seat picker for organisers and staff: the buyers' view of the hall, with selection by seat, row or section. */
 /** @import { SeatState } from "./spacegrid.js" */
 /** @import { Hall, Seat } from "./venue.js" */
 /**
  * @typedef {object} Options
- * @property {(labels: string[]) => void} [onChange] the selection, in the hall's order; without it nothing can be selected
- * @property {(seat: Seat) => boolean} [canSelect] by default all that are drawn, held-back and sold ones too
- * @property {boolean} [showsTakenOut] so that they can be put back
- * @property {boolean} [wholeTables] a tap takes all that can be selected of a table
- * @property {boolean} [seatsOnly] no switch for rows and sections
- * @property {number} [most] with 1 a tap replaces the selection
+ * @property {(labels: string[]) => void} [onChange] receives the selection in hall order; if omitted, selecting is disabled
+ * @property {(seat: Seat) => boolean} [canSelect] by default every drawn seat, including held-back and sold ones
+ * @property {boolean} [showsTakenOut] draws removed seats, so that they can be restored
+ * @property {boolean} [wholeTables] a tap selects all selectable seats at a table
+ * @property {boolean} [seatsOnly] hides the row and section selection modes
+ * @property {number} [most] the selection limit; with 1, a tap replaces the selection
  */
 import { t } from "./language.js";
 import { announce, make } from "./elements.js";
@@ -21,7 +21,7 @@ export class HallPicker {
     this.options = options;
     /** @type {Set<string>} */
     this.labels = new Set();
-    /** What a tap takes. @type {(seat: Seat) => Seat[]} */
+    /** The seats that a tap selects. @type {(seat: Seat) => Seat[]} */
     const one = (seat) => (options.wholeTables && seat.row.kind === "table" ? this.view.tableOf(seat) : [seat]);
     let reach = one;
     /** @type {HallView} */
@@ -62,7 +62,7 @@ export class HallPicker {
     return this.view.isDrawn(seat) && (this.options.canSelect?.(seat) ?? true);
   }
 
-  /** Draws a hall, or its next version: states, the view and what is still there of the selection stay. @param {Hall} hall */
+  /** Draws a hall or a new version of it. Keeps the seat states, the viewport and the selected seats that still exist. @param {Hall} hall */
   show(hall) {
     this.view.show(hall);
     const before = this.labels.size;
@@ -72,7 +72,7 @@ export class HallPicker {
     }
   }
 
-  /** @param {{name: string, states: string}[]} sections of a snapshot */
+  /** @param {{name: string, states: string}[]} sections from a snapshot */
   setStates(sections) {
     this.view.setStates(sections);
   }
@@ -82,13 +82,13 @@ export class HallPicker {
     this.view.changeSeats(seats);
   }
 
-  /** Sets the selection, and tells nobody. @param {string[]} labels */
+  /** Sets the selection without calling `onChange`. @param {string[]} labels */
   select(labels) {
     this.labels = new Set(labels);
     this.view.setMarks(new Map(labels.map((label) => [label, "picked"])));
   }
 
-  /** Selects some seats, or where all of them are selected, none of them. @param {Seat[]} seats */
+  /** Selects the seats, or deselects them if all are already selected. @param {Seat[]} seats */
   toggle(seats) {
     const { most = Infinity, onChange } = this.options;
     const added = seats.filter((seat) => !this.labels.has(seat.label) && this.canSelect(seat));
@@ -108,12 +108,12 @@ export class HallPicker {
     return this.venue.seat(label);
   }
 
-  /** Those that the hall has. @param {string[]} labels */
+  /** The seats with these labels, skipping unknown labels. @param {string[]} labels */
   seats(labels) {
     return labels.flatMap((label) => this.seat(label) ?? []);
   }
 
-  /** Shows a seat from near. @param {string} label */
+  /** Zooms in on a seat. @param {string} label */
   goTo(label) {
     this.view.map.goTo(this.seats([label]));
   }

@@ -1,8 +1,8 @@
 /**
- * Where seats are drawn: at the points of the hall's plan, and where it has none in blocks on arcs around a stage, the best nearest
- * to it and in the middle. The unit is the distance between two seats.
+ * Computes seat positions. Seats use the seating plan's coordinates if they have any. Other seats form blocks on arcs around a stage,
+ * with the best blocks at the front and centre. The unit is the distance between two adjacent seats.
  *
- * Pure: no page, no network.
+ * Pure functions: no DOM, no network.
  */
 /** @import { Money } from "./spacegrid.js" */
 /** @import { Row, Seat, Section, Venue } from "./venue.js" */
@@ -10,22 +10,22 @@ import { t } from "./language.js";
 import { pricesOf } from "./venue.js";
 
 /**
- * @typedef {number[]} Point to the right, and down
+ * @typedef {number[]} Point x (rightwards) and y (downwards)
  * @typedef {number[]} Box left, top, right, bottom
- * @typedef {{row: Row, seats: Seat[], shape: Point[]}} Part of a row; `shape` is that of a standing area or a table
+ * @typedef {{row: Row, seats: Seat[], shape: Point[]}} Part part of a row; `shape` is the outline of a standing area or a table
  * @typedef {{section: Section, parts: Part[], seats: Seat[], hull: Point[], isScattered: boolean, box: Box, title: Point, prices: Money[]}} Block
- *   what a section has on one floor; `seats` are without standing places
+ *   a section's part of one floor; `seats` excludes standing places
  * @typedef {{name: string, blocks: Block[], landmarks: {label: string, shape: Point[]}[], box: Box}} Floor
- * @typedef {{section: Section, parts: Part[], width: number, depth: number, title?: Point}} Loose a block that is still to be put somewhere
+ * @typedef {{section: Section, parts: Part[], width: number, depth: number, title?: Point}} Loose a block that is not positioned yet
  */
 
 const GAP = 2.6;
 const AISLE = 1;
 const ROW_STEP = 1.15;
 const INNER_RADIUS = 11;
-/** How far around the stage a ring may reach. */
+/** The widest angle that a ring of blocks may span around the stage. */
 const SPAN_RADIANS = (200 / 180) * Math.PI;
-/** Of a plan's points, where no two seats say it. */
+/** The seat spacing in plan coordinates, used if it cannot be measured from two adjacent seats. */
 const USUAL_PITCH = 30;
 const TABLE_CORNERS = 20;
 
@@ -52,10 +52,10 @@ export const pointOf = ({ x, y }) => [x, y];
 const around = ([x, y], radius, count) =>
   Array.from({ length: count }, (_, place) => [x + radius * Math.sin((2 * Math.PI * place) / count), y - radius * Math.cos((2 * Math.PI * place) / count)]);
 
-/** Whether a way turns right. @param {Point} a @param {Point} b @param {Point} c */
+/** Whether the path a, b, c turns right. @param {Point} a @param {Point} b @param {Point} c */
 const bends = (a, b, c) => (b[0] - a[0]) * (c[1] - a[1]) > (b[1] - a[1]) * (c[0] - a[0]);
 
-/** The line that a string around all would take. @param {Point[]} points */
+/** The convex hull of the points. @param {Point[]} points */
 function hullOf(points) {
   const sorted = [...points].sort((a, b) => a[0] - b[0] || a[1] - b[1]);
   return [sorted, [...sorted].reverse()].flatMap((all) => {
@@ -90,7 +90,7 @@ function move(part, moved) {
   }
 }
 
-/** Puts a part's seats where they are to each other, from 0, 0. Returns its width and depth. @param {Part} part @param {number} least of an area's width */
+/** Lays out a part's seats relative to (0, 0). Returns its width and depth. @param {Part} part @param {number} least a standing area's minimum width */
 function form(part, least) {
   const { row, seats } = part;
   if (row.kind === "standing") {
@@ -115,7 +115,7 @@ function form(part, least) {
   return [width, ROW_STEP];
 }
 
-/** Rows one behind the other, tables side by side; x is 0 in the middle, y at the front. @param {Section} section @param {Part[]} parts @returns {Loose} */
+/** Lays out rows one behind another and tables side by side. The origin is at the front centre. @param {Section} section @param {Part[]} parts @returns {Loose} */
 function formBlock(section, parts) {
   const widest = parts.reduce((most, { row, seats }) => Math.max(most, row.kind === "seats" ? seats.length : 0), 0);
   const tablesAcross = Math.ceil(Math.sqrt(parts.filter(({ row }) => row.kind === "table").length * 2));
@@ -140,12 +140,12 @@ function formBlock(section, parts) {
   return { section, parts, width, depth };
 }
 
-/** What sections that belong together share of their names: "Club 12" and "Club 3", "101" and "124". @param {Section} section */
+/** The name prefix shared by related sections, such as "Club 12" and "Club 3", or "101" and "124". @param {Section} section */
 const stemOf = ({ name }) => name.replace(/(\d{1,2}|\b[A-Z])$/, "");
 /** @param {Section} one @param {Section} other */
 const areEqual = (one, other) => typeof one.rank === "number" && one.rank === other.rank;
 
-/** Left to right: blocks of one rank as they are listed, else the best in the middle and the others beside it in turn. @param {Loose[]} ring */
+/** Orders blocks left to right: as listed if all have the same rank, else with the best in the centre and the rest alternating sides. @param {Loose[]} ring */
 function leftToRight(ring) {
   if (ring.every(({ section }) => areEqual(section, ring[0].section))) {
     return ring;
@@ -153,7 +153,7 @@ function leftToRight(ring) {
   return [...ring.filter((_, place) => place % 2 === 1).reverse(), ...ring.filter((_, place) => place % 2 === 0)];
 }
 
-/** Puts blocks on arcs around a point. @param {Loose[]} blocks @param {Point} origin @param {number} span how far around */
+/** Puts blocks on arcs around a point. @param {Loose[]} blocks @param {Point} origin @param {number} span the widest angle, in radians */
 function arrange(blocks, [originX, originY], span) {
   let [radius, front, rest] = [INNER_RADIUS, 4.5, blocks];
   while (rest.length > 0) {
@@ -165,7 +165,7 @@ function arrange(blocks, [originX, originY], span) {
       return place > 0 && (angle > span || !(areEqual(block.section, first) || stemOf(block.section) === stemOf(first)));
     });
     const ring = end < 0 ? rest : rest.slice(0, end);
-    // A few blocks of one rank are a theatre's left, middle and right: they stand in a line.
+    // Up to four blocks of equal rank are a theatre's left, centre and right, so they form a straight line.
     const isLine = ring.length === 1 || (ring.length <= 4 && ring.every(({ section }) => areEqual(section, first)));
     const stepOf = isLine ? (/** @type {Loose} */ block) => block.width + GAP : angleOf;
     let along = -ring.reduce((all, block) => all + stepOf(block), 0) / 2;
@@ -185,7 +185,7 @@ function arrange(blocks, [originX, originY], span) {
   }
 }
 
-/** How far apart the plan has neighbours. @param {Venue} venue */
+/** The distance between adjacent seats, in plan coordinates. @param {Venue} venue */
 function pitchOf(venue) {
   const steps = venue.sections.flatMap(({ rows }) =>
     rows.flatMap(({ kind, seats: [one, next] }) => (kind !== "standing" && one?.point && next?.point ? [Math.hypot(one.point[0] - next.point[0], one.point[1] - next.point[1])] : [])),
@@ -193,7 +193,7 @@ function pitchOf(venue) {
   return steps.sort((a, b) => a - b)[steps.length >> 2] || USUAL_PITCH;
 }
 
-/** The part of a row that the plan draws. @param {Row} row @param {(point: Point) => Point} scaled @returns {Part} */
+/** The part of a row that has coordinates in the seating plan. @param {Row} row @param {(point: Point) => Point} scaled @returns {Part} */
 function drawnOf(row, scaled) {
   const seats = row.seats.filter((seat) => seat.point);
   seats.forEach((seat) => ([seat.x, seat.y] = scaled(seat.point ?? [])));
@@ -204,13 +204,13 @@ function drawnOf(row, scaled) {
   return { row, seats: row.seats, shape: shape.length > 0 ? shape : cornersOf(boxOf(seats.map(pointOf), 1.5)) };
 }
 
-/** Enough to say how far it reaches. @param {Part} part */
+/** Enough of a part's points to determine its extent. @param {Part} part */
 function pointsOf({ row, seats, shape }) {
   const isStraight = row.kind === "seats" && seats.length > 2 && !seats[0].point;
   return row.kind === "standing" ? shape : [...shape, ...(isStraight ? [seats[0], seats[seats.length - 1]] : seats).map(pointOf)];
 }
 
-/** @param {{section: Section, parts: Part[], title?: Point}} placed @param {(seat: Seat) => boolean} isDrawn @returns {Block[]} none of nothing */
+/** @param {{section: Section, parts: Part[], title?: Point}} placed @param {(seat: Seat) => boolean} isDrawn @returns {Block[]} empty if no seat is drawn */
 function finish({ section, parts: all, title }, isDrawn) {
   const parts = all.map((part) => ({ ...part, seats: part.seats.filter(isDrawn) })).filter(({ seats }) => seats.length > 0);
   const seated = parts.filter(({ row }) => row.kind !== "standing");
@@ -220,14 +220,14 @@ function finish({ section, parts: all, title }, isDrawn) {
   }
   const seats = seated.flatMap((part) => part.seats);
   const hull = hullOf(hullOf(seated.flatMap(pointsOf)).flatMap((point) => around(point, 0.8, 8)));
-  // A plan's tables may stand all around something else, which their name must not seem to be of.
+  // A plan's tables may surround another area. Put their section's name at the first table, so that it does not seem to label that area.
   const isScattered = seated.length > 0 && seated.every(({ row, seats: [first] }) => row.kind === "table" && first.point);
   const own = isScattered ? boxOf(pointsOf(seated[0]), 0.6) : boxOf(hull);
   const box = boxOf([...hull, ...parts.flatMap(({ shape }) => shape)]);
   return parts.length === 0 ? [] : [{ section, parts, seats, hull, isScattered, box, title: title ?? [middleOf(own)[0], own[1] - 0.5], prices: pricesOf(seats) }];
 }
 
-/** Gives each seat its `x` and `y`, and returns the drawings. @param {Venue} venue @param {(seat: Seat) => boolean} isDrawn @returns {Floor[]} */
+/** Sets each seat's `x` and `y`, and returns the floors to draw. @param {Venue} venue @param {(seat: Seat) => boolean} isDrawn @returns {Floor[]} */
 export function floorsOf(venue, isDrawn) {
   const pitch = pitchOf(venue);
   const scaled = (/** @type {Point} */ [x, y]) => [x / pitch, y / pitch];
@@ -259,7 +259,7 @@ export function floorsOf(venue, isDrawn) {
   return floors.filter(({ blocks }) => blocks.length > 0);
 }
 
-/** What is at a point: a seat, for a table or a standing area one of its places, and the block. @param {Floor} floor @param {Point} point */
+/** Hit test: the block and the seat at a point. For a table or a standing area, returns one of its places. @param {Floor} floor @param {Point} point */
 export function findAt({ blocks }, point) {
   const [x, y] = point;
   const near = blocks.filter(({ box }) => x >= box[0] && y >= box[1] && x <= box[2] && y <= box[3]);

@@ -1,6 +1,6 @@
 /**
- * A hall as buyers see it, for every page that draws one: floors, the map, words for what is under finger or cursor, standing areas,
- * the legend and the list. It keeps the seats' states across versions of the hall. What may be picked is its user's matter.
+ * The buyers' view of a hall, used by every page that draws one: floors, seat map, tooltip, standing areas, legend and seat list.
+ * It keeps seat states across versions of the hall. The caller decides which seats can be picked.
  */
 /**
  * @import { HallList } from "./halllist.js"
@@ -8,12 +8,12 @@
  * @import { Money, SeatState } from "./spacegrid.js"
  * @import { Hall, Seat, Section } from "./venue.js"
  * @typedef {object} Options
- * @property {(seats: Seat[]) => void} [onPick] takes them, or leaves them; without it the hall is only looked at
+ * @property {(seats: Seat[]) => void} [onPick] selects or deselects the seats; if omitted, the hall is read-only
  * @property {(seat: Seat) => boolean} canPick
- * @property {(seat: Seat) => Seat[]} [withSeat] what a tap on a seat means; by default it alone, or what can be picked of its table
- * @property {boolean} [isForHouse] places that are not on sale are counted too
+ * @property {(seat: Seat) => Seat[]} [withSeat] the seats that a tap selects; by default the seat, or its table's pickable seats
+ * @property {boolean} [isForHouse] staff view: includes places that are not on sale
  * @property {boolean} [showsTakenOut]
- * @property {Kind[]} marks those that the legend tells of, besides states
+ * @property {Kind[]} marks the marks that the legend lists in addition to seat states
  * @property {string} [id] of the canvas
  */
 import { locale, t } from "./language.js";
@@ -39,13 +39,13 @@ export class HallView {
   /** @param {HTMLElement} element @param {Options} options */
   constructor(element, options) {
     this.options = options;
-    /** The last snapshot, and what has changed since. @type {{name: string, states: string}[]} */
+    /** The last snapshot. `changes` holds the updates since then. @type {{name: string, states: string}[]} */
     this.states = [];
     /** @type {Map<string, SeatState>} */
     this.changes = new Map();
     /** @type {HallList | null} */
     this.list = null;
-    /** What the words on the map are about. @type {{seat?: Seat, section?: Section}} */
+    /** The seat or section that the tooltip describes. @type {{seat?: Seat, section?: Section}} */
     this.at = {};
     this.tip = make("p", { class: "tip", dir: "auto", hidden: true });
     this.floors = make("div", { class: "floors", role: "group", "aria-label": t("Levels") });
@@ -72,7 +72,7 @@ export class HallView {
       tool(t("Zoom out"), "−", () => this.map.zoom(1 / ZOOM_STEP)),
       tool(t("Show the whole venue"), "⤢", () => this.map.fit()),
     );
-    /** What stands above the map; its user may put more at the beginning. */
+    /** The toolbar above the map. The caller may prepend more controls. */
     this.tools = make("div", { class: "hall-tools" }, this.floors, zoom);
     this.box = make("div", { class: "canvas-box" }, canvas, this.tip);
     const listed = make("div");
@@ -96,7 +96,7 @@ export class HallView {
     return this.map.marks.get(seat.label) === "picked";
   }
 
-  /** Draws a hall, or its next version. @param {Hall} hall */
+  /** Draws a hall or a new version of it. @param {Hall} hall */
   show(hall) {
     const venue = new Venue(hall);
     this.map.show(venue, (seat) => this.isDrawn(seat));
@@ -112,7 +112,7 @@ export class HallView {
     this.update();
   }
 
-  /** Says what prices of the list come to from now on. @param {(price: Money) => Money} priceNow */
+  /** Sets the function that maps a list price to the current price. @param {(price: Money) => Money} priceNow */
   setPrices(priceNow) {
     this.map.priceNow = priceNow;
     this.showLegend();
@@ -120,7 +120,7 @@ export class HallView {
     this.update();
   }
 
-  /** All seats anew, one letter each. @param {{name: string, states: string}[]} sections */
+  /** Replaces all seat states, encoded as one character per seat. @param {{name: string, states: string}[]} sections */
   setStates(sections) {
     this.states = sections;
     this.changes.clear();
@@ -137,7 +137,7 @@ export class HallView {
     });
   }
 
-  /** Of seats that only the hall's next version has, too. @param {[label: string, state: SeatState][]} seats */
+  /** Applies state changes, and remembers them even for seats that exist only in the hall's next version. @param {[label: string, state: SeatState][]} seats */
   changeSeats(seats) {
     const changed = seats.flatMap(([label, state]) => {
       this.changes.set(label, state);
@@ -148,7 +148,7 @@ export class HallView {
     this.update();
   }
 
-  /** What seats are to the visitor, by label. @param {Map<string, Mark>} marks */
+  /** Marks the visitor's selected, held and purchased seats, by label. @param {Map<string, Mark>} marks */
   setMarks(marks) {
     this.map.setMarks(marks);
     this.update();
@@ -161,7 +161,7 @@ export class HallView {
     this.showTip(this.at);
   }
 
-  /** The seats that go with one. @param {Seat} seat */
+  /** The seats that are selected together with this one. @param {Seat} seat */
   withSeat(seat) {
     if (this.options.withSeat) {
       return this.options.withSeat(seat);
@@ -169,7 +169,7 @@ export class HallView {
     return seat.row.kind === "table" ? this.tableOf(seat) : [seat];
   }
 
-  /** What is picked or can be at a seat's table; where that is nothing, the seat. @param {Seat} seat */
+  /** The picked or pickable seats at a seat's table, or just the seat if there are none. @param {Seat} seat */
   tableOf(seat) {
     const open = seat.row.seats.filter((one) => this.isPicked(one) || this.options.canPick(one));
     return open.length > 0 ? open : [seat];
@@ -182,11 +182,11 @@ export class HallView {
     this.showTip({ seat });
   }
 
-  /** All that is to be known of a seat, or of the table that it is sold with: price, signs, state. @param {Seat} seat */
+  /** The name, price, features and state of a seat, or of the table that it is sold with. @param {Seat} seat */
   describe(seat) {
     const seats = seat.row.kind === "table" ? this.withSeat(seat).filter((one) => one.row === seat.row) : [seat];
     const kind = this.map.kindOf(seats[0] ?? seat);
-    // What the visitor has cost what the basket says, and what nobody can buy has no price.
+    // No price for the visitor's own seats (the basket shows the actual price) or for seats that cannot be bought.
     const hasPrice = this.options.isForHouse || kind === "available" || kind === "picked" || kind === "held";
     const price = hasPrice && sum(seats.map((one) => this.map.priceNow(one.price)));
     const cost = price ? [seats.length > 1 ? t("{money} for the table", { money: money(price) }) : money(price)] : [];

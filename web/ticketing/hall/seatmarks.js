@@ -1,7 +1,7 @@
-/** How seats and prices look on the seat map and in its legend. Nothing is told by colour alone but the price, which is said in words too. */
+/** The look of seats and prices on the seat map and in its legend. Only the price relies on colour, and it is also given as text. */
 /** @import { Seat } from "./venue.js" */
 /**
- * @typedef {"picked" | "mine" | "ticket"} Mark what a seat is to the visitor
+ * @typedef {"picked" | "mine" | "ticket"} Mark the visitor has selected, holds or has bought the seat
  * @typedef {Seat["state"] | Mark | "taken_out"} Kind
  * @typedef {"" | "accessible" | "companion" | "poorView"} Sign
  */
@@ -11,13 +11,13 @@ const THEMES = {
   dark: { held: "#8d91a3", sold: "#6d7183", kept: "#6d7183", taken_out: "#6d7183", picked: "#f6f6fb", mine: "#ff8fc0", ticket: "#7ee2a8", ink: "#f1f1f6", dim: "#a9adbd", ground: "#23252f", line: "#4a4e60", stage: "#3a3d4e", on: "#14151c", flash: "#f5c542", focus: "#ffb37a" },
 };
 
-/** The dearest first. */
+/** Price colours, highest price first. */
 const PRICES = {
   light: ["#0072b2", "#c2480a", "#00805e", "#8a46b4", "#8c7000", "#4d5f80"],
   dark: ["#56b4e9", "#ff9a62", "#3fcf9f", "#cf9ff5", "#e6cf4a", "#a3b4d6"],
 };
 
-/** On a square of 24: what is drawn with a line on a seat. @type {Record<string, string>} */
+/** SVG paths for the symbols drawn on seats, in a 24 by 24 box. @type {Record<string, string>} */
 const LINES = {
   accessible: "M10.5 6v.1M10.5 8.5v4.5h4l2 4.5M8 11.2a3.8 3.8 0 1 0 5.3 4.6",
   companion: "M12 7.5v9M7.5 12h9",
@@ -34,14 +34,14 @@ export const theme = () => (darkTheme.matches ? THEMES.dark : THEMES.light);
 
 export const contextOf = (/** @type {HTMLCanvasElement} */ canvas) => /** @type {CanvasRenderingContext2D} */ (canvas.getContext("2d"));
 
-/** The colour of a price on the map; of none, grey. @param {number | undefined} rank */
+/** The map colour for a price rank; grey if there is no rank. @param {number | undefined} rank */
 export const priceColour = (rank) => (darkTheme.matches ? PRICES.dark : PRICES.light)[rank ?? -1] ?? theme().dim;
 
-/** What matters most of a seat, where there is room for one sign. @param {Seat} seat @returns {Sign} */
+/** A seat's most important feature, since there is room for only one symbol. @param {Seat} seat @returns {Sign} */
 export const signOf = (seat) => (seat.accessible ? "accessible" : seat.companion ? "companion" : seat.poorView ? "poorView" : "");
 
 /**
- * A picture of one seat, of `size` pixels: a disc in its price's colour, a ring, a cross, a dash, a tick or a star.
+ * Renders one seat at `size` pixels: a disc in its price's colour, a ring, a cross, a dash, a tick or a star.
  * @param {{kind: Kind, sign?: Sign, rank?: number}} what
  * @param {number} size
  */

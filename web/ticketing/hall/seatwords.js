@@ -1,4 +1,4 @@
-/** What people call seats, tables and standing places, and what else is to be said of them. */
+/** Display names and descriptions of seats, tables and standing places. */
 /** @import { Money } from "./spacegrid.js" */
 /** @import { Kind, Sign } from "./seatmarks.js" */
 /** @import { Row, Seat } from "./venue.js" */
@@ -20,7 +20,7 @@ export const KIND_WORDS = {
 /** @type {[Exclude<Sign, "">, string][]} */
 export const SIGN_WORDS = [["accessible", t("wheelchair space")], ["companion", t("companion seat")], ["poorView", t("restricted view")]];
 
-/** "wheelchair place", "restricted view" @param {Seat[]} seats any of which has it */
+/** "wheelchair place", "restricted view" @param {Seat[]} seats a feature is listed if any of them has it */
 export const signWords = (seats) => SIGN_WORDS.filter(([sign]) => seats.some((seat) => seat[sign])).map(([, words]) => words);
 
 /** "Pit", "Gala, table 4", "Stalls, row A" @param {Row} row */
@@ -31,11 +31,11 @@ export function rowWords({ name, kind, section: { name: section } }) {
   if (kind === "standing" && (name === "GA" || name === section)) {
     return section;
   }
-  // Plans often have the word in the name already.
+  // Seating plans often include a word such as "Table" in the name already.
   return kind === "standing" || /\p{L}{4}/u.test(name) ? `${section}, ${name}` : t("{section}, table {table}", { section, table: name });
 }
 
-/** One seat. The number of a standing place means nothing to anybody. @param {Seat} seat */
+/** The name of one seat. A standing place's number is omitted, because it means nothing to users. @param {Seat} seat */
 export function seatWords({ row, name, section }) {
   if (row.kind === "seats") {
     return t("{section}, row {row}, seat {seat}", { section: section.name, row: row.name, seat: name });
@@ -43,7 +43,7 @@ export function seatWords({ row, name, section }) {
   return row.kind === "table" ? t("{place}, seat {seat}", { place: rowWords(row), seat: name }) : t("{place}, standing", { place: rowWords(row) });
 }
 
-/** Some seats by what they have in common. @template Key @param {Seat[]} seats @param {(seat: Seat) => Key} keyOf */
+/** Groups seats by key. @template Key @param {Seat[]} seats @param {(seat: Seat) => Key} keyOf */
 export function grouped(seats, keyOf) {
   /** @type {Map<Key, Seat[]>} */
   const groups = new Map();
@@ -84,7 +84,7 @@ export function seatsWords(seats) {
   return words.join("; ");
 }
 
-/** "€20.00 to €35.00"; nothing of none. @param {Money[]} prices the lowest first */
+/** "€20.00 to €35.00", or an empty string for no prices. @param {Money[]} prices in ascending order */
 export function priceWords(prices) {
   const [least, most] = prices.length > 0 ? [prices[0], prices[prices.length - 1]].map(money) : ["", ""];
   return least === most ? least : t("{least} to {most}", { least, most });

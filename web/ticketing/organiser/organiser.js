@@ -1,4 +1,4 @@
-/** The events, sales with lots and artists that somebody runs or works for, at a glance. */
+/** An overview of the events, auction sales and artists that the user manages or works for. */
 /** @import { Artist, Money, SaleHead, ShowLine } from "./calls.js" */
 import { catalogueAddress, sellingAddress } from "./addresses.js";
 import { refill } from "./elements.js";
@@ -14,16 +14,16 @@ import { lastEndText, SALE_STAGES } from "./salestages.js";
 import { when } from "./times.js";
 
 const LOOK_PERIOD_MS = 15_000;
-/** An event stands among the coming ones while its doors are open. */
+/** An event stays in the upcoming list for this long after its start, while check-in is open. */
 const RUNNING_MS = 6 * 3_600_000;
-/** Of one list, by the grid. */
+/** The server's limit for one list. */
 const LINES_MAX = 200;
-/** A sale's account is dear to ask for: it is read once, of so many. The others are under "Selling". */
+/** An auction sale's account is expensive to query, so it is read once, for at most this many sales. The rest are under "Selling". */
 const SALES_MAX = 6;
-/** Fewer events are seen at a glance. */
+/** The search field appears from this many events. Fewer are easy to scan. */
 const SEARCHED_FROM = 7;
 
-/** The coming events, and the past ones. @type {ShowLine[][]} */
+/** The upcoming events and the past events. @type {ShowLine[][]} */
 let lists = [[], []];
 
 /** @param {string} address @param {string} text */

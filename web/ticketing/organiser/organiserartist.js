@@ -1,4 +1,4 @@
-/** Artists: the form that makes or edits one, and choosing one for an event. */
+/** The dialog that creates or edits an artist, and the fields that choose an event's artist. */
 /**
  * @import { Artist, ArtistKind } from "./calls.js"
  * @import { Names, Values } from "./organisersaving.js"
@@ -14,7 +14,7 @@ import { rereading } from "./rereading.js";
 
 export const TEXT_LETTERS_MAX = 10_000;
 const WORKS_MAX = 100;
-/** The grid lists no more: others are found by their names. */
+/** The server's list limit. Further artists are found by searching for their name. */
 const LISTED_MAX = 200;
 const SEARCH_PAUSE_MS = 400;
 
@@ -34,14 +34,14 @@ const NAMES = {
 /** @type {Promise<string> | undefined} */
 let visitor;
 
-/** Those that the visitor may edit. @param {Artist[]} artists */
+/** The artists that the visitor may edit. @param {Artist[]} artists */
 export async function ownOf(artists) {
   visitor ??= grid.get("/v1/wallets").then(({ user }) => user);
   const user = await visitor;
   return artists.filter(({ owner }) => isManager() || owner === user);
 }
 
-/** Returns the artist as saved, if they were. @param {Artist | undefined} artist none for a new one @param {string} called a new one's name */
+/** Returns the saved artist, or undefined if cancelled. @param {Artist | undefined} artist undefined to create one @param {string} called a new artist's name */
 export async function askArtist(artist, called = "") {
   /** @type {Values} */
   let seen = artist?.about ?? {};
@@ -72,7 +72,7 @@ export async function askArtist(artist, called = "") {
   return (await askFirst({ title: artist?.about.name ?? t("New artist"), parts, yes: t("Save"), deed })) ? artist : undefined;
 }
 
-/** Who performs, as tickets say it, and the artist whose page the event is on. */
+/** Fields for the performer's name as printed on tickets, and for the artist page that lists the event. */
 export class ArtistChoice {
   /** @param {string} called @param {string | undefined} artistId */
   constructor(called, artistId, host = "") {
@@ -116,7 +116,7 @@ export class ArtistChoice {
     show(this.edit, own.some((one) => one.artist_id === this.artistId));
   }
 
-  /** A name that somebody typed stays. @param {Artist | undefined} artist */
+  /** Selects an artist, without overwriting a performer name that the user typed. @param {Artist | undefined} artist */
   choose(artist) {
     if (artist && ["", this.chosen()?.about.name].includes(this.called.input.value.trim())) {
       this.called.input.value = artist.about.name;

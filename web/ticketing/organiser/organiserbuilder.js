@@ -1,4 +1,4 @@
-/** A hall, or more of one, built by hand: blocks of rows, standing areas and tables. */
+/** Builds a hall, or an addition to one, by hand: blocks of rows, standing areas and tables. */
 /**
  * @import { Unit } from "./fields.js"
  * @import { PlanSection } from "./organiserseats.js"
@@ -16,7 +16,7 @@ const SECTIONS_MAX = 1_000;
 const NAME_BYTES_MAX = 32;
 const [ROWS_MAX, ROW_SEATS_MAX, TABLE_SEATS_MAX] = [500, 500, 100];
 
-/** The names of so many rows or tables, counted on from what a field has. @param {ReturnType<typeof textField>} first @param {number} count */
+/** Generates `count` consecutive row or table names, starting with the field's value. @param {ReturnType<typeof textField>} first @param {number} count */
 function namesFrom(first, count) {
   const names = [first.needed()];
   /(^[A-Za-z]+|\d)$/.test(names[0]) || first.refuse(t("Please enter a letter or a number, such as A or 1."));
@@ -61,7 +61,7 @@ const KINDS = { rows: [t("Seated rows"), rowsShape], standing: [t("Standing area
 export class HallBuilder {
   /** @param {string} name @param {() => Unit} unit @param {Kind[]} first */
   constructor(name, unit, first) {
-    /** A sketch is drawn before its names and prices are typed. */
+    /** In sketch (preview) mode, names and prices may still be empty. */
     this.isSketching = false;
     const build = (/** @type {Kind} */ kind, /** @type {string} */ id) => {
       const [[title, shapeOf], called, price] = [KINDS[kind], textField(`${id}-name`, t("Section"), "", { max: NAME_BYTES_MAX }), moneyField(`${id}-price`, t("Price per seat"), null, unit)];

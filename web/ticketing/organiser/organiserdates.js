@@ -1,4 +1,4 @@
-/** The dates of one show, and adding another. */
+/** Lists the dates of one show, with a form to add another. */
 /**
  * @import { ShowLine } from "./calls.js"
  * @import { EditedEvent } from "./organiserevent.js"

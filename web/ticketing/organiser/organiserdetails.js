@@ -1,4 +1,4 @@
-/** The form of what an event's page tells, and of when and how it is sold. */
+/** The form for an event's page content and its on-sale settings. */
 /**
  * @import { EditedEvent } from "./organiserevent.js"
  * @import { Names, Values } from "./organisersaving.js"
@@ -51,7 +51,7 @@ function editOf({ show }, changes) {
     ...edit,
     ...(Object.keys(about).length > 0 ? { about: { ...show.about, ...about } } : {}),
     ...(isEmptied("on_sale_at") ? { sale: "by_hand" } : {}),
-    // An edit has one `sale` step. A start after the event's also means "by hand".
+    // An edit has only one `sale` step. An on-sale time after the event's start also means "start sales manually".
     ...(isEmptied("off_sale_at") ? { sale: "usual_end", ...(isEmptied("on_sale_at") ? { on_sale_at: neverBy(show.starts_at) } : {}) } : {}),
   };
 }

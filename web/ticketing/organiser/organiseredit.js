@@ -1,4 +1,4 @@
-/** Where an event is edited: its sale opened and closed here, all else in parts of which one is shown. */
+/** The event editor. This file starts and stops sales; everything else is in tabs, shown one at a time. */
 /** @typedef {{element: HTMLElement, follow: () => void, isTouched?: () => boolean}} Part */
 import { t } from "./language.js";
 import { datesPart } from "./organiserdates.js";
@@ -14,7 +14,7 @@ import { at, codeOf, grid, idInAddress, make, Said, say, sayForNow, setTitle, sh
 import { askFirst } from "./question.js";
 import { rereading } from "./rereading.js";
 
-/** Nobody tells of codes that are used, or of a time that has come. */
+/** Polling is needed because the server pushes no update when a promo code is used or a scheduled time arrives. */
 const LOOK_PERIOD_MS = 10_000;
 const CLEARING_PERIOD_MS = 1_000;
 
@@ -26,7 +26,7 @@ const PARTS = {
   dates: [t("Dates"), datesPart],
   staff: [t("Staff"), staffPart],
 };
-/** Each is built when it is first shown, and then keeps what is typed. @type {Map<string, Part>} */
+/** Each tab is built when first shown, and then keeps its input. @type {Map<string, Part>} */
 const built = new Map();
 
 /** @param {EditedEvent} event @param {string} wanted */

@@ -1,4 +1,4 @@
-/** The event that is being edited, as it was last read. */
+/** The event being edited, as last read from the server. */
 /**
  * @import { Calls, Right } from "./calls.js"
  * @import { Values } from "./organisersaving.js"
@@ -17,7 +17,7 @@ export const SEATS_A_BUYER = [1, 100_000];
 /** @type {[number, number]} */
 export const HOLD_MINUTES = [1, 1_440];
 
-/** What creates something: sent again as it was, by a second click or after no answer came, it counts once. @param {string} path */
+/** Returns a poster for create requests. The same body reuses its idempotency key, so a double click or a retry counts once. @param {string} path */
 export function postOnce(path) {
   let [sent, key] = ["", ""];
   return (/** @type {unknown} */ body) => {
@@ -41,9 +41,9 @@ export class EditedEvent {
     this.id = id;
     this.office = office;
     this.description = description;
-    /** The version from which on buyers are moved or refunded, until it is said that all were: that may be over before the next reading. */
+    /** The version that started reseating or refunding buyers. Kept so that completion is reported even if it happens before the next read. */
     this.clearedFrom = Infinity;
-    /** Told after each reading. @type {Set<() => void>} */
+    /** Listeners called after each read. @type {Set<() => void>} */
     this.followers = new Set();
     this.zone = () => this.description.time_zone;
     this.when = (/** @type {string} */ time) => when(time, this.zone());
@@ -74,7 +74,7 @@ export class EditedEvent {
     }
   }
 
-  /** Some of its fields, for `saveOver`. @param {() => Values} now @param {(changes: Values) => Values} editOf */
+  /** Adapts some of the event's fields for `saveOver`. @param {() => Values} now @param {(changes: Values) => Values} editOf */
   kept(now, editOf = (changes) => changes) {
     const send = (/** @type {Values} */ changes) => grid.post("/v1/shows/edit", { event_id: this.id, version: this.show.version, ...editOf(changes) });
     return { now, reread: () => this.reread(), send };

@@ -1,4 +1,4 @@
-/** A hall from a file: the gateway reads it, and the organiser says what its categories cost and which are held back. */
+/** Imports a hall from a file. The gateway parses it, and the organiser prices its categories and chooses which to hold back. */
 /**
  * @import { Calls } from "./calls.js"
  * @import { Unit } from "./fields.js"
@@ -19,7 +19,7 @@ export class HallFile {
   /** @param {() => Unit} unit @param {() => void} onRead */
   constructor(unit, onRead) {
     this.unit = unit;
-    /** In base64; null while there is none that could be read. @type {string | null} */
+    /** The file in base64; null until one has been parsed successfully. @type {string | null} */
     this.file = null;
     /** @type {{name: string, price: ReturnType<typeof moneyField>, heldBack: HTMLInputElement}[]} */
     this.categories = [];
@@ -29,7 +29,7 @@ export class HallFile {
     const change = () => void (this.taking = this.taking.then(() => this.take()).then(onRead));
     this.input = make("input", { id: "field-plan", type: "file", accept: ".json,.csv,.tsv,.txt", "aria-describedby": "field-plan-hint", change });
     this.message = make("p", { id: "plan-said", class: "message", role: "status", hidden: true });
-    // They name the file's own rows and fields, and only the gateway can word them.
+    // The notes are in English: they refer to the file's own rows and fields, so only the gateway can write them.
     this.notes = make("ul", { id: "plan-notes", class: "org-notes", lang: "en", hidden: true });
     this.list = make("ul", { id: "plan-categories", class: "org-rows org-categories" });
     const hint = make("p", { id: "field-plan-hint", class: "hint" }, t("A pretix seating plan or a seats.io chart (JSON), or a table of sections, rows and seats (CSV)."));
@@ -62,7 +62,7 @@ export class HallFile {
       const isRefused = codeOf(error) === "bad_request" && error instanceof Error;
       say(this.message, "error", isRefused ? t("This file cannot be imported. Please fix the errors below and upload it again.") : failureText(error));
       this.note(isRefused ? error.message.replace(/^file: /, "").split("\n") : []);
-      // Else the browser says nothing when the mended file is chosen.
+      // Otherwise the browser fires no change event when the corrected file is chosen.
       this.input.value = "";
     }
   }

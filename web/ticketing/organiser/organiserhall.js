@@ -1,4 +1,4 @@
-/** An event's hall as it stands just now, and all that can be done to it. */
+/** The seating plan tab: an event's hall with live seat states, and all actions on it. */
 /**
  * @import { SeatChange } from "./calls.js"
  * @import { EditedEvent } from "./organiserevent.js"
@@ -23,7 +23,7 @@ import { at, grid, make, sayForNow, show } from "./page.js";
 import { askFirst } from "./question.js";
 import { rereading } from "./rereading.js";
 
-/** What changes whom seats are there for, and which of a selection it is for. @type {Record<string, [title: string, from: Seat["use"][], to: Seat["use"]]>} */
+/** Actions that change a seat's use. Each applies to the selected seats whose use is in `from`. @type {Record<string, [title: string, from: Seat["use"][], to: Seat["use"]]>} */
 const USES = {
   "hold-back": [t("Block seats"), ["on_sale"], "held_back"],
   release: [t("Release for sale"), ["held_back"], "on_sale"],
@@ -35,7 +35,7 @@ export class HallPart {
   /** @param {EditedEvent} event */
   constructor(event) {
     this.event = event;
-    /** Of the layout that is drawn. */
+    /** The version of the drawn layout. */
     this.version = -1;
     /** @type {unknown} */
     this.landmarks = undefined;
@@ -83,7 +83,7 @@ export class HallPart {
     return this.picker.selected.flatMap((label) => this.picker.seat(label) ?? []).filter(({ use }) => uses.includes(use));
   }
 
-  /** Each with whether it is of use to a selection. @returns {[HTMLElement, (seats: Seat[]) => boolean][]} */
+  /** Each button comes with a predicate for whether it applies to a selection. @returns {[HTMLElement, (seats: Seat[]) => boolean][]} */
   deedButtons() {
     const button = (/** @type {string} */ id, /** @type {string} */ title, /** @type {() => Promise<unknown>} */ deed) =>
       make("button", { id: `seats-${id}`, type: "button", click: () => void attempt(this.message, deed) }, title);
@@ -104,7 +104,7 @@ export class HallPart {
     const seats = this.selected();
     const words = seats.length === 0 ? "" : `${t("{count} places", { count: seats.length })}: ${this.picker.words(this.picker.selected)}`;
     this.selection.textContent = words || t("Select seats, rows or sections to block them, remove them or change their price.");
-    // It would lie on the buttons.
+    // The message would cover the buttons.
     seats.length > 0 && show(at("office-said"), false);
     this.selection.parentElement?.classList.toggle("org-some", seats.length > 0);
     this.deeds.forEach(([button, isOfUse]) => show(button, isOfUse(seats)));
@@ -121,14 +121,14 @@ export class HallPart {
     return new HallEdit(this.event, this.load, edit);
   }
 
-  /** Returns whether it was done. @param {HallEdit} edit @param {string} title @param {string} text */
+  /** Returns whether the edit was applied. @param {HallEdit} edit @param {string} title @param {string} text */
   async carryOut(edit, title, text) {
     const done = await edit.carryOut(title, text);
     done && sayForNow(at("office-said"), "good", done);
     return done !== null;
   }
 
-  /** Asks for what an edit needs, until its trial passes. @param {HallEdit} edit @param {string} title @param {string} text @param {HTMLElement[]} parts */
+  /** Asks for an edit's input until its dry run passes, then applies it. @param {HallEdit} edit @param {string} title @param {string} text @param {HTMLElement[]} parts */
   async askFor(edit, title, text, parts) {
     return (await askFirst({ title, text, parts, yes: t("Save"), deed: () => edit.try() })) && this.carryOut(edit, title, text);
   }
@@ -149,7 +149,7 @@ export class HallPart {
     const isAlike = seats.every(({ price }) => price.amount === seats[0].price.amount);
     const price = moneyField("new-price", t("Price per seat"), isAlike ? seats[0].price : null, this.event.unit, { hint: t("Existing reservations keep their price.") });
     const standing = seats.filter(({ row }) => row.kind === "standing");
-    // An area has one price, also for the places that it may get back.
+    // A standing area has one price, which also covers removed places that may be restored.
     const areas = areasOf(this.picker.venue.sections).filter(({ section, row }) => standing.some((seat) => seat.section.name === section && seat.row.name === row));
     const all = [...seats.filter(({ row }) => row.kind !== "standing"), ...areas.flatMap(({ places }) => places)];
     const edit = this.editOf(() => ({ changes: changesFor(all, { price: price.needed() }) }));

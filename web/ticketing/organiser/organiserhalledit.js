@@ -1,4 +1,4 @@
-/** Carries an edit of a hall out: tried first, and where seats go or people are told, only after the organiser has seen what it comes to. */
+/** Applies a hall edit after a dry run. If seats are removed or customers notified, the organiser must first confirm the effect. */
 /**
  * @import { Displaced, HallEffect } from "./calls.js"
  * @import { EditedEvent } from "./organiserevent.js"
@@ -14,7 +14,7 @@ import { askFirst } from "./question.js";
 const TRIES_MAX = 4;
 const EDIT_MS_MAX = 60_000;
 
-/** @param {[label: string, value: number | string][]} lines those of 0 are left out */
+/** @param {[label: string, value: number | string][]} lines lines with the value 0 are omitted */
 const said = (lines) => lines.filter(([, value]) => value !== 0).map(([label, value]) => [label, value.toLocaleString(locale)]);
 
 /** @param {HallEffect} effect */
@@ -38,17 +38,17 @@ const peopleLines = (effect) =>
   ]);
 
 export class HallEdit {
-  /** @param {EditedEvent} event @param {() => Promise<unknown>} drawn waits until the newest hall is @param {() => object} edit of the hall as it is drawn */
+  /** @param {EditedEvent} event @param {() => Promise<unknown>} drawn resolves once the latest hall is drawn @param {() => object} edit builds the edit for the drawn hall */
   constructor(event, drawn, edit) {
     this.event = event;
     this.drawn = drawn;
     this.edit = edit;
     this.hallVersion = event.show.hall_version;
-    /** Of the last trial. @type {HallEffect | null} */
+    /** The result of the last dry run. @type {HallEffect | null} */
     this.effect = null;
   }
 
-  /** Edits of the rest of the event do not concern the hall, so it is sent again over those. @param {object} how @returns {Promise<HallEffect>} */
+  /** Retries after concurrent edits to the rest of the event, since they do not affect the hall. @param {object} how @returns {Promise<HallEffect>} */
   async send(how) {
     const { event } = this;
     for (let tries = 1; ; tries += 1) {
@@ -69,13 +69,13 @@ export class HallEdit {
     }
   }
 
-  /** Changes nothing. */
+  /** A dry run, which changes nothing. */
   async try() {
     this.effect = await this.send({ dry_run: true });
     return this.effect;
   }
 
-  /** Returns whether it was done. @param {string} title @param {string} text */
+  /** Returns whether the edit was confirmed and applied. @param {string} title @param {string} text */
   confirm(title, text) {
     const figures = make("dl", { id: "hall-effect", class: "org-effect" });
     /** @type {Record<Displaced, string>} */
@@ -102,7 +102,7 @@ export class HallEdit {
     return askFirst({ title, text, parts: [figures, told, buyers.element, note.element], yes: title, deed });
   }
 
-  /** Returns what was done, for people; null where they chose not to. @param {string} title @param {string} text of what */
+  /** Returns a message about the outcome, or null if the organiser cancelled. @param {string} title @param {string} text describes the affected seats */
   async carryOut(title, text) {
     const effect = this.effect ?? (await this.try());
     if (!effect.is_changed) {

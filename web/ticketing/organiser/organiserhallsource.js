@@ -1,4 +1,4 @@
-/** Where a hall comes from: a file, the builder, or an earlier event; and its drawing before anything is made of it. */
+/** Chooses a hall's source (a file, the builder or an earlier event), and previews the hall before it is saved. */
 /**
  * @import { ShowLine } from "./calls.js"
  * @import { Unit } from "./fields.js"
@@ -18,7 +18,7 @@ import { day } from "./times.js";
 
 const REDRAW_PAUSE_MS = 500;
 
-/** Throws what the grid has against a hall, in words for people. @param {unknown} error @returns {never} */
+/** Rethrows the server's rejection of a hall as a user-facing error. @param {unknown} error @returns {never} */
 export function hallRefusal(error) {
   const rule = codeOf(error) === "bad_request" && error instanceof Error ? error.message : "";
   const [seat, table] = [/: (.+) is there already$/.exec(rule)?.[1], /a table of (\d+)/.exec(rule)?.[1]];
@@ -38,7 +38,7 @@ export function hallRefusal(error) {
 }
 
 class EarlierHall {
-  /** @param {() => Unit} unit @param {((currency: string) => void) | null} onCurrency none where the currency is fixed */
+  /** @param {() => Unit} unit @param {((currency: string) => void) | null} onCurrency null if the currency is fixed */
   constructor(unit, onCurrency) {
     this.unit = unit;
     this.isFixed = onCurrency === null;
@@ -77,7 +77,7 @@ class EarlierHall {
 }
 
 export class HallSource {
-  /** @param {() => Unit} unit @param {((currency: string) => void) | null} onCurrency told that of an earlier event; none where it is fixed */
+  /** @param {() => Unit} unit @param {((currency: string) => void) | null} onCurrency receives an earlier event's currency; null if the currency is fixed */
   constructor(unit, onCurrency) {
     this.unit = unit;
     this.redraw = rereading(() => this.draw(), (error) => this.sayInstead(failureText(error)), REDRAW_PAUSE_MS);
@@ -89,7 +89,7 @@ export class HallSource {
     const fields = make("div", { class: "stack" }, this.choice.element, ...Object.values(this.sources).map(({ element }) => element));
     this.element = make("div", { class: "stack" }, fields, this.instead, this.preview);
     this.picker = new HallPicker(drawing);
-    /** What was drawn last. */
+    /** The hall that was drawn last, as JSON. */
     this.drawn = "";
     this.choice.element.addEventListener("change", () => this.showChosen());
     ["change", "click"].forEach((kind) => fields.addEventListener(kind, () => void this.redraw()));

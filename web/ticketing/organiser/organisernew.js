@@ -1,4 +1,4 @@
-/** Makes an event: its details, its hall, and when it goes on sale. */
+/** The form that creates an event: its details, its hall and its on-sale time. */
 import { beside, choiceField, textField, timeField, wholeField } from "./fields.js";
 import { onSubmit } from "./forms.js";
 import { t } from "./language.js";
@@ -49,7 +49,7 @@ function sellingPart(zone) {
   show(opens.element, false);
   opening.element.addEventListener("change", () => show(opens.element, opening.read() === "timed"));
   at("new-selling").append(opening.element, opens.element, beside(most, hold));
-  // The same in each try, so that a repeated one is known as such.
+  // Computed once, so that a retry has the same body and is recognised as a retry.
   const now = new Date(grid.serverNow() - 60_000).toISOString();
   return (/** @type {string} */ startsAt, /** @type {number} */ largestTable) => {
     const onSaleAt = { later: () => undefined, now: () => now, timed: () => opens.needed() }[opening.read()]();

@@ -1,4 +1,4 @@
-/** The form of what is taken off an event's prices, of its invoices, and of what the house keeps. */
+/** The form for an event's discounts, invoice settings and platform fees. */
 /**
  * @import { Party, PriceCode, PriceGroup, PricePhase, Reduction } from "./calls.js"
  * @import { EditedEvent } from "./organiserevent.js"
@@ -17,16 +17,16 @@ const [PHASES_MAX, GROUPS_MAX, CODES_MAX] = [10, 20, 1_000];
 const NAME_LETTERS_MAX = 80;
 const CODE_LETTERS_MIN = 4;
 const CODE_SEATS_MAX = 200_000;
-/** Of the hall's prices, so many are named. */
+/** At most this many prices are listed. More are shown as a range. */
 const PRICES_NAMED_MAX = 12;
-/** Without those that are mistaken for each other. */
+/** Omits characters that are easily confused. */
 const CODE_LETTERS = "ABCDEFGHJKLMNPQRSTUVWXYZ23456789";
 
-/** What a new code is until another is typed: one that nobody guesses. */
+/** The default for a new promo code: random, so that it cannot be guessed. */
 const randomCode = () => [...crypto.getRandomValues(new Uint8Array(10))].map((byte) => CODE_LETTERS[byte % CODE_LETTERS.length]).join("");
 /** @param {string} text */
 const hint = (text) => make("p", { class: "hint" }, text);
-/** As the grid writes it, and nothing for 0. @param {string | undefined} percent */
+/** Normalises a percentage to the server's format; undefined for 0. @param {string | undefined} percent */
 const plainPercent = (percent) => (Number(percent ?? 0) === 0 ? undefined : String(Number(percent)));
 /** @param {Reduction | undefined} off */
 const offText = (off) => [off?.percent ? `−${off.percent}%` : "", off?.amount ? `−${money(off.amount)}` : ""].filter(Boolean).join(" ");

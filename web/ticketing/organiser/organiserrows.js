@@ -1,9 +1,9 @@
-/** Lists in a form, to which people add and of which they take away; and boxes to tick. */
+/** Form controls: lists whose rows can be added and removed, checkboxes and radio buttons. */
 import { Mistake } from "./forms.js";
 import { t } from "./language.js";
 import { make, say } from "./page.js";
 
-/** Ids stay apart however often lists are drawn. */
+/** A counter that keeps element IDs unique across redraws. */
 let drawn = 0;
 
 /** @param {string} label @param {boolean} isTicked @param {Record<string, string>} attributes */
@@ -13,7 +13,7 @@ export function tick(label, isTicked, attributes = {}) {
 }
 
 /**
- * One of some choices, all in sight.
+ * A group of radio buttons.
  * @template {string} Choice
  * @param {string} name @param {string} legend @param {Record<Choice, string>} choices @param {NoInfer<Choice>} first
  */
@@ -32,7 +32,7 @@ export class FieldRows {
    * @param {[label: string, begun: Begun][]} list.adders
    * @param {number} list.most
    * @param {(begun: Begun, name: string) => {parts: (HTMLElement | null)[], read: () => Item}} list.build
-   * @param {(item: Item) => string} list.keyOf what no two may share
+   * @param {(item: Item) => string} list.keyOf returns a key that must be unique in the list
    */
   constructor({ name, items, adders, most, build, keyOf }) {
     this.build = build;
@@ -79,5 +79,5 @@ export class FieldRows {
   }
 }
 
-/** A card of a form. @param {string} title @param {(HTMLElement | null)[]} parts */
+/** A titled card in a form. @param {string} title @param {(HTMLElement | null)[]} parts */
 export const titled = (title, ...parts) => make("section", { class: "card stack" }, make("h2", {}, title), ...parts);

@@ -1,10 +1,10 @@
 /**
- * Saving what two may edit at once. Only the fields that the editor has changed are sent, over the newest version; where somebody else
- * has changed one of those too, nothing is, and the editor sees both.
+ * Saving with optimistic concurrency. Only the fields that the user changed are sent, on top of the latest version. If another user
+ * has changed one of the same fields, nothing is saved and both values are shown.
  */
 /**
  * @typedef {Record<string, any>} Values
- * @typedef {Record<string, [label: string, told?: (value: any) => string]>} Names how people are told of each field
+ * @typedef {Record<string, [label: string, told?: (value: any) => string]>} Names each field's label and value formatter
  */
 import { onSubmit } from "./forms.js";
 import { t } from "./language.js";
@@ -12,7 +12,7 @@ import { codeOf, make, Said, sayForNow, show } from "./page.js";
 
 const TRIES_MAX = 4;
 
-/** The grid leaves out what is empty, and has its own order of fields. @param {unknown} value @returns {unknown} */
+/** Normalises a value for comparison, because the server omits empty values and reorders fields. @param {unknown} value @returns {unknown} */
 function plain(value) {
   if (typeof value !== "object" || value === null) {
     return typeof value === "string" ? value.replace(/\r/g, "").trim() || undefined : value || undefined;
@@ -29,8 +29,8 @@ export const isSame = (one, other) => JSON.stringify(plain(one)) === JSON.string
 export const changesOf = (typed, seen) => Object.fromEntries(Object.entries(typed).filter(([name, value]) => !isSame(value, seen[name])));
 
 /**
- * Returns the fields that somebody else has changed too, as they are now; none where the changes were saved.
- * @param {{now: () => Values, reread: () => Promise<unknown>, send: (changes: Values) => Promise<unknown>}} kept `send` names the version that `now` tells
+ * Returns the current values of the fields that another user has also changed, or null if the changes were saved.
+ * @param {{now: () => Values, reread: () => Promise<unknown>, send: (changes: Values) => Promise<unknown>}} kept `send` must send the version that `now` reads
  * @param {Values} seen @param {Values} changes
  * @returns {Promise<Values | null>}
  */
@@ -52,7 +52,7 @@ export async function saveOver({ now, reread, send }, seen, changes) {
   }
 }
 
-/** Lists what the other has saved, and says so. @param {HTMLElement} list @param {Names} names @param {Values} theirs @returns {never} */
+/** Lists the other user's conflicting values, and throws a user-facing error. @param {HTMLElement} list @param {Names} names @param {Values} theirs @returns {never} */
 export function tellClash(list, names, theirs) {
   const lines = Object.entries(theirs).map(([name, value]) => {
     const [label, told = String] = names[name];
@@ -63,7 +63,7 @@ export function tellClash(list, names, theirs) {
   throw new Said(t("Another user has just saved the value shown here. Your version is still in the form: save again to overwrite theirs."));
 }
 
-/** A form that follows what others save for as long as nothing is typed into it. */
+/** A form that updates with other users' saves as long as it has no unsaved input. */
 export class SavedForm {
   /**
    * @param {string} name
@@ -108,7 +108,7 @@ export class SavedForm {
     }
   }
 
-  /** To be called when what is kept may have changed. */
+  /** Call when the saved values may have changed. */
   follow() {
     const isInUse = this.body.contains(document.activeElement) || document.querySelector("dialog[open]") !== null;
     isSame(this.kept.now(), this.seen) || isInUse || this.isTouched() || this.draw();

@@ -1,4 +1,4 @@
-/** Halls as the calls spell them, and seats as people name them. Pure: no page, no network. */
+/** Helpers for the API's hall format and for seat names that users type. Pure functions: no DOM, no network. */
 /**
  * @import { Landmark, SeatChange } from "./calls.js"
  * @import { Seat } from "./venue.js"
@@ -32,8 +32,8 @@ export function nameAfter(name) {
 const spelt = (text) => text.replace(/[\u2010-\u2015]/g, "-").replace(/\s*-\s*/g, "-").trim().toUpperCase();
 
 /**
- * The names that "1-4, 7" means among some; null where it names one that is not there. A range of numbers has those between them,
- * wherever they stand, since odd and even ones often sit apart.
+ * Expands a list such as "1-4, 7" against `names`; null if it contains an unknown name. A numeric range matches by value rather
+ * than by position, since odd and even seats are often on opposite sides.
  * @param {string} text @param {string[]} names
  */
 export function namedIn(text, names) {
@@ -60,7 +60,7 @@ function joined(row, more) {
   return { ...row, ...marks, seats: [...namesOf(row), ...namesOf(more)], prices: [...(row.prices ?? []), ...(more.prices ?? [])], points };
 }
 
-/** Seats that were added to a row stand in a layout as a second row of its name, which a new hall may not have. @param {PlanSection} section */
+/** Merges rows with the same name. A layout lists seats added to a row as a second row, but a new hall may not repeat a row name. @param {PlanSection} section */
 export function withRowsJoined(section) {
   /** @type {Map<string, PlanRow>} */
   const rows = new Map();
@@ -71,7 +71,7 @@ export function withRowsJoined(section) {
   return { ...section, rows: [...rows.values()] };
 }
 
-/** One change for each row with some of these seats; a whole section's is one. @param {Seat[]} seats @param {Partial<SeatChange>} change @returns {SeatChange[]} */
+/** One change per row that contains any of these seats, or a single change for a whole section. @param {Seat[]} seats @param {Partial<SeatChange>} change @returns {SeatChange[]} */
 export function changesFor(seats, change) {
   /** @type {Map<Seat["row"], string[]>} */
   const rows = new Map(seats.map(({ row }) => [row, []]));

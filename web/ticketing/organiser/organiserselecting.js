@@ -1,4 +1,4 @@
-/** Selecting seats by their names, beside the drawing. */
+/** A form for selecting seats by name, as an alternative to the seat map. */
 /** @import { HallPicker } from "./hallpicker.js" */
 import { beside, choiceField, textField } from "./fields.js";
 import { onSubmit } from "./forms.js";

@@ -1,4 +1,4 @@
-/** The form of who works for an event, and what each may do. */
+/** The form for an event's staff and their permissions. */
 /**
  * @import { EventStaff, Right } from "./calls.js"
  * @import { EditedEvent } from "./organiserevent.js"
@@ -13,7 +13,7 @@ import { isNumber } from "./paying.js";
 
 const STAFF_MAX = 200;
 
-/** In the grid's order. @type {[Right, string][]} */
+/** In the same order as on the server. @type {[Right, string][]} */
 const RIGHTS = [
   ["edit", t("Edit the event, seating plan and prices")],
   ["orders", t("View orders, change seats and resend tickets")],
@@ -29,7 +29,7 @@ function find(event, who) {
     if (!["no_account", "not_found", "bad_request"].includes(codeOf(error))) {
       throw error;
     }
-    // People have a number without an account too.
+    // Users without an account have a user ID too.
     if (isNumber(who)) {
       return { user: who.toLowerCase() };
     }
@@ -39,7 +39,7 @@ function find(event, who) {
 
 /** @param {EditedEvent} event */
 export function staffPart(event) {
-  /** Of those who were found on this page. @type {Map<string, string>} */
+  /** Names of the users looked up on this page, by user ID. @type {Map<string, string>} */
   const found = new Map();
   const nameOf = (/** @type {string} */ user) => event.office.people.find((one) => one.user === user)?.name ?? found.get(user) ?? t("Unnamed user {number}", { number: user.slice(0, 8) });
   const build = (/** @type {EventStaff} */ { user, may }, /** @type {string} */ id) => {

@@ -1,9 +1,9 @@
-/** How far an event's sale is, as those are told who run it. */
+/** The stage of an event's on-sale, as shown to organisers and staff. */
 /** @typedef {"draft" | "cancelled" | "over" | "closed" | "undated" | "coming" | "open"} Stage */
 import { t } from "./language.js";
 import { grid } from "./page.js";
 
-/** A sale ends so long after the beginning, unless it is said when. */
+/** By default, sales end this long after the event starts. */
 const LATECOMERS_MS = 2 * 3_600_000;
 
 /** @type {Record<Stage, [kind: string, text: string]>} */
@@ -25,7 +25,7 @@ export const isUndated = (event) => Boolean(event.opens_by_hand) || (Date.parse(
 
 /** @param {{starts_at: string, on_sale_at: string, off_sale_at?: string | null, cancelled?: boolean, draft?: boolean, opens_by_hand?: boolean}} event @returns {Stage} */
 export function stageOf(event) {
-  // What was opened or closed this very moment must not look as if that were still to come.
+  // One second of tolerance, so that sales that were just started or stopped do not appear as still scheduled.
   const isPast = (/** @type {string} */ time) => Date.parse(time) <= grid.serverNow() + 1_000;
   if (event.cancelled) {
     return "cancelled";

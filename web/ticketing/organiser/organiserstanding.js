@@ -1,11 +1,11 @@
-/** Standing areas are edited by numbers: how many they hold, and how many of those the house keeps. */
+/** Standing areas are edited as two numbers: the capacity, and how many of those places are held back. */
 /**
  * @import { SeatChange } from "./calls.js"
  * @import { Seat } from "./venue.js"
  * @typedef {{section: string, row: string, places: Seat[], capacity: number, heldBack: number}} Area
  */
 
-/** A row's name occurs again where places were added. @param {{name: string, seats: Seat[]}[]} sections @returns {Area[]} */
+/** Merges rows by name, because places added later form another row with the same name. @param {{name: string, seats: Seat[]}[]} sections @returns {Area[]} */
 export function areasOf(sections) {
   return sections.flatMap(({ name: section, seats }) => {
     const standing = seats.filter((seat) => seat.row.kind === "standing");
@@ -16,7 +16,7 @@ export function areasOf(sections) {
   });
 }
 
-/** Places that were taken out come back before new ones are made. @param {Area} area @param {number} capacity @param {number} heldBack */
+/** Restores removed places before creating new ones. @param {Area} area @param {number} capacity @param {number} heldBack */
 export function editOfArea({ section, row, places, capacity: before, heldBack: heldBefore }, capacity, heldBack) {
   /** @type {[count: number, from: Seat["use"], to: Seat["use"]][]} */
   const steps = [

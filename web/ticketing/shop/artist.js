@@ -1,4 +1,4 @@
-/** An artist: who they are, and what they have on. */
+/** An artist's page: profile and upcoming events. */
 /** @import { Artist, ArtistKind, ShowLine } from "./calls.js" */
 import { at, codeOf, failureText, grid, idInAddress, make, say, setTitle, show, startPage } from "./page.js";
 import { cover, dateRow, listedFrom } from "./eventcards.js";

@@ -1,4 +1,4 @@
-/** The form that asks for the best available seats: it offers what the hall has, and says what was wished. */
+/** The "best available" form: offers the hall's sections and prices, and builds the seat request. */
 /** @import { HallView } from "./hallview.js" */
 /** @import { Wish } from "./holding.js" */
 import { t } from "./language.js";
@@ -7,10 +7,10 @@ import { at, make, Said, show } from "./page.js";
 import { priceWords } from "./seatwords.js";
 import { pricesOf } from "./venue.js";
 
-/** One request asks for no more. */
+/** The most seats that one request can ask for. */
 const QUANTITY_MAX = 100;
 
-/** Other options after the first; what is chosen stays, if it is still there. @param {HTMLSelectElement} select @param {[value: string, words: string][]} options */
+/** Replaces all options after the first, keeping the selected value if it still exists. @param {HTMLSelectElement} select @param {[value: string, words: string][]} options */
 function offer(select, options) {
   const { value } = select;
   select.replaceChildren(select.options[0], ...options.map(([own, words]) => make("option", { value: own, selected: own === value }, words)));
@@ -23,13 +23,13 @@ export class BestForm {
     at("section").addEventListener("change", () => this.showPrices());
   }
 
-  /** Those of the list that the chosen section has, or the hall. */
+  /** The list prices of the chosen section, or of the whole hall. */
   get prices() {
     const section = this.hall.venue.named.get(at("section").value);
     return section ? pricesOf(section.seats) : this.hall.venue.prices;
   }
 
-  /** After the hall or its prices have changed. */
+  /** Call after the hall or its prices have changed. */
   show() {
     const { venue, map } = this.hall;
     const sections = venue.sections.map(({ name, seats }) => [name, priceWords(pricesOf(seats).map(map.priceNow))]);
@@ -44,7 +44,7 @@ export class BestForm {
     show(at("best-price-part"), prices.length > 1);
   }
 
-  /** With the sum, where the page has named one price for all that can come of it. @returns {Wish} */
+  /** Builds the seat request. It includes the total if the page showed a single price for every possible seat. @returns {Wish} */
   wish() {
     const quantity = Number(at("quantity").value);
     const wheelchairs = at("wheelchairs-part").hidden ? 0 : Number(at("wheelchairs").value);

@@ -1,27 +1,27 @@
-/** The way from seats on hold to the page where they are paid, for all pages that have a button for it. */
+/** Takes the buyer from held seats to the payment page. Shared by all pages with a pay button. */
 /** @import { Checkout, Order } from "./calls.js" */
 /** @import { Money } from "./spacegrid.js" */
 import { t } from "./language.js";
 import { grid } from "./page.js";
 import { payAt } from "./paying.js";
 
-/** Where whoever has paid, or has not, comes back to. */
+/** The return address after a payment, whether or not it succeeded. */
 const BACK = "/orders";
 
-/** Has payment pages opened, and goes there. Pages hand on what they hear of the visitor's orders. */
+/** Requests a payment page and redirects to it. Callers pass updates of the visitor's orders to `hear`. */
 export class PaymentPage {
-  /** @param {(text: string) => void} onNone there is no page for an order that was begun, and why */
+  /** @param {(text: string) => void} onNone receives the reason if a started order gets no payment page */
   constructor(onNone) {
     this.onNone = onNone;
-    /** What was heard last of each order. @type {Map<string, Order>} */
+    /** The latest known state of each order. @type {Map<string, Order>} */
     this.heard = new Map();
-    /** The order whose page is awaited. @type {Order | null} */
+    /** The order whose payment page is awaited. @type {Order | null} */
     this.begun = null;
   }
 
   /**
-   * Begins to pay, or goes on with it. Returns whether that is for the sum which the visitor saw: they may have changed their
-   * seats in another tab, and then nobody goes anywhere.
+   * Starts or resumes a payment. Returns false, without redirecting, if the total differs from the one that the visitor saw:
+   * they may have changed their seats in another tab.
    * @param {Checkout} wanted
    * @param {Money} sum
    */
@@ -31,7 +31,7 @@ export class PaymentPage {
       return false;
     }
     this.begun = order;
-    // The page may be ready before the answer is read.
+    // The update with the payment page may arrive before this response.
     const heard = this.heard.get(order.order_id);
     this.go(order);
     heard && this.go(heard);
@@ -44,10 +44,10 @@ export class PaymentPage {
     this.go(order);
   }
 
-  /** Goes to an order's page, if it is the awaited one and there. @param {Order} order */
+  /** Redirects to an order's payment page, if it is the awaited order and the page is ready. @param {Order} order */
   go(order) {
     const { begun } = this;
-    // What comes late of an earlier try: its page has a number at the provider.
+    // Ignore a late update about an earlier attempt, which is recognisable by its provider reference.
     const isOld = order !== begun && order.stage === "declined" && Boolean(order.payment_reference);
     if (begun?.order_id !== order.order_id || order.stage === "opening" || isOld) {
       return;

@@ -1,4 +1,4 @@
-/** The seats that the visitor has chosen and does not hold yet. They are kept until the tab is closed. */
+/** The seats that the visitor has selected but does not hold yet. They are stored until the tab is closed. */
 /** @import { HallView } from "./hallview.js" */
 /** @import { Seat } from "./venue.js" */
 import { sum } from "./money.js";
@@ -14,11 +14,11 @@ export class Choice {
     this.hall = hall;
     /** @type {Set<string>} */
     this.labels = new Set();
-    /** Whether what was chosen before is chosen again: until then nothing is kept. */
+    /** Whether the stored selection has been restored. Until then, nothing is stored. */
     this.isRestored = false;
   }
 
-  /** Those that the hall has. @param {string[]} labels */
+  /** The seats with these labels, skipping unknown labels. @param {string[]} labels */
   seatsOf(labels) {
     return labels.flatMap((label) => this.hall.venue.seat(label) ?? []);
   }
@@ -27,7 +27,7 @@ export class Choice {
     return this.seatsOf([...this.labels]);
   }
 
-  /** As the page shows it now. @param {Seat[]} seats */
+  /** The total at the prices that the page currently shows. @param {Seat[]} seats */
   totalOf(seats) {
     return sum(seats.map((seat) => this.hall.map.priceNow(seat.price)));
   }
@@ -36,7 +36,7 @@ export class Choice {
     return this.totalOf(this.seats);
   }
 
-  /** Chooses again, once, what was chosen before the visitor left the page. */
+  /** Restores, once, the selection from before the visitor left the page. */
   restore() {
     const before = this.seatsOf(this.isRestored ? [] : (stored(tab, this.keptAs) ?? []));
     before.filter((seat) => seat.state === "available").forEach((seat) => this.labels.add(seat.label));
@@ -47,7 +47,7 @@ export class Choice {
     this.isRestored && store(tab, this.keptAs, this.labels.size > 0 ? [...this.labels] : null);
   }
 
-  /** Chooses another standing place for one that is gone, and returns it; a seat has no equal. @param {string} label */
+  /** Swaps a taken standing place for an equivalent one, and returns its label. Seats are never swapped. @param {string} label */
   swap(label) {
     const gone = this.hall.venue.seat(label);
     if (gone?.row.kind !== "standing") {
@@ -62,18 +62,18 @@ export class Choice {
     return other?.label;
   }
 
-  /** Returns the labels. @param {string[]} labels */
+  /** Deselects the seats and returns their labels. @param {string[]} labels */
   drop(labels) {
     labels.forEach((label) => this.labels.delete(label));
     return labels;
   }
 
-  /** Leaves out what is not free any more, and returns it. */
+  /** Deselects seats that are no longer available and cannot be swapped, and returns their labels. */
   dropTaken() {
     return this.drop(this.seats.filter((seat) => seat.state !== "available" && !this.swap(seat.label)).map((seat) => seat.label));
   }
 
-  /** The same of what the house keeps. */
+  /** Like `dropTaken`, but only for seats that the organiser has taken off sale. */
   dropKept() {
     return this.drop(this.seats.filter((seat) => seat.state === "kept" && !this.swap(seat.label)).map((seat) => seat.label));
   }

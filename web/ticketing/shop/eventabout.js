@@ -1,4 +1,4 @@
-/** What an event's page tells besides its seats: pictures, what it is, what to know before going, and what else is on. */
+/** The part of an event's page besides the seats: pictures, description, visitor information and related events. */
 /** @import { Artist, Show, ShowLine } from "./calls.js" */
 import { percentText } from "./costs.js";
 import { byShow, cover, dateRow, listedFrom } from "./eventcards.js";
@@ -12,12 +12,12 @@ const DATES_MAX = 24;
 const OTHERS_MAX = 4;
 const BIOGRAPHY_CHARS_MAX = 240;
 
-/** Each is asked for once: an edit reaches all who are on the page at the same moment. @type {Map<string, Promise<any>>} */
+/** Each request is made once, because an edit reaches every open page at the same moment. @type {Map<string, Promise<any>>} */
 const answers = new Map();
 /** @type {WeakMap<Element, string>} */
 const shownAs = new WeakMap();
 
-/** The page does without what does not come. @param {string} path @param {Record<string, string>} which @param {Record<string, string>} more */
+/** Resolves to null on failure, and the page omits that part. @param {string} path @param {Record<string, string>} which @param {Record<string, string>} more */
 function askOnce(path, which, more = {}) {
   const name = `${path}?${new URLSearchParams(which)}`;
   const answer = answers.get(name) ?? grid.get(`${path}?${new URLSearchParams({ ...which, ...more })}`).catch(() => null);
@@ -92,7 +92,7 @@ async function whatElse({ event_id: id, about: { series_id: series, artist_id: a
   return [...(otherDates.length > 0 ? [part(t("Other dates"), make("ul", { class: "dates" }, ...otherDates.map(dateRow)))] : []), ...(artist ? [artistPart(artist, others)] : [])];
 }
 
-/** Fills an element; again after each edit. @param {HTMLElement} element @param {Show} show @param {string} [timeZone] the hall's */
+/** Renders into an element. Call it again after each edit. @param {HTMLElement} element @param {Show} show @param {string} [timeZone] the venue's */
 export function showAbout(element, show, timeZone) {
   const now = JSON.stringify([show.name, show.venue, show.starts_at, show.about, show.billing, show.fee, timeZone]);
   if (shownAs.get(element) === now) {
@@ -103,7 +103,7 @@ export function showAbout(element, show, timeZone) {
   const first = [pictures(show), description ? make("p", { class: "written", dir: "auto" }, description) : null];
   const side = make("div", { class: "stack" }, facts(show, timeZone));
   element.replaceChildren(make("div", { class: "told" }, first.some(Boolean) ? part(t("About this event"), ...first) : null, side));
-  // Lists ask all partitions: of a crowd that has come for seats only those ask who look.
+  // List queries hit every partition, so load them only when scrolled into view. Most visitors in a rush only want seats.
   const looking = new IntersectionObserver((seen) => {
     if (seen.some(({ isIntersecting }) => isIntersecting)) {
       looking.disconnect();

@@ -1,7 +1,7 @@
-/** Events as lists show them: how each stands, a card for all dates of a show, and a line for one date. */
+/** Events in lists: their sales status, a card for all dates of a show, and a row for one date. */
 /** @import { ShowCard, ShowLine } from "./calls.js" */
 /** @import { EventDescription } from "./spacegrid.js" */
-/** @typedef {Omit<ShowLine, "card"> & {card: Partial<ShowCard>}} Line an event of an older build has no card */
+/** @typedef {Omit<ShowLine, "card"> & {card: Partial<ShowCard>}} Line an event from an older server version has no card */
 import { badge } from "./cards.js";
 import { t } from "./language.js";
 import { show as money } from "./money.js";
@@ -9,14 +9,14 @@ import { grid, make } from "./page.js";
 import { photoAddress } from "./photos.js";
 import { dayAndMonth, when } from "./times.js";
 
-/** An event stays in lists for so long after its beginning. */
+/** An event stays in lists for this long after its start. */
 const LISTED_MS = 3 * 3_600_000;
-/** Few are left where no more than this part of the hall is free. */
+/** "Few tickets left" applies when at most this fraction of the seats is available. */
 const FEW = 0.1;
-/** From teal by blue to red: dark yellows and greens look muddy. */
+/** Hues from teal through blue to red, because dark yellows and greens look muddy. */
 const HUES = { from: 180, count: 199 };
 
-/** The beginning of the earliest event that lists show. */
+/** The earliest start time that lists include. */
 export const listedFrom = () => new Date(grid.serverNow() - LISTED_MS).toISOString();
 
 /** @param {string | null | undefined} time */
@@ -33,7 +33,7 @@ export function lineOf(event) {
   return { ...event, card: event.show ?? { price_from: cheapest }, available: count("available"), held, sold: count("sold") };
 }
 
-/** When what is said of it is no longer so. @param {Line} line */
+/** The next time that the event's displayed status changes, if any. @param {Line} line */
 export const changesAt = (line) => (line.cancelled ? undefined : [line.on_sale_at, line.card.off_sale_at].find((time) => time && !hasCome(time)));
 
 /** @param {Line} line @returns {{text: string, kind: string, note?: string, isToHave?: boolean}} */
@@ -62,7 +62,7 @@ function priceText(line) {
   return lowest ? t("from {money}", { money: money(lowest) }) : "";
 }
 
-/** Each show's dates together, in the order of the first ones. @param {Line[]} lines */
+/** Groups dates by show, ordered by each show's first date. @param {Line[]} lines */
 export function byShow(lines) {
   /** @type {Map<string, Line[]>} */
   const shows = new Map();
@@ -73,7 +73,7 @@ export function byShow(lines) {
   return [...shows.values()];
 }
 
-/** A picture in its frame, over a poster in the colours of a name, which stays where there is none. @param {string} name @param {string | null | undefined} id */
+/** A framed picture over a placeholder whose colour derives from the name. The placeholder shows if there is no picture. @param {string} name @param {string | null | undefined} id */
 export function cover(name, id, isLarge = false) {
   const letters = [...name];
   const frame = make("span", { class: "cover", "aria-hidden": "true", "data-letter": letters.find((one) => /[\p{L}\p{N}]/u.test(one)) ?? "" });
@@ -93,7 +93,7 @@ function leaf({ starts_at, time_zone }) {
   return make("span", { class: "leaf", "aria-hidden": "true" }, make("b", {}, day), month);
 }
 
-/** It leads to the first date that can be had. @param {Line[]} dates of one show @param {"h2" | "h3"} heading */
+/** The card links to the first date that has tickets to buy. @param {Line[]} dates of one show @param {"h2" | "h3"} heading */
 export function showCard(dates, heading, isLead = false) {
   const line = dates.find((one) => standOf(one).isToHave) ?? dates.find((one) => !one.cancelled) ?? dates[0];
   const { text, kind, note } = standOf(line);

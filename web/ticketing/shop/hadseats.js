@@ -1,10 +1,10 @@
-/** The seats that the visitor has, or had a moment ago: so that nobody loses one in silence when the organiser takes it out. */
+/** Tracks the visitor's current and recent seats, so that they get a message when the organiser removes one. */
 /** @import { HallView } from "./hallview.js" */
 /** @import { Mark } from "./seatmarks.js" */
 import { t } from "./language.js";
 import { seatsWords } from "./seatwords.js";
 
-/** The grid may end a hold before the page has the hall without its seats: for so long it is remembered whose they were. */
+/** How long a lost seat is remembered. The server may end a hold before the page has loaded the layout without its seats. */
 const REMEMBERED_MS = 120_000;
 
 export class HadSeats {
@@ -15,7 +15,7 @@ export class HadSeats {
     this.all = new Map();
   }
 
-  /** @param {Map<string, Mark>} marks what seats are to the visitor now */
+  /** @param {Map<string, Mark>} marks the visitor's current seats */
   note(marks) {
     const now = performance.now();
     this.all.forEach((one, label) => (one.until < now ? this.all.delete(label) : (one.until = Math.min(one.until, now + REMEMBERED_MS))));
@@ -26,7 +26,7 @@ export class HadSeats {
     }
   }
 
-  /** What is to be said of those that the hall has no more, once. */
+  /** Messages about the visitor's seats that were removed from the hall. Each seat is reported once. */
   takenOut() {
     const lost = [...this.all].flatMap(([label, { mark, until }]) => {
       const seat = this.hall.venue.seat(label);

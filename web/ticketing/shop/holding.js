@@ -1,6 +1,6 @@
 /**
- * Asks for seats, and asks the visitor where the answer is "not so, but": at another price than they saw, or not side by side.
- * Nothing is held at a sum that they have not agreed to.
+ * Requests a hold, and asks the visitor to confirm if the price differs from the one shown or the seats are not adjacent.
+ * Seats are never held at a total that the visitor has not agreed to.
  */
 /**
  * @import { Hold, Money } from "./spacegrid.js"
@@ -11,7 +11,7 @@ import { show as money } from "./money.js";
 import { answerOf, at, codeOf, grid } from "./page.js";
 import { newKey, SeatTaken, SpacegridError } from "./spacegrid.js";
 
-/** How often one click is tried with other standing places, where somebody else was quicker. */
+/** How often one click is retried with other standing places when another buyer took them first. */
 const SWAPS_MAX = 3;
 
 /** @param {string} title @param {string} text @param {string} yes */
@@ -23,19 +23,19 @@ async function isAgreed(title, text, yes) {
 }
 
 export class Holding {
-  /** @param {string} eventId @param {(label: string) => string | undefined} swap finds a place as good as one that is gone */
+  /** @param {string} eventId @param {(label: string) => string | undefined} swap finds an equivalent for a taken place */
   constructor(eventId, swap) {
     this.eventId = eventId;
     this.swap = swap;
-    /** The waiting room's. @type {string | undefined} */
+    /** The waiting room pass. @type {string | undefined} */
     this.pass = undefined;
-    /** A request whose outcome is in doubt. @type {{wish: string, key: string} | null} */
+    /** A request whose outcome is unknown. @type {{wish: string, key: string} | null} */
     this.doubtful = null;
   }
 
-  /** Null where the visitor said no. @param {Wish} wish @returns {Promise<Hold | null>} */
+  /** Resolves to null if the visitor declined. @param {Wish} wish @returns {Promise<Hold | null>} */
   async take(wish, swaps = SWAPS_MAX) {
-    // The same click repeated after a lost answer is the same request.
+    // Repeating a request after a lost response reuses its idempotency key.
     const text = JSON.stringify(wish);
     const asked = this.doubtful?.wish === text ? this.doubtful : { wish: text, key: newKey() };
     this.doubtful = null;

@@ -1,10 +1,10 @@
-/** A person's tickets and orders, with those of the numbers that moved into their account: reading them, and keeping them current. */
+/** Loads and refreshes a user's tickets and orders, including those of earlier user IDs that were merged into the account. */
 /** @import { Order, OrderChanged, OwnOrders, Person, SaleRules, Show, TicketCame } from "./calls.js" */
 /** @import { Offer } from "./offers.js" */
 /** @import { EventDescription, OwnTicket, Page, Spacegrid } from "./spacegrid.js" */
 /** @import { Outing, Ticket } from "./tickets.js" */
 /** @typedef {{tickets: Ticket[], orders: Order[], offers: Offer[], isPartial: boolean}} Holdings */
-/** @typedef {{order: Order, name: string, hasInvoice: boolean}} Named with its event's name, and whether it has an invoice or can have one */
+/** @typedef {{order: Order, name: string, hasInvoice: boolean}} Named an order, its event's name, and whether it has or can have an invoice */
 import { onNews } from "./bell.js";
 import { offerCode, readPerson } from "./buyer.js";
 import { PaymentPage } from "./checkout.js";
@@ -25,13 +25,13 @@ import { hasEnded } from "./times.js";
 import { hideTickets, keepTickets, showKept, startUnplugged } from "./unplugged.js";
 
 const LIST_LIMIT = 1_000;
-/** How often it is looked for what nobody tells the page: of earlier numbers, offers, and all of whoever came by a link. */
+/** Polling interval for data without push updates: earlier user IDs, transfer offers, and everything for a visitor who came by a link. */
 const READ_PERIOD_MS = 15_000;
-/** The same where there is nothing of that: events are many, and what is kept for the door has an age. */
+/** Polling interval otherwise. Still needed because not every event is watched, and the offline tickets show their age. */
 const CALM_PERIOD_MS = 60_000;
-/** The next events, of which the page hears at once that they are moved or cancelled. */
+/** This many upcoming events are watched, so that a rescheduling or cancellation shows at once. */
 const WATCHED_MAX = 8;
-/** Changes that come together are looked at together. */
+/** Debounce delay, so that a burst of changes causes one refresh. */
 const LOOK_AFTER_MS = 150;
 /** How long an event may take to load while a partition is down. */
 const PROBE_MS = 1_000;
@@ -40,27 +40,27 @@ const paymentPage = new PaymentPage((text) => say(at("said"), "error", text));
 const orders = paymentPage.heard;
 /** @type {Map<string, Promise<[EventDescription, SaleRules]>>} */
 const events = new Map();
-/** Each asked for once: it says whether there are invoices. @type {Map<string, Promise<Show | null>>} */
+/** Each show is fetched once, to learn whether it offers invoices. @type {Map<string, Promise<Show | null>>} */
 const shows = new Map();
-/** Under which of the visitor's numbers each order stands. @type {Map<string, Spacegrid>} */
+/** By order ID, the client for the user ID that owns the order. @type {Map<string, Spacegrid>} */
 const owners = new Map();
-/** Codes by ticket, each asked for once: they never change. @type {Map<string, string>} */
+/** QR codes by ticket ID. Each is fetched once, since it never changes. @type {Map<string, string>} */
 const pictures = new Map();
-/** Events that this page has shown tickets of: they go when one is cancelled, and it is still to be said why. @type {Set<string>} */
+/** Events whose tickets this page has shown. A cancellation removes the tickets, and the page must still explain why. @type {Set<string>} */
 const seen = new Set();
 /** @type {Set<string>} */
 const watched = new Set();
-/** Those that have moved in, less those under which there is nothing. @type {Spacegrid[] | null} */
+/** Clients for the merged user IDs, except those without tickets or orders. @type {Spacegrid[] | null} */
 let earlier = null;
-/** As what tickets can be saved here. */
+/** The formats in which this server can export tickets. */
 let forms = ["pdf", "ics"];
 let looking = 0;
-/** Counts looks: the answers to an older one may come later. */
+/** Sequence number of the refresh, because responses to an older refresh may arrive late. */
 let looks = 0;
 let shownAs = "";
 let isStopped = false;
 
-/** What an event is, and what holds for its tickets. @param {string} id */
+/** An event's description and sale rules, cached. @param {string} id */
 function eventOf(id) {
   const known = events.get(id) ?? Promise.all([grid.get(`/v1/events/${id}?read=stale`), grid.get(`/v1/sales/rules?event_id=${id}`)]);
   events.set(id, known);
@@ -77,17 +77,17 @@ function showOf({ event_id: id, show: card }) {
 /** @param {Order} order */
 const offersInvoice = async (order) => order.stage === "paid" && mayHaveInvoice(order, await showOf((await eventOf(order.event_id))[0]));
 
-/** Reads an event's own end only once it could be over. @param {EventDescription} event */
+/** Fetches the event's end time only once the event could be over. @param {EventDescription} event */
 const hasPassed = async (event) => hasEnded(event.starts_at, null, grid.serverNow()) && hasEnded(event.starts_at, (await showOf(event))?.about.ends_at, grid.serverNow());
 
-/** All that stands under one number. @param {Spacegrid} client @returns {Promise<Holdings>} */
+/** The tickets, orders and offers of one user ID. @param {Spacegrid} client @returns {Promise<Holdings>} */
 async function holdingsOf(client) {
   const isTold = client === grid && !isByLink();
   /** @type {[Page<OwnTicket>, Pick<OwnOrders, "orders">, Person, Offer[]]} */
   const [tickets, own, person, offers] = await Promise.all([
     client.get(`/v1/me/tickets?limit=${LIST_LIMIT}`),
     isTold ? { orders: [...orders.values()] } : client.get("/v1/orders"),
-    // Tickets are shown without these two.
+    // Tickets are still shown if these two requests fail.
     client.get("/v1/person").catch(() => ({})),
     isByLink() ? [] : offersOf(client).catch(() => []),
   ]);
@@ -119,7 +119,7 @@ async function unreachableEvents({ tickets, orders: all, isPartial }, owner) {
   return ids;
 }
 
-/** Without it the code's text is still there. @param {Ticket} ticket */
+/** Adds the QR code. If that fails, the code is still available as text. @param {Ticket} ticket */
 async function withPicture(ticket) {
   const picture = pictures.get(ticket.ticket_id) ?? (await ticket.client.ticketPicture(ticket.ticket_id).catch(() => undefined));
   picture && pictures.set(ticket.ticket_id, picture);
@@ -148,13 +148,13 @@ async function outingsOf({ tickets, orders: all }) {
 async function tryAgain({ event_id, order_id, total, from_wallet }) {
   say(at("said"), "info", t("Taking you to the payment page…"));
   const wanted = { event_id, hold_id: order_id, ...(from_wallet ? { from_wallet } : {}) };
-  // Seats that an earlier number holds are not this one's to pay for.
+  // A hold that belongs to an earlier user ID cannot be paid for with the current one.
   if (!orders.has(order_id) || !(await paymentPage.open(wanted, total))) {
     location.assign(`/event/${event_id}`);
   }
 }
 
-/** Shows how long seats are held for another try, and looks again when the time to pay is over. */
+/** Counts down how long seats are held for a retry, and refreshes when the payment deadline passes. */
 const clock = new Countdown({
   tick: (leftMs) => {
     document.querySelectorAll("[data-until]").forEach((shown) => {
@@ -168,7 +168,7 @@ const clock = new Countdown({
   speak: (leftMs) => announce(t("{time} left to pay", { time: spokenDuration(leftMs) })),
 });
 
-/** Each with the name of its event, the newest first. @param {Order[]} all */
+/** Adds the event's name to each order, and sorts them newest first. @param {Order[]} all */
 function named(all) {
   const sorted = all.filter((order) => !isGone(order)).sort((a, b) => b.ordered_at.localeCompare(a.ordered_at));
   return Promise.all(sorted.map(async (order) => ({ order, name: (await eventOf(order.event_id))[0].name, hasInvoice: await offersInvoice(order) })));
@@ -182,7 +182,7 @@ function paymentRow({ order, name, hasInvoice }) {
   return row;
 }
 
-/** @param {string} text what came of something that the visitor did */
+/** @param {string} text the outcome of the visitor's action */
 function onDone(text) {
   sayForNow(at("said"), "good", text);
   at("said").scrollIntoView({ block: "nearest" });
@@ -194,7 +194,7 @@ function draw(outings, past, all, isPartial) {
   const waiting = all.filter(({ order }) => isWaiting(order));
   const ends = waiting.map(({ order }) => order.pay_until ?? "").filter((end) => Date.parse(end) > grid.serverNow());
   clock.at = ends.sort()[0] ?? null;
-  // What is open or has the focus stays so while nothing changes; how many seats are free is not shown.
+  // Skip the redraw if nothing changed, to keep the focus and open elements. Seat availability is not shown, so it is ignored.
   const now = JSON.stringify([outings, past, outings.map(sharesNow), all, ends, isPartial], (name, value) => (name === "client" || name === "sections" ? undefined : value));
   if (now === shownAs) {
     return;
@@ -259,9 +259,9 @@ function lookIn(ms) {
   looking = setTimeout(() => isWanted() && void look().catch(failed), ms);
 }
 
-/** Looks again once nothing more has changed for a moment. */
+/** Schedules a debounced refresh. */
 function lookSoon() {
-  // One that is under way may have missed it.
+  // Discard a refresh in flight, which may have missed the change.
   looks += 1;
   lookIn(LOOK_AFTER_MS);
 }
@@ -278,14 +278,14 @@ function take(order) {
   lookSoon();
 }
 
-/** Has the provider asked about open payments: whoever comes back from paying need not wait until the grid asks by itself. */
+/** Has the server check open payments with the provider now, so that a buyer back from paying need not wait for the next poll. */
 function lookAgain() {
   const open = [...orders.values()].filter((order) => order.stage === "open");
   open.forEach(({ event_id, order_id }) => void grid.call("look_again", { event_id, order_id }).catch(() => {}));
   lookSoon();
 }
 
-/** Shows the payments of events that are archived. They come from the database, so only who wants them asks. */
+/** Shows the payments of archived events. They come from the database, so they are loaded only on request. */
 async function showArchived() {
   /** @type {OwnOrders[]} */
   const lists = await Promise.all([grid, ...(await earlierNumbers())].map((client) => client.get("/v1/me/archive/orders")));
@@ -301,7 +301,7 @@ function watch() {
   at("show-earlier").addEventListener("click", () => attempt(at("earlier-said"), showArchived));
   onNews(({ kind }) => {
     if (kind.startsWith("gift_")) {
-      // It may still say that this was offered.
+      // The message may still say that the ticket was offered.
       say(at("said"), "info", "");
     }
     lookSoon();
@@ -327,7 +327,7 @@ function watch() {
   });
 }
 
-/** Whoever is logged out from elsewhere may have lost this device. */
+/** Hides tickets and orders when the session ends. A user who was logged out remotely may have lost this device. */
 function stop() {
   isStopped = true;
   looks += 1;
@@ -349,7 +349,7 @@ async function start() {
   }
   onSession((what) => what === "ended" && stop());
   onOld((isOld) => (isOld ? void showKept() : lookSoon()));
-  // They may have paid in another tab, or in their bank's app.
+  // The buyer may have paid in another tab, or in their bank's app.
   document.addEventListener("visibilitychange", () => document.hidden || lookAgain());
   forms = [...forms, ...((await description()).passes ?? [])];
   show(at("elsewhere-login"), !hasAccount() && (await offersAccounts()));
@@ -360,7 +360,7 @@ async function start() {
     say(at("mail-unknown"), "error", person.mail_unknown ? t("We could not deliver our email to {mail}. Please check the address for typos.", { mail }) : "");
   };
   readPerson().then(showPerson, () => {
-    // Tickets are shown without it.
+    // Tickets are still shown if the profile fails to load.
   });
   if (isByLink()) {
     lookSoon();

@@ -1,6 +1,6 @@
 /**
- * The visitor's tickets as they were seen last, for where there is no network. A code lets whoever has it in, so they lie only
- * as long as the login does, unless the visitor wants them kept.
+ * An offline copy of the visitor's tickets. A ticket code admits anyone who has it, so the copy lasts only as long as the
+ * login, unless the visitor chooses to keep it.
  */
 /** @import { RowKind } from "./calls.js" */
 /**
@@ -13,16 +13,16 @@ import { device, store, stored, tab } from "./storage.js";
 
 const POCKET_AS = "spacegrid.pocket";
 
-/** What was kept for somebody; for a visitor without a login, what was left on this device. @param {string} owner @returns {Pocket | null} */
+/** The owner's stored tickets. For a visitor without a login, any tickets left on this device. @param {string} owner @returns {Pocket | null} */
 export function pocketOf(owner) {
   const pocket = stored(tab, POCKET_AS) ?? stored(device, POCKET_AS);
   return Array.isArray(pocket?.events) && (owner === "" || pocket.owner === owner) ? pocket : null;
 }
 
-/** Whether somebody's tickets outlast this tab. @param {string} owner */
+/** Whether the owner's tickets are stored beyond this tab's lifetime. @param {string} owner */
 export const isOnDevice = (owner) => stored(device, POCKET_AS)?.owner === owner;
 
-/** @param {Pocket} pocket @param {boolean} isLasting whether it is to outlast this tab */
+/** @param {Pocket} pocket @param {boolean} isLasting whether to keep the copy after this tab closes */
 export function fillPocket(pocket, isLasting) {
   store(tab, POCKET_AS, isLasting ? null : pocket);
   if (isLasting || isOnDevice(pocket.owner)) {

@@ -1,4 +1,4 @@
-/** Reads what is on: the next events by time, or those that a search finds. */
+/** Loads the event list: upcoming events by date, or search results. */
 /** @import { ShowLine } from "./calls.js" */
 /** @import { Line } from "./eventcards.js" */
 /** @import { EventDescription, Page } from "./spacegrid.js" */
@@ -6,14 +6,14 @@
 import { byShow, isPast, lineOf, listedFrom } from "./eventcards.js";
 import { codeOf, grid } from "./page.js";
 
-/** What the grid tells at a time. */
+/** The server's limit for one response. */
 const LINES_MAX = 200;
-/** A list is read in so many answers at most. */
+/** The most requests made for one list. */
 const ROUNDS_MAX = 5;
-/** A search asks for so many at first; each comes with all its sections. */
+/** The initial page size of a search. It is small because each result includes all its sections. */
 const FOUND_MIN = 24;
 
-/** At least so many shows, where there are; one may have many dates. @param {number} shows @param {AbortSignal} signal @returns {Promise<Programme>} */
+/** Loads at least `shows` shows, if that many exist. One show may have many dates. @param {number} shows @param {AbortSignal} signal @returns {Promise<Programme>} */
 async function next(shows, signal) {
   /** @type {Map<string, Line>} */
   const lines = new Map();
@@ -27,7 +27,7 @@ async function next(shows, signal) {
   return { lines: [...lines.values()], hasMore: hasMore && byShow([...lines.values()]).length >= shows };
 }
 
-/** The grid finds them in no order of time. @param {string} query @param {number} shows @param {AbortSignal} signal @returns {Promise<Programme>} */
+/** Search results are sorted here, because the server does not order them by date. @param {string} query @param {number} shows @param {AbortSignal} signal @returns {Promise<Programme>} */
 async function found(query, shows, signal) {
   const limit = Math.max(FOUND_MIN, shows);
   /** @type {Page<EventDescription>} */
@@ -38,7 +38,7 @@ async function found(query, shows, signal) {
 
 /** @param {string} query @param {number} shows how many are wanted @param {AbortSignal} signal */
 export function readProgramme(query, shows, signal) {
-  // A grid that is being upgraded may have no list by time yet.
+  // During an upgrade, the server may not support the list by date yet.
   const otherwise = (/** @type {unknown} */ error) => (["aborted", "overloaded", "rate_limited"].includes(codeOf(error)) ? Promise.reject(error) : found("", shows, signal));
   return query ? found(query, shows, signal) : next(shows, signal).catch(otherwise);
 }

@@ -1,4 +1,4 @@
-/** Orders as their buyer reads them: those that wait for a payment, and what became of the others. */
+/** The buyer's view of orders: those awaiting payment, and the outcome of the others. */
 /** @import { Order, Stage } from "./calls.js" */
 /** @import { RefundWords } from "./paying.js" */
 import { askAddress } from "./about.js";
@@ -35,18 +35,18 @@ const MONEY_BACK = {
   "failed came_back": (money) => t("Your bank rejected the refund of {money}. The organiser has been notified", { money }),
 };
 
-/** Whether its seats are held for another try. @param {Order} order */
+/** Whether the order's seats are still held for a retry after a declined payment. @param {Order} order */
 const isHeld = ({ stage, pay_until }) => stage === "declined" && Date.parse(pay_until ?? "") > grid.serverNow();
 
-/** Whether its seats wait for a payment. @param {Order} order */
+/** Whether the order's seats are awaiting payment. @param {Order} order */
 export const isWaiting = (order) => ["opening", "open", "promised"].includes(order.stage) || isHeld(order);
 
-/** Whether there is nothing to say of an order, since its seats are in another one. @param {Order} order */
+/** Whether the order can be hidden, because another order replaced it and it has no refunds. @param {Order} order */
 export const isGone = ({ replaced_by, refunds = [] }) => Boolean(replaced_by) && refunds.length === 0;
 
 const note = (/** @type {string} */ text) => make("span", { class: "hint note" }, text);
 
-/** What whoever waits for a payment should know, and can do. @param {Order} order @param {() => void} tryAgain @returns {(HTMLElement | null)[]} */
+/** Notes and actions for an order that is awaiting payment. @param {Order} order @param {() => void} tryAgain @returns {(HTMLElement | null)[]} */
 function nextSteps({ event_id, stage, url, pay_until, total }, tryAgain) {
   const until = pay_until ? note(t("Your seats are reserved until {time}.", { time: moment(pay_until, grid.serverNow()) })) : null;
   if (stage === "opening") {
@@ -70,14 +70,14 @@ function nextSteps({ event_id, stage, url, pay_until, total }, tryAgain) {
 /** @param {Order} order */
 const askAbout = ({ event_id, order_id: id }) => make("a", { class: "ask", href: askAddress({ kind: "order", id, event_id }) }, t("Get help"));
 
-/** An order that waits for its payment. @param {Order} order @param {string} name its event's @param {() => void} tryAgain */
+/** The card of an order that is awaiting payment. @param {Order} order @param {string} name the event's name @param {() => void} tryAgain */
 export function waitingRow(order, name, tryAgain) {
   const [kind, text] = STAGES[order.stage];
   const what = [make("span", { class: `badge ${kind}` }, text), make("strong", {}, `${name} · ${shown(order.total)}`), note(order.seats.map((seat) => eventSeatName(order.event_id, seat)).join("; "))];
   return make("li", { class: "card" }, ...what, ...nextSteps(order, tryAgain), askAbout(order));
 }
 
-/** What became of a payment. @param {Order} order @param {string} name its event's */
+/** The row that shows a payment's outcome. @param {Order} order @param {string} name the event's name */
 export function pastRow(order, name) {
   const { total, stage, ordered_at, from_wallet, refunds = [], disputes = [], tickets = [] } = order;
   const isLost = disputes.some((dispute) => dispute.state === "lost") && tickets.length === 0;
@@ -96,7 +96,7 @@ export function pastRow(order, name) {
   );
 }
 
-/** What is said when an order has gone on. @param {Order} order @returns {["good" | "info" | "error", string]} */
+/** The message for an order whose stage has changed. @param {Order} order @returns {["good" | "info" | "error", string]} */
 export function stageNews({ stage }) {
   /** @type {Partial<Record<Stage, ["good" | "error", string]>>} */
   const texts = {

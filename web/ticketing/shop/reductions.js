@@ -1,4 +1,4 @@
-/** Paying less: for whom each held seat is, and a code. Loaded for events that have groups or codes. */
+/** Discounts: the ticket type of each held seat, and a promo code. Loaded only for events that have concessions or codes. */
 /** @import { Basket } from "./basket.js" */
 /** @import { PriceGroup, SeatPrice } from "./calls.js" */
 /** @import { Hold } from "./spacegrid.js" */
@@ -37,7 +37,7 @@ export class Reductions {
     this.basket.showAll();
   }
 
-  /** What stands under a held seat. @param {Hold} hold @param {SeatPrice} own @param {string} seat as people say it */
+  /** The ticket type field and notes below a held seat. @param {Hold} hold @param {SeatPrice} own @param {string} seat the display name */
   under(hold, own, seat) {
     const proof = this.groups.find(({ name }) => name === own.group)?.proof;
     const notes = [own.code && t("With promo code {code}", { code: own.code }), proof && t("Show at the door: {proof}", { proof })];
@@ -65,7 +65,7 @@ export class Reductions {
     announce(`${t("Total")} ${at("total").textContent}`);
   }
 
-  /** For what is held, and for what will be; an empty one takes it away. @param {string} code */
+  /** Applies a promo code to current and future holds. An empty string removes it. @param {string} code */
   async useCode(code) {
     const { basket } = this;
     const message = at("price-code-message");

@@ -1,4 +1,4 @@
-/** How an event's sale stands by the server's clock, and what seats cost just now: said at the top of its page. */
+/** The on-sale status by the server's clock, and the current price phase, shown at the top of an event's page. */
 /** @import { PhasePrices, Show } from "./calls.js" */
 /** @import { Money } from "./spacegrid.js" */
 /** @typedef {{starts_at: string, on_sale_at: string, off_sale_at?: string | null, time_zone?: string}} Times */
@@ -6,7 +6,7 @@ import { t } from "./language.js";
 import { at, duration, grid, show } from "./page.js";
 import { when } from "./times.js";
 
-/** Before that a sale has a date, and no countdown. */
+/** The countdown starts this long before the on-sale. Until then, only the date is shown. */
 const COUNTED_DOWN_MS = 48 * 3_600_000;
 
 const hasCome = (/** @type {string} */ time) => Date.parse(time) <= grid.serverNow();
@@ -14,16 +14,16 @@ const hasCome = (/** @type {string} */ time) => Date.parse(time) <= grid.serverN
 /** @param {Times} times */
 export const stageOf = ({ on_sale_at: from, off_sale_at: until }) => (until && hasCome(until) ? "closed" : hasCome(from) ? "open" : "early");
 
-/** The one that says what seats cost, if any. @param {Show | null} told */
+/** The current price phase, if any. @param {Show | null} told */
 export const phaseOf = (told) => told?.phases.find(({ until }) => !hasCome(until));
 
-/** What prices of the list come to in a phase. @param {Show | null} told @param {PhasePrices | undefined} phase @returns {(price: Money) => Money} */
+/** Returns a function that maps a list price to its price in the phase. @param {Show | null} told @param {PhasePrices | undefined} phase @returns {(price: Money) => Money} */
 export function pricesIn(told, phase) {
   const prices = new Map(told?.prices.map(({ amount }, place) => [amount, phase?.prices[place]]));
   return (price) => prices.get(price.amount) ?? price;
 }
 
-/** Only where it differs: it is said four times a second, and somebody may be marking it. @param {HTMLElement} element @param {string} text */
+/** Sets the text only if it differs: this runs four times a second, and would clear the user's text selection. @param {HTMLElement} element @param {string} text */
 export function write(element, text) {
   if (element.textContent !== text) {
     element.textContent = text;
@@ -50,7 +50,7 @@ export function showSale(times, phase, isSoldOut) {
     const end = times.off_sale_at;
     note = end && Date.parse(end) < Date.parse(times.starts_at) ? t("Sales end: {time}", time(end)) : "";
   } else {
-    // Organisers who have no date for the sale yet put it after the beginning.
+    // Organisers who have no on-sale date yet set it after the event's start.
     const hasDate = Date.parse(times.on_sale_at) < Date.parse(times.starts_at);
     showBadge(hasDate && leftMs < COUNTED_DOWN_MS ? t("On sale in {time}", { time: duration(leftMs) }) : t("Not on sale yet"), "");
     note = hasDate ? t("Sales start: {time}", time(times.on_sale_at)) : "";

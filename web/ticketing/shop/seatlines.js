@@ -1,4 +1,4 @@
-/** The lines of the basket's lists of seats. */
+/** The rows of the basket's seat lists. */
 /** @import { Money } from "./spacegrid.js" */
 /** @import { Seat } from "./venue.js" */
 import { t } from "./language.js";
@@ -7,7 +7,7 @@ import { show as money } from "./money.js";
 import { signWords } from "./seatwords.js";
 
 /**
- * What some seats are called, what is to be known of them, what they cost, and the way to do without them.
+ * A row with the seats' name, features and price, and a button to remove them.
  * @param {{name: string, seats: Seat[], price?: Money | null, leave: () => void, more?: HTMLElement[]}} line
  */
 export function seatLine({ name, seats, price, leave, more = [] }) {
@@ -16,7 +16,7 @@ export function seatLine({ name, seats, price, leave, more = [] }) {
   return make("li", {}, make("span", { dir: "auto" }, name, signs ? make("small", {}, signs) : null), make("span", { class: "hint" }, price ? money(price) : ""), button, ...more);
 }
 
-/** Gives a list other lines; the focus stays with what has the same `data-key`. @param {HTMLElement} list @param {HTMLElement[]} lines */
+/** Replaces a list's rows, and moves the focus to the element with the same `data-key`. @param {HTMLElement} list @param {HTMLElement[]} lines */
 export function fillSeats(list, lines) {
   const key = list.querySelector(":focus")?.getAttribute("data-key");
   list.replaceChildren(...lines);

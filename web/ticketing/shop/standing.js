@@ -1,4 +1,4 @@
-/** How many places of each standing area somebody wants: a number with minus and plus, in the place of seats to tap. */
+/** Quantity steppers for standing areas, which have no seats to tap. */
 /** @import { HallView } from "./hallview.js" */
 /** @import { Row, Seat } from "./venue.js" */
 import { t } from "./language.js";
@@ -6,13 +6,13 @@ import { make, show } from "./elements.js";
 import { show as money } from "./money.js";
 import { grouped, KIND_WORDS, rowWords, signWords } from "./seatwords.js";
 
-/** So many of some seats, by chance: people who all took the first ones would take them from each other. @param {Seat[]} seats @param {number} count */
+/** Picks `count` seats from a random offset. If all buyers took the first ones, their requests would collide. @param {Seat[]} seats @param {number} count */
 export function anyOf(seats, count) {
   const from = Math.floor(Math.random() * seats.length);
   return [...seats.slice(from), ...seats.slice(0, from)].slice(0, count);
 }
 
-/** What makes one standing place of an area as good as another. @param {Seat} seat */
+/** Standing places of one area are interchangeable if they have the same key. @param {Seat} seat */
 export const sortOf = (seat) => `${seat.price.amount} ${seat.use} ${seat.accessible} ${seat.companion} ${seat.poorView}`;
 
 export class StandingAreas {
@@ -24,7 +24,7 @@ export class StandingAreas {
     this.lines = [];
   }
 
-  /** After the hall has changed. */
+  /** Call after the hall has changed. */
   build() {
     const { venue, options } = this.view;
     const rows = venue.sections.flatMap((section) => section.rows.filter((row) => row.kind === "standing"));
@@ -34,7 +34,7 @@ export class StandingAreas {
     show(this.element, this.lines.length > 0);
   }
 
-  /** @param {Seat[]} seats of one sort */
+  /** @param {Seat[]} seats interchangeable places */
   line(seats) {
     const { view } = this;
     const [{ row, price, use }] = seats;
@@ -44,7 +44,7 @@ export class StandingAreas {
     const isOpen = (/** @type {Seat} */ seat) => view.options.canPick(seat) && !view.isPicked(seat);
     const want = (/** @type {number} */ count) => {
       const [own, others] = [picked(), seats.filter(isOpen)];
-      // Places that nobody has go first.
+      // Prefer available places.
       const free = anyOf(others.filter((seat) => seat.state === "available"), count);
       const more = [...free, ...others.filter((seat) => seat.state !== "available")].slice(0, Math.max(0, count - own.length));
       const changed = count < own.length ? own.slice(Math.max(0, count)) : more;
@@ -64,7 +64,7 @@ export class StandingAreas {
       const count = seats.reduce((all, seat) => all + Number(seat.state === "available"), 0);
       about.textContent = `${money(view.map.priceNow(price))} · ${use === "on_sale" ? t("{count} standing tickets available", { count }) : t("{count} standing tickets", { count: seats.length })}`;
       const own = picked().length;
-      // What others buy meanwhile must not take away a number that is being typed.
+      // An update caused by other buyers must not overwrite a number that is being typed.
       if (isForced || own !== shown) {
         number.value = String((shown = own));
       }
@@ -78,10 +78,10 @@ export class StandingAreas {
     this.lines.forEach((line) => line.update());
   }
 
-  /** Leads to where an area's places are counted. @param {Row} row */
+  /** Moves the focus to a standing area's stepper. @param {Row} row */
   goTo(row) {
     const more = this.lines.find((line) => line.row === row)?.more;
-    // A tap gives the focus to what it has hit only after this.
+    // Deferred, because a tap focuses its own target after this handler has run.
     setTimeout(() => more?.focus());
   }
 }

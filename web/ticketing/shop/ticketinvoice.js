@@ -1,4 +1,4 @@
-/** The invoice of an order of tickets: asking whom it is for, and showing it with its credit notes, on a screen and on paper. */
+/** The invoice for a ticket order: asks for the billing address, and shows the invoice and its credit notes on screen and in print. */
 /** @import { InvoicedEvent, Money, Order, Party, ReplacedInvoice, Show, TicketCreditNote, TicketInvoice } from "./calls.js" */
 /** @import { Spacegrid } from "./spacegrid.js" */
 import { BillingFields } from "./billing.js";
@@ -11,7 +11,7 @@ import { eventSeatName, learnRows } from "./paying.js";
 import { askFirst } from "./question.js";
 import { day, when } from "./times.js";
 
-/** Whether there is an invoice to show, or one can be written. @param {Order} order @param {Pick<Show, "billing"> | null | undefined} show */
+/** Whether the order has an invoice, or one can be issued. @param {Order} order @param {Pick<Show, "billing"> | null | undefined} show */
 export const mayHaveInvoice = (order, show) => order.stage === "paid" && (typeof order.invoice === "number" || Boolean(show?.billing.issuer));
 
 /** @param {[what: string, price: Money][]} lines */
@@ -71,9 +71,9 @@ async function showSheets(invoice, event) {
 }
 
 /**
- * Shows an order's invoice, and first asks whom it is for where there is none yet. Returns whether there is one now.
+ * Shows an order's invoice, first asking for the billing address if none has been issued. Returns whether an invoice now exists.
  * @param {Pick<Order, "event_id" | "order_id" | "invoice">} order
- * @param {{client?: Spacegrid, to?: Partial<Party>}} options whose order it is, and what the form begins with
+ * @param {{client?: Spacegrid, to?: Partial<Party>}} options the client of the order's owner, and the form's initial values
  */
 export async function openInvoice({ event_id, order_id, invoice }, { client = grid, to } = {}) {
   const write = (/** @type {Partial<Party> | undefined} */ party, /** @type {{text?: string, yes: string}} */ words) => {

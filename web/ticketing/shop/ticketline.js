@@ -1,11 +1,11 @@
-/** A ticket as an event's page shows it to whoever has it. */
+/** A ticket as shown to its holder on the event's page. */
 /** @import { Ticket } from "./spacegrid.js" */
 import { t } from "./language.js";
 import { make } from "./elements.js";
 import { show as money } from "./money.js";
 import { codePicture } from "./paying.js";
 
-/** @param {Ticket} ticket @param {string} seat as people say it */
+/** @param {Ticket} ticket @param {string} seat the display name */
 export function ticketLine(ticket, seat) {
   return make(
     "li",

@@ -4,10 +4,10 @@
 /** @import { Terms } from "./returning.js" */
 /** @import { EventDescription, OwnTicket, Spacegrid } from "./spacegrid.js" */
 /**
- * @typedef {OwnTicket & {client: Spacegrid, order?: Order, name?: string, picture?: string, terms?: Terms, isOffered: boolean}} Ticket with
- *   whose it is, and the name that it was bought for
- * @typedef {{event: EventDescription, rules: SaleRules, tickets: Ticket[], isOfCounter: boolean, isOver: boolean}} Outing with whether they bought there
- * @typedef {{forms: string[], onDone: (text: string) => void}} Offered as what tickets can be saved, and who is told of changes
+ * @typedef {OwnTicket & {client: Spacegrid, order?: Order, name?: string, picture?: string, terms?: Terms, isOffered: boolean}} Ticket includes
+ *   its owner's client, and the name that it was bought for
+ * @typedef {{event: EventDescription, rules: SaleRules, tickets: Ticket[], isOfCounter: boolean, isOver: boolean}} Outing `isOfCounter`: has a box office order
+ * @typedef {{forms: string[], onDone: (text: string) => void}} Offered the export formats, and a callback for completed actions
  */
 import { askAddress } from "./about.js";
 import { attempt } from "./forms.js";
@@ -20,10 +20,10 @@ import { moment, when } from "./times.js";
 import { transfer } from "./transfer.js";
 import { codeParts } from "./unplugged.js";
 
-/** The browser has saved a file by then. */
+/** By this time the browser has saved the file, so its object URL can be revoked. */
 const SAVED_AFTER_MS = 60_000;
 
-/** What a ticket can be saved as, with what its button says. @type {[format: "pdf" | "ics" | "pkpass" | "google-wallet", text: string][]} */
+/** The export formats and their button labels. @type {[format: "pdf" | "ics" | "pkpass" | "google-wallet", text: string][]} */
 const FORMS = [
   ["pdf", "PDF"],
   ["ics", t("Calendar")],
@@ -48,22 +48,22 @@ function passOn({ client, event_id, ticket_id, seat, terms }, { onDone }) {
 /** A ticket's group, check-in and former seat. @param {Ticket} ticket */
 const detailsOf = ({ terms, order, ticket_id }) => terms ?? order?.tickets?.find((own) => own.ticket_id === ticket_id);
 
-/** Whether all its money comes back, since the seat that it was bought for was taken out. @param {Ticket} ticket @param {Outing} outing */
+/** Whether the ticket qualifies for a full refund because its original seat was removed. @param {Ticket} ticket @param {Outing} outing */
 const wasMoved = (ticket, { event }) => Boolean(detailsOf(ticket)?.moved_from) && Date.parse(event.starts_at) > grid.serverNow();
 
 /** @param {Ticket} ticket @param {Outing} outing @param {Offered} offered */
 async function giveBack(ticket, outing, { onDone }) {
-  // The others get their full price only together with one that was moved.
+  // The order's other tickets get a full refund only if they are returned together with a reseated one.
   const party = ticket.order && wasMoved(ticket, outing) ? outing.tickets.filter((one) => one.order === ticket.order && !warningOf(one) && !one.isOffered) : [];
   const outcome = await returnTicket(ticket, outing, party);
   outcome && onDone(outcome);
 }
 
-/** Saves the ticket as a page to print, or in the phone's wallet. @param {Ticket} ticket @param {string} form */
+/** Saves the ticket as a file or to the phone's wallet. @param {Ticket} ticket @param {string} form */
 async function save({ client, ticket_id, seat }, form) {
   const saved = await client.get(`/v1/me/tickets/${ticket_id}/${form}`);
   if (typeof saved === "string") {
-    // Google adds it there.
+    // The response is a URL where Google adds the ticket to the wallet.
     location.assign(saved);
     return;
   }
@@ -72,7 +72,7 @@ async function save({ client, ticket_id, seat }, form) {
   setTimeout(() => URL.revokeObjectURL(link.href), SAVED_AFTER_MS);
 }
 
-/** Why no door takes a ticket, if so. @param {Ticket} ticket */
+/** The reason that a ticket would be rejected at the door, if any. @param {Ticket} ticket */
 function warningOf(ticket) {
   const [{ order }, letIn] = [ticket, detailsOf(ticket)?.let_in];
   if (letIn) {
@@ -157,7 +157,7 @@ export function expiredCard({ event, tickets }) {
   );
 }
 
-/** What is needed of it at the door. @param {Outing} outing @returns {KeptEvent} */
+/** The data needed to show the tickets offline at the door. @param {Outing} outing @returns {KeptEvent} */
 export function forPocket({ event, rules, tickets }) {
   const { event_id, name, starts_at, time_zone } = event;
   const kept = tickets.map((one) => ({ ticket_id: one.ticket_id, seat: one.seat, code: one.code, name: one.name, picture: one.picture, kind: one.terms?.kind, group: detailsOf(one)?.group, warning: warningOf(one) }));

@@ -1,6 +1,6 @@
 /**
- * Where seats on hold are paid: what an earlier payment means for them, what the wallet pays, and the button. The sum on the
- * button is the one that the payment page asks for.
+ * The payment section for held seats: the status of an earlier payment, the wallet's share, and the pay button. The amount on the
+ * button is the amount that the payment page charges.
  */
 /** @import { OrderChanged, Own, Person, Posted } from "./calls.js" */
 /** @import { Hold, Money } from "./spacegrid.js" */
@@ -22,8 +22,8 @@ export class Till {
    * @param {object} options
    * @param {string} options.eventId
    * @param {(labels: string[]) => string} options.seatsText
-   * @param {() => void} options.onChange a payment went on
-   * @param {(text: string) => void} options.onNone there is no page to pay at, and why
+   * @param {() => void} options.onChange called when a payment's status changes
+   * @param {(text: string) => void} options.onNone receives the reason if there is no payment page
    * @param {(text: string) => void} options.onError
    */
   constructor({ eventId, seatsText, onChange, onNone, onError }) {
@@ -32,17 +32,17 @@ export class Till {
     this.onChange = onChange;
     this.onError = onError;
     this.page = new PaymentPage(onNone);
-    /** What can be spent, by currency. @type {Map<string, Money>} */
+    /** The available wallet balance, by currency. @type {Map<string, Money>} */
     this.wallets = new Map();
-    /** What there is to pay for. @type {Hold[]} */
+    /** The holds to pay for. @type {Hold[]} */
     this.holds = [];
     this.isWatching = false;
-    /** What the buyer has said of themselves. @type {Promise<Person> | null} */
+    /** The buyer's profile. @type {Promise<Person> | null} */
     this.buyer = null;
     at("from-wallet").addEventListener("change", () => this.draw());
   }
 
-  /** Hears of the visitor's payments and money from here on. */
+  /** Subscribes to the visitor's orders and wallet balances. */
   watch() {
     if (this.isWatching || isByLink()) {
       return;
@@ -69,22 +69,22 @@ export class Till {
     this.wallets = new Map(wallets.map(({ balance }) => [balance.available.currency, balance.available]));
     orders.forEach((order) => this.page.hear(order));
     this.onChange();
-    // As the visitor wanted it before they left the page.
+    // Restore the visitor's choice from before they left the page.
     at("from-wallet").checked ||= this.holds.some((hold) => this.orderOf(hold)?.from_wallet);
     this.draw();
   }
 
-  /** The payment that was last begun for a hold. @param {Hold} hold */
+  /** The latest payment started for a hold. @param {Hold} hold */
   orderOf({ hold_id }) {
     return this.page.heard.get(hold_id);
   }
 
-  /** Whether the buyer's bank has yet to say yes: nothing is left to do for such seats. @param {Hold} hold */
+  /** Whether the payment is pending at the buyer's bank, so that the buyer has nothing left to do. @param {Hold} hold */
   isPromised(hold) {
     return this.orderOf(hold)?.stage === "promised";
   }
 
-  /** Until when a hold can be paid for: the seats themselves may be held for longer, until the provider has answered. @param {Hold} hold */
+  /** A hold's payment deadline. The seats themselves may be held longer, until the provider has responded. @param {Hold} hold */
   endOf(hold) {
     return this.orderOf(hold)?.pay_until ?? hold.expires_at;
   }
@@ -93,7 +93,7 @@ export class Till {
     return sum(this.holds.map((hold) => hold.total));
   }
 
-  /** What the wallet can pay of it, with what it has set aside for these seats already. */
+  /** The part of the total that the wallet can pay, including funds already reserved for these seats. */
   get share() {
     const { total } = this;
     const own = total && this.wallets.get(total.currency);
@@ -106,7 +106,7 @@ export class Till {
     return minor(share) > 0n ? share : null;
   }
 
-  /** Shows what is to be paid for these, and which of them wait for the buyer's bank. @param {Hold[]} holds */
+  /** Shows the amount due for these holds, and which of them are pending at the buyer's bank. @param {Hold[]} holds */
   show(holds) {
     if (holds.length > 0) {
       this.watch();
@@ -143,7 +143,7 @@ export class Till {
     say(at("paying"), kind, text);
   }
 
-  /** What an earlier payment means for the seats that are shown. @returns {["error" | "info", string]} */
+  /** A message about an earlier payment for the seats shown. @returns {["error" | "info", string]} */
   hint() {
     const orders = this.holds.map((hold) => this.orderOf(hold)).filter((order) => order !== undefined);
     if (orders.some((order) => order.stage === "declined")) {
@@ -163,7 +163,7 @@ export class Till {
     return ["info", t("You have already started a payment for these seats. You can complete it until {time}.", { time })];
   }
 
-  /** Goes to the payment page. Returns whether it is for the sum that stands here. */
+  /** Redirects to the payment page. Returns false instead if the total differs from the one shown. */
   async pay() {
     if (this.buyer) {
       await keepBuyer(await this.buyer);

@@ -1,4 +1,4 @@
-/** Tickets where there is no network: keeping them while there is one, showing them, and saying how old they are. */
+/** Offline tickets: stores them while online, and shows them with their age while offline. */
 /** @import { KeptEvent, KeptTicket, Pocket } from "./pocket.js" */
 import { hasAccount, hasLogin, isKnown, ownName } from "./identity.js";
 import { languageFile, t } from "./language.js";
@@ -7,14 +7,14 @@ import { seatName } from "./paying.js";
 import { emptyPocket, fillPocket, isOnDevice, pocketOf } from "./pocket.js";
 import { when } from "./times.js";
 
-/** After so long without the gateway's answer what is kept is shown. */
+/** The stored tickets are shown if the gateway has not responded within this time. */
 const PATIENCE_MS = 2_500;
 const PICTURE_PX = 240;
 
-/** How the tickets stood when the gateway last told this page. @type {Pocket | null} */
+/** The tickets from the gateway's last response to this page. @type {Pocket | null} */
 let latest = null;
 
-/** What is shown of a ticket at the door. @param {KeptTicket} ticket */
+/** The parts of a ticket that are shown at the door. @param {KeptTicket} ticket */
 export function codeParts({ seat, kind, name, group, warning, picture, code }) {
   const alt = t("QR code of your ticket for {seat}", { seat: seatName(seat, kind) });
   return [
@@ -45,7 +45,7 @@ function sayAge(pocket) {
   say(at("age"), "info", t("Your tickets as of {time}. The QR codes work offline.", { time: when(pocket.at) }));
 }
 
-/** Shows what was kept, unless the gateway has told this page since. Returns whether there are tickets to see. */
+/** Shows the stored tickets, unless this page already has newer ones from the gateway. Returns whether there are any to show. */
 export async function showKept() {
   const pocket = latest ?? pocketOf(await ownName());
   if (pocket === null || pocket.events.length === 0) {
@@ -61,15 +61,15 @@ export async function showKept() {
 }
 
 /**
- * Takes what the gateway has just told in the place of what was kept. @param {KeptEvent[]} events @param {string} owner as it was when asked
+ * Replaces the stored tickets with the gateway's response. @param {KeptEvent[]} events @param {string} owner at the time of the request
  * @param {Set<string>} unreachable events whose saved tickets stay, because their partition is down
  */
 export async function keepTickets(events, owner, unreachable) {
-  // They may have logged out while the answer was on its way.
+  // The user may have logged out while the request was in flight.
   if (owner !== (await ownName())) {
     return;
   }
-  // A login that ends with its tab may be on somebody else's computer.
+  // A login that ends with its tab may be on a shared computer, so storing tickets there is opt-in.
   const isAsked = hasLogin() && !hasAccount();
   const before = pocketOf(owner);
   const saved = before?.events.filter((event) => unreachable.has(event.event_id)) ?? [];
@@ -93,7 +93,7 @@ export function hideTickets() {
 }
 
 export async function startUnplugged() {
-  // There is none where the connection is not encrypted.
+  // Service workers are unavailable on unencrypted connections.
   void navigator.serviceWorker?.register(`/offline.js?${new URLSearchParams({ also: languageFile ?? "" })}`, { scope: "/orders" }).catch(() => {});
   at("keep").addEventListener("change", () => latest && fillPocket(latest, at("keep").checked));
   at("empty-pocket").addEventListener("click", () => {
