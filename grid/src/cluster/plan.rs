@@ -357,8 +357,36 @@ impl<'a> Planner<'a> {
             };
             // Without a usable target the replica stays, unless the group needs no replacement for it.
             let is_possible = candidate.to.is_some() || is_spare;
-            (is_possible && self.allowed(group, &candidate)).then_some(candidate)
+            let is_due = is_possible && !self.waits_for_zone(group, &candidate);
+            (is_due && self.allowed(group, &candidate)).then_some(candidate)
         })
+    }
+
+    /// Whether a move would give up a zone only because that zone's other nodes are down or full just now. Scaling in is never
+    /// urgent, so the replica stays until one of them can take it.
+    fn waits_for_zone(&self, group: &GroupEntry, candidate: &Move) -> bool {
+        let is_scaled_in = |node: NodeId| {
+            let entry = self.map.nodes.get(&node);
+            entry.is_some_and(|entry| entry.remove_when_empty && entry.returning.is_none())
+                && !self.down.contains(&node)
+        };
+        if !self.policy.scaling.enabled || !candidate.from.is_some_and(is_scaled_in) {
+            return false;
+        }
+        let collisions = |to| {
+            self.collisions(
+                &Move {
+                    to,
+                    ..candidate.clone()
+                }
+                .applied_to(&group.replicas),
+            )
+        };
+        let mut others = self
+            .eligible
+            .iter()
+            .filter(|node| !group.replicas.contains(node));
+        others.any(|node| collisions(Some(*node)) < collisions(candidate.to))
     }
 
     fn grow(&self) -> Option<Move> {

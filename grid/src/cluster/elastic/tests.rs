@@ -435,6 +435,24 @@ fn rejections_add_one_node_at_a_time_and_none_while_the_last_has_not_joined() {
 }
 
 #[test]
+fn a_drain_waits_while_the_other_node_of_its_zone_is_down() {
+    let mut model = Model::autoscaled(&["a", "b", "c", "b", "a"]);
+    let mut map = model.map();
+    let leaver = map.nodes.get_mut(&5).expect("a member");
+    (leaver.state, leaver.remove_when_empty) = (crate::NodeState::Draining, true);
+    let mut successors = |down: &[NodeId]| -> BTreeSet<Option<NodeId>> {
+        model.down = down.iter().copied().collect();
+        let moves = crate::cluster::plan::plan(&map, &model.conditions()).into_iter();
+        moves
+            .filter(|step| step.from == Some(5))
+            .map(|step| step.to)
+            .collect()
+    };
+    assert_eq!(successors(&[]), [Some(1)].into());
+    assert_eq!(successors(&[1]), [].into());
+}
+
+#[test]
 fn the_last_node_of_a_zone_is_not_drained() {
     let mut model = Model::autoscaled(&["a", "a", "b", "c"]);
     model.run(100);
