@@ -41,6 +41,7 @@ mod transport;
 mod wal;
 
 pub use client::connection::{ConnectError, ConnectOptions, Connection, GridConnection};
+pub use client::leader_orders::LeaderOrder;
 pub use client::{
     Answered, CommandRequest, EncodedCommand, Executed, GridClient, LogError, LoggedEntry,
     NodeClient, OpenJobs, Read, Router, RoutingClient, SpaceClient,

@@ -42,6 +42,12 @@ impl NodeClient {
         self.components.attached.write().insert(name, Box::new(say));
     }
 
+    /// The current result of the callback that was [attached](Self::attach) under `name`.
+    #[must_use]
+    pub fn attached(&self, name: &str) -> Option<serde_json::Value> {
+        self.components.attached.read().get(name).map(|say| say())
+    }
+
     /// Receives the deposits that gateways send to this node from now on. A previous receiver gets no more of them.
     #[must_use]
     pub fn deposits(&self) -> mpsc::Receiver<Deposit> {

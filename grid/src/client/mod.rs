@@ -11,6 +11,8 @@ mod commands;
 pub(crate) mod connection;
 mod each;
 mod inquiries;
+pub(crate) mod leader_orders;
+mod observers;
 mod reads;
 mod relay;
 

@@ -142,3 +142,17 @@ impl NodeClient {
         logged(submitted.map_err(|_| GridError::Unavailable)?, deadline).await
     }
 }
+
+/// Commits an update of an outbox job on the partition's leader.
+pub(super) async fn commit_update(
+    member: &crate::replica::member::Member,
+    update: JobUpdate,
+    wait: std::time::Duration,
+) -> Result<(), GridError> {
+    let submitted = member.submit_delivery(Delivery::Errand(update));
+    logged(
+        submitted.map_err(|_| GridError::Unavailable)?,
+        crate::platform::monotonic_now() + wait,
+    )
+    .await
+}

@@ -6,7 +6,7 @@
 //! ```
 //!
 //! [`may_request`] and [`may_follow`] are the allow-list: commands, queries, change feeds, the report above, a user's own
-//! logout, [`deposits`](super::deposits), [`inquiries`](super::inquiries), key checks, load reports and reservations. Node-to-node
+//! logout, [`deposits`](super::deposits), [`inquiries`](super::inquiries), key checks, load reports, monitoring data and reservations. Node-to-node
 //! services (consensus, membership, rebuilding, node status) are excluded. A new service is denied until it is added here.
 //!
 //! Invariants: the table is bounded; a gateway expires from it after [`PRESENCE`] without a report; the only cluster metadata
@@ -44,6 +44,8 @@ pub(crate) const SERVICE_INQUIRY: u8 = 54;
 pub(crate) const SERVICE_LOAD: u8 = 55;
 /// Reserves a partition for a dedicated sale.
 pub(crate) const SERVICE_RESERVE: u8 = 56;
+/// Takes a process's [monitoring data](super::observers).
+pub(crate) const SERVICE_BROADCAST: u8 = 57;
 
 /// How long a gateway counts as present after its last report.
 const PRESENCE: Duration = Duration::from_millis(5_000);
@@ -65,6 +67,7 @@ pub(crate) fn may_request(service: u8) -> bool {
             | SERVICE_INQUIRY
             | SERVICE_LOAD
             | SERVICE_RESERVE
+            | SERVICE_BROADCAST
             | SERVICE_QUERY_EACH
             | SERVICE_EXECUTE_TRACED
     )
@@ -202,8 +205,8 @@ mod tests {
             .collect();
         assert_eq!(
             allowed,
-            [10, 11, 30, 31, 50, 51, 52, 53, 54, 55, 56],
-            "commands, queries, reports, logouts, deposits, keys, inquiries, load, reservations"
+            [10, 11, 30, 31, 50, 51, 52, 53, 54, 55, 56, 57],
+            "commands, queries, reports, logouts, deposits, keys, inquiries, load, reservations, monitoring"
         );
         let followed: Vec<u8> = (0..=u8::MAX)
             .filter(|service| may_follow(*service))

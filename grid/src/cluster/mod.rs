@@ -38,6 +38,7 @@ pub(crate) mod map;
 mod messages;
 mod meta;
 mod newcomer;
+pub(crate) mod observers;
 mod operations;
 mod plan;
 mod reconciler;

@@ -105,6 +105,10 @@ pub(crate) fn serve(
         }
         SERVICE_LOAD => reporter::serve(components, from, payload, reply),
         SERVICE_POLICY | SERVICE_RESERVE => requests::serve(components, service, payload, reply),
+        super::gateways::SERVICE_BROADCAST => {
+            components.observers.deliver(payload);
+            reply_with(reply, &());
+        }
         SERVICE_DEPOSIT => components.deposits.take_up(from, payload, reply),
         SERVICE_INQUIRY => components.inquiries.take_up(payload, reply),
         SERVICE_KEY => spawn_decoded(components, payload, async |components, request| {

@@ -14,6 +14,7 @@ use crate::cluster::grid_view::GridView;
 use crate::cluster::inquiries::Inquiries;
 use crate::cluster::local_state::LocalState;
 use crate::cluster::map::NodeInfo;
+use crate::cluster::observers::Observers;
 use crate::health::status::{NodeStatus, StartStatus};
 use crate::node::opener::Opener;
 use crate::node::replica_table::ReplicaTable;
@@ -34,6 +35,7 @@ pub(crate) struct Components {
     pub(crate) local_state: LocalState,
     pub(crate) deposits: Deposits,
     pub(crate) inquiries: Inquiries,
+    pub(crate) observers: Observers,
     pub(crate) attached: RwLock<BTreeMap<&'static str, Attachment>>,
     pub(crate) started: Instant,
     /// Timings and replay counts of this node's startup.

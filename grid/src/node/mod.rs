@@ -138,6 +138,7 @@ impl RunningNode {
         tasks.wait().await;
         // The status callbacks may hold references to the node, which would form a cycle.
         self.components.attached.write().clear();
+        self.components.observers.close();
         self.components.storage.wal.close();
     }
 }

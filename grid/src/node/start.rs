@@ -13,6 +13,7 @@ use super::options::NodeOptions;
 use crate::cluster::deposits::Deposits;
 use crate::cluster::grid_view::GridView;
 use crate::cluster::inquiries::Inquiries;
+use crate::cluster::observers::Observers;
 use crate::cluster::{self, Bootstrap, ClusterMap, LocalState};
 use crate::error::StartError;
 use crate::health::status::StartStatus;
@@ -82,6 +83,7 @@ pub(super) async fn start(
         opener,
         deposits: Deposits::default(),
         inquiries: Inquiries::default(),
+        observers: Observers::default(),
         attached: RwLock::default(),
         started: monotonic_now(),
         start: Mutex::default(),

@@ -9,7 +9,7 @@ use std::sync::{Arc, OnceLock};
 use bytes::Bytes;
 use grid_core::{PartitionId, codec};
 
-use crate::client::admin;
+use crate::client::{admin, leader_orders};
 use crate::clock;
 use crate::cluster;
 use crate::error::OperationError;
@@ -25,9 +25,9 @@ use crate::transport::{Handler, Replier, StreamReceiver, StreamSender};
 use clients::{bring, execute, feed, query, query_each};
 use wire::{
     SERVICE_DIGEST, SERVICE_DIVERGED, SERVICE_EXECUTE, SERVICE_EXECUTE_TRACED, SERVICE_FEED,
-    SERVICE_FETCH, SERVICE_FILTERED_FEED, SERVICE_FRONTIER, SERVICE_HASHES, SERVICE_POST,
-    SERVICE_QUERY, SERVICE_QUERY_EACH, SERVICE_REBUILD, SERVICE_REPLAY, SERVICE_STATUS,
-    SERVICE_TAKE_SNAPSHOT, reply_with, spawn_decoded,
+    SERVICE_FETCH, SERVICE_FILTERED_FEED, SERVICE_FRONTIER, SERVICE_HASHES, SERVICE_LEADER_ORDER,
+    SERVICE_POST, SERVICE_PROVIDED, SERVICE_QUERY, SERVICE_QUERY_EACH, SERVICE_REBUILD,
+    SERVICE_REPLAY, SERVICE_STATUS, SERVICE_TAKE_SNAPSHOT, reply_with, spawn_decoded,
 };
 
 /// Serves the peers. Requests get no reply until the node's components exist and have been set.
@@ -132,6 +132,16 @@ impl Handler for Services {
                     reply_with(reply, &digest);
                 }
             }),
+            SERVICE_PROVIDED => {
+                if let Some(data) = components.observers.read(&payload) {
+                    reply.send(data);
+                }
+            }
+            SERVICE_LEADER_ORDER => {
+                spawn_decoded(components, &payload, async |components, order| {
+                    reply_with(reply, &leader_orders::obey(&components, order).await);
+                })
+            }
             service if clock::is_of_clock(service) => clock::serve(components, service, reply),
             _ => cluster::serve(components, from, service, &payload, reply),
         }

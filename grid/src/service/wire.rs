@@ -45,6 +45,10 @@ pub(crate) const SERVICE_QUERY_EACH: u8 = 30;
 pub(crate) const SERVICE_EXECUTE_TRACED: u8 = 31;
 /// Service: a stream of the changes for some keys.
 pub(crate) const SERVICE_FILTERED_FEED: u8 = 32;
+/// Service: the monitoring data that this node provides under a name.
+pub(crate) const SERVICE_PROVIDED: u8 = 33;
+/// Service: an operator's order for a partition's leader.
+pub(crate) const SERVICE_LEADER_ORDER: u8 = 34;
 
 /// Service: running hashes at given indexes.
 pub(crate) const SERVICE_HASHES: u8 = 40;

@@ -1,0 +1,108 @@
+//! Operators' orders that only a partition's leader can carry out. Any node accepts them, and finds the leader.
+
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use async_recursion::async_recursion as boxed;
+use grid_core::PartitionId;
+use grid_core::relay::outbox::JobUpdate;
+use serde::{Deserialize, Serialize};
+
+use super::NodeClient;
+use crate::error::OperationError;
+use crate::leadership::handover;
+use crate::node::components::Components;
+use crate::node_id::NodeId;
+use crate::platform::remaining;
+use crate::service::wire::SERVICE_LEADER_ORDER;
+
+/// How long a leader waits until an update of a job is committed.
+const COMMIT_WAIT: Duration = Duration::from_secs(5);
+
+/// An order for a partition's leader.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub enum LeaderOrder {
+    /// Transfer the leadership to this node. The balancer may move it again later.
+    TransferTo(NodeId),
+    /// Commit an update of an outbox job.
+    UpdateJob(JobUpdate),
+}
+
+impl NodeClient {
+    /// Sends an order to the partition's leader, and waits for its outcome.
+    ///
+    /// # Errors
+    /// [`OperationError::NoLeader`] if no reachable node leads the partition; otherwise the leader's reason.
+    #[boxed]
+    pub async fn order_leader(
+        &self,
+        partition: PartitionId,
+        order: LeaderOrder,
+        deadline: Instant,
+    ) -> Result<(), OperationError> {
+        let components = &self.components;
+        let mut holders = components.holders(partition);
+        if holders.is_empty() {
+            return Err(OperationError::NotHeld);
+        }
+        holders.sort_by_key(|node| Some(*node) != components.leader(partition));
+        let request = (partition, order);
+        for node in holders {
+            let outcome = if node == components.node {
+                Some(obey(components, request.clone()).await)
+            } else if components.is_elastic() {
+                components
+                    .call(node, SERVICE_LEADER_ORDER, &request, remaining(deadline))
+                    .await
+            } else {
+                None
+            };
+            match outcome {
+                None | Some(Err(OperationError::NoLeader)) => {}
+                Some(outcome) => return outcome,
+            }
+        }
+        Err(OperationError::NoLeader)
+    }
+}
+
+/// Carries out an order, if this node leads the partition.
+pub(crate) async fn obey(
+    components: &Arc<Components>,
+    (partition, order): (PartitionId, LeaderOrder),
+) -> Result<(), OperationError> {
+    let member = components.held.get(partition);
+    let member = member.filter(|member| member.leadership.borrow().is_local);
+    let member = member.ok_or(OperationError::NoLeader)?;
+    let own = components.node;
+    match order {
+        LeaderOrder::UpdateJob(update) => {
+            let committing = super::relay::commit_update(&member, update, COMMIT_WAIT);
+            committing.await.map_err(|_| OperationError::TimedOut)
+        }
+        LeaderOrder::TransferTo(to) if to == own => Ok(()),
+        LeaderOrder::TransferTo(to) => {
+            if !components.holders(partition).contains(&to) {
+                return Err(OperationError::NotHeld);
+            }
+            if components.rank(partition, to) > components.rank(partition, own) {
+                return Err(OperationError::Failed(format!(
+                    "the placement policy prefers node {own} to node {to}, and would undo the move; see `grid placement`"
+                )));
+            }
+            if !handover::candidates(components, &member).contains(&to) {
+                return Err(OperationError::Failed(format!(
+                    "node {to} is unreachable or has not caught up with the partition; try again later"
+                )));
+            }
+            handover::hand_to(&member, own, to).await;
+            let leader = member.leadership.borrow().leader;
+            (leader == Some(to)).then_some(()).ok_or_else(|| {
+                OperationError::Failed(format!(
+                    "node {to} did not take over; see `grid partition show {}`",
+                    partition.0
+                ))
+            })
+        }
+    }
+}
