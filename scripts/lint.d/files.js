@@ -1,11 +1,11 @@
-/** The files of web/, by the names under which the gateway serves them. */
+/** The files of web/ except the console's, which are not bundled or translated, by the names under which the gateway serves them. */
 import { readdirSync, readFileSync } from "node:fs";
 import { basename } from "node:path";
 
 /** @type {Map<string, string>} */
 const paths = new Map(
   readdirSync("web", { recursive: true, encoding: "utf8" })
-    .filter((path) => /\/.*\.\w+$/.test(path) && !path.startsWith("src/"))
+    .filter((path) => /\/.*\.\w+$/.test(path) && !/^(src|console)\//.test(path))
     .map((path) => [path.startsWith("languages/") ? path : basename(path), `web/${path}`]),
 );
 

@@ -44,14 +44,14 @@ async function logInAgain({ mail: who, has_password: hasPassword, passkeys }) {
 }
 
 /**
- * Runs `deed`. If the gateway requires a more recent login, reauthenticates the user and runs it once more.
+ * Runs `action`. If the gateway requires a more recent login, reauthenticates the user and runs it once more.
  * @template Answer
  * @param {OwnAccount} account
- * @param {() => Promise<Answer>} deed
+ * @param {() => Promise<Answer>} action
  */
-export async function withFreshLogin(account, deed) {
+export async function withFreshLogin(account, action) {
   try {
-    return await deed();
+    return await action();
   } catch (error) {
     if (codeOf(error) !== "login_needed") {
       throw error;
@@ -60,5 +60,5 @@ export async function withFreshLogin(account, deed) {
   if (!(await logInAgain(account))) {
     throw new Said(t("Nothing was changed."));
   }
-  return deed();
+  return action();
 }

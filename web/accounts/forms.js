@@ -40,8 +40,8 @@ export const typedCode = (field) => filled(field, t("Please enter the code.")).r
 /** The message elements of running actions. Buttons stay enabled meanwhile, because disabling one would drop its focus. @type {Set<HTMLElement>} */
 const busy = new Set();
 
-/** Runs an action, unless another with the same message element is still running. @param {HTMLElement} message displays the error @param {() => Promise<unknown>} deed */
-export async function attempt(message, deed) {
+/** Runs an action, unless another with the same message element is still running. @param {HTMLElement} message displays the error @param {() => Promise<unknown>} action */
+export async function attempt(message, action) {
   if (busy.has(message)) {
     return;
   }
@@ -50,7 +50,7 @@ export async function attempt(message, deed) {
   part?.classList.add("working");
   say(message, "info", "");
   try {
-    await deed();
+    await action();
   } catch (error) {
     say(message, "error", failureText(error));
     message.scrollIntoView({ block: "nearest" });
@@ -63,11 +63,11 @@ export async function attempt(message, deed) {
   }
 }
 
-/** @param {HTMLFormElement} form @param {HTMLElement} message @param {() => Promise<unknown>} deed */
-export function onSubmit(form, message, deed) {
+/** @param {HTMLFormElement} form @param {HTMLElement} message @param {() => Promise<unknown>} action */
+export function onSubmit(form, message, action) {
   form.addEventListener("submit", (submit) => {
     submit.preventDefault();
-    void attempt(message, deed);
+    void attempt(message, action);
   });
 }
 

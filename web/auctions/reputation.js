@@ -71,8 +71,8 @@ function decide({ user, mark_id, deed: { sale_title: title } }, isStruck) {
   return carryOut({ title, text: t("The decision is final, and the bidder sees it."), yes: isStruck ? t("Remove the mark") : t("Uphold the mark"), deed }, at("objections"));
 }
 
-/** @param {Mark} mark @param {string[]} lines @param {(HTMLElement | null)[]} deeds */
-function markRow({ deed: { kind, sale_id: saleId, sale_title: title, number }, at: since, objection }, lines, ...deeds) {
+/** @param {Mark} mark @param {string[]} lines @param {(HTMLElement | null)[]} controls */
+function markRow({ deed: { kind, sale_id: saleId, sale_title: title, number }, at: since, objection }, lines, ...controls) {
   const look = objection?.state === "struck" ? "muted" : kind === "paid" ? "good" : "bad";
   const [href, text] = kind === "withdrawn" ? [lotAddress(saleId, number), t("To the lot")] : [withRole(invoiceAddress(saleId, number)), t("To the invoice")];
   return make(
@@ -81,12 +81,12 @@ function markRow({ deed: { kind, sale_id: saleId, sale_title: title, number }, a
     make("p", { class: "kicker" }, make("span", { class: `badge ${look}` }, KINDS[kind].name), day(since)),
     make("h3", { dir: "auto" }, title),
     ...lines.filter(Boolean).map((line) => make("p", {}, line)),
-    make("div", { class: "row wrap" }, make("a", { class: "button", href }, text), ...deeds),
+    make("div", { class: "row wrap" }, make("a", { class: "button", href }, text), ...controls),
   );
 }
 
-/** @param {string} text @param {() => Promise<void>} deed */
-const button = (text, deed) => make("button", { type: "button", "aria-haspopup": "dialog", click: () => void deed() }, text);
+/** @param {string} text @param {() => Promise<void>} action */
+const button = (text, action) => make("button", { type: "button", "aria-haspopup": "dialog", click: () => void action() }, text);
 
 /** @param {Mark} mark */
 function ownRow(mark) {

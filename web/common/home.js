@@ -197,6 +197,10 @@ at("search").addEventListener("submit", (submit) => {
 isFront && at("status").addEventListener("change", () => void lists[1].load(at("query").value.trim()));
 search();
 readMine();
+const showcaseServer = document.querySelector("meta[name=showcase]")?.getAttribute("content");
+if (isFront && showcaseServer) {
+  void import("./showcase.js").then(({ showGuide }) => showGuide(showcaseServer));
+}
 setInterval(look, LOOK_INTERVAL_MS);
 document.addEventListener("visibilitychange", () => document.hidden || refresh());
 addEventListener("pageshow", (event) => event.persisted && refresh());

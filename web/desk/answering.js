@@ -106,10 +106,10 @@ export class Answering {
     at("known").replaceChildren(...rows.filter(([, value]) => value !== "").map(([name, value]) => make("div", {}, make("dt", {}, name), make("dd", {}, value))));
   }
 
-  /** @param {() => Promise<DeskRequest>} deed @param {string} text */
-  async _do(deed, text) {
+  /** @param {() => Promise<DeskRequest>} action @param {string} text */
+  async _do(action, text) {
     try {
-      this.onChange(await deed());
+      this.onChange(await action());
       sayForNow(at("chat-said"), "good", text);
     } catch (error) {
       say(at("chat-said"), "error", failureText(error));

@@ -80,9 +80,9 @@ export class Thread {
     return now;
   }
 
-  /** Runs reads one at a time, so that the loaded range never has a gap. @param {() => Promise<void>} deed @returns {Promise<void>} */
-  _inTurn(deed) {
-    const done = this._reading.then(deed);
+  /** Runs reads one at a time, so that the loaded range never has a gap. @param {() => Promise<void>} action @returns {Promise<void>} */
+  _inTurn(action) {
+    const done = this._reading.then(action);
     this._reading = done.catch(() => {});
     return done;
   }

@@ -21,9 +21,9 @@ const CURRENCIES = ["EUR", "USD", "GBP", "JPY"];
 /** The most transactions shown. */
 const SHOWN_MAX = 20;
 
-/** @typedef {"top_up" | "send" | "exchange" | "withdraw"} Deed */
-/** @type {Record<Deed, {button: "do-top-up" | "do-send" | "do-exchange" | "do-withdraw", verb: string}>} */
-const DEEDS = {
+/** @typedef {"top_up" | "send" | "exchange" | "withdraw"} Operation */
+/** @type {Record<Operation, {button: "do-top-up" | "do-send" | "do-exchange" | "do-withdraw", verb: string}>} */
+const OPERATIONS = {
   top_up: { button: "do-top-up", verb: t("Top up") },
   send: { button: "do-send", verb: t("Continue") },
   exchange: { button: "do-exchange", verb: t("Get a quote") },
@@ -78,8 +78,8 @@ const PARTS = [
   ["withdrawals", [at("do-withdraw")]],
 ];
 
-/** @type {Deed} */
-let deed = "top_up";
+/** @type {Operation} */
+let operation = "top_up";
 /** @type {Wallets | null} */
 let mine = null;
 /** The ID of the payment that this page started. The browser is redirected when its payment page is ready. */
@@ -263,14 +263,14 @@ function follow(payment) {
   }
 }
 
-/** @param {Deed} chosen */
+/** @param {Operation} chosen */
 function choose(chosen) {
-  deed = chosen;
-  for (const [name, { button }] of Object.entries(DEEDS)) {
+  operation = chosen;
+  for (const [name, { button }] of Object.entries(OPERATIONS)) {
     at(button).setAttribute("aria-pressed", String(name === chosen));
   }
   show(at("buy-part"), chosen === "exchange");
-  at("go").textContent = DEEDS[chosen].verb;
+  at("go").textContent = OPERATIONS[chosen].verb;
   say(at("said"), "info", "");
 }
 
@@ -344,7 +344,7 @@ async function showEarlierMoney(user) {
 
 /** @param {Money} wanted */
 async function carryOut(wanted) {
-  if (deed === "top_up") {
+  if (operation === "top_up") {
     if (!(await canComeBack())) {
       return;
     }
@@ -356,10 +356,10 @@ async function carryOut(wanted) {
     follow(known ?? payment);
     return;
   }
-  if (deed === "withdraw") {
+  if (operation === "withdraw") {
     await grid.call("withdraw", { money: wanted });
     say(at("said"), "good", t("Your withdrawal of {money} is on its way.", { money: money(wanted) }));
-  } else if (deed === "send") {
+  } else if (operation === "send") {
     transferMoney(wanted);
     return;
   } else {
@@ -400,8 +400,8 @@ async function hideParts() {
 async function start() {
   startPage();
   void hideParts().catch(() => {});
-  for (const [name, { button }] of Object.entries(DEEDS)) {
-    at(button).addEventListener("click", () => choose(/** @type {Deed} */ (name)));
+  for (const [name, { button }] of Object.entries(OPERATIONS)) {
+    at(button).addEventListener("click", () => choose(/** @type {Operation} */ (name)));
   }
   at("order").addEventListener("submit", (submit) => {
     submit.preventDefault();

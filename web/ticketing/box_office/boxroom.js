@@ -87,9 +87,9 @@ async function check({ commitment }) {
   tell(wrong.length > 0 ? "error" : "good", wrong.join(" ") || t("The order of {count} people matches the draw.", { count: people }));
 }
 
-/** @param {string} key @param {string} text @param {() => Promise<unknown>} deed */
-function button(key, text, deed) {
-  return make("button", { id: `room-${key}`, type: "button", class: ["create", "open"].includes(key) && "primary", "data-key": key, click: () => trying(deed) }, text);
+/** @param {string} key @param {string} text @param {() => Promise<unknown>} action */
+function button(key, text, action) {
+  return make("button", { id: `room-${key}`, type: "button", class: ["create", "open"].includes(key) && "primary", "data-key": key, click: () => trying(action) }, text);
 }
 
 /** @param {Room} room */

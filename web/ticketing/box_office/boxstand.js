@@ -57,8 +57,8 @@ export function done(text) {
   lookAgain();
 }
 
-/** Runs an action that has no form to show errors in, and reports a failure as a page message. @param {() => Promise<unknown>} deed */
-export const trying = (deed) => void deed().catch((error) => tell("error", failureText(error)));
+/** Runs an action that has no form to show errors in, and reports a failure as a page message. @param {() => Promise<unknown>} action */
+export const trying = (action) => void action().catch((error) => tell("error", failureText(error)));
 
 /** The data that each element was last rendered from, as JSON. @type {WeakMap<Element, string>} */
 const drawn = new WeakMap();

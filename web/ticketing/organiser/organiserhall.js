@@ -195,11 +195,11 @@ export class HallPart {
     return this.askFor(edit, t("Change capacity"), name, [beside(capacity, heldBack)]);
   }
 
-  /** @param {string} id @param {string} title @param {(HTMLElement | null)[]} parts @param {() => Promise<unknown>} deed */
-  foldedForm(id, title, parts, deed) {
+  /** @param {string} id @param {string} title @param {(HTMLElement | null)[]} parts @param {() => Promise<unknown>} action */
+  foldedForm(id, title, parts, action) {
     const message = make("p", { id: `${id}-said`, class: "message", role: "alert", hidden: true });
     const form = make("form", { class: "stack", novalidate: true }, ...parts, message, make("div", { class: "row" }, make("button", { id, class: "primary" }, title)));
-    onSubmit(form, message, deed);
+    onSubmit(form, message, action);
     return folded(title, form);
   }
 

@@ -4,7 +4,7 @@
  */
 /**
  * @typedef {Record<string, any>} Values
- * @typedef {Record<string, [label: string, told?: (value: any) => string]>} Names each field's label and value formatter
+ * @typedef {Record<string, [label: string, format?: (value: any) => string]>} Names each field's label and value formatter
  */
 import { onSubmit } from "./forms.js";
 import { t } from "./language.js";
@@ -55,8 +55,8 @@ export async function saveOver({ now, reread, send }, seen, changes) {
 /** Lists the other user's conflicting values, and throws a user-facing error. @param {HTMLElement} list @param {Names} names @param {Values} theirs @returns {never} */
 export function tellClash(list, names, theirs) {
   const lines = Object.entries(theirs).map(([name, value]) => {
-    const [label, told = String] = names[name];
-    return make("div", {}, make("dt", {}, label), make("dd", { dir: "auto" }, isSame(value, undefined) ? t("Not set") : told(value)));
+    const [label, format = String] = names[name];
+    return make("div", {}, make("dt", {}, label), make("dd", { dir: "auto" }, isSame(value, undefined) ? t("Not set") : format(value)));
   });
   list.replaceChildren(...lines);
   show(list, true);

@@ -29,38 +29,38 @@ export class Holding {
     this.swap = swap;
     /** The waiting room pass. @type {string | undefined} */
     this.pass = undefined;
-    /** A request whose outcome is unknown. @type {{wish: string, key: string} | null} */
+    /** A request whose outcome is unknown. @type {{request: string, key: string} | null} */
     this.doubtful = null;
   }
 
-  /** Resolves to null if the visitor declined. @param {Wish} wish @returns {Promise<Hold | null>} */
-  async take(wish, swaps = SWAPS_MAX) {
+  /** Resolves to null if the visitor declined. @param {Wish} request @returns {Promise<Hold | null>} */
+  async take(request, swaps = SWAPS_MAX) {
     // Repeating a request after a lost response reuses its idempotency key.
-    const text = JSON.stringify(wish);
-    const asked = this.doubtful?.wish === text ? this.doubtful : { wish: text, key: newKey() };
+    const text = JSON.stringify(request);
+    const asked = this.doubtful?.request === text ? this.doubtful : { request: text, key: newKey() };
     this.doubtful = null;
     try {
-      return await grid.holdSeats(this.eventId, { ...wish, pass: this.pass }, { key: asked.key });
+      return await grid.holdSeats(this.eventId, { ...request, pass: this.pass }, { key: asked.key });
     } catch (error) {
       if (!(error instanceof SpacegridError)) {
         throw error;
       }
       this.doubtful = error.isRetryable ? asked : null;
       const { total, available = 0 } = /** @type {{total?: Money, available?: number}} */ (error.detail ?? {});
-      if (codeOf(error) === "price_changed" && total && wish.total) {
-        const sums = { money: money(total), before: money(wish.total) };
-        const title = wish.code ? t("Price with your promo code") : t("The price has changed");
+      if (codeOf(error) === "price_changed" && total && request.total) {
+        const sums = { money: money(total), before: money(request.total) };
+        const title = request.code ? t("Price with your promo code") : t("The price has changed");
         const isWanted = await isAgreed(title, t("These seats cost {money} in total instead of {before}. Nothing is reserved yet.", sums), t("Reserve for {money}", { money: sums.money }));
-        return isWanted ? this.take({ ...wish, total }, swaps) : null;
+        return isWanted ? this.take({ ...request, total }, swaps) : null;
       }
-      if (codeOf(error) === "not_enough_seats" && "quantity" in wish && !wish.apart && wish.quantity > 1 && available >= wish.quantity) {
+      if (codeOf(error) === "not_enough_seats" && "quantity" in request && !request.apart && request.quantity > 1 && available >= request.quantity) {
         const isWanted = await isAgreed(t("Sit separately?"), t("There are not enough seats next to each other."), t("Find separate seats"));
-        return isWanted ? this.take({ ...wish, apart: true }, swaps) : null;
+        return isWanted ? this.take({ ...request, apart: true }, swaps) : null;
       }
-      if (error instanceof SeatTaken && "seats" in wish && swaps > 0) {
-        const seats = wish.seats.map((label) => (error.seats.includes(label) ? this.swap(label) : label));
+      if (error instanceof SeatTaken && "seats" in request && swaps > 0) {
+        const seats = request.seats.map((label) => (error.seats.includes(label) ? this.swap(label) : label));
         if (seats.every((label) => label !== undefined)) {
-          return this.take({ ...wish, seats }, swaps - 1);
+          return this.take({ ...request, seats }, swaps - 1);
         }
       }
       throw error;

@@ -14,12 +14,12 @@ const hasCome = (/** @type {string} */ time) => Date.parse(time) <= grid.serverN
 /** @param {Times} times */
 export const stageOf = ({ on_sale_at: from, off_sale_at: until }) => (until && hasCome(until) ? "closed" : hasCome(from) ? "open" : "early");
 
-/** The current price phase, if any. @param {Show | null} told */
-export const phaseOf = (told) => told?.phases.find(({ until }) => !hasCome(until));
+/** The current price phase, if any. @param {Show | null} details */
+export const phaseOf = (details) => details?.phases.find(({ until }) => !hasCome(until));
 
-/** Returns a function that maps a list price to its price in the phase. @param {Show | null} told @param {PhasePrices | undefined} phase @returns {(price: Money) => Money} */
-export function pricesIn(told, phase) {
-  const prices = new Map(told?.prices.map(({ amount }, place) => [amount, phase?.prices[place]]));
+/** Returns a function that maps a list price to its price in the phase. @param {Show | null} details @param {PhasePrices | undefined} phase @returns {(price: Money) => Money} */
+export function pricesIn(details, phase) {
+  const prices = new Map(details?.prices.map(({ amount }, place) => [amount, phase?.prices[place]]));
   return (price) => prices.get(price.amount) ?? price;
 }
 

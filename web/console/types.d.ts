@@ -1,0 +1,51 @@
+/** The documents that the console reads. `cli/src/monitor/` writes them. */
+export type Health = "healthy" | "degraded" | "read-only" | "unavailable";
+export interface Move { partition: number; from: number | null; to: number | null; reason: string }
+export interface GridNode { id: number; zone: string; state: string; version: string | null; health: Health; reasons: string[]; gateway: string }
+export interface Partition { id: number; health: Health; reasons: string[]; leader: number | null; replicas: number[]; moving: Move | null; commands_per_s: number | null }
+export interface Point { at_ms: number; requests: number; rejected: number; failed: number; p50_ms: number | null; p99_ms: number | null; connections: number; pump_lag_ms: number | null }
+export interface Objective { name: string; target_percent: number; within_ms?: number; requests: number; missed: number; budget_left_percent: number }
+export interface Finding { code: string; severity: "notice" | "warning" | "critical"; subject: string; cause: string; evidence: string[]; action: string }
+export interface Size { nodes: number; gateways: number }
+export interface Scale {
+  settings: { enabled: boolean; nodes_min: number; nodes_max: number; gateways_min: number; gateways_max: number };
+  assessment: { wanted: Size; nodes_reason: string; gateways_reason: string | null; waiting: string | null } | null;
+  history: { at: number; target: Size; reason: string }[];
+  is_frozen: boolean;
+  peaks: { entity: string; kind: string; starts_at: number; users: number; is_hot: boolean }[];
+}
+export interface Scenario { name: string; obstacle: string | null; run: { state: "idle" | "running" | "passed" | "failed"; steps: [number, string][]; verdict: string | null } }
+export type Backup = { state: "running"; directory: string } | { state: "done"; directory: string; bytes: number; has_keys: boolean } | { state: "failed"; error: string };
+export interface Overview {
+  at_ms: number;
+  node_id: number;
+  health: Health;
+  nodes: GridNode[];
+  partitions: Partition[];
+  gateways: { url: string }[];
+  moves: { planned: number; next: Move[]; activity: string | null } | null;
+  scale: Scale | null;
+  largest: { entity: string; kind: string; partition: number; bytes: number; budget_bytes: number }[];
+  hottest: { entity: string; kind: string; commands_per_s: number }[];
+  outbox: { open: number; failed: number };
+  has_database: boolean;
+  backups: { directory: string | null; latest: Backup | null };
+  showcase: Scenario[] | null;
+  findings: Finding[];
+  points: Point[];
+  objectives: Objective[];
+  errors: { process: string; at_ms: number; is_error: boolean; message: string; details: string; times: number }[];
+}
+export interface Job { partition: number; number: number; entity: string; opened_at: string; given_up?: string; kind: string; tries: number; last_error?: string }
+export interface DeadLetter { place: string; at_ms: number; kind: string; entity: string; error: string; attempts: number }
+export interface Unit {
+  status: { unit: string; version: number | null; entities: number; bytes: number; calls: number; failures: number; fuel: number; failed: number };
+  pending: { action: string; activated: number; partitions: number } | null;
+}
+export interface UnitDetails {
+  history: { at: number; action: string; version: number; digest: string }[];
+  lines: [number, { at: number; version: number; entity: string; handler: string; is_error: boolean; text: string }][];
+}
+export interface ReportKind { name: string; description: string; filters: string[] }
+export interface Bars { unit: string; labels?: string[]; times_ms?: number[]; series: { name: string; values: number[] }[] }
+export interface Report { columns: { name: string; is_number: boolean }[]; rows: (string | null)[][]; has_more: boolean; chart: Bars | null; chart_error: string | null }

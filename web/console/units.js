@@ -1,0 +1,60 @@
+/** The view of deployed units: their cost, versions and logs. */
+/** @import { Unit, UnitDetails } from "./types.js" */
+import { badge, button, card, h, hint, render, table } from "./dom.js";
+import { bytes, clock, count, counted, moment } from "./format.js";
+import { get } from "./session.js";
+import { Source } from "./source.js";
+
+const LINES_MAX = 200;
+
+/** @type {Source<{units: Unit[], unreachable: number[]}>} */
+const listing = new Source(() => get("/units"));
+/** @type {{name: string, source: Source<UnitDetails>} | null} */
+let chosen = null;
+
+/** @param {string} name */
+export function chooseUnit(name) {
+  const path = `/units/${encodeURIComponent(name)}`;
+  chosen = { name, source: new Source(async () => ({ ...(await get(path)), ...(await get(`${path}/logs`)) })) };
+}
+
+/** @param {Unit} unit */
+function unitRow({ status, pending }) {
+  const { unit, version, entities, calls, failures, fuel, failed } = status;
+  const change = pending && badge("warn", `${pending.action}: ${pending.activated} of ${pending.partitions} partitions`);
+  const figures = [count(entities), bytes(status.bytes), count(calls), count(failures), calls > 0 ? count(fuel / calls) : "–", count(failed)];
+  return [button(unit, "choose-unit", unit, `${unit}: show versions and log`), [`${version ?? "none"} `, change], ...figures];
+}
+
+/** @param {NonNullable<typeof chosen>} unit */
+function detailCards({ name, source }) {
+  const details = source.read();
+  const versions = details?.history.toReversed().map(({ at, action, version, digest }) => [String(version), action, moment(at), h("code", {}, digest.slice(0, 16))]);
+  const lines = details?.lines.slice(-LINES_MAX).reverse().map(([, line]) => [
+    clock(line.at), [line.is_error && badge("bad", "error"), line.text], line.handler, line.entity, String(line.version),
+  ]);
+  return [
+    card(`Versions of ${name}`, source.status(), versions && table("Versions", [["Version"], ["Change"], ["Completed"], ["Digest"]], versions, "No change has completed yet.")),
+    card(`Log of ${name}`, lines && table("Log", [["Time"], ["Line", "prose"], ["Handler"], ["Entity"], ["Version"]], lines, "The unit has logged nothing.")),
+  ];
+}
+
+export function showUnits() {
+  const { units, unreachable = [] } = listing.read() ?? {};
+  if (units && !units.some(({ status }) => status.unit === chosen?.name)) {
+    chosen = null;
+    units.slice(0, 1).forEach(({ status }) => chooseUnit(status.unit));
+  }
+  /** @type {Parameters<typeof table>[1]} */
+  const columns = [["Unit"], ["Version"], ["Entities", "number"], ["State", "number"], ["Calls", "number"], ["Failures", "number"], ["Fuel per call", "number"], ["Failed tasks", "number"]];
+  render(
+    "view-units",
+    card(
+      "Deployed units",
+      listing.status(),
+      units && table("Deployed units", columns, units.map(unitRow), "No unit is deployed. `grid unit new` starts one, and `grid unit deploy` deploys it."),
+      unreachable.length > 0 && hint(`The figures lack ${counted(unreachable.length, "partition")} that did not answer.`),
+    ),
+    chosen ? detailCards(chosen) : null,
+  );
+}
