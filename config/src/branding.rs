@@ -96,6 +96,9 @@ pub struct BrandingSettings {
     /// The URL of the help page.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub help_url: Option<String>,
+    /// The address of the showcase's server, to which the front page links. Only `grid up --showcase` sets it.
+    #[serde(skip)]
+    pub showcase_url: Option<String>,
 }
 
 impl Default for BrandingSettings {
@@ -109,6 +112,7 @@ impl Default for BrandingSettings {
             privacy_url: None,
             imprint_url: None,
             help_url: None,
+            showcase_url: None,
         }
     }
 }

@@ -17,7 +17,7 @@ use tickets::{Issuer, PassService, TicketSigner};
 use tokio::sync::Semaphore;
 use uuid::Uuid;
 
-use crate::admin::{AdminAccess, AdminToken, JobProgressSource};
+use crate::admin::{AdminAccess, AdminToken, ConsoleBackend, JobProgressSource};
 use crate::api::payments::providers::TakesPayments;
 use crate::api::ticketing::documents::google::{GoogleWallet, IntroducesEvents};
 use crate::api::ticketing::documents::mails::{self, MailContent};
@@ -32,7 +32,9 @@ use crate::connection::{Admission, Connections, Readiness};
 use crate::edge::Edge;
 use crate::failure::Failure;
 use crate::grid::{CommandKeys, Grid};
-use crate::observe::{Metrics, MetricsText, PurchaseNote, Purchases, ServedRequests, Tracer};
+use crate::observe::{
+    Activity, Metrics, MetricsText, PurchaseNote, Purchases, ServedRequests, Tracer,
+};
 use crate::pages::WebFiles;
 use crate::people::{Hashing, Identity, KeysError, Mailboxes, Mode};
 use crate::pictures::{PictureCache, PictureUploads};
@@ -299,6 +301,24 @@ impl Gateway {
         move || served.read()
     }
 
+    /// Returns a function that reads the gateway's activity. Each call resets the counts by entity.
+    pub fn activity(&self) -> impl Fn() -> Activity + Send + Sync + use<> {
+        let shared = Arc::clone(&self.shared);
+        move || Activity {
+            connections: shared.connections.count(),
+            hottest: shared.grid.command_counts.take_hottest(),
+            ..shared.metrics.served.totals()
+        }
+    }
+
+    /// Serves the console from this backend. A standalone gateway has no console, and ignores the call.
+    pub fn serve_console(&self, backend: ConsoleBackend) {
+        if let Some(admin) = &self.shared.admin {
+            // Only the first call counts.
+            let _ = admin.console.set(backend);
+        }
+    }
+
     /// Enables the purchase log, and returns a function that drains it. The caller must call that function regularly, or the
     /// buffer fills and notes are lost.
     pub fn purchases(&self) -> impl Fn() -> Vec<PurchaseNote> + Send + Sync + 'static {
@@ -374,6 +394,7 @@ fn code_on_error<T>(returned: Result<T, Failure>) -> Result<T, String> {
 /// Spawns the gateway's background tasks.
 fn run(shared: &Arc<Shared>) {
     shared.hub.follow_all();
+    crate::admin::outbox::provide_failing(shared);
     let tasks = &shared.tasks;
     let one = Arc::clone(shared);
     tasks.spawn_until_stop(async move { one.identity.keep_keys().await });

@@ -21,6 +21,7 @@ use xxhash_rust::xxh3;
 
 use crate::cache::Cache;
 use crate::failure::Failure;
+use crate::observe::CommandCounts;
 
 pub(crate) use command_key::{CommandKey, CommandKeys};
 pub(crate) use known_halls::Document;
@@ -45,6 +46,7 @@ pub(crate) struct Grid {
     pub(crate) layout: SlotLayout,
     /// Identifies the grid's history. A cursor is valid only within its epoch.
     pub(crate) epoch: String,
+    pub(crate) command_counts: CommandCounts,
     keys: CommandKeys,
     request_timeout: Duration,
     currencies: Cache<AuctionId, Currency>,
@@ -62,6 +64,7 @@ impl Grid {
             layout: client.layout(),
             epoch: epoch(client.grid_id()),
             client,
+            command_counts: CommandCounts::default(),
             keys,
             request_timeout: Duration::from_millis(request_timeout_ms),
             currencies: Cache::new(AUCTIONS_CACHED_MAX),
@@ -98,6 +101,7 @@ impl Grid {
             %partition,
             "handed to the grid"
         );
+        self.command_counts.count(command);
         let command = EncodedCommand {
             partition,
             key,

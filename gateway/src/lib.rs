@@ -47,8 +47,8 @@ mod topics;
 
 pub use ::tickets::{VerifiedTicket, verify_ticket_code};
 pub use admin::{
-    AdminToken, AdminTokenError, HistoryChange, HistoryEnd, HistoryLine, JobProgress,
-    JobProgressSource,
+    AdminError, AdminToken, AdminTokenError, ConsoleBackend, HistoryChange, HistoryEnd,
+    HistoryLine, JobProgress, JobProgressSource,
 };
 pub use api::payments::providers::{Concerned, ProviderQueries, TakesPayments};
 pub use api::ticketing::documents::google::IntroducesEvents;
@@ -56,7 +56,7 @@ pub use api::ticketing::documents::mails::{Attached, MailContent};
 pub use api::ticketing::documents::phones::PassUpdate;
 pub use connection::tls::{TlsError, TlsOptions};
 pub use gateway::{Gateway, GatewayError, GatewayOptions, Home};
-pub use observe::{PurchaseNote, ServedRequests};
+pub use observe::{Activity, PurchaseNote, ServedRequests};
 pub use pages::WebFiles;
 pub use people::{
     AUDIT_LOG, IdentityKey, IdentityPublicKey, IdentityPublicKeyError, KeysError, Mode, TokenOrder,

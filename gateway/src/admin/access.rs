@@ -1,6 +1,6 @@
 //! The node that admin routes query, and the token that they need.
 
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
 use axum::extract::Request;
@@ -10,11 +10,15 @@ use parking_lot::Mutex;
 use processing_unit::Unit;
 use tokio::sync::Semaphore;
 
+use super::extension::ConsoleBackend;
 use super::token::AdminToken;
 use crate::people::Bearer;
 
 /// History requests that one node serves concurrently. Further requests are rejected with `overloaded`.
 const HISTORIES_MAX: usize = 1;
+
+/// The open consoles of one node. Further consoles are told to use another node.
+const CONSOLES_MAX: usize = 32;
 
 /// The minimum interval between logged rejections. The metric counts all of them.
 const LOG_INTERVAL: Duration = Duration::from_secs(1);
@@ -27,6 +31,8 @@ pub(crate) struct AdminAccess {
     last_logged: Mutex<Option<Instant>>,
     /// One permit per concurrent history request.
     pub(super) history_turn: Arc<Semaphore>,
+    pub(crate) console: OnceLock<ConsoleBackend>,
+    pub(crate) console_places: Semaphore,
 }
 
 impl AdminAccess {
@@ -36,6 +42,8 @@ impl AdminAccess {
             token,
             last_logged: Mutex::new(None),
             history_turn: Arc::new(Semaphore::new(HISTORIES_MAX)),
+            console: OnceLock::new(),
+            console_places: Semaphore::new(CONSOLES_MAX),
         }
     }
 
@@ -43,6 +51,10 @@ impl AdminAccess {
     pub(crate) fn admits(&self, headers: &HeaderMap) -> bool {
         let shown = Bearer::of(headers).token();
         shown.is_some_and(|token| self.token.matches(token))
+    }
+
+    pub(crate) fn is_token(&self, text: &str) -> bool {
+        self.token.matches(text)
     }
 
     /// Counts a rejected request, and logs it at most once per [`LOG_INTERVAL`].

@@ -104,10 +104,11 @@ pub(super) async fn set_placement(
             .never_lead
             .map_or(before.never, FromIterator::from_iter),
     };
-    ok(&decided(
-        node.placement(Some(leaders), body.dry_run, shared.grid.deadline())
-            .await,
-    )?)
+    let plan = node.placement(Some(leaders), body.dry_run, shared.grid.deadline());
+    Ok(super::guard::marked(
+        ok(&decided(plan.await)?)?,
+        body.dry_run,
+    ))
 }
 
 pub(super) async fn release(

@@ -1,5 +1,6 @@
-//! Middleware that requires the admin token on admin routes.
+//! Middleware that requires the admin token on admin routes, and records their changes in the audit log.
 
+use std::net::IpAddr;
 use std::sync::Arc;
 
 use axum::extract::{Request, State};
@@ -9,9 +10,65 @@ use axum::response::{IntoResponse, Response};
 use super::routes::GUARDED;
 use crate::connection::http::Problem;
 use crate::failure::Failure;
-use crate::people::{Bearer, PeerAddress};
+use crate::people::{AUDIT_LOG, Bearer, PeerAddress};
 use crate::protocol::code::ErrorCode;
 use crate::shared::Shared;
+
+/// A longer path is truncated in the audit log.
+const PATH_CHARS_MAX: usize = 200;
+
+/// Marks the response to a request that only planned a change.
+#[derive(Clone, Copy)]
+struct DryRun;
+
+pub(super) fn marked(mut response: Response, is_dry_run: bool) -> Response {
+    if is_dry_run {
+        response.extensions_mut().insert(DryRun);
+    }
+    response
+}
+
+/// Written when it is dropped, because a change may take effect although its client has disconnected.
+struct AuditRecord {
+    action: String,
+    address: IpAddr,
+    via: &'static str,
+    outcome: &'static str,
+}
+
+impl Drop for AuditRecord {
+    fn drop(&mut self) {
+        let Self {
+            action,
+            address,
+            via,
+            outcome,
+        } = &*self;
+        tracing::info!(target: AUDIT_LOG, event = "admin", action, outcome, via, %address);
+    }
+}
+
+async fn audited(address: IpAddr, request: Request, next: Next) -> Response {
+    let path: String = request.uri().path().chars().take(PATH_CHARS_MAX).collect();
+    let mut record = AuditRecord {
+        action: format!("{} {path}", request.method()),
+        address,
+        via: match request.headers().contains_key("x-console") {
+            true => "console",
+            false => "api",
+        },
+        outcome: "unknown",
+    };
+    let response = next.run(request).await;
+    let extensions = response.extensions();
+    record.outcome = match extensions.get::<ErrorCode>() {
+        Some(code) => code.as_str(),
+        None if !response.status().is_success() => ErrorCode::BadRequest.as_str(),
+        None if extensions.get::<DryRun>().is_some() => "dry_run",
+        None => "ok",
+    };
+    response
+}
 
 /// Rejects an admin request with `401 unauthenticated` if it lacks the token. A standalone gateway rejects all admin requests
 /// with `421 wrong_gateway`.
@@ -26,8 +83,15 @@ pub(crate) async fn guard(
     let Some(admin) = &shared.admin else {
         return Problem::from(Failure::wrong_gateway()).into_response();
     };
+    let peer = request.extensions().get::<PeerAddress>().copied();
     if admin.admits(request.headers()) {
-        return next.run(request).await;
+        return match request.method().is_safe() {
+            true => next.run(request).await,
+            false => {
+                let address = shared.identity.address_of(peer, request.headers());
+                Box::pin(audited(address, request, next)).await
+            }
+        };
     }
     let (reason, message) = match Bearer::of(request.headers()).token() {
         Some(_) => ("wrong_token", "that is not this grid's admin token"),
@@ -38,7 +102,6 @@ pub(crate) async fn guard(
         ),
     };
     admin.refused(reason, &request);
-    let peer = request.extensions().get::<PeerAddress>().copied();
     shared
         .identity
         .refused_operator(peer, request.headers(), reason);

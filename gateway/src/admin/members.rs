@@ -236,12 +236,13 @@ async fn submit(shared: &Shared, change: MemberChange) -> Result<Response, Probl
     let plan = changing
         .await?
         .map_err(|rejection| membership_refused(&rejection))?;
-    ok(&MembershipChange {
+    let response = ok(&MembershipChange {
         dry_run: change.dry_run,
         epoch: plan.epoch,
         warnings: warnings(&before, &change.action, &plan.moves),
         moves: moves(plan.moves),
-    })
+    })?;
+    Ok(super::guard::marked(response, change.dry_run))
 }
 
 fn warnings(before: &MembershipStatus, action: &MemberAction, moves: &[Move]) -> Vec<Warning> {

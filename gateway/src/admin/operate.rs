@@ -1,4 +1,4 @@
-//! Admin routes for this node's status, and for rebuilding a replica and taking or downloading a snapshot.
+//! Admin routes for this node's status, and for rebuilding a replica, moving a leader, and taking or downloading a snapshot.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -7,7 +7,7 @@ use axum::body::Body;
 use axum::extract::{Path, Query, State};
 use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};
-use grid::{NodeId, NodeStatus, OperationError};
+use grid::{LeaderOrder, NodeId, NodeStatus, OperationError};
 use grid_core::{PartitionId, Timestamp};
 use serde::{Deserialize, Serialize};
 use tokio::io::AsyncReadExt;
@@ -44,7 +44,7 @@ struct SnapshotTaken {
     index: u64,
 }
 
-fn refused(error: &OperationError) -> Failure {
+pub(super) fn refused(error: &OperationError) -> Failure {
     let code = match error {
         OperationError::NotHeld => ErrorCode::NotFound,
         OperationError::Leads | OperationError::Diverged => ErrorCode::BadRequest,
@@ -90,6 +90,26 @@ pub(super) async fn rebuild(
         .await
         .map_err(|error| refused(&error))?;
     ok(&rebuilt)
+}
+
+/// Transfers a partition's leadership to a node.
+pub(super) async fn move_leader(
+    State(shared): State<Arc<Shared>>,
+    Path((id, node)): Path<(String, String)>,
+) -> Result<Response, Problem> {
+    let partition = http::partition(&id)?;
+    let node = node
+        .parse()
+        .map_err(|_| Failure::bad_request("a node is a number"))?;
+    let order = LeaderOrder::TransferTo(node);
+    let moving = shared
+        .node()?
+        .order_leader(partition, order, shared.grid.deadline());
+    moving.await.map_err(|error| match error {
+        OperationError::Failed(reason) => Failure::bad_request(reason),
+        error => refused(&error),
+    })?;
+    ok(&serde_json::json!({"partition": partition, "leader": node}))
 }
 
 /// Takes a snapshot of a replica, unless one exists at its current position.

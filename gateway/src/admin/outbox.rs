@@ -1,15 +1,21 @@
-//! Admin routes for the open outbox jobs of this node's partitions, and the errors that hold them up.
+//! Admin routes for open outbox jobs, and the errors that hold them up.
 
 use std::sync::Arc;
+use std::time::{Duration, Instant};
 
-use axum::extract::{Path, State};
+use axum::extract::{Path, Query, State};
 use axum::response::Response;
+use futures_util::future::join_all;
+use grid::{GridClient, LeaderOrder};
 use grid_core::relay::outbox::JobUpdate;
 use grid_core::{PartitionId, Timestamp};
+use processing_unit::Unit;
 use processing_unit::domains::JobKind;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
 use uuid::Uuid;
 
+use super::operate::refused;
 use crate::connection::http::{self, Problem, ok};
 use crate::convert;
 use crate::failure::Failure;
@@ -17,6 +23,11 @@ use crate::shared::Shared;
 
 /// The limit on listed jobs per partition. The oldest are listed.
 const LISTED_MAX: usize = 1_000;
+/// The limit on failing jobs per node. Jobs that wait for an operator come first.
+const FAILING_MAX: usize = 100;
+const FAILING: &str = "failing_jobs";
+/// The jobs of a slower node are left out.
+const NODE_WAIT: Duration = Duration::from_secs(2);
 
 #[derive(Serialize)]
 struct OpenJob {
@@ -41,9 +52,46 @@ struct OpenJob {
     next_try_at: Option<String>,
 }
 
-/// Lists the open jobs of the partitions that this node leads.
-pub(super) async fn list(State(shared): State<Arc<Shared>>) -> Result<Response, Problem> {
+#[derive(Debug, Deserialize)]
+pub(super) struct ListOptions {
+    #[serde(default)]
+    failing: bool,
+}
+
+/// Lists the open jobs of the partitions that this node leads. With `?failing=true`, lists the jobs of all reachable nodes that
+/// have failed or whose last attempt did.
+pub(super) async fn list(
+    State(shared): State<Arc<Shared>>,
+    Query(options): Query<ListOptions>,
+) -> Result<Response, Problem> {
     let node = shared.node()?;
+    if !options.failing {
+        return ok(&open_jobs(&shared, node));
+    }
+    let deadline = Instant::now() + NODE_WAIT;
+    let fetches = node.reachable_nodes().into_iter();
+    let lists = join_all(fetches.map(|other| node.fetch(other, FAILING, deadline))).await;
+    let lists = lists.into_iter().flatten();
+    let lists = lists.filter_map(|list| serde_json::from_slice::<Vec<Value>>(&list).ok());
+    ok(&lists.flatten().collect::<Vec<_>>())
+}
+
+/// Lets other nodes fetch this node's failing jobs.
+pub(crate) fn provide_failing(shared: &Arc<Shared>) {
+    let Ok(node) = shared.node() else { return };
+    let shared = Arc::downgrade(shared);
+    node.provide(FAILING, move || {
+        let shared = shared.upgrade();
+        let jobs = shared.and_then(|shared| Some(open_jobs(&shared, shared.node().ok()?)));
+        let mut jobs = jobs.unwrap_or_default();
+        jobs.retain(|job| job.last_error.is_some());
+        jobs.sort_by_key(|job| job.given_up.is_none());
+        jobs.truncate(FAILING_MAX);
+        serde_json::to_vec(&jobs).unwrap_or_default()
+    });
+}
+
+fn open_jobs(shared: &Shared, node: &GridClient<Unit>) -> Vec<OpenJob> {
     let now_ms = convert::now().as_millis();
     let mut all = Vec::new();
     for partition in node.local_partitions() {
@@ -75,25 +123,39 @@ pub(super) async fn list(State(shared): State<Arc<Shared>>) -> Result<Response, 
             }
         }));
     }
-    ok(&all)
+    all
 }
 
-/// Retries or drops one job, or releases all jobs that a copied grid holds in the partition.
+/// Retries, suspends or drops one job, or releases all jobs that a copied grid holds in the partition.
 pub(super) async fn step(
     State(shared): State<Arc<Shared>>,
     Path((partition, number, step)): Path<(String, u64, String)>,
 ) -> Result<Response, Problem> {
     let node = shared.node()?;
     let partition = http::partition(&partition)?;
-    let news = match step.as_str() {
+    let update = match step.as_str() {
         "retry" => JobUpdate::Retry { number },
+        "suspend" => {
+            let progress = shared
+                .job_progress
+                .get()
+                .and_then(|source| (source.0)(partition, number));
+            let reason = match progress.and_then(|progress| progress.last_error) {
+                Some(error) => format!("suspended by an operator after this error: {error}"),
+                None => "suspended by an operator".to_owned(),
+            };
+            JobUpdate::GivenUp { number, reason }
+        }
         "drop" => JobUpdate::Drop { number },
         "release" => JobUpdate::RunBy {
             grid: node.grid_id(),
         },
-        _ => return Err(Failure::bad_request("retry, drop or release").into()),
+        _ => {
+            return Err(Failure::bad_request("the step is retry, suspend, drop or release").into());
+        }
     };
-    let returned = node.update_job(partition, news, shared.grid.deadline());
-    returned.await?;
+    let order = LeaderOrder::UpdateJob(update);
+    let ordered = node.order_leader(partition, order, shared.grid.deadline());
+    ordered.await.map_err(|error| refused(&error))?;
     ok(&serde_json::json!({}))
 }

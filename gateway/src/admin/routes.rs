@@ -26,6 +26,10 @@ pub(crate) fn routes() -> Router<Arc<Shared>> {
             "/partitions/{partition}/snapshot",
             post(operate::take_snapshot).get(operate::fetch_snapshot),
         )
+        .route(
+            "/partitions/{partition}/leader/{node}",
+            post(operate::move_leader),
+        )
         .route("/partitions/{partition}/items", get(people::items))
         .route("/partitions/{partition}/records", get(people::records))
         .route("/partitions/{partition}/ended", get(ended::list))

@@ -37,10 +37,14 @@ impl Connections {
         self.open.lock().remove(&number);
     }
 
+    pub(crate) fn count(&self) -> u64 {
+        self.open.lock().len() as u64
+    }
+
     /// Keeps the number of connections in this process's load reports current.
     pub(crate) async fn keep_reporting(&self, router: &grid::Router) {
         loop {
-            router.report_connections(self.open.lock().len() as u64);
+            router.report_connections(self.count());
             tokio::time::sleep(REPORT_PERIOD).await;
         }
     }

@@ -15,6 +15,7 @@
 pub(crate) mod accept;
 mod admission;
 mod connections;
+mod console_socket;
 mod dispatch;
 mod fast_read;
 mod goodbye;

@@ -63,15 +63,7 @@ pub(crate) async fn upgrade(
         };
         session::run(shared, transport, read, (caller, quota)).await;
     });
-    let mut response = (
-        StatusCode::SWITCHING_PROTOCOLS,
-        [
-            (header::CONNECTION, "Upgrade"),
-            (header::UPGRADE, "websocket"),
-            (header::SEC_WEBSOCKET_ACCEPT, accept.as_str()),
-        ],
-    )
-        .into_response();
+    let mut response = switching(&accept);
     if offers_subprotocol {
         response.headers_mut().insert(
             header::SEC_WEBSOCKET_PROTOCOL,
@@ -81,8 +73,17 @@ pub(crate) async fn upgrade(
     Ok(response)
 }
 
+pub(super) fn switching(accept: &str) -> Response {
+    let headers = [
+        (header::CONNECTION, "Upgrade"),
+        (header::UPGRADE, "websocket"),
+        (header::SEC_WEBSOCKET_ACCEPT, accept),
+    ];
+    (StatusCode::SWITCHING_PROTOCOLS, headers).into_response()
+}
+
 /// Recovers the underlying stream, and the bytes that were read after the upgrade request.
-fn transport(upgraded: Upgraded) -> Option<(Transport, Vec<u8>)> {
+pub(super) fn transport(upgraded: Upgraded) -> Option<(Transport, Vec<u8>)> {
     let upgraded = match upgraded.downcast::<TokioIo<TimedSocket<TcpStream>>>() {
         Ok(parts) => {
             let transport = Transport::Plain(parts.io.into_inner().into_inner());
@@ -97,7 +98,7 @@ fn transport(upgraded: Upgraded) -> Option<(Transport, Vec<u8>)> {
 }
 
 /// Checks the handshake and returns the value for `Sec-WebSocket-Accept`.
-fn check(shared: &Shared, request: &Request<Body>) -> Result<String, Problem> {
+pub(super) fn check(shared: &Shared, request: &Request<Body>) -> Result<String, Problem> {
     let headers = request.headers();
     let is_upgrade = request.method() == Method::GET
         && has_token(headers, &header::CONNECTION, "upgrade")

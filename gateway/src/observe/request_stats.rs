@@ -10,6 +10,7 @@ use std::time::Duration;
 
 use grid_config::ObjectiveSettings;
 
+use super::activity::Activity;
 use super::request_kind::RequestKind;
 use crate::protocol::code::ErrorCode;
 
@@ -62,6 +63,7 @@ pub struct ServedRequests {
 pub(crate) struct Served {
     bounds_ms: Vec<u32>,
     kinds: Vec<Sums>,
+    rejected: AtomicU64,
 }
 
 #[derive(Debug)]
@@ -102,6 +104,7 @@ impl Served {
         Self {
             kinds: kinds.iter().map(sums).collect(),
             bounds_ms,
+            rejected: AtomicU64::new(0),
         }
     }
 
@@ -113,6 +116,9 @@ impl Served {
         let sum = if code.is_some_and(ErrorCode::is_the_services_fault) {
             Some(&sums.failed)
         } else {
+            if code.is_some() && has_objective(kind) {
+                self.rejected.fetch_add(1, Ordering::Relaxed);
+            }
             let is_slower = |bound: &u32| Duration::from_millis((*bound).into()) < took;
             let place = self.bounds_ms.partition_point(is_slower);
             sums.answered.get(place).or(sums.answered.last())
@@ -120,6 +126,22 @@ impl Served {
         if let Some(sum) = sum {
             sum.fetch_add(1, Ordering::Relaxed);
         }
+    }
+
+    /// The totals of all kinds together.
+    pub(crate) fn totals(&self) -> Activity {
+        let mut totals = Activity {
+            rejected: self.rejected.load(Ordering::Relaxed),
+            answered: self.bounds_ms.iter().map(|bound| (*bound, 0)).collect(),
+            ..Activity::default()
+        };
+        for sums in self.kinds.iter().filter(|sums| has_objective(sums.kind)) {
+            totals.failed += sums.failed.load(Ordering::Relaxed);
+            for ((_, total), sum) in totals.answered.iter_mut().zip(&sums.answered) {
+                *total += sum.load(Ordering::Relaxed);
+            }
+        }
+        totals
     }
 
     /// The totals so far, always for the same kinds in the same order.
@@ -162,6 +184,8 @@ mod tests {
             served.count(kind, code, Duration::from_micros(micros));
         }
         served.count(RequestKind::Ping, None, Duration::ZERO);
+        let totals = served.totals();
+        assert_eq!((totals.failed, totals.rejected), (3, 2));
         let mut read = served.read();
         read.retain(|kind| kind.failed > 0 || kind.answered.iter().any(|(_, sum)| *sum > 0));
         let [of_kind] = &read[..] else {

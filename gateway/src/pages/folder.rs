@@ -19,10 +19,13 @@ impl std::fmt::Debug for WebFiles {
     }
 }
 
-/// URLs omit the area's folder, so that moving a file breaks no link. Only `languages/` stays.
+/// The console's files are served as they are, without the shop's layout, bundling or translations.
+pub(super) const CONSOLE: &str = "console/";
+
+/// URLs omit the area's folder, so that moving a file breaks no link. Only `languages/` and [`CONSOLE`] stay.
 fn served_name(path: &str) -> String {
     let name = path.rsplit_once('/').map_or(path, |(_, name)| name);
-    match path.starts_with("languages/") {
+    match path.starts_with("languages/") || path.starts_with(CONSOLE) {
         true => path.to_owned(),
         false => name.to_owned(),
     }

@@ -45,6 +45,7 @@ impl Frame {
             ("privacy_url", house.privacy_url.as_deref()),
             ("imprint_url", house.imprint_url.as_deref()),
             ("help_url", house.help_url.as_deref()),
+            ("showcase_url", house.showcase_url.as_deref()),
         ];
         let places = places.into_iter();
         places.filter_map(|(name, text)| Some((name, escaped(text?))))

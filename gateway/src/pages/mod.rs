@@ -242,7 +242,15 @@ impl Pages {
         let sitemap = move |State(shared): State<Arc<Shared>>, uri: Uri, headers: HeaderMap| async move {
             pages.sitemap(&shared, &uri, &headers).await
         };
+        let pages = Arc::clone(self);
+        let console = move |State(shared): State<Arc<Shared>>, headers: HeaderMap| {
+            let page = shared
+                .admin()
+                .map(|_| pages.file("console/index.html", &headers, None));
+            std::future::ready(page.map_err(Problem::from))
+        };
         let mut router = Router::new()
+            .route("/console", get(console))
             .route("/web/{*file}", get(any))
             // A service worker's scope is limited to paths below its own URL.
             .route("/offline.js", at("offline.js"))

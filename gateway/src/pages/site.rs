@@ -13,7 +13,7 @@ use serde::Deserialize;
 
 use super::bundle::bundle;
 use super::file::File;
-use super::folder::WebFiles;
+use super::folder::{CONSOLE, WebFiles};
 use super::frame::{Frame, escaped};
 use super::sentences::{Language, SentenceKeys};
 use super::styles::Words;
@@ -82,7 +82,10 @@ impl Site {
             serde_json::from_str(folder.text("pages.json")).expect("a test reads the table");
         let mut files = Files::default();
         let mut places: BTreeMap<_, _> = frame.places().collect();
-        for (name, bytes) in folder.files().filter(|(name, _)| !name.ends_with(".html")) {
+        for (name, bytes) in folder
+            .files()
+            .filter(|(name, _)| !name.ends_with(".html") || name.starts_with(CONSOLE))
+        {
             let address = files.add("", name, bytes.clone());
             if name == "icon.svg" {
                 places.insert("icon", address);
@@ -95,7 +98,8 @@ impl Site {
         let icon = places.get("icon").map_or("", String::as_str);
         files.add("", "site.webmanifest", frame.manifest(icon).into());
         let others = folder.names();
-        let others = others.filter(|name| name.ends_with(".css") && *name != STYLE);
+        let others = others
+            .filter(|name| name.ends_with(".css") && *name != STYLE && !name.starts_with(CONSOLE));
         let sheets = [STYLE].into_iter().chain(others);
         let style = sheets.map(|name| folder.text(name)).collect::<String>() + &frame.style();
         files.add("", STYLE, style.clone().into());

@@ -170,7 +170,7 @@ fn every_page_is_in_the_table() {
     let listed = wholes().map(|(page, _)| page.main.as_str());
     assert_eq!(
         there.collect::<BTreeSet<_>>(),
-        listed.chain(["shell.html"]).collect()
+        listed.chain(["shell.html", "console/index.html"]).collect()
     );
 }
 
@@ -331,7 +331,10 @@ fn the_pages_that_everybody_opens_stay_light() {
 /// [`bundle`] supports no other syntax.
 #[test]
 fn modules_import_and_export_as_they_can_be_joined() {
-    for module in FOLDER.names().filter(|name| name.ends_with(".js")) {
+    let bundled = FOLDER
+        .names()
+        .filter(|name| !name.starts_with(folder::CONSOLE));
+    for module in bundled.filter(|name| name.ends_with(".js")) {
         for line in named(module).lines() {
             if line.starts_with("import") || line.starts_with("export {") {
                 let (_, from) =

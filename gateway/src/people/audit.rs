@@ -106,6 +106,16 @@ impl Audit {
         }
     }
 
+    /// Records that a console has connected, or has shown a wrong token.
+    pub(super) fn console_login(&self, address: IpAddr, is_admitted: bool) {
+        match is_admitted {
+            true => {
+                tracing::info!(target: AUDIT_LOG, event = "login", outcome = "console_opened", %address)
+            }
+            false => self.refused_operator(address, "wrong_token"),
+        }
+    }
+
     pub(super) fn ticket_issued(&self, caller: &Caller) {
         login("ticket_issued", caller);
     }

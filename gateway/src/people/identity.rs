@@ -240,6 +240,10 @@ impl Identity {
             .refused_operator(self.address_of(peer, headers), reason);
     }
 
+    pub(crate) fn console_login(&self, address: IpAddr, is_admitted: bool) {
+        self.audit.console_login(address, is_admitted);
+    }
+
     /// Authenticates an HTTP request. Returns `None` for an anonymous caller.
     ///
     /// # Errors

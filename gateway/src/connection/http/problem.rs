@@ -86,7 +86,7 @@ pub(crate) fn problem(status: StatusCode, failure: &Failure) -> Response {
 }
 
 /// The 405 response for a method that the route does not support.
-pub(super) fn no_method() -> Problem {
+pub(crate) fn no_method() -> Problem {
     let failure = Failure::bad_request("the address does not have that method");
     Problem::other(problem(StatusCode::METHOD_NOT_ALLOWED, &failure))
 }

@@ -1,10 +1,9 @@
 //! Assembles all HTTP routes and their middleware.
 
-use std::future::Ready;
 use std::sync::Arc;
 
 use axum::Router;
-use axum::extract::Request;
+use axum::extract::{Request, State};
 use axum::http::{HeaderValue, Method, header};
 use axum::middleware::from_fn_with_state;
 use axum::response::{IntoResponse, Response};
@@ -15,6 +14,7 @@ use super::{calls, identify, limit, observe, probes, route};
 use crate::api::payments::webhooks;
 use crate::api::ticketing::documents::{counter, downloads, mails, phones};
 use crate::api::{ticketing, units};
+use crate::connection::console_socket;
 use crate::connection::upgrade::upgrade;
 use crate::failure::Failure;
 use crate::pages::Pages;
@@ -31,6 +31,16 @@ pub(crate) fn router(shared: Arc<Shared>) -> Router {
         &shared.settings.house,
         shared.settings.video.as_ref(),
     );
+    let fallback = {
+        let pages = Arc::clone(&pages);
+        move |State(shared): State<Arc<Shared>>, request: Request| async move {
+            let backend = shared.admin.as_ref().and_then(|admin| admin.console.get());
+            match backend.filter(|_| request.uri().path().starts_with(admin::routes::PREFIX)) {
+                Some(backend) => backend.serve(request).await,
+                None => no_route(&pages, &request),
+            }
+        }
+    };
     let observed = Router::new()
         .merge(probes::routes())
         .nest(admin::routes::PREFIX, admin::routes::routes())
@@ -45,7 +55,7 @@ pub(crate) fn router(shared: Arc<Shared>) -> Router {
         .merge(mails::routes())
         .merge(phones::routes())
         .merge(pictures::routes::routes())
-        .fallback(no_route(Arc::clone(&pages)))
+        .fallback(fallback)
         .method_not_allowed_fallback(async || no_method())
         .layer(from_fn_with_state(Arc::clone(&shared), identify::identify))
         .layer(from_fn_with_state(Arc::clone(&shared), admin::guard::guard))
@@ -53,6 +63,7 @@ pub(crate) fn router(shared: Arc<Shared>) -> Router {
     Router::new()
         .route("/v1/ws", any(upgrade))
         .route("/ws", any(upgrade))
+        .route("/admin/live", any(console_socket::upgrade))
         .merge(observed)
         .merge(pages.router())
         .layer(from_fn_with_state(Arc::clone(&shared), limit::limit))
@@ -69,16 +80,14 @@ pub(crate) async fn stay_encrypted(mut response: Response) -> Response {
 }
 
 /// The 404 handler: an HTML page for browsers, and a problem document for API clients.
-fn no_route(pages: Arc<Pages>) -> impl Fn(Request) -> Ready<Response> + Clone {
-    move |request| {
-        let accepted = request.headers().get_all(header::ACCEPT).iter();
-        let is_person = accepted
-            .filter_map(|value| value.to_str().ok())
-            .any(|value| value.contains("text/html"));
-        std::future::ready(match is_person && *request.method() == Method::GET {
-            true => pages.missing(request.headers()),
-            false => Problem::from(Failure::not_found("there is no such address")).into_response(),
-        })
+fn no_route(pages: &Pages, request: &Request) -> Response {
+    let accepted = request.headers().get_all(header::ACCEPT).iter();
+    let is_person = accepted
+        .filter_map(|value| value.to_str().ok())
+        .any(|value| value.contains("text/html"));
+    match is_person && *request.method() == Method::GET {
+        true => pages.missing(request.headers()),
+        false => Problem::from(Failure::not_found("there is no such address")).into_response(),
     }
 }
 

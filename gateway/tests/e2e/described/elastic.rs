@@ -59,6 +59,15 @@ impl Walk<'_> {
         )
         .await;
         self.get(placement, &[]).await;
+        let (leader, order) = ("/admin/v1/partitions/{partition}/leader/{node}", || {
+            TestRequest {
+                body: None,
+                ..manager(json!({}))
+            }
+        });
+        self.post(leader, &["0", "1"], order()).await;
+        self.request(Method::POST, leader, &["0", "99"], order(), 404)
+            .await;
         self.dedicated_events().await;
     }
 

@@ -476,6 +476,7 @@ impl Walk<'_> {
             "/v1/login",
             "/v1/route",
             "/offline.js",
+            "/console",
             "/robots.txt",
             "/sitemap.xml",
             "/openapi.json",
@@ -488,7 +489,11 @@ impl Walk<'_> {
             self.get(&address, &[&id]).await;
         }
         self.get("/web/{file}", &["spacegrid.js"]).await;
-        for (address, operation) in [("/v1/ws", "connect"), ("/ws", "connectShort")] {
+        for (address, operation) in [
+            ("/v1/ws", "connect"),
+            ("/ws", "connectShort"),
+            ("/admin/live", "watchConsole"),
+        ] {
             self.request(Method::GET, address, &[], nobody(), 426).await;
             self.done.insert(operation.to_owned());
         }
@@ -593,7 +598,7 @@ async fn a_method_that_is_not_described_is_not_there() {
     let grid = Grid::start().await;
     let document = served(&grid).await;
     for (address, methods) in document.map("/paths") {
-        if address.ends_with("/ws") {
+        if address.ends_with("/ws") || address == "/admin/live" {
             continue;
         }
         for method in METHODS {

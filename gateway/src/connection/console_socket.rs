@@ -1,0 +1,125 @@
+//! `/admin/live`: sends the grid's overview to an open console.
+//!
+//! Browsers cannot set headers on a WebSocket, and a URL would reach logs, so the admin token is the client's first message. The
+//! server sends nothing before it. A slow console skips overviews; none is queued. The path is below `/admin/`, so that a proxy which
+//! blocks the admin routes blocks it too.
+
+use std::net::IpAddr;
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::body::Body;
+use axum::extract::State;
+use axum::http::Request;
+use axum::response::Response;
+use futures_util::{SinkExt, StreamExt};
+use tokio::io::{AsyncRead, AsyncWrite};
+use tokio::time::timeout;
+use tokio_tungstenite::WebSocketStream;
+use tokio_tungstenite::tungstenite::Message;
+use tokio_tungstenite::tungstenite::protocol::{CloseFrame, Role, WebSocketConfig};
+
+use super::http::problem::Problem;
+use super::transport::Transport;
+use super::upgrade::{self, ConnectionPermit};
+use crate::edge::Peer;
+use crate::people::PeerAddress;
+use crate::shared::Shared;
+
+/// How long a client may take to send the token, or to read an overview.
+const CLIENT_WAIT: Duration = Duration::from_secs(10);
+const MESSAGE_BYTES_MAX: usize = 256;
+/// The console asks for the token again after this code, and reconnects after any other.
+const WRONG_TOKEN: (u16, &str) = (4_401, "that is not this grid's admin token");
+const TRY_AGAIN: u16 = 1_013;
+
+pub(crate) async fn upgrade(
+    State(shared): State<Arc<Shared>>,
+    mut request: Request<Body>,
+) -> Result<Response, Problem> {
+    shared.admin()?;
+    let accept = upgrade::check(&shared, &request)?;
+    let peer = request.extensions().get::<PeerAddress>().copied();
+    let address = shared.identity.address_of(peer, request.headers());
+    let extensions = request.extensions_mut();
+    let places = (
+        extensions.remove::<ConnectionPermit>(),
+        extensions.remove::<Peer>(),
+    );
+    let upgraded = hyper::upgrade::on(&mut request);
+    shared.tasks.clone().spawn_until_stop(async move {
+        let _places = places;
+        match upgraded.await.ok().and_then(upgrade::transport) {
+            Some((Transport::Plain(stream), read)) => {
+                Box::pin(run(&shared, stream, read, address)).await
+            }
+            Some((Transport::Sealed(stream), read)) => {
+                Box::pin(run(&shared, stream, read, address)).await
+            }
+            None => {}
+        }
+    });
+    Ok(upgrade::switching(&accept))
+}
+
+async fn run<S: AsyncRead + AsyncWrite + Unpin>(
+    shared: &Shared,
+    stream: S,
+    read: Vec<u8>,
+    address: IpAddr,
+) {
+    let config = WebSocketConfig::default()
+        .read_buffer_size(MESSAGE_BYTES_MAX)
+        .max_message_size(Some(MESSAGE_BYTES_MAX))
+        .max_frame_size(Some(MESSAGE_BYTES_MAX));
+    let mut socket =
+        WebSocketStream::from_partially_read(stream, read, Role::Server, Some(config)).await;
+    if let Some((code, reason)) = converse(shared, &mut socket, address).await {
+        let frame = CloseFrame {
+            code: code.into(),
+            reason: reason.into(),
+        };
+        // The client may be gone.
+        let _ = timeout(CLIENT_WAIT, socket.close(Some(frame))).await;
+    }
+}
+
+/// Returns the close code and its reason, or `None` if the client has left.
+async fn converse<S: AsyncRead + AsyncWrite + Unpin>(
+    shared: &Shared,
+    socket: &mut WebSocketStream<S>,
+    address: IpAddr,
+) -> Option<(u16, &'static str)> {
+    let admin = shared.admin.as_ref()?;
+    let first = timeout(CLIENT_WAIT, socket.next()).await.ok()??.ok()?;
+    let is_admitted = first.to_text().is_ok_and(|token| admin.is_token(token));
+    shared.identity.console_login(address, is_admitted);
+    if !is_admitted {
+        return Some(WRONG_TOKEN);
+    }
+    let Some(backend) = admin.console.get() else {
+        return Some((TRY_AGAIN, "the node is starting"));
+    };
+    let Ok(_place) = admin.console_places.try_acquire() else {
+        return Some((
+            TRY_AGAIN,
+            "this node serves the most consoles already; use another node",
+        ));
+    };
+    let mut overviews = (backend.subscribe)();
+    loop {
+        tokio::select! {
+            changed = overviews.changed() => changed.ok()?,
+            // The client has nothing more to say. The library answers its pings.
+            message = socket.next() => match message?.ok()? {
+                Message::Ping(_) | Message::Pong(_) => continue,
+                _ => return Some((1_000, "")),
+            },
+        }
+        let overview = Message::text(&**overviews.borrow_and_update());
+        timeout(CLIENT_WAIT, socket.send(overview))
+            .await
+            .ok()?
+            .ok()?;
+    }
+}

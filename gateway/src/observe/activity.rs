@@ -1,0 +1,85 @@
+//! A gateway's recent activity, for the console: request totals, connections, and the entities with the most commands.
+
+use std::collections::BTreeMap;
+
+use grid_core::Space as _;
+use parking_lot::Mutex;
+use processing_unit::{Command, Unit};
+use uuid::Uuid;
+
+/// The entities counted between two readings. Once the table is full, further entities are ignored: a hot entity is among the
+/// first to appear.
+const COUNTED_MAX: usize = 1_024;
+/// The entities in one reading.
+const HOTTEST_MAX: usize = 10;
+
+/// One reading of a gateway's activity.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Activity {
+    /// The requests since the start that failed through the service's own fault.
+    pub failed: u64,
+    /// The requests since the start that were rejected for another reason, such as a taken seat or a rate limit.
+    pub rejected: u64,
+    /// The latency histogram of all requests since the start that did not fail, as in [`super::ServedRequests::answered`].
+    pub answered: Vec<(u32, u64)>,
+    /// The open WebSocket connections.
+    pub connections: u64,
+    /// The entities with the most commands since the previous reading: ID, kind and count.
+    pub hottest: Vec<(Uuid, &'static str, u64)>,
+}
+
+#[derive(Debug, Default)]
+pub(crate) struct CommandCounts(Mutex<BTreeMap<Uuid, (&'static str, u64)>>);
+
+impl CommandCounts {
+    pub(crate) fn count(&self, command: &Command) {
+        let kind = match command {
+            Command::Auction(_) => "auction",
+            Command::BoxOffice(_) | Command::WaitingRoom(_) | Command::Prepare(_) => "event",
+            Command::Domain(_) => "other",
+        };
+        self.add(Unit::entity_of(command), kind);
+    }
+
+    fn add(&self, entity: Uuid, kind: &'static str) {
+        let mut counts = self.0.lock();
+        if let Some((_, count)) = counts.get_mut(&entity) {
+            *count += 1;
+        } else if counts.len() < COUNTED_MAX {
+            counts.insert(entity, (kind, 1));
+        }
+    }
+
+    pub(crate) fn take_hottest(&self) -> Vec<(Uuid, &'static str, u64)> {
+        let counts = std::mem::take(&mut *self.0.lock()).into_iter();
+        let mut hottest: Vec<_> = counts
+            .map(|(id, (kind, count))| (id, kind, count))
+            .collect();
+        hottest.sort_by_key(|(.., count)| std::cmp::Reverse(*count));
+        hottest.truncate(HOTTEST_MAX);
+        hottest
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_hot_entity_is_found_among_many_cold_ones() {
+        let counts = CommandCounts::default();
+        for cold in 1..=10 * COUNTED_MAX as u128 {
+            counts.add(Uuid::from_u128(cold), "other");
+            if cold % 20 == 0 {
+                counts.add(Uuid::max(), "event");
+            }
+        }
+        assert_eq!(counts.0.lock().len(), COUNTED_MAX);
+        let hottest = counts.take_hottest();
+        assert_eq!(
+            (hottest.len(), hottest[0]),
+            (HOTTEST_MAX, (Uuid::max(), "event", 512))
+        );
+        assert_eq!(counts.take_hottest(), []);
+    }
+}
