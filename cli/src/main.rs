@@ -19,6 +19,7 @@ mod dispatch;
 mod doctor;
 mod drawing;
 mod import;
+mod monitor;
 mod process;
 mod recovery;
 mod replay;

@@ -318,7 +318,7 @@ impl Api {
     /// # Errors
     /// As [`Self::get`].
     pub async fn has(&self, path: &str) -> anyhow::Result<bool> {
-        let asked = self.at_any_gateway(async |gateway| {
+        let asked = self.at_any_gateway(|gateway| async move {
             let asking = self.prepare(Method::HEAD, gateway, path);
             match answer(asking.timeout(ATTEMPT_TIMEOUT).send().await, gateway, path).await {
                 Ok(_) => Ok(true),
@@ -394,7 +394,7 @@ impl Api {
     /// # Errors
     /// As [`Self::get`].
     pub async fn open(&self, path: &str) -> anyhow::Result<reqwest::Response> {
-        self.at_any_gateway(async |gateway| self.attempt_to_open(gateway, path).await)
+        self.at_any_gateway(|gateway| self.attempt_to_open(gateway, path))
             .await
             .map(|(_, response)| response)
     }
@@ -402,17 +402,17 @@ impl Api {
     async fn request<T: DeserializeOwned>(&self, request: Request<'_>) -> anyhow::Result<T> {
         let path = request.path;
         let (gateway, text) = self
-            .at_any_gateway(async |gateway| self.attempt(gateway, &request).await)
+            .at_any_gateway(|gateway| self.attempt(gateway, &request))
             .await?;
         serde_json::from_slice(&text)
             .map_err(|error| anyhow::anyhow!("{gateway}{path} answered something else: {error}"))
     }
 
     /// Tries the gateways in turn, until an attempt succeeds, is rejected, or time runs out.
-    async fn at_any_gateway<T>(
-        &self,
-        mut attempt: impl AsyncFnMut(&str) -> Result<T, Attempt>,
-    ) -> anyhow::Result<(&str, T)> {
+    async fn at_any_gateway<'a, T, F: Future<Output = Result<T, Attempt>>>(
+        &'a self,
+        mut attempt: impl FnMut(&'a str) -> F,
+    ) -> anyhow::Result<(&'a str, T)> {
         let started = Instant::now();
         let mut answered = Instant::now();
         let mut has_answered = false;

@@ -203,7 +203,10 @@ impl Context {
 
     /// Finds the admin token. The data directory's token is used only for that directory's gateways, and is never sent to a
     /// `--url`.
-    fn admin_token(&self) -> anyhow::Result<Option<AdminToken>> {
+    ///
+    /// # Errors
+    /// If the token's file or variable is unusable.
+    pub fn admin_token(&self) -> anyhow::Result<Option<AdminToken>> {
         if let Some(path) = &self.admin_token_file {
             return admin_token::from_file(path).map(Some);
         }

@@ -6,7 +6,8 @@
 mod bars;
 mod draw;
 
-use data_pump::reports::{Report, ReportTable};
+use data_pump::reports::{Chart, Report, ReportTable};
+use serde_json::{Value, json};
 
 /// The maximum number of series, limited by the number of distinguishable colours.
 const SERIES_MAX: usize = 8;
@@ -47,8 +48,11 @@ pub(crate) enum ChartError {
     Unreadable(String),
 }
 
-/// Renders a report's rows as an SVG chart.
-pub(crate) fn svg(report: &'static Report, table: &ReportTable) -> Result<String, ChartError> {
+/// The report's chart, and the option that narrows the report, if the rows can be charted.
+fn checked(
+    report: &'static Report,
+    table: &ReportTable,
+) -> Result<(Chart, &'static str), ChartError> {
     let chart = report.chart.ok_or(ChartError::NoPicture(report.name))?;
     let hint = match report {
         Report { by_event: true, .. } => "--event",
@@ -68,9 +72,54 @@ pub(crate) fn svg(report: &'static Report, table: &ReportTable) -> Result<String
     if table.rows.is_empty() {
         return Err(ChartError::Empty);
     }
+    Ok((chart, hint))
+}
+
+/// A report's rows as stacked bars, for the console to draw.
+pub(crate) fn series(report: &'static Report, table: &ReportTable) -> Result<Value, ChartError> {
+    let (chart, hint) = checked(report, table)?;
+    Ok(match chart {
+        Chart::Timeline {
+            at,
+            value,
+            series,
+            id,
+        } => {
+            let timeline = bars::timeline(table, [at, value, series, id], hint)?;
+            let minutes = timeline.first_minute..timeline.end_minute;
+            let minutes: Vec<i64> = minutes.step_by(timeline.bar_minutes as usize).collect();
+            let series = timeline.series.iter().map(|(name, counts)| {
+                let values = minutes
+                    .iter()
+                    .map(|minute| counts.get(minute).copied().unwrap_or(0.0));
+                json!({"name": name, "values": values.collect::<Vec<_>>()})
+            });
+            let times: Vec<i64> = minutes.iter().map(|minute| minute * 60_000).collect();
+            json!({"unit": value, "times_ms": times, "series": series.collect::<Vec<_>>()})
+        }
+        Chart::Bars {
+            labels,
+            values,
+            unit,
+            same,
+        } => {
+            let bars = bars::rows(table, labels, values, same, hint)?;
+            let series = values.iter().enumerate().map(|(place, name)| {
+                let values = bars.rows.iter().map(|(_, values)| values.get(place));
+                json!({"name": name, "values": values.collect::<Vec<_>>()})
+            });
+            let labels: Vec<_> = bars.rows.iter().map(|(label, _)| label).collect();
+            json!({"unit": bars.same.as_deref().unwrap_or(unit), "labels": labels, "series": series.collect::<Vec<_>>()})
+        }
+    })
+}
+
+/// Renders a report's rows as an SVG chart.
+pub(crate) fn svg(report: &'static Report, table: &ReportTable) -> Result<String, ChartError> {
+    let (chart, hint) = checked(report, table)?;
     let title = report.name.replace('_', " ");
     match chart {
-        data_pump::reports::Chart::Timeline {
+        Chart::Timeline {
             at,
             value,
             series,
@@ -79,7 +128,7 @@ pub(crate) fn svg(report: &'static Report, table: &ReportTable) -> Result<String
             let timeline = bars::timeline(table, [at, value, series, id], hint)?;
             Ok(draw::timeline(&title, value, &timeline))
         }
-        data_pump::reports::Chart::Bars {
+        Chart::Bars {
             labels,
             values,
             unit,

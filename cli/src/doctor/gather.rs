@@ -252,7 +252,7 @@ async fn list_units(
     }
 }
 
-async fn probe_database(url: Option<String>) -> DatabaseObservation {
+pub(super) async fn probe_database(url: Option<String>) -> DatabaseObservation {
     let Some(url) = url else {
         return DatabaseObservation::Unknown;
     };

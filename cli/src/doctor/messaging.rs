@@ -97,7 +97,7 @@ fn given_up(subject: &str, post: &PostStatus) -> Option<Finding> {
         severity: Severity::Warning,
         subject: subject.to_owned(),
         cause: format!(
-            "{} outbox jobs have failed, such as payments",
+            "{} of its outbox jobs, such as payments, failed",
             post.errands_given_up
         ),
         evidence: Vec::new(),

@@ -15,6 +15,7 @@ mod disks;
 mod finding;
 #[cfg(test)]
 pub(crate) mod fixtures;
+mod from_node;
 mod gather;
 mod growth;
 mod messaging;
@@ -31,6 +32,7 @@ mod units;
 use grid::health::HealthState;
 
 pub(crate) use finding::{Finding, Severity};
+pub(crate) use from_node::SlowObservations;
 pub(crate) use gather::gather;
 pub(crate) use observations::Observations;
 

@@ -85,7 +85,12 @@ fn away(observed: &Observations, id: u64, node: &NodeObservation) -> Option<Find
             })
         }
         GatewayAnswer::Unknown if node.status.is_none() => {
-            let cause = "no node can reach it, and its gateway's address is not known";
+            let cause = match node.gateway_url {
+                Some(_) => {
+                    "the node does not answer: its process has stopped or hangs, or the network to it is down"
+                }
+                None => "no node can reach it, and its gateway's address is not known",
+            };
             Some(dead(observed, id, cause, evidence))
         }
         GatewayAnswer::Unknown => None,

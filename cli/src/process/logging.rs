@@ -25,6 +25,8 @@ pub(crate) fn begin(command: &Command) {
     tracing_subscriber::registry()
         .with(lines(command.logs_json(), io::stderr).with_filter(filter))
         .with(audit_log::layer())
+        // The consensus library logs every missed heartbeat. The doctor's findings describe those faults.
+        .with(super::recent_errors::layer("openraft"))
         .init();
 }
 

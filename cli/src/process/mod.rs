@@ -3,3 +3,4 @@
 pub(crate) mod container;
 pub(crate) mod logging;
 pub(crate) mod open_files;
+pub(crate) mod recent_errors;

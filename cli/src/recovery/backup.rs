@@ -24,6 +24,7 @@ use uuid::Uuid;
 use crate::api::Api;
 use crate::context::Context;
 use crate::failure::Failure;
+use crate::output::Output;
 use crate::recovery::new_grid::NewGrid;
 use crate::recovery::outbox_hold::RESTORE_NOTICE;
 use crate::recovery::restore_keys::{self, RestoreKey, TICKET_KEY, private_file, write_synced};
@@ -56,7 +57,7 @@ pub(crate) struct Manifest {
     /// One file per partition.
     pub(crate) files: Vec<BackupFile>,
     /// Whether the backup includes `ticket.key`.
-    ticket_key: bool,
+    pub(crate) ticket_key: bool,
     /// The possible data loss, if the backup was salvaged from surviving nodes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) salvage: Option<Losses>,
@@ -108,10 +109,14 @@ fn unusable(directory: &Path, why: &str) -> anyhow::Error {
     Failure::BadInput(format!("the backup in {} {why}", directory.display())).into()
 }
 
-/// Creates `directory` and backs up every partition into it.
-pub(crate) async fn create(context: &Context, directory: &Path) -> anyhow::Result<Manifest> {
-    let api = context.api()?;
-    let cluster = ClusterStatus::fetch(&api).await?;
+/// Creates `directory` and backs up every partition into it, with the keys that `key_dir` has.
+pub(crate) async fn create(
+    api: &Api,
+    output: Output,
+    key_dir: &Path,
+    directory: &Path,
+) -> anyhow::Result<Manifest> {
+    let cluster = ClusterStatus::fetch(api).await?;
     let grid_id = cluster
         .statuses()
         .next()
@@ -122,12 +127,12 @@ pub(crate) async fn create(context: &Context, directory: &Path) -> anyhow::Resul
         let text = format!("{} cannot be made: {error}", directory.display());
         Failure::Usage(text)
     })?;
-    let copies = copy_all(context, &api, directory).await?;
+    let copies = copy_all(output, api, directory).await?;
     let mut files = Vec::with_capacity(copies.len());
     for copied in copies {
         files.push(check(copied, grid_id, directory).await?);
     }
-    let keys = restore_keys::read_all(context.data_dir.path())?;
+    let keys = restore_keys::read_all(key_dir)?;
     finish(directory, grid_id, files, &keys, None)
 }
 
@@ -180,7 +185,8 @@ async fn sources(api: &Api) -> anyhow::Result<BackupSources> {
                 .ok_or(health.partition.0)
         });
         match gateways.collect::<Result<Vec<_>, u32>>() {
-            Ok(gateways) => {
+            Ok(mut gateways) => {
+                name_hosts(api, &cluster, &mut gateways).await?;
                 let clocks = cluster.statuses().map(|status| status.clock_ms);
                 let clock_ms = clocks.max().unwrap_or_default();
                 return Ok(BackupSources { gateways, clock_ms });
@@ -197,22 +203,53 @@ async fn sources(api: &Api) -> anyhow::Result<BackupSources> {
     }
 }
 
-/// Copies all partitions as of one moment. If a leader fails meanwhile, starts over with a later moment.
-async fn copy_all(
-    context: &Context,
+/// A gateway that listens on all addresses reports no usable host. Its node's peer address names the machine.
+async fn name_hosts(
     api: &Api,
-    directory: &Path,
-) -> anyhow::Result<Vec<CopiedFile>> {
+    cluster: &ClusterStatus,
+    gateways: &mut [(u32, String)],
+) -> anyhow::Result<()> {
+    if gateways
+        .iter()
+        .all(|(_, url)| at_host_of(url, ":").is_none())
+    {
+        return Ok(());
+    }
+    let members: serde_json::Value = api.get("/admin/v1/members").await?;
+    for ((_, url), health) in gateways.iter_mut().zip(&cluster.health.partitions) {
+        let mut nodes = members["nodes"].as_array().into_iter().flatten();
+        let leader = nodes.find(|node| node["node_id"].as_u64() == health.leader);
+        if let Some(named) = leader.and_then(|node| at_host_of(url, node["peer_address"].as_str()?))
+        {
+            *url = named;
+        }
+    }
+    Ok(())
+}
+
+/// The URL with the host of `peer_address`; `None` if the URL names a host already.
+fn at_host_of(url: &str, peer_address: &str) -> Option<String> {
+    let port = ["http://0.0.0.0:", "http://[::]:"]
+        .iter()
+        .find_map(|any| url.strip_prefix(any))?;
+    Some(format!(
+        "http://{}:{port}",
+        peer_address.rsplit_once(':')?.0
+    ))
+}
+
+/// Copies all partitions as of one moment. If a leader fails meanwhile, starts over with a later moment.
+async fn copy_all(output: Output, api: &Api, directory: &Path) -> anyhow::Result<Vec<CopiedFile>> {
     let mut attempt = 1;
     loop {
         let BackupSources { gateways, clock_ms } = sources(api).await?;
         let moment = clock_ms + MOMENT_AHEAD_MS;
-        let bar = context.output.bar(gateways.len() as u64, "partitions");
-        let copies = gateways.iter().map(async |(partition, url)| {
-            let copied = copy(api, url, (*partition, moment), directory).await;
-            bar.inc(1);
-            copied
-        });
+        let bar = output.bar(gateways.len() as u64, "partitions");
+        let mut copies = Vec::new();
+        for (partition, url) in &gateways {
+            let copying = copy(api, url, (*partition, moment), directory);
+            copies.push(futures_util::FutureExt::inspect(copying, |_| bar.inc(1)));
+        }
         // Concurrently, because every partition must receive its request before the moment passes.
         let copies = futures_util::future::try_join_all(copies).await;
         bar.finish_and_clear();
@@ -413,4 +450,18 @@ pub(crate) fn restore(
         notice: RESTORE_NOTICE,
         salvage: manifest.salvage,
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_gateway_on_all_addresses_is_reached_at_its_nodes_host() {
+        let named = at_host_of("http://0.0.0.0:7700", "node-1.grid:7800");
+        assert_eq!(named.as_deref(), Some("http://node-1.grid:7700"));
+        let named = at_host_of("http://[::]:7700", "[fd00::1]:7800");
+        assert_eq!(named.as_deref(), Some("http://[fd00::1]:7700"));
+        assert_eq!(at_host_of("http://10.0.0.0:7700", "other:7800"), None);
+    }
 }

@@ -1,6 +1,7 @@
 //! Generates the sample files, so that they are reproducible.
 
 mod arena;
+mod arena_plan;
 mod catalogue;
 pub(crate) mod pictures;
 pub(crate) mod programme;
@@ -8,6 +9,7 @@ mod sale;
 mod theatre;
 
 pub(crate) use arena::venue;
+pub(crate) use arena_plan::arena_plan;
 pub(crate) use catalogue::{Sample, lots};
 pub(crate) use sale::{charity, live, sale, table};
 

@@ -29,6 +29,8 @@ const ELECTION_PAUSE: Duration = Duration::from_millis(1_500);
 const REFUSED_PAUSE_PER_TRY: u32 = 10;
 /// The upper bound of that delay.
 const REFUSED_PAUSE_MAX: Duration = Duration::from_secs(60);
+/// How long a node that the showcase has killed stays down, so that the console can show the failover.
+const KILLED_PAUSE: Duration = Duration::from_secs(10);
 /// The most bytes read from a process's standard output after it exits; less than the pipe's capacity.
 const WORDS_BYTES_MAX: u64 = 32 << 10;
 /// After running this long, a node's restart backoff is reset.
@@ -54,6 +56,8 @@ pub(crate) struct NodeSpec {
     pub(crate) directory: PathBuf,
     /// The count of running nodes; `None` for a gateway.
     pub(crate) local_nodes: Option<LocalNodes>,
+    /// The process is killed whenever its ID is sent here, as the showcase does.
+    pub(crate) kills: watch::Receiver<u64>,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -187,6 +191,7 @@ impl Supervisor {
                 .as_ref()
                 .is_some_and(LocalNodes::can_elect);
             let least = match end {
+                ChildExit::Killed => KILLED_PAUSE,
                 ChildExit::Refused(_) if others_elect => {
                     (took * REFUSED_PAUSE_PER_TRY).clamp(ELECTION_PAUSE, REFUSED_PAUSE_MAX)
                 }
@@ -269,6 +274,7 @@ impl Supervisor {
         let mut input = child.stdin.take();
         let output = child.stdout.take();
         let mut told: Option<Instruction> = None;
+        self.spec.kills.mark_unchanged();
         loop {
             let order = self.orders.borrow_and_update().clone();
             if order != told
@@ -296,6 +302,12 @@ impl Supervisor {
                     return None;
                 }
                 Ok(()) = self.orders.changed() => {}
+                Ok(()) = self.spec.kills.changed() => {
+                    let victim = *self.spec.kills.borrow();
+                    if victim == self.spec.id && child.kill().await.is_ok() {
+                        return Some(ChildExit::Killed);
+                    }
+                }
                 () = tokio::time::sleep(LOG_LOOK_PAUSE) => self.bound_log().await,
             }
         }
@@ -310,12 +322,14 @@ enum ChildExit {
     /// A startup failure, with the reported reason.
     Refused(String),
     Died(String),
+    Killed,
 }
 
 impl std::fmt::Display for ChildExit {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match self {
             Self::AsAsked => f.write_str("it was asked to"),
+            Self::Killed => f.write_str("the showcase killed it"),
             Self::Removed => f.write_str("it was removed from the grid"),
             Self::Refused(how) | Self::Died(how) => f.write_str(how),
         }

@@ -242,6 +242,8 @@ fn node_args(
         payments: sandbox.as_ref().map(|sandbox| sandbox.payments.clone()),
         mail: sandbox.map(|sandbox| sandbox.mail),
         demo_pages: None,
+        backup_dir: Some(directory.path().join("backups")),
+        showcase_url: None,
         threads: None,
         new_keys: false,
         instance_id: None,

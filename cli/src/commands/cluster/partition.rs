@@ -1,4 +1,4 @@
-//! `grid partition`: shows partitions, rebuilds a replica, and resumes cross-partition messages after a restore.
+//! `grid partition`: shows partitions, rebuilds a replica, moves a leader, and resumes cross-partition messages after a restore.
 
 use std::time::Duration;
 
@@ -25,6 +25,14 @@ pub(crate) enum PartitionCommand {
     Show(ShowArgs),
     /// Rebuild a replica's state from its leader, keeping its Raft log and vote
     Rebuild(RebuildArgs),
+    /// Transfer a partition's leadership to another of its replicas. The balancer may move it again later
+    MoveLeader {
+        /// Partition number
+        partition: u32,
+        /// Node that takes over
+        #[arg(long, value_name = "N")]
+        to: u64,
+    },
     /// Resume cross-partition messages between partitions that were restored to different points in time
     Settle,
 }
@@ -84,6 +92,16 @@ pub(crate) async fn run(context: &Context, command: PartitionCommand) -> anyhow:
         }
         PartitionCommand::Show(args) => show(context, args.partition).await,
         PartitionCommand::Rebuild(args) => rebuild(context, &args).await,
+        PartitionCommand::MoveLeader { partition, to } => {
+            let path = format!("/admin/v1/partitions/{partition}/leader/{to}");
+            let moved: serde_json::Value = context
+                .api()?
+                .operate(&path, &serde_json::json!({}))
+                .await?;
+            context
+                .output
+                .result(&moved, || format!("node {to} leads partition {partition}"))
+        }
         PartitionCommand::Settle => settle(context).await,
     }
 }

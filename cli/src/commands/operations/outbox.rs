@@ -34,6 +34,11 @@ pub(crate) enum OutboxCommand {
         /// Job ID as PARTITION:NUMBER, such as 3:17
         job: String,
     },
+    /// Stop retrying a job. It counts as failed until `retry` or `drop`
+    Suspend {
+        /// Job ID as PARTITION:NUMBER, such as 3:17
+        job: String,
+    },
     /// Cancel a job: a payment counts as declined, and a payout returns to its wallet
     Drop {
         /// Job ID as PARTITION:NUMBER, such as 3:17
@@ -95,6 +100,7 @@ pub(crate) async fn run(context: &Context, command: OutboxCommand) -> anyhow::Re
             context.output.result(&all, || text(&all))
         }
         OutboxCommand::Retry { job } => step(context, &api()?, &job, "retry").await,
+        OutboxCommand::Suspend { job } => step(context, &api()?, &job, "suspend").await,
         OutboxCommand::Drop { job } => step(context, &api()?, &job, "drop").await,
         OutboxCommand::Secret {
             receiver,

@@ -29,6 +29,7 @@ use crate::commands::security::certs::gateway_number;
 use crate::context::Context;
 use crate::data_dir::SECRET_BYTES;
 use crate::failure::Failure;
+use crate::monitor;
 use crate::process::container;
 use crate::process::open_files;
 use crate::security::audit_log;
@@ -183,6 +184,7 @@ async fn run_until_end(
         None => format!("http://{}", gateway.address()),
     };
     connection.announce(&url);
+    let _pulses = monitor::keep_sending(&connection.client(), &gateway, None);
     requests.note_start();
     say_ready(context, &connection.client(), &url)?;
     tracing::info!(url, "the gateway has started");

@@ -3,7 +3,8 @@
 pub(crate) mod gateway;
 pub(crate) mod gateway_tls;
 pub(crate) mod node;
-pub(crate) mod node_database;
+pub(crate) mod node_args;
+mod node_database;
 pub(crate) mod node_pump;
 pub(crate) mod outbox_runner;
 pub(crate) mod payment_providers;

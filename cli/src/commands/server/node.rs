@@ -1,26 +1,21 @@
 //! Runs one node with its gateway and its pump, for `grid up`, `grid node join`, or by itself.
 
 use std::collections::BTreeMap;
-use std::net::SocketAddr;
-use std::num::NonZeroUsize;
-use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
 use anyhow::Context as _;
-use clap::Args;
 use data_pump::archive::ArchiveKey;
 use data_pump::audit::AuditKey;
 use gateway::{Gateway, GatewayOptions, Home, Mode};
-use grid::{GridClient, GridNode, NodeId, NodeOptions, NodeRecord, StartError};
-use grid_config::{IdentityMode, IdentitySettings, PARTITIONS_MAX, PumpSettings, Settings};
+use grid::{GridClient, GridNode, NodeOptions, NodeRecord, StartError};
+use grid_config::{IdentityMode, IdentitySettings, PumpSettings, Settings};
 use outbox::Providers;
 use processing_unit::Unit;
 use tokio::sync::{mpsc, oneshot};
 use tokio_util::task::AbortOnDropHandle;
-use uuid::Uuid;
 
-use super::gateway::public_url;
 use super::gateway_tls;
+pub(crate) use super::node_args::NodeArgs;
 use super::node_database;
 use super::node_pump::{NodePump, PURCHASES, attach_pump, purchases, served, start_exporter};
 use super::outbox_runner::OutboxRunner;
@@ -29,10 +24,12 @@ use super::process::{ControlInputs, StopReason, listen, lock, share_secret};
 use super::pump_checkpoints;
 use super::rejoin::{self, Instance};
 use super::shared_keys::{SharedKeys, foreign_key};
+use crate::admin_token::AdminToken;
 use crate::context::Context;
 use crate::data_dir::SECRET_BYTES;
 use crate::failure::Failure;
 use crate::membership;
+use crate::monitor::{self, MonitorOptions};
 use crate::process::container;
 use crate::process::open_files;
 use crate::security::audit_log;
@@ -52,114 +49,6 @@ const REMOVAL_TIMEOUT: Duration = Duration::from_secs(5);
 /// The limit for a graceful shutdown; shorter than the time after which `grid up` kills the process.
 const STOP_TIMEOUT: Duration = Duration::from_secs(16);
 
-/// `grid node` without an action
-#[derive(Debug, Args)]
-pub(crate) struct NodeArgs {
-    /// Grid ID
-    #[arg(long, value_name = "UUID")]
-    pub(crate) grid_id: Uuid,
-    /// Node ID
-    #[arg(long, value_name = "N")]
-    pub(crate) node_id: NodeId,
-    /// Initial members of the grid and their peer addresses, such as 1=127.0.0.1:7801,2=127.0.0.1:7802; a node that is not
-    /// in the list joins them
-    #[arg(long, value_delimiter = ',', value_parser = parse_member, required = true)]
-    pub(crate) members: Vec<(NodeId, String)>,
-    /// Additional peer addresses of running nodes to contact
-    #[arg(long, value_name = "ADDRESS", value_delimiter = ',')]
-    pub(crate) seed: Vec<String>,
-    /// Address that other nodes use, if it differs from the listen address
-    #[arg(long, value_name = "ADDRESS")]
-    pub(crate) peer_address: Option<String>,
-    /// Failure domain of the node, such as a rack; overrides the configuration
-    #[arg(long, value_name = "NAME")]
-    pub(crate) zone: Option<String>,
-    /// Listen address for other nodes
-    #[arg(long, value_name = "ADDRESS")]
-    pub(crate) raft_listen: SocketAddr,
-    /// Listen address for clients; must be a loopback address unless clients authenticate with tokens
-    #[arg(long, value_name = "ADDRESS")]
-    pub(crate) gateway_listen: SocketAddr,
-    /// Listen address for TLS clients; overrides the configuration
-    #[arg(long, value_name = "ADDRESS")]
-    pub(crate) gateway_tls_listen: Option<SocketAddr>,
-    /// URL that clients use for this node's gateway, if it differs from the listen address; overrides the configuration
-    #[arg(long, value_name = "URL", value_parser = public_url)]
-    pub(crate) public_url: Option<String>,
-    /// Directory for the node's log and snapshots
-    #[arg(long, value_name = "DIR")]
-    pub(crate) node_dir: PathBuf,
-    /// File with the secret key for ticket codes and the log archive in the database, in hexadecimal; must be the same on
-    /// all nodes
-    #[arg(long, value_name = "FILE")]
-    pub(crate) ticket_key: PathBuf,
-    /// File with the secret key that signs the audit trail, in hexadecimal; must be the same on all nodes. Without this
-    /// option or pump.audit_key_file, this node's audit trail is chained but not signed
-    #[arg(long, value_name = "FILE")]
-    pub(crate) audit_key: Option<PathBuf>,
-    /// File with the secret key that signs tokens issued by the grid, in hexadecimal; must be the same on all nodes. Without
-    /// it, mode `token` accepts only an identity provider's tokens
-    #[arg(long, value_name = "FILE")]
-    pub(crate) identity_key: Option<PathBuf>,
-    /// Directory with ca.crt, node-N.crt and node-N.key, for mutual TLS between nodes
-    #[arg(long, value_name = "DIR")]
-    pub(crate) certs: Option<PathBuf>,
-    /// Allow unencrypted connections to nodes on other machines
-    #[arg(long, conflicts_with = "certs")]
-    pub(crate) allow_plaintext: bool,
-    /// Number of partitions; overrides the configuration
-    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=i64::from(PARTITIONS_MAX)))]
-    pub(crate) partitions: Option<u32>,
-    /// Configuration file
-    #[arg(long, value_name = "FILE")]
-    pub(crate) config: Option<PathBuf>,
-    /// URL of the database to write to (or set DATABASE_URL)
-    #[arg(long, value_name = "URL", conflicts_with = "no_database")]
-    pub(crate) database_url: Option<String>,
-    /// File that contains the database URL
-    #[arg(long, value_name = "FILE", conflicts_with_all = ["database_url", "no_database"])]
-    pub(crate) database_url_file: Option<PathBuf>,
-    /// Run without a database, and do not retain the log for one
-    #[arg(long)]
-    pub(crate) no_database: bool,
-    /// URL of the payment provider; overrides the configuration
-    #[arg(long, value_name = "URL", value_parser = public_url)]
-    pub(crate) payments: Option<String>,
-    /// URL of the mail server; overrides the configuration
-    #[arg(long, value_name = "URL")]
-    pub(crate) mail: Option<String>,
-    /// For the demo: the gateway that links point to, unless the configuration sets one. Codes for phones go to the demo's
-    /// mailbox
-    #[arg(long, value_name = "URL", hide = true)]
-    pub(crate) demo_pages: Option<String>,
-    /// Number of threads for clients and replication; the data pump has its own [default: one per core]
-    #[arg(long, value_name = "N")]
-    pub(crate) threads: Option<NonZeroUsize>,
-    /// Replace the grid's lost keys with this node's keys. Tickets sold so far fail at check-in, all users must log in
-    /// again, and the existing log archive in the database can no longer be decrypted
-    #[arg(long)]
-    pub(crate) new_keys: bool,
-    /// ID of this deployment of the node, such as a pod's UID. A removed node that starts with a different ID than it last
-    /// ran with discards its replicas and rejoins, instead of exiting with code 8
-    #[arg(long, value_name = "ID", value_parser = clap::builder::NonEmptyStringValueParser::new())]
-    pub(crate) instance_id: Option<String>,
-    /// Read instructions from standard input and stop when it closes; used by `grid up`
-    #[arg(long)]
-    pub(crate) supervised: bool,
-    /// Write logs as JSON
-    #[arg(long)]
-    pub(crate) log_json: bool,
-}
-
-impl NodeArgs {
-    fn instance(&self) -> Option<Instance> {
-        Some(Instance {
-            id: self.instance_id.clone()?,
-            node_dir: self.node_dir.clone(),
-        })
-    }
-}
-
 /// The channels between `grid node join` and the node that it runs.
 #[derive(Debug)]
 pub(crate) struct JoinChannels {
@@ -167,14 +56,6 @@ pub(crate) struct JoinChannels {
     pub(crate) orders: mpsc::Receiver<Instruction>,
     /// Receives the node's client once the node has started.
     pub(crate) started: oneshot::Sender<GridClient<Unit>>,
-}
-
-fn parse_member(text: &str) -> Result<(NodeId, String), String> {
-    let (id, address) = text.split_once('=').ok_or("a member is NUMBER=ADDRESS")?;
-    let id = id
-        .parse()
-        .map_err(|_| format!("{id} is no node's number"))?;
-    Ok((id, address.to_owned()))
 }
 
 /// Runs until a stop is requested or the node fails.
@@ -227,15 +108,8 @@ async fn run_until_end(
     audit_log::open(&args.node_dir).context("the audit log cannot be written")?;
     container::warn(&settings.gateway.identity);
     let telemetry = Telemetry::start(&settings.tracing, &format!("node-{}", args.node_id))?;
-    let admin_token = admin_token_of_node(
-        context.admin_token_file(),
-        settings.gateway.admin_token_file.as_deref(),
-        // A node of `grid node join` uses the data directory's token, so that the whole grid has one.
-        match started.is_some() && context.data_dir.admin_token_path().exists() {
-            true => context.data_dir.path(),
-            false => &args.node_dir,
-        },
-    )?;
+    let admin_token = admin_token(context, &args, &settings, started.is_some())?;
+    let own_token = AdminToken::parse(&admin_token.reveal())?;
     // Before the gateway starts, because its first response must already name the payment providers.
     let providers = Providers::new(&settings.payments)
         .map_err(|error| Failure::Usage(format!("payments cannot be taken: {error}")))?;
@@ -286,13 +160,14 @@ async fn run_until_end(
     let outbox_runner = OutboxRunner::start(keyed, &gateway, providers, node.client())?;
     let of_process = ProcessGauges::new(&settings, args.node_dir.join(PURCHASES));
     telemetry.serve(&gateway, of_process, Some(outbox_runner.gauges()));
+    let monitor = start_monitor(&args, &gateway, &pump, own_token)?;
     if let Some(started) = started {
         // The receiver may be gone; the node's own signals end it.
         let _ = started.send(node.client());
     }
     let foreign_key = foreign_key(node.client(), &gateway, keys);
     let end = serve(&node, &mut pump, requests, foreign_key).await;
-    drop(outbox_runner);
+    drop((outbox_runner, monitor));
     let was_removed = node.was_removed();
     let stopping = stop(&end, node, gateway, pump);
     let forced_by = tokio::select! {
@@ -308,6 +183,49 @@ async fn run_until_end(
         return Err(Failure::NodeStopped(text).into());
     }
     outcome(end, was_removed, args.node_id)
+}
+
+fn admin_token(
+    context: &Context,
+    args: &NodeArgs,
+    settings: &Settings,
+    has_joined: bool,
+) -> anyhow::Result<gateway::AdminToken> {
+    admin_token_of_node(
+        context.admin_token_file(),
+        settings.gateway.admin_token_file.as_deref(),
+        // A node of `grid node join` uses the data directory's token, so that the whole grid has one.
+        match has_joined && context.data_dir.admin_token_path().exists() {
+            true => context.data_dir.path(),
+            false => &args.node_dir,
+        },
+    )
+}
+
+fn start_monitor(
+    args: &NodeArgs,
+    gateway: &Gateway,
+    pump: &NodePump,
+    admin_token: AdminToken,
+) -> anyhow::Result<AbortOnDropHandle<()>> {
+    // `grid up` passes no flag for it, so that it can still start an older build after a rollback.
+    let data_dir = args.node_dir.parent().filter(|_| args.supervised);
+    let options = MonitorOptions {
+        admin_token,
+        objectives: pump.objectives.clone(),
+        database: pump.database.clone(),
+        backup_dir: args
+            .backup_dir
+            .clone()
+            .or(data_dir.map(|dir| dir.join("backups"))),
+        key_dir: args
+            .ticket_key
+            .parent()
+            .unwrap_or(&args.node_dir)
+            .to_owned(),
+        showcase_url: args.showcase_url.clone(),
+    };
+    monitor::start(grid::NodeClient::clone(&pump.client), gateway, options)
 }
 
 /// Records `--instance-id` in the background, until the handle is dropped.
@@ -345,6 +263,7 @@ fn pumping(
         purchases: (!args.no_database).then(|| purchases(gateway)),
         directory: args.node_dir.clone(),
         running: None,
+        database: std::sync::Arc::default(),
     }
 }
 
@@ -404,6 +323,11 @@ fn settings(args: &NodeArgs) -> Result<(Settings, IgnoredSettings), Failure> {
         let phones = &mut settings.gateway.identity.phone_mail;
         phones.get_or_insert_with(|| "{phone}@phone.invalid".to_owned());
     }
+    settings
+        .gateway
+        .house
+        .showcase_url
+        .clone_from(&args.showcase_url);
     secure(args, &mut settings);
     let ignored = IgnoredSettings::new(Circumstances {
         file: args.config.as_deref(),
@@ -574,19 +498,4 @@ fn attach(client: &GridClient<Unit>, gateway: &Gateway, identity: &IdentitySetti
     client.attach(ATTACHED_GATEWAY, move || {
         serde_json::to_value(&attached).unwrap_or_default()
     });
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn members_are_read() {
-        assert_eq!(
-            parse_member("2=127.0.0.1:99"),
-            Ok((2, "127.0.0.1:99".to_owned()))
-        );
-        assert!(parse_member("127.0.0.1:99").is_err());
-        assert!(parse_member("one=127.0.0.1:99").is_err());
-    }
 }

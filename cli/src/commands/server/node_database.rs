@@ -5,7 +5,7 @@
 
 use data_pump::database::DATABASE_URL_VARIABLE;
 
-use super::node::NodeArgs;
+use super::node_args::NodeArgs;
 use crate::failure::Failure;
 
 /// The database URL, if it is known at startup: from the command line, a file that it names, or the environment. A node that

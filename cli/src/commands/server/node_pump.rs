@@ -1,6 +1,7 @@
 //! Starts a node's exporter, starts its data pump once the database is known, and connects the pump to the gateway's data.
 
 use std::path::PathBuf;
+use std::sync::{Arc, OnceLock};
 
 use data_pump::archive::ArchiveKey;
 use data_pump::audit::AuditKey;
@@ -36,6 +37,8 @@ pub(crate) struct NodePump {
     /// The node's directory.
     pub(crate) directory: PathBuf,
     pub(crate) running: Option<Pump>,
+    /// Set when the pump starts.
+    pub(crate) database: Arc<OnceLock<DatabaseAddress>>,
     /// Runs until it is dropped.
     pub(crate) exporter: Option<Exporter>,
 }
@@ -50,9 +53,12 @@ impl NodePump {
     /// Starts the pump. Later calls are ignored: a node keeps one database for its lifetime.
     pub(crate) fn start(&mut self, database: DatabaseAddress) {
         if self.running.is_some() {
-            tracing::warn!("a database is in use already; another one is ignored");
+            if self.database.get() != Some(&database) {
+                tracing::warn!("a database is in use already; another one is ignored");
+            }
             return;
         }
+        self.database.get_or_init(|| database.clone());
         if let Some(exporter) = &self.exporter {
             exporter.use_database(&database.url);
         }

@@ -71,7 +71,13 @@ pub(crate) struct RestoreArgs {
 pub(crate) async fn run(mut context: Context, command: BackupCommand) -> anyhow::Result<()> {
     match command {
         BackupCommand::Create(args) => {
-            let manifest = backup::create(&context, &args.directory).await?;
+            let manifest = backup::create(
+                &context.api()?,
+                context.output,
+                context.data_dir.path(),
+                &args.directory,
+            )
+            .await?;
             let place = args.directory.display().to_string();
             context.output.result(&manifest, || {
                 format!("{}\n\nthe backup is in {place}", manifest_text(&manifest))

@@ -37,6 +37,8 @@ pub(super) struct DatabaseKeeper<'a> {
     pub(super) context: &'a Context,
     /// The content of `grid.json`, which is rewritten with the database's URL.
     pub(super) grid: GridFile,
+    /// The database is stopped while this is true, as the showcase orders.
+    pub(super) paused: watch::Receiver<bool>,
 }
 
 impl DatabaseKeeper<'_> {
@@ -45,15 +47,28 @@ impl DatabaseKeeper<'_> {
         if without {
             return;
         }
-        let database = tokio::select! {
-            database = self.provide() => database,
-            _ = stopping.wait_for(|stop| *stop) => return,
-        };
-        let Some(database) = database else { return };
-        // The sender lives as long as the nodes.
-        let _ = stopping.wait_for(|stop| *stop).await;
-        if let Err(error) = database.stop().await {
-            tracing::warn!(%error, "the database did not stop in order");
+        loop {
+            let database = tokio::select! {
+                database = self.provide() => database,
+                _ = stopping.wait_for(|stop| *stop) => return,
+            };
+            let Some(database) = database else { return };
+            let is_final = tokio::select! {
+                // The sender lives as long as the nodes.
+                _ = stopping.wait_for(|stop| *stop) => true,
+                Ok(_) = self.paused.wait_for(|paused| *paused) => false,
+            };
+            if let Err(error) = database.stop().await {
+                tracing::warn!(%error, "the database did not stop in order");
+            }
+            if is_final {
+                return;
+            }
+            self.state.send_replace(DatabaseState::Starting);
+            tokio::select! {
+                _ = stopping.wait_for(|stop| *stop) => return,
+                _ = self.paused.wait_for(|paused| !*paused) => {}
+            }
         }
     }
 

@@ -5,18 +5,16 @@ use std::collections::BTreeMap;
 use anyhow::Context as _;
 use serde::Deserialize;
 use serde_json::{Value, json};
-use uuid::Uuid;
 
 use super::demo_sales::Sale;
 use super::demo_shows::{self, Show};
-use super::showcase;
 use crate::api::Api;
 use crate::data_dir::DataDir;
 use crate::failure::Failure;
 use crate::sample::{self, programme};
 
 /// The demo's auctions: minutes until the end, title, category and starting price.
-const AUCTIONS: &[(i64, &str, &str, &str)] = &[
+pub(super) const AUCTIONS: &[(i64, &str, &str, &str)] = &[
     (5, "Concert grand piano, 1978", "music", "4000.00"),
     (10, "Signed tour poster", "memorabilia", "40.00"),
     (15, "Mechanical wristwatch, steel", "watches", "650.00"),
@@ -53,24 +51,24 @@ pub(crate) struct Stage {
     pub(crate) sandbox_pays: bool,
     /// How many shows, and lots of each sale, get pictures.
     pub(crate) pictured: usize,
-    /// Whether the demo has a live sale with a scripted clerk.
+    /// Whether the demo has a live sale, and an arena with a drawn plan.
     pub(crate) is_showcase: bool,
 }
 
 /// The entities that the demo created.
 #[derive(Debug)]
 pub(crate) struct Demo {
-    event_id: String,
+    pub(super) event_id: String,
     seats: u64,
     /// The first is the arena's.
-    shows: Vec<Show>,
-    auctions: Vec<(String, &'static str)>,
+    pub(super) shows: Vec<Show>,
+    pub(super) auctions: Vec<(String, &'static str)>,
     sale: Sale,
     charity: Sale,
-    live: Option<Sale>,
-    stage: Stage,
+    pub(super) live: Option<Sale>,
+    pub(super) stage: Stage,
     /// Whether the gateways require tokens.
-    wants_token: bool,
+    pub(super) wants_token: bool,
 }
 
 #[derive(Deserialize)]
@@ -102,9 +100,19 @@ async fn set_rates(api: &Api) -> anyhow::Result<()> {
     Ok(())
 }
 
-async fn create_events(api: &Api, data_dir: &DataDir) -> anyhow::Result<(CreatedEvent, Vec<Show>)> {
+async fn create_events(
+    api: &Api,
+    data_dir: &DataDir,
+    is_showcase: bool,
+) -> anyhow::Result<(CreatedEvent, Vec<Show>)> {
     let now = jiff::Zoned::now();
     let mut venue: Value = serde_json::from_str(&sample::venue()?)?;
+    let mut concert = programme::concert(&now)?;
+    if is_showcase {
+        let mut hall = sample::arena_plan();
+        venue["sections"] = hall["sections"].take();
+        concert.event["about"]["landmarks"] = hall["landmarks"].take();
+    }
     venue["on_sale_at"] = json!(now.timestamp());
     let (days, time) = programme::CONCERT;
     venue["starts_at"] = json!(programme::evening(&now, days, time)?);
@@ -121,29 +129,45 @@ async fn create_events(api: &Api, data_dir: &DataDir) -> anyhow::Result<(Created
         .await
         .context("what comes back for tickets of the demo's sale")?;
     // An older feature level does not support shows. The rest of the demo still works.
-    let shows = demo_shows::create(api, &now, &event.event_id).await;
+    let shows = demo_shows::create(api, &now, (concert, &event.event_id)).await;
     let shows = shows.inspect_err(|error| tracing::warn!("the demo lacks shows: {error:#}"));
     Ok((event, shows.unwrap_or_default()))
 }
 
-async fn create_auctions(api: &Api) -> anyhow::Result<Vec<(String, &'static str)>> {
+/// Creates one of [`AUCTIONS`], starting now.
+pub(super) async fn create_auction(
+    api: &Api,
+    (minutes, title, category, price): &(i64, &str, &str, &str),
+    is_showcase: bool,
+) -> anyhow::Result<String> {
     let now = jiff::Timestamp::now();
     let steps = BID_STEPS.map(|(from, increment)| json!({"from": from, "increment": increment}));
+    let mut body = json!({
+        "item": {"name": title, "category": category},
+        "title": title, "category": category, "currency": "EUR", "starting_price": price,
+        "increments": steps,
+        "start_time": now.to_string(),
+        "end_time": (now + jiff::SignedDuration::from_mins(*minutes)).to_string(),
+        "soft_close": {"window_s": 60, "extend_s": 60},
+    });
+    if is_showcase {
+        body["item"]["description"] =
+            json!("Simulated bidders take part in this auction. They stop shortly before its end.");
+    }
+    let created: CreatedAuction = api
+        .post("/v1/auctions", &body, None)
+        .await
+        .context("a demo auction")?;
+    Ok(created.auction_id)
+}
+
+async fn create_auctions(
+    api: &Api,
+    is_showcase: bool,
+) -> anyhow::Result<Vec<(String, &'static str)>> {
     let mut auctions = Vec::new();
-    for (minutes, title, category, price) in AUCTIONS {
-        let body = json!({
-            "item": {"name": title, "category": category},
-            "title": title, "category": category, "currency": "EUR", "starting_price": price,
-            "increments": steps,
-            "start_time": now.to_string(),
-            "end_time": (now + jiff::SignedDuration::from_mins(*minutes)).to_string(),
-            "soft_close": {"window_s": 60, "extend_s": 60},
-        });
-        let created: CreatedAuction = api
-            .post("/v1/auctions", &body, None)
-            .await
-            .context("a demo auction")?;
-        auctions.push((created.auction_id, *title));
+    for auction in AUCTIONS {
+        auctions.push((create_auction(api, auction, is_showcase).await?, auction.1));
     }
     Ok(auctions)
 }
@@ -152,8 +176,8 @@ async fn create_auctions(api: &Api) -> anyhow::Result<Vec<(String, &'static str)
 pub(crate) async fn create(api: &Api, data_dir: &DataDir, stage: Stage) -> anyhow::Result<Demo> {
     let login: Login = api.get("/v1/login").await?;
     let ((event, shows), auctions, sale, charity, ()) = tokio::try_join!(
-        Box::pin(create_events(api, data_dir)),
-        create_auctions(api),
+        Box::pin(create_events(api, data_dir, stage.is_showcase)),
+        create_auctions(api, stage.is_showcase),
         async { Sale::of_auction_house(api).await.context("the demo's lots") },
         async {
             Sale::for_charity(api, stage.sandbox_pays)
@@ -182,34 +206,27 @@ pub(crate) async fn create(api: &Api, data_dir: &DataDir, stage: Stage) -> anyho
 impl Demo {
     /// Adds pictures and the promoter's budget after the grid is ready. Failures are only logged.
     pub(crate) async fn complete(&self, api: &Api) {
-        let funding = async {
-            if self.stage.sandbox_pays
-                && let Err(error) = self.charity.fund(api).await
-            {
-                tracing::warn!("the demo's promoter has no money: {error:#}");
-            }
-        };
-        let drawing = async {
-            for show in self.shows.iter().take(self.stage.pictured) {
-                if let Err(error) = show.illustrate(api).await {
-                    tracing::warn!("a show of the demo stays without its poster: {error:#}");
-                }
-            }
-            for sale in [&self.charity, &self.sale] {
-                if let Err(error) = sale.illustrate(api, self.stage.pictured).await {
-                    return tracing::warn!("lots of the demo stay without pictures: {error:#}");
-                }
-            }
-        };
-        tokio::join!(funding, drawing);
+        tokio::join!(self.fund(api), self.illustrate(api));
     }
 
-    /// Runs the showcase's scripted clerk, who acts as `user`.
-    pub(crate) async fn conduct(&self, api: &Api, user: Uuid) {
-        if let Some(live) = &self.live
-            && let Err(error) = showcase::run(api, user, live, self.stage.pictured).await
+    pub(super) async fn fund(&self, api: &Api) {
+        if self.stage.sandbox_pays
+            && let Err(error) = self.charity.fund(api).await
         {
-            tracing::warn!("the scripted clerk has stopped: {error:#}");
+            tracing::warn!("the demo's promoter has no money: {error:#}");
+        }
+    }
+
+    pub(super) async fn illustrate(&self, api: &Api) {
+        for show in self.shows.iter().take(self.stage.pictured) {
+            if let Err(error) = show.illustrate(api).await {
+                tracing::warn!("a show of the demo stays without its poster: {error:#}");
+            }
+        }
+        for sale in [&self.charity, &self.sale] {
+            if let Err(error) = sale.illustrate(api, self.stage.pictured).await {
+                return tracing::warn!("lots of the demo stay without pictures: {error:#}");
+            }
         }
     }
 
@@ -249,7 +266,7 @@ impl Demo {
         }
         if let Some(Sale { id, .. }) = &self.live {
             text.push_str(&format!(
-                "\nA live sale is starting:\n\
+                "\nStart at {gateway}/, which links the console and each role's view.\nA live sale is starting:\n\
                  \x20 bid             {gateway}/live/{id}\n\
                  \x20 take over       {gateway}/clerk/{id}?manager\n\
                  \x20 the big screen  {gateway}/screen/{id}\n\n"

@@ -27,9 +27,13 @@ fn id_of(event: &Value) -> anyhow::Result<String> {
         .to_owned())
 }
 
-/// Creates the shows. The first is the arena's concert, whose event `concert_id` is already on sale.
-pub(super) async fn create(api: &Api, now: &Zoned, concert_id: &str) -> anyhow::Result<Vec<Show>> {
-    let concert = (programme::concert(now)?, Some(concert_id));
+/// Creates the shows. The first is the arena's concert, whose event is already on sale.
+pub(super) async fn create(
+    api: &Api,
+    now: &Zoned,
+    (concert, concert_id): (Bill, &str),
+) -> anyhow::Result<Vec<Show>> {
+    let concert = (concert, Some(concert_id));
     let others = programme::bills(now)?.into_iter().map(|bill| (bill, None));
     let bills = [concert].into_iter().chain(others);
     try_join_all(bills.map(|(bill, event_id)| Show::create(api, bill, event_id))).await

@@ -41,6 +41,7 @@ use database::{DatabaseKeeper, DatabaseState};
 use processes::Launcher;
 use readiness::{await_ready, await_return};
 use ready::Ready;
+use showcase::Showcase;
 use video::Video;
 
 use crate::api::random_uuid;
@@ -111,9 +112,13 @@ pub(crate) struct UpArgs {
     /// Create sample events, sales with lots and a few auctions, and print how to try them
     #[arg(long, group = "samples")]
     demo: bool,
-    /// The demo, plus a live sale with video. A scripted clerk conducts it until a person takes over
+    /// The demo, plus simulated buyers and bidders, a live sale with video, the autoscaler, and buttons in the console that
+    /// start a rush, kill a leader and stop the database
     #[arg(long, group = "samples")]
     showcase: bool,
+    /// Requests per second of the showcase's rush. The autoscaler is set so that this rate needs more than three nodes
+    #[arg(long, value_name = "RATE", default_value_t = 2_000, requires = "showcase", value_parser = clap::value_parser!(u32).range(20..=20_000))]
+    showcase_rush: u32,
     /// Start MediaMTX on free loopback ports, for the video of live sales
     #[arg(long)]
     video: bool,
@@ -165,7 +170,17 @@ pub(crate) async fn run(mut context: Context, mut args: UpArgs) -> anyhow::Resul
     });
     context.data_dir.write(&whole)?;
     let video = Video::prepare(&context, &settings.video, args.video || args.showcase)?;
+    let (state, database) = watch::channel(match args.no_database {
+        true => DatabaseState::None,
+        false => DatabaseState::Starting,
+    });
+    let size = (args.showcase_rush, grid.nodes.len());
+    let showcase = match args.showcase {
+        true => Some(Showcase::listen(size, database.clone()).await?),
+        false => None,
+    };
     let launcher = Launcher {
+        showcase: showcase.as_ref(),
         context: &context,
         args: &args,
         sandbox: sandbox.as_ref(),
@@ -175,10 +190,6 @@ pub(crate) async fn run(mut context: Context, mut args: UpArgs) -> anyhow::Resul
     };
     let nodes = launcher.start_nodes(&whole, &tls)?;
     let gateways = launcher.start_gateways(&tls)?;
-    let (state, database) = watch::channel(match args.no_database {
-        true => DatabaseState::None,
-        false => DatabaseState::Starting,
-    });
     let mut options = DatabaseOptions::new(context.data_dir.path());
     options.database_url.clone_from(&args.database_url);
     let keeper = DatabaseKeeper {
@@ -187,6 +198,9 @@ pub(crate) async fn run(mut context: Context, mut args: UpArgs) -> anyhow::Resul
         orders,
         context: &context,
         grid: whole,
+        paused: showcase
+            .as_ref()
+            .map_or_else(|| watch::channel(false).1, Showcase::database_pauses),
     };
     let (stop_database, stopping) = watch::channel(false);
 
@@ -218,7 +232,6 @@ async fn supervise(
         context,
         args,
         video,
-        grid,
         ..
     } = *launcher;
     let stage = launcher.sandbox.map(|sandbox| demo::Stage {
@@ -228,11 +241,11 @@ async fn supervise(
         is_showcase: args.showcase,
     });
     let limits = (NODES_MAX as usize, GATEWAYS_MAX as usize);
-    let mut driver = args
-        .autoscale
+    // A smaller grid has fewer nodes than replicas, and would grow at once.
+    let mut driver = (args.autoscale || args.showcase && nodes.len() >= 3)
         .then(|| LocalDriver::new(launcher, &nodes, limits, settings.gateway.tls.listen));
     let outcome = tokio::select! {
-        outcome = serve(context, (stage, video), (grid, is_new, tls), (&nodes, &gateways), database, driver.as_mut()) => outcome,
+        outcome = serve(launcher, stage, (is_new, tls), (&nodes, &gateways), database, driver.as_mut()) => outcome,
         never = video.run(context) => match never {},
         name = signals.next() => {
             tracing::info!(name, "stopping");
@@ -423,17 +436,25 @@ fn gateway_port(first: u16, place: usize) -> anyhow::Result<u16> {
 
 /// Waits until the grid is ready, prints the ready line, and keeps running.
 async fn serve(
-    context: &Context,
-    (stage, video): (Option<demo::Stage>, &Video),
-    (grid, is_new, tls): (&GridFile, bool, &[SocketAddr]),
+    launcher: &Launcher<'_>,
+    stage: Option<demo::Stage>,
+    (is_new, tls): (bool, &[SocketAddr]),
     (nodes, gateways): (&[NodeProcess], &[NodeProcess]),
     mut database: watch::Receiver<DatabaseState>,
     driver: Option<&mut LocalDriver<'_>>,
 ) -> anyhow::Result<()> {
+    let Launcher {
+        context,
+        video,
+        grid,
+        showcase,
+        ..
+    } = *launcher;
     let started = Instant::now();
     let absent = await_ready(context, (grid, is_new), nodes, gateways).await?;
+    let scaling = showcase.map_or_else(|| json!({"enabled": true}), Showcase::autoscaler_settings);
     if driver.is_some()
-        && let Err(error) = scale::configure(&context.api()?, json!({"enabled": true})).await
+        && let Err(error) = scale::configure(&context.api()?, scaling).await
     {
         tracing::warn!("the autoscaler is not on; run `grid scale on` later: {error:#}");
     }
@@ -470,10 +491,10 @@ async fn serve(
     let completing = async {
         if let Some(demo) = &demo {
             let api = context.api()?;
-            tokio::join!(
-                Box::pin(demo.complete(&api)),
-                Box::pin(demo.conduct(&api, context.user))
-            );
+            match showcase {
+                Some(showcase) => Box::pin(showcase.run(context, api, demo)).await?,
+                None => Box::pin(demo.complete(&api)).await,
+            }
         }
         Ok(())
     };

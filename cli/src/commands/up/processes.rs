@@ -8,6 +8,7 @@ use outbox::sandbox::Sandbox;
 use tokio::sync::watch;
 
 use super::UpArgs;
+use super::showcase::Showcase;
 use super::video::Video;
 use crate::admin_token;
 use crate::commands::cluster::join_file::JoinFile;
@@ -53,6 +54,7 @@ pub(super) struct Launcher<'a> {
     pub(super) args: &'a UpArgs,
     pub(super) sandbox: Option<&'a Sandbox>,
     pub(super) video: &'a Video,
+    pub(super) showcase: Option<&'a Showcase>,
     /// The processes that `grid up` starts with.
     pub(super) grid: &'a GridFile,
     /// Carries the database's address to the nodes.
@@ -145,6 +147,10 @@ impl Launcher<'_> {
             format!("--audit-key={}", text(data_dir.audit_key_path())?),
             format!("--identity-key={}", text(data_dir.identity_key_path())?),
         ]);
+        arguments.extend(
+            self.showcase
+                .map(|showcase| format!("--showcase-url={}", showcase.url)),
+        );
         arguments.extend(tls.map(|address| format!("--gateway-tls-listen={address}")));
         if let Some(file) = admin_token_file(self.context)? {
             arguments.push(format!("--admin-token-file={}", text(file)?));
@@ -170,6 +176,9 @@ impl Launcher<'_> {
             directory,
             environment: self.video.environment(),
             local_nodes,
+            kills: self
+                .showcase
+                .map_or_else(|| watch::channel(0).1, Showcase::kills),
         };
         NodeProcess::start(spec, self.orders.clone())
     }
@@ -209,6 +218,7 @@ impl Launcher<'_> {
             directory,
             environment: self.video.environment(),
             local_nodes: None,
+            kills: watch::channel(0).1,
         };
         // Standalone gateways do not get the database's address.
         NodeProcess::start(spec, watch::channel(None).1)

@@ -9,6 +9,7 @@ use super::database::DatabaseState;
 use super::demo::Demo;
 use super::readiness::AbsentProcess;
 use super::video::Video;
+use crate::admin_token;
 use crate::context::Context;
 use crate::data_dir::{GatewayPlace, GridFile, NodeEntry};
 use crate::output::Output;
@@ -116,6 +117,26 @@ impl Ready<'_> {
             .map(|(node, _)| node)
     }
 
+    /// Names the token's place, and never the token.
+    fn console_line(&self) -> Option<String> {
+        let token = match self.context.admin_token_file() {
+            Some(path) => path.display().to_string(),
+            None if std::env::var_os(admin_token::VARIABLE).is_some() => {
+                format!("${}", admin_token::VARIABLE)
+            }
+            None => self
+                .context
+                .data_dir
+                .admin_token_path()
+                .display()
+                .to_string(),
+        };
+        let url = self.nodes_present().next()?.gateway_url();
+        Some(format!(
+            "  console     {url}/console   with the token in {token}\n"
+        ))
+    }
+
     fn text(&self, demo: Option<&Demo>) -> String {
         let (all, present) = (self.grid.nodes.len(), self.nodes_present().count());
         let nodes = match present == all {
@@ -155,6 +176,7 @@ impl Ready<'_> {
         text.push_str(&of_their_own(&self.grid.gateways, tls));
         let directory = self.context.data_dir.path().display();
         text.push_str(&format!("  data        {directory}\n"));
+        text.push_str(&self.console_line().unwrap_or_default());
         if let Some(config) = &self.grid.told.config {
             text.push_str(&format!("  settings    {}\n", config.display()));
         }

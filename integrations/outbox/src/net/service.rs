@@ -250,7 +250,7 @@ impl Service {
                 StatusCode::UNAUTHORIZED | StatusCode::FORBIDDEN => {
                     format!("it does not take the house's key: {why}")
                 }
-                _ => format!("it answers {why}"),
+                _ => format!("the provider responded with HTTP status {why}"),
             }),
         })
     }

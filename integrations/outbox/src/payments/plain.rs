@@ -293,7 +293,7 @@ impl Plain {
             | StatusCode::NOT_IMPLEMENTED => Changes::default(),
             _ => {
                 return Err(RequestError::Later(format!(
-                    "it answers {}",
+                    "the provider responded with HTTP status {}",
                     status.as_u16()
                 )));
             }

@@ -7,8 +7,8 @@ use processing_unit::auctions::saleroom::{ClerkAction, LivePhase, LotNow, RingSt
 use serde_json::{Value, json};
 use uuid::Uuid;
 
-use super::demo_sales::Sale;
 use crate::api::Api;
+use crate::commands::up::demo_sales::Sale;
 use crate::failure::Failure;
 
 /// The time between two actions of the clerk.
@@ -123,10 +123,12 @@ pub(super) async fn run(
     user: Uuid,
     first: &Sale,
     pictured: usize,
+    announce: impl Fn(Uuid),
 ) -> anyhow::Result<()> {
     let mut later = None;
     for _ in 0..SALES_MAX {
         let sale = later.as_ref().unwrap_or(first);
+        announce(sale.id);
         if let Err(error) = sale.illustrate(api, pictured).await {
             tracing::warn!("the live lots have no pictures: {error:#}");
         }

@@ -1,0 +1,70 @@
+//! Gives the showcase a failed payment job to inspect and retry.
+//!
+//! The job is real: the sandbox is unavailable while a simulated buyer tops up a wallet. The outbox would retry it until the
+//! sandbox returns, so the showcase suspends it first, as an operator could.
+
+use std::time::Duration;
+
+use anyhow::bail;
+use serde_json::{Value, json};
+
+use super::crowd::named_user;
+use super::world::World;
+
+const POLL_PAUSE: Duration = Duration::from_millis(200);
+const POLLS_MAX: u32 = 150;
+
+pub(super) async fn stage(world: &World) -> anyhow::Result<()> {
+    let behaviour = format!("{}/behaviour", world.mailbox_url.trim_end_matches("/mail"));
+    let http = reqwest::Client::builder().no_proxy().build()?;
+    let outage = json!({"away_ms": (POLL_PAUSE * POLLS_MAX).as_millis()});
+    http.post(&behaviour)
+        .json(&outage)
+        .send()
+        .await?
+        .error_for_status()?;
+    let staged = top_up_and_suspend(world).await;
+    http.post(&behaviour)
+        .json(&json!({}))
+        .send()
+        .await?
+        .error_for_status()?;
+    staged
+}
+
+async fn top_up_and_suspend(world: &World) -> anyhow::Result<()> {
+    let buyer = named_user(world, "buyer").await?;
+    let money = json!({"money": {"amount": "25.00", "currency": "EUR"}});
+    world
+        .client(buyer)
+        .post::<Value>("/v1/wallets/top-up", &money, None)
+        .await?;
+    for _ in 0..POLLS_MAX {
+        // Only the partition's leader knows the error, and adds it to the reason.
+        for gateway in world.api.gateways() {
+            let jobs = world
+                .api
+                .get_once::<Vec<Value>>(gateway, "/admin/v1/outbox", POLL_PAUSE * 10)
+                .await;
+            let mut jobs = jobs.unwrap_or_default().into_iter();
+            if let Some(job) =
+                jobs.find(|job| job["entity"] == json!(buyer) && job["last_error"].is_string())
+            {
+                let path = format!(
+                    "/admin/v1/outbox/{}/{}/suspend",
+                    job["partition"], job["number"]
+                );
+                if world
+                    .api
+                    .order_one(gateway, &path, POLL_PAUSE * 50)
+                    .await
+                    .is_ok()
+                {
+                    return Ok(());
+                }
+            }
+        }
+        tokio::time::sleep(POLL_PAUSE).await;
+    }
+    bail!("the payment did not fail")
+}

@@ -1,0 +1,93 @@
+//! The nodes and partitions as the console draws them, from the local cluster map and the nodes' reports.
+
+use grid::elastic::GridLoad;
+use grid::health::{GridHealth, HealthState};
+use grid::{ClusterMap, NodeId, NodeReport, NodeState};
+use serde::Serialize;
+
+#[derive(Debug, Serialize)]
+pub(super) struct NodeView<'a> {
+    id: NodeId,
+    zone: &'a str,
+    state: NodeState,
+    /// `None` if the node did not answer.
+    version: Option<&'a str>,
+    health: HealthState,
+    reasons: &'a [String],
+    gateway: &'a str,
+}
+
+#[derive(Debug, Serialize)]
+struct Moving {
+    partition: u32,
+    from: Option<NodeId>,
+    /// `None` once the new replica votes.
+    to: Option<NodeId>,
+}
+
+#[derive(Debug, Serialize)]
+pub(super) struct PartitionView<'a> {
+    id: u32,
+    health: HealthState,
+    reasons: &'a [String],
+    leader: Option<NodeId>,
+    replicas: Vec<NodeId>,
+    moving: Option<Moving>,
+    /// `None` if the autoscaler's measurements are unavailable.
+    commands_per_s: Option<u64>,
+}
+
+pub(super) fn nodes<'a>(
+    map: &'a ClusterMap,
+    reports: &'a [NodeReport],
+    health: &'a GridHealth,
+) -> Vec<NodeView<'a>> {
+    let views = map.members().map(|(id, entry)| {
+        let report = reports.iter().find(|report| report.node_id == id);
+        let health = health.nodes.iter().find(|health| health.node_id == id);
+        NodeView {
+            id,
+            zone: &entry.zone,
+            state: entry.state,
+            version: report.and_then(|report| Some(report.status.as_ref()?.version.as_str())),
+            health: health.map_or(HealthState::Unavailable, |health| health.state),
+            reasons: health.map_or(&[][..], |health| &health.reasons),
+            gateway: &entry.gateway_address,
+        }
+    });
+    views.collect()
+}
+
+pub(super) fn partitions<'a>(
+    map: &ClusterMap,
+    health: &'a GridHealth,
+    load: Option<&GridLoad>,
+) -> Vec<PartitionView<'a>> {
+    let views = health.partitions.iter().map(|health| {
+        let group = map.groups.get(&health.partition);
+        let mut replicas = health.voters.clone();
+        replicas.extend(group.into_iter().flat_map(|group| &group.replicas));
+        replicas.sort_unstable();
+        replicas.dedup();
+        let moving = group.filter(|group| !group.settled).map(|group| Moving {
+            partition: health.partition.0,
+            from: group.leaving.first().copied(),
+            to: group
+                .replicas
+                .iter()
+                .copied()
+                .find(|node| !health.voters.contains(node)),
+        });
+        let load = load.and_then(|load| load.partitions.get(&health.partition));
+        PartitionView {
+            id: health.partition.0,
+            health: health.state,
+            reasons: &health.reasons,
+            leader: health.leader,
+            replicas,
+            moving,
+            commands_per_s: load.map(|load| load.commands_per_s),
+        }
+    });
+    views.collect()
+}
