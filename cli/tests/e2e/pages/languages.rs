@@ -13,17 +13,17 @@ use super::ticketing::tickets::click;
 use super::{Browser, Grid, PHONE, Page, arena, auction, says, stage};
 use crate::support::{person, short_or_full, text};
 
-const AXE: &str = "target/lint/node_modules/axe-core/axe.min.js";
+pub(super) const AXE: &str = "target/lint/node_modules/axe-core/axe.min.js";
 /// Colours are the same in every language and take axe longest, so each page is checked once in each scheme.
 const SCHEMES: [&str; 2] = ["light", "dark"];
 const IS_SHOWN: &str = "!globalThis.isLeft && !document.getElementById('visitor').hidden
     && ![...document.querySelectorAll('[aria-busy=true]')].some(one => one.parentElement.checkVisibility())";
 
-fn in_project(path: &str) -> PathBuf {
+pub(super) fn in_project(path: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("..").join(path)
 }
 
-fn read(path: &str) -> String {
+pub(super) fn read(path: &str) -> String {
     std::fs::read_to_string(in_project(path)).unwrap_or_else(|error| panic!("{path}: {error}"))
 }
 

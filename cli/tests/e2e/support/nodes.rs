@@ -19,7 +19,8 @@ use crate::support::{Outcome, PATIENCE, grid, grid_command, is_running, person, 
 /// The lines of each node's log that a failed test prints.
 const LOG_LINES_SHOWN: usize = 40;
 /// The bearer token for admin routes.
-const ADMIN_TOKEN: &str = "0a0a0a0a0a0a0a0a0a0a0a0a0a0a0a0a0a0a0a0a0a0a0a0a0a0a0a0a0a0a0a0a";
+pub(crate) const ADMIN_TOKEN: &str =
+    "0a0a0a0a0a0a0a0a0a0a0a0a0a0a0a0a0a0a0a0a0a0a0a0a0a0a0a0a0a0a0a0a";
 pub(crate) const NODES: [u64; 3] = [1, 2, 3];
 
 enum Network {
