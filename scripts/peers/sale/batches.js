@@ -1,19 +1,19 @@
 /**
- * What buyers have asked in one turn of the loop goes to the store as one call, as the grid packs commands into one entry:
- * one transaction, one wait for replicas. While all lines are busy, the next batch grows.
+ * The requests of one event loop iteration go to the store in one call, as the grid packs commands into one log entry.
+ * They share a transaction and the wait for replicas. While all connections are busy, the next batch grows.
  */
 
 /**
- * Runs a procedure of rules.lua: its name, then its arguments.
+ * Runs a procedure of rules.lua. `words` has the name of the procedure, then its arguments.
  * @typedef {(words: string[]) => Promise<string>} Store
  */
 
 /**
- * Carries one batch at a time to rules.lua, and brings its answers back.
+ * A connection that sends one batch at a time to rules.lua, and returns the responses.
  * @typedef {(words: string[]) => Promise<string>} Line
  */
 
-/** Shared among the lines, so that the store works on one batch while the front answers another. */
+/** Divided among the connections, so that the store works on one batch while the front answers another. */
 const CALLS_IN_FLIGHT_MAX = 1024;
 
 /**

@@ -1,9 +1,9 @@
 /**
- * The sale as people would build it: uWebSockets, as Bun embeds it, before a store that runs rules.lua. It speaks as much
- * of a gateway's protocol as `grid load onsale` needs, and says its port once it listens.
+ * A conventional ticket sale: Bun's embedded uWebSockets in front of a store that runs rules.lua. This server implements the
+ * part of the gateway protocol that `grid load onsale` needs, and prints its port when it is listening.
  *
- *     bun front.js redis PORT LINES [WORD…]     the words, such as `WAIT 1 0`, are a command that answers wait for
- *     bun front.js tarantool PORT LINES         LINES is how many batches may be under way
+ *     bun front.js redis PORT LINES [WORD…]     each response waits for the command WORD…, such as `WAIT 1 0`
+ *     bun front.js tarantool PORT LINES         LINES is the maximum number of batches in flight
  */
 import { batched } from "./batches.js";
 import { answer } from "./messages.js";

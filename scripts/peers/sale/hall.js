@@ -1,7 +1,7 @@
-/** What never changes about an event: its terms, its seats' labels and prices. The store knows seats by number only. */
+/** An event's immutable data: its terms, seat labels and prices. The store knows seats by number only. */
 
 /**
- * @typedef {object} Terms An event as it is created.
+ * @typedef {object} Terms The request body that creates an event.
  * @property {string} name
  * @property {string} artist
  * @property {string} venue
@@ -13,7 +13,7 @@
 
 /** @typedef {{number: number, prefix: string, seats: string[], firstIndex: number, cents: number}} Row */
 
-/** A seat's number is its row's times this, and its place in the row, both from 1; as in rules.lua. */
+/** Seat number = row number * ROW_PLACES + position in the row, both counted from 1. Must match rules.lua. */
 const ROW_PLACES = 1000;
 
 /** @type {Map<string, Hall>} */
@@ -21,7 +21,7 @@ export const halls = new Map();
 
 export class Hall {
   id = crypto.randomUUID();
-  /** Shorter than the id, in every key of the store. */
+  /** Identifies the event in the store's keys, because it is shorter than the ID. */
   key = String(halls.size + 1);
   /** @type {Row[]} */
   rows = [];
@@ -50,7 +50,7 @@ export class Hall {
   }
 
   /**
-   * The number of a seat, 0 if there is none of that label.
+   * Returns the seat's number, or 0 for an unknown label.
    * @param {string} label
    */
   seat(label) {
@@ -60,7 +60,7 @@ export class Hall {
     return row && place ? row.number * ROW_PLACES + place : 0;
   }
 
-  /** @param {string} numbers as the store tells them: with commas between */
+  /** @param {string} numbers comma-separated, as the store returns them */
   described(numbers) {
     return numbers.split(",").map((word) => {
       const row = this.rows[Math.floor(Number(word) / ROW_PLACES) - 1];

@@ -1,4 +1,4 @@
-/** What buyers ask over a WebSocket, answered as a gateway answers it (docs/reference/protocol.md). */
+/** Handles buyers' WebSocket requests, with the same responses as a gateway (docs/reference/protocol.md). */
 import { halls } from "./hall.js";
 import { ticketCode, ticketId } from "./tickets.js";
 
@@ -83,7 +83,7 @@ const CALLS = new Map([
 ]);
 
 /**
- * A failure of the store is not caught: it ends the front, and with it a measurement that would be worth nothing.
+ * A store error is deliberately not caught: it stops the front, because the measurement would be invalid.
  * @param {Store} store
  * @param {string} buyer
  * @param {string} text

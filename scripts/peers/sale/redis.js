@@ -1,11 +1,11 @@
-/** The way to Redis, by Bun's own client. */
+/** Connects to Redis with Bun's built-in client. */
 
 /** @import { Line } from "./batches.js" */
 
-/** Each after those that it requires. */
+/** In dependency order. */
 const MODULES = ["seating", "rules", "redis"];
 
-/** Redis has no `require`: the files become one library. */
+/** Redis has no `require`, so the files are concatenated into one library. */
 async function library() {
   const lines = ["#!lua name=sale", "local modules = {}", "local function require(name) return modules[name] end"];
   for (const name of MODULES) {
@@ -15,7 +15,7 @@ async function library() {
 }
 
 /**
- * A connection of its own, since a confirmation blocks whatever comes behind it.
+ * Opens a dedicated connection, because waiting for replicas blocks all later commands on a connection.
  * @param {number} port
  * @param {string[]} confirmation
  * @returns {Promise<Line>}

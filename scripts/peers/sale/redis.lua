@@ -1,6 +1,6 @@
 -- The sale's store in Redis, as a library of functions.
 --
--- A call into Redis costs a script more than anything else that it does. So rows, holds and buyers of an event are fields
+-- Calls into Redis are the most expensive part of a script. An event's rows, holds and buyers are therefore fields
 -- of one hash: a hold reads them with one command and writes them with another.
 local store = {}
 
@@ -100,7 +100,7 @@ end
 
 local run = require("rules")(store)
 
--- Keys are not declared, which only a Redis Cluster needs.
+-- Keys are not declared, because only Redis Cluster requires that.
 redis.register_function("sale", function(_, words)
     return run(words)
 end)

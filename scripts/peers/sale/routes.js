@@ -1,4 +1,4 @@
-/** What the load asks over HTTP: events before a run; afterwards seats and tickets, which are read from the store. */
+/** The load generator's HTTP routes: events before a run, and afterwards the seats and tickets in the store. */
 import { Hall, halls } from "./hall.js";
 import { ticketId } from "./tickets.js";
 
@@ -21,7 +21,7 @@ function ofEvent(read) {
 /** @param {Store} store */
 export function routes(store) {
   return {
-    // The load waits for the pumps that it finds here.
+    // The load generator waits for every data pump that this status lists.
     "/admin/v1/status": Response.json({ nodes: [] }),
 
     "/v1/events": {

@@ -1,13 +1,13 @@
--- The sale as it runs inside Redis and inside Tarantool. A procedure takes texts and returns one,
--- `ok` or a refusal followed by words. How things are kept is the store's own: redis.lua, spaces.lua.
+-- The sale's rules, which run inside Redis and Tarantool. A procedure takes strings and returns one string: `ok` or a
+-- rejection code, followed by space-separated values. redis.lua and spaces.lua implement the storage.
 --
--- A hold's id is made of the request's key and the hold outlives its seats, so a request that is repeated finds what the
--- first has done, without a record of its own. A refusal writes nothing.
+-- A hold's ID is derived from the idempotency key, and the hold is kept after its seats are freed. A retry therefore finds
+-- the first attempt's result without a separate idempotency record. A rejection writes nothing.
 local seating = require("seating")
 
--- A seat's number is its row's times this, and its place in the row; as in hall.js.
+-- Seat number = row number * ROW_PLACES + position in the row. Must match hall.js.
 local ROW_PLACES = 1000
--- So that buyers get their turn between two steps of a mass expiry.
+-- Lets buyers' requests run between two steps of a mass expiry.
 local EXPIRIES_PER_STEP_MAX = 1000
 
 local function parsed(seats_text)
@@ -73,7 +73,7 @@ return function(store)
         store.put_hold(hold, rows, has - #seats)
     end
 
-    -- Another buyer's hold is as good as none.
+    -- Another buyer's hold is reported as not found.
     local function own_hold(event, id, buyer, now)
         local hold = store.hold(event, id)
         if not hold or hold.buyer ~= buyer then
@@ -187,7 +187,7 @@ return function(store)
         return table.concat(words, " ")
     end
 
-    -- A batch is one atomic step. Before each call stands the number of its words; a line answers each.
+    -- A batch is atomic. Each call is prefixed with its word count, and gets one line of the response.
     return function(words)
         local answers, first = {}, 1
         while words[first] do

@@ -1,21 +1,22 @@
--- The best seats side by side, by the grid's rule (processing-unit/src/box_office/best_available.rs): the first row
--- that seats the party without leaving a single seat beside it, else the first that seats it at all; there, the middle.
+-- Finds the best adjacent seats: in the first row that fits the party without leaving an orphan (a single free seat), or
+-- else in the first row that fits it, and there nearest to the middle. The grid's rule is similar, but never skips a row to
+-- avoid an orphan (processing-unit/src/ticketing/box_office/best_available.rs).
 --
--- A row is a text with a letter a seat: `a` for available, `h` held, `s` sold. Each row has a summary of one byte, so
+-- A row is a string with one character per seat: `a` available, `h` held, `s` sold. Each row has a summary of one byte, so
 -- that a search reads the summaries and one row, not the hall.
 local seating = { PARTY_SEATS_MAX = 8 }
 
 -- A run of this length seats every party without an orphan, so most holds leave the summary as it is.
 local AMPLE_SEATS = seating.PARTY_SEATS_MAX + 2
--- Summaries are letters, which mean nothing else in a pattern.
+-- Summaries are alphabetic characters, which need no escaping in a Lua pattern.
 local FIRST_LETTER = 97
 
 local function letter(longest, has_one_shorter)
     return string.char(FIRST_LETTER + 2 * longest + (has_one_shorter and 1 or 0))
 end
 
--- Only a party one smaller than the longest run is left with an orphan there; so that run, and whether there is one
--- shorter by a seat, say all about who fits.
+-- In the longest run, only a party that is one seat smaller must leave an orphan. The summary therefore needs only that
+-- run's length, and whether another run is one seat shorter.
 function seating.summary(row)
     local longest, second = 0, 0
     local first, last = row:find("a+")
@@ -33,14 +34,14 @@ function seating.summary(row)
     return letter(longest, second == longest - 1)
 end
 
--- The row's number, from 1; nothing if none has so many seats side by side.
+-- Returns the row's number, from 1, or nil if no row has enough adjacent seats.
 function seating.best_row(summaries, party)
     local filled = letter(party) .. letter(party, true)
     local roomy = letter(party + 1, true) .. "-" .. letter(AMPLE_SEATS)
     return summaries:find("[" .. filled .. roomy .. "]") or summaries:find(letter(party + 1), 1, true)
 end
 
--- The place of the party's first seat, from 1.
+-- Returns the position of the party's first seat, from 1.
 function seating.best_place(row, party)
     local best, least = nil, math.huge
     local first, last = row:find("a+")

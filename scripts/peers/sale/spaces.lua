@@ -1,7 +1,7 @@
--- The sale's store in Tarantool: spaces in memory, all synchronous. Whatever is only found by its key has a hash index.
+-- The sale's store in Tarantool: synchronous in-memory spaces. A space that is only read by key has a hash index.
 local store = {}
 
--- The deadline of a hold whose time has come already.
+-- Replaces a hold's deadline once that deadline has been processed.
 local NEVER_MS = 2 ^ 46
 local STATE_FIELD, DUE_FIELD = 4, 7
 

@@ -1,20 +1,20 @@
 /**
- * The way to Tarantool. Of its binary protocol only a call with texts is needed, which is cheaper written by hand than by
- * a library for all of MessagePack.
+ * Connects to Tarantool. The sale needs one message of the binary protocol, a call with string arguments. Encoding it directly
+ * is cheaper than using a general MessagePack library.
  */
 import { connect } from "node:net";
 
 /** @import { Line } from "./batches.js" */
 
 const GREETING_BYTES = 128;
-/** Length, {type: call}, {function: "sale", arguments: [[…]]}; with zeros for the length and the number of texts. */
+/** Length, {type: call}, {function: "sale", arguments: [[…]]}. The length and the number of strings are zero placeholders. */
 const CALL = Buffer.from("ce00000000" + "81000a" + "8222a473616c652191dc0000", "hex");
 const LENGTH_BYTES = 5;
-/** Tarantool writes the numbers of a reply at their full width, so each has its place. */
+/** Tarantool encodes the integers of a reply at full width, so their offsets are fixed. */
 const REPLY_OFFSETS = { status: 8, body: 28, text: 35 };
 const [TEXT_8, TEXT_16, TEXT_32] = [0xd9, 0xda, 0xdb];
 const TEXT_16_HEAD_BYTES = 3;
-/** What UTF-8 makes of one unit of a string. */
+/** The longest UTF-8 encoding of one UTF-16 code unit. */
 const UNIT_BYTES_MAX = 3;
 
 /** @param {string[]} words */

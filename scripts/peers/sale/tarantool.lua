@@ -1,7 +1,7 @@
--- An instance of Debian's Tarantool with the sale as a stored procedure. Every space is synchronous: a change is answered
+-- An instance of Debian's Tarantool with the sale as a stored procedure. Every space is synchronous: a write is acknowledged
 -- once a quorum of the three instances has it in a synced log.
 --
---     tarantool tarantool.lua PORT MASTER_PORT QUORUM     in a directory of its own; the master says when all are ready
+--     tarantool tarantool.lua PORT MASTER_PORT QUORUM     needs its own directory; the master prints `ready` when all are up
 local fiber = require("fiber")
 local fio = require("fio")
 
@@ -24,7 +24,7 @@ box.cfg({
     replication_synchro_quorum = quorum,
     memtx_memory = MEMORY_BYTES,
     readahead = READ_AHEAD_BYTES,
-    -- It would report to its makers.
+    -- Disables telemetry.
     feedback_enabled = false,
 })
 if not is_master then

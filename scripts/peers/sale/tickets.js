@@ -1,11 +1,11 @@
-/** Tickets as a gateway hands them out: with a code that is signed by Ed25519 (integrations/tickets/src/code.rs). */
+/** Tickets in the gateway's format, with an Ed25519-signed code (integrations/tickets/src/code.rs). */
 import { generateKeyPairSync, sign } from "node:crypto";
 
 const CODE_VERSION = "01";
 const { privateKey } = generateKeyPairSync("ed25519");
 
 /**
- * The same whenever it is asked for, so it need not be stored.
+ * The ID is deterministic, so it need not be stored.
  * @param {string} holdId
  * @param {string} label
  */
