@@ -11,6 +11,7 @@ mod neighbours;
 mod payments;
 mod pump_loads;
 mod rush;
+mod sales;
 mod scenarios;
 mod transfers;
 mod units;
@@ -45,6 +46,7 @@ use neighbours::NeighboursArgs;
 use payments::PaymentsArgs;
 use pump_loads::{DatabaseAwayArgs, PumpFaultsArgs, PumpLagArgs};
 use rush::RushArgs;
+use sales::SalesArgs;
 use scenarios::{FaultsArgs, RecoveryArgs, RestartArgs, ScaleArgs, SnapshotArgs};
 use transfers::TransfersArgs;
 use units::UnitsArgs;
@@ -57,6 +59,9 @@ pub(crate) enum LoadCommand {
     /// Sell seats. With --rate, buyers hold and then pay or release, and the event sells out over the run. Without it,
     /// each connection holds new seats as fast as it can
     Onsale(OnsaleArgs),
+    /// Create events and sell them with a fixed mix of requests, to compare servers of different speeds. Can measure the age
+    /// of the seat map, and let a script inject faults
+    Sales(SalesArgs),
     /// Flood a waiting room and let admitted users buy. Checks that no place is lost and that the order matches the
     /// lottery, and measures the time to get seats
     Rush(RushArgs),
@@ -220,7 +225,7 @@ impl LoadCommand {
             Self::Neighbours(_) | Self::Transfers(_) | Self::Desk(_) | Self::Year(_) => 1,
             Self::Closing(_) | Self::WatchSale(_) | Self::Watchers(_) | Self::BareWriter(_) => 1,
             Self::Edits(_) | Self::Visitors(_) | Self::Units(_) | Self::Live(_) => 1,
-            Self::Elastic(_) => 1,
+            Self::Elastic(_) | Self::Sales(_) => 1,
             Self::Snapshot(args) => args.common.threads,
             Self::Recovery(args) => args.threads,
             Self::PumpLag(args) => args.common.threads,
@@ -239,6 +244,7 @@ pub(crate) async fn run(context: &Context, command: LoadCommand) -> anyhow::Resu
         LoadCommand::Overload(args) => run_overload(context, &context.api()?, args).await,
         LoadCommand::Idle(args) => run_idle(context, &context.api()?, args).await,
         LoadCommand::Year(args) => year::run(context, args).await,
+        LoadCommand::Sales(args) => sales::run(context, args).await,
         LoadCommand::Rush(args) => rush::run(context, args).await,
         LoadCommand::Neighbours(args) => neighbours::run(context, args).await,
         LoadCommand::Units(args) => units::run(context, args).await,

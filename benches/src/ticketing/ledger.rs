@@ -2,6 +2,7 @@
 
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
+use std::time::Instant;
 
 use uuid::Uuid;
 
@@ -12,6 +13,7 @@ pub(crate) struct Sold {
     pub(crate) seat: u32,
     pub(crate) ticket_id: Uuid,
     pub(crate) buyer: Uuid,
+    pub(crate) acknowledged_at: Instant,
 }
 
 /// The seats of one event, as their buyers know them.

@@ -4,5 +4,6 @@ pub(crate) mod closed_loop;
 pub(crate) mod edits;
 pub(crate) mod ledger;
 pub(crate) mod onsale;
+pub(crate) mod sales;
 pub(crate) mod venue;
 pub(crate) mod waiting_room;

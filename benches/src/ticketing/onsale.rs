@@ -138,7 +138,7 @@ impl Buyer {
             match self.held.take() {
                 None => self.hold(due).await,
                 Some(held) => {
-                    if self.sale.takes(held.seats.len() as u64) {
+                    if self.decides_to_pay(held.seats.len() as u64) {
                         self.pay(due, held).await;
                         let next_in_line = self.sequence.uuid();
                         self.session.change_user(next_in_line).await;
@@ -150,6 +150,13 @@ impl Buyer {
         }
         if let Some(held) = &self.held {
             self.sale.ledger.outstanding(&held.seats);
+        }
+    }
+
+    fn decides_to_pay(&mut self, seats: u64) -> bool {
+        match self.sale.tempo.till {
+            Till::ShopUnpaced { percent } => self.sequence.below(100) < percent,
+            Till::Shop | Till::Provider(_) => self.sale.takes(seats),
         }
     }
 
@@ -242,6 +249,7 @@ impl Buyer {
                         seat,
                         ticket_id: ticket.ticket_id,
                         buyer,
+                        acknowledged_at: Instant::now(),
                     });
                 }
             }
@@ -334,6 +342,8 @@ pub(crate) struct Tempo {
 pub(crate) enum Till {
     /// The shop takes the payment itself, and confirms the hold.
     Shop,
+    /// Like [`Self::Shop`], but this percentage of holds is paid whatever the tempo, so the request mix is the same at any speed.
+    ShopUnpaced { percent: u64 },
     /// Through the grid's payment provider, optionally with buyers who do more than pay.
     Provider(Option<Buyers>),
 }

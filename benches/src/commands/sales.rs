@@ -1,0 +1,79 @@
+//! `grid load sales`.
+
+use clap::Args;
+use jiff::SignedDuration;
+
+use super::common::{CheckArgs, positive};
+use crate::api::random_uuid;
+use crate::context::Context;
+use crate::failure::Failure;
+use crate::harness::check::Check;
+use crate::harness::pace::Ending;
+use crate::harness::plan::Plan;
+use crate::ticketing::sales::{self, SalesPlan};
+
+/// `grid load sales`
+#[derive(Debug, Args)]
+pub(crate) struct SalesArgs {
+    /// Number of events to create and sell at the same time
+    #[arg(long, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(u32).range(1..=10_000))]
+    events: u32,
+    /// Seats of each event
+    #[arg(long, value_name = "N", default_value_t = 100_000, value_parser = clap::value_parser!(u32).range(1..=200_000))]
+    seats: u32,
+    /// Percentage of holds that are paid; the others are released
+    #[arg(long, value_name = "PERCENT", default_value_t = 20, value_parser = clap::value_parser!(u64).range(0..=100))]
+    paying: u64,
+    /// Number of WebSocket connections, spread over the gateways and the events
+    #[arg(long, value_name = "N", default_value_t = 1_000, value_parser = clap::value_parser!(u32).range(1..))]
+    connections: u32,
+    /// Total requests per second, on a fixed schedule [default: as fast as responses arrive]
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
+    rate: Option<u32>,
+    /// Duration of the sale
+    #[arg(long, default_value = "10s")]
+    duration: SignedDuration,
+    /// Subscribe to the first event, and measure how long after its ticket each sold seat appears on the seat map
+    #[arg(long)]
+    seat_map_age: bool,
+    /// Write the phases `created`, `started` and `ended` to standard error, and continue after the first and the last on a line
+    /// `go` on standard input. A line `stop` ends the sale early
+    #[arg(long)]
+    stepwise: bool,
+    #[command(flatten)]
+    check: CheckArgs,
+}
+
+pub(super) async fn run(context: &Context, args: &SalesArgs) -> anyhow::Result<()> {
+    if args.connections < args.events {
+        let text = "each event needs a buyer: raise --connections to at least --events";
+        return Err(Failure::Usage(text.to_owned()).into());
+    }
+    let api = context.api()?;
+    let plan = SalesPlan {
+        load: Plan {
+            gateways: api.gateways().to_vec(),
+            connections: args.connections as usize,
+            rate: args.rate.map(f64::from),
+            duration: positive(args.duration, "--duration")?,
+            seed: random_uuid()?.as_u128() as u64,
+            fault: None,
+            ending: Ending::default(),
+        },
+        events: args.events,
+        seats: args.seats,
+        paying_percent: args.paying,
+        watches_seat_map: args.seat_map_age,
+        is_stepwise: args.stepwise,
+    };
+    let (mut report, accounts) = sales::run(context.output, &api, &plan).await?;
+    let mut checks = Vec::new();
+    for (event_id, account) in &accounts {
+        if let Some(checker) = args.check.checker(context, &api)? {
+            checks.push(checker.sale(*event_id, account).await?);
+        }
+    }
+    report.check = (!checks.is_empty()).then(|| Check::all_of(checks));
+    report.print(context.output)?;
+    Failure::reported_unless(report.is_ok())
+}

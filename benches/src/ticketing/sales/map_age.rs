@@ -1,0 +1,146 @@
+//! The age of a live seat map: the time from a buyer's ticket until a subscriber sees the seat as sold.
+
+use std::time::{Duration, Instant};
+
+use anyhow::Context as _;
+use grid_core::FixedHashMap;
+use serde::{Deserialize, Serialize};
+use spacegrid_client::{Incoming, Request, Socket, Topic};
+
+use crate::api::random_uuid;
+use crate::ticketing::ledger::Sold;
+use crate::ticketing::onsale::Offer;
+use crate::ticketing::venue::places;
+
+/// How long the snapshot, and after the sale each further update, may take.
+const UPDATE_TIMEOUT: Duration = Duration::from_secs(30);
+
+#[derive(Debug, Deserialize)]
+struct Update<'a> {
+    #[serde(borrow)]
+    data: Changes<'a>,
+}
+
+#[derive(Debug, Deserialize)]
+struct Changes<'a> {
+    /// Labels and states. The labels of this workload need no JSON escapes.
+    #[serde(borrow, default)]
+    seats: Vec<(&'a str, &'a str)>,
+}
+
+#[derive(Debug, PartialEq, Serialize)]
+pub(super) struct MapAge {
+    pub(super) p50_ms: f64,
+    pub(super) p99_ms: f64,
+    pub(super) max_ms: f64,
+    /// Sold seats that the subscriber never saw as sold.
+    pub(super) missed: usize,
+}
+
+impl MapAge {
+    /// A seat that appeared before its ticket has the age zero.
+    fn of(tickets: &[Sold], shown_at: &FixedHashMap<u32, Instant>) -> Self {
+        let age = |ticket: &Sold| {
+            let shown_at = shown_at.get(&ticket.seat)?;
+            Some(shown_at.saturating_duration_since(ticket.acknowledged_at))
+        };
+        let mut ages: Vec<Duration> = tickets.iter().filter_map(age).collect();
+        ages.sort_unstable();
+        let percentile_ms = |percent: usize| {
+            let rank = (ages.len() * percent).div_ceil(100).saturating_sub(1);
+            ages.get(rank).map_or(0.0, |age| age.as_secs_f64() * 1e3)
+        };
+        Self {
+            p50_ms: percentile_ms(50),
+            p99_ms: percentile_ms(99),
+            max_ms: percentile_ms(100),
+            missed: tickets.len() - ages.len(),
+        }
+    }
+}
+
+#[derive(Debug)]
+pub(super) struct Subscriber {
+    socket: Socket,
+    places: FixedHashMap<String, u32>,
+    shown_at: FixedHashMap<u32, Instant>,
+}
+
+impl Subscriber {
+    pub(super) async fn open(authority: &str, offer: &Offer) -> anyhow::Result<Self> {
+        let mut socket = Socket::open(authority, random_uuid()?).await?;
+        let request = Request::Subscribe {
+            topic: Topic::Event(offer.event_id),
+            from: None,
+            epoch: None,
+            updates_per_s: None,
+        };
+        socket.send(request.write(1).into()).await?;
+        let first = tokio::time::timeout(UPDATE_TIMEOUT, socket.receive()).await??;
+        anyhow::ensure!(
+            matches!(spacegrid_client::read(&first), Incoming::Told { .. }),
+            "the subscription to the seat map was rejected: {first}"
+        );
+        Ok(Self {
+            socket,
+            places: places(&offer.map.labels),
+            shown_at: FixedHashMap::default(),
+        })
+    }
+
+    /// Records the next update. Cancel-safe.
+    pub(super) async fn receive(&mut self) -> anyhow::Result<()> {
+        let received = self.socket.receive().await;
+        let text = received.context("the seat map's subscriber lost its connection")?;
+        let now = Instant::now();
+        for (label, state) in serde_json::from_str::<Update<'_>>(&text)?.data.seats {
+            if state == "sold"
+                && let Some(seat) = self.places.get(label)
+            {
+                self.shown_at.entry(*seat).or_insert(now);
+            }
+        }
+        Ok(())
+    }
+
+    /// Waits for the tickets that the map does not show yet.
+    pub(super) async fn finish(mut self, tickets: &[Sold]) -> anyhow::Result<MapAge> {
+        loop {
+            let age = MapAge::of(tickets, &self.shown_at);
+            if age.missed == 0 {
+                return Ok(age);
+            }
+            match tokio::time::timeout(UPDATE_TIMEOUT, self.receive()).await {
+                Ok(received) => received?,
+                Err(_) => return Ok(age),
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use uuid::Uuid;
+
+    use super::*;
+
+    #[test]
+    fn an_early_seat_has_no_age_and_an_absent_one_is_missed() {
+        let start = Instant::now();
+        let at = |seconds| start + Duration::from_secs(seconds);
+        let tickets = [0, 1, 2, 3].map(|seat| Sold {
+            seat,
+            ticket_id: Uuid::nil(),
+            buyer: Uuid::nil(),
+            acknowledged_at: at(5),
+        });
+        let shown_at = [(0, at(8)), (1, at(0)), (2, at(6))].into_iter().collect();
+        let expected = MapAge {
+            p50_ms: 1_000.0,
+            p99_ms: 3_000.0,
+            max_ms: 3_000.0,
+            missed: 1,
+        };
+        assert_eq!(MapAge::of(&tickets, &shown_at), expected);
+    }
+}
