@@ -14,15 +14,12 @@
 /** @typedef {{number: number, prefix: string, seats: string[], firstIndex: number, cents: number}} Row */
 
 /** Seat number = row number * ROW_PLACES + position in the row, both counted from 1. Must match rules.lua. */
-const ROW_PLACES = 1000;
+export const ROW_PLACES = 1000;
 
 /** @type {Map<string, Hall>} */
 export const halls = new Map();
 
 export class Hall {
-  id = crypto.randomUUID();
-  /** Identifies the event in the store's keys, because it is shorter than the ID. */
-  key = String(halls.size + 1);
   /** @type {Row[]} */
   rows = [];
   /** @type {Map<string, Row[]>} */
@@ -30,8 +27,14 @@ export class Hall {
   /** @type {Map<string, Row>} */
   #byPrefix = new Map();
 
-  /** @param {Terms} terms */
-  constructor(terms) {
+  /**
+   * @param {Terms} terms
+   * @param {string} id
+   * @param {string} key identifies the event in the store's keys, because it is shorter than the ID
+   */
+  constructor(terms, id = crypto.randomUUID(), key = String(halls.size + 1)) {
+    this.id = id;
+    this.key = key;
     this.terms = terms;
     let firstIndex = 0;
     for (const section of terms.sections) {
@@ -46,7 +49,6 @@ export class Hall {
       }
       this.sections.set(section.name, this.rows.slice(first));
     }
-    halls.set(this.id, this);
   }
 
   /**

@@ -33,6 +33,9 @@ const TEXTS = {
   not_enough_seats: "there are not that many seats side by side",
   hold_not_found: "there is no such hold",
   hold_expired: "the hold has expired",
+  idempotency_conflict: "the key was used for another request",
+  overloaded: "nothing was done; retry shortly",
+  unavailable: "the outcome is unknown; retry with the same key",
 };
 
 /** @type {Call} */
@@ -60,13 +63,14 @@ async function hold(store, hall, buyer, { key = crypto.randomUUID(), seats: labe
 /** @type {Call} */
 async function confirm(store, hall, buyer, { hold_id: id, payment_reference: reference }) {
   if (typeof id !== "string" || typeof reference !== "string") return BAD_REQUEST;
-  const [code, numbers] = (await store(["confirm", hall.key, id, buyer, String(Date.now()), reference])).split(" ");
+  // A store may add the URI-encoded reference of the payment that bought the seats.
+  const [code, numbers, paid] = (await store(["confirm", hall.key, id, buyer, String(Date.now()), reference])).split(" ");
   if (code !== "ok") return { code };
   const tickets = hall.described(numbers).map(({ label, cents }) => {
     const ticket = ticketId(id, label);
     return { ticket_id: ticket, seat: label, price: hall.money(cents), code: ticketCode(ticket, hall.id, label) };
   });
-  return { data: { tickets, payment_reference: reference } };
+  return { data: { tickets, payment_reference: paid ? decodeURIComponent(paid) : reference } };
 }
 
 /** @type {Call} */
@@ -88,14 +92,32 @@ const CALLS = new Map([
  * @param {string} buyer
  * @param {string} text
  */
-export async function answer(store, buyer, text) {
+export function answer(store, buyer, text) {
   /** @type {Message} */
   const message = JSON.parse(text);
+  return respond(store, halls.get(message.event_id), buyer, message);
+}
+
+/**
+ * @param {Store} store
+ * @param {Hall | undefined} hall
+ * @param {string} buyer
+ * @param {Message} message
+ */
+export async function respond(store, hall, buyer, message) {
   const { id } = message;
   const call = CALLS.get(message.type);
-  const hall = halls.get(message.event_id);
   /** @type {Outcome} */
   const outcome = call && hall ? await call(store, hall, buyer, message) : { code: call ? "not_found" : "bad_request" };
   if ("data" in outcome) return JSON.stringify({ type: "reply", id, data: outcome.data });
-  return JSON.stringify({ type: "error", id, code: outcome.code, message: TEXTS[outcome.code], detail: outcome.detail });
+  return rejection(id, outcome.code, outcome.detail);
+}
+
+/**
+ * @param {number | undefined} id
+ * @param {string} code
+ * @param {object} [detail]
+ */
+export function rejection(id, code, detail) {
+  return JSON.stringify({ type: "error", id, code, message: TEXTS[code], detail });
 }

@@ -28,6 +28,7 @@ export function routes(store) {
       /** @param {Request} request */
       async POST(request) {
         const hall = new Hall(/** @type {Terms} */ (await request.json()));
+        halls.set(hall.id, hall);
         const lengths = hall.rows.map((row) => row.seats.length);
         await store(["open", hall.key, lengths.join()]);
         return Response.json({ event_id: hall.id, seats: lengths.reduce((sum, one) => sum + one) }, { status: 201 });
