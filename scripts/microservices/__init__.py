@@ -1,0 +1,1 @@
+"""Runs, tests and measures the microservices of benches/peers/microservices."""
