@@ -1,0 +1,1 @@
+"""Started by scripts/test-microservices."""
