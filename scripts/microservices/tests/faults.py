@@ -102,6 +102,17 @@ class Faults(SaleTest):
             self.assertEqual([buyer.receive()["code"], buyer.receive()["code"]], ["overloaded"] * 2)
         self.assertEqual(buyer.hold(quantity=2)["seats"], ["A-1-1", "A-1-2"])
 
+    def test_the_limit_counts_a_hold_that_is_still_committing(self) -> None:
+        event = self.event(2, 2, max_seats_per_buyer=2)
+        buyer = self.buyer(event)
+        first = {"event": self.key_of(event.id), "buyer": buyer.user, "hold": buyer.user, "quantity": 2}
+        batch = json.dumps([{**first, "seats_max": 2, "expires_ms": 2**50}])
+        waiting = "SELECT 1 FROM pg_stat_activity WHERE wait_event = 'advisory'"
+        with ThreadPoolExecutor(1) as pool, self.uncommitted(self.inventory, f"SELECT hold_or_release('{batch}')"):
+            second = pool.submit(buyer.hold, quantity=2)
+            wait_until("the second hold has arrived", lambda: second.done() or self.inventory.query(waiting))
+        self.assertEqual(second.result()["code"], "too_many_seats")
+
     def test_an_outbox_row_that_commits_late_is_published_and_overwrites_nothing_newer(self) -> None:
         # A relay skipped rows that committed out of order: kamu-data/kamu-cli#1398.
         event = self.event(2)
