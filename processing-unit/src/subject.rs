@@ -105,7 +105,7 @@ impl EndedSpace {
         self.away(event_id.0)
     }
 
-    /// A question about several events is one about those in memory.
+    /// A query about several events covers only the events in memory.
     pub(crate) fn away_for_domain(&self, query: &DomainQuery) -> Option<Away> {
         use order::Query::{About, Cancelled, Own};
         match query {

@@ -112,7 +112,8 @@ pub(super) async fn archive(
     let (inquiry, deadline) = (Inquiry::Archive(ids), Instant::now() + ARCHIVE_WAIT);
     let found = shared.grid.inquire(&inquiry, deadline).await;
     let found = found.map_err(|failure| Failure {
-        message: "no node reaches a database, which is where the archived goes".into(),
+        message: "archiving needs the database, and no node reaches it: see `grid pump status`"
+            .into(),
         ..failure
     });
     let Finding::Staying(staying) = found? else {

@@ -102,7 +102,7 @@ async fn sold(
     Ok(Page::of(views.collect(), limit, |lot| lot.auction_id))
 }
 
-/// The first of what `pick` takes of the caller's holdings.
+/// The first rows that `pick` selects from the caller's holdings.
 async fn own<T>(
     context: CallContext<'_>,
     (kind, FirstOnes { limit }): (Kind, FirstOnes),

@@ -39,7 +39,7 @@ impl Grid {
         match returned.and_then(|returned| Finding::decode(&returned).ok()) {
             None | Some(Finding::Later) => Err(later()),
             Some(Finding::Lost) => {
-                let text = "that is archived, and the database has lost it: tell the house";
+                let text = "that is archived, and the database has lost it: tell the operator";
                 Err(Failure::new(ErrorCode::Internal, text))
             }
             Some(finding) => Ok(finding),

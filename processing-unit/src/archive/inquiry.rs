@@ -1,6 +1,6 @@
-//! What gateways ask of a node's pump about events and auctions that are archived and about pictures, and what they are told.
+//! The requests that gateways send to a node's pump for archived entities and pictures, and the responses.
 //!
-//! Builds are mixed while a grid is upgraded, and variants go by their places: new ones come last.
+//! Variants are encoded by position, and two builds run together during an upgrade, so add new variants last.
 //!
 //! Other crates use the `encode` and `decode` methods, which are neither generic nor inlined. Calling the generic codec
 //! there would compile the codecs of all queries, answers and replies again.
@@ -18,30 +18,30 @@ use crate::ticketing::box_office::{EventView, OwnTicketView};
 use crate::ticketing::order::{EventAbout, Order};
 use crate::unit::{Answer, Query, Reply};
 
-/// The most that one [`Inquiry::Archive`] names.
+/// The most IDs that one [`Inquiry::Archive`] names.
 pub const ARCHIVED_AT_A_TIME_MAX: usize = 256;
 
-/// See the module.
+/// A request to a pump.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum Inquiry {
-    /// The answer to a question, of which the grid has said that it is about this pack.
+    /// Runs a query for which the grid returned this pack.
     Ask(Away, Box<Query>),
-    /// The same of an encoded command: its refusal, or else the pack is brought back for it.
+    /// Tries an encoded command on a copy of the pack. Returns the rejection, or else reloads the pack.
     Try(Away, ByteBuf),
-    /// What a person has in archived events or auctions, those that ended last first.
+    /// A user's holdings in archived entities, the latest first.
     Holdings {
-        /// Who.
+        /// The user.
         person: UserId,
-        /// In which of the two.
+        /// The kind of entity.
         kind: Kind,
-        /// In so many of them at most.
+        /// The most entities to read.
         limit: u32,
     },
     /// Archived events or auctions, by id.
     List(Listing),
-    /// Has these archived, as far as they can be.
+    /// Archives those of the entities that can be archived.
     Archive(Vec<Uuid>),
-    /// Keeps a picture for good, unless it is there.
+    /// Stores a picture permanently, unless it exists.
     KeepPicture(Box<NewPicture>),
     /// The JPEG of a picture in one size.
     Picture(PictureId, PictureSize),
@@ -73,7 +73,7 @@ pub type PictureId = [u8; 16];
 /// The sizes in which a picture is kept.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub enum PictureSize {
-    /// To be looked at by itself.
+    /// For a page that shows one picture.
     Large,
     /// For lists.
     Small,
@@ -82,9 +82,9 @@ pub enum PictureSize {
 /// A picture as a gateway has prepared it.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct NewPicture {
-    /// What lots know it by.
+    /// The ID by which lots refer to the picture.
     pub id: PictureId,
-    /// Who sent it.
+    /// The uploader.
     pub sent_by: UserId,
     /// A JPEG.
     pub large: ByteBuf,
@@ -92,45 +92,45 @@ pub struct NewPicture {
     pub small: ByteBuf,
 }
 
-/// Which archived events or auctions are wanted.
+/// The filter and page of a list of archived events or auctions.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Listing {
-    /// Which of the two.
+    /// Events or auctions.
     pub kind: Kind,
-    /// The last one of the page before.
+    /// The last ID of the previous page.
     pub after: Option<Uuid>,
-    /// How many at most.
+    /// The page size.
     pub limit: u32,
     /// Part of an auction's title, or of an event's name, artist or venue, in any case.
     pub text: Option<String>,
-    /// Of auctions.
+    /// Only for auctions.
     pub category: Option<String>,
-    /// Of auctions.
+    /// Only for auctions.
     pub status: Option<Status>,
 }
 
-/// What an [`Inquiry`] comes to.
+/// The response to an [`Inquiry`].
 #[derive(Debug, Serialize, Deserialize)]
 pub enum Finding {
-    /// As the grid would have answered.
+    /// The answer that the grid would have given.
     Answer(Box<Answer>),
-    /// As the grid would have refused.
+    /// The reply that the grid would have given, for a command that changes nothing.
     Refusal(Box<Reply>),
-    /// It is in memory again: give the command once more.
+    /// The entity is reloaded: send the command again.
     Back,
-    /// One for each event or auction.
+    /// One holding for each pack.
     Holdings(Vec<Named<Holding>>),
     /// A page.
     Listed(Vec<Named<Listed>>),
-    /// Those that stay in memory, each with why; the others have left.
+    /// The entities that stay in memory, each with the reason. The others are archived.
     Staying(Vec<(Uuid, String)>),
-    /// The database is away, or too many ask: try again later.
+    /// The database is unreachable or overloaded: try again later.
     Later,
-    /// The database has no such pack, or it was altered, or sealed with another key. An operator must restore it.
+    /// The database has no such pack, or it was altered, or encrypted with another key. An operator must restore it.
     Lost,
     /// The picture is committed.
     Kept,
-    /// A JPEG, or nothing where the database has no such picture.
+    /// A JPEG, or `None` if the database has no such picture.
     Picture(Option<ByteBuf>),
 }
 
@@ -154,10 +154,10 @@ impl Finding {
     }
 }
 
-/// What a person has in one archived event or auction. SQL keeps it by the names of fields.
+/// A user's part of one pack. It is stored with field names.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Holding {
-    /// Those that were good at the end.
+    /// The tickets that were valid when the event was archived.
     pub tickets: Vec<OwnTicketView>,
     /// The newest first.
     pub orders: Vec<Order>,
@@ -185,9 +185,9 @@ impl Holding {
     }
 }
 
-/// An archived event or auction as lists show it. SQL keeps it by the names of fields.
+/// A pack's summary for lists. It is stored with field names.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "each is what it holds")]
+#[expect(missing_docs, reason = "each variant is documented by its type")]
 pub enum Listed {
     Event(Box<EventView>, EventAbout),
     Auction(Box<AuctionView>),
@@ -212,7 +212,7 @@ impl Listed {
         codec::decode::<Named<Self>>(bytes).map(|named| named.0)
     }
 
-    /// Which of the two it is, and when it began or was to end.
+    /// The kind, and the time by which users' lists are ordered: an event's start, or else the end.
     #[must_use]
     pub fn kind_and_end(&self) -> (Kind, Timestamp) {
         match self {

@@ -1,4 +1,4 @@
-//! An archived event or auction outside of the grid: a unit that has nothing else, and so answers and refuses as the grid did.
+//! Runs queries and commands on an archived entity, outside the grid.
 
 use std::collections::BTreeMap;
 
@@ -13,7 +13,7 @@ use crate::ids::{AuctionId, EventId, UserId};
 use crate::ticketing::{box_office, order};
 use crate::unit::{Answer, Command, Query, Reply, Unit};
 
-/// See the module.
+/// A processing unit that holds only one pack, and so answers and rejects as the grid did.
 #[derive(Debug)]
 pub struct Unpacked {
     entity: Uuid,
@@ -22,10 +22,10 @@ pub struct Unpacked {
 }
 
 impl Unpacked {
-    /// Of a pack whose digest was checked.
+    /// Decodes a pack whose digest was checked.
     ///
     /// # Errors
-    /// It is of a newer build.
+    /// A newer build wrote the pack.
     pub fn new(entity: Uuid, bytes: &[u8]) -> Result<Self, CodecError> {
         Pack::decode(bytes).map(|pack| Self::of(entity, pack))
     }
@@ -36,7 +36,7 @@ impl Unpacked {
         Self { entity, kind, unit }
     }
 
-    /// How lists show a pack, and what each person has in it.
+    /// A pack's summary for lists, and each user's part of it.
     ///
     /// # Errors
     /// See [`Self::new`].
@@ -81,7 +81,7 @@ impl Unpacked {
         }
     }
 
-    /// What the grid answered before it left.
+    /// Answers a query as the grid did before the eviction.
     #[must_use]
     pub fn query(&self, query: &Query) -> Answer {
         self.unit.query(query)
@@ -110,7 +110,7 @@ impl Unpacked {
     }
 }
 
-/// Who has bids, tickets or orders in a pack, with the orders.
+/// The users of a pack, with all of their holdings except bids and tickets.
 fn people_in(pack: &Pack) -> BTreeMap<UserId, Holding> {
     let nothing_yet = |person| (person, Holding::default());
     let (sale, orders) = match pack {

@@ -98,7 +98,7 @@ impl Packed {
         let mut staying = SkippedEntities::new();
         for PackRow { pack, .. } in rows {
             let why = if dead_lettered.contains(&pack.entity) {
-                "changes of it are parked: see `grid pump dead-letters`"
+                "it has dead-lettered changes: see `grid pump dead-letters`"
             } else if !settled.contains(&pack.entity) {
                 "it waits for the database's next backup"
             } else {
@@ -146,7 +146,7 @@ pub(in crate::pump) async fn archive_by_age(shared: Arc<Shared>) {
                 Ok(true) => LOOK_INTERVAL,
                 Ok(false) => RETRY_INTERVAL,
                 Err(trouble) => {
-                    tracing::warn!(%trouble, "what has ended stays in memory for now");
+                    tracing::warn!(%trouble, "archiving failed, and will be retried");
                     RETRY_INTERVAL
                 }
             };
@@ -188,7 +188,7 @@ async fn archive_all(
         let staying = archive(shared, entities, BACKED_UP_AFTER).await?.len();
         if found > staying {
             let (kind, archived) = (kind.as_str(), found - staying);
-            tracing::info!(%partition, kind, archived, staying, "what ended long ago has left memory");
+            tracing::info!(%partition, kind, archived, staying, "archived ended entities");
         }
         rest = next;
     }

@@ -93,7 +93,7 @@ fn send_response(asked: grid::Inquiry, found: Result<Finding, PackError>) {
             Finding::Lost
         }
         _ => {
-            tracing::debug!(%trouble, "what is archived cannot be had just now");
+            tracing::debug!(%trouble, "the archive is unavailable");
             Finding::Later
         }
     });

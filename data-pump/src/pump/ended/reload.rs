@@ -76,7 +76,7 @@ pub(in crate::pump) async fn bring_wanted_back(shared: Arc<Shared>) {
             for pack in wanted(&shared) {
                 if let Err(trouble) = bring_back(&shared, pack).await {
                     let entity = pack.entity;
-                    tracing::warn!(%trouble, %entity, "something waits for an event that is archived");
+                    tracing::warn!(%trouble, %entity, "cannot reload an archived entity");
                     pause = RETRY_PAUSE;
                 }
             }

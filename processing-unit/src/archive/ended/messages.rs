@@ -1,4 +1,4 @@
-//! What goes into and comes out of the record of what has left memory.
+//! The commands, queries and change events of archiving.
 
 use std::fmt;
 
@@ -21,7 +21,7 @@ pub const PACK_BYTES_MAX: usize = 48 << 20;
 pub const LARGE_PACK_BYTES_MAX: usize = 3 * BUDGET_BYTES_MAX as usize;
 /// The longest part of a pack in one answer, in bytes.
 pub const PART_BYTES_MAX: usize = 16 << 20;
-/// The longest piece in which one comes back, in bytes.
+/// The most bytes of a pack in one [`Command::Bring`].
 pub const PIECE_BYTES_MAX: usize = 1 << 20;
 
 /// The kinds of entity that can be archived.
@@ -36,7 +36,7 @@ pub enum Kind {
 }
 
 impl Kind {
-    /// As SQL and operators name it.
+    /// The name in SQL and in the admin API.
     #[must_use]
     pub const fn as_str(self) -> &'static str {
         match self {
@@ -51,7 +51,7 @@ impl Kind {
 pub struct Digest(#[serde(with = "serde_bytes")] pub [u8; 32]);
 
 impl Digest {
-    /// That of these bytes.
+    /// Hashes an encoded pack.
     #[must_use]
     pub fn of(pack: &[u8]) -> Self {
         Self(Sha256::digest(pack).into())
@@ -64,34 +64,34 @@ impl fmt::Display for Digest {
     }
 }
 
-/// Said in place of an answer or a reply: that is archived, in this pack. Nothing was done.
+/// Identifies a pack. As an answer or a reply, it means that the entity is archived and the request had no effect.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct Away {
-    /// The event or auction, also where its item was meant.
+    /// The pack's ID. A request for an item gets the ID of the item's auction.
     pub entity: Uuid,
-    /// By which its pack is found, and known to be its own.
+    /// Selects the version of the pack, and verifies its bytes.
     pub digest: Digest,
 }
 
-/// What pumps order.
+/// The commands that pumps send.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Command {
-    /// Has something leave memory, if it still is as it was packed.
+    /// Evicts an entity, unless it has changed since it was packed.
     Leave(Away),
-    /// Brings a piece of a pack; the last one puts what is in it back.
+    /// Uploads a piece of a pack. The last piece reloads the entity.
     Bring {
-        /// Which pack.
+        /// The pack that the piece belongs to.
         pack: Away,
-        /// How long all of it is, in bytes.
+        /// The length of the whole pack, in bytes.
         length: u64,
-        /// Where the piece begins.
+        /// The offset of the piece, in bytes.
         offset: u64,
         /// At most [`PIECE_BYTES_MAX`].
         piece: ByteBuf,
     },
     /// Has every replica begin to encode a large entity in the background, before it leaves. Changes nothing.
     Prepare {
-        /// The event or auction.
+        /// The pack's ID.
         entity: Uuid,
     },
 }
@@ -116,14 +116,14 @@ impl message::Command for Command {
     }
 }
 
-/// Where something is now.
+/// The entity's state after a command.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Done {
-    /// In SQL alone.
+    /// Stored only in the database.
     Left,
-    /// On its way back.
+    /// The pack is partly uploaded.
     Coming {
-        /// Where the next piece begins.
+        /// The offset of the next piece.
         offset: u64,
     },
     /// In memory.
@@ -132,9 +132,9 @@ pub enum Done {
     Preparing,
 }
 
-/// Why something stays where it is.
+/// The reason why an entity was not evicted or reloaded.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
-#[expect(missing_docs, reason = "each says it")]
+#[expect(missing_docs, reason = "the messages document the variants")]
 pub enum Rejection {
     #[error("there is no such event or auction")]
     NotFound,
@@ -155,7 +155,7 @@ pub enum Rejection {
 }
 
 impl Rejection {
-    /// No client meets these, but that of holding seats of an event that is archived.
+    /// Clients get only this code, when they hold seats of an archived event.
     pub(crate) const CODES: &'static [&'static str] = &["event_over"];
 }
 
@@ -169,28 +169,28 @@ impl message::Rejection for Rejection {
     }
 }
 
-/// A question.
+/// The queries that pumps and admin routes send.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Query {
-    /// Which of a partition's events or auctions had ended by a time, some at a time.
+    /// A page of a partition's ended entities.
     Ended {
-        /// Which of the two.
+        /// The kind to list.
         kind: Kind,
-        /// The time.
+        /// The latest end to include.
         by: Moment,
-        /// The slot to go on with.
+        /// The first slot of the page.
         first: u16,
     },
-    /// The pack of one that may leave.
+    /// Encodes an entity that can be evicted.
     Pack {
-        /// Which.
+        /// The pack's ID.
         entity: Uuid,
-        /// The present time.
+        /// The current time.
         now: Moment,
     },
     /// Like `Pack`, for an entity of any size. Since feature level 16.
     PackPart {
-        /// The event or auction.
+        /// The pack's ID.
         entity: Uuid,
         /// The current time.
         now: Moment,
@@ -199,7 +199,7 @@ pub enum Query {
     },
     /// Waits until this replica has decoded a large pack that has been brought whole. Since feature level 16.
     Decoded {
-        /// The event or auction.
+        /// The pack's ID.
         entity: Uuid,
     },
 }
@@ -218,26 +218,26 @@ impl message::Query for Query {
 /// An answer to a [`Query`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Answer {
-    /// Some that have ended.
+    /// A page of ended entities.
     Ended {
-        /// Their ids.
+        /// The IDs of their packs.
         entities: Vec<Uuid>,
-        /// The slot to go on with, if that is not all.
+        /// The first slot of the next page.
         next: Option<u16>,
     },
-    /// Everything of it.
+    /// The whole pack.
     Pack(ByteBuf),
-    /// It is archived already.
+    /// The entity is already archived.
     Left,
-    /// It may not leave.
+    /// The entity must stay in memory.
     Stays(Rejection),
     /// The entity is large: send [`Command::Prepare`], and ask again.
     NotPrepared,
     /// A part of a large pack.
     PackPart {
-        /// Of the whole pack.
+        /// The digest of the whole pack.
         digest: Digest,
-        /// Of the whole pack, in bytes.
+        /// The length of the whole pack, in bytes.
         length: u64,
         /// At most [`PART_BYTES_MAX`].
         bytes: ByteBuf,

@@ -1,4 +1,4 @@
-//! The long work of archiving a large entity, done on another thread so that its partition goes on.
+//! Encodes and decodes large packs on another thread, so that their partition keeps applying commands.
 //!
 //! These are caches, not replicated state. Each result is a pure function of the pack, and is computed once by the first
 //! thread that needs it: normally the background thread that a command has started, otherwise `apply` itself.
@@ -11,7 +11,7 @@ use super::messages::{Answer, Digest, LARGE_PACK_BYTES_MAX, PART_BYTES_MAX, Reje
 use super::pack::{IndexedPack, Pack};
 use crate::ids::UserId;
 
-/// An entity that is about to leave.
+/// An entity that is about to be evicted.
 #[derive(Debug)]
 pub(super) struct Departure {
     pub(super) pack: Pack,
@@ -67,7 +67,7 @@ impl Departure {
     }
 }
 
-/// A pack that has been brought whole.
+/// A pack whose pieces have all been uploaded.
 #[derive(Debug)]
 pub(super) struct Arrival {
     pub(super) bytes: Arc<ByteBuf>,

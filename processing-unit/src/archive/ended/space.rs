@@ -1,4 +1,4 @@
-//! Leaving and coming back, and what waits meanwhile.
+//! Evicts and reloads entities, and queues their messages and job results while they are archived.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -26,15 +26,15 @@ use crate::messages::{Context, Record};
 use crate::ticketing::on_sale::Sales;
 use crate::ticketing::order::OrderSpace;
 
-/// An answer of what has ended ends with the slot that brings it to so many.
+/// A page of ended entities ends with the slot that brings it to this size.
 const ENDED_LISTED_MIN: usize = 256;
-/// Buyers that are written to at a time, and the pause between, in ms.
+/// The buyers in one batch of cross-partition messages, and the pause between batches, in ms.
 const BUYERS_AT_A_TIME: usize = 128;
 const PAUSE_MS: u64 = 100;
 /// An entity or a pack of more bytes is encoded and decoded in the background.
 const SMALL_BYTES_MAX: u64 = 1 << 20;
 
-/// The limit that leaving and coming back share.
+/// Eviction and reloading share this limit, so that every pack can be reloaded.
 const fn pack_bytes_max(rules: u16) -> usize {
     if rules >= LEVEL_BUDGETS {
         LARGE_PACK_BYTES_MAX
@@ -43,17 +43,17 @@ const fn pack_bytes_max(rules: u16) -> usize {
     }
 }
 
-/// What remains of a partition's archived events and auctions.
+/// The tombstones of a partition's archived entities.
 ///
-/// Invariants: `due` has every round, `wanted` every entity for which something waits.
+/// Invariants: `due` has every round, `wanted` every entity with queued input.
 #[derive(Debug, Default)]
 pub struct EndedSpace {
     slots: SlotMap<Named<EndedSlot>>,
     due: BTreeSet<(Timestamp, Uuid)>,
     wanted: BTreeSet<Uuid>,
-    /// What waited for an entity that has just come back; empty between commands.
+    /// The queued input of an entity that was just reloaded; empty between commands.
     released: Vec<Waiting>,
-    /// The latest large entity that is leaving, and the latest that is coming back.
+    /// The background work for the latest large eviction, and for the latest large reload.
     departure: Option<Arc<Departure>>,
     arrival: Option<Arc<Arrival>>,
 }
@@ -67,26 +67,26 @@ impl EndedSpace {
         &mut self.slots.get_mut(Slot::of(entity)).0
     }
 
-    /// The pack of an event or an auction that is archived.
+    /// The pack with this ID, if its entity is archived.
     #[must_use]
     pub fn away(&self, entity: Uuid) -> Option<Away> {
         let remains = self.slot(entity)?.remains(entity)?;
         remains.is_away.then(|| remains.away())
     }
 
-    /// The pack that an item has left in.
+    /// The pack that holds an archived item.
     pub(crate) fn away_item(&self, item_id: ItemId) -> Option<Away> {
         let mut all = self.slot(item_id.0)?.remains.iter();
         let with_it = all.find(|remains| remains.item == Some(item_id));
         with_it.map(Remains::away)
     }
 
-    /// The packs for which something waits: they are to be brought back.
+    /// The packs that must be reloaded because input is queued for them.
     pub fn wanted(&self) -> impl Iterator<Item = Away> {
         self.wanted.iter().filter_map(|entity| self.away(*entity))
     }
 
-    /// The events of a slot that were archived, and are back.
+    /// The events of a slot that were archived and then reloaded.
     pub(crate) fn returned_in(&self, slot: Slot) -> impl Iterator<Item = EventId> {
         let all = self.slots.get(slot).into_iter();
         all.flat_map(|Named(slot)| &slot.remains)
@@ -94,17 +94,17 @@ impl EndedSpace {
             .map(|remains| EventId(remains.entity))
     }
 
-    /// Keeps something for an entity that is away.
+    /// Queues input for an archived entity.
     pub(crate) fn keep(&mut self, entity: Uuid, waiting: Waiting) {
         self.change(entity, |unfinished| unfinished.waiting.push(waiting));
     }
 
-    /// What waited for those that the last command has brought back.
+    /// Takes the queued input of the entity that the last command reloaded.
     pub(crate) fn take_released(&mut self) -> Vec<Waiting> {
         std::mem::take(&mut self.released)
     }
 
-    /// Changes what is under way for an entity, and the indexes with it.
+    /// Changes an entity's pending work, and updates the indexes.
     fn change<T>(&mut self, entity: Uuid, change: impl FnOnce(&mut Unfinished) -> T) -> T {
         let unfinished = self.slot_mut(entity).unfinished.remove(&entity);
         let mut unfinished = unfinished.unwrap_or_default();
@@ -129,10 +129,10 @@ impl EndedSpace {
         }
     }
 
-    /// Carries out a command; each bears repeating.
+    /// Applies a command. All commands are idempotent.
     ///
     /// # Errors
-    /// A refusal: nothing has left or come back.
+    /// A rejection, after which no entity was evicted or reloaded.
     pub(crate) fn apply(
         &mut self,
         context: Context,
@@ -197,7 +197,7 @@ impl EndedSpace {
         }
         drop(departure);
         if let Some(prepared) = prepared {
-            // It holds the last reference to everything that leaves, and freeing that takes long too.
+            // The departure holds the last reference to the entity, and freeing a large entity is slow.
             context.prepare(|| drop(prepared));
         }
         let round = (!buyers.is_empty()).then_some((now, Round::Leaving(buyers)));
@@ -285,12 +285,12 @@ impl EndedSpace {
         Ok(Done::Back)
     }
 
-    /// When the next buyers are told that their orders have left or come back.
+    /// The time of the next batch of messages that remove or restore buyers' copies of their orders.
     pub(crate) fn next_deadline(&self) -> Option<Timestamp> {
         self.due.first().map(|(at, _)| *at)
     }
 
-    /// Tells them.
+    /// Sends that batch.
     pub(crate) fn fire_next(&mut self, context: Context, orders: &mut OrderSpace) {
         let Some(&(_, entity)) = self.due.first() else {
             return;
@@ -385,15 +385,18 @@ impl EndedSpace {
         }))
     }
 
-    /// Checks that nothing is both archived and in memory, or neither.
+    /// Checks that each entity with a tombstone is either archived or in memory.
     ///
     /// # Errors
-    /// The first that is.
+    /// The first entity that is in both places, or in neither.
     pub(crate) fn check_beside(&self, seen: SpacesRef<'_>) -> Result<(), String> {
         for remains in self.slots.iter().flat_map(|(_, Named(slot))| &slot.remains) {
             let found = Pack::of(seen, remains.entity, Timestamp::ZERO);
             if matches!(found, Err(Rejection::NotFound)) != remains.is_away {
-                return Err(format!("{:?} is not where it is said", remains.record()));
+                return Err(format!(
+                    "{:?} contradicts the state in memory",
+                    remains.record()
+                ));
             }
         }
         Ok(())
@@ -443,7 +446,7 @@ impl Domain for EndedSpace {
         }
         match (recounted.due, recounted.wanted) == (self.due.clone(), self.wanted.clone()) {
             true => Ok(()),
-            false => Err("what is under way for the archived differs from a recount".to_owned()),
+            false => Err("the archive's indexes differ from a recount".to_owned()),
         }
     }
 }

@@ -1,4 +1,4 @@
-//! What remains in one slot of those that have left it: exactly what a snapshot holds.
+//! The tombstones of one slot's archived entities, exactly as a snapshot stores them.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -12,24 +12,23 @@ use uuid::Uuid;
 use super::messages::{Archived, Away, Digest, Kind};
 use crate::ids::{ItemId, UserId};
 
-/// See the module.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct EndedSlot {
-    /// By entity. A list, since a slot gets a dozen a year, which a tree would need thrice the room for.
+    /// Sorted by entity. A slot gets about a dozen a year, for which a tree would need three times the memory.
     pub(super) remains: Vec<Remains>,
-    /// Of the few for which something is under way.
+    /// Only the entities that have pending work.
     pub(super) unfinished: BTreeMap<Uuid, Unfinished>,
 }
 
-/// Of an entity that was archived.
+/// The tombstone of an entity that was archived.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 pub(super) struct Remains {
     pub(super) entity: Uuid,
     pub(super) kind: Kind,
     pub(super) digest: Digest,
-    /// `false` once it is back.
+    /// `false` once the entity is reloaded.
     pub(super) is_away: bool,
-    /// The item that left with it.
+    /// The item that was evicted with an auction.
     pub(super) item: Option<ItemId>,
 }
 
@@ -51,14 +50,14 @@ impl Remains {
     }
 }
 
-/// What is under way for an entity that has left, or come back.
+/// The pending work of an entity that was evicted or reloaded.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(super) struct Unfinished {
     /// The pieces of its pack so far.
     pub(super) brought: Arc<ByteBuf>,
-    /// In the order in which they came. Their senders have a bounded number on the way.
+    /// In order of arrival. Each sender has a bounded number in flight.
     pub(super) waiting: Vec<Waiting>,
-    /// When the next buyers are told, and who.
+    /// The time and the recipients of the next batch of messages to buyers.
     pub(super) round: Option<(Timestamp, Round)>,
 }
 
@@ -68,20 +67,20 @@ impl Unfinished {
     }
 }
 
-/// Buyers have copies of their orders, which go and come with the event.
+/// Buyers have copies of their orders, which are removed and restored with the event.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(super) enum Round {
-    /// These still have theirs.
+    /// The buyers who still have their copies.
     Leaving(Vec<UserId>),
     /// The orders from this number on are not with their buyers yet.
     Returning(u32),
 }
 
-/// What came for an entity while it was away.
+/// Input that arrived while its entity was archived.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) enum Waiting {
     Letter(PartitionMessage),
-    /// With what came of it.
+    /// An outbox job with its result.
     Errand(OutboxJob, Option<ByteBuf>),
 }
 

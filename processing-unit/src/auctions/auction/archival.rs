@@ -17,7 +17,7 @@ pub(crate) struct Packed {
     auction: Arc<Auction>,
 }
 
-/// The same with the part of the bidders' index that can be built beforehand.
+/// A [`Packed`] with the part of the bidders' index that can be built beforehand.
 #[derive(Debug)]
 pub(crate) struct Indexed(Packed, LaterBids);
 
@@ -57,7 +57,7 @@ impl AuctionSpace {
         Some(Packed { item, auction })
     }
 
-    /// Forgets an auction that has ended. Returns its item where that goes too, since no other auction here has it.
+    /// Removes an ended auction. Also removes and returns its item, unless another auction in memory has that item.
     pub(crate) fn take_out(&mut self, auction_id: AuctionId) -> Option<ItemId> {
         let slot = self.slots.get_mut(Slot::of(auction_id.0));
         let auction = slot.auctions.remove(&auction_id)?;
@@ -73,7 +73,7 @@ impl AuctionSpace {
         Some(item_id)
     }
 
-    /// Returns its item, which is here from now on.
+    /// Restores an auction and its item, and returns the item's ID.
     pub(crate) fn put_back(&mut self, auction_id: AuctionId, indexed: Indexed) -> ItemId {
         let Indexed(Packed { item, auction }, later) = indexed;
         let item_id = auction.item_id;
