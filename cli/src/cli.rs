@@ -11,7 +11,7 @@ use crate::commands::operations::{doctor, entities, outbox, status, verify};
 use crate::commands::security::{certs, token};
 use crate::commands::server::{gateway, video};
 use crate::commands::sql::{replay, report};
-use crate::commands::storage::{backup, restore, snapshot};
+use crate::commands::storage::{archive, backup, restore, snapshot};
 use crate::commands::ticketing::{event, waiting_room};
 use crate::commands::tools::{call, completions, load, manual, sample};
 use crate::commands::{audit, export, import, pump, scale, units, up};
@@ -106,6 +106,12 @@ pub(crate) enum Command {
     /// Create, list and control single auctions
     #[command(subcommand)]
     Auction(auction::AuctionCommand),
+    /// Archive sales with lots
+    #[command(subcommand)]
+    Sale(archive::SaleCommand),
+    /// Archive the closed requests of support desks
+    #[command(subcommand)]
+    Desk(archive::DeskCommand),
     /// Make an API call, such as for orders, wallets or exchange rates; without a name, list the calls
     Call(call::CallArgs),
     /// Export or erase a user's personal data

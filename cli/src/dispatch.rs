@@ -1,6 +1,9 @@
 //! Maps each parsed subcommand to its implementation in [`crate::commands`].
 
+use processing_unit::archive::ended::Kind;
+
 use crate::cli::Command;
+use crate::commands::storage::archive::{DeskCommand, SaleCommand, archive};
 use crate::commands::{
     accounts, auctions, audit, cluster, export, import, operations, pump, scale, security, server,
     sql, storage, ticketing, tools, units, up,
@@ -48,6 +51,8 @@ async fn dispatch(context: Context, command: Command) -> anyhow::Result<()> {
         Command::Event(command) => ticketing::event::run(&context, command).await,
         Command::WaitingRoom(command) => ticketing::waiting_room::run(&context, command).await,
         Command::Auction(command) => auctions::auction::run(&context, command).await,
+        Command::Sale(SaleCommand::Archive(args)) => archive(&context, Kind::Sale, args).await,
+        Command::Desk(DeskCommand::Archive(args)) => archive(&context, Kind::Requests, args).await,
         Command::Call(args) => tools::call::run(&context, args).await,
         Command::Person(command) => accounts::person::run(&context, command).await,
         Command::Texts(args) => accounts::email_templates::run(&context, &args),

@@ -399,10 +399,10 @@ pub struct PumpSettings {
     /// The window for point-in-time restores. Archived entries and snapshots that it does not need are deleted. Default 744 hours
     /// (31 days); 0 keeps everything.
     pub archive_keep_hours: u64,
-    /// Events and auctions are evicted from memory this many days after their end, and then exist only in the database. Default 0:
-    /// only by `grid event archive` and `grid auction archive`.
+    /// Events, auctions, sales and support requests are evicted from memory this many days after their end, and then exist only in
+    /// the database. Default 0: only by commands such as `grid event archive`.
     pub archive_ended_after_days: u32,
-    /// Files with the ticket keys from before `--new-keys`, to decrypt the events and auctions that were archived under them.
+    /// Files with the ticket keys from before `--new-keys`, to decrypt the entities that were archived under them.
     /// Default none.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub earlier_ticket_key_files: Vec<PathBuf>,

@@ -318,24 +318,43 @@ impl Verifier {
         .await
     }
 
-    /// A partition's records that the grid should have in memory. An archived event takes its orders, rules and show with it.
-    /// An archived auction's invoice has the same entity ID, but stays in memory.
+    /// A partition's records that the grid should have in memory, which excludes the records of archived entities.
+    /// `requests_in_memory` has the IDs of the grid's support requests: one may have been closed after its block was archived.
     ///
     /// # Errors
     /// As [`Self::checkpoints`].
     #[boxed]
-    pub async fn records(&mut self, partition: u32) -> Result<Vec<WrittenRecord>, sqlx::Error> {
+    pub async fn records(
+        &mut self,
+        partition: u32,
+        requests_in_memory: Vec<String>,
+    ) -> Result<Vec<WrittenRecord>, sqlx::Error> {
+        // A derived pack ID has its owner's ID from the tenth character on, with the part's number XORed into the last eight: see
+        // `processing_unit::archive::pack_id`.
         sqlx::query_as(
-            "SELECT kind, entity, part, data::text AS data FROM records
-             WHERE partition = $1 AND (kind NOT IN ('order', 'order_terms', 'sale_rules', 'show')
-                                       OR entity NOT IN (SELECT entity FROM archived WHERE partition = $1))",
+            "WITH away AS (SELECT entity, kind FROM archived WHERE partition = $1)
+             SELECT kind, entity, part, data::text AS data
+             FROM records LEFT JOIN unnest($2::text[]) AS in_memory (id) ON kind = 'request' AND part = id
+             WHERE partition = $1 AND CASE
+                 WHEN kind IN ('order', 'order_terms', 'sale_rules', 'show')
+                     THEN entity NOT IN (SELECT entity FROM away WHERE kind = 'event')
+                 WHEN kind IN ('sale', 'lot', 'lot_now', 'paddle', 'invoice', 'settlement', 'statement', 'payout')
+                     THEN substr(entity::text, 10) NOT IN (SELECT substr(entity::text, 10) FROM away WHERE kind = 'sale')
+                 WHEN kind = 'request' AND data ->> 'status' IN ('closed', 'cancelled') AND id IS NULL
+                     THEN (substr(entity::text, 10, 19),
+                           ('x' || right(entity::text, 8))::bit(32)::bigint # (((data ->> 'number')::bigint - 1) / $3))
+                          NOT IN (SELECT substr(entity::text, 10, 19), ('x' || right(entity::text, 8))::bit(32)::bigint
+                                  FROM away WHERE kind = 'requests')
+                 ELSE true END",
         )
             .bind(i32::try_from(partition).unwrap_or(i32::MAX))
+            .bind(requests_in_memory)
+            .bind(i64::from(processing_unit::desk::BLOCK_REQUESTS))
             .fetch_all(self.connected().await?)
             .await
     }
 
-    /// Up to `limit` archived events and auctions whose packs are missing.
+    /// Up to `limit` archived entities whose packs are missing.
     ///
     /// # Errors
     /// As [`Self::checkpoints`].

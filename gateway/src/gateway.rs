@@ -36,7 +36,7 @@ use crate::observe::{
     Activity, Metrics, MetricsText, PurchaseNote, Purchases, ServedRequests, Tracer,
 };
 use crate::pages::WebFiles;
-use crate::people::{Hashing, Identity, KeysError, Mailboxes, Mode};
+use crate::people::{Hashing, Identity, KeysError, LoginBatching, Mailboxes, Mode};
 use crate::pictures::{PictureCache, PictureUploads};
 use crate::quotas::Quotas;
 use crate::response_cache::ResponseCache;
@@ -209,6 +209,7 @@ impl Gateway {
             signer: TicketSigner::new(&ticket_key),
             mailboxes: Mailboxes::new(&ticket_key),
             naming: tokio::sync::OnceCell::new(),
+            login_batching: LoginBatching::default(),
             hashing: Hashing::default(),
             picture_uploads: PictureUploads::default(),
             picture_cache: PictureCache::default(),

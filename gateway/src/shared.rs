@@ -21,7 +21,7 @@ use crate::failure::Failure;
 use crate::grid::Grid;
 use crate::observe::{Metrics, MetricsText, Purchases, Tracer};
 use crate::pages::WebFiles;
-use crate::people::{Hashing, Identity, Mailboxes, Naming};
+use crate::people::{Hashing, Identity, LoginBatching, Mailboxes, Naming};
 use crate::pictures::{PictureCache, PictureUploads};
 use crate::quotas::Quotas;
 use crate::response_cache::ResponseCache;
@@ -69,6 +69,7 @@ pub(crate) struct Shared {
     pub(crate) mailboxes: Mailboxes,
     /// Derives handles from login identifiers. Initialised once its key has been read from the grid.
     pub(crate) naming: tokio::sync::OnceCell<Naming>,
+    pub(crate) login_batching: LoginBatching,
     /// The queue for password hashing.
     pub(crate) hashing: Hashing,
     /// Queues uploaded pictures for processing.

@@ -2,6 +2,7 @@
 //!
 //! The [table](crate::domain::table) lists the domains. A table in the gateway defines the client calls and their permissions.
 
+mod archived;
 mod budgets;
 mod unread_messages;
 
@@ -146,10 +147,11 @@ macro_rules! states {
 
             /// Delivers a cross-partition message, or stores it until it can be read.
             pub(crate) fn deliver(&mut self, context: Context, message: &PartitionMessage) {
-                if self.ended.away(message.to).is_some() {
-                    return self.ended.keep(message.to, Waiting::Letter(message.clone()));
+                let notice = unread_messages::read(context.feature_level(), message);
+                if self.queue_if_archived(context, message, notice.as_ref().ok()) {
+                    return;
                 }
-                match unread_messages::read(context.feature_level(), message) {
+                match notice {
                     Ok(notice) if self.reject_if_full(context, message, &notice) => {}
                     $($(Ok(Notice::$Message(notice)) => {
                         self.$field.$receive(context, message, notice $(, &mut self.$receive_with)*);
@@ -165,11 +167,12 @@ macro_rules! states {
                 job: &OutboxJob,
                 result: Option<&[u8]>,
             ) {
-                match read_task(&job.body) {
-                    Some(Task::Order(_)) if self.ended.away(job.entity).is_some() => {
-                        let waiting = Waiting::Errand(job.clone(), result.map(ByteBuf::from));
-                        self.ended.keep(job.entity, waiting);
-                    }
+                let task = read_task(&job.body);
+                if let Some(pack) = task.as_ref().and_then(|task| self.away_of_job(job, task)) {
+                    let waiting = Waiting::Errand(job.clone(), result.map(ByteBuf::from));
+                    return self.ended.keep(pack.entity, waiting);
+                }
+                match task {
                     $($(Some(Task::$Job(task)) => {
                         let result = read_result(result);
                         self.$field
@@ -266,11 +269,16 @@ impl Domains {
         }
     }
 
-    /// Delivers the messages and job results that waited for an event just restored from the archive.
+    /// Delivers the messages and job results that waited for an entity just restored from the archive.
     pub(crate) fn deliver_released(&mut self, context: Context) {
         for waiting in self.ended.take_released() {
             match waiting {
                 Waiting::Letter(message) => self.deliver(context, &message),
+                Waiting::Erasure {
+                    desk_id,
+                    client,
+                    at,
+                } => self.desks.erase_texts(context, desk_id, client, at),
                 Waiting::Errand(job, result) => {
                     self.finish_job(context, &job, result.as_ref().map(|bytes| &bytes[..]));
                 }
@@ -330,7 +338,6 @@ impl Domains {
         let box_office = &self.sales.box_office;
         self.sales.waiting_rooms.check_beside(box_office)?;
         self.orders.check_beside(box_office)?;
-        let seen = (&self.auctions, &self.sales, &self.orders);
-        self.ended.check_beside(seen)
+        self.ended.check_beside(self.spaces())
     }
 }

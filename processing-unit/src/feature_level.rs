@@ -48,6 +48,8 @@ pub const LEVEL_CONSIGNMENT: u16 = 20;
 pub const LEVEL_LIVE: u16 = 21;
 /// The cluster map has a placement policy, and nodes serve filtered feeds, batched queries and traced commands.
 pub const LEVEL_ELASTIC: u16 = 22;
+/// Sales with lots and closed support requests can be archived, and one command counts and sends a login code.
+pub const LEVEL_LEAN: u16 = 23;
 
 /// The newest level that this build knows.
-pub(crate) const LEVEL_NEWEST: u16 = LEVEL_ELASTIC;
+pub(crate) const LEVEL_NEWEST: u16 = LEVEL_LEAN;

@@ -53,7 +53,7 @@ pub mod ticketing;
 mod unit;
 pub mod units;
 
-pub use archive::unpacked::Unpacked;
+pub use archive::unpacked::{PackSummary, Unpacked};
 pub use common::folding::{fold, fold_code};
 pub use common::named::Named;
 pub use feature_level::*;

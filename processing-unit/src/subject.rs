@@ -1,14 +1,11 @@
-//! The entity that a command or a query is about, and whether that is archived.
+//! The entity of a command or query for auctions, the box office or waiting rooms, and whether that entity is archived.
 
 use uuid::Uuid;
 
 use crate::archive::ended::{Away, EndedSpace};
-use crate::auctions::{auction, saleroom};
-use crate::domain::message::Command as _;
-use crate::host::HostedKind;
-use crate::ids::{EventId, ItemId, UserId};
-use crate::messages::{self, DomainQuery};
-use crate::ticketing::{box_office, order, waiting_room};
+use crate::auctions::auction;
+use crate::ids::{EventId, ItemId};
+use crate::ticketing::{box_office, waiting_room};
 
 impl auction::Command {
     /// The auction, or the item that is created by itself.
@@ -59,19 +56,6 @@ impl EndedSpace {
         self.away(command.event_id().0)
     }
 
-    pub(crate) fn away_of_domain(&self, command: &messages::Command) -> Option<Away> {
-        match command {
-            messages::Command::Tickets(command) => self.away(command.event_id().0),
-            messages::Command::Show(command) => self.away(command.entity(UserId(Uuid::nil()))),
-            // The invoice of an archived auction is a sale with the same ID, and stays in memory.
-            messages::Command::Host(set) if set.kind != HostedKind::Sale => self.away(set.id),
-            messages::Command::Saleroom(saleroom::Command::InvoiceAuction(request)) => {
-                self.away(request.auction_id.0)
-            }
-            _ => None,
-        }
-    }
-
     pub(crate) fn away_for_auction(&self, query: &auction::Query) -> Option<Away> {
         use auction::Query::{Auction, Auctions, Bids, BidsOf, Item, Items, Totals};
         match query {
@@ -103,20 +87,5 @@ impl EndedSpace {
         use waiting_room::Query::{Marker, Order, Places};
         let (Marker { event_id } | Places { event_id, .. } | Order { event_id, .. }) = query;
         self.away(event_id.0)
-    }
-
-    /// A query about several events covers only the events in memory.
-    pub(crate) fn away_for_domain(&self, query: &DomainQuery) -> Option<Away> {
-        use order::Query::{About, Cancelled, Own};
-        match query {
-            DomainQuery::Tickets(About { among } | Cancelled { among }) => match among[..] {
-                [event_id] => self.away(event_id.0),
-                _ => None,
-            },
-            DomainQuery::Tickets(Own { .. }) => None,
-            DomainQuery::Show(request) => self.away(request.event_id()?.0),
-            DomainQuery::Tickets(_) => self.away(query.entity(UserId(Uuid::nil()))),
-            _ => None,
-        }
     }
 }

@@ -146,12 +146,7 @@ impl Unit {
 
     /// The spaces that contribute parts to an archive pack.
     pub(crate) fn spaces(&mut self) -> Spaces<'_> {
-        let domains = &mut self.domains;
-        (
-            &mut domains.auctions,
-            &mut domains.sales,
-            &mut domains.orders,
-        )
+        self.domains.spaces_mut()
     }
 
     fn dispatch(&mut self, context: Context, command: Command) -> Reply {
@@ -186,7 +181,7 @@ impl Unit {
             Command::Auction(command) => ended.away_of_auction(command),
             Command::BoxOffice(command) => ended.away_of_sale(command),
             Command::WaitingRoom(command) => ended.away(command.event_id().0),
-            Command::Domain(Named(issued)) => ended.away_of_domain(&issued.command),
+            Command::Domain(Named(issued)) => self.domains.away_of(&issued.command),
             Command::Prepare(_) => None,
         }
     }
@@ -197,7 +192,7 @@ impl Unit {
             Query::Auction(query) => ended.away_for_auction(query),
             Query::BoxOffice(query) => ended.away_for_sale(query),
             Query::WaitingRoom(query) => ended.away_for_room(query),
-            Query::Domain(Named(question)) => ended.away_for_domain(question),
+            Query::Domain(Named(question)) => self.domains.away_for(question),
             Query::Prepared(_) => None,
         }
     }
@@ -458,7 +453,6 @@ impl Space for Unit {
             _ => return None,
         };
         let Domains {
-            auctions,
             sales,
             orders,
             ended,
@@ -471,7 +465,7 @@ impl Space for Unit {
                 Some(Box::new(move || wrapped(domains::Answer::Show(answer()))))
             }
             domains::DomainQuery::Ended(question) => {
-                let answer = ended.slow_answer(question, (auctions, sales, orders))?;
+                let answer = ended.slow_answer(question, self.domains.spaces())?;
                 Some(Box::new(move || wrapped(domains::Answer::Ended(answer()))))
             }
             domains::DomainQuery::Units(query) => {

@@ -89,21 +89,27 @@ async function ofAccount() {
   return { ...gifts, account: await grid.get("/v1/account"), ...(await grid.get("/v1/news")), earlier_numbers: await Promise.all(earlier) };
 }
 
+/** @param {import("./calls.js").OwnRequest[]} requests */
+async function withMessages(requests) {
+  const all = [];
+  for (const request of requests) {
+    const thread = new Thread(request);
+    await thread.newer(0);
+    all.push({ ...request, subject: thread.subject, said: thread.messages });
+  }
+  return all;
+}
+
 /** Downloads all data stored about the visitor as a JSON file. */
 async function download() {
   try {
     const lists = ["tickets", "holds", "bids"].map((what) => grid.get(`/v1/me/${what}?limit=${LIST_LIMIT}`, { partial: false }));
     const [tickets, holds, bids] = (await Promise.all(lists)).map((page) => page.items);
     const [about, wallets, orders] = await Promise.all([readPerson(), grid.call("wallets", undefined), grid.call("orders", undefined)]);
-    const requests = [];
-    for (const request of (await grid.call("requests", undefined)).requests) {
-      const thread = new Thread(request);
-      await thread.newer(0);
-      requests.push({ ...request, subject: thread.subject, said: thread.messages });
-    }
-    const earlier = ["tickets", "orders", "bids"].map(async (what) => {
+    const requests = await withMessages((await grid.call("requests", undefined)).requests);
+    const earlier = ["tickets", "orders", "bids", "sales", "requests"].map(async (what) => {
       const list = await grid.get(`/v1/me/archive/${what}?limit=${LIST_LIMIT}`, { deadlineMs: ARCHIVE_WAIT_MS });
-      return [what, list.items ?? list.orders];
+      return [what, what === "requests" ? await withMessages(list.requests) : (list.items ?? list[what])];
     });
     const archived = await Promise.all(earlier).then(Object.fromEntries, failureText);
     const text = JSON.stringify({ person: about, ...wallets, ...orders, tickets, holds, bids, requests, archived, ...(await ofAccount()) }, null, 2);

@@ -129,6 +129,16 @@ export type AnswerSecondOffer = {
   sale_id: string;
 };
 
+/** The filter and page of a list of archived sales. */
+export type ArchivedSalesQuery = {
+  /** The `next` value of the previous page. */
+  after?: string | null;
+  /** The page size: 100 by default, at most 1,000. */
+  limit?: number | null;
+  /** Only the sales that the caller runs, including the invoices of single auctions. A manager runs all sales. */
+  own?: boolean;
+};
+
 /** An artist's page. */
 export type Artist = {
   /** The content of the page. */
@@ -5683,6 +5693,13 @@ export interface Calls {
   next?: string;
 } };
   archived_orders: { sent: FirstOnes; answer: OwnOrders };
+  archived_own_sales: { sent: FirstOnes; answer: OwnSales };
+  archived_requests: { sent: FirstOnes; answer: OwnRequestList };
+  archived_sales: { sent: ArchivedSalesQuery; answer: {
+  items: Array<SaleHead>;
+  /** Send it as `after` to get the next page. Absent on the last page. */
+  next?: string;
+} };
   archived_tickets: { sent: FirstOnes; answer: {
   items: Array<OwnTicket>;
   /** Send it as `after` to get the next page. Absent on the last page. */

@@ -1,4 +1,5 @@
 /** The page of the visitor's bids, watched lots and invoices. */
+import { offerArchived } from "./archived.js";
 import { goToLogin, isKnown } from "./identity.js";
 import { OwnSales } from "./ownsales.js";
 import { at, failureText, say, show, startPage } from "./page.js";
@@ -31,5 +32,6 @@ async function read() {
 }
 
 startPage();
+offerArchived(() => sales.readArchived());
 void read();
 document.addEventListener("visibilitychange", () => document.hidden || void read());

@@ -111,6 +111,18 @@ export class OwnSales {
     }
   }
 
+  async readArchived() {
+    /** @type {{sales: OwnSale[]}} */
+    const { sales } = await grid.get("/v1/me/archive/sales");
+    for (const own of sales) {
+      const part = this.parts.get(own.sale.sale_id) ?? this.add(own.sale.sale_id);
+      part.sale.takeOwn(own);
+      part.show();
+    }
+    this.showDue();
+    return { count: sales.length };
+  }
+
   /** @param {string} id */
   add(id) {
     const part = new Part(new LiveSale(id, this.onError));

@@ -5,6 +5,7 @@
 import { t } from "./language.js";
 import { announce, answerOf, at, failureText, grid, houseName, say, show, startPage, watchOwn } from "./page.js";
 import { aboutOf, aboutText, isOver, ownAddress } from "./about.js";
+import { offerArchived } from "./archived.js";
 import { Asking } from "./asking.js";
 import { Chat } from "./chat.js";
 import { isByLink, isKnown, ownName } from "./identity.js";
@@ -47,6 +48,8 @@ const ENDINGS = {
 const requests = new Map();
 /** @type {Map<string, Thread>} */
 const threads = new Map();
+/** The archived requests, once they are loaded. @type {OwnRequest[]} */
+let archived = [];
 let shownMax = SHOWN_STEP;
 /** The ID of the selected request, or empty. */
 let chosen = "";
@@ -278,17 +281,30 @@ function take(request) {
   void readNews();
 }
 
+async function readArchived() {
+  archived = (await grid.call("archived_requests", {})).requests;
+  archived.filter(({ request_id: id }) => !requests.has(id)).forEach((request) => requests.set(request.request_id, request));
+  // Routing again would reset a half-written new request.
+  chosen ? await route() : draw();
+  void readNews();
+  return { count: archived.length };
+}
+
 /** @param {Own} own */
 function takeAll(own) {
   const isFirst = !isRead;
   isRead = true;
   asOf = null;
   requests.clear();
-  own.requests?.forEach((request) => requests.set(request.request_id, request));
+  [...archived, ...(own.requests ?? [])].forEach((request) => requests.set(request.request_id, request));
   void asking.offer(own);
   if (isFirst) {
     outbox.resume();
     void route();
+    if (chosen && !requests.has(chosen)) {
+      // A link in an old email may name an archived request.
+      at("show-archived").click();
+    }
   }
   draw();
   void readNews();
@@ -318,6 +334,7 @@ async function start() {
     show(at("locked-part"), true);
     return;
   }
+  offerArchived(readArchived);
   await recall();
   await route();
   grid.on("live", ({ isLive }) => {

@@ -8,6 +8,7 @@
 //! The phases alternate, so that other activity on the machine affects both alike. A phase with registrations lasts until the
 //! last new user has logged in. The grid's follow-up work for them falls into the pause, which is not measured.
 
+pub(crate) mod cost;
 mod mailbox;
 mod newcomers;
 

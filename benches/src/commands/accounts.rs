@@ -24,12 +24,15 @@ pub(crate) struct AccountsArgs {
     /// Duration of each round's phase without registrations, and of its phase with them
     #[arg(long, default_value = "10s")]
     span: SignedDuration,
-    /// Duration of ticket sales before the first round
+    /// Duration of ticket sales before the first round; with --cost, of unmeasured registrations
     #[arg(long, default_value = "10s")]
     warm_up: SignedDuration,
     /// Port on which the load generator receives the emails; set the grid's `mail.server_url` to smtp://127.0.0.1:PORT
     #[arg(long, value_name = "PORT", default_value_t = 2525, value_parser = value_parser!(u16).range(1..))]
     mail_port: u16,
+    /// Run no ticket sales, and report the nodes' processor time and log entries for each registration
+    #[arg(long)]
+    cost: bool,
 }
 
 pub(super) async fn run(context: &Context, args: &AccountsArgs) -> anyhow::Result<()> {
@@ -48,6 +51,11 @@ pub(super) async fn run(context: &Context, args: &AccountsArgs) -> anyhow::Resul
     // The mail server listens on loopback, so the grid must be on this machine.
     context.grid_file()?;
     let ready = Ready::try_out(&context.api()?, args.mail_port).await?;
+    if args.cost {
+        let cost = accounts::cost::measure(context, &plan, ready).await?;
+        context.output.result(&cost, || cost.text())?;
+        return Failure::reported_unless(cost.is_ok());
+    }
     scenarios::run(
         context,
         &args.common,

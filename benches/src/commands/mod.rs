@@ -77,7 +77,7 @@ pub(crate) enum LoadCommand {
     /// Measure how registrations slow down ticket sales, by alternating phases with and without them (needs
     /// `mail.server_url`, see --mail-port)
     Accounts(AccountsArgs),
-    /// Simulate twelve busy months, archiving after each. Checks that memory does not grow and that all data stays
+    /// Simulate busy months, archiving after each. Checks that memory does not grow and that all data stays
     /// readable
     Year(YearArgs),
     /// Transfer money between random pairs of wallets, with a skew towards a few hot accounts

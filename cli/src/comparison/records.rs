@@ -41,8 +41,12 @@ pub(crate) async fn records_in_grid(api: &Api, partition: u32) -> anyhow::Result
 pub(crate) async fn records_in_sql(
     verifier: &mut Verifier,
     partition: u32,
+    in_grid: &Records,
 ) -> anyhow::Result<Records> {
-    let rows = verifier.records(partition).await;
+    let requests = in_grid.keys().filter(|(kind, ..)| kind == "request");
+    let rows = verifier
+        .records(partition, requests.map(|(.., id)| id.clone()).collect())
+        .await;
     let rows = rows.map_err(|error| database(&error))?.into_iter();
     let keyed = rows.map(|row| ((row.kind, row.entity, row.part), stored_json(&row.data)));
     Ok(keyed.collect())
@@ -75,7 +79,7 @@ pub(crate) async fn compare_records(
     for partition in ClusterStatus::fetch(api).await?.partitions() {
         loop {
             let grid = records_in_grid(api, partition).await?;
-            let sql = records_in_sql(verifier, partition).await?;
+            let sql = records_in_sql(verifier, partition, &grid).await?;
             if grid == sql || Instant::now() > deadline {
                 all.extend(differences(&grid, &sql));
                 break;

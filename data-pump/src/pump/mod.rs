@@ -185,6 +185,7 @@ impl Pump {
         writers.spawn(ended::answer(Arc::clone(&shared), inquiries));
         writers.spawn(ended::archive_by_age(Arc::clone(&shared)));
         writers.spawn(ended::bring_wanted_back(Arc::clone(&shared)));
+        writers.spawn(ended::purge_replaced_packs(Arc::clone(&shared)));
         let statuses = Statuses {
             client: options.client,
             writers: Arc::new(receivers),

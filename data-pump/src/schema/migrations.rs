@@ -44,6 +44,7 @@ const FILES: &[(&str, &str)] = files![
     "0035_units",
     "0036_consignment",
     "0037_live_lots",
+    "0038_pack_lists",
 ];
 
 pub(super) static MIGRATOR: LazyLock<Migrator> = LazyLock::new(|| {

@@ -1,4 +1,4 @@
-//! Admin routes that list the ended events and auctions still in memory, and archive them.
+//! Admin routes that list the ended entities still in memory, and archive them.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -34,8 +34,8 @@ struct EndedQuery {
     after: After,
 }
 
-fn check_upgraded(shared: &Shared) -> Result<(), Failure> {
-    match shared.grid.client.feature_level() >= LEVEL_ENDED {
+fn check_upgraded(shared: &Shared, level: u16) -> Result<(), Failure> {
+    match shared.grid.client.feature_level() >= level {
         true => Ok(()),
         false => Err(Failure::bad_request(
             "nothing is archived before the upgrade has ended: see `grid upgrade`",
@@ -43,18 +43,18 @@ fn check_upgraded(shared: &Shared) -> Result<(), Failure> {
     }
 }
 
-/// Lists the IDs of a partition's ended events or auctions, paginated by slot.
+/// Lists the pack IDs of a partition's ended entities of one kind, paginated by slot.
 pub(super) async fn list(
     State(shared): State<Arc<Shared>>,
     Path(partition): Path<String>,
     uri: Uri,
 ) -> Result<Response, Problem> {
-    check_upgraded(&shared)?;
     let asked: EndedQuery = Sent::Query(&uri).read()?;
+    check_upgraded(&shared, asked.kind.since())?;
     let age_ms = asked.older_than_s.saturating_mul(1_000);
     let by_ms = match (asked.kind, age_ms) {
-        // Includes auctions that were closed before their end time.
-        (Kind::Auction, 0) => u64::MAX,
+        // Includes auctions that were closed before their end time, and does not depend on this gateway's clock.
+        (Kind::Auction | Kind::Sale | Kind::Requests, 0) => u64::MAX,
         _ => now().as_millis().saturating_sub(age_ms),
     };
     let question = ended::Query::Ended {
@@ -93,14 +93,14 @@ struct Archived {
     staying: Vec<UnarchivedEntity>,
 }
 
-/// Archives events and auctions, and lists those that must stay in memory, with the reason. Idempotent.
+/// Archives entities, and lists those that must stay in memory, with the reason. Idempotent.
 pub(super) async fn archive(
     State(shared): State<Arc<Shared>>,
     known: AuthenticatedCaller,
     body: Body,
 ) -> Result<Response, Problem> {
     known.must_manage("only a manager archives")?;
-    check_upgraded(&shared)?;
+    check_upgraded(&shared, LEVEL_ENDED)?;
     let Archive { mut ids } = body.json().await?;
     ids.sort_unstable();
     ids.dedup();

@@ -1,10 +1,16 @@
-//! Lists of archived events, auctions, orders, tickets and bids. A single archived entity is read by its usual call.
+//! Lists of archived entities, and of a user's part in them. A single archived entity is read by its usual call.
 
 use axum::http::Method;
-use processing_unit::Named;
 use processing_unit::archive::ended::Kind;
-use processing_unit::archive::inquiry::{Finding, Holding, Inquiry, Listed, Listing};
+use processing_unit::archive::inquiry::{
+    Finding, Holding, Inquiry, Listed, Listing, SaleListing, SaleScope,
+};
+use processing_unit::auctions::saleroom::{OwnSales, SALES_LISTED_MAX, SaleHead};
+use processing_unit::desk::OwnRequestList;
 use processing_unit::ticketing::order::OwnOrders;
+use processing_unit::{LEVEL_LEAN, Named};
+use schemars::JsonSchema;
+use serde::Deserialize;
 
 use crate::api::auctions::queries::AuctionsQuery;
 use crate::api::ticketing::queries::EventsQuery;
@@ -23,6 +29,8 @@ pub(crate) fn calls() -> Vec<Call> {
             .described_as("List archived events, ordered by ID."),
         Call::new("archived_auctions", get("/v1/archive/auctions"), all, sold)
             .described_as("List archived auctions, ordered by ID."),
+        Call::new("archived_sales", get("/v1/archive/sales"), all, sales)
+            .described_as("List archived sales with lots, latest first. A page has at most 100."),
     ];
     let holdings = [
         Call::new(
@@ -36,6 +44,22 @@ pub(crate) fn calls() -> Vec<Call> {
             .described_as("List the caller's orders for archived events, latest first."),
         Call::new("archived_bids", get("/v1/me/archive/bids"), own, bids)
             .described_as("List the caller's bids in archived auctions, latest first."),
+        Call::new(
+            "archived_own_sales",
+            get("/v1/me/archive/sales"),
+            own,
+            own_sales,
+        )
+        .described_as(
+            "List the caller's paddles, lots and invoices in archived sales, latest first.",
+        ),
+        Call::new(
+            "archived_requests",
+            get("/v1/me/archive/requests"),
+            own,
+            requests,
+        )
+        .described_as("List the caller's archived support requests, latest first."),
     ];
     let holdings = holdings.map(|call| call.logged_as("own_holdings"));
     let calls = lists.into_iter().chain(holdings);
@@ -55,8 +79,8 @@ fn listing(kind: Kind, (limit, after): (Limit, &After)) -> Result<Listing, Failu
     })
 }
 
-async fn list(context: CallContext<'_>, listing: Listing) -> Result<Vec<Named<Listed>>, Failure> {
-    let (grid, inquiry) = (context.grid(), Inquiry::List(listing));
+async fn list(context: CallContext<'_>, inquiry: Inquiry) -> Result<Vec<Named<Listed>>, Failure> {
+    let grid = context.grid();
     match grid.inquire(&inquiry, grid.deadline()).await? {
         Finding::Listed(listed) => Ok(listed),
         _ => Err(Failure::unexpected("a list was asked for")),
@@ -72,10 +96,10 @@ async fn events(
         text: query.q,
         ..listing(Kind::Event, (query.limit, &query.after))?
     };
-    let listed = list(context, listing).await?.into_iter();
+    let listed = list(context, Inquiry::List(listing)).await?.into_iter();
     let views = listed.filter_map(|Named(listed)| match listed {
         Listed::Event(event, about) => Some(ticketing::event_with(context.shared, *event, &about)),
-        Listed::Auction(_) => None,
+        _ => None,
     });
     let limit = query.limit.get();
     Ok(Page::of(views.collect(), limit, |event| event.event_id))
@@ -93,13 +117,58 @@ async fn sold(
         status: status.transpose()?,
         ..listing(Kind::Auction, (query.limit, &query.after))?
     };
-    let listed = list(context, listing).await?.into_iter();
+    let listed = list(context, Inquiry::List(listing)).await?.into_iter();
     let views = listed.filter_map(|Named(listed)| match listed {
         Listed::Auction(auction) => Some(auctions::auction(*auction, context.by.hosting_viewer())),
-        Listed::Event(..) => None,
+        _ => None,
     });
     let limit = query.limit.get();
     Ok(Page::of(views.collect(), limit, |lot| lot.auction_id))
+}
+
+/// The filter and page of a list of archived sales.
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+struct ArchivedSalesQuery {
+    /// Only the sales that the caller runs, including the invoices of single auctions. A manager runs all sales.
+    #[serde(default)]
+    own: bool,
+    #[serde(default)]
+    limit: Limit,
+    #[serde(default)]
+    after: After,
+}
+
+async fn sales(
+    context: CallContext<'_>,
+    (): (),
+    query: ArchivedSalesQuery,
+) -> Result<Page<SaleHead>, Failure> {
+    if context.grid().client.feature_level() < LEVEL_LEAN {
+        return Ok(Page::only(std::iter::empty()));
+    }
+    let by = context.by.caller.actor();
+    let scope = match query.own {
+        false => SaleScope::Public,
+        true if by.is_manager => SaleScope::All,
+        true => SaleScope::RunBy {
+            user: by.user,
+            as_host: !by.lacks_host_role,
+            as_staff: !by.lacks_second_factor,
+        },
+    };
+    let limit = query.limit.get().min(SALES_LISTED_MAX);
+    let listing = SaleListing {
+        scope,
+        after: query.after.get()?,
+        limit: limit as u32,
+    };
+    let listed = list(context, Inquiry::Sales(listing)).await?.into_iter();
+    let heads = listed.filter_map(|Named(listed)| match listed {
+        Listed::Sale(sale) => Some(sale.head),
+        _ => None,
+    });
+    Ok(Page::of(heads.collect(), limit, |sale| sale.sale_id))
 }
 
 /// The first rows that `pick` selects from the caller's holdings.
@@ -114,7 +183,12 @@ async fn own<T>(
         limit: limit.get() as u32,
     };
     let grid = context.grid();
-    let Finding::Holdings(holdings) = grid.inquire(&inquiry, grid.deadline()).await? else {
+    // During an upgrade, older pumps cannot decode a new kind, and none of it is archived.
+    let holdings = if grid.client.feature_level() < kind.since() {
+        Vec::new()
+    } else if let Finding::Holdings(holdings) = grid.inquire(&inquiry, grid.deadline()).await? {
+        holdings
+    } else {
         return Err(Failure::unexpected("holdings were asked for"));
     };
     let all = holdings.into_iter().flat_map(move |Named(one)| pick(one));
@@ -151,4 +225,25 @@ async fn bids(
 ) -> Result<Page<OwnBidView>, Failure> {
     let bids = own(context, (Kind::Auction, list), |holding| holding.bids).await?;
     Ok(Page::only(bids.map(|own| auctions::own_bid(&own))))
+}
+
+async fn own_sales(context: CallContext<'_>, (): (), list: FirstOnes) -> Result<OwnSales, Failure> {
+    let sales = own(context, (Kind::Sale, list), |holding| {
+        Vec::from_iter(holding.sale)
+    })
+    .await?;
+    Ok(OwnSales {
+        sales: sales.map(|sale| *sale).collect(),
+    })
+}
+
+async fn requests(
+    context: CallContext<'_>,
+    (): (),
+    list: FirstOnes,
+) -> Result<OwnRequestList, Failure> {
+    let requests = own(context, (Kind::Requests, list), |holding| holding.requests).await?;
+    Ok(OwnRequestList {
+        requests: requests.collect(),
+    })
 }

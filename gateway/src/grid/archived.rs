@@ -1,4 +1,4 @@
-//! Access to archived events and auctions: a node's pump answers queries from SQL, and loads an entity back for a command.
+//! Access to archived entities: a node's pump answers queries from SQL, and loads an entity back for a command.
 
 use std::time::Instant;
 
@@ -92,7 +92,7 @@ impl Grid {
 
     /// Whether the entity is archived in exactly this pack now.
     async fn is_current(&self, pack: Away, deadline: Instant) -> Result<bool, Failure> {
-        // The grid answers this query with the pack for any archived ID, an event's too.
+        // The grid answers this query with the pack for an archived ID of any kind.
         let auction_id = AuctionId(pack.entity);
         let query = Query::Auction(auction::Query::Auction { auction_id });
         let partition = self.layout.partition_of(pack.entity);

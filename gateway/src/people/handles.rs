@@ -7,6 +7,7 @@ use processing_unit::accounts::person::{Identifier, read_address, without_invisi
 use ring::hmac;
 use uuid::Uuid;
 
+use super::mailboxes::mailbox_name;
 use crate::failure::Failure;
 
 /// A parsed name that identifies an account.
@@ -37,6 +38,11 @@ impl Naming {
     fn handle(&self, kind: &str, text: &str) -> Uuid {
         let tag = hmac::sign(&self.0, format!("{kind} {text}").as_bytes());
         Uuid::from_bytes(std::array::from_fn(|at| tag.as_ref()[at]))
+    }
+
+    /// The ID under which the grid counts a recipient's codes. For an address without a `+tag`, it equals the address's handle.
+    pub(crate) fn mailbox(&self, recipient: &str) -> Uuid {
+        self.handle("mail", &mailbox_name(recipient))
     }
 
     /// Parses an email address, a phone number with its country code, or a login name.
@@ -83,6 +89,16 @@ impl Naming {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn an_address_without_a_tag_is_counted_under_its_handle() {
+        let naming = Naming::new(Uuid::nil());
+        let handle = naming.mail("ann@example.com").expect("an address").handle;
+        assert_eq!(
+            ["Ann@Example.com", "ann+seats@example.com"].map(|address| naming.mailbox(address)),
+            [handle; 2]
+        );
+    }
 
     #[test]
     fn handles_are_named_as_they_always_were() {

@@ -4,6 +4,15 @@ use credentials::address::canonical_mail;
 use ring::hmac;
 use uuid::Uuid;
 
+/// The same for all spellings of a mailbox. Unlike accounts, it ignores a `+tag` at every domain: most servers deliver
+/// `ann+seats@` to `ann@`.
+pub(super) fn mailbox_name(address: &str) -> String {
+    let address = canonical_mail(address);
+    let (local, domain) = address.rsplit_once('@').unwrap_or((&address, ""));
+    let local = local.split('+').next().unwrap_or(local);
+    format!("{local}@{domain}")
+}
+
 #[derive(Debug)]
 pub(crate) struct Mailboxes(hmac::Key);
 
@@ -14,13 +23,8 @@ impl Mailboxes {
         Self(hmac::Key::new(hmac::HMAC_SHA256, seed.as_ref()))
     }
 
-    /// The same for all spellings of a mailbox. Unlike accounts, it ignores a `+tag` at every domain: most servers deliver
-    /// `ann+seats@` to `ann@`.
     pub(crate) fn of(&self, address: &str) -> Uuid {
-        let address = canonical_mail(address);
-        let (local, domain) = address.rsplit_once('@').unwrap_or((&address, ""));
-        let local = local.split('+').next().unwrap_or(local);
-        let name = format!("{local}@{domain}");
+        let name = mailbox_name(address);
         let tag = hmac::sign(&self.0, name.as_bytes());
         let mut bytes = [0; 16];
         bytes.copy_from_slice(&tag.as_ref()[..16]);

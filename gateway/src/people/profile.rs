@@ -3,20 +3,18 @@
 use grid::Read;
 use processing_unit::accounts::mailbox::CountCode;
 use processing_unit::accounts::person::{self, Person, SetPerson};
-use processing_unit::domains::{self, Answer, Command, DomainQuery};
-use processing_unit::{LEVEL_TICKETS, UserId};
+use processing_unit::domains::{Answer, Command, DomainQuery};
+use processing_unit::{LEVEL_LEAN, LEVEL_TICKETS, UserId};
+use uuid::Uuid;
 
 use super::caller::Caller;
+use crate::api::accounts::store;
+pub(crate) use crate::api::accounts::store::refused;
 use crate::calls::{self, Requester};
 use crate::failure::Failure;
 use crate::grid::{CommandKey, Grid};
 use crate::quotas;
 use crate::shared::Shared;
-
-/// Converts a rejection about a profile or an account into the client's error.
-pub(crate) fn refused(rejection: person::Rejection) -> Failure {
-    calls::refused(domains::Rejection::Person(rejection))
-}
 
 /// Reads a user's profile.
 pub(crate) async fn of(grid: &Grid, user: UserId) -> Result<Person, Failure> {
@@ -38,6 +36,14 @@ pub(crate) async fn count_code(
     charge.settle(count_for_recipient(shared, (caller, key), address).await)
 }
 
+/// The entity that counts a recipient's codes. The counts start again when the grid reaches feature level 23.
+pub(crate) async fn mailbox_of(shared: &Shared, address: &str) -> Result<Uuid, Failure> {
+    Ok(match shared.grid.client.feature_level() >= LEVEL_LEAN {
+        true => store::naming(shared).await?.mailbox(address),
+        false => shared.mailboxes.of(address),
+    })
+}
+
 /// Counts a message in the grid, where the limit for its recipient holds across all gateways.
 pub(crate) async fn count_for_recipient(
     shared: &Shared,
@@ -45,7 +51,7 @@ pub(crate) async fn count_for_recipient(
     address: &str,
 ) -> Result<(), Failure> {
     shared.edge.code(caller)?;
-    let mailbox = shared.mailboxes.of(address);
+    let mailbox = mailbox_of(shared, address).await?;
     let key = (key.of_part(b"count_code"), "count_code");
     let counting = Command::Mailbox(CountCode { mailbox });
     calls::execute(&shared.grid, key, caller.actor(), counting).await?;

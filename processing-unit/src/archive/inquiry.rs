@@ -12,7 +12,9 @@ use uuid::Uuid;
 
 use crate::archive::ended::{Away, Kind};
 use crate::auctions::auction::{AuctionView, OwnBidView, Status};
+use crate::auctions::saleroom::{FindLots, FoundLots, ListedSale, OwnSale};
 use crate::common::named::Named;
+use crate::desk::{OwnRequest, RequestLine};
 use crate::ids::UserId;
 use crate::ticketing::box_office::{EventView, OwnTicketView};
 use crate::ticketing::order::{EventAbout, Order};
@@ -45,6 +47,10 @@ pub enum Inquiry {
     KeepPicture(Box<NewPicture>),
     /// The JPEG of a picture in one size.
     Picture(PictureId, PictureSize),
+    /// Archived sales, the latest first. Since feature level 23.
+    Sales(SaleListing),
+    /// Searches the lots of archived sales. Since feature level 23.
+    FindLots(Named<Box<FindLots>>),
 }
 
 impl Inquiry {
@@ -109,6 +115,35 @@ pub struct Listing {
     pub status: Option<Status>,
 }
 
+/// The filter and page of a list of archived sales. Discarded drafts are never listed.
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+pub struct SaleListing {
+    /// The sales to include.
+    pub scope: SaleScope,
+    /// The ID of the last sale of the previous page.
+    pub after: Option<Uuid>,
+    /// The page size.
+    pub limit: u32,
+}
+
+/// Selects archived sales.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum SaleScope {
+    /// All but the invoices of single auctions.
+    Public,
+    /// All, for a manager.
+    All,
+    /// The sales that a user runs.
+    RunBy {
+        /// The user.
+        user: UserId,
+        /// Whether to include the sales that the user hosts.
+        as_host: bool,
+        /// Whether to include the sales that name the user as staff.
+        as_staff: bool,
+    },
+}
+
 /// The response to an [`Inquiry`].
 #[derive(Debug, Serialize, Deserialize)]
 pub enum Finding {
@@ -132,6 +167,8 @@ pub enum Finding {
     Kept,
     /// A JPEG, or `None` if the database has no such picture.
     Picture(Option<ByteBuf>),
+    /// Search results, to be merged with those of the partitions.
+    Lots(Named<FoundLots>),
 }
 
 impl Finding {
@@ -163,6 +200,12 @@ pub struct Holding {
     pub orders: Vec<Order>,
     /// The newest first.
     pub bids: Vec<OwnBidView>,
+    /// The user's paddle, lots and invoices in a sale.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub sale: Option<Box<OwnSale>>,
+    /// The newest first.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub requests: Vec<OwnRequest>,
 }
 
 impl Holding {
@@ -191,6 +234,8 @@ impl Holding {
 pub enum Listed {
     Event(Box<EventView>, EventAbout),
     Auction(Box<AuctionView>),
+    Sale(Box<ListedSale>),
+    Requests(Vec<RequestLine>),
 }
 
 impl Listed {
@@ -212,12 +257,19 @@ impl Listed {
         codec::decode::<Named<Self>>(bytes).map(|named| named.0)
     }
 
-    /// The kind, and the time by which users' lists are ordered: an event's start, or else the end.
+    /// The kind, and the time by which users' lists are ordered: an event's start, the last request's filing, or else the end.
     #[must_use]
     pub fn kind_and_end(&self) -> (Kind, Timestamp) {
         match self {
             Self::Event(event, _) => (Kind::Event, event.starts_at),
             Self::Auction(auction) => (Kind::Auction, auction.end_time),
+            Self::Sale(sale) => (Kind::Sale, sale.head.last_end.0),
+            Self::Requests(lines) => (
+                Kind::Requests,
+                lines
+                    .last()
+                    .map_or(Timestamp::ZERO, |line| line.request.filed_at.0),
+            ),
         }
     }
 }

@@ -7,8 +7,10 @@ use uuid::Uuid;
 
 use crate::archive::ended::{Kind, Pack};
 use crate::archive::inquiry::{Holding, Listed};
-use crate::auctions::auction;
+use crate::auctions::{auction, saleroom};
 use crate::common::named::Named;
+use crate::desk::DeskExcerpt;
+use crate::domains;
 use crate::ids::{AuctionId, EventId, UserId};
 use crate::ticketing::{box_office, order};
 use crate::unit::{Answer, Command, Query, Reply, Unit};
@@ -18,7 +20,21 @@ use crate::unit::{Answer, Command, Query, Reply, Unit};
 pub struct Unpacked {
     entity: Uuid,
     kind: Kind,
+    desk_id: Option<Uuid>,
     unit: Unit,
+}
+
+/// The data that the database stores beside a pack, so that lists need not decode it.
+#[derive(Debug)]
+pub struct PackSummary {
+    /// The row in lists.
+    pub listed: Listed,
+    /// Each user's part.
+    pub people: BTreeMap<UserId, Holding>,
+    /// The earliest deadline that deletes personal data.
+    pub expires_at: Option<Timestamp>,
+    /// The search words of a public sale.
+    pub words: Option<String>,
 }
 
 impl Unpacked {
@@ -32,43 +48,76 @@ impl Unpacked {
 
     fn of(entity: Uuid, pack: Pack) -> Self {
         let (kind, mut unit) = (pack.kind(), Unit::default());
-        pack.indexed().put_back(unit.spaces(), entity);
-        Self { entity, kind, unit }
+        let desk_id = match &pack {
+            Pack::Requests(requests) => Some(requests.desk_id()),
+            _ => None,
+        };
+        pack.indexed().put_back(&mut unit.spaces(), entity);
+        Self {
+            entity,
+            kind,
+            desk_id,
+            unit,
+        }
+    }
+
+    /// The desk of a pack of requests. Such a pack needs [`Self::configure`] before each query and command.
+    #[must_use]
+    pub const fn desk_id(&self) -> Option<Uuid> {
+        self.desk_id
+    }
+
+    /// Sets the desk's current staff, who may read its requests.
+    pub fn configure(&mut self, excerpt: DeskExcerpt) {
+        self.unit.spaces().desks.configure(excerpt);
     }
 
     /// A pack's summary for lists, and each user's part of it.
     ///
     /// # Errors
     /// See [`Self::new`].
-    pub fn describe(
-        entity: Uuid,
-        bytes: &[u8],
-    ) -> Result<(Listed, BTreeMap<UserId, Holding>), CodecError> {
+    pub fn describe(entity: Uuid, bytes: &[u8]) -> Result<PackSummary, CodecError> {
         let pack = Pack::decode(bytes)?;
-        let mut people = people_in(&pack);
-        let unpacked = Self::of(entity, pack);
+        let (mut people, expires_at) = (people_in(&pack), pack.expires_at());
+        let (listed, words) = match pack {
+            Pack::Sale(sale) => (Listed::Sale(Box::new(sale.listed())), sale.search_words()),
+            Pack::Requests(requests) => (Listed::Requests(requests.lines()), None),
+            Pack::Auction(_) | Pack::Event { .. } => {
+                let unpacked = Self::of(entity, pack);
+                unpacked.add_bids_or_tickets(&mut people);
+                let missing = || CodecError::Decode(format!("{entity} is not in its pack"));
+                (unpacked.listed().ok_or_else(missing)?, None)
+            }
+        };
+        Ok(PackSummary {
+            listed,
+            people,
+            expires_at,
+            words,
+        })
+    }
+
+    fn add_bids_or_tickets(&self, people: &mut BTreeMap<UserId, Holding>) {
         let limit = usize::MAX;
-        for (person, holding) in &mut people {
+        for (person, holding) in people {
             let (bidder, buyer) = (*person, *person);
-            let query = match unpacked.kind {
+            let query = match self.kind {
                 Kind::Auction => Query::Auction(auction::Query::BidsOf { bidder, limit }),
-                Kind::Event => Query::BoxOffice(box_office::Query::TicketsOf { buyer, limit }),
+                _ => Query::BoxOffice(box_office::Query::TicketsOf { buyer, limit }),
             };
-            match unpacked.query(&query) {
+            match self.query(&query) {
                 Answer::Auction(auction::Answer::BidsOf(bids)) => holding.bids = bids,
                 Answer::BoxOffice(box_office::Answer::TicketsOf(all)) => holding.tickets = all,
                 _ => {}
             }
         }
-        let missing = || CodecError::Decode(format!("{entity} is not in its pack"));
-        Ok((unpacked.listed().ok_or_else(missing)?, people))
     }
 
     fn listed(&self) -> Option<Listed> {
         let (auction_id, event_id) = (AuctionId(self.entity), EventId(self.entity));
         let query = match self.kind {
             Kind::Auction => Query::Auction(auction::Query::Auction { auction_id }),
-            Kind::Event => Query::BoxOffice(box_office::Query::Event { event_id }),
+            _ => Query::BoxOffice(box_office::Query::Event { event_id }),
         };
         match self.query(&query) {
             Answer::Auction(auction::Answer::Auction(view)) => Some(Listed::Auction(view?)),
@@ -87,8 +136,8 @@ impl Unpacked {
         self.unit.query(query)
     }
 
-    /// Applies a command at a feature level. Returns the rejection that the grid would give, with this value unchanged, or `None`
-    /// if the grid would accept the command.
+    /// Applies a command at a feature level. Returns the reply that the grid would give, with this value unchanged, or `None`
+    /// if the command may change the entity.
     #[must_use]
     pub fn check_rejected(
         mut self,
@@ -96,6 +145,7 @@ impl Unpacked {
         rules: u16,
         now: Timestamp,
     ) -> Option<(Reply, Self)> {
+        let is_idle = self.is_idle(&command);
         let mut changes = Vec::new();
         let mut context = ApplyContext::new(rules, now, PartitionId(0), 1, 0, &mut changes);
         let reply = self.unit.apply(&mut context, command);
@@ -106,7 +156,23 @@ impl Unpacked {
                 | Reply::WaitingRoom(Err(_))
                 | Reply::Domain(Named(Err(_)))
         );
-        (is_refused && changes.is_empty()).then_some((reply, self))
+        ((is_refused || is_idle) && changes.is_empty()).then_some((reply, self))
+    }
+
+    /// Any user may stop watching a lot that they never watched, which must not reload its sale.
+    fn is_idle(&self, command: &Command) -> bool {
+        let Command::Domain(Named(domains::Issued { by, command })) = command else {
+            return false;
+        };
+        let domains::Command::Saleroom(saleroom::Command::Watch(watch)) = command else {
+            return false;
+        };
+        watch.stop
+            && !self
+                .unit
+                .domains()
+                .saleroom
+                .is_watching(watch.sale_id, by.user, watch.lot)
     }
 }
 
@@ -116,6 +182,23 @@ fn people_in(pack: &Pack) -> BTreeMap<UserId, Holding> {
     let (sale, orders) = match pack {
         Pack::Auction(auction) => return auction.bidders().map(nothing_yet).collect(),
         Pack::Event { sale, orders, .. } => (sale, orders),
+        Pack::Sale(sale) => {
+            let holding = |own| Holding {
+                sale: Some(Box::new(own)),
+                ..Holding::default()
+            };
+            return sale
+                .own_views()
+                .map(|(user, own)| (user, holding(own)))
+                .collect();
+        }
+        Pack::Requests(requests) => {
+            let mut people = BTreeMap::<UserId, Holding>::new();
+            for (client, own) in requests.own_views() {
+                people.entry(client).or_default().requests.push(own);
+            }
+            return people;
+        }
     };
     let mut people: BTreeMap<UserId, Holding> = sale.holders().map(nothing_yet).collect();
     for order in orders.iter().flat_map(order::Packed::orders) {

@@ -2,25 +2,22 @@
 
 use std::collections::BTreeSet;
 
-use super::figures::figures;
+use super::excerpt::DeskExcerpt;
+use super::figures::{figures, samples};
 use super::index::DeskIndex;
 use super::queries::{
     Answer, ChatMessage, DeskNow, DeskQuery, DeskUsage, DeskWebhooks, OwnRequestList, Query,
-    ReceiverNow, RequestLine, RequestLines, RequestNow, RequestQuery, RequestsQuery, StaffNow,
-    StaffQuery,
+    ReceiverNow, RequestNow, RequestQuery, StaffNow, StaffQuery,
 };
 use super::receivers::ReceiverState;
 use super::request::ChatSide;
+use super::request_list::{REQUESTS_LISTED_MAX, requests};
 use super::settings::DeskRole;
 use super::space::DeskSpace;
 use super::state::{Desk, StoredRequest};
 use crate::domain::message::Query as _;
 use crate::ids::{Actor, UserId};
 
-/// The page size of request lists.
-pub const REQUESTS_LISTED_MAX: usize = 50;
-/// The maximum number of requests that one query scans.
-const REQUESTS_LOOKED_AT_MAX: usize = 20_000;
 /// The page size of a request's messages.
 pub const MESSAGES_LISTED_MAX: usize = 50;
 /// The page size of each receiver's webhooks.
@@ -41,6 +38,12 @@ impl DeskSpace {
                     requests: desk.map_or(0, |desk| desk.requests.len() as u64),
                     open_text_bytes: index.map_or(0, |index| index.open_text_bytes),
                 });
+            }
+            Query::Excerpt { desk_id, asked } => {
+                let excerpt = self
+                    .desk(*desk_id)
+                    .map(|desk| DeskExcerpt::of(*desk_id, desk, asked.as_ref()).encode());
+                return Answer::Excerpt(excerpt.unwrap_or_default().into());
             }
             Query::Staffed { asked, by } => (asked, *by),
         };
@@ -70,7 +73,7 @@ impl DeskSpace {
                 Answer::Requests(requests(desk, by.user, *asked))
             }
             StaffQuery::Figures(asked) if role == Some(DeskRole::Lead) => {
-                Answer::Figures(figures(desk, *asked))
+                Answer::Figures(figures(&desk.rules, *asked, &samples(desk, *asked)))
             }
             StaffQuery::Desk(_)
             | StaffQuery::Signals(_)
@@ -90,7 +93,10 @@ fn desk_now((desk, index): (&Desk, Option<&DeskIndex>), user: UserId, asked: Des
         let found = numbers.filter_map(|number| desk.by_number(*number));
         // A member's own requests are hidden here: they see those only as the client.
         let found = found.filter(|kept| kept.request.client != user);
-        let mut lines: Vec<_> = found.take(REQUESTS_LISTED_MAX + 1).map(line).collect();
+        let mut lines: Vec<_> = found
+            .take(REQUESTS_LISTED_MAX + 1)
+            .map(StoredRequest::line)
+            .collect();
         let has_more = lines.len() > REQUESTS_LISTED_MAX;
         lines.truncate(REQUESTS_LISTED_MAX);
         let last = lines.last().filter(|_| has_more);
@@ -117,41 +123,6 @@ fn desk_now((desk, index): (&Desk, Option<&DeskIndex>), user: UserId, asked: Des
         waiting,
         waiting_next,
         waiting_count: unanswered.map_or(0, |numbers| numbers.len() as u32),
-    }
-}
-
-/// The matching requests, newest first, except the caller's own, which they see only as the client.
-fn requests(desk: &Desk, user: UserId, asked: RequestsQuery) -> RequestLines {
-    let count = desk.requests.len() as u32;
-    let from = asked
-        .before
-        .map_or(count, |before| count.min(before.saturating_sub(1)));
-    let is_wanted = |kept: &&StoredRequest| {
-        let request = &kept.request;
-        request.client != user
-            && asked.status.is_none_or(|status| request.status == status)
-            && asked.client.is_none_or(|client| request.client == client)
-            && (asked.assigned_to.is_none() || request.assigned_to == asked.assigned_to)
-    };
-    let mut found = Vec::new();
-    let mut last = None;
-    for number in (1..=from).rev().take(REQUESTS_LOOKED_AT_MAX) {
-        if found.len() == REQUESTS_LISTED_MAX {
-            break;
-        }
-        last = Some(number);
-        found.extend(desk.by_number(number).filter(is_wanted).map(line));
-    }
-    RequestLines {
-        requests: found,
-        next: last.filter(|last| *last > 1),
-    }
-}
-
-fn line(kept: &StoredRequest) -> RequestLine {
-    RequestLine {
-        subject: kept.chat.subject.to_string(),
-        request: kept.request.clone(),
     }
 }
 

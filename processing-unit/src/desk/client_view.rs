@@ -4,13 +4,14 @@
 use std::sync::Arc;
 
 use grid_core::Slot;
+use uuid::Uuid;
 
-use super::messages::{Change, Notice, OwnRequestChanged};
+use super::messages::{Change, DESK_ID, Notice, OwnRequestChanged};
 use super::request::OwnRequest;
 use super::space::DeskSpace;
 use super::state::OwnRequests;
 use crate::accounts::person::messages::{self as person, Mail, MailKind};
-use crate::feature_level::{LEVEL_DESK, LEVEL_PEOPLE};
+use crate::feature_level::{LEVEL_DESK, LEVEL_LEAN, LEVEL_PEOPLE};
 use crate::ids::UserId;
 use crate::messages::{Context, write};
 
@@ -52,6 +53,34 @@ impl DeskSpace {
         context.emit(Change::OwnChanged(OwnRequestChanged { user, request }));
     }
 
+    /// Drops the copy of an archived request, and the user's entry if erasure does not need it.
+    pub(super) fn drop_own(&mut self, user: UserId, request_id: Uuid) {
+        let person = self.person(user);
+        person
+            .requests
+            .retain(|known| known.request_id != request_id);
+        person.requests.shrink_to_fit();
+        let has_other_desks = person.desks.iter().any(|desk_id| *desk_id != DESK_ID);
+        if person.requests.is_empty() && !has_other_desks && person.forgotten_at.is_none() {
+            let slot = self.slots.get_mut(Slot::of(user.0));
+            slot.people.remove(&user);
+            if slot.people.is_empty() && slot.desks.is_empty() {
+                self.slots.clear(Slot::of(user.0));
+            }
+        }
+    }
+
+    /// Restores the copy of a reloaded request, if the list has room.
+    pub(super) fn restore_own(&mut self, user: UserId, own: OwnRequest) {
+        let requests = &mut self.person(user).requests;
+        if requests.len() < REQUESTS_LISTED_MAX {
+            let is_newer =
+                |known: &OwnRequest| (known.filed_at, known.number) > (own.filed_at, own.number);
+            let place = requests.iter().position(is_newer);
+            requests.insert(place.unwrap_or(requests.len()), own);
+        }
+    }
+
     /// Deletes a user's message texts at every desk.
     pub(crate) fn forget(&mut self, context: Context, user: UserId) {
         if context.feature_level() < LEVEL_DESK {
@@ -59,7 +88,10 @@ impl DeskSpace {
         }
         let person = self.person(user);
         person.forgotten_at = Some(context.now());
-        for desk_id in person.desks.clone() {
+        let mut desks = person.desks.clone();
+        // The user keeps no trace of their archived requests at the default desk.
+        desks.extend((context.feature_level() >= LEVEL_LEAN).then_some(DESK_ID));
+        for desk_id in desks {
             write(context, (user.0, desk_id), Notice::Forget {});
         }
     }

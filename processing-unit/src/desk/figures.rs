@@ -3,10 +3,11 @@
 use std::collections::BTreeMap;
 
 use grid_core::Timestamp;
+use serde::{Deserialize, Serialize};
 
 use super::queries::{DayFigures, DeskFigures, FiguresQuery, StaffFigures, Times};
 use super::request::DeskRequest;
-use super::state::Desk;
+use super::state::{Desk, DeskConfig};
 use crate::ids::UserId;
 use crate::moment::Moment;
 
@@ -25,17 +26,58 @@ struct Tally {
 }
 
 impl Tally {
-    fn add(&mut self, request: &DeskRequest) {
+    fn add(&mut self, sample: &Sample) {
+        self.filed += 1;
+        self.answered_s.extend(sample.answered_s);
+        self.solved_s.extend(sample.solved_s);
+    }
+}
+
+/// The part of a request that the statistics use.
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+pub(super) struct Sample {
+    pub(super) number: u32,
+    days_ago: usize,
+    assigned_to: Option<UserId>,
+    answered_s: Option<u32>,
+    solved_s: Option<u32>,
+}
+
+impl Sample {
+    /// `None` if the request is too old to count.
+    pub(super) fn of(request: &DeskRequest, asked: FiguresQuery) -> Option<Self> {
         let since_filed = |at: Moment| {
             let ms =
                 at.0.as_millis()
                     .saturating_sub(request.filed_at.0.as_millis());
             u32::try_from(ms / 1_000).unwrap_or(u32::MAX)
         };
-        self.filed += 1;
-        self.answered_s.extend(request.answered_at.map(since_filed));
-        self.solved_s.extend(request.solved_at.map(since_filed));
+        Some(Self {
+            number: request.number,
+            days_ago: days_ago(request.filed_at, asked)?,
+            assigned_to: request.assigned_to,
+            answered_s: request.answered_at.map(since_filed),
+            solved_s: request.solved_at.map(since_filed),
+        })
     }
+}
+
+/// `None` before the days that the statistics cover. A request filed after the caller's today counts as today's.
+pub(super) fn days_ago(filed_at: Moment, asked: FiguresQuery) -> Option<usize> {
+    let before = asked
+        .today
+        .0
+        .as_millis()
+        .saturating_sub(filed_at.0.as_millis());
+    Some(before.div_ceil(DAY_MS) as usize).filter(|days| *days < DAYS)
+}
+
+/// The samples of the recent requests in memory, newest first.
+pub(super) fn samples(desk: &Desk, asked: FiguresQuery) -> Vec<Sample> {
+    let newest = desk.requests.iter().rev().take(REQUESTS_COUNTED_MAX + 1);
+    newest
+        .map_while(|kept| Sample::of(&kept.request, asked))
+        .collect()
 }
 
 /// The 50th and 90th percentiles, by nearest rank.
@@ -49,24 +91,16 @@ fn times(mut all: Vec<u32>) -> Option<Times> {
     Some(Times { p50, p90 })
 }
 
-/// A desk's statistics per day and per agent.
-pub(super) fn figures(desk: &Desk, asked: FiguresQuery) -> DeskFigures {
+/// A desk's statistics per day and per agent, from samples that are sorted newest first.
+pub(super) fn figures(config: &DeskConfig, asked: FiguresQuery, recent: &[Sample]) -> DeskFigures {
     let today = asked.today.0.as_millis();
-    // A request filed after the caller's today counts as today's.
-    let days_ago = |request: &DeskRequest| {
-        let before = today.saturating_sub(request.filed_at.0.as_millis());
-        before.div_ceil(DAY_MS) as usize
-    };
-    let newest = desk.requests.iter().rev().map(|kept| &kept.request);
-    let recent = newest.take_while(|request| days_ago(request) < DAYS);
-    let recent: Vec<_> = recent.take(REQUESTS_COUNTED_MAX + 1).collect();
     // If the limit is exceeded, the day at which counting stops is incomplete.
     let last = recent.get(REQUESTS_COUNTED_MAX);
     let mut days: Vec<Tally> = Vec::new();
-    days.resize_with(last.map_or(DAYS, |last| days_ago(last)), Tally::default);
+    days.resize_with(last.map_or(DAYS, |last| last.days_ago), Tally::default);
     let mut staff: BTreeMap<UserId, Tally> = BTreeMap::new();
     for request in recent {
-        let Some(day) = days.get_mut(days_ago(request)) else {
+        let Some(day) = days.get_mut(request.days_ago) else {
             break;
         };
         day.add(request);
@@ -85,7 +119,7 @@ pub(super) fn figures(desk: &Desk, asked: FiguresQuery) -> DeskFigures {
     });
     let staff = staff.into_iter().map(|(user, tally)| StaffFigures {
         user,
-        name: desk.rules.name_of(user),
+        name: config.name_of(user),
         answered: tally.answered_s.len() as u32,
         solved: tally.solved_s.len() as u32,
         first_answer_s: times(tally.answered_s),

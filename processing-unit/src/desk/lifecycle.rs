@@ -23,14 +23,18 @@ use crate::feature_level::LEVEL_TERMS;
 use crate::ids::{Actor, UserId};
 
 const HOUR_MS: u64 = 3_600_000;
-/// Maximum requests over a desk's lifetime, because restoring a snapshot reads them all at once. A manager can open
-/// another desk.
+/// Maximum requests of a desk in memory, because restoring a snapshot reads them all at once. Archived requests do not count.
 pub const REQUESTS_MAX: usize = 250_000;
 
 impl Work<'_, '_> {
     /// Files a new request.
     pub(super) fn file(&mut self, client: UserId, order: &FileRequest) -> Result<Done, Rejection> {
-        let (now, number) = (self.context.now(), self.desk.requests.len() as u32 + 1);
+        let now = self.context.now();
+        let number = self
+            .desk
+            .filed()
+            .checked_add(1)
+            .ok_or(Rejection::DeskFull {})?;
         let said = StoredChatMessage {
             side: ChatSide::Client,
             at: now.into(),
@@ -57,7 +61,7 @@ impl Work<'_, '_> {
         if open.count() >= REQUESTS_OPEN_MAX {
             return Err(Rejection::TooManyRequests {});
         }
-        if number as usize > REQUESTS_MAX {
+        if self.desk.requests.len() >= REQUESTS_MAX {
             return Err(Rejection::DeskFull {});
         }
         let bytes = said.text.len() + subject.len();

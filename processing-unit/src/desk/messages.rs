@@ -11,7 +11,7 @@ pub use super::receivers::{WEBHOOKS_KEPT_MAX, WebhookKind, WebhookStage, Webhook
 pub use super::request::*;
 pub use super::settings::*;
 use crate::domain::message::{self, ChangeKind, RecordKey, commands, rejections};
-use crate::feature_level::LEVEL_DESK;
+use crate::feature_level::{LEVEL_DESK, LEVEL_LEAN};
 use crate::ids::{EventId, HoldId, TicketId, UserId};
 use crate::moment::Moment;
 
@@ -262,6 +262,26 @@ commands! {
     }
 }
 
+impl DeskCommand {
+    /// The existing request that the command is about.
+    pub(crate) const fn request_id(&self) -> Option<Uuid> {
+        match self {
+            Self::Cancel(CancelRequest { request_id, .. })
+            | Self::Write(WriteMessage { request_id, .. })
+            | Self::Note(WriteNote { request_id, .. })
+            | Self::MarkRead(MarkRead { request_id, .. })
+            | Self::SetStatus(SetStatus { request_id, .. })
+            | Self::Assign(Assign { request_id, .. })
+            | Self::Refund(RefundRequest { request_id, .. }) => Some(*request_id),
+            Self::File(_)
+            | Self::BePresent(_)
+            | Self::SetDesk(_)
+            | Self::SetReceivers(_)
+            | Self::SendAgain(_) => None,
+        }
+    }
+}
+
 impl message::Command for DeskCommand {
     fn entity(&self, _: UserId) -> Uuid {
         let named = match self {
@@ -493,10 +513,20 @@ pub enum Notice {
     Changed(OwnRequest),
     /// To a desk: delete all texts in the sender's requests.
     Forget {},
+    /// From a desk: the request was archived, so its client drops their copy.
+    Archived {
+        /// The ID of the request.
+        request_id: Uuid,
+    },
+    /// From a desk: the request was reloaded. Its client gets their copy back, without a notification.
+    Returned(OwnRequest),
 }
 
 impl message::Notice for Notice {
     fn since(&self) -> u16 {
-        LEVEL_DESK
+        match self {
+            Self::Changed(_) | Self::Forget {} => LEVEL_DESK,
+            Self::Archived { .. } | Self::Returned(_) => LEVEL_LEAN,
+        }
     }
 }

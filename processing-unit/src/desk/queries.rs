@@ -32,6 +32,13 @@ pub enum Query {
         /// The desk; one that does not exist is empty.
         desk_id: Uuid,
     },
+    /// The current state that a pump needs beside a desk's archived requests. Since feature level 23.
+    Excerpt {
+        /// The ID of the desk.
+        desk_id: Uuid,
+        /// The list or statistics to prepare, with the caller, whom the desk has already authorised.
+        asked: Option<(StaffQuery, UserId)>,
+    },
 }
 
 /// The queries of [`Query::Staffed`].
@@ -49,7 +56,7 @@ impl message::Query for Query {
     fn entity(&self, _: UserId) -> Uuid {
         let named = match self {
             Self::Own { user } => Some(user.0),
-            Self::Usage { desk_id } => Some(*desk_id),
+            Self::Usage { desk_id } | Self::Excerpt { desk_id, .. } => Some(*desk_id),
             Self::Staffed { asked, .. } => match asked {
                 StaffQuery::Request(asked) => asked.desk_id,
                 StaffQuery::Desk(asked) => asked.desk_id,
@@ -183,6 +190,8 @@ pub enum Answer {
     Figures(DeskFigures),
     Forbidden {},
     Usage(DeskUsage),
+    /// An encoded [`DeskExcerpt`](super::DeskExcerpt).
+    Excerpt(serde_bytes::ByteBuf),
 }
 
 /// The part of a desk's limits that is used and cannot be evicted.

@@ -2,6 +2,8 @@
 
 use std::sync::Arc;
 
+use grid_core::Timestamp;
+
 use super::messages::Rejection;
 use super::request::RequestStatus;
 use super::state::{SAID_BYTES, StoredRequest};
@@ -71,11 +73,15 @@ impl Work<'_, '_> {
         Ok(())
     }
 
-    /// Ends a client's requests at this desk and deletes their texts, including the replies.
-    pub(super) fn forget(&mut self, client: UserId) {
+    /// Ends the requests that a client had filed by a time, and deletes their texts, including the replies.
+    pub(super) fn forget(&mut self, client: UserId, filed_by: Timestamp) {
         let own: Vec<u32> = self.index.with_texts_of(client).collect();
         for number in own {
-            let Some(mut kept) = self.desk.by_number(number).cloned() else {
+            let kept = self.desk.by_number(number);
+            let Some(mut kept) = kept
+                .filter(|kept| kept.request.filed_at.0 <= filed_by)
+                .cloned()
+            else {
                 continue;
             };
             match kept.request.status {

@@ -83,11 +83,29 @@ impl DeskSpace {
     pub(crate) fn deliver(&mut self, context: Context, message: &PartitionMessage, notice: Notice) {
         match notice {
             Notice::Changed(own) => self.keep_own(context, UserId(message.to), own),
+            Notice::Archived { request_id } => self.drop_own(UserId(message.to), request_id),
+            Notice::Returned(own) => self.restore_own(UserId(message.to), own),
             Notice::Forget {} => {
-                self.work(context, message.to, |work| {
-                    work.forget(UserId(message.from))
-                });
+                self.erase_texts(
+                    context,
+                    message.to,
+                    UserId(message.from),
+                    Timestamp::from_millis(u64::MAX),
+                );
             }
+        }
+    }
+
+    /// Deletes the texts of the requests in memory that an erased client had filed by a time.
+    pub(crate) fn erase_texts(
+        &mut self,
+        context: Context,
+        desk_id: Uuid,
+        client: UserId,
+        at: Timestamp,
+    ) {
+        if self.desk(desk_id).is_some() {
+            self.work(context, desk_id, |work| work.forget(client, at));
         }
     }
 
@@ -140,23 +158,34 @@ impl DeskSpace {
         self.indexes.get(&desk_id)
     }
 
-    /// Runs `does` on a desk, and updates the desk's next deadline.
     fn work<T>(
         &mut self,
         context: Context,
         desk_id: Uuid,
         does: impl FnOnce(&mut Work<'_, '_>) -> T,
     ) -> T {
+        self.change(desk_id, |desk, index| {
+            does(&mut Work {
+                desk_id,
+                desk,
+                index,
+                context,
+            })
+        })
+    }
+
+    /// Runs `does` on a desk, and updates the desk's next deadline.
+    pub(super) fn change<T>(
+        &mut self,
+        desk_id: Uuid,
+        does: impl FnOnce(&mut Desk, &mut DeskIndex) -> T,
+    ) -> T {
         let slot = self.slots.get_mut(Slot::of(desk_id));
-        let mut work = Work {
-            desk_id,
-            desk: Arc::make_mut(slot.desks.entry(desk_id).or_default()),
-            index: self.indexes.entry(desk_id).or_default(),
-            context,
-        };
-        let before = work.look().next_due();
-        let done = does(&mut work);
-        let after = work.look().next_due();
+        let desk = Arc::make_mut(slot.desks.entry(desk_id).or_default());
+        let index = self.indexes.entry(desk_id).or_default();
+        let before = IndexedDesk::new(desk, index).next_due();
+        let done = does(desk, index);
+        let after = IndexedDesk::new(desk, index).next_due();
         if let Some((at, _)) = before {
             self.due.remove(&(at, desk_id));
         }

@@ -3,17 +3,20 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 
-use grid_core::{CodecError, CowVec, Timestamp, codec};
+use grid_core::{CodecError, Timestamp, codec};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
+use super::blocks::{Blocks, block_of};
 use super::chat::{Chat, StoredChatMessage};
 use super::messages::Rejection;
+use super::queries::RequestLine;
 use super::receivers::ReceiverState;
 use super::request::{AboutKind, ChatSide, DeskRequest, OwnRequest};
 use super::settings::{DeskRole, DeskSettings, Staff};
-use crate::common::named::Named;
+use crate::archive::ended::messages::Away;
+use crate::common::named::{Named, is_default};
 use crate::common::slots::{Entities, SlotState, decode_entities, encode_entities};
 use crate::ids::{Actor, UserId};
 use crate::moment::Moment;
@@ -36,9 +39,22 @@ pub(crate) struct DeskSlot {
 #[derive(Clone, Debug, Default)]
 pub(super) struct Desk {
     pub(super) rules: DeskConfig,
-    /// In the order in which they were filed.
-    pub(super) requests: CowVec<StoredRequest>,
+    /// The requests in memory.
+    pub(super) requests: Blocks<StoredRequest>,
+    /// By block. The requests of a block that were not over when it was archived are still in `requests`.
+    pub(super) archived: BTreeMap<u32, Arc<ArchivedBlock>>,
     pub(super) receivers: Vec<Arc<ReceiverState>>,
+}
+
+/// The summary of a pack of requests.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(super) struct ArchivedBlock {
+    pub(super) pack: Away,
+    /// The highest number in the pack, and when that request was filed.
+    pub(super) last: u32,
+    pub(super) last_filed_at: Moment,
+    /// The clients whose erasure must reload the pack, ascending.
+    pub(super) clients_with_texts: Vec<UserId>,
 }
 
 /// A desk's settings and staff, with their presence.
@@ -55,6 +71,12 @@ pub(super) struct DeskConfig {
     /// When the next rebalancing round runs.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) round_at: Option<Timestamp>,
+    /// The number of archived requests.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(super) archived_requests: u32,
+    /// The number of archived blocks, which follow the receivers in a snapshot.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(super) archived_blocks: u32,
 }
 
 /// A member of a desk's staff.
@@ -81,6 +103,8 @@ impl Default for DeskConfig {
             weights: BTreeMap::new(),
             given: 0,
             round_at: None,
+            archived_requests: 0,
+            archived_blocks: 0,
         }
     }
 }
@@ -170,6 +194,14 @@ impl StoredRequest {
         }
     }
 
+    /// The request's row in the staff's lists.
+    pub(super) fn line(&self) -> RequestLine {
+        RequestLine {
+            subject: self.chat.subject.to_string(),
+            request: self.request.clone(),
+        }
+    }
+
     /// The client's view of the request.
     pub(super) fn own(&self) -> OwnRequest {
         let request = &self.request;
@@ -196,7 +228,12 @@ impl Desk {
     }
 
     pub(super) fn by_number(&self, number: u32) -> Option<&StoredRequest> {
-        self.requests.get((number as usize).checked_sub(1)?)
+        self.requests.get(number)
+    }
+
+    /// The number of requests ever filed, which is also the newest request's number.
+    pub(super) const fn filed(&self) -> u32 {
+        self.requests.len() as u32 + self.rules.archived_requests
     }
 
     /// A request and the caller's side in it. A user is always the client in their own request, even if they
@@ -231,7 +268,7 @@ impl Desk {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct OwnRequests {
     pub(super) requests: VecDeque<OwnRequest>,
-    /// Every desk at which they have filed a request.
+    /// Every desk at which they have filed a request. The default desk may be missing once its requests are archived.
     pub(super) desks: BTreeSet<Uuid>,
     /// When their personal data was erased.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -250,6 +287,9 @@ impl SlotState for DeskSlot {
             for receiver in &desk.receivers {
                 codec::encode_into(&Named(&**receiver), out)?;
             }
+            for block in desk.archived.values() {
+                codec::encode_into(&Named(&**block), out)?;
+            }
         }
         encode_entities(&self.people, out)
     }
@@ -258,15 +298,23 @@ impl SlotState for DeskSlot {
         let ((desks, people), mut rest): ((u64, u64), _) = codec::decode_prefix(bytes)?;
         let mut known = Entities::new();
         for _ in 0..desks {
-            let ((desk_id, Named(rules), (requests, receivers)), after) =
+            let ((desk_id, Named::<DeskConfig>(rules), (requests, receivers)), after) =
                 codec::decode_prefix(rest)?;
-            let (requests, after) = decode_all(requests, after)?;
+            let (requests, after) = decode_all::<StoredRequest>(requests, after)?;
             let (receivers, after) = decode_all(receivers, after)?;
-            let desk = Desk {
+            let (archived, after) =
+                decode_all::<ArchivedBlock>(rules.archived_blocks.into(), after)?;
+            let mut desk = Desk {
                 rules,
-                requests: requests.into_iter().collect(),
                 receivers: receivers.into_iter().map(Arc::new).collect(),
+                ..Desk::default()
             };
+            for kept in requests {
+                desk.requests.insert(kept.request.number, kept);
+            }
+            for block in archived {
+                desk.archived.insert(block_of(block.last), Arc::new(block));
+            }
             known.insert(desk_id, Arc::new(desk));
             rest = after;
         }

@@ -24,11 +24,9 @@ impl Work<'_, '_> {
     pub(super) fn keep(&mut self, mut kept: StoredRequest) -> DeskRequest {
         self.place(&mut kept);
         let (request, own) = (kept.request.clone(), kept.own());
-        let known = self.desk.requests.get_mut(request.number as usize - 1);
-        let before = known.map(|known| std::mem::replace(known, kept.clone()));
-        match &before {
-            Some(before) => self.index.remove(before),
-            None => self.desk.requests.push(kept.clone()),
+        let before = self.desk.requests.insert(request.number, kept.clone());
+        if let Some(before) = &before {
+            self.index.remove(before);
         }
         self.index.add(&kept);
         if before.as_ref().map(|before| &before.request) != Some(&request) {

@@ -69,14 +69,14 @@ macro_rules! domains {
                 due next_deadline => fire_next(),
             }
             ended: EndedSpace = Ended {
-                command ended::Command => apply(auctions, sales, orders) -> ended::Done | ended::Rejection,
-                query ended::Query => query(auctions, sales, orders) -> ended::Answer,
+                command ended::Command => apply(auctions, sales, orders, saleroom, desks) -> ended::Done | ended::Rejection,
+                query ended::Query => query(auctions, sales, orders, saleroom, desks) -> ended::Answer,
                 change ended::Archived,
                 record Archived(ended::Archived),
                 due next_deadline => fire_next(orders),
             }
             handles: HandleSpace = Handle {
-                command handle::Command => apply() -> handle::Owned | handle::Rejection,
+                command handle::Command => apply(mailboxes) -> handle::Owned | handle::Rejection,
                 query handle::Query => query() -> handle::Answer,
                 message Release(handle::Release) => deliver(),
                 due next_deadline => fire_next(),

@@ -1,7 +1,7 @@
 //! Archiving and restoring events and auctions: answers stay the same, and no message for them is lost.
 
 use grid_core::{Slot, Space as _, Timestamp, codec};
-use processing_unit::accounts::person::MailKind;
+use processing_unit::accounts::person::{MailKind, SetPerson};
 use processing_unit::archive::ended::{self, Away, Digest, Kind, Rejection};
 use processing_unit::archive::inquiry::Listed;
 use processing_unit::auctions::auction::{self, ItemChoice, NewAuction, NewItem, WithdrawalPolicy};
@@ -12,8 +12,8 @@ use processing_unit::ticketing::box_office::Row;
 use processing_unit::ticketing::order::{self, Order, OrdersQuery, RefundStage, ReturnTickets};
 use processing_unit::ticketing::show::EditHall;
 use processing_unit::{
-    Answer, AuctionId, Command, ItemId, LEVEL_ENDED, Moment, Named, Query, Reply, Unit, Unpacked,
-    UserId,
+    Answer, AuctionId, Command, ItemId, LEVEL_ENDED, Moment, Named, PackSummary, Query, Reply,
+    Unit, Unpacked, UserId,
 };
 use serde_json::json;
 use uuid::Uuid;
@@ -28,11 +28,11 @@ use crate::ticketing::theatre::{row, section};
 
 pub(crate) const ITEM: ItemId = ItemId(Uuid::from_u128(0x17e));
 
-fn now(grid: &TestGrid) -> Timestamp {
+pub(crate) fn now(grid: &TestGrid) -> Timestamp {
     Timestamp::from_millis(grid.now)
 }
 
-fn query_partition(grid: &mut TestGrid, entity: Uuid, query: &Query) -> Answer {
+pub(crate) fn query_partition(grid: &mut TestGrid, entity: Uuid, query: &Query) -> Answer {
     let partition = grid.layout.partition_of(entity);
     grid.state(partition).space().query(query)
 }
@@ -43,7 +43,10 @@ pub(crate) fn run(grid: &mut TestGrid, entity: Uuid, command: Command) -> Reply 
     reply.expect("of a command")
 }
 
-fn order(grid: &mut TestGrid, command: ended::Command) -> Result<ended::Done, Rejection> {
+pub(crate) fn order(
+    grid: &mut TestGrid,
+    command: ended::Command,
+) -> Result<ended::Done, Rejection> {
     match grid.order_as(manager(), command.into()) {
         Ok(Done::Ended(done)) => Ok(done),
         Err(domains::Rejection::Ended(rejection)) => Err(rejection),
@@ -51,7 +54,7 @@ fn order(grid: &mut TestGrid, command: ended::Command) -> Result<ended::Done, Re
     }
 }
 
-fn pack(grid: &mut TestGrid, entity: Uuid) -> Result<(Away, Vec<u8>), Rejection> {
+pub(crate) fn pack(grid: &mut TestGrid, entity: Uuid) -> Result<(Away, Vec<u8>), Rejection> {
     let now = Moment(now(grid));
     match grid.query(host(), ended::Query::Pack { entity, now }.into()) {
         domains::Answer::Ended(ended::Answer::Pack(bytes)) => {
@@ -64,7 +67,7 @@ fn pack(grid: &mut TestGrid, entity: Uuid) -> Result<(Away, Vec<u8>), Rejection>
 }
 
 /// Has all rounds take place and all letters arrive, in partitions that are then made again of their snapshots.
-fn pass_time(grid: &mut TestGrid) {
+pub(crate) fn pass_time(grid: &mut TestGrid) {
     grid.partitions = grid.partitions.iter().map(restored).collect();
     for partition in grid.layout.iter() {
         grid.now += 100;
@@ -97,10 +100,22 @@ fn bring(
     order(grid, command)
 }
 
-fn bring_back(grid: &mut TestGrid, (pack, bytes): &(Away, Vec<u8>)) {
+pub(crate) fn bring_back(grid: &mut TestGrid, (pack, bytes): &(Away, Vec<u8>)) {
     bring(grid, *pack, bytes, 0).expect("taken");
     grid.partitions = grid.partitions.iter().map(restored).collect();
     assert_eq!(bring(grid, *pack, bytes, 1), Ok(ended::Done::Back));
+}
+
+/// The packs that a pump would reload now.
+pub(crate) fn to_reload(grid: &TestGrid) -> Vec<Away> {
+    let now = now(grid);
+    let spaces = grid
+        .partitions
+        .iter()
+        .map(|state| &state.space().domains().ended);
+    spaces
+        .flat_map(|ended| ended.wanted().chain(ended.expired(now)))
+        .collect()
 }
 
 fn own_orders(grid: &mut TestGrid, user: UserId) -> Vec<Order> {
@@ -176,7 +191,8 @@ fn an_event_answers_from_its_pack_and_after_its_return_as_it_did_before() {
     let unpacked = Unpacked::new(EVENT.0, &archived.1).expect("as packed");
     let from_pack = questions.iter().map(|query| unpacked.query(query));
     assert_eq!(from_pack.collect::<Vec<_>>(), before);
-    let (listed, people) = Unpacked::describe(EVENT.0, &archived.1).expect("as packed");
+    let PackSummary { listed, people, .. } =
+        Unpacked::describe(EVENT.0, &archived.1).expect("as packed");
     assert!(matches!(listed, Listed::Event(event, _) if event.name == "Concert"));
     let tickets = people.iter().map(|(who, has)| (*who, has.tickets.len()));
     assert_eq!(tickets.collect::<Vec<_>>(), [(user(1), 2), (user(2), 1)]);
@@ -369,7 +385,7 @@ fn an_item_leaves_with_the_last_of_its_auctions_and_is_there_with_any() {
     assert_eq!(ended_by(&mut grid, u64::MAX), [] as [Uuid; 0]);
     let (_, again) = offer(&mut grid, 3, item.clone());
     assert_eq!(again, Reply::Away(second));
-    let (_, people) = Unpacked::describe(auctions[1], &bytes).expect("as packed");
+    let PackSummary { people, .. } = Unpacked::describe(auctions[1], &bytes).expect("as packed");
     assert!(people[&user(2)].bids[0].leads);
 
     bring_back(&mut grid, &first);
@@ -464,4 +480,28 @@ fn a_large_event_leaves_and_returns_alike_whether_or_not_a_replica_has_prepared_
         current_order(&mut grid, order_of_ann.order_id),
         order_of_ann
     );
+}
+
+#[test]
+fn a_buyer_keeps_no_ticket_name_for_an_archived_event() {
+    let mut grid = selling(4);
+    let named = |name: &str| SetPerson {
+        name: Some(name.to_owned()),
+        ..SetPerson::default()
+    };
+    grid.order(user(1), named("Ann Lee").into())
+        .expect("a name");
+    buy(&mut grid, user(1), &[1]);
+    grid.settle();
+    let size = |grid: &mut TestGrid| {
+        let partition = grid.layout.partition_of(user(1).0);
+        grid.state(partition).space().domains().size_of(user(1).0).0
+    };
+    let mut fresh = TestGrid::new();
+    fresh
+        .order(user(1), named("Ann Lee").into())
+        .expect("a name");
+    grid.now = STARTS_MS;
+    archive(&mut grid, EVENT.0);
+    assert_eq!(size(&mut grid), size(&mut fresh));
 }

@@ -1,4 +1,4 @@
-//! The further workload of some seeds: timed and live sales, logins, archiving, and byte budgets that are small enough to be reached.
+//! The further workload of some seeds: timed and live sales, logins, support requests, archiving, and small byte budgets.
 
 use std::collections::BTreeMap;
 
@@ -7,9 +7,11 @@ use grid_core::{Slot, SlotLayout, Space as _, Timestamp};
 use processing_unit::accounts::handle::{self, Act, Code, Shown};
 use processing_unit::accounts::person::{AccountCommand, Enter, Identifier, Proof, Session};
 use processing_unit::archive::ended::{self, Away, Digest};
+use processing_unit::archive::pack_id;
 use processing_unit::auctions::auction::{self, Actor};
 use processing_unit::auctions::saleroom::{self, LiveBidOutcome, LotState};
 use processing_unit::budget::{self, SetBudget};
+use processing_unit::desk::{CancelRequest, DESK_ID, FileRequest};
 use processing_unit::domains::{self, Domains, Done, Rejection};
 use processing_unit::{Answer, AuctionId, Command, ItemId, Moment, Named, Query, Reply, UserId};
 use serde_json::{Value, json};
@@ -25,6 +27,10 @@ const AUCTIONS: u128 = 2;
 const LOTS_MAX: u64 = 4;
 /// The live sale's share of the commands.
 const LIVE_PERCENT: u64 = 30;
+/// The share of the commands for a settled sale or a desk that archive it or bring it back.
+const ARCHIVE_PERCENT: u64 = 50;
+/// The desk's share of the commands that are not for the live sale.
+const DESK_PERCENT: u64 = 12;
 /// Auctions end early, so that there is time to archive them and bring them back.
 const AUCTION_MS: u64 = 3_000;
 /// A lowered budget leaves room for a few commands at most.
@@ -47,9 +53,9 @@ pub struct Reached {
     pub stale_steps: u64,
     /// Login codes that were accepted.
     pub logins: u64,
-    /// Auctions that were archived.
+    /// Entities that were archived.
     pub archived: u64,
-    /// Auctions that were brought back.
+    /// Entities that were brought back.
     pub brought_back: u64,
 }
 
@@ -146,10 +152,22 @@ impl Market {
             let log = history.get(self.layout.partition_of(live::SALE_ID));
             return (live::SALE_ID, live::command(random, user, log));
         }
+        if random.chance(DESK_PERCENT) {
+            return (DESK_ID, self.desk_command(random, user, history));
+        }
         let sale = self.sales[random.next() as usize % self.sales.len()];
         let (_, auction_id) = self.auctions[random.next() as usize % self.auctions.len()];
         match random.between(0, 99) {
-            0..55 => (sale.0, sale_command(random, user, sale)),
+            0..55 => {
+                let step = random
+                    .chance(ARCHIVE_PERCENT)
+                    .then(|| self.archive_step(random, sale.0, history));
+                (
+                    sale.0,
+                    step.flatten()
+                        .unwrap_or_else(|| sale_command(random, user, sale)),
+                )
+            }
             55..70 => account_command(random, user),
             70..88 => (
                 auction_id.0,
@@ -187,7 +205,57 @@ impl Market {
         (bidder, auction_id): (UserId, AuctionId),
         history: &History,
     ) -> Command {
-        let entity = auction_id.0;
+        self.archive_step(random, auction_id.0, history)
+            .unwrap_or_else(|| {
+                let amount = 100 + 10 * random.between(1, 60) as i64;
+                Command::Auction(auction::Command::PlaceBid {
+                    auction_id,
+                    bidder,
+                    amount,
+                })
+            })
+    }
+
+    /// Files and cancels requests, while their block is archived and brought back in turns.
+    fn desk_command(&mut self, random: &mut Random, user: UserId, history: &History) -> Command {
+        if random.chance(ARCHIVE_PERCENT)
+            && let Some(step) = self.archive_step(random, pack_id::of_part(DESK_ID, 0), history)
+        {
+            return step;
+        }
+        let own = self
+            .domains_of(user.0, history)
+            .map(|domains| domains.desks.own(user));
+        let open = own
+            .into_iter()
+            .flatten()
+            .find(|request| request.status.is_open());
+        issued(
+            user,
+            match open {
+                Some(request) => CancelRequest {
+                    desk_id: None,
+                    request_id: request.request_id,
+                }
+                .into(),
+                None => FileRequest {
+                    desk_id: None,
+                    subject: "Seats".to_owned(),
+                    text: random.next().to_string(),
+                    about: None,
+                }
+                .into(),
+            },
+        )
+    }
+
+    /// The next command that archives an entity or brings it back, unless the entity must stay in memory.
+    fn archive_step(
+        &mut self,
+        random: &mut Random,
+        entity: Uuid,
+        history: &History,
+    ) -> Option<Command> {
         let away = self
             .domains_of(entity, history)
             .and_then(|domains| domains.ended.away(entity));
@@ -206,7 +274,7 @@ impl Market {
                 offset: offset as u64,
                 piece: piece.to_vec().into(),
             };
-            return issued(HOST, bring.into());
+            return Some(issued(HOST, bring.into()));
         }
         let answer = history.get(self.layout.partition_of(entity)).map(|log| {
             let query = ended::Query::Pack {
@@ -222,14 +290,12 @@ impl Market {
         {
             let digest = Digest::of(&bytes);
             self.packs.insert(digest.0, bytes.into_vec());
-            return issued(HOST, ended::Command::Leave(Away { entity, digest }).into());
+            return Some(issued(
+                HOST,
+                ended::Command::Leave(Away { entity, digest }).into(),
+            ));
         }
-        let amount = 100 + 10 * random.between(1, 60) as i64;
-        Command::Auction(auction::Command::PlaceBid {
-            auction_id,
-            bidder,
-            amount,
-        })
+        None
     }
 }
 

@@ -418,7 +418,11 @@ impl Comparison<'_> {
                 let fields = in_sql(verifier, kind, id).await;
                 Ok(fields.map_err(|error| database(&error))?)
             }
-            Subject::Units(partition) => records_in_sql(verifier, partition).await.map(of_units),
+            Subject::Units(partition) => {
+                records_in_sql(verifier, partition, &std::collections::BTreeMap::new())
+                    .await
+                    .map(of_units)
+            }
         }
     }
 }

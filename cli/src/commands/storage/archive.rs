@@ -1,9 +1,10 @@
-//! `grid event archive` and `grid auction archive`: evict ended events and auctions from the nodes' memory.
+//! `grid event|auction|sale|desk archive`: evict ended entities from the nodes' memory.
 
-use clap::Args;
+use clap::{Args, Subcommand};
 use jiff::{Span, SpanRelativeTo, Unit};
 use processing_unit::archive::ended::Kind;
 use processing_unit::archive::inquiry::ARCHIVED_AT_A_TIME_MAX;
+use processing_unit::archive::pack_id;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use uuid::Uuid;
@@ -14,16 +15,16 @@ use crate::failure::Failure;
 use crate::output::{grouped, table};
 use crate::status::cluster::ClusterStatus;
 
-/// The number of events in one request. Each may have tens of thousands of tickets.
+/// The number of events or sales in one request. Each may have tens of thousands of tickets or bids.
 const EVENTS_AT_A_TIME: usize = 16;
 /// The most entities that are listed as not archived; `--json` has all.
 const STAYING_SHOWN_MAX: usize = 20;
 
-/// `grid event|auction archive`
+/// `grid event|auction|sale|desk archive`
 #[derive(Debug, Args)]
 #[group(required = true, multiple = false)]
 pub(crate) struct ArchiveArgs {
-    /// IDs of the events or auctions to archive
+    /// IDs of the events, auctions, sales or desks
     ids: Vec<Uuid>,
     /// Archive all that have ended; those with unsettled business stay in memory and are listed
     #[arg(long)]
@@ -31,6 +32,21 @@ pub(crate) struct ArchiveArgs {
     /// Like --all, but only those that ended at least this long ago, such as 30d or 12h
     #[arg(long, value_name = "AGE", value_parser = seconds)]
     older_than: Option<u64>,
+}
+
+/// `grid sale`
+#[derive(Debug, Subcommand)]
+pub(crate) enum SaleCommand {
+    /// Archive settled sales with lots, discarded drafts and invoices of single auctions: evict them from the nodes' memory and
+    /// serve them from the database
+    Archive(ArchiveArgs),
+}
+
+/// `grid desk`
+#[derive(Debug, Subcommand)]
+pub(crate) enum DeskCommand {
+    /// Archive closed and cancelled requests: evict them from the nodes' memory and serve them from the database
+    Archive(ArchiveArgs),
 }
 
 fn seconds(text: &str) -> Result<u64, String> {
@@ -62,12 +78,14 @@ pub(crate) async fn archive(
     let api = context.api()?;
     let is_named = !args.ids.is_empty();
     let ids = match is_named {
-        true => args.ids,
+        true => pack_ids(&api, kind, args.ids).await?,
         false => ended(&api, kind, args.older_than.unwrap_or(0)).await?,
     };
     let (at_a_time, what) = match kind {
         Kind::Event => (EVENTS_AT_A_TIME, "events"),
         Kind::Auction => (ARCHIVED_AT_A_TIME_MAX, "auctions"),
+        Kind::Sale => (EVENTS_AT_A_TIME, "sales"),
+        Kind::Requests => (EVENTS_AT_A_TIME, "blocks of requests"),
     };
     let bar = context.output.bar(ids.len() as u64, what);
     let mut outcome = ArchiveOutcome::default();
@@ -81,6 +99,31 @@ pub(crate) async fn archive(
     bar.finish_and_clear();
     context.output.result(&outcome, || text(&outcome, what))?;
     Failure::reported_unless(!is_named || outcome.staying.is_empty())
+}
+
+/// The packs of the entities that the operator named.
+async fn pack_ids(api: &Api, kind: Kind, mut named: Vec<Uuid>) -> anyhow::Result<Vec<Uuid>> {
+    match kind {
+        Kind::Event | Kind::Auction => Ok(named),
+        Kind::Sale => {
+            // The ID of a single auction stands for its invoice here, and must not archive the auction.
+            for id in &mut named {
+                if api.has(&format!("/v1/auctions/{id}")).await? {
+                    *id = pack_id::of_invoice(*id);
+                }
+            }
+            Ok(named)
+        }
+        Kind::Requests => {
+            let mut blocks = ended(api, kind, 0).await?;
+            blocks.retain(|block| {
+                named
+                    .iter()
+                    .any(|desk_id| pack_id::part_in(*block, *desk_id).is_some())
+            });
+            Ok(blocks)
+        }
+    }
 }
 
 async fn ended(api: &Api, kind: Kind, older_than_s: u64) -> anyhow::Result<Vec<Uuid>> {

@@ -1,4 +1,4 @@
-//! Ended events and auctions are evicted from the nodes' memory, stay readable, and are loaded again when they change.
+//! Ended entities are evicted from the nodes' memory, stay readable, and are loaded again when they change.
 
 use jiff::{SignedDuration, Timestamp};
 use reqwest::Method;
@@ -6,6 +6,7 @@ use serde_json::{Value, json};
 use sqlx::{Connection, PgConnection};
 
 use crate::cluster::clocks::{DAY_S, FaultyClocks};
+use crate::storage::archived_sales_and_requests as later_kinds;
 use crate::storage::restores::server;
 use crate::support::{Grid, person, text, wait_for};
 
@@ -44,12 +45,17 @@ async fn won_auction(grid: &Grid) -> (String, String) {
 }
 
 /// Sends a request as the first user to the standalone gateway.
-async fn request_as_buyer(grid: &Grid, method: Method, path: &str, body: Value) -> (u16, Value) {
+pub(super) async fn request_as_buyer(
+    grid: &Grid,
+    method: Method,
+    path: &str,
+    body: Value,
+) -> (u16, Value) {
     let gateway = grid.gateway_process(0);
     grid.call_at(gateway, method, path, person(1), body).await
 }
 
-async fn read(grid: &Grid, paths: &[String]) -> Vec<Value> {
+pub(super) async fn read(grid: &Grid, paths: &[String]) -> Vec<Value> {
     let mut all = Vec::new();
     for path in paths {
         let (status, answer) = request_as_buyer(grid, Method::GET, path, Value::Null).await;
@@ -59,7 +65,7 @@ async fn read(grid: &Grid, paths: &[String]) -> Vec<Value> {
     all
 }
 
-async fn listed(grid: &Grid, path: &str, count: usize) {
+pub(super) async fn listed(grid: &Grid, path: &str, count: usize) {
     wait_for(path, async || {
         let page = grid.get(path, person(1)).await;
         (page["items"].as_array()?.len() == count).then_some(())
@@ -78,7 +84,7 @@ async fn refund_at_a_desk(grid: &Grid, (event, hold): (&str, &Value)) {
     grid.post("/v1/requests/refund", person(2), refund).await;
 }
 
-async fn change(sql: &mut PgConnection, statement: &'static str) {
+pub(super) async fn change(sql: &mut PgConnection, statement: &'static str) {
     let changed = sqlx::query(statement).execute(sql).await;
     assert!(changed.expect("changed").rows_affected() > 0, "{statement}");
 }
@@ -97,6 +103,7 @@ async fn what_has_ended_is_read_from_the_database_and_comes_back_to_be_changed()
         ["--gateways", "1", "--database-url", &database.url],
     );
     let grid = Grid::up_with(&data, &words);
+    let sale = later_kinds::ended_sale(&grid).await;
     let (event, hold) = sold_event(&grid).await;
     let (auction, item) = won_auction(&grid).await;
     let by_id = [
@@ -147,10 +154,13 @@ async fn what_has_ended_is_read_from_the_database_and_comes_back_to_be_changed()
     let back = json!({"event_id": event, "order_id": hold});
     let given = grid.post("/v1/orders/give-back", person(HOST), back).await;
     assert_eq!(given["seats"].as_array().map(Vec::len), Some(2), "{given}");
+    later_kinds::archive_sales(&grid, &sale, &auction).await;
+    later_kinds::archive_requests(&grid).await;
     assert_eq!(grid.run(&["verify"]).done()["ok"], true);
+    later_kinds::check_pages(&grid).await;
     grid.stop().await;
 
-    // Two days later the event's new pack is written. The event is evicted once that pack is a day old.
+    // Two days later the event's second pack and the sale's third are written. Both are evicted once those are a day old.
     let mut sql = PgConnection::connect(&database.url).await.expect("there");
     clocks.set(1, 2 * DAY_S);
     let [preload, clock] = clocks.environment();
@@ -158,15 +168,22 @@ async fn what_has_ended_is_read_from_the_database_and_comes_back_to_be_changed()
     let later = [(preload.0, &*preload.1), (clock.0, &*clock.1), by_age];
     let grid = Grid::up_under(&data, &words, &later);
     wait_for("the pack is written", async || {
-        let packs = sqlx::query_scalar("SELECT count(*) FROM packs").fetch_one(&mut sql);
-        (packs.await.ok() == Some(3_i64)).then_some(())
+        let count = "SELECT count(*) FROM packs LEFT JOIN events ON event_id = entity
+                     WHERE event_id IS NOT NULL OR sale_words IS NOT NULL";
+        let packs = sqlx::query_scalar(count).fetch_one(&mut sql);
+        (packs.await.ok() == Some(5_i64)).then_some(())
     })
     .await;
     listed(&grid, "/v1/events", 1).await;
     grid.stop().await;
-    change(&mut sql, "UPDATE packs SET written_at = '2000-01-01'").await;
+    change(
+        &mut sql,
+        "UPDATE packs SET written_at = '2000-01-01', unused_since = '2000-01-01'",
+    )
+    .await;
     let grid = Grid::up_under(&data, &words, &later);
     listed(&grid, "/v1/events", 0).await;
+    later_kinds::check_archiving_by_age(&grid, &mut sql).await;
 
     change(&mut sql, "DELETE FROM packs").await;
     let (status, lost) = request_as_buyer(&grid, Method::GET, &by_id[3], Value::Null).await;

@@ -1,6 +1,7 @@
 //! Durable state: disks, snapshots, backups, restores, archiving and byte budgets.
 
-pub(crate) mod archiving;
+pub(crate) mod archived_sales_and_requests;
+mod archiving;
 pub(crate) mod backups;
 pub(crate) mod budgets;
 pub(crate) mod disk;

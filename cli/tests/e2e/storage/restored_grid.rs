@@ -7,6 +7,7 @@ use jiff::{SignedDuration, Timestamp};
 use serde_json::{Value, json};
 use sqlx::{Connection, PgConnection};
 
+use crate::storage::archived_sales_and_requests::Archived;
 use crate::storage::restores::{buy, pay_in, server};
 use crate::support::{Grid, grid_command, person, text, wait_for};
 
@@ -181,6 +182,7 @@ async fn a_restored_grid_pays_lists_its_archive_and_verifies() {
     grid.run(&["verify"]).done();
     archived_auction_with_invoice(&grid, "Clock").await;
     archived_auction_with_invoice(&grid, "Jug").await;
+    let archived = Archived::create(&grid).await;
     archive(&grid, &event_id).await;
     let first_reply = set_time_zone(&grid, &event_id, "Asia/Tokyo");
     set_time_zone(&grid, &event_id, "Europe/Paris");
@@ -202,6 +204,7 @@ async fn a_restored_grid_pays_lists_its_archive_and_verifies() {
     payments_wait_for_the_release(&grid).await;
     // The new database has no rows of the event until it comes back.
     set_time_zone(&grid, &event_id, "America/Lima");
+    archived.read_and_change(&grid).await;
     grid.run(&["verify"]).done();
     grid.stop().await;
 
@@ -217,5 +220,6 @@ async fn a_restored_grid_pays_lists_its_archive_and_verifies() {
     assert!(printed(&path("from-sql"), &restore).contains("`grid outbox release`"));
     let grid = up("from-sql", &old_sql.url);
     payments_wait_for_the_release(&grid).await;
+    archived.read_and_change(&grid).await;
     grid.stop().await;
 }

@@ -14,7 +14,7 @@ use crate::pump::shared::Shared;
 /// The timeout for one query or command.
 pub(super) const GRID_WAIT: Duration = Duration::from_secs(30);
 
-/// Executes a command about an ended event or auction.
+/// Executes an archiving command.
 pub(super) async fn order(
     shared: &Shared,
     command: ended::Command,

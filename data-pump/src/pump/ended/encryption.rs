@@ -3,11 +3,13 @@
 use std::path::PathBuf;
 
 use processing_unit::archive::ended::{Away, Digest};
-use processing_unit::{Unpacked, UserId};
+use processing_unit::archive::inquiry::Listed;
+use processing_unit::auctions::saleroom::SaleStage;
+use processing_unit::{PackSummary, Unpacked, UserId};
 use uuid::Uuid;
 use zstd::bulk::Compressor;
 
-use super::tables::{HoldingRow, PackRow};
+use super::tables::{HoldingRow, PackRow, SaleColumns};
 use crate::archive::{ArchiveKey, Seal};
 use crate::audit::from_hex;
 
@@ -56,7 +58,12 @@ pub(super) fn rows(seal: &Seal, entity: Uuid, bytes: &[u8]) -> Option<PackRow> {
     let mut sealed = |part: Part, bytes: &[u8]| {
         seal.seal(&part.place(pack), &[&compressor.compress(bytes).ok()?])
     };
-    let (listed, people) = Unpacked::describe(entity, bytes).ok()?;
+    let PackSummary {
+        listed,
+        people,
+        expires_at,
+        words,
+    } = Unpacked::describe(entity, bytes).ok()?;
     let (kind, ended_at) = listed.kind_and_end();
     let mut holdings = Vec::with_capacity(people.len());
     for (person, holding) in people {
@@ -64,10 +71,25 @@ pub(super) fn rows(seal: &Seal, entity: Uuid, bytes: &[u8]) -> Option<PackRow> {
         let holding = sealed(Part::Of(person), &holding)?;
         holdings.push(HoldingRow { person, holding });
     }
+    let sale = match &listed {
+        Listed::Sale(sale) if sale.head.stage != SaleStage::Draft => Some(SaleColumns {
+            staff: sale.staff.iter().map(|user| user.0).collect(),
+            words,
+        }),
+        _ => None,
+    };
+    let owner = match &listed {
+        Listed::Sale(sale) => sale.head.sale_id,
+        Listed::Requests(lines) => lines.first()?.request.desk_id,
+        Listed::Event(..) | Listed::Auction(_) => entity,
+    };
     Some(PackRow {
         pack,
+        owner,
         kind,
         ended_at,
+        expires_at,
+        sale,
         listed: sealed(Part::Listed, &listed.encode().ok()?)?,
         whole: sealed(Part::Whole, bytes)?,
         holdings,

@@ -1,4 +1,4 @@
-//! Evicts events and auctions from memory, at an operator's request or by age.
+//! Evicts ended entities from memory, at an operator's request or by age.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -16,6 +16,7 @@ use super::commands::order;
 use super::encryption;
 use super::error::PackError;
 use super::pack_export::{pack_of, query_grid};
+use super::reload::bring_back;
 use super::tables::{self, PackRow};
 
 /// Packs are batched into one write until they reach this size.
@@ -30,6 +31,8 @@ const RETRY_INTERVAL: Duration = Duration::from_secs(60);
 /// Eviction by age waits until the pack has been stored for this long, so that the nightly backup includes it.
 const BACKED_UP_AFTER: Duration = Duration::from_secs(25 * 3_600);
 const DAY_MS: u64 = 86_400_000;
+/// Eviction by age skips an entity that a retention deadline would reload within this time.
+const EXPIRY_MARGIN_MS: u64 = 7 * DAY_MS;
 
 /// The entities that stay in memory, each with the reason.
 type SkippedEntities = Vec<(Uuid, String)>;
@@ -44,13 +47,24 @@ pub(super) async fn archive(
     let mut packed = Packed::default();
     for entity in entities {
         let partition = shared.client.layout().partition_of(entity);
-        match pack_of(shared, partition, entity).await? {
+        let mut found = pack_of(shared, partition, entity).await?;
+        if let (ended::Answer::Outdated(pack), _) = found {
+            if let Err(error) = bring_back(shared, pack).await {
+                staying.push((entity, error.to_string()));
+                continue;
+            }
+            found = pack_of(shared, partition, entity).await?;
+        }
+        match found {
             (ended::Answer::Pack(bytes), at) => {
                 packed.bytes += bytes.len();
                 packed.packs.push((entity, bytes.into_vec()));
                 packed.positions.insert(partition, at);
             }
             (ended::Answer::Stays(why), _) => staying.push((entity, why.to_string())),
+            (ended::Answer::Outdated(_), _) => {
+                staying.push((entity, ended::Rejection::Changed.to_string()))
+            }
             _ => {}
         }
         if packed.bytes >= WRITE_BYTES {
@@ -87,17 +101,23 @@ impl Packed {
                 .collect::<Option<Vec<PackRow>>>()
         });
         let rows = sealing.await.ok().flatten();
-        let rows = rows.ok_or(PackError::Other("a pack cannot be sealed"))?;
+        let mut rows = rows.ok_or(PackError::Other("a pack cannot be sealed"))?;
         if !catches_up(shared, self.positions.into_values().collect()).await? {
             let behind = "the database is behind: see `grid pump status`";
             return Ok(entities.iter().map(|id| (*id, behind.to_owned())).collect());
         }
-        let dead_lettered = tables::dead_lettered(shared, entities).await?;
+        let mut staying = SkippedEntities::new();
+        rows.retain(|row| {
+            let why = reason_not_to_write(shared, row, age);
+            staying.extend(why.map(|why| (row.pack.entity, why.to_owned())));
+            why.is_none()
+        });
+        let owners = rows.iter().map(|row| row.owner).collect();
+        let dead_lettered = tables::dead_lettered(shared, owners).await?;
         let settled = tables::write(shared, &rows, age).await?;
         let mut leaving = Vec::with_capacity(rows.len());
-        let mut staying = SkippedEntities::new();
-        for PackRow { pack, .. } in rows {
-            let why = if dead_lettered.contains(&pack.entity) {
+        for PackRow { pack, owner, .. } in rows {
+            let why = if dead_lettered.contains(&owner) {
                 "it has dead-lettered changes: see `grid pump dead-letters`"
             } else if !settled.contains(&pack.entity) {
                 "it waits for the database's next backup"
@@ -118,8 +138,20 @@ impl Packed {
     }
 }
 
+fn reason_not_to_write(shared: &Shared, row: &PackRow, age: Duration) -> Option<&'static str> {
+    if shared.client.feature_level() < row.kind.since() {
+        return Some("the upgrade has not ended: see `grid upgrade`");
+    }
+    let is_soon = |at: Timestamp| at.as_millis() < wall_clock_ms() + EXPIRY_MARGIN_MS;
+    (!age.is_zero() && row.expires_at.is_some_and(is_soon))
+        .then_some("it has personal data that is about to expire")
+}
+
 /// Waits for the database to reach these log positions. Returns false on timeout.
-async fn catches_up(shared: &Arc<Shared>, positions: Vec<Cursor>) -> Result<bool, PackError> {
+pub(super) async fn catches_up(
+    shared: &Arc<Shared>,
+    positions: Vec<Cursor>,
+) -> Result<bool, PackError> {
     let deadline = Instant::now() + CATCH_UP_WAIT;
     for position in positions {
         while !tables::has_reached(shared, position).await? {
@@ -165,7 +197,10 @@ async fn look(shared: &Arc<Shared>, age_ms: u64) -> Result<bool, PackError> {
     }
     let by = Timestamp::from_millis(wall_clock_ms().saturating_sub(age_ms));
     for partition in led {
-        for kind in [Kind::Event, Kind::Auction] {
+        for kind in Kind::ALL
+            .into_iter()
+            .filter(|kind| client.feature_level() >= kind.since())
+        {
             archive_all(shared, partition, kind, Moment(by)).await?;
         }
     }

@@ -1,4 +1,4 @@
-//! Stores ended events and auctions in the database instead of the grid's memory (see `processing_unit::archive::ended`). A pack
+//! Stores ended entities in the database instead of the grid's memory (see `processing_unit::archive::ended`). A pack
 //! is the serialised state of one such entity.
 //!
 //! ```text
@@ -14,11 +14,13 @@
 //! Pictures are never in the grid's memory, but are stored and read through this module too.
 
 mod commands;
+mod desks;
 mod encryption;
 mod error;
 mod eviction;
 mod pack_export;
 mod pictures;
+mod purge;
 mod reader;
 mod reload;
 mod tables;
@@ -34,6 +36,7 @@ use super::shared::Shared;
 pub(super) use encryption::earlier_keys;
 use error::PackError;
 pub(super) use eviction::archive_by_age;
+pub(super) use purge::purge_replaced_packs;
 use reader::Reader;
 pub(super) use reload::bring_wanted_back;
 
@@ -77,6 +80,8 @@ pub(super) async fn answer(shared: Arc<Shared>, mut inquiries: mpsc::Receiver<gr
                     kind,
                     limit,
                 }) => reader.holdings(person, kind, limit).await,
+                Ok(Inquiry::Sales(listing)) => reader.sales(listing).await,
+                Ok(Inquiry::FindLots(asked)) => reader.find_lots(&asked.0).await,
                 Ok(Inquiry::KeepPicture(picture)) => pictures::keep(&shared, &picture).await,
                 Ok(Inquiry::Picture(id, size)) => pictures::read(&shared, id, size).await,
             };

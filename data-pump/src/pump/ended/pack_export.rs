@@ -1,4 +1,4 @@
-//! Gets the pack of an event or auction from the grid, in parts if it is large.
+//! Gets the pack of an entity from the grid, in parts if it is large.
 
 use std::time::Instant;
 

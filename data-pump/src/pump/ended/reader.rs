@@ -6,15 +6,18 @@ use std::time::{Duration, Instant};
 
 use grid_core::{Space as _, Timestamp};
 use processing_unit::archive::ended::{Away, Kind};
-use processing_unit::archive::inquiry::{Finding, Holding, Listed, Listing};
-use processing_unit::{Named, Query, Unit, Unpacked, UserId};
+use processing_unit::archive::inquiry::{
+    Finding, Holding, Listed, Listing, SaleListing, SaleScope,
+};
+use processing_unit::auctions::saleroom::{self, FindLots, FoundLots, LookFrom, QueryKind, Search};
+use processing_unit::{Answer, Named, Query, Unit, Unpacked, UserId, domains};
 
 use super::super::partition_writer::wall_clock_ms;
 use super::super::shared::Shared;
 use super::encryption::{self, Part};
 use super::error::PackError;
 use super::reload::{bring_back, fetch};
-use super::tables;
+use super::{desks, tables};
 
 /// The most packs in the cache.
 const UNPACKED_MAX: usize = 16;
@@ -22,6 +25,12 @@ const UNPACKED_MAX: usize = 16;
 const UNPACKED_BYTES_MAX: usize = 8 << 20;
 /// How long one list may keep the node's only reader busy.
 const SEARCH_TIME_MAX: Duration = Duration::from_secs(5);
+/// The most sales that one search for lots unpacks: the latest that have all its words.
+const SALES_SEARCHED_MAX: u32 = 16;
+/// A search for lots starts no further sale after this long. Its caller waits little longer.
+const LOT_SEARCH_TIME_MAX: Duration = Duration::from_secs(1);
+/// A user's list takes no further sale at this encoded size, since one answer must fit a frame.
+const OWN_SALES_BYTES_MAX: usize = 8 << 20;
 
 struct CachedPack {
     pack: Away,
@@ -48,6 +57,16 @@ impl Reader {
     }
 
     async fn take(&mut self, pack: Away) -> Result<CachedPack, PackError> {
+        let mut known = self.take_cached_or_fetch(pack).await?;
+        if let Some(desk_id) = known.unpacked.desk_id() {
+            known
+                .unpacked
+                .configure(desks::excerpt(&self.shared, desk_id, None).await?);
+        }
+        Ok(known)
+    }
+
+    async fn take_cached_or_fetch(&mut self, pack: Away) -> Result<CachedPack, PackError> {
         let place = self.known.iter().position(|known| known.pack == pack);
         if let Some(known) = place.and_then(|place| self.known.remove(place)) {
             return Ok(known);
@@ -78,6 +97,9 @@ impl Reader {
 
     /// Answers a query as the grid would have.
     pub(super) async fn query(&mut self, pack: Away, query: &Query) -> Result<Finding, PackError> {
+        if let Some(finding) = desks::answer_over_packs(&self.shared, query).await? {
+            return Ok(finding);
+        }
         let known = self.take(pack).await?;
         let answer = known.unpacked.query(query);
         self.keep(known);
@@ -132,7 +154,57 @@ impl Reader {
         Err(PackError::Other("the search of the archive takes too long"))
     }
 
-    /// A user's first `limit` tickets, orders and bids. The rest is cut here, since one answer must fit a frame.
+    pub(super) async fn sales(&self, listing: SaleListing) -> Result<Finding, PackError> {
+        let rows = tables::sales(&self.shared, listing, &[]).await?;
+        let listed = rows
+            .iter()
+            .map(|row| self.read(row, Part::Listed, Listed::decode).map(Named));
+        listed.collect::<Result<_, _>>().map(Finding::Listed)
+    }
+
+    /// Searches the lots of the latest matching sales. The result is marked as partial if more sales match.
+    pub(super) async fn find_lots(&mut self, asked: &FindLots) -> Result<Finding, PackError> {
+        let mut search =
+            Search::new(asked).map_err(|_| PackError::Other("a search exceeds its limits"))?;
+        let deadline = Instant::now() + LOT_SEARCH_TIME_MAX;
+        let listing = SaleListing {
+            scope: SaleScope::Public,
+            after: None,
+            limit: SALES_SEARCHED_MAX + 1,
+        };
+        let sales = tables::sales(&self.shared, listing, &search.required_words()).await?;
+        let mut is_partial = false;
+        for (searched, (pack, _)) in (0..).zip(sales) {
+            is_partial = searched == SALES_SEARCHED_MAX || Instant::now() > deadline;
+            if is_partial {
+                break;
+            }
+            let known = self.take(pack).await?;
+            let mut next = Some(LookFrom::Sale(pack.entity, 0));
+            while let Some(from @ LookFrom::Sale(..)) = next.take() {
+                let query = saleroom::Query::from(QueryKind::Find {
+                    asked: Box::new(asked.clone()),
+                    from,
+                });
+                if let Answer::Domain(Named(domains::Answer::Saleroom(saleroom::Answer::Found(
+                    part,
+                    further,
+                )))) = known.unpacked.query(&Query::Domain(Named(query.into())))
+                {
+                    search.merge(part);
+                    next = further;
+                }
+                tokio::task::yield_now().await;
+            }
+            self.keep(known);
+        }
+        Ok(Finding::Lots(Named(FoundLots {
+            is_partial,
+            ..search.part()
+        })))
+    }
+
+    /// A user's first `limit` rows of each list. The rest is cut here, since one answer must fit a frame.
     pub(super) async fn holdings(
         &self,
         person: UserId,
@@ -140,15 +212,23 @@ impl Reader {
         limit: u32,
     ) -> Result<Finding, PackError> {
         let rows = tables::holdings(&self.shared, (person, kind), limit).await?;
-        let [mut tickets, mut orders, mut bids] = [limit as usize; 3];
+        let [mut tickets, mut orders, mut bids, mut requests] = [limit as usize; 4];
+        let mut bytes = 0;
         let mut holdings = Vec::with_capacity(rows.len());
         for row in &rows {
-            let mut holding = self.read(row, Part::Of(person), Holding::decode)?;
+            if kind == Kind::Sale && bytes >= OWN_SALES_BYTES_MAX {
+                break;
+            }
+            let (mut holding, length) = self.read(row, Part::Of(person), |bytes| {
+                Ok((Holding::decode(bytes)?, bytes.len()))
+            })?;
+            bytes += length;
             // Gateways list an event's tickets in this order.
             holding.tickets.sort_by_key(|own| own.ticket.ticket_id);
             truncate(&mut holding.tickets, &mut tickets);
             truncate(&mut holding.orders, &mut orders);
             truncate(&mut holding.bids, &mut bids);
+            truncate(&mut holding.requests, &mut requests);
             holdings.push(Named(holding));
         }
         Ok(Finding::Holdings(holdings))
@@ -175,7 +255,7 @@ fn truncate<T>(items: &mut Vec<T>, room: &mut usize) {
 fn matches_filter(listing: &Listing, listed: &Listed) -> bool {
     let normal = match listed {
         Listed::Event(..) => processing_unit::fold,
-        Listed::Auction(_) => str::to_lowercase,
+        _ => str::to_lowercase,
     };
     let wanted = normal(listing.text.as_deref().unwrap_or_default());
     let has_text = |text: &String| normal(text).contains(&wanted);
@@ -183,6 +263,7 @@ fn matches_filter(listing: &Listing, listed: &Listed) -> bool {
         Listed::Event(event, _) => [&event.name, &event.artist, &event.venue]
             .into_iter()
             .any(has_text),
+        Listed::Sale(_) | Listed::Requests(_) => false,
         Listed::Auction(auction) => {
             let category = listing.category.as_ref();
             has_text(&auction.terms.title)

@@ -1,11 +1,15 @@
-//! Loads a pack back into the grid's memory, for a command that changes it or a message that waits for it.
+//! Loads a pack back into the grid's memory, for a command that changes it, a message that waits for it, or personal data that has
+//! expired.
 
 use std::sync::Arc;
 use std::time::Duration;
 
+use grid_core::Timestamp;
 use processing_unit::Unit;
 use processing_unit::archive::ended::{Away, Command, Digest, Done, PIECE_BYTES_MAX, Query};
+use processing_unit::archive::inquiry::Listed;
 
+use super::super::partition_writer::wall_clock_ms;
 use super::super::shared::Shared;
 use super::commands::order;
 use super::encryption::{self, Part};
@@ -16,6 +20,8 @@ use super::tables;
 /// How often a node checks for packs that need reloading, and the delay after a failed reload.
 const LOOK_PAUSE: Duration = Duration::from_secs(1);
 const RETRY_PAUSE: Duration = Duration::from_secs(15);
+/// The most expired packs of a partition that one check reloads, so that waiting messages get their turn in between.
+const EXPIRED_AT_A_TIME_MAX: usize = 64;
 
 /// Reads and decrypts a pack, and verifies its digest.
 pub(super) async fn fetch(shared: &Arc<Shared>, pack: Away) -> Result<Vec<u8>, PackError> {
@@ -26,9 +32,20 @@ pub(super) async fn fetch(shared: &Arc<Shared>, pack: Away) -> Result<Vec<u8>, P
     bytes.ok_or_else(lost)
 }
 
+/// Reads and decrypts a pack's summary.
+pub(super) async fn fetch_summary(shared: &Arc<Shared>, pack: Away) -> Result<Listed, PackError> {
+    let sealed = tables::summary(shared, pack).await?;
+    let bytes =
+        sealed.and_then(|sealed| encryption::open(&shared.seal, (pack, Part::Listed), &sealed));
+    bytes
+        .and_then(|bytes| Listed::decode(&bytes).ok())
+        .ok_or(PackError::Lost(pack.entity))
+}
+
 /// Returns once the entity is in memory. If the database is newer than the pack and lacks the entity's rows, they are refilled.
 pub(super) async fn bring_back(shared: &Arc<Shared>, pack: Away) -> Result<(), PackError> {
     let bytes = fetch(shared, pack).await?;
+    let listed = fetch_summary(shared, pack).await?;
     let mut offset = 0;
     // Another task may have sent some pieces, or still be sending. The grid's reply gives the next offset.
     for _ in 0..=bytes.len().div_ceil(PIECE_BYTES_MAX) {
@@ -56,7 +73,7 @@ pub(super) async fn bring_back(shared: &Arc<Shared>, pack: Away) -> Result<(), P
             Done::Coming { offset: next } => offset = next,
             Done::Back => {
                 // The reload has succeeded even if this fails, and `grid pump resync --repair` makes the same repair.
-                if let Err(error) = tables::refill_if_missing(shared, pack.entity).await {
+                if let Err(error) = tables::refill_if_missing(shared, pack.entity, &listed).await {
                     tracing::warn!(%error, entity = %pack.entity, "SQL may lack the rows of an entity that is back from the archive");
                 }
                 return Ok(());
@@ -67,7 +84,7 @@ pub(super) async fn bring_back(shared: &Arc<Shared>, pack: Away) -> Result<(), P
     Err(PackError::Other("the grid does not take the pack"))
 }
 
-/// Reloads the packs that cross-partition messages and outbox jobs are waiting for, in the partitions that this node leads. Runs
+/// Reloads the packs that messages, job results or retention deadlines wait for, in the partitions that this node leads. Runs
 /// until the pump stops.
 pub(in crate::pump) async fn bring_wanted_back(shared: Arc<Shared>) {
     let looking = async {
@@ -87,7 +104,14 @@ pub(in crate::pump) async fn bring_wanted_back(shared: Arc<Shared>) {
 }
 
 fn wanted(shared: &Shared) -> Vec<Away> {
-    let of_unit = |unit: &Unit| unit.domains().ended.wanted().collect::<Vec<_>>();
+    let now = Timestamp::from_millis(wall_clock_ms());
+    let of_unit = |unit: &Unit| {
+        let ended = &unit.domains().ended;
+        ended
+            .wanted()
+            .chain(ended.expired(now).take(EXPIRED_AT_A_TIME_MAX))
+            .collect::<Vec<_>>()
+    };
     let partitions = shared.client.local_partitions();
     let led = partitions.filter_map(|partition| shared.client.look_at_led(partition, of_unit));
     led.flatten().collect()

@@ -6,7 +6,8 @@ use std::time::Duration;
 use grid_core::{Cursor, Timestamp};
 use processing_unit::UserId;
 use processing_unit::archive::ended::{Away, Digest, Kind};
-use processing_unit::archive::inquiry::Listing;
+use processing_unit::archive::inquiry::{Listed, Listing, SaleListing, SaleScope};
+use processing_unit::archive::pack_id;
 use processing_unit::auctions::auction::Status;
 use sqlx::{Connection, PgConnection, PgTransaction};
 use uuid::Uuid;
@@ -24,14 +25,26 @@ pub(super) const ROWS_MAX: u32 = 1_000;
 #[derive(Debug)]
 pub(super) struct PackRow {
     pub(super) pack: Away,
+    /// The entity that the pack's change events name.
+    pub(super) owner: Uuid,
     pub(super) kind: Kind,
     pub(super) ended_at: Timestamp,
+    /// The earliest deadline that deletes personal data of the pack.
+    pub(super) expires_at: Option<Timestamp>,
+    pub(super) sale: Option<SaleColumns>,
     pub(super) listed: Vec<u8>,
     pub(super) whole: Vec<u8>,
     pub(super) holdings: Vec<HoldingRow>,
 }
 
-/// One user's tickets, orders and bids in a pack, encrypted.
+/// The unencrypted columns by which SQL selects a listed sale. The table `records` has the same data.
+#[derive(Debug)]
+pub(super) struct SaleColumns {
+    pub(super) staff: Vec<Uuid>,
+    pub(super) words: Option<String>,
+}
+
+/// One user's part of a pack, encrypted.
 #[derive(Debug)]
 pub(super) struct HoldingRow {
     pub(super) person: UserId,
@@ -88,7 +101,8 @@ pub(super) async fn dead_lettered(
     with_connection(shared, async |connection| query.fetch_all(connection).await).await
 }
 
-/// Stores packs durably, skipping existing ones. Returns the entities whose packs have been stored for at least `age`.
+/// Stores packs durably; an existing pack is only marked as used again.
+/// Returns the entities whose packs have been stored for at least `age`.
 pub(super) async fn write(
     shared: &Arc<Shared>,
     rows: &[PackRow],
@@ -99,7 +113,8 @@ pub(super) async fn write(
     let digests: Vec<Vec<u8>> = bytes(|row| &row.pack.digest.0).collect();
     let packs = sqlx::query(
         "INSERT INTO packs (entity, digest, listed, pack)
-         SELECT * FROM unnest($1::uuid[], $2::bytea[], $3::bytea[], $4::bytea[]) ON CONFLICT DO NOTHING",
+         SELECT * FROM unnest($1::uuid[], $2::bytea[], $3::bytea[], $4::bytea[])
+         ON CONFLICT (entity, digest) DO UPDATE SET unused_since = NULL WHERE packs.unused_since IS NOT NULL",
     );
     let packs = packs
         .bind(&entities)
@@ -143,10 +158,88 @@ pub(super) async fn write(
         let mut transaction = begin_durably(connection).await?;
         packs.execute(&mut *transaction).await?;
         holdings.execute(&mut *transaction).await?;
+        for row in rows
+            .iter()
+            .filter(|row| row.sale.is_some() || row.expires_at.is_some())
+        {
+            set_columns(&mut transaction, row).await?;
+        }
         let settled = settled.fetch_all(&mut *transaction).await?;
         transaction.commit().await.map(|()| settled)
     })
     .await
+}
+
+/// Sets the columns that only sales and requests have.
+async fn set_columns(connection: &mut PgConnection, row: &PackRow) -> Result<(), sqlx::Error> {
+    let query = sqlx::query(
+        "UPDATE packs SET sale_ended_at = to_timestamp($3::bigint / 1000.0), sale_staff = $4, sale_words = $5,
+                          deletable_from = to_timestamp($6::bigint / 1000.0)
+         WHERE entity = $1 AND digest = $2",
+ );
+    // Erasure can delete a request's texts at any time, but never an invoice's address.
+    let deletable_from = row.expires_at.map(|at| match row.kind {
+        Kind::Requests => Timestamp::ZERO,
+        _ => at,
+    });
+    let sale = row.sale.as_ref();
+    let query = query
+        .bind(row.pack.entity)
+        .bind(&row.pack.digest.0[..])
+        .bind(sale.map(|_| log_index(row.ended_at.as_millis())))
+        .bind(sale.map(|sale| &sale.staff))
+        .bind(sale.and_then(|sale| sale.words.as_ref()))
+        .bind(deletable_from.map(|at| log_index(at.as_millis())));
+    query.execute(connection).await.map(drop)
+}
+
+/// Reads a pack's summary, still encrypted.
+pub(super) async fn summary(
+    shared: &Arc<Shared>,
+    pack: Away,
+) -> Result<Option<Vec<u8>>, WriterFailure> {
+    let query = sqlx::query_scalar("SELECT listed FROM packs WHERE entity = $1 AND digest = $2");
+    let query = query.bind(pack.entity).bind(pack.digest.0.to_vec());
+    with_connection(shared, async |connection| {
+        query.fetch_optional(connection).await
+    })
+    .await
+}
+
+/// The summaries of a page of archived sales whose search words contain all of `words`, the latest first.
+pub(super) async fn sales(
+    shared: &Arc<Shared>,
+    listing: SaleListing,
+    words: &[String],
+) -> Result<Vec<Sealed>, WriterFailure> {
+    let query = sqlx::query_as(
+        "SELECT entity, digest, listed FROM packs p
+         WHERE sale_ended_at IS NOT NULL
+               AND ($1::uuid[] IS NULL OR (sale_ended_at, entity) < (SELECT sale_ended_at, entity FROM packs
+                                                                     WHERE entity = ANY($1) AND sale_ended_at IS NOT NULL LIMIT 1))
+               AND ($3 OR $4 AND sale_words IS NOT NULL OR sale_staff[1] = $5 OR $6 = ANY(sale_staff[2:]))
+               AND NOT EXISTS (SELECT FROM unnest($7::text[]) word WHERE strpos(sale_words, word) = 0)
+               AND EXISTS (SELECT FROM archived a WHERE a.entity = p.entity AND a.digest = p.digest OFFSET 0)
+         ORDER BY sale_ended_at DESC, entity DESC LIMIT $2",
+ );
+    let (host, staff) = match listing.scope {
+        SaleScope::RunBy {
+            user,
+            as_host,
+            as_staff,
+        } => (as_host.then_some(user.0), as_staff.then_some(user.0)),
+        SaleScope::Public | SaleScope::All => (None, None),
+    };
+    let query = query
+        .bind(listing.after.map(|id| vec![id, pack_id::of_invoice(id)]))
+        .bind(i64::from(listing.limit.min(ROWS_MAX)))
+        .bind(listing.scope == SaleScope::All)
+        .bind(listing.scope == SaleScope::Public)
+        .bind(host)
+        .bind(staff)
+        .bind(words);
+    let rows = with_connection(shared, async |connection| query.fetch_all(connection).await);
+    Ok(rows.await?.into_iter().map(sealed).collect())
 }
 
 /// Reads a whole pack, still encrypted.
@@ -207,7 +300,7 @@ pub(super) async fn listed(
                         OR strpos(lower(concat_ws('|', name, artist, venue) COLLATE \"C\"), $3) > 0)
              ORDER BY entity LIMIT $2"
         }
-        Kind::Auction => {
+        Kind::Sale | Kind::Requests => return Ok(Vec::new()), Kind::Auction => {
             "SELECT entity, digest, listed, auction_id IS NOT NULL
              FROM archived JOIN packs USING (entity, digest) LEFT JOIN auctions ON auction_id = entity
              WHERE entity > $1 AND kind = 'auction'
@@ -228,7 +321,7 @@ pub(super) async fn listed(
     let text = listing.text.as_deref().unwrap_or_default();
     let text = match listing.kind {
         Kind::Event => processing_unit::fold(text),
-        Kind::Auction => storable(text),
+        _ => storable(text),
     };
     let query = query
         .bind(after.unwrap_or_default())
@@ -244,22 +337,39 @@ pub(super) async fn listed(
     Ok(rows.await?.into_iter().map(candidate).collect())
 }
 
-/// Requests a refill of the entity's partition if the entity has no row in `events` or `auctions`.
+/// Requests a refill of the entity's partition if the entity has no row in `events`, `auctions` or `records`.
 pub(super) async fn refill_if_missing(
     shared: &Arc<Shared>,
     entity: Uuid,
+    listed: &Listed,
 ) -> Result<(), WriterFailure> {
+    let record = match listed {
+        Listed::Sale(sale) => Some(("sale", sale.head.sale_id, String::new())),
+        Listed::Requests(lines) => lines.first().map(|line| {
+            (
+                "request",
+                line.request.desk_id,
+                line.request.request_id.to_string(),
+            )
+        }),
+        Listed::Event(..) | Listed::Auction(_) => None,
+    };
+    let (kind, owner, part) = record.unwrap_or_default();
     let partition = shared.client.layout().partition_of(entity);
     let query = sqlx::query(
         "UPDATE pump_checkpoint SET refill_asked_at = now(), refill_done = 0, refill_total = 0
          WHERE partition = $1 AND grid_id = $2 AND refill_asked_at IS NULL
                AND NOT EXISTS (SELECT FROM events WHERE event_id = $3)
-               AND NOT EXISTS (SELECT FROM auctions WHERE auction_id = $3)",
+               AND NOT EXISTS (SELECT FROM auctions WHERE auction_id = $3)
+               AND NOT EXISTS (SELECT FROM records WHERE kind = $4 AND entity = $5 AND part = $6)",
     );
     let query = query
         .bind(partition_number(partition.0))
         .bind(shared.grid_id)
-        .bind(entity);
+        .bind(entity)
+        .bind(kind)
+        .bind(owner)
+        .bind(part);
     let ordered = with_connection(shared, async |connection| query.execute(connection).await);
     ordered.await.map(drop)
 }

@@ -12,6 +12,7 @@ use crate::calls::CallContext;
 use crate::failure::Failure;
 use crate::people::{AccountKeys, Caller, Name, Purpose, profile, random};
 use crate::quotas;
+use crate::shared::Shared;
 
 /// Send a one-time code to register, log in, or verify a new email address or phone number. The response does not
 /// reveal whether an account exists.
@@ -126,8 +127,6 @@ pub(super) async fn request_code(
         false => quotas::charge_mail(shared, payer, &counted_as).await?,
     };
     if let Some(to) = to {
-        let key = grid.command_key(caller.user, None)?;
-        charge.settle(profile::count_for_recipient(shared, (&caller, key), &counted_as).await)?;
         let code = Code {
             to,
             is_for_phone,
@@ -139,10 +138,29 @@ pub(super) async fn request_code(
                 false => Uuid::from_u128(random()?),
             },
         };
-        store::act(grid, name.handle(), Act::SendCode(code)).await?;
+        charge.settle(Box::pin(send(shared, &caller, (name.handle(), code), &counted_as)).await)?;
     } else {
         charge.refund();
     }
     let good_for_s = LOGIN_CODE_MS / 1_000;
     Ok(CodeSent { good_for_s })
+}
+
+/// Counts a code for its recipient and sends it, in one command if the handle is also the recipient's mailbox.
+async fn send(
+    shared: &Shared,
+    caller: &Caller,
+    (handle, code): (Uuid, Code),
+    counted_as: &str,
+) -> Result<(), Failure> {
+    let act = if profile::mailbox_of(shared, counted_as).await? == handle {
+        shared.edge.code(caller)?;
+        Act::CountAndSendCode(code)
+    } else {
+        let key = shared.grid.command_key(caller.user, None)?;
+        profile::count_for_recipient(shared, (caller, key), counted_as).await?;
+        Act::SendCode(code)
+    };
+    shared.login_batching.wait().await;
+    store::act(&shared.grid, handle, act).await.map(drop)
 }

@@ -66,6 +66,14 @@ struct LoginSubject {
     new_password: Option<String>,
     /// Whether this user's second factor has been checked and used up.
     is_verified: bool,
+    /// Set if this login is already known to create the account, which then need not be read.
+    registration: Option<Registration>,
+}
+
+#[derive(Clone, Copy)]
+struct Registration {
+    /// The identity whose user ID the account keeps.
+    former: Option<Former>,
 }
 
 impl From<(UserId, Proof)> for LoginSubject {
@@ -76,6 +84,7 @@ impl From<(UserId, Proof)> for LoginSubject {
             proof,
             new_password,
             is_verified: false,
+            registration: None,
         }
     }
 }
@@ -183,7 +192,7 @@ async fn by_code(
         }
         None => None,
     };
-    let verified = Box::pin(before_using_code(shared, (id, &shown), sent)).await?;
+    let verified = Box::pin(before_using_code(shared, (id, handle.owner, &shown), sent)).await?;
     let former = match mail {
         Some(_) => merge::former(shared, caller, id).await?,
         None => None,
@@ -193,6 +202,7 @@ async fn by_code(
         Some(former) => former.number,
         None => UserId(grid.place(draw).await?),
     };
+    shared.login_batching.wait().await;
     let owner = store::act(grid, id, Act::ShowCode { shown, newcomer }).await?;
     let mut user = owner.ok_or_else(code_expired)?;
     if mail.is_some() && user != newcomer {
@@ -204,11 +214,16 @@ async fn by_code(
             user = owner.ok_or_else(code_expired)?;
         }
     }
+    let is_new = mail.is_some()
+        && handle.owner.is_none()
+        && user == newcomer
+        && former.is_none_or(|former| !former.has_account);
     Ok(LoginSubject {
         user,
         proof: mail.map_or(Proof::Handle(id), Proof::Mail),
         new_password,
         is_verified: verified == Some(user),
+        registration: is_new.then_some(Registration { former }),
     })
 }
 
@@ -216,14 +231,14 @@ async fn by_code(
 /// Returns the user whose second factor was accepted.
 async fn before_using_code(
     shared: &Shared,
-    (id, shown): (Uuid, &Shown),
+    (id, owner, shown): (Uuid, Option<UserId>, &Shown),
     sent: &LogIn,
 ) -> Result<Option<UserId>, Failure> {
     let grid = &shared.grid;
     if !store::has_second_factors(grid) {
         return Ok(None);
     }
-    let found = store::found_by(grid, id).await?;
+    let found = store::account_of_owner(grid, id, owner).await?;
     let consent = consent::at_login(shared, sent.consent.as_deref(), found.is_none());
     let app = found.and_then(|(user, account)| Some((user, account.totp?)));
     if consent.is_ok() && app.is_none() {
@@ -279,7 +294,10 @@ async fn enter(
     sent: LogIn,
 ) -> Result<SessionTokens, Failure> {
     let (grid, keys, user) = (&shared.grid, shared.identity.keys(), found.user);
-    let before = store::account(grid, user).await?;
+    let before = match found.registration {
+        Some(_) => None,
+        None => store::account(grid, user).await?,
+    };
     let mail = match (&before, &found.proof) {
         (Some(account), _) => account.mail.handle,
         (None, Proof::Mail(mail)) => mail.handle,
@@ -288,7 +306,10 @@ async fn enter(
     let consent = consent::at_login(shared, sent.consent.as_deref(), before.is_none())?;
     let typed = sent.second_factor.as_deref();
     let has_second_factor = check_second_factor(shared, &found, before.as_deref(), typed).await?;
-    let former = merge::former(shared, caller, mail).await?;
+    let former = match found.registration {
+        Some(Registration { former }) => former,
+        None => merge::former(shared, caller, mail).await?,
+    };
     let links = link(shared, former, user).await?;
     let mut had = None;
     if let Some(Former { number, .. }) = former.filter(|former| former.number != user) {
@@ -327,8 +348,7 @@ async fn enter(
         links,
         consent,
     };
-    store::order(grid, user, AccountCommand::Enter(Box::new(enter))).await?;
-    let account = store::known(grid, user).await?;
+    let account = open_session(shared, user, enter, before.is_none()).await?;
     sessions::end_tokens(shared, before.as_deref(), Some(&account)).await?;
     if let Some(own) = had.filter(|_| links.is_none()) {
         merge::bring_money(grid, &own, user).await;
@@ -354,6 +374,31 @@ async fn enter(
     ));
     entered.is_new = before.is_none();
     Ok(entered)
+}
+
+/// Logs a user in, and returns their account for its roles and sessions. A new account has no roles, and only this session.
+async fn open_session(
+    shared: &Shared,
+    user: UserId,
+    enter: Enter,
+    is_new: bool,
+) -> Result<Box<Account>, Failure> {
+    let created = match &enter.proof {
+        Proof::Mail(mail) if is_new => Some(Box::new(Account {
+            sessions: vec![enter.session.clone()],
+            ..Account::new(mail.clone())
+        })),
+        _ => None,
+    };
+    // An existing account does not wait: a password reset revokes the tokens of the sessions that were read before this call.
+    if is_new {
+        shared.login_batching.wait().await;
+    }
+    store::order(&shared.grid, user, AccountCommand::Enter(Box::new(enter))).await?;
+    match created {
+        Some(account) => Ok(account),
+        None => store::known(&shared.grid, user).await,
+    }
 }
 
 /// Links the provider's identity to the account. Returns the handle that records the link.

@@ -21,6 +21,8 @@ pub(super) struct Former {
     pub(super) number: UserId,
     /// For a user of the identity provider: the handle that maps their token to the account.
     pub(super) link: Option<Uuid>,
+    /// Whether this user ID already has the account of the address.
+    pub(super) has_account: bool,
 }
 
 /// The caller's user ID, if it may be merged into the account whose email handle is `mail`.
@@ -57,8 +59,13 @@ pub(super) async fn former(
         return Ok(None);
     }
     let account = store::account(&shared.grid, number).await?;
+    let has_account = account.is_some();
     let is_free = account.is_none_or(|account| account.mail.handle == mail);
-    Ok(is_free.then_some(Former { number, link }))
+    Ok(is_free.then_some(Former {
+        number,
+        link,
+        has_account,
+    }))
 }
 
 pub(crate) async fn own(grid: &Grid, user: UserId) -> Result<UserOverview, Failure> {

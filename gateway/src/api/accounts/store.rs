@@ -3,16 +3,20 @@
 use grid::Read;
 use processing_unit::accounts::handle::{self, Act, NAMING_ID};
 use processing_unit::accounts::person::{self, Account, AccountCommand};
-use processing_unit::domains::{Answer, Command, DomainQuery, Done};
+use processing_unit::domains::{self, Answer, Command, DomainQuery, Done};
 use processing_unit::{LEVEL_ACCESS, LEVEL_PEOPLE, UserId};
 use uuid::Uuid;
 
 use crate::calls;
 use crate::failure::Failure;
 use crate::grid::Grid;
-pub(crate) use crate::people::profile::refused;
 use crate::people::{Name, Naming, random};
 use crate::shared::Shared;
+
+/// Converts a rejection about a profile or an account into the client's error.
+pub(crate) fn refused(rejection: person::Rejection) -> Failure {
+    calls::refused(domains::Rejection::Person(rejection))
+}
 
 /// The key that derives this grid's handles. The first gateway that needs it generates it.
 pub(crate) async fn naming(shared: &Shared) -> Result<&Naming, Failure> {
@@ -108,7 +112,16 @@ pub(crate) async fn found_by(
     grid: &Grid,
     id: Uuid,
 ) -> Result<Option<(UserId, Box<Account>)>, Failure> {
-    let Some(owner) = handle(grid, id).await?.owner else {
+    account_of_owner(grid, id, handle(grid, id).await?.owner).await
+}
+
+/// Like [`found_by`], for a caller that has already read the handle.
+pub(super) async fn account_of_owner(
+    grid: &Grid,
+    id: Uuid,
+    owner: Option<UserId>,
+) -> Result<Option<(UserId, Box<Account>)>, Failure> {
+    let Some(owner) = owner else {
         return Ok(None);
     };
     let account = account(grid, owner).await?;

@@ -263,6 +263,7 @@ async fn find(
     }
     if wanted.ended && wanted.sale_id.is_none() {
         parts.is_partial |= !look_in_archive(context, &mut search, &wanted).await;
+        parts.is_partial |= !look_in_archived_sales(context, &mut search, &wanted).await;
     }
     // `Partial` writes `is_partial`, which must not appear twice.
     Ok(parts.map(|_| FoundLots {
@@ -328,4 +329,28 @@ async fn look_in_archive(
         }
     }
     listed.len() < ARCHIVED_MAX as usize
+}
+
+/// Like [`look_in_archive`], for sales with lots.
+async fn look_in_archived_sales(
+    context: CallContext<'_>,
+    search: &mut Search<'_>,
+    wanted: &FindLots,
+) -> bool {
+    let (grid, inquiry) = (
+        context.grid(),
+        Inquiry::FindLots(Named(Box::new(wanted.clone()))),
+    );
+    if grid.client.feature_level() < Kind::Sale.since() {
+        return true;
+    }
+    let Ok(Finding::Lots(Named(found))) = grid
+        .inquire(&inquiry, context.coverage.deadline(grid))
+        .await
+    else {
+        return false;
+    };
+    let is_complete = !found.is_partial;
+    search.merge(found);
+    is_complete
 }

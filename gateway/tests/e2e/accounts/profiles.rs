@@ -183,6 +183,13 @@ async fn codes_go_to_one_address_eight_times_an_hour_whoever_asks() {
     grid.post("/v1/person/forget", person(0), json!({})).await;
     let (_, refused) = grid.post("/v1/person/set", person(0), mail).await;
     assert_eq!(refused["code"], "too_many_codes");
+    // Login codes share the limit, whether the handle counts them or, with a tag, a separate command.
+    for who in ["ann@example.com", "ann+seats@example.com"] {
+        let (_, refused) = grid
+            .post("/v1/accounts/code", person(0), json!({"who": who}))
+            .await;
+        assert_eq!(refused["code"], "too_many_codes", "{who}");
+    }
     grid.stop().await;
 }
 

@@ -16,7 +16,7 @@ use crate::payments::wallets::{choose, euros, pay, pay_in, provider};
 use crate::ticketing::orders::{hold, order_at};
 
 /// Operations that always fail on a single node without a database, or in mode `trusted`.
-const REFUSED_HERE: [&str; 28] = [
+const REFUSED_HERE: &[&str] = &[
     "addPicture",
     "picture",
     "smallPicture",
@@ -26,6 +26,9 @@ const REFUSED_HERE: [&str; 28] = [
     "archivedTickets",
     "archivedOrders",
     "archivedBids",
+    "archivedSales",
+    "archivedOwnSales",
+    "archivedRequests",
     "openWaitingRoom",
     "ticketApplePass",
     "ticketGooglePass",

@@ -558,7 +558,16 @@ async fn every_described_message_is_as_described() {
     talk.units(&grid).await;
     let mut client = grid.connect(person(1)).await;
     client.assert_alive().await;
-    for what in ["events", "auctions", "tickets", "orders", "bids"] {
+    for what in [
+        "events",
+        "auctions",
+        "tickets",
+        "orders",
+        "bids",
+        "sales",
+        "own_sales",
+        "requests",
+    ] {
         let archived = json!({"type": format!("archived_{what}"), "data": {}});
         let refused = talk.say(&mut client, archived).await;
         assert_eq!(refused["code"], "unavailable", "there is no database");

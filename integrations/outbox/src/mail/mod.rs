@@ -11,6 +11,7 @@
 
 mod push;
 mod smtp_errors;
+mod templates;
 mod texts;
 
 use std::sync::Arc;
@@ -18,6 +19,7 @@ use std::time::{Duration, Instant};
 
 use futures_util::future::BoxFuture;
 use grid_config::MailSettings;
+use lettre::address::Envelope;
 use lettre::message::header::{ContentType, HeaderName, HeaderValue};
 use lettre::message::{Attachment, Mailbox, MultiPart, SinglePart};
 use lettre::transport::smtp::PoolConfig;
@@ -38,8 +40,8 @@ use smtp_errors::{RetryAdvice, is_of_server, reason};
 pub use texts::{BUILT_IN, TextError};
 use texts::{RenderedMail, Texts};
 
-/// Connections to the mail server.
-const CONNECTIONS_MAX: u32 = 4;
+/// Connections to the mail server. The pool keeps as many as are used at a time, so that a wave of emails opens none again.
+pub(crate) const CONNECTIONS_MAX: u32 = 8;
 /// The timeout of one SMTP command.
 const SMTP_TIMEOUT: Duration = Duration::from_secs(15);
 /// The timeout of a whole email with its attachments. It also covers a server that never sends its greeting.
@@ -277,9 +279,12 @@ impl Mailer {
             text,
             lead,
         } = self.texts.write(language, mail.kind, &facts)?;
+        // Without an envelope, the builder would parse the addresses back out of the headers.
+        let envelope = Envelope::new(Some(self.from.email.clone()), vec![address.clone()]);
         let to = Mailbox::new(name, address);
         let domain = self.from.email.domain();
         let mut message = Message::builder()
+            .envelope(envelope.map_err(|error| error.to_string())?)
             .from(self.from.clone())
             .to(to)
             .subject(subject)

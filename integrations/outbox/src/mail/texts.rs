@@ -4,11 +4,11 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use jiff::Zoned;
-use minijinja::value::Serde;
-use minijinja::{AutoEscape, Environment, UndefinedBehavior};
 use processing_unit::accounts::person::MailKind;
 use serde::Deserialize;
 use serde_json::Value;
+
+use super::templates::{CompiledTemplates, engine};
 
 /// The language for users whose own is unknown or unavailable.
 const DEFAULT_LANGUAGE: &str = "en";
@@ -102,8 +102,9 @@ pub(super) struct RenderedMail {
 }
 
 /// The templates of all languages.
-#[derive(Clone, Debug)]
+#[derive(Debug)]
 pub(super) struct Texts {
+    compiled: CompiledTemplates,
     languages: BTreeMap<String, Language>,
 }
 
@@ -123,7 +124,10 @@ impl Texts {
             move |error| TextError::Unreadable { path, error }
         };
         let Some(folder) = folder else {
-            return Ok(Self { languages });
+            return Ok(Self {
+                compiled: CompiledTemplates::default(),
+                languages,
+            });
         };
         for entry in std::fs::read_dir(folder).map_err(unreadable(folder))? {
             let path = entry.map_err(unreadable(folder))?.path();
@@ -145,7 +149,10 @@ impl Texts {
                 languages.insert(name, own);
             }
         }
-        Ok(Self { languages })
+        Ok(Self {
+            compiled: CompiledTemplates::default(),
+            languages,
+        })
     }
 
     /// The nearest to a person's language that has such a mail: `pt-br`, else `pt`, else the default.
@@ -173,9 +180,8 @@ impl Texts {
         let mut facts = facts.clone();
         write_dates(&mut facts, &language.date);
         language.write_amounts(&mut facts);
-        let engine = engine();
         let write = |template: &str| {
-            let written = engine.render_str(template, Serde(&facts));
+            let written = self.compiled.render(template, &facts);
             written.map_err(|error| error.to_string())
         };
         let parts = [&language.greeting, &text.text, &language.closing];
@@ -199,14 +205,6 @@ impl Texts {
             lead,
         })
     }
-}
-
-fn engine() -> Environment<'static> {
-    let mut engine = Environment::empty();
-    engine.set_undefined_behavior(UndefinedBehavior::Chainable);
-    // Templates produce plain text, which is escaped when it is converted to HTML.
-    engine.set_auto_escape_callback(|_| AutoEscape::None);
-    engine
 }
 
 fn language(path: &Path, text: &str) -> Result<Language, TextError> {

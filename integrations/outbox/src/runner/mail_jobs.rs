@@ -4,6 +4,7 @@ use std::time::{Duration, Instant};
 
 use grid::{GridClient, Read};
 use processing_unit::accounts::person::{self, Addressee, Mail, MailOutcome, Push};
+use processing_unit::archive::inquiry::{Finding, Inquiry};
 use processing_unit::auctions::auction::Actor;
 use processing_unit::auctions::saleroom::{self, QueryKind};
 use processing_unit::domains::{self, DomainQuery};
@@ -23,13 +24,21 @@ async fn query_domain(
     let entity = domain_query.entity(UserId(Uuid::nil()));
     let partition = client.layout().partition_of(entity);
     let query = Query::Domain(Named(domain_query));
-    let asking = client.query(
-        partition,
-        query,
-        Read::Linearizable,
-        Instant::now() + QUERY_TIMEOUT,
-    );
-    match asking.await.map_err(|error| error.to_string())?.answer {
+    let deadline = Instant::now() + QUERY_TIMEOUT;
+    let asking = client.query(partition, query.clone(), Read::Linearizable, deadline);
+    let mut answer = asking.await.map_err(|error| error.to_string())?.answer;
+    // A sale can be archived while an email to its consignor is still being retried.
+    if let Answer::Away(pack) = answer {
+        let inquiry = Inquiry::Ask(pack, Box::new(query))
+            .encode()
+            .map_err(|error| error.to_string())?;
+        let found = client.inquire(inquiry.into(), deadline).await;
+        let Some(Ok(Finding::Answer(archived))) = found.map(|bytes| Finding::decode(&bytes)) else {
+            return Err("the sale is archived, and the database cannot supply it".to_owned());
+        };
+        answer = *archived;
+    }
+    match answer {
         Answer::Domain(Named(answer)) => Ok(answer),
         _ => Err("a domain was queried".to_owned()),
     }

@@ -1,5 +1,6 @@
 //! Runs the outbox jobs of the partitions that this node leads.
 
+mod batched_results;
 mod mail_jobs;
 mod ownership;
 pub(crate) mod progress;
@@ -15,7 +16,7 @@ use grid::{GridClient, OpenJobs};
 use grid_core::relay::outbox::{JobUpdate, OutboxJob};
 use grid_core::{PartitionId, Timestamp};
 use parking_lot::Mutex;
-use processing_unit::accounts::person::{self, MailOutcome};
+use processing_unit::accounts::person::{self, MailKind, MailOutcome};
 use processing_unit::desk::webhook::{Webhook, WebhookOutcome};
 use processing_unit::domains::{self, JobKind, Task, read_task};
 use processing_unit::payments::payment::{self, TaskResult};
@@ -23,7 +24,7 @@ use processing_unit::{LEVEL_MONEY, Unit, UserId};
 use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
 
-use crate::mail::{Mailer, unless_stale};
+use crate::mail::{CONNECTIONS_MAX, Mailer, unless_stale};
 use crate::net::service::Retry;
 use crate::outages::OutsideServices;
 use crate::payments::providers::{Attempt, JobAttempt, PaymentDomain, Providers};
@@ -31,6 +32,7 @@ use crate::payments::reconciliation;
 use crate::payments::tasks::WaitOutcome;
 use crate::phones::Phones;
 use crate::webhooks::{DeliveryOutcome, WebhookSender};
+use batched_results::{BatchedResults, RECHECK_AFTER};
 use ownership::RestoreHold;
 use progress::Progress;
 use schedule::{BANKS, ErrorUpdate, JobId, JobState, NextAttempt, PEOPLE, Schedule};
@@ -43,7 +45,7 @@ const WATCHES_AT_A_TIME: usize = 16_384;
 /// Concurrent refunds and releases of holds. They have their own queue, so that they delay no buyer.
 const REFUNDS_AT_A_TIME: usize = 256;
 /// Concurrent emails, each of which occupies a connection. A slow mail server delays no payment.
-const MAILS_AT_A_TIME: usize = 8;
+const MAILS_AT_A_TIME: usize = CONNECTIONS_MAX as usize;
 /// Concurrent webhooks. Each occupies a connection, and a thread during DNS lookup. Receivers that hang are retried with backoff.
 const WEBHOOKS_AT_A_TIME: usize = 128;
 /// Concurrent pushes. They have their own queue, so that they do not wait for the mail server.
@@ -124,7 +126,7 @@ impl Queue {
     }
 
     /// Starts due jobs, up to the concurrency limit.
-    fn begin(&mut self, client: &GridClient<Unit>, outside: &Arc<Outside>) {
+    fn begin(&mut self, client: &GridClient<Unit>, outside: &Arc<Outside>, batch: &BatchedResults) {
         while self.attempts.len() < self.at_a_time {
             let due = self.schedule.lock().take(Instant::now());
             let Some((place, course)) = due else { return };
@@ -132,9 +134,9 @@ impl Queue {
                 self.schedule.lock().end(place);
                 continue;
             };
-            let (client, outside) = (client.clone(), Arc::clone(outside));
+            let (client, outside, batch) = (client.clone(), Arc::clone(outside), batch.clone());
             self.attempts.spawn(async move {
-                let went_on = attempt(&client, &outside, place, &job, course).await;
+                let went_on = attempt(&client, &outside, &batch, place, &job, course).await;
                 (place, went_on)
             });
         }
@@ -259,6 +261,8 @@ pub async fn run(
     beside.spawn(async move { reconciliation::run(&asking, &providers).await });
     let trying = Arc::clone(&outside);
     beside.spawn(async move { trying.try_left().await });
+    let (batch, committing) = BatchedResults::new(client.clone());
+    beside.spawn(committing);
     let mut queues = Queues::new(&progress);
     // The highest job number of each partition that is already queued.
     let mut seen: BTreeMap<PartitionId, u64> = BTreeMap::new();
@@ -278,7 +282,7 @@ pub async fn run(
         }
         look(&client, &mut queues, &mut seen, &mut hold).await;
         for queue in queues.all() {
-            queue.begin(&client, &outside);
+            queue.begin(&client, &outside, &batch);
         }
         let wakeups = opened.iter_mut().map(|opened| async {
             // A replica that was removed adds no more jobs.
@@ -367,6 +371,7 @@ enum Step {
 async fn attempt(
     client: &GridClient<Unit>,
     outside: &Outside,
+    batch: &BatchedResults,
     (partition, number): JobId,
     job: &OutboxJob,
     course: JobState,
@@ -380,7 +385,9 @@ async fn attempt(
     };
     let (owner, when) = (UserId(job.entity), (this, job.at));
     let writer = (client, outside.mailer.as_ref());
-    let step = match read_task(&job.body) {
+    let task = read_task(&job.body);
+    let is_login_mail = matches!(&task, Some(Task::Mail(mail)) if mail.kind == MailKind::LoginCode);
+    let step = match task {
         None => Step::Refused("this build does not know what it is".to_owned()),
         Some(Task::Wallet(task)) => {
             pay(client, outside, when, (PaymentDomain::Wallet, &task)).await
@@ -449,6 +456,12 @@ async fn attempt(
             JobUpdate::GivenUp { number, reason }
         }
     };
+    if is_login_mail
+        && matches!(update, JobUpdate::Done { .. })
+        && batch.try_queue(partition, &update)
+    {
+        return go_on(course, RECHECK_AFTER, ErrorUpdate::Well);
+    }
     match commit_update(client, partition, update).await {
         true => None,
         false => failed(None, "the grid does not take what came of it".to_owned()),

@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use crate::domain::message::{self, rejections};
-use crate::feature_level::{LEVEL_ACCESS, LEVEL_PEOPLE, LEVEL_TERMS};
+use crate::feature_level::{LEVEL_ACCESS, LEVEL_LEAN, LEVEL_PEOPLE, LEVEL_TERMS};
 use crate::ids::UserId;
 
 /// Lifetime of a login code and its link, in ms.
@@ -66,6 +66,8 @@ pub enum Act {
     AddGuest(UserId),
     /// Removes that record.
     RemoveGuest(UserId),
+    /// Like `SendCode`, and counts the code for the mailbox that has this handle's ID, which saves a log entry.
+    CountAndSendCode(Code),
 }
 
 /// A login code and its destination.
@@ -101,12 +103,16 @@ impl message::Command for Command {
         match self.act {
             Act::CheckCode(_) => LEVEL_ACCESS,
             Act::AddGuest(_) | Act::RemoveGuest(_) => LEVEL_TERMS,
+            Act::CountAndSendCode(_) => LEVEL_LEAN,
             _ => LEVEL_PEOPLE,
         }
     }
 
     fn adds(&self) -> bool {
-        matches!(self.act, Act::SendCode(_) | Act::List(_) | Act::AddGuest(_))
+        matches!(
+            self.act,
+            Act::SendCode(_) | Act::CountAndSendCode(_) | Act::List(_) | Act::AddGuest(_)
+        )
     }
 }
 
@@ -130,6 +136,9 @@ rejections! {
         /// Seconds until the next attempt is allowed.
         wait_s: u64,
     } => "slow_down",
+    /// The recipient's limit on codes was reached.
+    #[error("many codes were sent already: try again in an hour")]
+    TooManyCodes {} => shared "too_many_codes",
     /// The list of staff is full.
     #[error("at most {STAFF_MAX} people have roles: take those of somebody else first")]
     StaffFull {} => shared "bad_request",

@@ -10,6 +10,7 @@ use super::messages::{
     Act, Answer, Code, Command, GUESTS_MAX, LOGIN_CODE_MS, Owned, PASSWORD_PAUSE_MS_MAX,
     PASSWORD_TRIES_FREE, Query, Rejection, Release, STAFF_MAX, Shown,
 };
+use crate::accounts::mailbox::{CountCode, MailboxSpace};
 use crate::accounts::person::messages::{Addressee, CODE_TRIES, Mail, MailKind};
 use crate::common::timed::{Due, Key, Timed, timed_domain};
 use crate::ids::{Actor, UserId};
@@ -133,7 +134,9 @@ impl Handle {
 
     fn act(&mut self, context: Context, Command { handle, act }: Command) -> Result<(), Rejection> {
         match act {
-            Act::SendCode(code) => return self.send_code(context, handle, code),
+            Act::SendCode(code) | Act::CountAndSendCode(code) => {
+                return self.send_code(context, handle, code);
+            }
             Act::ShowCode { shown, newcomer } => return self.show_code(&shown, newcomer),
             Act::CheckCode(shown) => return self.check_code(&shown),
             Act::TryPassword {} => return self.try_password(context.now()),
@@ -188,10 +191,16 @@ impl HandleSpace {
     pub(crate) fn apply(
         &mut self,
         context: Context,
-        _: Actor,
+        by: Actor,
         command: Command,
+        mailboxes: &mut MailboxSpace,
     ) -> Result<Owned, Rejection> {
         let (id, now) = (command.handle, context.now());
+        // A code that the full outbox rejects is not counted.
+        if matches!(command.act, Act::CountAndSendCode(_)) && context.may_open_minor_job() {
+            let counted = mailboxes.count(context, by, CountCode { mailbox: id });
+            counted.map_err(|_| Rejection::TooManyCodes {})?;
+        }
         self.change(id, |handle| {
             handle.drop_what_is_over(now);
             handle.act(context, command)?;

@@ -27,7 +27,9 @@ fn about_change(part: AccountPart) -> Mail {
 }
 
 impl Account {
-    fn new(mail: Identifier) -> Self {
+    /// An account with only an email address.
+    #[must_use]
+    pub const fn new(mail: Identifier) -> Self {
         Self {
             mail,
             phone: None,

@@ -9,7 +9,7 @@ use super::messages::{
 };
 use super::space::{PersonSpace, reaches_buyers, send};
 use super::state::{Browser, StoredUser};
-use crate::feature_level::{LEVEL_CONSIGNMENT, LEVEL_PEOPLE};
+use crate::feature_level::{LEVEL_CONSIGNMENT, LEVEL_LEAN, LEVEL_PEOPLE};
 use crate::ids::{EventId, UserId};
 use crate::messages::{Context, Task, enqueue_job};
 use crate::moment::Moment;
@@ -35,6 +35,15 @@ fn binds(context: Context, mail: &Mail) -> bool {
 }
 
 impl PersonSpace {
+    /// Drops the names on a user's tickets for an event that was archived. Those tickets can no longer be printed.
+    pub(crate) fn drop_ticket_names(&mut self, context: Context, user: UserId, event_id: EventId) {
+        if context.feature_level() >= LEVEL_LEAN && self.person(user).is_some() {
+            let names = &mut self.person_mut(user).ticket_names;
+            names.retain(|name| name.event_id != event_id);
+            names.shrink_to_fit();
+        }
+    }
+
     /// Notifies a user on every channel that they have not muted.
     pub(crate) fn notify(&mut self, context: Context, user: UserId, mail: Mail) {
         if self.person(user).is_none() {

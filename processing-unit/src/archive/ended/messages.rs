@@ -11,7 +11,7 @@ use uuid::Uuid;
 use crate::budget::messages::BUDGET_BYTES_MAX;
 use crate::common::hex::Hex;
 use crate::domain::message::{self, ChangeKind, RecordKey};
-use crate::feature_level::{LEVEL_BUDGETS, LEVEL_ENDED};
+use crate::feature_level::{LEVEL_BUDGETS, LEVEL_ENDED, LEVEL_LEAN};
 use crate::ids::UserId;
 use crate::moment::Moment;
 
@@ -33,15 +33,33 @@ pub enum Kind {
     Event,
     /// An auction with its bids, and with its item unless another auction needs the item.
     Auction,
+    /// A sale with its lots, paddles and invoices; a discarded draft; or the invoice of a single auction.
+    Sale,
+    /// The closed and cancelled requests among 128 consecutive requests of a support desk.
+    Requests,
 }
 
 impl Kind {
+    /// Every kind.
+    pub const ALL: [Self; 4] = [Self::Event, Self::Auction, Self::Sale, Self::Requests];
+
+    /// The lowest feature level that archives this kind.
+    #[must_use]
+    pub const fn since(self) -> u16 {
+        match self {
+            Self::Event | Self::Auction => LEVEL_ENDED,
+            Self::Sale | Self::Requests => LEVEL_LEAN,
+        }
+    }
+
     /// The name in SQL and in the admin API.
     #[must_use]
     pub const fn as_str(self) -> &'static str {
         match self {
             Self::Event => "event",
             Self::Auction => "auction",
+            Self::Sale => "sale",
+            Self::Requests => "requests",
         }
     }
 }
@@ -136,7 +154,7 @@ pub enum Done {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
 #[expect(missing_docs, reason = "the messages document the variants")]
 pub enum Rejection {
-    #[error("there is no such event or auction")]
+    #[error("there is no such event, auction or sale")]
     NotFound,
     #[error("it has not ended yet")]
     NotEnded,
@@ -152,6 +170,18 @@ pub enum Rejection {
     OtherPack,
     #[error("only managers may do this")]
     Forbidden,
+    #[error("an invoice is open: wait until it is paid, or credit it")]
+    InvoiceOpen,
+    #[error("a deposit, a payment or a refund is not settled")]
+    PaymentOpen,
+    #[error("a consignor's account is not settled: issue the statements and mark the sellers paid")]
+    ConsignorUnpaid,
+    #[error(
+        "a second-chance offer is open, or invoices and notifications are being written: try again later"
+    )]
+    WorkPending,
+    #[error("the partition has too many messages in flight: try again in a moment")]
+    Busy,
 }
 
 impl Rejection {
@@ -202,6 +232,11 @@ pub enum Query {
         /// The pack's ID.
         entity: Uuid,
     },
+    /// The version of a pack that the grid needs. Since feature level 23.
+    Current {
+        /// The pack's ID.
+        entity: Uuid,
+    },
 }
 
 impl message::Query for Query {
@@ -210,7 +245,8 @@ impl message::Query for Query {
             Self::Ended { .. } => by.0,
             Self::Pack { entity, .. }
             | Self::PackPart { entity, .. }
-            | Self::Decoded { entity } => *entity,
+            | Self::Decoded { entity }
+            | Self::Current { entity } => *entity,
         }
     }
 }
@@ -244,12 +280,16 @@ pub enum Answer {
     },
     /// An empty piece now brings the entity back without delay.
     Decoded,
+    /// More requests of an archived block have been closed: reload this pack, and ask again.
+    Outdated(Away),
+    /// The digest of the pack, if the entity is archived.
+    Current(Option<Digest>),
 }
 
-/// An event or an auction was archived, or restored to memory.
+/// An entity was archived, or restored to memory.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Archived {
-    /// The ID of the event or auction.
+    /// The ID of the event, auction or sale. Requests, and a single auction's invoice, have an ID that is derived from their owner's.
     pub entity: Uuid,
     /// The entity's kind.
     pub kind: Kind,

@@ -1,4 +1,4 @@
-//! Archiving: an ended auction leaves memory with its item and bids, an ended event with its waiting room, tickets and orders.
+//! Evicts ended entities from memory, and reloads them. [`Kind`] lists the entities. A *pack* is the encoded state of one.
 //!
 //! ```text
 //!   in memory ── Pack? ──► bytes, which the pump puts into SQL ── Leave(digest) ──► archived: its ID and the digest
@@ -7,7 +7,8 @@
 //! ```
 //!
 //! Invariants: an entity leaves only as it was packed, and only the same bytes bring it back. Meanwhile its cross-partition
-//! messages and job results wait, and its commands and queries are answered with [`Away`].
+//! messages and job results wait, and its commands and queries are answered with [`Away`]. Its deadlines do not fire: when one
+//! that deletes personal data is due, the pump reloads the entity.
 //!
 //! This domain does not know whether SQL has the bytes; the sender of `Leave` has made sure of that. Large packs are
 //! encoded and decoded away from `apply`: see `preparation`.
@@ -19,6 +20,6 @@ mod space;
 mod state;
 
 pub use messages::*;
-pub(crate) use pack::{Pack, Spaces};
+pub(crate) use pack::{Pack, Spaces, SpacesRef};
 pub use space::EndedSpace;
 pub(crate) use state::Waiting;

@@ -1,4 +1,4 @@
-//! Everything that the domains have of one event or auction, as one value.
+//! The state of one archived entity over all domains, as one value.
 //!
 //! Its parts are encoded as snapshots have them, so every build that reads old snapshots reads old packs.
 
@@ -7,8 +7,11 @@ use grid_core::{CodecError, Slot, Timestamp};
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
-use super::messages::{Kind, Rejection};
+use super::messages::{Away, Kind, Rejection};
 use crate::auctions::auction::{self, AuctionSpace};
+use crate::auctions::saleroom::{self, SaleroomSpace};
+use crate::desk::{self, DeskSpace};
+use crate::domain::Domain;
 use crate::ids::{AuctionId, EventId, ItemId, UserId};
 use crate::ticketing::on_sale::Sales;
 use crate::ticketing::order::{self, OrderSpace};
@@ -17,7 +20,7 @@ use crate::ticketing::{box_office, waiting_room};
 /// The version of the encoding, its first field.
 const PACK_FORMAT: u16 = 1;
 
-/// See the module. It shares what is in it with the state.
+/// Shares its content with the live state. Variants are stored by position.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) enum Pack {
     Auction(auction::Packed),
@@ -26,9 +29,11 @@ pub(crate) enum Pack {
         room: Option<waiting_room::Packed>,
         orders: Option<order::Packed>,
     },
+    Sale(saleroom::Packed),
+    Requests(desk::Packed),
 }
 
-/// A pack with the look-ups that belong to it alone.
+/// A pack with the derived state that can be built in the background.
 #[derive(Debug)]
 pub(crate) enum IndexedPack {
     Auction(auction::Indexed),
@@ -39,21 +44,57 @@ pub(crate) enum IndexedPack {
             Option<order::Indexed>,
         )>,
     ),
+    Sale(saleroom::Indexed),
+    Requests(desk::Packed),
 }
 
-/// The domains that something is packed from, and put back into.
-pub(crate) type Spaces<'a> = (&'a mut AuctionSpace, &'a mut Sales, &'a mut OrderSpace);
-/// The same for reading.
-pub(super) type SpacesRef<'a> = (&'a AuctionSpace, &'a Sales, &'a OrderSpace);
+/// The domains that contribute to packs.
+pub(crate) struct Spaces<'a> {
+    pub(crate) auctions: &'a mut AuctionSpace,
+    pub(crate) sales: &'a mut Sales,
+    pub(crate) orders: &'a mut OrderSpace,
+    pub(crate) saleroom: &'a mut SaleroomSpace,
+    pub(crate) desks: &'a mut DeskSpace,
+}
 
-/// Those of a slot that had ended by a time. An event has once it has begun, or was cancelled.
+/// Like [`Spaces`], for reading.
+#[derive(Clone, Copy)]
+pub(crate) struct SpacesRef<'a> {
+    pub(crate) auctions: &'a AuctionSpace,
+    pub(crate) sales: &'a Sales,
+    pub(crate) orders: &'a OrderSpace,
+    pub(crate) saleroom: &'a SaleroomSpace,
+    pub(crate) desks: &'a DeskSpace,
+}
+
+impl Spaces<'_> {
+    pub(super) const fn read(&self) -> SpacesRef<'_> {
+        SpacesRef {
+            auctions: self.auctions,
+            sales: self.sales,
+            orders: self.orders,
+            saleroom: self.saleroom,
+            desks: self.desks,
+        }
+    }
+}
+
+/// The pack IDs of a slot's entities that had ended by a time. An event has ended once it has begun or was cancelled.
 pub(super) fn ended(
-    (auctions, sales, orders): SpacesRef<'_>,
+    SpacesRef {
+        auctions,
+        sales,
+        orders,
+        saleroom,
+        desks,
+    }: SpacesRef<'_>,
     slot: Slot,
     (kind, by): (Kind, Timestamp),
 ) -> Vec<Uuid> {
     match kind {
         Kind::Auction => auctions.ended_in(slot, by).map(|id| id.0).collect(),
+        Kind::Sale => saleroom.ended_in(slot, by).collect(),
+        Kind::Requests => desks.ended_in(slot, by),
         Kind::Event => {
             let events = sales.box_office.beginnings_in(slot);
             let over = events.filter(|(id, starts_at)| orders.is_over(*id, *starts_at, by));
@@ -63,12 +104,18 @@ pub(super) fn ended(
 }
 
 impl Pack {
-    /// That of an entity that has ended, and for which nothing is under way.
+    /// Packs an entity that has ended and is settled.
     ///
     /// # Errors
-    /// Why it must stay.
+    /// The reason why the entity must stay in memory.
     pub(super) fn of(
-        (auctions, sales, orders): SpacesRef<'_>,
+        SpacesRef {
+            auctions,
+            sales,
+            orders,
+            saleroom,
+            desks,
+        }: SpacesRef<'_>,
         entity: Uuid,
         now: Timestamp,
     ) -> Result<Self, Rejection> {
@@ -79,7 +126,15 @@ impl Pack {
             };
         }
         let event_id = EventId(entity);
-        let sale = sales.box_office.pack(event_id).ok_or(Rejection::NotFound)?;
+        let Some(sale) = sales.box_office.pack(event_id) else {
+            return match saleroom.pack(entity) {
+                Some(sale) => sale.check_settled().map(|()| Self::Sale(sale)),
+                None => desks
+                    .pack(entity)
+                    .map(Self::Requests)
+                    .ok_or(Rejection::NotFound),
+            };
+        };
         if !orders.is_over(event_id, sale.starts_at(), now) {
             return Err(Rejection::NotEnded);
         }
@@ -97,17 +152,17 @@ impl Pack {
     }
 
     /// # Errors
-    /// It is longer than `bytes_max`.
+    /// The encoding is longer than `bytes_max`.
     pub(super) fn encode(&self, bytes_max: usize) -> Result<Vec<u8>, Rejection> {
         let bytes = codec::encode(&(PACK_FORMAT, self)).ok();
         let bytes = bytes.filter(|bytes| bytes.len() <= bytes_max);
         bytes.ok_or(Rejection::TooLarge)
     }
 
-    /// Reads bytes that have their digest.
+    /// Decodes bytes whose digest was checked.
     ///
     /// # Errors
-    /// They are of a newer build.
+    /// A newer build wrote them.
     pub(crate) fn decode(bytes: &[u8]) -> Result<Self, CodecError> {
         let (found, rest) = codec::decode_prefix(bytes)?;
         if found != PACK_FORMAT {
@@ -140,6 +195,8 @@ impl Pack {
                     && both(room, other_room, waiting_room::Packed::is_same)
                     && both(orders, other_orders, order::Packed::is_same)
             }
+            (Self::Sale(one), Self::Sale(other)) => one.is_same(other),
+            (Self::Requests(one), Self::Requests(other)) => one == other,
             _ => false,
         }
     }
@@ -147,6 +204,8 @@ impl Pack {
     pub(crate) fn indexed(self) -> IndexedPack {
         match self {
             Self::Auction(packed) => IndexedPack::Auction(packed.indexed()),
+            Self::Sale(packed) => IndexedPack::Sale(packed.indexed()),
+            Self::Requests(packed) => IndexedPack::Requests(packed),
             Self::Event { sale, room, orders } => IndexedPack::Event(Box::new((
                 sale.indexed(),
                 room.map(waiting_room::Packed::indexed),
@@ -159,10 +218,37 @@ impl Pack {
         match self {
             Self::Auction(_) => Kind::Auction,
             Self::Event { .. } => Kind::Event,
+            Self::Sale(_) => Kind::Sale,
+            Self::Requests(_) => Kind::Requests,
         }
     }
 
-    /// Who has orders in it, ascending.
+    /// The earliest deadline that deletes personal data of this pack.
+    pub(crate) fn expires_at(&self) -> Option<Timestamp> {
+        match self {
+            Self::Auction(_) | Self::Event { .. } => None,
+            Self::Sale(sale) => sale.expires_at(),
+            Self::Requests(requests) => requests.expires_at(),
+        }
+    }
+
+    /// The logical size, in bytes.
+    pub(super) fn bytes(&self, seen: SpacesRef<'_>, entity: Uuid) -> u64 {
+        let domains: [&dyn Domain; 4] = [
+            seen.auctions,
+            &seen.sales.box_office,
+            &seen.sales.waiting_rooms,
+            seen.orders,
+        ];
+        let part = |domain: &dyn Domain| domain.bytes_of(Slot::of(entity), entity);
+        match self {
+            Self::Auction(_) | Self::Event { .. } => domains.into_iter().map(part).sum(),
+            Self::Sale(sale) => sale.bytes(),
+            Self::Requests(requests) => requests.bytes(),
+        }
+    }
+
+    /// The users who have orders in an event, ascending.
     pub(super) fn buyers(&self) -> Vec<UserId> {
         let Self::Event { orders, .. } = self else {
             return Vec::new();
@@ -174,42 +260,43 @@ impl Pack {
         buyers
     }
 
-    /// Takes what is in it out of the domains. Returns the item that goes with it.
-    pub(super) fn take_out(
-        self,
-        (auctions, sales, orders): Spaces<'_>,
-        entity: Uuid,
-    ) -> Option<ItemId> {
-        if let Self::Auction(_) = self {
-            return auctions.take_out(AuctionId(entity));
+    /// Removes the content from the domains. Returns the item that was removed with an auction.
+    pub(super) fn take_out(self, spaces: &mut Spaces<'_>, pack: Away) -> Option<ItemId> {
+        match self {
+            Self::Auction(_) => return spaces.auctions.take_out(AuctionId(pack.entity)),
+            Self::Event { .. } => {
+                let event_id = EventId(pack.entity);
+                spaces.orders.take_out(event_id);
+                spaces.sales.waiting_rooms.take_out(event_id);
+                spaces.sales.box_office.take_out(event_id);
+            }
+            Self::Sale(sale) => spaces.saleroom.take_out(&sale),
+            Self::Requests(requests) => spaces.desks.take_out(&requests, pack),
         }
-        let event_id = EventId(entity);
-        orders.take_out(event_id);
-        sales.waiting_rooms.take_out(event_id);
-        sales.box_office.take_out(event_id);
         None
     }
 }
 
 impl IndexedPack {
-    /// Puts what is in it into the domains. Returns the item that comes with it.
-    pub(crate) fn put_back(
-        self,
-        (auctions, sales, spaces_orders): Spaces<'_>,
-        entity: Uuid,
-    ) -> Option<ItemId> {
-        let event_id = EventId(entity);
-        let (sale, room, orders) = match self {
-            Self::Auction(packed) => return Some(auctions.put_back(AuctionId(entity), packed)),
-            Self::Event(parts) => *parts,
-        };
-        sales.box_office.put_back(event_id, sale);
-        if let Some(room) = room {
-            let rooms = &mut sales.waiting_rooms;
-            rooms.put_back(&sales.box_office, event_id, room);
-        }
-        if let Some(orders) = orders {
-            spaces_orders.put_back(event_id, orders);
+    /// Restores the content to the domains. Returns the item of an auction.
+    pub(crate) fn put_back(self, spaces: &mut Spaces<'_>, entity: Uuid) -> Option<ItemId> {
+        match self {
+            Self::Auction(packed) => {
+                return Some(spaces.auctions.put_back(AuctionId(entity), packed));
+            }
+            Self::Event(parts) => {
+                let ((sale, room, orders), event_id) = (*parts, EventId(entity));
+                spaces.sales.box_office.put_back(event_id, sale);
+                if let Some(room) = room {
+                    let rooms = &mut spaces.sales.waiting_rooms;
+                    rooms.put_back(&spaces.sales.box_office, event_id, room);
+                }
+                if let Some(orders) = orders {
+                    spaces.orders.put_back(event_id, orders);
+                }
+            }
+            Self::Sale(sale) => spaces.saleroom.put_back(sale),
+            Self::Requests(requests) => spaces.desks.put_back(requests),
         }
         None
     }

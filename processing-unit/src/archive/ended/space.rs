@@ -11,16 +11,19 @@ use super::messages::{
     Answer, Away, Command, Done, Kind, LARGE_PACK_BYTES_MAX, PACK_BYTES_MAX, PIECE_BYTES_MAX,
     Query, Rejection,
 };
-use super::pack::{self, Pack, Spaces, SpacesRef};
+use super::pack::{self, IndexedPack, Pack, Spaces, SpacesRef};
 use super::preparation::{Arrival, Departure};
 use super::state::{EndedSlot, Remains, Round, Unfinished, Waiting};
+use crate::archive::pack_id;
 use crate::auctions::auction::AuctionSpace;
+use crate::auctions::saleroom::SaleroomSpace;
 use crate::common::named::Named;
 use crate::common::slots::{SlotsView, restore_slot};
 use crate::common::weight::weigh;
+use crate::desk::DeskSpace;
 use crate::domain::Domain;
 use crate::domain::records::RecordPage;
-use crate::feature_level::LEVEL_BUDGETS;
+use crate::feature_level::{LEVEL_BUDGETS, LEVEL_LEAN};
 use crate::ids::{Actor, EventId, ItemId};
 use crate::messages::{Context, Record};
 use crate::ticketing::on_sale::Sales;
@@ -43,14 +46,32 @@ const fn pack_bytes_max(rules: u16) -> usize {
     }
 }
 
+/// Packs an entity. Below feature level 23, sales and requests are not found, as in the builds of that time.
+fn pack_at_level(context: Context, spaces: &Spaces<'_>, entity: Uuid) -> Result<Pack, Rejection> {
+    let (saleroom, desks);
+    let mut seen = spaces.read();
+    if context.feature_level() < LEVEL_LEAN {
+        (saleroom, desks) = Default::default();
+        (seen.saleroom, seen.desks) = (&saleroom, &desks);
+    }
+    Pack::of(seen, entity, context.now())
+}
+
+/// Evicting or reloading requests sends a cross-partition message for each.
+fn check_room(context: Context, kind: Kind) -> Result<(), Rejection> {
+    let has_room = kind != Kind::Requests || context.may_request();
+    has_room.then_some(()).ok_or(Rejection::Busy)
+}
+
 /// The tombstones of a partition's archived entities.
 ///
-/// Invariants: `due` has every round, `wanted` every entity with queued input.
+/// Invariants: `due` has every round, `wanted` every entity with queued input, and `expiries` the expiries of all slots.
 #[derive(Debug, Default)]
 pub struct EndedSpace {
     slots: SlotMap<Named<EndedSlot>>,
     due: BTreeSet<(Timestamp, Uuid)>,
     wanted: BTreeSet<Uuid>,
+    expiries: BTreeSet<(Timestamp, Uuid)>,
     /// The queued input of an entity that was just reloaded; empty between commands.
     released: Vec<Waiting>,
     /// The background work for the latest large eviction, and for the latest large reload.
@@ -79,6 +100,21 @@ impl EndedSpace {
         let mut all = self.slot(item_id.0)?.remains.iter();
         let with_it = all.find(|remains| remains.item == Some(item_id));
         with_it.map(Remains::away)
+    }
+
+    /// The pack of an archived sale, or of the archived invoice of the single auction with this ID.
+    pub(crate) fn away_sale(&self, sale_id: Uuid) -> Option<Away> {
+        let all = self.slot(sale_id)?.remains.iter();
+        let mut sales = all.filter(|remains| remains.is_away && remains.kind == Kind::Sale);
+        let found = sales
+            .find(|sale| sale.entity == sale_id || pack_id::is_of_invoice(sale.entity, sale_id));
+        found.map(Remains::away)
+    }
+
+    /// The packs that must be reloaded so that a due deadline can delete personal data, the longest overdue first.
+    pub fn expired(&self, now: Timestamp) -> impl Iterator<Item = Away> {
+        let due = self.expiries.range(..=(now, Uuid::max()));
+        due.filter_map(|(_, entity)| self.away(*entity))
     }
 
     /// The packs that must be reloaded because input is queued for them.
@@ -133,6 +169,10 @@ impl EndedSpace {
     ///
     /// # Errors
     /// A rejection, after which no entity was evicted or reloaded.
+    #[expect(
+        clippy::too_many_arguments,
+        reason = "the table of domains fixes the signature"
+    )]
     pub(crate) fn apply(
         &mut self,
         context: Context,
@@ -141,15 +181,23 @@ impl EndedSpace {
         auctions: &mut AuctionSpace,
         sales: &mut Sales,
         orders: &mut OrderSpace,
+        saleroom: &mut SaleroomSpace,
+        desks: &mut DeskSpace,
     ) -> Result<Done, Rejection> {
         if !by.is_manager {
             return Err(Rejection::Forbidden);
         }
-        let spaces = (auctions, sales, orders);
+        let spaces = &mut Spaces {
+            auctions,
+            sales,
+            orders,
+            saleroom,
+            desks,
+        };
         match command {
             Command::Leave(pack) => self.leave(context, spaces, pack),
             Command::Prepare { entity } => {
-                let pack = Pack::of((spaces.0, spaces.1, spaces.2), entity, context.now())?;
+                let pack = pack_at_level(context, spaces, entity)?;
                 if self.departure_of(&pack).is_none() {
                     let departure = Arc::new(Departure::new(pack, LARGE_PACK_BYTES_MAX));
                     self.departure = Some(Arc::clone(&departure));
@@ -175,7 +223,7 @@ impl EndedSpace {
     fn leave(
         &mut self,
         context: Context,
-        spaces: Spaces<'_>,
+        spaces: &mut Spaces<'_>,
         as_it: Away,
     ) -> Result<Done, Rejection> {
         let Away { entity, digest } = as_it;
@@ -183,7 +231,8 @@ impl EndedSpace {
             return Ok(Done::Left);
         }
         let now = context.now();
-        let pack = Pack::of((spaces.0, spaces.1, spaces.2), entity, now)?;
+        let pack = pack_at_level(context, spaces, entity)?;
+        check_room(context, pack.kind())?;
         let prepared = self
             .departure
             .take_if(|departure| departure.pack.is_same(&pack));
@@ -202,12 +251,19 @@ impl EndedSpace {
         }
         let round = (!buyers.is_empty()).then_some((now, Round::Leaving(buyers)));
         self.change(entity, |unfinished| unfinished.round = round);
+        if let Pack::Requests(requests) = &pack {
+            requests.recall_copies(context);
+        }
+        if let Some(at) = pack.expires_at() {
+            self.slot_mut(entity).expiries.push((at, entity));
+            self.expiries.insert((at, entity));
+        }
         let remains = Remains {
             entity,
             kind: pack.kind(),
             digest,
             is_away: true,
-            item: pack.take_out(spaces, entity),
+            item: pack.take_out(spaces, as_it),
         };
         self.slot_mut(entity).put(remains);
         context.emit(remains.record());
@@ -217,7 +273,7 @@ impl EndedSpace {
     fn bring(
         &mut self,
         context: Context,
-        spaces: Spaces<'_>,
+        spaces: &mut Spaces<'_>,
         (pack, length): (Away, u64),
         (offset, piece): (u64, &[u8]),
     ) -> Result<Done, Rejection> {
@@ -234,6 +290,7 @@ impl EndedSpace {
         {
             return Err(Rejection::TooLarge);
         }
+        check_room(context, remains.kind)?;
         // The last piece of a large pack only begins its decoding, and an empty piece after it brings the entity back.
         let waits = context.feature_level() >= LEVEL_BUDGETS
             && length > SMALL_BYTES_MAX
@@ -264,17 +321,23 @@ impl EndedSpace {
             .take_if(|arrival| Arc::ptr_eq(&arrival.bytes, &bytes));
         let arrival = prepared.unwrap_or_else(|| Arc::new(Arrival::new(bytes, pack.digest)));
         let unpacked = arrival.take()?;
-        let (auctions, sales, orders) = spaces;
-        let item = unpacked.put_back((auctions, sales, orders), entity);
+        if let IndexedPack::Requests(requests) = &unpacked {
+            requests.return_copies(context);
+        }
+        let item = unpacked.put_back(spaces, entity);
         remains.is_away = false;
         let slot = self.slot_mut(entity);
         slot.put(remains);
         for other in slot.remains.iter_mut().filter(|other| other.item == item) {
             other.item = None;
         }
+        if let Some(place) = slot.expiries.iter().position(|(_, id)| *id == entity) {
+            let expiry = slot.expiries.remove(place);
+            self.expiries.remove(&expiry);
+        }
         let is_event = remains.kind == Kind::Event;
         if is_event {
-            orders.note_returned(EventId(entity));
+            spaces.orders.note_returned(EventId(entity));
         }
         let round = is_event.then_some((context.now(), Round::Returning(0)));
         self.released = self.change(entity, |unfinished| {
@@ -319,8 +382,16 @@ impl EndedSpace {
         auctions: &AuctionSpace,
         sales: &Sales,
         orders: &OrderSpace,
+        saleroom: &SaleroomSpace,
+        desks: &DeskSpace,
     ) -> Answer {
-        let seen: SpacesRef<'_> = (auctions, sales, orders);
+        let seen = SpacesRef {
+            auctions,
+            sales,
+            orders,
+            saleroom,
+            desks,
+        };
         match *query {
             Query::Ended { kind, by, first } => {
                 let mut entities = Vec::new();
@@ -332,6 +403,7 @@ impl EndedSpace {
                 let next = enough.map(|slot| slot.number() + 1);
                 Answer::Ended { entities, next }
             }
+            Query::Current { entity } => Answer::Current(self.away(entity).map(|pack| pack.digest)),
             Query::Pack { .. } | Query::PackPart { .. } | Query::Decoded { .. } => self
                 .slow_answer(query, seen)
                 .map_or(Answer::Decoded, |answer| answer()),
@@ -345,7 +417,7 @@ impl EndedSpace {
         seen: SpacesRef<'_>,
     ) -> Option<SlowAnswer<Answer>> {
         let (entity, now, offset) = match *query {
-            Query::Ended { .. } => return None,
+            Query::Ended { .. } | Query::Current { .. } => return None,
             Query::Pack { entity, now } => (entity, now, None),
             Query::PackPart {
                 entity,
@@ -360,17 +432,15 @@ impl EndedSpace {
                 }));
             }
         };
-        let pack = match Pack::of(seen, entity, now.0) {
-            _ if self.away(entity).is_some() => return Some(Box::new(|| Answer::Left)),
-            Err(rejection) => return Some(Box::new(move || Answer::Stays(rejection))),
-            Ok(pack) => pack,
+        let pack = match (Pack::of(seen, entity, now.0), self.away(entity)) {
+            (Ok(Pack::Requests(_)), Some(away)) => {
+                return Some(Box::new(move || Answer::Outdated(away)));
+            }
+            (_, Some(_)) => return Some(Box::new(|| Answer::Left)),
+            (Err(rejection), None) => return Some(Box::new(move || Answer::Stays(rejection))),
+            (Ok(pack), None) => pack,
         };
-        let (slot, (auctions, sales, orders)) = (Slot::of(entity), seen);
-        let domains: [&dyn Domain; 4] = [auctions, &sales.box_office, &sales.waiting_rooms, orders];
-        let bytes: u64 = domains
-            .iter()
-            .map(|domain| domain.bytes_of(slot, entity))
-            .sum();
+        let bytes = pack.bytes(seen, entity);
         let Some(offset) = offset.filter(|_| bytes > SMALL_BYTES_MAX) else {
             let whole = |bytes: Vec<u8>| Answer::Pack(bytes.into());
             return Some(Box::new(move || {
@@ -391,8 +461,14 @@ impl EndedSpace {
     /// The first entity that is in both places, or in neither.
     pub(crate) fn check_beside(&self, seen: SpacesRef<'_>) -> Result<(), String> {
         for remains in self.slots.iter().flat_map(|(_, Named(slot))| &slot.remains) {
-            let found = Pack::of(seen, remains.entity, Timestamp::ZERO);
-            if matches!(found, Err(Rejection::NotFound)) != remains.is_away {
+            let is_evicted = match remains.kind {
+                Kind::Requests => seen.desks.has_archived(remains.away()),
+                _ => matches!(
+                    Pack::of(seen, remains.entity, Timestamp::ZERO),
+                    Err(Rejection::NotFound)
+                ),
+            };
+            if is_evicted != remains.is_away {
                 return Err(format!(
                     "{:?} contradicts the state in memory",
                     remains.record()
@@ -415,6 +491,7 @@ impl Domain for EndedSpace {
             self.note(*entity, unfinished);
         }
         self.slots.get_mut(slot).0.unfinished = unfinished;
+        self.expiries.extend(&self.slots.get_mut(slot).0.expiries);
         Ok(rest)
     }
 
@@ -440,11 +517,14 @@ impl Domain for EndedSpace {
     fn check_invariants(&self) -> Result<(), String> {
         let mut recounted = Self::default();
         for (_, Named(slot)) in self.slots.iter() {
+            recounted.expiries.extend(&slot.expiries);
             for (entity, unfinished) in &slot.unfinished {
                 recounted.note(*entity, unfinished);
             }
         }
-        match (recounted.due, recounted.wanted) == (self.due.clone(), self.wanted.clone()) {
+        match (&recounted.due, &recounted.wanted, &recounted.expiries)
+            == (&self.due, &self.wanted, &self.expiries)
+        {
             true => Ok(()),
             false => Err("the archive's indexes differ from a recount".to_owned()),
         }

@@ -18,6 +18,9 @@ pub(crate) struct EndedSlot {
     pub(super) remains: Vec<Remains>,
     /// Only the entities that have pending work.
     pub(super) unfinished: BTreeMap<Uuid, Unfinished>,
+    /// The archived entities that hold personal data, each with the time at which the first of that data must be deleted.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(super) expiries: Vec<(Timestamp, Uuid)>,
 }
 
 /// The tombstone of an entity that was archived.
@@ -82,6 +85,12 @@ pub(crate) enum Waiting {
     Letter(PartitionMessage),
     /// An outbox job with its result.
     Errand(OutboxJob, Option<ByteBuf>),
+    /// A client with texts in a pack of requests was erased at this time. A pack queues at most one for each client.
+    Erasure {
+        desk_id: Uuid,
+        client: UserId,
+        at: Timestamp,
+    },
 }
 
 impl EndedSlot {

@@ -15,10 +15,11 @@
 //! an invoice's lines never change; a sale's escrow equals its charged deposits, its pending refunds, the prepayments of open
 //! invoices, and the promoter's part of unpaid lots; a consignor's payouts and balance add up to their proceeds.
 //!
-//! Out of scope: storing pictures, and archiving a sale that has ended.
+//! Out of scope: storing pictures.
 
 mod accounts;
 mod answers;
+mod archival;
 mod bids;
 mod broadcasts;
 mod catalogue;
@@ -60,6 +61,8 @@ mod timed;
 mod webcast;
 mod words;
 
+pub use archival::ListedSale;
+pub(crate) use archival::{Indexed, Packed};
 pub use checks::lot as check_lot;
 pub use messages::*;
 pub use search::Search;

@@ -64,6 +64,17 @@ impl<'a> Search<'a> {
         })
     }
 
+    /// The folded words that the search words of a sale must contain for one of its lots to match without typos.
+    #[must_use]
+    pub fn required_words(&self) -> Vec<String> {
+        let words = self
+            .words
+            .iter()
+            .filter(|_| self.label.is_none())
+            .chain(&self.place);
+        words.map(|word| word.text.clone()).collect()
+    }
+
     /// The number of typos with which a lot matches all filters except its category. Typos are not tolerated in `more`.
     fn fit(
         &self,

@@ -33,11 +33,11 @@ use crate::payments::payment::{Task, TaskResult};
 /// All sales of a partition.
 #[derive(Debug, Default)]
 pub struct SaleroomSpace {
-    slots: SlotMap<Entities<Uuid, Named<Sale>>>,
+    pub(super) slots: SlotMap<Entities<Uuid, Named<Sale>>>,
     /// Derived: the IDs of all sales, for lists.
-    ids: BTreeSet<Uuid>,
+    pub(super) ids: BTreeSet<Uuid>,
     /// Derived: each sale's next deadline.
-    due: BTreeSet<(Timestamp, Uuid)>,
+    pub(super) due: BTreeSet<(Timestamp, Uuid)>,
 }
 
 fn no_sale() -> Rejection {
@@ -82,13 +82,16 @@ impl SaleroomSpace {
     }
 
     fn add(&mut self, sale: Sale) -> Done {
-        let (sale_id, head) = (sale.sale_id, sale.head(true));
-        self.ids.insert(sale_id);
-        self.due.extend(sale.next_turn().map(|at| (at, sale_id)));
-        self.slots
-            .get_mut(Slot::of(sale_id))
-            .insert(sale_id, Arc::new(Named(sale)));
+        let head = sale.head(true);
+        self.insert(Arc::new(Named(sale)));
         Done::Sale(Box::new(head))
+    }
+
+    pub(super) fn insert(&mut self, sale: Arc<Named<Sale>>) {
+        let sale_id = sale.0.sale_id;
+        self.ids.insert(sale_id);
+        self.due.extend(sale.0.next_turn().map(|at| (at, sale_id)));
+        self.slots.get_mut(Slot::of(sale_id)).insert(sale_id, sale);
     }
 
     /// Applies a command.
@@ -255,6 +258,14 @@ impl SaleroomSpace {
 }
 
 impl Sale {
+    /// Computes the fields that are not stored.
+    pub(super) fn rebuild_derived(&mut self) {
+        self.content_bytes = self.count_content_bytes();
+        for lot in self.lots.iter_mut().map(Arc::make_mut) {
+            lot.more_words = more_of_lot(&lot.about).into();
+        }
+    }
+
     /// A draft is visible only to its staff, until they discard it.
     fn is_seen_by(&self, by: Actor) -> bool {
         self.stage != SaleStage::Draft || (self.is_staff(by) && !self.is_cancelled)
@@ -411,10 +422,7 @@ impl Domain for SaleroomSpace {
         let rest = restore_slot(&mut self.slots, slot, bytes)?;
         for (sale_id, sale) in self.slots.get_mut(slot) {
             let Named(sale) = Arc::make_mut(sale);
-            sale.content_bytes = sale.count_content_bytes();
-            for lot in sale.lots.iter_mut().map(Arc::make_mut) {
-                lot.more_words = more_of_lot(&lot.about).into();
-            }
+            sale.rebuild_derived();
             self.ids.insert(*sale_id);
             self.due.extend(sale.next_turn().map(|at| (at, *sale_id)));
         }

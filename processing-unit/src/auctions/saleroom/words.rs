@@ -115,7 +115,7 @@ pub(super) fn label_in(query: &str) -> Option<String> {
 /// A word of a query.
 #[derive(Debug)]
 pub(super) struct SearchWord {
-    text: String,
+    pub(super) text: String,
     letters: Vec<char>,
 }
 

@@ -189,7 +189,10 @@ impl OrderSpace {
                 let changed = OrderChanged { order: *order };
                 context.emit(Change::OwnChanged(changed));
             }
-            Notice::Archived(event_id) => self.drop_copies(to, event_id),
+            Notice::Archived(event_id) => {
+                self.drop_copies(to, event_id);
+                people.drop_ticket_names(context, to, event_id);
+            }
             Notice::Returned(order) => self.person(to).keep_unless_known(*order),
             Notice::TicketCame(came) => {
                 people.notify(context, to, mails::about_ticket(&came));

@@ -1,5 +1,6 @@
 //! Tests of sales with lots.
 
+mod archive;
 mod corrections;
 mod live;
 mod live_sequences;

@@ -1,5 +1,6 @@
 //! Tests of support requests.
 
+mod archive;
 mod assignment;
 mod overview;
 pub(crate) mod refunds_and_webhooks;

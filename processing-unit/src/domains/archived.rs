@@ -1,0 +1,130 @@
+//! Finds the pack that a command, query, cross-partition message or job result needs, if its entity is archived.
+
+use grid_core::PartitionMessage;
+use grid_core::relay::outbox::OutboxJob;
+use uuid::Uuid;
+
+use super::Domains;
+use crate::archive::ended::{Away, Spaces, SpacesRef, Waiting};
+use crate::auctions::saleroom;
+use crate::desk;
+use crate::feature_level::LEVEL_LEAN;
+use crate::host::HostedKind;
+use crate::ids::UserId;
+use crate::messages::{Command, Context, DomainQuery, Notice, Task};
+use crate::ticketing::order;
+
+/// Stands in for the caller where a request names its entity.
+const ANY_USER: UserId = UserId(Uuid::nil());
+
+impl Domains {
+    pub(crate) const fn spaces(&self) -> SpacesRef<'_> {
+        SpacesRef {
+            auctions: &self.auctions,
+            sales: &self.sales,
+            orders: &self.orders,
+            saleroom: &self.saleroom,
+            desks: &self.desks,
+        }
+    }
+
+    pub(crate) const fn spaces_mut(&mut self) -> Spaces<'_> {
+        Spaces {
+            auctions: &mut self.auctions,
+            sales: &mut self.sales,
+            orders: &mut self.orders,
+            saleroom: &mut self.saleroom,
+            desks: &mut self.desks,
+        }
+    }
+
+    pub(crate) fn away_of(&self, command: &Command) -> Option<Away> {
+        let ended = &self.ended;
+        match command {
+            Command::Tickets(command) => ended.away(command.event_id().0),
+            Command::Show(_) => ended.away(command.entity(ANY_USER)),
+            Command::Host(set) if set.kind == HostedKind::Sale => ended.away_sale(set.id),
+            Command::Host(set) => ended.away(set.id),
+            // An archived invoice comes first: it rejects the command without the auction.
+            Command::Saleroom(saleroom::Command::InvoiceAuction(request)) => {
+                let id = request.auction_id.0;
+                ended.away_sale(id).or_else(|| ended.away(id))
+            }
+            Command::Saleroom(_) => ended.away_sale(command.entity(ANY_USER)),
+            Command::Desk(of_desk) => self
+                .desks
+                .away_request(command.entity(ANY_USER), of_desk.request_id()?),
+            _ => None,
+        }
+    }
+
+    /// A query about several events or sales covers only the entities in memory.
+    pub(crate) fn away_for(&self, query: &DomainQuery) -> Option<Away> {
+        use order::Query::{About, Cancelled, Own};
+        let ended = &self.ended;
+        match query {
+            DomainQuery::Tickets(About { among } | Cancelled { among }) => match among[..] {
+                [event_id] => ended.away(event_id.0),
+                _ => None,
+            },
+            DomainQuery::Tickets(Own { .. }) => None,
+            DomainQuery::Show(request) => ended.away(request.event_id()?.0),
+            DomainQuery::Tickets(_) => ended.away(query.entity(ANY_USER)),
+            DomainQuery::Saleroom(query) => ended.away_sale(match &query.wanted {
+                saleroom::QueryKind::Find { asked, .. } => asked.sale_id?,
+                wanted => wanted.sale_id()?,
+            }),
+            DomainQuery::Desk(desk::Query::Staffed { asked, by }) => {
+                self.desks.away_for(query.entity(ANY_USER), asked, *by)
+            }
+            _ => None,
+        }
+    }
+
+    pub(super) fn away_of_job(&self, job: &OutboxJob, task: &Task) -> Option<Away> {
+        match task {
+            Task::Order(_) => self.ended.away(job.entity),
+            Task::Saleroom(_) => self.ended.away_sale(job.entity),
+            _ => None,
+        }
+    }
+
+    /// Queues a message until its pack is reloaded. Returns false if the message must be delivered now.
+    pub(super) fn queue_if_archived(
+        &mut self,
+        context: Context,
+        message: &PartitionMessage,
+        notice: Option<&Notice>,
+    ) -> bool {
+        let pack = match notice {
+            _ if context.feature_level() < LEVEL_LEAN => self.ended.away(message.to),
+            Some(Notice::Saleroom(_)) => self.ended.away_sale(message.to),
+            // A sale addresses its postings to its own ID, but only the wallets' ledger takes them.
+            Some(Notice::SaleMoney(_)) => None,
+            Some(Notice::RefundNews(update)) => {
+                self.desks.away_request(message.to, update.request_id)
+            }
+            // The requests in memory lose their texts now, even while the database is down.
+            Some(Notice::Desk(desk::Notice::Forget {})) => {
+                let (desk_id, client, at) = (message.to, UserId(message.from), context.now());
+                for pack_id in self.desks.take_packs_with_texts(desk_id, client) {
+                    self.ended.keep(
+                        pack_id,
+                        Waiting::Erasure {
+                            desk_id,
+                            client,
+                            at,
+                        },
+                    );
+                }
+                None
+            }
+            _ => self.ended.away(message.to),
+        };
+        if let Some(pack) = pack {
+            self.ended
+                .keep(pack.entity, Waiting::Letter(message.clone()));
+        }
+        pack.is_some()
+    }
+}
