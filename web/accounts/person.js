@@ -1,5 +1,5 @@
 /** The profile page: personal details, consent, email preferences, and data export and deletion. */
-/** @import { Person, Subject } from "./calls.js" */
+/** @import { OwnRequest, Person, Subject } from "./calls.js" */
 import { answerOf, at, failureText, grid, make, say, sayForNow, show, startPage } from "./page.js";
 import { hasAccount, isByLink, isKnown, offersAccounts, rename } from "./identity.js";
 import { language, t } from "./language.js";
@@ -89,7 +89,7 @@ async function ofAccount() {
   return { ...gifts, account: await grid.get("/v1/account"), ...(await grid.get("/v1/news")), earlier_numbers: await Promise.all(earlier) };
 }
 
-/** @param {import("./calls.js").OwnRequest[]} requests */
+/** @param {OwnRequest[]} requests */
 async function withMessages(requests) {
   const all = [];
   for (const request of requests) {
