@@ -143,19 +143,19 @@ impl Currency {
     /// Writes minor units as a decimal string with exactly the currency's digits.
     #[must_use]
     pub fn format_amount(self, minor: i64) -> String {
-        let digits = self.minor_digits();
-        let sign = if minor < 0 { "-" } else { "" };
-        let minor = minor.unsigned_abs();
-        if digits == 0 {
-            return format!("{sign}{minor}");
+        // Written from the last digit, without `format!`: most replies have several amounts.
+        let decimals = self.minor_digits() as usize;
+        let (mut rest, mut text) = (minor.unsigned_abs(), Vec::with_capacity(16));
+        while rest > 0 || text.len() <= decimals {
+            if decimals > 0 && text.len() == decimals {
+                text.push(b'.');
+            }
+            text.push(b'0' + (rest % 10) as u8);
+            rest /= 10;
         }
-        let unit = 10u64.pow(digits);
-        format!(
-            "{sign}{}.{:0width$}",
-            minor / unit,
-            minor % unit,
-            width = digits as usize
-        )
+        text.extend((minor < 0).then_some(b'-'));
+        text.reverse();
+        String::from_utf8(text).unwrap_or_default()
     }
 }
 

@@ -14,14 +14,13 @@ use crate::key::{SLOT_COUNT, Slot};
 /// `clone` takes a view: it copies one pointer per slot.
 #[derive(Clone, Debug)]
 pub struct SlotMap<T> {
+    /// Empty until the first write, because most partitions use few of their domains.
     slots: Vec<Option<Arc<T>>>,
 }
 
 impl<T> Default for SlotMap<T> {
     fn default() -> Self {
-        Self {
-            slots: vec![None; usize::from(SLOT_COUNT)],
-        }
+        Self { slots: Vec::new() }
     }
 }
 
@@ -29,17 +28,22 @@ impl<T: Clone + Default> SlotMap<T> {
     /// The slot's value, if it holds one.
     #[must_use]
     pub fn get(&self, slot: Slot) -> Option<&T> {
-        self.slots[usize::from(slot.number())].as_deref()
+        self.slots.get(usize::from(slot.number()))?.as_deref()
     }
 
     /// Returns the slot's value for writing. Inserts the default if the slot is empty, and copies a shared value first.
     pub fn get_mut(&mut self, slot: Slot) -> &mut T {
+        if self.slots.is_empty() {
+            self.slots.resize(usize::from(SLOT_COUNT), None);
+        }
         Arc::make_mut(self.slots[usize::from(slot.number())].get_or_insert_default())
     }
 
     /// Removes the slot's value. Existing views keep it.
     pub fn clear(&mut self, slot: Slot) {
-        self.slots[usize::from(slot.number())] = None;
+        if let Some(value) = self.slots.get_mut(usize::from(slot.number())) {
+            *value = None;
+        }
     }
 
     /// The occupied slots with their values, ascending.

@@ -81,7 +81,7 @@ impl KeySecret {
         hasher.update(caller.as_bytes());
         hasher.update(key);
         let mut half = [0; 16];
-        hasher.finalize_xof().fill(&mut half);
+        half.copy_from_slice(&hasher.finalize().as_bytes()[..16]);
         IdempotencyKey(u128::from_le_bytes(half))
     }
 }

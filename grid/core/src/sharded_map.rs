@@ -91,7 +91,12 @@ impl<K: Hash + Eq, V> ShardedMap<K, V> {
     /// Removes a key and returns its value, if any.
     pub fn remove(&mut self, key: &K) -> Option<V> {
         let shard = self.shard_of(key);
-        let before = self.shards[shard].remove(key);
+        let table = &mut self.shards[shard];
+        let before = table.remove(key);
+        // Release the capacity that a peak left behind.
+        if table.len() < table.capacity() / 8 {
+            table.shrink_to(2 * table.len());
+        }
         self.len -= usize::from(before.is_some());
         before
     }

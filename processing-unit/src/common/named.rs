@@ -37,7 +37,7 @@ impl<'de, T: DeserializeOwned> Deserialize<'de> for Named<T> {
         if deserializer.is_human_readable() {
             return T::deserialize(deserializer).map(Self);
         }
-        let bytes = serde_bytes::ByteBuf::deserialize(deserializer)?;
+        let bytes: std::borrow::Cow<'de, [u8]> = serde_bytes::deserialize(deserializer)?;
         from_bytes(&bytes).map(Self).map_err(D::Error::custom)
     }
 }

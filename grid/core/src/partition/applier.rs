@@ -91,6 +91,11 @@ impl<S: Space> EntryApplier<'_, S> {
         for delivery in entry.deliveries {
             self.deliver(delivery)?;
         }
+        // Each look-up misses the processor's cache. In a loop of their own, the misses overlap.
+
+        for record in &entry.commands {
+            std::hint::black_box(self.idempotency.look_up(record.key, record.fingerprint));
+        }
         let mut work = EntryWork::new(self.has_budgets);
         let mut outcomes = Vec::with_capacity(entry.commands.len());
         for record in &entry.commands {

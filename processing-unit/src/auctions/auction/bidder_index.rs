@@ -2,6 +2,8 @@
 //!
 //! An auction's first bids are in one tree that all auctions share. Its later bids are in a tree of its own, so archiving
 //! or bringing back a large auction moves that tree as a whole.
+//!
+//! New bids wait in a buffer and enter the shared tree in sorted batches, which misses the processor's cache far less often.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -14,11 +16,25 @@ use crate::ids::{AuctionId, UserId};
 /// How many bids of an auction are in the shared tree. A query looks at each auction that has more.
 const SHARED_BIDS_MAX: usize = 20_000;
 
-#[derive(Debug, Default, PartialEq, Eq)]
+/// The size of a batch. A query scans the whole buffer.
+const BUFFERED_BIDS_MAX: usize = 1_024;
+
+/// The last part is the bid's place in its auction.
+type BidKey = (UserId, Timestamp, AuctionId, u32);
+
+#[derive(Debug, Default)]
 pub(super) struct BidderIndex {
-    /// The last part is the bid's place in its auction.
-    shared: BTreeSet<(UserId, Timestamp, AuctionId, u32)>,
+    shared: BTreeSet<BidKey>,
+    buffered: Vec<BidKey>,
     later: BTreeMap<AuctionId, LaterBids>,
+}
+
+impl PartialEq for BidderIndex {
+    fn eq(&self, other: &Self) -> bool {
+        let all =
+            |index: &Self| BTreeSet::from_iter(index.shared.iter().chain(&index.buffered).copied());
+        self.later == other.later && all(self) == all(other)
+    }
 }
 
 /// The bids of one auction beyond [`SHARED_BIDS_MAX`].
@@ -51,7 +67,14 @@ impl BidderIndex {
         }
     }
 
+    fn flush(&mut self) {
+        self.buffered
+            .sort_unstable_by_key(|(bidder, ..)| bidder.0.as_u64_pair().0);
+        self.shared.extend(self.buffered.drain(..));
+    }
+
     pub(super) fn remove_auction(&mut self, auction_id: AuctionId, auction: &Auction) {
+        self.flush();
         for (bidder, at, place) in bids(auction).take(SHARED_BIDS_MAX) {
             self.shared.remove(&(bidder, at, auction_id, place));
         }
@@ -66,7 +89,10 @@ impl BidderIndex {
         place: u32,
     ) {
         if (place as usize) < SHARED_BIDS_MAX {
-            self.shared.insert((bidder, at, auction_id, place));
+            self.buffered.push((bidder, at, auction_id, place));
+            if self.buffered.len() >= BUFFERED_BIDS_MAX {
+                self.flush();
+            }
         } else {
             self.later
                 .entry(auction_id)
@@ -87,6 +113,7 @@ impl BidderIndex {
         let last = (bidder, latest, AuctionId(Uuid::max()), u32::MAX);
         let shared = self.shared.range(first..=last).rev().take(limit);
         let mut found: Vec<_> = shared
+            .chain(self.buffered.iter().filter(|bid| bid.0 == bidder))
             .map(|(_, at, auction_id, place)| (*at, *auction_id, *place))
             .collect();
         for (auction_id, LaterBids(later)) in &self.later {
@@ -106,6 +133,24 @@ impl BidderIndex {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn buffered_bids_are_listed_with_those_in_the_tree() {
+        let user = |place: u32| UserId(Uuid::from_u128((place % 3).into()));
+        let (auction_id, count) = (AuctionId(Uuid::nil()), BUFFERED_BIDS_MAX as u32 + 10);
+        let mut index = BidderIndex::default();
+        for place in 0..count {
+            index.add_bid(user(place), Timestamp::ZERO, auction_id, place);
+        }
+        assert_eq!(index.buffered.len(), 10);
+        let expected = (0..count).step_by(3).rev().take(20);
+        assert!(
+            index
+                .newest(user(0), 20)
+                .map(|(_, place)| place)
+                .eq(expected)
+        );
+    }
 
     #[test]
     fn early_and_late_bids_of_all_auctions_are_listed_by_time() {

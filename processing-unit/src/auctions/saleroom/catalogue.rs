@@ -57,7 +57,7 @@ impl Sale {
         require(has_no_paddle, "staff", "nobody who has a paddle")?;
         if terms != *before {
             self.correct_terms(context, by, &terms)?;
-            self.terms = Arc::new(terms);
+            self.change_terms(|stored| *stored = terms);
             self.plan_draft();
             self.emit_sale(context);
         }

@@ -57,8 +57,7 @@ impl Sale {
                 Arc::make_mut(lot).default_seller = Some(previous);
             }
         }
-        let terms = Arc::make_mut(&mut self.terms);
-        terms.staff.retain(|user| *user != previous);
+        self.change_terms(|terms| terms.staff.retain(|user| *user != previous));
         // The next `publish_sale` asks the new host's wallet for a budget that is not held yet.
         if let DepositState::NotNeeded | DepositState::Failed = self.bidder(PROMOTER).deposit {
             self.bidder_mut(PROMOTER).user = host;

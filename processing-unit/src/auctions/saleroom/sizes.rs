@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use super::SaleTerms;
 use super::accounts::{Consignor, KeptInvoice, StoredStatement};
 use super::messages::{Contact, NewLot};
 use super::state::Sale;
@@ -80,7 +81,6 @@ impl KeptInvoice {
 impl Sale {
     pub(super) fn bytes(&self) -> u64 {
         self.content_bytes
-            + weigh(&self.terms)
             + times(self.bidders.len(), BIDDER_BYTES)
             + times(self.offers as usize, OFFER_BYTES)
             + times(self.watches.len(), WATCH_BYTES)
@@ -103,7 +103,14 @@ impl Sale {
         let consignors = self.consignors.iter().map(|consignor| consignor.bytes());
         let statements = self.statements.iter().map(|stored| stored.bytes());
         let all = lots.chain(addresses).chain(invoices).chain(draws);
-        all.chain(consignors).chain(statements).sum()
+        weigh(&self.terms) + all.chain(consignors).chain(statements).sum::<u64>()
+    }
+
+    /// Changes the parts of the terms that count towards the size: texts, lists and optional fields.
+    pub(super) fn change_terms(&mut self, change: impl FnOnce(&mut SaleTerms)) {
+        let before = weigh(&self.terms);
+        change(Arc::make_mut(&mut self.terms));
+        self.content_bytes = self.content_bytes - before + weigh(&self.terms);
     }
 
     /// Changes the parts of an invoice that count towards the size, except for its lines.

@@ -379,6 +379,7 @@ impl Sale {
             sale_id,
             host,
             last_end: terms.first_end.0,
+            content_bytes: crate::common::weight::weigh(&terms),
             terms: Arc::new(terms),
             stage: SaleStage::Draft,
             is_single: false,
@@ -411,7 +412,6 @@ impl Sale {
             webcasts: BTreeMap::new(),
             room_paddle: None,
             invoices_from: None,
-            content_bytes: 0,
         }
     }
 

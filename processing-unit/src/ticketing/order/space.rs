@@ -311,15 +311,17 @@ impl OrderSpace {
             order: order.clone(),
         };
         context.emit(Change::Changed(changed));
-        let mut seen = order.clone();
-        if context.feature_level() >= LEVEL_TICKETS {
-            seen = order.seen_by_buyer();
+        let seen = if context.feature_level() >= LEVEL_TICKETS {
+            let seen = order.seen_by_buyer();
             // The buyer may not see this change.
             let is_same = |before: &Order| before != order && before.seen_by_buyer() == seen;
             if before.is_some_and(is_same) {
                 return;
             }
-        }
+            seen
+        } else {
+            order.clone()
+        };
         if let Some(before) = before.filter(|_| self.returned.contains(&order.event_id)) {
             // Without the old copy, the buyer would get all earlier emails again.
             return_copy(context, before);
