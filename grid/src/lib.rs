@@ -26,6 +26,7 @@ mod error;
 mod feed;
 pub mod health;
 mod leadership;
+mod memory;
 mod node;
 mod node_id;
 mod platform;
@@ -67,7 +68,8 @@ pub use leadership::{Leadership, balance};
 pub use node::identity::NodeRecord;
 pub use node::{GridNode, NodeOptions, RunningNode};
 pub use node_id::NodeId;
-pub use platform::align_timers;
+pub use platform::{Utilisation, align_timers};
+
 #[cfg(feature = "sim")]
 pub use platform::simulated as simulation;
 pub use proposer::admission::CommandClass;

@@ -27,6 +27,7 @@ use crate::health::status::ReplicaRole;
 use crate::leadership::Leadership;
 use crate::node::identity::in_file;
 use crate::node_id::NodeId;
+use crate::platform::Utilisation;
 use crate::platform::{self, monotonic_now};
 use crate::proposer::admission::{Admission, AdmissionLimits};
 use crate::proposer::backlog::{Backlog, BacklogBounds};
@@ -50,6 +51,7 @@ pub(crate) struct Opener {
     pub(crate) backlog: Arc<Backlog>,
     pub(crate) clock: Arc<GridClock>,
     pub(crate) streams: Arc<Streams>,
+    utilisation: Arc<Utilisation>,
     /// The grid's feature level, from the last applied map; see [`grid_core::Space::RULES`].
     pub(crate) feature_level: Arc<AtomicU16>,
     /// The recovered WAL state of groups that are not open.
@@ -91,6 +93,7 @@ impl Opener {
             settings,
             clock: Arc::new(clock),
             streams: Arc::default(),
+            utilisation: Arc::default(),
             feature_level: Arc::new(AtomicU16::new(LEVEL_FIRST)),
             recovered: Mutex::new(recovered),
             transport: grid_view.transport.clone(),
@@ -188,6 +191,7 @@ impl Opener {
             transport: self.transport.clone(),
             vouchers: Arc::clone(&self.vouchers),
             store,
+            utilisation: Arc::clone(&self.utilisation),
         })
         .await?;
         if let Some(divergence) = snapshots
@@ -218,6 +222,7 @@ impl Opener {
             submissions: queue,
             admission: Arc::clone(&admission),
             streams: Arc::clone(&self.streams),
+            utilisation: Arc::clone(&self.utilisation),
             leadership: leadership.subscribe(),
             clock: Arc::clone(&self.clock),
             feature_level: Arc::clone(&self.feature_level),

@@ -12,7 +12,7 @@ macro_rules! delegated_to_tokio {
         type Timeout<R, T: Future<Output = R> + OptionalSend> =
             <TokioRuntime as AsyncRuntime>::Timeout<R, T>;
         type Mpsc = <TokioRuntime as AsyncRuntime>::Mpsc;
-        type Watch = <TokioRuntime as AsyncRuntime>::Watch;
+        type Watch = $crate::platform::watch::LightWatch;
         type Oneshot = <TokioRuntime as AsyncRuntime>::Oneshot;
         type Mutex<T: OptionalSend + 'static> = <TokioRuntime as AsyncRuntime>::Mutex<T>;
 

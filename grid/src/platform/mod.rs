@@ -21,6 +21,8 @@ mod machine;
 mod runtime;
 #[cfg(feature = "sim")]
 pub mod simulated;
+mod utilisation;
+mod watch;
 
 #[cfg(not(feature = "sim"))]
 pub(crate) use background::{in_background, rest};
@@ -33,6 +35,8 @@ pub(crate) use simulated::{
 };
 #[cfg(feature = "sim")]
 use simulated::{free, wall_clock_ms};
+pub(crate) use utilisation::BUSY_UTILISATION;
+pub use utilisation::Utilisation;
 #[cfg(not(feature = "sim"))]
 use {background::free, machine::wall_clock_ms};
 

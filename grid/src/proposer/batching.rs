@@ -1,16 +1,17 @@
 //! Decides when the proposer sends the next entry.
 //!
 //! An entry has a fixed cost on every replica: a write, a sync, messages and wake-ups. So commands accumulate while an entry is
-//! in flight. Under a steady flow of commands (a *stream*) they accumulate a little longer: entries are spaced in proportion to
-//! their commit latency, so a slower machine puts more commands into each entry.
+//! in flight. A busy node lets them accumulate longer: its partitions propose together, in *rounds*, so that one write for each
+//! peer and one sync serve all of them.
 //!
-//! All partitions of a node that have a stream propose together, in *rounds*. One write per peer and a few syncs serve all of
-//! them, and the spacing may grow with their number. A large batch is proposed at once, and so is a lone command on an idle
-//! partition. The spacing is bounded, because it adds to a buyer's latency.
+//! The spacing of rounds grows with the commit latency, with the node's utilisation, and with the number of partitions that have
+//! a steady flow of commands (a *stream*). It is bounded, because it adds to a buyer's latency. A large batch is proposed at once,
+//! and so is a lone command on an idle partition.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
+use crate::platform::BUSY_UTILISATION;
 use grid_core::PartitionId;
 use grid_core::entry::ENTRY_COMMANDS_MAX;
 use parking_lot::Mutex;
@@ -19,12 +20,12 @@ use tokio::sync::{Semaphore, mpsc};
 /// The most entries that are proposed but not yet applied.
 pub(super) const ENTRIES_IN_FLIGHT_MAX: usize = 4;
 /// A batch of this many commands is proposed as soon as an in-flight slot is free.
-const PIPELINED_COMMANDS_MIN: usize = 128;
+const PIPELINED_COMMANDS_MIN: usize = 256;
 /// An entry with at least this many commands indicates a stream.
-const STREAM_COMMANDS_MIN: usize = 8;
-/// In a stream, the spacing between entries is this multiple of the commit latency.
-const ENTRY_SPACING_COMMITS: u32 = 3;
-/// The multiple grows by one for each other stream on the node, up to this value.
+const STREAM_COMMANDS_MIN: usize = 2;
+/// The spacing rises from zero at [`BUSY_UTILISATION`] to its full length at this utilisation.
+const FULL_SPACING_UTILISATION: f64 = 0.9;
+/// The full spacing is one commit latency for each stream on the node, up to this number.
 const ENTRY_SPACING_COMMITS_MAX: u32 = 5;
 /// The spacing is capped at this duration times the number of streams on the node.
 const ENTRY_SPACING_MAX: Duration = Duration::from_millis(8);
@@ -53,21 +54,25 @@ impl Streams {
         partition: PartitionId,
         commands: usize,
         delay: Duration,
+        utilisation: f64,
         now: Instant,
     ) -> Option<Instant> {
-        if commands < STREAM_COMMANDS_MIN {
+        let shortage =
+            (utilisation - BUSY_UTILISATION) / (FULL_SPACING_UTILISATION - BUSY_UTILISATION);
+        if shortage <= 0.0 {
             return None;
         }
         let mut rounds = self.0.lock();
         let Rounds { seen, next } = &mut *rounds;
-        seen.insert(partition, now);
+        if commands >= STREAM_COMMANDS_MIN {
+            seen.insert(partition, now);
+        }
         if next.is_none_or(|next| next <= now) {
             seen.retain(|_, at| now.saturating_duration_since(*at) <= STREAM_MEMORY);
             let streams = u32::try_from(seen.len()).unwrap_or(u32::MAX);
             let most = ENTRY_SPACING_MAX * streams.min(STREAMS_COUNTED_MAX);
-            let commits = (ENTRY_SPACING_COMMITS - 1).saturating_add(streams);
-            let spacing = delay.saturating_mul(commits.min(ENTRY_SPACING_COMMITS_MAX));
-            *next = Some(now + most.min(spacing));
+            let spacing = delay.saturating_mul(streams.min(ENTRY_SPACING_COMMITS_MAX));
+            *next = Some(now + most.min(spacing.mul_f64(shortage.min(1.0))));
         }
         *next
     }
@@ -109,7 +114,8 @@ pub(super) async fn gather<T>(
 }
 
 async fn until(time: Option<Instant>) {
-    if let Some(time) = time {
+    // A timer that is already due would still wait for the next tick of the runtime.
+    if let Some(time) = time.filter(|time| *time > crate::platform::monotonic_now()) {
         tokio::time::sleep_until(time.into()).await;
     }
 }
@@ -187,28 +193,33 @@ mod tests {
     }
 
     #[test]
-    fn entries_keep_a_distance_only_in_a_stream_and_never_a_long_one() {
+    fn spacing_needs_a_stream_on_a_busy_node_and_is_bounded() {
         let now = Instant::now();
-        let next =
-            |commands, delay| Streams::default().next_round(PartitionId(1), commands, delay, now);
-        assert_eq!(next(STREAM_COMMANDS_MIN - 1, ms(2)), None);
-        assert_eq!(next(STREAM_COMMANDS_MIN, ms(2)), Some(now + ms(6)));
-        assert_eq!(next(100, ms(500)), Some(now + ENTRY_SPACING_MAX));
+        let spacing = |commands, delay, utilisation| {
+            let next =
+                Streams::default().next_round(PartitionId(1), commands, delay, utilisation, now);
+            next.unwrap_or(now) - now
+        };
+        assert_eq!(spacing(STREAM_COMMANDS_MIN - 1, ms(2), 1.0), ms(0));
+        assert_eq!(spacing(100, ms(2), BUSY_UTILISATION), ms(0));
+        assert_eq!(spacing(100, ms(2), 0.6), ms(1));
+        assert_eq!(spacing(STREAM_COMMANDS_MIN, ms(2), 1.0), ms(2));
+        assert_eq!(spacing(100, ms(500), 1.0), ENTRY_SPACING_MAX);
     }
 
     #[test]
     fn streams_of_one_node_leave_together_and_share_its_time_while_they_last() {
         let (streams, start) = (Streams::default(), Instant::now());
         let next = |partition, delay, after| {
-            let next = streams.next_round(PartitionId(partition), 100, delay, start + after);
+            let next = streams.next_round(PartitionId(partition), 100, delay, 1.0, start + after);
             next.map(|next| next - start)
         };
         assert_eq!(next(1, ms(500), ms(0)), Some(ms(8)));
         assert_eq!(next(2, ms(500), ms(5)), Some(ms(8)), "with the first");
         assert_eq!(next(2, ms(500), ms(8)), Some(ms(24)));
-        assert_eq!(next(1, ms(4), ms(24)), Some(ms(40)), "a fast node");
+        assert_eq!(next(1, ms(4), ms(24)), Some(ms(32)), "a fast node");
         for partition in 3..9 {
-            assert_eq!(next(partition, ms(500), ms(30)), Some(ms(40)));
+            assert_eq!(next(partition, ms(500), ms(30)), Some(ms(32)));
         }
         assert_eq!(next(1, ms(500), ms(40)), Some(ms(72)));
         assert_eq!(next(1, ms(2), ms(72)), Some(ms(82)));

@@ -123,6 +123,7 @@ pub(crate) struct Proposer {
     pub(crate) admission: Arc<Admission>,
     /// Shared by all proposers of the node.
     pub(crate) streams: Arc<Streams>,
+    pub(crate) utilisation: Arc<platform::Utilisation>,
     pub(crate) leadership: watch::Receiver<Leadership>,
     pub(crate) clock: Arc<GridClock>,
     /// The feature level that is active in the grid.
@@ -299,7 +300,9 @@ impl Proposer {
             let delay = self.replica.commit_delay().present();
             let (partition, now) = (self.replica.partition(), monotonic_now());
             let weight = batch.iter().map(Submission::weight).sum();
-            not_before = self.streams.next_round(partition, weight, delay, now);
+            not_before =
+                self.streams
+                    .next_round(partition, weight, delay, self.utilisation.share(), now);
             self.propose(batch, permit).await;
         }
     }

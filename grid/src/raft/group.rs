@@ -22,6 +22,7 @@ use super::types::{Callback, EntryBytes, ProposalError, TypeConfig, WriteResult}
 use crate::cluster::disks::Vouchers;
 use crate::error::StartError;
 use crate::health::status::ReplicaRole;
+use crate::platform::Utilisation;
 use crate::snapshot::SnapshotStore;
 use crate::transport::Transport;
 use crate::wal::RecoveredGroup;
@@ -35,6 +36,7 @@ pub(crate) struct GroupOptions<'a> {
     pub(crate) transport: Transport,
     pub(crate) vouchers: Arc<Vouchers>,
     pub(crate) store: GroupStore,
+    pub(crate) utilisation: Arc<Utilisation>,
 }
 
 /// A handle on a running Raft group. Clones refer to the same group.
@@ -92,6 +94,7 @@ impl Group {
             group: log.group(),
             acknowledged: Arc::clone(&acknowledged),
             vouchers: options.vouchers,
+            utilisation: options.utilisation,
         };
         let snapshots_ended = machine.snapshots_ended();
         let raft = Raft::new(

@@ -29,6 +29,7 @@ mod liveness;
 mod log_store;
 mod membership;
 mod network;
+mod pacing;
 mod purge_delay;
 mod server;
 mod state_machine;

@@ -35,9 +35,10 @@ use tokio::sync::Semaphore;
 use tokio_util::sync::CancellationToken;
 
 use super::acknowledgements::Acknowledgements;
+use super::pacing::{FollowerProgress, PacedAppends};
 use super::types::{AppendResult, SnapshotMeta, TypeConfig, Vote};
 use crate::cluster::disks::Vouchers;
-use crate::platform::{self, AsyncFile, monotonic_now};
+use crate::platform::{self, AsyncFile, Utilisation, monotonic_now};
 use crate::snapshot::SnapshotFile;
 use crate::transport::{Lane, StreamReceiver, Transport, TransportError};
 
@@ -99,6 +100,7 @@ pub(crate) struct PeerNetwork {
     pub(crate) acknowledged: Arc<Acknowledgements>,
     /// The peers that have vouched for this node's disk. Only their votes count.
     pub(crate) vouchers: Arc<Vouchers>,
+    pub(crate) utilisation: Arc<Utilisation>,
 }
 
 impl RaftNetworkFactory<TypeConfig> for PeerNetwork {
@@ -251,6 +253,7 @@ struct AppendReplies {
     in_flight: Arc<Mutex<VecDeque<(u64, Instant)>>>,
     target: u64,
     acknowledged: Arc<Acknowledgements>,
+    progress: Arc<FollowerProgress>,
     seconds: metrics::Histogram,
     window: Arc<Semaphore>,
     timeout: Duration,
@@ -289,7 +292,8 @@ impl AppendReplies {
                     if let Some((term, sent)) = answered {
                         let took = platform::since(sent);
                         self.seconds.record(took.as_secs_f64());
-                        if let Ok(Ok(_)) = result {
+                        if let Ok(Ok(matched)) = result {
+                            self.progress.acknowledge(matched);
                             self.acknowledged.note(self.target, term, sent);
                         }
                     }
@@ -351,6 +355,7 @@ impl RaftNetworkV2<TypeConfig> for Peer {
                 in_flight: Arc::default(),
                 target: self.target,
                 acknowledged: Arc::clone(&self.network.acknowledged),
+                progress: Arc::default(),
                 seconds: metrics::histogram!("grid_replicate_seconds"),
                 window: Arc::new(Semaphore::new(APPENDS_IN_FLIGHT_MAX)),
                 timeout: option.hard_ttl().max(APPEND_TIMEOUT_MIN),
@@ -359,9 +364,13 @@ impl RaftNetworkV2<TypeConfig> for Peer {
             };
             let (in_flight, window) = (Arc::clone(&replies.in_flight), Arc::clone(&replies.window));
             let (stop, input_ended) = (replies.stop.clone(), replies.input_ended.clone());
+            let mut input = PacedAppends::new(
+                stream::iter([first]).chain(input),
+                Arc::clone(&replies.progress),
+            );
+            let utilisation = Arc::clone(&self.network.utilisation);
             tokio::spawn(stop.run_until_cancelled_owned(async move {
-                let mut input = stream::iter([first]).chain(input);
-                while let Some(request) = input.next().await {
+                while let Some(request) = input.next(utilisation.share()).await {
                     let Ok(permit) = window.acquire().await else {
                         return;
                     };

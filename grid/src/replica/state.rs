@@ -508,6 +508,7 @@ impl Ring {
             self.bytes -= bytes;
             self.floor = oldest.index();
             self.batches.pop_front();
+            crate::memory::release_spare_capacity(&mut self.batches);
         }
     }
 }

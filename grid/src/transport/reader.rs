@@ -16,7 +16,7 @@ use super::handler::Handler;
 use super::stream::StreamState;
 
 /// The number of bytes that the reader requests from the socket at a time.
-const READ_BYTES: usize = 256 * 1024;
+const READ_BYTES: usize = 64 * 1024;
 /// The reader reserves a new buffer when the current one has less free space than this.
 const READ_BYTES_MIN: usize = 16 * 1024;
 

@@ -1,9 +1,12 @@
 //! Locates each group's entries: recent ones in the cache, and all durable ones by their record's position on disk.
 
 use std::collections::{BTreeMap, VecDeque};
+use std::time::{Duration, Instant};
 
 use super::locations::{Locations, RecordLocation};
 use super::{RecoveredGroup, WalEntry, WalError};
+use crate::memory::release_spare_capacity;
+use crate::platform::monotonic_now;
 
 /// The result of looking up an entry.
 #[derive(Debug)]
@@ -32,8 +35,8 @@ struct Group {
 #[derive(Debug)]
 pub(super) struct Index {
     groups: BTreeMap<u32, Group>,
-    /// The appends in order, as (operation number, group, bytes). The oldest durable ones are evicted from the cache first.
-    appended: VecDeque<(u64, u32, usize)>,
+    /// The appends in order, as (operation number, group, bytes, time). The oldest durable ones are evicted from the cache first.
+    appended: VecDeque<(u64, u32, usize, Instant)>,
     cached_bytes: usize,
     cache_bytes_max: usize,
     next_operation: u64,
@@ -42,6 +45,11 @@ pub(super) struct Index {
 
 /// The most records that a size estimate measures individually. This bounds the time under the index's lock.
 const MEASURED_RECORDS_MAX: usize = 4_096;
+
+/// Healthy followers and the state machine read an entry within this time. Later readers use the disk.
+const CACHE_AGE_MAX: Duration = Duration::from_secs(2);
+/// Older entries stay only while the cache is this small.
+const OLD_CACHE_BYTES_MAX: usize = 1 << 20;
 
 fn cost(entry: &WalEntry) -> usize {
     entry.payload.len() + entry.meta.len() + 96
@@ -93,7 +101,8 @@ impl Index {
         location
             .cache
             .extend(entries.into_iter().map(|entry| (number, entry)));
-        self.appended.push_back((number, group, bytes));
+        self.appended
+            .push_back((number, group, bytes, monotonic_now()));
         self.cached_bytes += bytes;
         number
     }
@@ -155,11 +164,14 @@ impl Index {
         }
     }
 
-    /// Marks all operations up to `operation` as durable, and evicts their entries while the cache is over its limit.
+    /// Marks all operations up to `operation` as durable, and evicts their entries while they are old or the cache is over
+    /// its limit.
     pub(super) fn durable(&mut self, operation: u64) {
         self.durable_operation = self.durable_operation.max(operation);
-        while self.cached_bytes > self.cache_bytes_max
-            && let Some(&(number, group, bytes)) = self.appended.front()
+        let now = monotonic_now();
+        while let Some(&(number, group, bytes, at)) = self.appended.front()
+            && (self.cached_bytes > self.cache_bytes_max
+                || (self.cached_bytes > OLD_CACHE_BYTES_MAX && now > at + CACHE_AGE_MAX))
             && number <= self.durable_operation
         {
             self.appended.pop_front();
@@ -172,8 +184,10 @@ impl Index {
                 {
                     group.cache.pop_front();
                 }
+                release_spare_capacity(&mut group.cache);
             }
         }
+        release_spare_capacity(&mut self.appended);
     }
 
     pub(super) fn look_up(
@@ -228,5 +242,31 @@ impl Index {
 
     pub(super) fn last_index(&self, group: u32) -> Option<u64> {
         self.groups.get(&group)?.last
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn old_entries_leave_a_large_cache_once_they_are_durable() {
+        let mut index = Index::new(BTreeMap::new(), &BTreeMap::new(), usize::MAX);
+        let [first, _] = [1, 2].map(|at| {
+            let entry = WalEntry {
+                index: at,
+                meta: Vec::new().into(),
+                payload: vec![0; OLD_CACHE_BYTES_MAX].into(),
+            };
+            index.append(7, vec![entry])
+        });
+        let cached = |index: &Index| {
+            [1, 2].map(|at| matches!(index.look_up(7, at, at + 1, 1), Ok(Source::Cached(_))))
+        };
+        index.durable(first);
+        assert_eq!(cached(&index), [true, true]);
+        tokio::time::advance(CACHE_AGE_MAX * 2).await;
+        index.durable(first);
+        assert_eq!(cached(&index), [false, true]);
     }
 }

@@ -18,7 +18,7 @@ mod socket;
 mod world;
 
 pub use disk::{CrashLoss, DiskFaults};
-pub use runtime::SimulatedRuntime;
+
 pub use socket::Listener;
 pub use world::{
     Observation, WALL_EPOCH_MS, begin, copy_disk, corrupt_disk, crash_disk, disk_faults, draw,

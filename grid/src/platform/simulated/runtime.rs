@@ -16,7 +16,7 @@ use super::world;
 
 /// openraft's tokio runtime, except that random numbers come from the simulation's seed.
 #[derive(Debug)]
-pub struct SimulatedRuntime(TokioRuntime);
+pub(crate) struct SimulatedRuntime(TokioRuntime);
 
 impl AsyncRuntime for SimulatedRuntime {
     delegated_to_tokio!();

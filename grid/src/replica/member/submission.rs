@@ -51,10 +51,10 @@ impl Member {
             queued: now + delay,
             decided: Box::new(decided),
         };
-        let (admission, submissions) = (Arc::clone(&self.admission), self.submissions.clone());
         if delay.is_zero() {
-            return enqueue(&admission, &submissions, class, submission);
+            return enqueue(&self.admission, &self.submissions, class, submission);
         }
+        let (admission, submissions) = (Arc::clone(&self.admission), self.submissions.clone());
         let turn = self.backlog.delayed();
         tokio::spawn(async move {
             tokio::time::sleep(delay).await;
