@@ -144,9 +144,9 @@ struct RecordView {
 impl RecordView {
     fn of(record: &Record) -> serde_json::Result<Self> {
         let data = match record {
-            // A detour through `Value` would round a unit's numbers.
+            // A unit's data is its own JSON, with no variant names to remove.
             Record::UnitRow(_) | Record::Deployment(_) => to_raw_value(&record.data()),
-            _ => to_raw_value(&calls::plain(&record.data())),
+            _ => Ok(calls::plain(&record.data())),
         };
         let key = record.key();
         Ok(Self {

@@ -12,7 +12,7 @@ use processing_unit::{Named, UserId};
 use schemars::JsonSchema;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
-use serde_json::Value;
+use serde_json::value::RawValue;
 use uuid::Uuid;
 
 use super::call::{Call, Serve};
@@ -26,10 +26,10 @@ use crate::people::authorisation::Who;
 const COMMAND_BYTES_MAX: usize = 16 << 10;
 
 /// A domain's result as JSON, documented as an `A`.
-pub(crate) struct DomainResponse<A>(Value, PhantomData<fn() -> A>);
+pub(crate) struct DomainResponse<A>(Box<RawValue>, PhantomData<fn() -> A>);
 
-impl<A> From<Value> for DomainResponse<A> {
-    fn from(value: Value) -> Self {
+impl<A> From<Box<RawValue>> for DomainResponse<A> {
+    fn from(value: Box<RawValue>) -> Self {
         Self(value, PhantomData)
     }
 }
@@ -157,7 +157,7 @@ pub(crate) async fn execute(
     fingerprint: &str,
     by: Actor,
     order: Command,
-) -> Result<Value, Failure> {
+) -> Result<Box<RawValue>, Failure> {
     features::check(context.shared, &order)?;
     let bought = purchase(&order);
     let done = async {
@@ -196,7 +196,10 @@ fn purchase(order: &Command) -> Option<(Uuid, Uuid)> {
     Some((order.event_id().0, subject))
 }
 
-async fn run_query(context: CallContext<'_>, question: DomainQuery) -> Result<Value, Failure> {
+async fn run_query(
+    context: CallContext<'_>,
+    question: DomainQuery,
+) -> Result<Box<RawValue>, Failure> {
     let by = context.by.caller.actor();
     let entity = question.entity(by.user);
     let question = question.with_caller(by);
@@ -214,7 +217,7 @@ async fn run_query(context: CallContext<'_>, question: DomainQuery) -> Result<Va
         answer => answer,
     };
     match plain(&answer) {
-        Value::Null => Err(Failure::not_found("there is nothing yet")),
+        answer if answer.get() == "null" => Err(Failure::not_found("there is nothing yet")),
         answer => Ok(answer),
     }
 }

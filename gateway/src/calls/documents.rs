@@ -63,20 +63,22 @@ fn every_call_says_what_it_does() {
     }
 }
 
-/// [`plain`](super::plain) would take `{"EUR": …}` for a variant.
+/// [`Untagged`](super::Untagged) would remove the tag of a response that is itself an enum.
 #[test]
-fn nothing_that_is_told_has_keys_of_its_own() {
+fn no_response_is_an_externally_tagged_enum() {
     let of_topics = super::topic_table::WATCHED.iter().flat_map(|topic| {
         let events = topic.events.iter().map(|(_, event)| *event);
         events.chain([topic.snapshot])
     });
     for returned in CALLS.iter().map(|call| call.answer).chain(of_topics) {
         let schema = whole(returned);
-        assert!(!schema["additionalProperties"].is_object(), "{schema}");
-        let mut names = schema["properties"].as_object().into_iter().flatten();
-        assert!(
-            names.all(|(name, _)| *name == name.to_lowercase()),
-            "{schema}"
-        );
+        let is_tag = |variant: &Value| {
+            variant["properties"]
+                .as_object()
+                .is_some_and(|fields| fields.len() == 1)
+                && variant["additionalProperties"] == false
+        };
+        let mut variants = schema["oneOf"].as_array().into_iter().flatten();
+        assert!(!variants.any(is_tag), "{schema}");
     }
 }

@@ -10,9 +10,11 @@ use processing_unit::ticketing::{order, show};
 use processing_unit::{Named, Query, Reply, UserId, desk};
 use serde::Serialize;
 use serde_json::Value;
+use serde_json::value::{RawValue, to_raw_value};
 use uuid::Uuid;
 
 use super::operation::Operation;
+use super::untagged::Untagged;
 use crate::api::ticketing::box_office_rejection;
 use crate::failure::{Detail, Failure};
 use crate::grid::{CommandKey, Grid};
@@ -90,24 +92,9 @@ pub(crate) fn check_allowed(answer: &Answer) -> Result<(), Failure> {
     Err(Failure::new(ErrorCode::Forbidden, forbidden))
 }
 
-/// A value's JSON without the variant names around it. Variant names begin with a capital, fields never do, and no response is a
-/// map with arbitrary keys: a test of the API documents checks that.
-pub(crate) fn plain(value: &impl Serialize) -> Value {
-    let mut value = serde_json::to_value(value).unwrap_or(Value::Null);
-    loop {
-        match value {
-            Value::Object(fields) if is_variant(&fields) => {
-                let inner = fields.into_iter().next();
-                value = inner.map_or(Value::Null, |(_, inner)| inner);
-            }
-            value => return value,
-        }
-    }
-}
-
-fn is_variant(fields: &serde_json::Map<String, Value>) -> bool {
-    let begins_so = |name: &String| name.starts_with(|first: char| first.is_ascii_uppercase());
-    fields.len() == 1 && fields.keys().all(begins_so)
+/// A domain's message as JSON text for a client.
+pub(crate) fn plain(value: &impl Serialize) -> Box<RawValue> {
+    to_raw_value(&Untagged(value)).unwrap_or_default()
 }
 
 /// Converts a domain's rejection into the client's error.
@@ -126,7 +113,8 @@ pub(crate) fn refused(rejection: domains::Rejection) -> Failure {
         "not_found" => Failure::not_found(text),
         "overloaded" => Failure::later(ErrorCode::Overloaded, text, 1_000),
         code => Failure {
-            detail: Some(plain(&rejection))
+            detail: serde_json::from_str::<Value>(plain(&rejection).get())
+                .ok()
                 .filter(|detail| *detail != serde_json::json!({}))
                 .map(Detail::OfDomain),
             ..Failure::refused(code, text)
@@ -158,6 +146,6 @@ mod tests {
         let detail = serde_json::to_value(failure.detail).expect("JSON");
         let expected = json!({"balance": {"amount": "1.50", "currency": "EUR"}});
         assert_eq!(detail, expected);
-        assert_eq!(plain(&Answer::Rates(None)), Value::Null);
+        assert_eq!(plain(&Answer::Rates(None)).get(), "null");
     }
 }

@@ -28,6 +28,7 @@ mod quota_column;
 pub(crate) mod sent;
 mod table;
 mod topic_table;
+mod untagged;
 
 pub use crate::people::authorisation::Who;
 pub(crate) use builders::{command_with, query_with};
@@ -42,3 +43,4 @@ pub(crate) use queries::query_all;
 pub(crate) use sent::{Parts, Sent};
 pub use table::{CALLS, named};
 pub(crate) use topic_table::{current_state, watched};
+pub(crate) use untagged::Untagged;

@@ -8,7 +8,7 @@ use grid::CommandClass;
 use grid_core::PartitionId;
 use processing_unit::{Command, Reply, UserId};
 use uuid::Uuid;
-use xxhash_rust::xxh3::{Xxh3, xxh3_128};
+use xxhash_rust::xxh3::{xxh3_64, xxh3_128};
 
 use crate::failure::Failure;
 use crate::grid::{CommandKey, Grid};
@@ -60,7 +60,8 @@ pub(crate) struct Operation<'a> {
     key: CommandKey,
     partition: PartitionId,
     class: CommandClass,
-    fingerprint: Xxh3,
+    /// Hashed in one step: a streaming hasher has 576 bytes, which each builder call would move.
+    fingerprint_input: Vec<u8>,
 }
 
 impl<'a> Operation<'a> {
@@ -70,7 +71,7 @@ impl<'a> Operation<'a> {
             key,
             partition: grid.layout.partition_of(entity),
             class: CommandClass::New,
-            fingerprint: key.fingerprint(),
+            fingerprint_input: key.fingerprint_input(),
         };
         operation.text(name)
     }
@@ -103,28 +104,30 @@ impl<'a> Operation<'a> {
     }
 
     pub(crate) fn text(mut self, part: &str) -> Self {
-        self.fingerprint.update(&(part.len() as u64).to_le_bytes());
-        self.fingerprint.update(part.as_bytes());
+        self.fingerprint_input
+            .extend_from_slice(&(part.len() as u64).to_le_bytes());
+        self.fingerprint_input.extend_from_slice(part.as_bytes());
         self
     }
 
     pub(crate) fn id(mut self, id: Uuid) -> Self {
-        self.fingerprint.update(id.as_bytes());
+        self.fingerprint_input.extend_from_slice(id.as_bytes());
         self
     }
 
     pub(crate) fn number(mut self, number: i64) -> Self {
-        self.fingerprint.update(&number.to_le_bytes());
+        self.fingerprint_input
+            .extend_from_slice(&number.to_le_bytes());
         self
     }
 
-    /// Neither the hasher's buffers nor the command are kept while the grid works.
+    /// Neither the fingerprint's input nor the command is kept while the grid works.
     #[expect(clippy::needless_pass_by_value, reason = "so no caller keeps it")]
     pub(crate) fn execute(
         self,
         command: Command,
     ) -> impl Future<Output = Result<Reply, Failure>> + use<'a> {
-        let fingerprint = self.fingerprint.digest();
+        let fingerprint = xxh3_64(&self.fingerprint_input);
         let key = (self.key.key, fingerprint);
         self.grid.execute(self.class, self.partition, key, &command)
     }

@@ -2,6 +2,8 @@
 
 use std::sync::LazyLock;
 
+use grid_core::FixedHashMap;
+
 use super::call::Call;
 use crate::api::accounts::{self, gifts};
 use crate::api::accounts::{notifications, profiles};
@@ -49,6 +51,9 @@ pub static CALLS: LazyLock<Vec<Call>> = LazyLock::new(|| {
 /// Finds a call by its released name or by its standard name.
 #[must_use]
 pub fn named(name: &str) -> Option<&'static Call> {
-    let released = CALLS.iter().find(|call| call.name == name);
-    released.or_else(|| CALLS.iter().find(|call| call.standard_name() == name))
+    static BY_NAME: LazyLock<FixedHashMap<&str, &Call>> = LazyLock::new(|| {
+        let names = |call: &'static Call| [(call.standard_name(), call), (call.name, call)];
+        CALLS.iter().flat_map(names).collect()
+    });
+    BY_NAME.get(name).copied()
 }

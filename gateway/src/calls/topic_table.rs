@@ -9,7 +9,7 @@ use processing_unit::desk;
 use processing_unit::domains::{DomainQuery, UserOverview};
 use processing_unit::payments::{rates, wallet};
 use processing_unit::ticketing::{order, show};
-use serde_json::Value;
+use serde_json::value::RawValue;
 use uuid::Uuid;
 
 use super::domains::{answer, check_allowed, plain};
@@ -143,7 +143,7 @@ pub(crate) async fn current_state(
     by: Actor,
     (watched, id): (&Watched, Uuid),
     registered: Cursor,
-) -> Result<(Value, Cursor), Failure> {
+) -> Result<(Box<RawValue>, Cursor), Failure> {
     let asked = (watched.begins)(id).with_caller(by);
     let (answer, position) = answer(grid, id, asked, Read::AtLeast(registered)).await?;
     check_allowed(&answer)?;

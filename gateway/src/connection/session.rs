@@ -58,6 +58,8 @@ pub(super) struct Session {
     pub(super) in_flight: InFlight,
     /// The total size of the long messages read since the last time that no request was in flight.
     long_bytes: usize,
+    /// Whether the last poll postponed its write. No write is postponed twice.
+    has_yielded: bool,
     pub(super) queues: Queues,
     messages: Rate,
     opened: Instant,
@@ -129,6 +131,7 @@ pub(super) async fn run(
         outlet,
         in_flight: InFlight::default(),
         long_bytes: 0,
+        has_yielded: false,
         queues: Queues::default(),
         messages: Rate::default(),
         opened: now,
@@ -176,6 +179,7 @@ pub(super) async fn run(
 
 impl Session {
     fn poll_run(&mut self, cx: &mut Context<'_>) -> Poll<Ending> {
+        let is_resumed = std::mem::take(&mut self.has_yielded);
         self.outlet.register(cx.waker());
         // An empty socket wakes this task when data arrives. Polling it again before then costs as much as a message.
         let mut is_dry = false;
@@ -202,8 +206,10 @@ impl Session {
                     Err(ending) => return Poll::Ready(ending),
                 }
             }
+            let mut has_reply = false;
             while let Some(done) = self.in_flight.take_done(cx) {
                 moved = true;
+                has_reply = true;
                 self.finish(done);
             }
             self.queues.register(cx.waker());
@@ -214,6 +220,13 @@ impl Session {
                 self.socket.say(&message);
             }
             moved |= self.take_events();
+            // An entry completes many requests at once. All of their replies are built before the first is written, because each
+            // write evicts this code from the processor's caches.
+            if has_reply && !is_resumed {
+                self.has_yielded = true;
+                cx.waker().wake_by_ref();
+                return Poll::Pending;
+            }
             let was_blocked = self.socket.blocked.is_some();
             let room = self.shared.settings.requests_in_flight_max;
             match self.socket.poll_write(cx, room) {

@@ -164,13 +164,16 @@ fn begin<'a>(
     called: &'a CallMessage,
 ) -> Result<Work<'a>, Failure> {
     let (call, sent, caller) = (called.call, called.sent(), *caller);
-    let address = call.address_in(sent)?;
+
     let by = Requester { caller, key };
     let json = sent.json().as_bytes();
     // `begin` rejects a message that is too long for its call without parsing it.
     if json.len() <= SMALL_BYTES_MAX || json.len() > call.bytes_max {
+        let mut buffer = [0; _];
+        let address = called.address(&mut buffer)?;
         return call.begin((shared, by), (&address, sent), Read::Linearizable);
     }
+    let address = call.address_in(sent)?;
     let form: fn(&str) -> Sent<'_> = match sent {
         Sent::Message(_) => |json| Sent::Message(json),
         _ => |json| Sent::Data(json),

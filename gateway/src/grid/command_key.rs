@@ -9,12 +9,14 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use grid_core::{IdempotencyKey, KeySecret};
 use processing_unit::{LEVEL_2026, UserId};
-use xxhash_rust::xxh3::{Xxh3, xxh3_128};
+use xxhash_rust::xxh3::xxh3_128;
 
 use crate::failure::Failure;
 
 /// The longest idempotency key, in bytes.
 const KEY_BYTES_MAX: usize = 256;
+/// Room for the fingerprinted parts of a usual request.
+const FINGERPRINT_INPUT_BYTES: usize = 256;
 
 /// A command's idempotency key, with the caller that it is bound to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -33,13 +35,13 @@ impl CommandKey {
         Self { key, ..self }
     }
 
-    /// Starts the request's fingerprint, seeded with the caller.
-    pub(crate) fn fingerprint(self) -> Xxh3 {
-        let mut fingerprint = Xxh3::new();
+    /// Starts the input of the request's fingerprint with the caller.
+    pub(crate) fn fingerprint_input(self) -> Vec<u8> {
+        let mut input = Vec::with_capacity(FINGERPRINT_INPUT_BYTES);
         if let Some(caller) = self.caller {
-            fingerprint.update(caller.0.as_bytes());
+            input.extend_from_slice(caller.0.as_bytes());
         }
-        fingerprint
+        input
     }
 }
 
@@ -121,7 +123,7 @@ mod tests {
                 caller: Some(caller),
                 ..key.clone().expect("fit")
             };
-            key.fingerprint().digest()
+            key.fingerprint_input()
         };
         assert_ne!(request(ann), request(bob));
     }

@@ -4,6 +4,7 @@ use processing_unit::units::{self, Address};
 use serde::Deserialize;
 use serde_json::value::RawValue;
 use uuid::Uuid;
+use uuid::fmt::Hyphenated;
 
 use super::pace::{Pace, UpdatesPerS};
 use super::shape;
@@ -11,6 +12,7 @@ use super::text::Text;
 use super::topic::Topic;
 use super::waiting::JOIN_QUEUE;
 use crate::calls::{self, Call, Sent};
+use crate::failure::Failure;
 
 /// The maximum length of a request ID, as JSON.
 const ID_BYTES_MAX: usize = 128;
@@ -50,6 +52,8 @@ pub(crate) struct CallMessage {
     /// The message's `data`, or the whole message if `is_flat` is set.
     json: Box<str>,
     is_flat: bool,
+    /// The ID in the route of a flat call, if that is its only parameter.
+    entity: Option<Uuid>,
 }
 
 impl CallMessage {
@@ -57,6 +61,20 @@ impl CallMessage {
         match self.is_flat {
             true => Sent::Message(&self.json),
             false => Sent::Data(&self.json),
+        }
+    }
+
+    /// The route's parameters. An ID that the envelope has parsed is written to `buffer`, which saves a pass over the message.
+    pub(crate) fn address<'a>(
+        &'a self,
+        buffer: &'a mut [u8; Hyphenated::LENGTH],
+    ) -> Result<calls::Parts<'a>, Failure> {
+        match self.entity {
+            Some(id) => Ok([
+                Some(Text((&*id.hyphenated().encode_lower(buffer)).into())),
+                None,
+            ]),
+            None => self.call.address_in(self.sent()),
         }
     }
 
@@ -222,6 +240,11 @@ impl Fields<'_> {
                 let call = calls::named(name).ok_or("unknown `type`")?;
                 let names_its_own = self.auction_id.or(self.event_id).is_some();
                 let is_flat = call.is_flat && (names_its_own || self.data.is_none());
+                let entity = match call.address.as_slice() {
+                    [field] if is_flat && field == "auction_id" => self.auction_id,
+                    [field] if is_flat && field == "event_id" => self.event_id,
+                    _ => None,
+                };
                 let json = match is_flat {
                     true => message.into(),
                     false => self.data.map_or("{}", RawValue::get).into(),
@@ -230,6 +253,7 @@ impl Fields<'_> {
                     call,
                     json,
                     is_flat,
+                    entity,
                 })
             }
         };

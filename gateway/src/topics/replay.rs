@@ -20,7 +20,7 @@ use super::layout::EventLayout;
 use super::messages::{auction_message, hold_expired_message, seats_message};
 use crate::api::auctions;
 use crate::api::ticketing;
-use crate::calls::plain;
+use crate::calls::Untagged;
 use crate::protocol::message;
 use crate::protocol::topic::Topic;
 
@@ -160,7 +160,13 @@ fn of_sale(fact: &DomainChange, cursor: Cursor, at: Timestamp) -> Option<Bytes> 
     };
     let (of, cursor) = (Topic::Declared(topic, entity), Some(cursor.to_string()));
     let at_ms = Some(at.as_millis());
-    Some(message::topic(kind.name, of, &plain(fact), cursor, at_ms))
+    Some(message::topic(
+        kind.name,
+        of,
+        &Untagged(fact),
+        cursor,
+        at_ms,
+    ))
 }
 
 #[cfg(test)]

@@ -16,7 +16,7 @@ use super::subscribers::{SubscriberKey, Subscribers};
 use super::subscription::{Delivery, IfSlow};
 use super::units::event_message;
 use crate::api::auctions;
-use crate::calls::plain;
+use crate::calls::Untagged;
 use crate::protocol::message;
 use crate::protocol::topic::{OWN, Topic};
 
@@ -149,7 +149,7 @@ pub(super) fn ring_event(
                 shared: delivery(&message::topic(
                     kind.name,
                     topic,
-                    &plain(fact),
+                    &Untagged(fact),
                     at,
                     Some(at_ms),
                 )),
