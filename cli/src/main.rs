@@ -47,7 +47,7 @@ use output::Output;
 
 /// Nodes allocate heavily from many threads; the system allocator would cost a tenth of the throughput.
 #[global_allocator]
-static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+static ALLOCATOR: grid_allocator::Allocator = grid_allocator::Allocator;
 
 fn main() -> ExitCode {
     if commands::tools::load::is_help_request() {
@@ -67,11 +67,7 @@ fn run(cli: Cli) -> anyhow::Result<()> {
         umask(Mode::S_IRWXG | Mode::S_IRWXO);
     }
     process::logging::begin(&cli.command);
-    let mut runtime = tokio::runtime::Builder::new_multi_thread();
-    if let Some(threads) = cli.command.worker_threads() {
-        runtime.worker_threads(threads);
-    }
-    let runtime = runtime.enable_all().build()?;
+    let runtime = process::runtime::build(cli.command.worker_threads())?;
     let context = match cli.command.is_about_a_grid() {
         true => Context::of_a_grid(cli.global),
         false => Context::new(cli.global),

@@ -121,6 +121,7 @@ pub(super) const SECTIONS: &[Section] = &[
             Histogram Seconds grid_replicate_seconds [] "an entry from the leader to one follower and back"
             Histogram Seconds grid_apply_seconds [] "applying one entry, on every replica"
             Histogram Count grid_entry_commands [] "commands in an entry"
+            Gauge Count grid_utilisation_ratio [] "the share of time in which the node's threads were busy; it controls batching"
             Histogram Count grid_wal_batch_records [] "records that one sync of the log has stored"
             Gauge Count grid_proposal_queue_commands [partition] "commands that wait for an entry"
             Gauge Bytes grid_proposal_queue_bytes [partition] "the size of those commands"
