@@ -7,6 +7,7 @@ import os
 import tempfile
 from collections.abc import Iterator
 from contextlib import ExitStack
+from dataclasses import dataclass, replace
 from pathlib import Path
 
 from fronts import Front, sale_on_redis, sale_on_tarantool
@@ -14,8 +15,24 @@ from grid_servers import Grid, running_grid
 from layers import Missing, profiled
 from redis_servers import Redis, running_redis
 from results import Result, of_runs, say
-from runs import Work
+from runs import Run, Work
 from tables import Runs
+
+
+@dataclass(frozen=True)
+class SingleAuctions:
+    """The yardstick for bids on lots: the same grid under the same load on single auctions."""
+
+    grid: Grid
+    name = "its single auctions"
+    kinds = ("lot",)
+
+    def load(self, work: Work) -> Run:
+        return self.grid.load(replace(work, kind="bid"))
+
+    def warm_up(self, work: Work) -> str:
+        return self.grid.warm_up(replace(work, kind="bid"))
+
 
 Side = Grid | Redis | Front
 
@@ -31,7 +48,7 @@ def others(names: list[str], directory: Path, stack: ExitStack) -> Iterator[Side
             yield stack.enter_context(sale_on_tarantool(quorum, directory))
 
 
-def in_turn(sides: list[Side], work: Work) -> Runs:
+def in_turn(sides: list[Side | SingleAuctions], work: Work) -> Runs:
     """Every side's runs: all sides in turn, then all again."""
     for side in sides:
         if found := side.warm_up(work.shortened()):
@@ -54,7 +71,7 @@ def beside_others(works: dict[str, Work], options: argparse.Namespace) -> Iterat
         if not options.json:
             print("\n".join(f"{side.name}: {side.promise}, when it answers" for side in sides))
         for name, work in works.items():
-            runs = in_turn([side for side in sides if work.kind in side.kinds], work)
+            runs = in_turn([side for side in (*sides, SingleAuctions(grid)) if work.kind in side.kinds], work)
             layers = None
             try:
                 if not options.no_layers:

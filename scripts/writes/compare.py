@@ -8,7 +8,8 @@ import sys
 
 from beside_others import beside_others
 from needs import allow_connections, require_programs
-from options import arguments, works
+from options import STAGES, arguments, works
+from stages import by_stage
 from two_grids import two_grids
 
 
@@ -16,9 +17,9 @@ def main() -> None:
     options = arguments()
     require_programs(options.sides)
     allow_connections(options.connections)
-    # Whoever ends this ends what it has started.
+    # Exit normally, so that the servers are stopped.
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
-    compare = beside_others if options.sides else two_grids
+    compare = by_stage if options.work == [STAGES] else beside_others if options.sides else two_grids
     found = {}
     for name, result in compare(works(options), options):
         found[name] = result.document

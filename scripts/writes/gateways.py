@@ -1,4 +1,4 @@
-"""Whatever speaks a gateway's protocol, asked through WebSockets by `grid load`."""
+"""Any server that speaks the gateway's protocol, loaded over WebSockets by `grid load`."""
 
 from __future__ import annotations
 
@@ -11,16 +11,18 @@ from processes import Pids
 from runs import PATIENCE_S, Run, Work, loaded
 
 VENUE = "samples/arena.json"
+# As many as `grid load bidding` creates single auctions.
+LOTS = 100
 
 
 @dataclass(frozen=True)
 class Gateways:
-    """`grid`, with the words that tell it where they are."""
+    """The command line of `grid`, with the options that locate the gateways."""
 
     command: list[str]
 
     def said(self, *words: str, seconds: int = 0) -> Any:
-        """The document of a command that has to succeed."""
+        """Runs a command that must succeed, and returns its JSON output."""
         command = [*self.command, *words]
         done = subprocess.run(command, check=False, stdout=subprocess.PIPE, text=True, timeout=seconds + PATIENCE_S)
         if done.returncode:
@@ -37,12 +39,16 @@ class Gateways:
         accepted = sum(figures["succeeded"].values())
         return heard.run(figures["requests"], accepted, figures["seconds"], latency["p50_ms"], latency["p99_ms"])
 
+    def figures(self, work: Work) -> Any:
+        """The load generator's own figures for one run."""
+        return self.said(*self._words(work), "--no-check", seconds=work.seconds)["runs"][0]["figures"]
+
     def check(self, work: Work) -> str:
-        """A run after which everything is read back, and what was found. Anything wrong ends the comparison."""
+        """A run that reads every write back. A failed check ends the comparison."""
         found = self.said(*self._words(work), "--no-database", seconds=work.seconds)["runs"][0]["check"]
         read_back = "tickets" if work.kind == "sale" else work.title
         text = f"{found['acknowledged']:,} {read_back} read back, missing {found['acknowledged_but_missing']}"
-        if work.kind == "bid":
+        if work.kind in ("bid", "lot"):
             return text
         return f"{text}, sold twice {found['sold_twice']}, held twice {found['held_twice']}"
 
@@ -51,5 +57,7 @@ class Gateways:
         words += ["--rate", str(work.rate_per_s)] if work.rate_per_s else []
         if work.kind == "bid":
             return ["load", "bidding", *words]
+        if work.kind == "lot":
+            return ["load", "bidding", "--lots", str(LOTS), *words]
         # A sale sells its event out, so each run has its own.
         return ["load", "onsale", "--event", self.said("import", "venue", VENUE)["event_id"], *words]

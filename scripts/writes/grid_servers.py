@@ -1,4 +1,4 @@
-"""A grid of three nodes of its own, asked through WebSockets by `grid load`."""
+"""A private grid of three nodes, loaded over WebSockets by `grid load`."""
 
 from __future__ import annotations
 
@@ -9,6 +9,7 @@ import time
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
+from urllib.request import Request
 
 from gateways import Gateways
 from runs import Run, Work, ended
@@ -23,7 +24,7 @@ class Grid:
 
     name = "spacegrid"
     promise = "a majority has synced it"
-    kinds = ("hold", "bid", "sale")
+    kinds = ("hold", "bid", "lot", "sale")
 
     def __init__(self, program: str, data: Path, has_database: bool) -> None:
         self.gateways = Gateways([program, "--json", "--data-dir", str(data)])
@@ -43,6 +44,12 @@ class Grid:
     def nodes(self) -> list[int]:
         """The nodes' processes."""
         return [int((self._data / f"node-{node}/node.pid").read_text()) for node in range(1, NODES + 1)]
+
+    def metrics_requests(self) -> list[Request]:
+        """A request for the metrics of each node."""
+        headers = {"Authorization": f"Bearer {(self._data / 'admin.token').read_text().strip()}"}
+        nodes = json.loads((self._data / "grid.json").read_text())["nodes"]
+        return [Request(f"http://127.0.0.1:{node['gateway_port']}/metrics", headers=headers) for node in nodes]
 
     def _database(self) -> list[int]:
         """The private PostgreSQL's first process; those of its sessions are its children."""
@@ -83,13 +90,14 @@ def running_grid(
     program: str, directory: Path, partitions: int | None, has_database: bool, takes_payments: bool = False
 ) -> Iterator[Grid]:
     """Starts a grid on free ports, and ends it."""
-    grid = Grid(program, directory / "grid", has_database)
+    # Every build gets the same load generator, so that only the servers differ.
+    grid = Grid(os.environ.get("GRID", program), directory / "grid", has_database)
     words = ["up", "--nodes", str(NODES), "--port", "0"]
     words += ["--partitions", str(partitions)] if partitions else []
     # The demonstration has a sandbox for them.
     words += ["--demo", "--demo-pictures=0"] if takes_payments else []
     words += [] if has_database else ["--no-database"]
-    # A database that somebody uses is not for measurements: with one, it is the grid's own.
+    # A measurement must not write to the user's database.
     environment = {name: value for name, value in os.environ.items() if name != "DATABASE_URL"}
     log = directory / "grid.log"
     with log.open("w") as output:

@@ -30,14 +30,14 @@ PROGRAM = {
     "apply": ["processing_unit", "grid_core", "grid::replica::state", "grid::raft::state_machine", "blake3"],
     "change feed": ["grid::feed", "gateway::topics"],
     "pump": ["data_pump", "sqlx"],
-    "allocator": ["mi", "_mi"],
+    "allocator": ["mi", "_mi", "grid_allocator", "__rustc"],
     "runtime": ["tokio::runtime"],
-    # Encoding is the work of whoever sends, stores or applies what is encoded; a socket belongs to who uses it.
+    # Encoding and socket calls count towards their caller's layer.
     "": [
         "grid_core::codec",
         "grid_core::entry",
-        "processing_unit::auction::messages",
-        "processing_unit::box_office::messages",
+        "processing_unit::auctions::auction::messages",
+        "processing_unit::ticketing::box_office::messages",
         "tokio::runtime::io::registration",
     ],
 }

@@ -1,4 +1,4 @@
-"""What processes cost: their processor time, read from /proc while they work."""
+"""The processor time of running processes, read from /proc."""
 
 from __future__ import annotations
 
@@ -28,8 +28,7 @@ def processor_s(pid: int) -> float:
 
 
 class Meter:
-    """Looks at named groups of processes all the time, so that any part of a run can be cut out afterwards: what
-    comes before the first request (making events, connecting) is nobody's time an operation."""
+    """Samples named groups of processes, so that a run's set-up can be left out of its processor time afterwards."""
 
     def __init__(self, groups: dict[str, Pids]) -> None:
         self._groups = groups
@@ -53,7 +52,7 @@ class Meter:
 
     def _look(self) -> None:
         before = self._looks[-1][1] if self._looks else {}
-        # Nothing is given back: who has ended, or is between its end and its parent's count, keeps its time.
+        # The total never falls, although an exited process is missing until its parent has reaped it.
         used = {
             name: max(before.get(name, 0.0), sum(processor_s(pid) for pid in pids()))
             for name, pids in self._groups.items()

@@ -1,4 +1,4 @@
-"""What a work came to on all sides, for people and for programs."""
+"""A workload's results on all sides, as text and as JSON."""
 
 from __future__ import annotations
 

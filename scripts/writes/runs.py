@@ -1,4 +1,4 @@
-"""One run of a load, and what it came to on either side."""
+"""One run of a load, and its figures."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from dataclasses import dataclass, replace
 
 from processes import Meter, Pids
 
-# What a load needs beside its seconds: events and connections before the first request, late answers after the last.
+# The time allowed beyond a load's duration, for set-up and for late replies.
 PATIENCE_S = 120
 WARM_UP_S = 3
 FIRST_LINE_TIMEOUT_S = 30
@@ -19,7 +19,7 @@ FIRST_LINE_TIMEOUT_S = 30
 
 @dataclass(frozen=True)
 class Work:
-    """What is asked, by how many people, for how long, how often; without a rate, as fast as answers come."""
+    """A workload. Without a rate, each user sends the next request as soon as the previous one is answered."""
 
     kind: str
     people: int
@@ -29,26 +29,26 @@ class Work:
 
     @property
     def title(self) -> str:
-        name = {"hold": "holds", "bid": "bids", "sale": "a sale"}.get(self.kind, self.kind)
+        name = {"hold": "holds", "bid": "bids", "lot": "bids on lots", "sale": "a sale"}.get(self.kind, self.kind)
         return f"{name} at {self.rate_per_s:,}/s" if self.rate_per_s else name
 
     def shortened(self) -> Work:
-        """To warm up with."""
+        """The same workload as a warm-up."""
         return replace(self, seconds=min(self.seconds, WARM_UP_S))
 
 
 @dataclass(frozen=True)
 class Run:
-    """What a run came to. An operation is a request that was decided, accepted or refused."""
+    """A run's figures. Both accepted and rejected requests count."""
 
     requests_per_s: float
     accepted_percent: float
     p50_ms: float
     p99_ms: float
-    # Of all servers, an operation; the database behind the grid apart.
+    # Processor time per request: all servers together, and the grid's database separately.
     servers_us: float
     database_us: float
-    # What the load generator used: an operation, and of one processor.
+    # The load generator's processor time: per request, and as a share of one core.
     loader_us: float
     loader_percent: float
     # From the first request to the last answer, by the monotonic clock.
@@ -57,7 +57,7 @@ class Run:
 
 @dataclass(frozen=True)
 class Heard:
-    """What a load generator said, and when it ended; what it measured was just before."""
+    """A load generator's output and exit time. Its measurement ended just before."""
 
     text: str
     end: float
@@ -82,7 +82,7 @@ class Heard:
 
 
 def loaded(command: list[str], work: Work, servers: Pids, database: Pids = tuple) -> Heard:
-    """Lets a load generator do its work while the processes are looked at."""
+    """Runs a load generator while the processes' time is sampled."""
     with (
         ended(subprocess.Popen(command, stdout=subprocess.PIPE, text=True)) as loader,
         Meter({"servers": servers, "database": database, "loader": lambda: [loader.pid]}) as meter,
@@ -95,7 +95,7 @@ def loaded(command: list[str], work: Work, servers: Pids, database: Pids = tuple
 
 
 def first_line(process: subprocess.Popen[str]) -> str:
-    """What a server says when it is ready; nothing if it ends first, or takes too long."""
+    """The line that a server prints when it is ready; empty if it exits or times out."""
     if not process.stdout or not select.select([process.stdout], [], [], FIRST_LINE_TIMEOUT_S)[0]:
         return ""
     return process.stdout.readline().strip()

@@ -13,7 +13,7 @@ from runs import Run
 Runs = dict[str, list[Run]]
 Figures = dict[str, float]
 COMPARED = ("requests_per_s", "p50_ms", "p99_ms", "servers_us")
-# Parts of a layer that are told, if they are worth it.
+# Only the largest parts of a layer are listed.
 PARTS_MAX = 4
 PART_PERCENT_MIN = 0.5
 
@@ -72,7 +72,7 @@ def comparison_text(title: str, runs: Runs) -> str:
 
 
 def figures_text(title: str, found: dict[str, list[Figures]]) -> str:
-    """Whatever figures two sides have: the medians of each, then the first beside the second."""
+    """The medians of two sides' figures, and their ratios."""
     ours, theirs = found.values()
     names = list(ours[0])
     lines = {side: medians(own) for side, own in found.items()} | {"times": ratios(ours, theirs, names)}
@@ -81,7 +81,7 @@ def figures_text(title: str, found: dict[str, list[Figures]]) -> str:
 
 
 def layers_text(kind: str, layers: dict[str, Layer], servers_us: float) -> str:
-    """What an operation costs the nodes, by layer; `servers_us` is the whole of it."""
+    """The nodes' processor time per request, by layer; `servers_us` is the total."""
     rows = []
     for name, layer in layers.items():
         told = [f"{part} {percent:.1f}" for part, percent in layer.parts.items() if percent >= PART_PERCENT_MIN]

@@ -47,8 +47,8 @@ def grids(options: argparse.Namespace) -> dict[str, tuple[str, int | None]]:
 
 
 def in_pairs(measure: Callable[[Grid, Work], Found], work: Work, options: argparse.Namespace) -> dict[str, list[Found]]:
-    """Each run has a grid of its own, and the two take turns at being first: which node leads what, and where its
-    memory lies, makes two grids of one build differ by more than most changes do."""
+    """Each run has a new grid, and the sides take turns at being first. The placement of leaders and memory makes
+    two grids of one build differ by more than most changes do."""
     both = grids(options)
     found: dict[str, list[Found]] = {name: [] for name in both}
     for pair in range(work.pairs):

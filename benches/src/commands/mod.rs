@@ -23,7 +23,7 @@ use jiff::SignedDuration;
 use uuid::Uuid;
 
 use crate::api::{Api, random_uuid};
-use crate::auctions::bidding;
+use crate::auctions::{bidding, lot_bidding};
 use crate::cluster::idle;
 use crate::cluster::overload::{self, OverloadPlan};
 use crate::context::Context;
@@ -163,6 +163,9 @@ pub(crate) struct BiddingArgs {
     /// Comma-separated open auctions to use instead of creating any
     #[arg(long, value_name = "UUID", value_delimiter = ',')]
     auction: Vec<Uuid>,
+    /// Bid on this many lots of sales, instead of on single auctions
+    #[arg(long, value_name = "N", conflicts_with_all = ["auctions", "auction"], value_parser = clap::value_parser!(u32).range(1..))]
+    lots: Option<u32>,
 }
 
 /// `grid load overload`
@@ -333,6 +336,16 @@ async fn run_bidding(context: &Context, api: &Api, args: &BiddingArgs) -> anyhow
     for number in 1..=common.runs {
         let plan = common.plan(context, api, seed.wrapping_add(u64::from(number)))?;
         let watch = Stopwatch::start();
+        if let Some(count) = args.lots {
+            let (recorder, lots) =
+                lot_bidding::run(context.output, &plan, api, count as usize).await?;
+            let mut run = watch.stop(&recorder, &plan)?;
+            if !common.check.no_check {
+                run.check = Some(lot_bidding::check(api, &lots).await?);
+            }
+            report.add(run);
+            continue;
+        }
         let count = args.auctions as usize;
         let (recorder, lots) =
             bidding::run(context.output, &plan, api, &args.auction, count).await?;

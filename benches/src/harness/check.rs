@@ -47,7 +47,7 @@ pub(crate) struct Check {
 }
 
 impl Check {
-    fn conclude(mut self) -> Self {
+    pub(crate) fn conclude(mut self) -> Self {
         let more = self
             .differences
             .len()

@@ -34,6 +34,7 @@ struct Shard {
     latencies: [Histogram<u64>; KINDS.len()],
     /// The latencies of all kinds since the last window was taken.
     window: Histogram<u64>,
+    send_delays: Histogram<u64>,
 }
 
 /// Measures the time between successes, which is the downtime that buyers see in a failover.
@@ -139,6 +140,8 @@ pub(crate) struct Figures {
     /// Covers all completed requests.
     pub(crate) latency: Latency,
     pub(crate) latency_by_kind: BTreeMap<&'static str, Latency>,
+    /// The load generator's own part of the latency: from a request's scheduled time until it is sent.
+    pub(crate) send_delay: Latency,
     /// Business rejections, by code.
     pub(crate) refusals: BTreeMap<&'static str, u64>,
     /// Errors of the grid, by code.
@@ -178,6 +181,7 @@ impl Recorder {
             Mutex::new(Shard {
                 latencies: std::array::from_fn(|_| histogram.clone()),
                 window: histogram.clone(),
+                send_delays: histogram.clone(),
             })
         };
         let seconds = duration.as_secs() + TIMELINE_SECONDS_EXTRA;
@@ -215,6 +219,15 @@ impl Recorder {
             slowest_us.fetch_max(latency_us, Ordering::Relaxed);
         }
         now_us
+    }
+
+    /// Records how long after its scheduled time a request is sent.
+    pub(crate) fn sent(&self, connection: usize, delay: Duration) {
+        if let Ok(mut shard) = self.shards[connection % SHARDS].lock() {
+            shard
+                .send_delays
+                .saturating_record((delay.as_micros() as u64).max(1));
+        }
     }
 
     /// Counts a successful request.
@@ -319,6 +332,10 @@ impl Recorder {
                 by_kind.insert(*name, latency(&one));
             }
         }
+        let mut send_delays = Histogram::new_from(&all);
+        for shard in self.shards.iter().filter_map(|shard| shard.lock().ok()) {
+            send_delays.add(&shard.send_delays)?;
+        }
         let named = |counters: &[AtomicU64], names: &[&'static str]| -> BTreeMap<_, _> {
             let counted = names.iter().copied().zip(counters.iter().map(read));
             counted.filter(|(_, count)| *count > 0).collect()
@@ -343,6 +360,7 @@ impl Recorder {
             succeeded,
             latency: latency(&all),
             latency_by_kind: by_kind,
+            send_delay: latency(&send_delays),
             refusals: named(&self.refusals, &Code::ALL.map(Code::as_str)),
             errors: named(&self.errors, &Code::ALL.map(Code::as_str)),
             disconnects: read(&self.disconnects),

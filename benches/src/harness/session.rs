@@ -63,6 +63,17 @@ enum AttemptOutcome<T> {
     Nonsense,
 }
 
+/// The client library has no codes for sales with lots. Their usual rejections are counted as those of single auctions.
+fn lot_rejection(message: &str) -> Code {
+    if message.contains(r#""code":"below_ask""#) {
+        Code::BidTooLow
+    } else if message.contains(r#""code":"leading_already""#) {
+        Code::OwnBidLeads
+    } else {
+        Code::Other
+    }
+}
+
 /// A connection that reconnects automatically.
 #[derive(Debug)]
 pub(crate) struct Session {
@@ -188,6 +199,8 @@ impl Session {
         let text = Utf8Bytes::from(request.write(id));
         let mut pause = RETRY_PAUSE_MIN;
         let began = Instant::now();
+        self.recorder
+            .sent(self.number, began.saturating_duration_since(due));
         loop {
             let wait = match self.attempt::<T>(&text, id).await {
                 Ok(AttemptOutcome::Refused { code, retry_after }) if code.is_error() => {
@@ -249,6 +262,10 @@ impl Session {
                         retry_after,
                         ..
                     } if answered == id => {
+                        let code = match code {
+                            Code::Other => lot_rejection(&message),
+                            code => code,
+                        };
                         return Ok(AttemptOutcome::Refused { code, retry_after });
                     }
                     Incoming::Goodbye { retry_after } => {

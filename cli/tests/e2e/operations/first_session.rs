@@ -49,6 +49,14 @@ async fn a_first_session() {
         "--duration",
         "1s",
     ];
+    let lots = grid
+        .run(&load.map(|word| if word == "--auctions" { "--lots" } else { word }))
+        .done();
+    assert_eq!(lots["ok"], true, "{lots}");
+    assert!(
+        lots["runs"][0]["check"]["acknowledged"].as_u64() > Some(0),
+        "{lots}"
+    );
     let load = grid.run(&load).done();
     assert_eq!(load["ok"], true, "{load}");
     let load = grid
