@@ -84,7 +84,7 @@ def arguments() -> argparse.Namespace:
             parser.error(f"{name} has no results yet: run it without --redraw")
     for program in (os.environ["GRID"], os.environ["GRID_LOAD"]):
         if not options.redraw and not os.access(program, os.X_OK):
-            parser.error(f"there is no {program}: cargo build --profile dist -p grid-cli -p benches, or set GRID")
+            parser.error(f"there is no {program}: scripts/build-dist, or set GRID")
     return options
 
 
