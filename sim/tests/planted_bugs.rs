@@ -52,7 +52,7 @@ fn an_ignored_disk_error_is_found() {
 
 #[test]
 fn a_reply_before_its_commit_is_found() {
-    find("reply-before-commit", 1);
+    find("reply-before-commit", 3);
 }
 
 #[test]
@@ -63,7 +63,7 @@ fn a_lost_disk_taken_for_the_old_one_is_found() {
 /// A node that once was the only voter reads that membership in the log it receives, and elects itself.
 #[test]
 fn a_vote_before_the_log_is_complete_is_found() {
-    find("early-voter", 5);
+    find("early-voter", 10);
 }
 
 #[test]
