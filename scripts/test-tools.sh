@@ -3,24 +3,11 @@
 
 . ./scripts/database.sh
 . ./scripts/media-server.sh
+. ./scripts/packages.sh
 
 bun_version=1.4.4
 websockets_version=17.4
 wasm_target=wasm32-unknown-unknown
-
-# Installs Debian packages, if that is possible without asking for a password.
-install_packages() {
-    local become=()
-    if [ "$(id -u)" != 0 ]; then
-        command -v sudo >/dev/null && sudo -n true 2>/dev/null || return 1
-        become=(sudo -n)
-    fi
-    command -v apt-get >/dev/null || return 1
-    echo "installing $*" >&2
-    "${become[@]}" apt-get update -qq &&
-        "${become[@]}" env DEBIAN_FRONTEND=noninteractive \
-            apt-get install -y -qq --no-install-recommends "$@" >/dev/null
-}
 
 # The examples need it. Where rustup cannot add it, conda-forge's Rust builds them.
 install_wasm_target() {
@@ -95,6 +82,7 @@ install_microservices_tools() {
 
 # A tool that cannot be installed is no error here: the tests that need it report themselves as skipped.
 install_test_tools() {
+    install_build_tools
     PATH="$PATH:/usr/sbin"
     local tool missing=()
     for tool in ip:iproute2 nft:nftables node:nodejs openssl:openssl prlimit:util-linux python3:python3; do

@@ -47,7 +47,7 @@ use output::Output;
 
 /// Nodes allocate heavily from many threads; the system allocator would cost a tenth of the throughput.
 #[global_allocator]
-static ALLOCATOR: grid_allocator::Allocator = grid_allocator::Allocator;
+static ALLOCATOR: tikv_jemallocator::Jemalloc = tikv_jemallocator::Jemalloc;
 
 fn main() -> ExitCode {
     if commands::tools::load::is_help_request() {

@@ -1,13 +1,9 @@
-//! The async runtime, and the memory of its threads.
+//! The async runtime, and the use of huge pages while it is busy.
 
-use std::cell::Cell;
 use std::io;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use tokio::runtime::{Builder, Runtime};
-
-/// How often a worker thread returns its unused memory.
-const RELEASE_INTERVAL: Duration = Duration::from_secs(10);
 
 /// How many ready tasks run before the sockets are polled again. A larger number lets more requests share a write to a peer.
 const TASKS_BETWEEN_POLLS: u32 = 500;
@@ -16,25 +12,8 @@ const UTILISATION_INTERVAL: Duration = Duration::from_millis(250);
 /// Huge pages save page faults, but double an idle node's resident memory. So only a busy process gets new ones.
 const HUGE_PAGES_UTILISATION_MIN: f64 = 0.5;
 
-thread_local! {
-    static RELEASED_AT: Cell<Option<Instant>> = const { Cell::new(None) };
-}
-
-/// Only worker threads park, so the threads for blocking work get no cache.
-fn before_parking() {
-    if RELEASED_AT
-        .get()
-        .is_none_or(|at| at.elapsed() >= RELEASE_INTERVAL)
-    {
-        RELEASED_AT.set(Some(Instant::now()));
-        grid_allocator::reset_thread_cache();
-        grid_allocator::release_unused_memory();
-    }
-}
-
 fn allow_huge_pages(is_allowed: bool) {
     // If the call is forbidden, the system's setting applies.
-    #[cfg(target_os = "linux")]
     let _ = nix::sys::prctl::set_thp_disable(!is_allowed);
 }
 
@@ -61,8 +40,6 @@ pub(crate) fn build(threads: Option<usize>) -> io::Result<Runtime> {
     }
     let runtime = builder
         .event_interval(TASKS_BETWEEN_POLLS)
-        .on_thread_park(before_parking)
-        .on_thread_stop(grid_allocator::close_thread_cache)
         .enable_all()
         .build()?;
     allow_huge_pages(false);

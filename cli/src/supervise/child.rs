@@ -35,9 +35,6 @@ const KILLED_PAUSE: Duration = Duration::from_secs(10);
 const WORDS_BYTES_MAX: u64 = 32 << 10;
 /// After running this long, a node's restart backoff is reset.
 const STEADY_AFTER: Duration = Duration::from_secs(20);
-/// Makes the allocator release memory after ten seconds instead of ten milliseconds. Under load, the kernel otherwise spends
-/// about 7 % of the machine on zeroing the same pages repeatedly.
-const ALLOCATOR_PURGE: (&str, &str) = ("MIMALLOC_PURGE_DELAY", "10000");
 /// How long a node may take to stop before it is killed.
 const STOP_WAIT: Duration = Duration::from_secs(20);
 
@@ -237,7 +234,6 @@ impl Supervisor {
         let log = self.log.open()?;
         let child = Command::new(&self.program)
             .args(&self.spec.arguments)
-            .env(ALLOCATOR_PURGE.0, ALLOCATOR_PURGE.1)
             .envs(self.spec.environment.iter().cloned())
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())

@@ -71,7 +71,7 @@ pub(crate) fn grid_command() -> Command {
         .env("SSL_CERT_FILE", root)
         .env_remove("SSL_CERT_DIR");
     if !is_full() {
-        command.env("MIMALLOC_ALLOW_THP", "0");
+        command.env("_RJEM_MALLOC_CONF", "thp:never");
     }
     command
 }
