@@ -122,6 +122,8 @@ impl Ledger {
         });
         let mut reading = stream::iter(reading).buffer_unordered(READS_IN_FLIGHT_MAX);
         let mut result = ReadBack::default();
+        // Released clients expect these two fields even if the run wrote no such rows.
+        result.counts.extend([(Rows::Tickets, 0), (Rows::Bids, 0)]);
         while let Some((kind, count, missing)) = reading.try_next().await? {
             *result.counts.entry(kind).or_default() += count;
             result.missing.extend(missing);
