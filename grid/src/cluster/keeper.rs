@@ -21,7 +21,6 @@ use crate::error::StartError;
 use crate::node::components::Components;
 use crate::node_id::NodeId;
 use crate::platform::monotonic_now;
-use crate::raft::Group;
 use crate::replica::member::Member;
 use crate::transport::{PeerSpec, PeerTable};
 
@@ -210,7 +209,7 @@ async fn open_missing(components: &Arc<Components>, map: &ClusterMap) -> Result<
             components.held.set(META, Some(Arc::clone(&meta)));
             follow_meta(components, Arc::clone(&meta));
             if let Some(voters) = founders(node, group) {
-                begin(components, &meta.group, voters);
+                begin(components, &meta, voters);
             }
         } else {
             missing.push((partition, leadership, is_first));
@@ -239,7 +238,7 @@ async fn open_missing(components: &Arc<Components>, map: &ClusterMap) -> Result<
             .get(&partition)
             .and_then(|group| founders(node, group))
         {
-            begin(components, &member.group, voters);
+            begin(components, &member, voters);
         }
         // A concurrent drain withdraws only the replicas that it finds from elections. The drain sets its flag before listing
         // the replicas, and this code checks the flag after adding one. So at least one side sees the other.
@@ -258,11 +257,12 @@ fn founders(node: NodeId, group: &GroupEntry) -> Option<BTreeSet<NodeId>> {
 }
 
 /// Initializes a group once its initial voters have opened their replicas. Starting earlier would waste an election timeout.
-fn begin(components: &Arc<Components>, group: &Group, voters: BTreeSet<NodeId>) {
-    let (components, group) = (Arc::clone(components), group.clone());
+fn begin(components: &Arc<Components>, member: &Member, voters: BTreeSet<NodeId>) {
+    let (components, group) = (Arc::clone(components), member.group.clone());
+    // A node that restarts with an old map may close this replica again at once. That is no failure.
+    let stop = member.stop.clone();
     let tasks = components.opener.tasks.clone();
     tasks.spawn(async move {
-        let stop = components.opener.stop.clone();
         let beginning = async {
             let patience = monotonic_now() + FOUNDERS_WAIT;
             while !group.is_initialized().await
@@ -273,7 +273,9 @@ fn begin(components: &Arc<Components>, group: &Group, voters: BTreeSet<NodeId>) 
             }
             group.initialize(voters).await
         };
-        if let Some(Err(error)) = stop.run_until_cancelled(beginning).await {
+        if let Some(Err(error)) = stop.run_until_cancelled(beginning).await
+            && !stop.is_cancelled()
+        {
             tracing::error!(%error, "a group could not be founded");
             let text = format!("a group could not be founded: {error}");
             components.opener.failure.send_replace(Some(text));
