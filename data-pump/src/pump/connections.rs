@@ -194,6 +194,8 @@ impl Lease<'_> {
             false => !owner.places.is_closed(),
         };
         if stays {
+            // The driver would keep the buffers of its largest statement.
+            open.connection.shrink_buffers();
             open.used_at = Instant::now();
             owner.idle().push(open);
         } else {

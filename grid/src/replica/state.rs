@@ -37,7 +37,7 @@ const BATCH_OVERHEAD_BYTES: usize = 128;
 /// Changes older than this are subject to the smaller budget of [`FEED_OLD_SHARE`].
 const FEED_FRESH_MS: u64 = 600_000;
 /// Old changes are kept only while the ring uses at most its capacity divided by this. So a quiet partition keeps days of
-/// changes, and the memory of a burst is released.
+/// changes.
 const FEED_OLD_SHARE: usize = 32;
 
 /// The recent changes, oldest first.
@@ -49,6 +49,9 @@ struct Ring {
     bytes_max: usize,
     floor: u64,
     upto: u64,
+    /// The last entry that arrived while the ring had more than twice the budget for old changes. Changes up to it are all dropped
+    /// once they are old: they are scattered over the heap of a peak, and would keep three times their size resident.
+    burst_upto: u64,
 }
 
 /// The result of reading the ring after a log index.
@@ -458,6 +461,7 @@ impl Ring {
             bytes_max,
             floor: index,
             upto: index,
+            burst_upto: 0,
         }
     }
 
@@ -492,23 +496,27 @@ impl Ring {
         if batch.count() == 0 {
             return;
         }
-        let now = batch.at();
+        let (now, old_bytes_max) = (batch.at(), self.bytes_max / FEED_OLD_SHARE);
         self.bytes += bytes;
         self.batches.push_back((batch, bytes));
         while self.batches.len() > 1
             && let Some((oldest, bytes)) = self.batches.front()
         {
             let room = match now.millis_since(oldest.at()) > FEED_FRESH_MS {
-                true => self.bytes_max / FEED_OLD_SHARE,
+                true if oldest.index() <= self.burst_upto => 0,
+                true => old_bytes_max,
                 false => self.bytes_max,
             };
             if self.bytes <= room {
-                return;
+                break;
             }
             self.bytes -= bytes;
             self.floor = oldest.index();
             self.batches.pop_front();
             crate::memory::release_spare_capacity(&mut self.batches);
+        }
+        if self.bytes > 2 * old_bytes_max {
+            self.burst_upto = self.upto;
         }
     }
 }
@@ -529,7 +537,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_rush_gives_its_room_back_and_the_last_of_it_stays() {
+    fn a_burst_is_dropped_once_it_is_old_and_a_quiet_partition_keeps_old_changes() {
         let mut ring = Ring::at(0, 100 * FEED_OLD_SHARE);
         let mut push = |index, at_ms| {
             let batch = ChangeBatch {
@@ -543,18 +551,14 @@ mod tests {
         };
         assert_eq!((1..=99).map(|index| push(index, 0)).max(), Some(0));
         assert_eq!(push(100, FEED_FRESH_MS), 0);
-        assert_eq!(push(101, FEED_FRESH_MS + 1), 91);
+        assert_eq!(push(101, FEED_FRESH_MS + 1), 99);
+        let floors = (102..=120).map(|index| push(index, index * FEED_FRESH_MS));
+        assert_eq!(floors.max(), Some(110));
     }
 
     #[test]
     fn one_read_ends_with_the_batch_that_makes_it_long_enough() {
-        let mut ring = Ring {
-            batches: VecDeque::new(),
-            bytes: 0,
-            bytes_max: usize::MAX,
-            floor: 0,
-            upto: 0,
-        };
+        let mut ring = Ring::at(0, usize::MAX);
         for index in 1..=5 {
             let batch = ChangeBatch {
                 index,

@@ -18,6 +18,7 @@ mod pack;
 mod preparation;
 mod space;
 mod state;
+mod tombstones;
 
 pub use messages::*;
 pub(crate) use pack::{Pack, Spaces, SpacesRef};

@@ -14,6 +14,7 @@ use super::messages::{
 use super::pack::{self, IndexedPack, Pack, Spaces, SpacesRef};
 use super::preparation::{Arrival, Departure};
 use super::state::{EndedSlot, Remains, Round, Unfinished, Waiting};
+use super::tombstones::{EndedView, Tombstones};
 use crate::archive::pack_id;
 use crate::auctions::auction::AuctionSpace;
 use crate::auctions::saleroom::SaleroomSpace;
@@ -69,6 +70,7 @@ fn check_room(context: Context, kind: Kind) -> Result<(), Rejection> {
 #[derive(Debug, Default)]
 pub struct EndedSpace {
     slots: SlotMap<Named<EndedSlot>>,
+    tombstones: Tombstones,
     due: BTreeSet<(Timestamp, Uuid)>,
     wanted: BTreeSet<Uuid>,
     expiries: BTreeSet<(Timestamp, Uuid)>,
@@ -80,8 +82,14 @@ pub struct EndedSpace {
 }
 
 impl EndedSpace {
-    fn slot(&self, entity: Uuid) -> Option<&EndedSlot> {
-        self.slots.get(Slot::of(entity)).map(|Named(slot)| slot)
+    /// Frees a slot that holds nothing beside its tombstones.
+    fn free_if_idle(&mut self, slot: Slot) {
+        let is_idle = |Named(state): &Named<EndedSlot>| {
+            state.unfinished.is_empty() && state.expiries.is_empty()
+        };
+        if self.slots.get(slot).is_some_and(is_idle) && self.tombstones.has_any(slot) {
+            self.slots.clear(slot);
+        }
     }
 
     fn slot_mut(&mut self, entity: Uuid) -> &mut EndedSlot {
@@ -91,20 +99,20 @@ impl EndedSpace {
     /// The pack with this ID, if its entity is archived.
     #[must_use]
     pub fn away(&self, entity: Uuid) -> Option<Away> {
-        let remains = self.slot(entity)?.remains(entity)?;
+        let remains = self.tombstones.get(entity)?;
         remains.is_away.then(|| remains.away())
     }
 
     /// The pack that holds an archived item.
     pub(crate) fn away_item(&self, item_id: ItemId) -> Option<Away> {
-        let mut all = self.slot(item_id.0)?.remains.iter();
+        let mut all = self.tombstones.in_slot(Slot::of(item_id.0));
         let with_it = all.find(|remains| remains.item == Some(item_id));
         with_it.map(Remains::away)
     }
 
     /// The pack of an archived sale, or of the archived invoice of the single auction with this ID.
     pub(crate) fn away_sale(&self, sale_id: Uuid) -> Option<Away> {
-        let all = self.slot(sale_id)?.remains.iter();
+        let all = self.tombstones.in_slot(Slot::of(sale_id));
         let mut sales = all.filter(|remains| remains.is_away && remains.kind == Kind::Sale);
         let found = sales
             .find(|sale| sale.entity == sale_id || pack_id::is_of_invoice(sale.entity, sale_id));
@@ -124,8 +132,8 @@ impl EndedSpace {
 
     /// The events of a slot that were archived and then reloaded.
     pub(crate) fn returned_in(&self, slot: Slot) -> impl Iterator<Item = EventId> {
-        let all = self.slots.get(slot).into_iter();
-        all.flat_map(|Named(slot)| &slot.remains)
+        self.tombstones
+            .in_slot(slot)
             .filter(|remains| remains.kind == Kind::Event && !remains.is_away)
             .map(|remains| EventId(remains.entity))
     }
@@ -153,6 +161,7 @@ impl EndedSpace {
         if !unfinished.is_empty() {
             self.slot_mut(entity).unfinished.insert(entity, unfinished);
         }
+        self.free_if_idle(Slot::of(entity));
         changed
     }
 
@@ -265,7 +274,8 @@ impl EndedSpace {
             is_away: true,
             item: pack.take_out(spaces, as_it),
         };
-        self.slot_mut(entity).put(remains);
+        self.tombstones.put(remains);
+        self.free_if_idle(Slot::of(entity));
         context.emit(remains.record());
         Ok(Done::Left)
     }
@@ -278,7 +288,7 @@ impl EndedSpace {
         (offset, piece): (u64, &[u8]),
     ) -> Result<Done, Rejection> {
         let entity = pack.entity;
-        let known = self.slot(entity).and_then(|slot| slot.remains(entity));
+        let known = self.tombstones.get(entity);
         let mut remains = *known.ok_or(Rejection::NotFound)?;
         if !remains.is_away {
             return Ok(Done::Back);
@@ -326,11 +336,15 @@ impl EndedSpace {
         }
         let item = unpacked.put_back(spaces, entity);
         remains.is_away = false;
-        let slot = self.slot_mut(entity);
-        slot.put(remains);
-        for other in slot.remains.iter_mut().filter(|other| other.item == item) {
-            other.item = None;
+        self.tombstones.put(remains);
+        let neighbours = self.tombstones.in_slot(Slot::of(entity)).copied();
+        for other in Vec::from_iter(neighbours.filter(|other| other.item == item)) {
+            self.tombstones.put(Remains {
+                item: None,
+                ..other
+            });
         }
+        let slot = self.slot_mut(entity);
         if let Some(place) = slot.expiries.iter().position(|(_, id)| *id == entity) {
             let expiry = slot.expiries.remove(place);
             self.expiries.remove(&expiry);
@@ -460,7 +474,7 @@ impl EndedSpace {
     /// # Errors
     /// The first entity that is in both places, or in neither.
     pub(crate) fn check_beside(&self, seen: SpacesRef<'_>) -> Result<(), String> {
-        for remains in self.slots.iter().flat_map(|(_, Named(slot))| &slot.remains) {
+        for (_, remains) in self.tombstones.iter() {
             let is_evicted = match remains.kind {
                 Kind::Requests => seen.desks.has_archived(remains.away()),
                 _ => matches!(
@@ -481,7 +495,10 @@ impl EndedSpace {
 
 impl Domain for EndedSpace {
     fn view(&self) -> Box<dyn SlotsView> {
-        Box::new(self.slots.clone())
+        Box::new(EndedView {
+            slots: self.slots.clone(),
+            tombstones: self.tombstones.clone(),
+        })
     }
 
     fn restore_slot<'a>(&mut self, slot: Slot, bytes: &'a [u8]) -> Result<&'a [u8], CodecError> {
@@ -492,6 +509,10 @@ impl Domain for EndedSpace {
         }
         self.slots.get_mut(slot).0.unfinished = unfinished;
         self.expiries.extend(&self.slots.get_mut(slot).0.expiries);
+        for remains in std::mem::take(&mut self.slots.get_mut(slot).0.remains) {
+            self.tombstones.put(remains);
+        }
+        self.free_if_idle(slot);
         Ok(rest)
     }
 
@@ -504,12 +525,7 @@ impl Domain for EndedSpace {
     }
 
     fn records(&self, slot: Slot, page: &mut RecordPage) {
-        for remains in self
-            .slots
-            .get(slot)
-            .into_iter()
-            .flat_map(|Named(slot)| &slot.remains)
-        {
+        for remains in self.tombstones.in_slot(slot) {
             page.add(|| Record::Archived(remains.record()));
         }
     }

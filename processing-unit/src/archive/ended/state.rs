@@ -12,9 +12,10 @@ use uuid::Uuid;
 use super::messages::{Archived, Away, Digest, Kind};
 use crate::ids::{ItemId, UserId};
 
+/// In memory, `remains` is empty: see [`super::tombstones`].
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct EndedSlot {
-    /// Sorted by entity. A slot gets about a dozen a year, for which a tree would need three times the memory.
+    /// Sorted by entity.
     pub(super) remains: Vec<Remains>,
     /// Only the entities that have pending work.
     pub(super) unfinished: BTreeMap<Uuid, Unfinished>,
@@ -91,25 +92,4 @@ pub(crate) enum Waiting {
         client: UserId,
         at: Timestamp,
     },
-}
-
-impl EndedSlot {
-    fn place(&self, entity: Uuid) -> Result<usize, usize> {
-        self.remains
-            .binary_search_by_key(&entity, |remains| remains.entity)
-    }
-
-    pub(super) fn remains(&self, entity: Uuid) -> Option<&Remains> {
-        self.remains.get(self.place(entity).ok()?)
-    }
-
-    pub(super) fn put(&mut self, remains: Remains) {
-        match self.place(remains.entity) {
-            Ok(place) => self.remains[place] = remains,
-            Err(place) => {
-                self.remains.reserve_exact(1);
-                self.remains.insert(place, remains);
-            }
-        }
-    }
 }

@@ -1,0 +1,147 @@
+//! A partition's tombstones, in a few large arrays.
+//!
+//! Tombstones stay for ever, and are created while a busy node's heap is at its largest. In a small allocation for each slot, they
+//! would keep pages all over that heap from being returned to the system.
+
+use std::sync::Arc;
+
+use grid_core::{CodecError, Slot, SlotMap};
+use uuid::Uuid;
+
+use super::state::{EndedSlot, Remains};
+use crate::common::named::Named;
+use crate::common::slots::{SlotState as _, SlotsView};
+
+/// With a million tombstones in the grid, an array has 1 MB, which an insertion moves or copies.
+const SLOTS_PER_ARRAY: u16 = 64;
+
+/// Each array is sorted by slot, then by entity, and is shared with views until it is written.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Tombstones(Vec<Arc<Vec<(Slot, Remains)>>>);
+
+fn array_of(slot: Slot) -> usize {
+    usize::from(slot.number() / SLOTS_PER_ARRAY)
+}
+
+fn search(array: &[(Slot, Remains)], key: (Slot, Uuid)) -> Result<usize, usize> {
+    array.binary_search_by_key(&key, |(slot, remains)| (*slot, remains.entity))
+}
+
+impl Tombstones {
+    fn array(&self, slot: Slot) -> &[(Slot, Remains)] {
+        self.0.get(array_of(slot)).map_or(&[], |array| array)
+    }
+
+    pub(super) fn get(&self, entity: Uuid) -> Option<&Remains> {
+        let slot = Slot::of(entity);
+        let array = self.array(slot);
+        Some(&array[search(array, (slot, entity)).ok()?].1)
+    }
+
+    pub(super) fn in_slot(&self, slot: Slot) -> impl Iterator<Item = &Remains> {
+        let array = self.array(slot);
+        let from_first = array[array.partition_point(|(other, _)| *other < slot)..].iter();
+        from_first.map_while(move |(other, remains)| (*other == slot).then_some(remains))
+    }
+
+    pub(super) fn has_any(&self, slot: Slot) -> bool {
+        self.in_slot(slot).next().is_some()
+    }
+
+    pub(super) fn iter(&self) -> impl Iterator<Item = &(Slot, Remains)> {
+        self.0.iter().flat_map(|array| array.iter())
+    }
+
+    /// Adds an entity's tombstone, or replaces it.
+    pub(super) fn put(&mut self, remains: Remains) {
+        let slot = Slot::of(remains.entity);
+        if self.0.len() <= array_of(slot) {
+            self.0.resize(array_of(slot) + 1, Arc::default());
+        }
+        let array = Arc::make_mut(&mut self.0[array_of(slot)]);
+        match search(array, (slot, remains.entity)) {
+            Ok(place) => array[place].1 = remains,
+            Err(place) => {
+                if array.len() == array.capacity() {
+                    array.reserve_exact(array.len() / 8 + 1);
+                }
+                array.insert(place, (slot, remains));
+            }
+        }
+    }
+}
+
+/// Puts the tombstones back into their slots for a snapshot.
+#[derive(Debug)]
+pub(super) struct EndedView {
+    pub(super) slots: SlotMap<Named<EndedSlot>>,
+    pub(super) tombstones: Tombstones,
+}
+
+impl SlotsView for EndedView {
+    fn slots(&self) -> Vec<Slot> {
+        let mut slots: Vec<Slot> = self.tombstones.iter().map(|(slot, _)| *slot).collect();
+        slots.extend(self.slots.slots());
+        slots.sort();
+        slots.dedup();
+        slots
+    }
+
+    fn has(&self, slot: Slot) -> bool {
+        self.slots.has(slot) || self.tombstones.has_any(slot)
+    }
+
+    fn encode_slot(&self, slot: Slot, out: &mut Vec<u8>) -> Result<(), CodecError> {
+        let mut stored = self.slots.get(slot).cloned().unwrap_or_default();
+        stored.0.remains.extend(self.tombstones.in_slot(slot));
+        stored.encode(out)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeMap;
+
+    use super::*;
+    use crate::archive::ended::messages::{Digest, Kind};
+
+    #[test]
+    fn tombstones_match_an_ordered_map_and_a_view_keeps_its_own() {
+        let (mut tombstones, mut model, mut view) = (
+            Tombstones::default(),
+            BTreeMap::new(),
+            Tombstones::default(),
+        );
+        for number in 0..15_000 {
+            if number == 100 {
+                view = tombstones.clone();
+            }
+            let (entity, is_away) = (Uuid::from_u128(number * 7 % 10_000), number < 10_000);
+            tombstones.put(Remains {
+                entity,
+                kind: Kind::Event,
+                digest: Digest([0; 32]),
+                is_away,
+                item: None,
+            });
+            model.insert((Slot::of(entity), entity), is_away);
+        }
+        let listed = (0..).map_while(Slot::new).flat_map(|slot| {
+            tombstones
+                .in_slot(slot)
+                .map(move |remains| ((slot, remains.entity), remains.is_away))
+        });
+        assert!(listed.eq(model.clone()));
+        for ((_, entity), is_away) in model {
+            assert_eq!(
+                tombstones.get(entity).map(|remains| remains.is_away),
+                Some(is_away)
+            );
+        }
+        assert!(tombstones.get(Uuid::max()).is_none());
+        assert_eq!(
+            view.iter().filter(|(_, remains)| remains.is_away).count(),
+            100
+        );
+    }
+}
