@@ -205,7 +205,10 @@ mod tests {
             unread: 1,
             refunds: Vec::new(),
         };
-        desk::Change::Changed(RequestChanged { request }).into()
+        desk::Change::Changed(RequestChanged {
+            request: request.into(),
+        })
+        .into()
     }
 
     fn staffed(staff: &[UserId]) -> Change {

@@ -455,7 +455,7 @@ impl message::Record for DeskRequest {
 
     fn after(change: &Change) -> Option<Self> {
         match change {
-            Change::Changed(changed) => Some(changed.request.clone()),
+            Change::Changed(changed) => Some(DeskRequest::clone(&changed.request)),
             _ => None,
         }
     }
@@ -469,7 +469,7 @@ impl message::Record for DeskRequest {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct RequestChanged {
     /// The request's new state.
-    pub request: DeskRequest,
+    pub request: Box<DeskRequest>,
 }
 
 /// One of the user's own requests has changed.

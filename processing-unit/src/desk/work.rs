@@ -31,8 +31,9 @@ impl Work<'_, '_> {
         self.index.add(&kept);
         if before.as_ref().map(|before| &before.request) != Some(&request) {
             let request = request.clone();
-            self.context
-                .emit(Change::Changed(RequestChanged { request }));
+            self.context.emit(Change::Changed(RequestChanged {
+                request: request.into(),
+            }));
         }
         // Internal changes at the desk are not sent to the client.
         if before.as_ref().map(StoredRequest::own) != Some(own) {

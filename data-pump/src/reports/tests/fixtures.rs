@@ -453,7 +453,9 @@ fn desk(log: &mut Log) {
         refunds: Vec::new(),
     };
     let mut add_request = |seconds, request| {
-        let change = DomainChange::Desk(desk::Change::Changed(RequestChanged { request }));
+        let change = DomainChange::Desk(desk::Change::Changed(RequestChanged {
+            request: request.into(),
+        }));
         log.add(seconds, Change::Domain(Named(Box::new(change))));
     };
     for number in 1..=10 {

@@ -93,7 +93,7 @@ impl OrderSpace {
             .into_iter()
             .flat_map(|person| person.orders.iter().rev());
         OwnOrders {
-            orders: orders.map(|Named(order)| order.clone()).collect(),
+            orders: orders.map(|Named(order)| (**order).clone()).collect(),
         }
     }
 
@@ -113,7 +113,7 @@ impl OrderSpace {
                 break;
             };
             if !request.needing_somebody || order.needs_somebody(newest.unwrap_or_default()) {
-                orders.push(order.clone());
+                orders.push((**order).clone());
             }
         }
         EventOrders {

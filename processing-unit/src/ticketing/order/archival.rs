@@ -32,7 +32,7 @@ impl Packed {
     }
 
     pub(crate) fn orders(&self) -> impl Iterator<Item = &Order> {
-        self.0.orders.iter().map(|Named(order)| order)
+        self.0.orders.iter().map(|Named(order)| &**order)
     }
 }
 
@@ -52,7 +52,7 @@ impl OrderSpace {
 
     /// Whether all refunds are sent, no dispute or provider query is open, and all holders are notified.
     pub(crate) fn is_settled(&self, event_id: EventId) -> bool {
-        let is_settled = |Named(order): &Named<Order>| {
+        let is_settled = |Named(order): &Named<Arc<Order>>| {
             let mut refunds = order.refunds.iter();
             !order.is_disputed() && refunds.all(|refund| refund.stage == RefundStage::Sent)
         };

@@ -1,5 +1,7 @@
 //! The change events of orders, and their cross-partition messages to users and from wallets.
 
+use std::sync::Arc;
+
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
@@ -74,7 +76,7 @@ impl message::Record for Order {
 
     fn after(change: &Change) -> Option<Self> {
         match change {
-            Change::Changed(OrderChanged { order }) => Some(order.clone()),
+            Change::Changed(OrderChanged { order }) => Some(Order::clone(order)),
             _ => None,
         }
     }
@@ -135,7 +137,7 @@ pub struct TermsReplaced {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct OrderChanged {
     /// The order's new state.
-    pub order: Order,
+    pub order: Arc<Order>,
 }
 
 /// A user received a ticket from another user.
@@ -178,13 +180,13 @@ pub struct RulesSet {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[expect(missing_docs, reason = "each is what it holds")]
 pub enum Notice {
-    Changed(Box<Order>),
+    Changed(Arc<Order>),
     TicketCame(TicketCame),
     EventChanged(EventChanged),
     /// The event was archived, so the copies of its orders can be dropped.
     Archived(EventId),
     /// The event was restored, and this is the unchanged copy of an order.
-    Returned(Box<Order>),
+    Returned(Arc<Order>),
     Holder(Box<HolderNotice>),
 }
 

@@ -97,7 +97,7 @@ impl OrderSpace {
             ..self.new_order(context, buyer, &hold)
         };
         self.add(&order);
-        self.emit_order(context, None, &order);
+        self.emit_order(context, None, &order.clone().into());
         Ok(Done::Counter(CounterSale {
             seats,
             total,

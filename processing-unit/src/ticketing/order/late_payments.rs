@@ -25,7 +25,7 @@ impl OrderSpace {
         let mut paid: BTreeMap<String, (u32, Order)> = BTreeMap::new();
         let orders = self.event(event_id).into_iter();
         let orders = orders.flat_map(|event| event.orders.iter());
-        for (number, order) in (0..).zip(orders.map(|named| &named.0)) {
+        for (number, order) in (0..).zip(orders.map(|named| &*named.0)) {
             let reference = order.payment_reference.clone();
             if let Some(reference) = reference.filter(|_| order.stage == Stage::Paid) {
                 paid.insert(reference, (number, order.clone()));

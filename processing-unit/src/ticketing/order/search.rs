@@ -50,7 +50,7 @@ impl OrderSpace {
             .event(event_id)
             .into_iter()
             .flat_map(|event| event.orders.iter());
-        orders.map(|Named(order)| order)
+        orders.map(|Named(order)| &**order)
     }
 
     pub(crate) fn known(&self, event_id: EventId, order_id: HoldId) -> Option<&Order> {

@@ -45,7 +45,7 @@ pub struct OrderSpace {
 
 /// Sends a buyer the copy of an order, without a notification.
 pub(super) fn return_copy(context: Context, order: &Order) {
-    let notice = Notice::Returned(Box::new(order.seen_by_buyer()));
+    let notice = Notice::Returned(Arc::new(order.seen_by_buyer()));
     write(context, (order.event_id.0, order.buyer.0), notice);
 }
 
@@ -182,18 +182,18 @@ impl OrderSpace {
         let to = UserId(message.to);
         match notice {
             Notice::Changed(order) => {
-                let before = self.person(to).keep((*order).clone());
-                for mail in mails::about(before.as_ref(), &order) {
+                let before = self.person(to).keep(Arc::clone(&order));
+                for mail in mails::about(before.as_deref(), &order) {
                     people.notify(context, to, mail);
                 }
-                let changed = OrderChanged { order: *order };
+                let changed = OrderChanged { order };
                 context.emit(Change::OwnChanged(changed));
             }
             Notice::Archived(event_id) => {
                 self.drop_copies(to, event_id);
                 people.drop_ticket_names(context, to, event_id);
             }
-            Notice::Returned(order) => self.person(to).keep_unless_known(*order),
+            Notice::Returned(order) => self.person(to).keep_unless_known(order),
             Notice::TicketCame(came) => {
                 people.notify(context, to, mails::about_ticket(&came));
                 context.emit(Change::TicketCame(came));
@@ -263,7 +263,7 @@ impl OrderSpace {
     pub(super) fn add(&mut self, order: &Order) -> u32 {
         let orders = &mut self.event_mut(order.event_id).orders;
         let number = orders.len() as u32;
-        orders.push(Named(order.clone()));
+        orders.push(Named(Arc::new(order.clone())));
         if let Some(index) = self.indexes.get_mut(&order.event_id) {
             index.add(number, order);
         }
@@ -273,14 +273,16 @@ impl OrderSpace {
     /// Stores and emits an order's new state.
     pub(super) fn keep(&mut self, context: Context, number: u32, order: &Order) {
         let event_id = order.event_id;
+        // The state and the change event share one copy.
+        let order = &Arc::new(order.clone());
         let kept = self.event_mut(event_id).orders.get_mut(number as usize);
-        let before = kept.map(|Named(kept)| std::mem::replace(kept, order.clone()));
+        let before = kept.map(|Named(kept)| std::mem::replace(kept, Arc::clone(order)));
         if let (Some(before), Some(index)) = (&before, self.indexes.get_mut(&event_id)) {
             index.remove(number, before);
             index.add(number, order);
         }
-        self.emit_order(context, before.as_ref(), order);
-        self.notify_desks(context, before.as_ref(), order);
+        self.emit_order(context, before.as_deref(), order);
+        self.notify_desks(context, before.as_deref(), order);
         if let Some(before) = before.filter(|_| order.is_unpaid()) {
             notify_of_end(context, (&before, &order.tickets), None, None);
         }
@@ -306,27 +308,27 @@ impl OrderSpace {
     }
 
     /// Emits an order's new state, and sends the buyer their view of it.
-    pub(super) fn emit_order(&self, context: Context, before: Option<&Order>, order: &Order) {
+    pub(super) fn emit_order(&self, context: Context, before: Option<&Order>, order: &Arc<Order>) {
         let changed = OrderChanged {
-            order: order.clone(),
+            order: Arc::clone(order),
         };
         context.emit(Change::Changed(changed));
         let seen = if context.feature_level() >= LEVEL_TICKETS {
             let seen = order.seen_by_buyer();
             // The buyer may not see this change.
-            let is_same = |before: &Order| before != order && before.seen_by_buyer() == seen;
+            let is_same = |before: &Order| *before != **order && before.seen_by_buyer() == seen;
             if before.is_some_and(is_same) {
                 return;
             }
-            seen
+            Arc::new(seen)
         } else {
-            order.clone()
+            Arc::clone(order)
         };
         if let Some(before) = before.filter(|_| self.returned.contains(&order.event_id)) {
             // Without the old copy, the buyer would get all earlier emails again.
             return_copy(context, before);
         }
-        let notice = Notice::Changed(Box::new(seen));
+        let notice = Notice::Changed(seen);
         write(context, (order.event_id.0, order.buyer.0), notice);
     }
 
@@ -398,7 +400,7 @@ impl OrderSpace {
     pub fn in_slot(&self, slot: Slot) -> impl Iterator<Item = Order> + '_ {
         let events = self.slots.get(slot).into_iter();
         let events = events.flat_map(|slot| slot.events.values());
-        events.flat_map(|event| event.orders.iter().map(|Named(order)| order.clone()))
+        events.flat_map(|event| event.orders.iter().map(|Named(order)| Order::clone(order)))
     }
 
     /// The sales policies of a slot's events.
@@ -477,7 +479,7 @@ impl Domain for OrderSpace {
         let events = self.slots.get(slot).into_iter();
         for (event_id, event) in events.flat_map(|slot| slot.events.iter()) {
             for Named(order) in event.orders.iter() {
-                page.add(|| Record::Order(order.clone()));
+                page.add(|| Record::Order(Order::clone(order)));
             }
             let versions = (0..).zip(event.rules.0.past_terms.iter());
             for (version, terms) in versions.filter(|(_, terms)| !terms.lacks_record) {

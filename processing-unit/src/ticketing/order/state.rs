@@ -1,6 +1,7 @@
 //! The orders of one slot, exactly as stored in a snapshot.
 
 use std::collections::{BTreeSet, VecDeque};
+use std::sync::Arc;
 
 use grid_core::{CodecError, CowVec, ShardedMap, codec};
 use serde::{Deserialize, Serialize};
@@ -24,7 +25,7 @@ pub(crate) struct OrderSlot {
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(super) struct EventState {
     /// In the order of checkout. An order's position is its number.
-    pub(super) orders: CowVec<Named<Order>>,
+    pub(super) orders: CowVec<Named<Arc<Order>>>,
     pub(super) admissions: CowVec<Named<Admission>>,
     pub(super) rules: Named<StoredRules>,
     pub(super) round: Option<Named<Round>>,
@@ -103,12 +104,12 @@ pub(super) struct Round {
 /// The copies of a user's orders, oldest first.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(super) struct PersonState {
-    pub(super) orders: VecDeque<Named<Order>>,
+    pub(super) orders: VecDeque<Named<Arc<Order>>>,
 }
 
 impl PersonState {
     /// Inserts an order by its checkout time, unless it is already there.
-    pub(super) fn keep_unless_known(&mut self, order: Order) {
+    pub(super) fn keep_unless_known(&mut self, order: Arc<Order>) {
         let orders = &mut self.orders;
         if orders
             .iter()
@@ -125,7 +126,7 @@ impl PersonState {
     }
 
     /// Stores an order's new state, and returns the previous one.
-    pub(super) fn keep(&mut self, order: Order) -> Option<Order> {
+    pub(super) fn keep(&mut self, order: Arc<Order>) -> Option<Arc<Order>> {
         let known = self.orders.iter_mut();
         let known = known.rev().find(|known| known.0.order_id == order.order_id);
         match known {
