@@ -371,7 +371,7 @@ impl Session {
 
     fn finish(&mut self, done: WorkOutcome) {
         let (topic, generation, result) = match done {
-            WorkOutcome::Reply(reply) => return self.socket.say(&reply),
+            WorkOutcome::Reply(reply) => return self.socket.push(reply.into_wire()),
             WorkOutcome::Renewed { caller, reply } => {
                 if let Some(caller) = caller {
                     self.renewed(caller);

@@ -139,9 +139,10 @@ impl Socket {
                     bytes => self.writing.advance(bytes),
                 }
             }
-            match next_batch(&mut self.out) {
-                Some(frames) => self.writing = frames,
-                None => break,
+            // This also frees the last frame, while it is still in the processor's cache.
+            self.writing = next_batch(&mut self.out).unwrap_or_default();
+            if self.writing.is_empty() {
+                break;
             }
         }
         if self.out.capacity() > kept {

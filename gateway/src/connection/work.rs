@@ -14,6 +14,7 @@ use crate::failure::Failure;
 use crate::observe::RequestKind;
 use crate::people::Caller;
 use crate::protocol::code::ErrorCode;
+use crate::protocol::frame::Frame;
 use crate::protocol::message;
 use crate::protocol::request::{CallMessage, Envelope, Request, Token};
 use crate::protocol::topic::Topic;
@@ -28,7 +29,7 @@ const LONG_ANSWER_BYTES_MAX: usize = 128 << 10;
 #[derive(Debug)]
 pub(crate) enum WorkOutcome {
     /// A serialised reply to send.
-    Reply(Bytes),
+    Reply(Frame),
     /// A subscription is open, or failed to open.
     Opened {
         topic: Topic,
@@ -90,7 +91,7 @@ pub(crate) async fn batch(
     while calls.len() > 0 {
         let part = calls.by_ref().take(at_a_time).map(|call| async {
             match call {
-                Ok(envelope) => answer(&shared, &caller, &envelope).await,
+                Ok(envelope) => answer(&shared, &caller, &envelope).await.payload(),
                 Err(refused) => refused,
             }
         });
@@ -102,7 +103,7 @@ pub(crate) async fn batch(
     WorkOutcome::Reply(message::answers(id.as_deref(), &answers))
 }
 
-async fn answer(shared: &Arc<Shared>, caller: &Caller, envelope: &Envelope) -> Bytes {
+async fn answer(shared: &Arc<Shared>, caller: &Caller, envelope: &Envelope) -> Frame {
     let started = Instant::now();
     let Envelope {
         id,
@@ -112,7 +113,10 @@ async fn answer(shared: &Arc<Shared>, caller: &Caller, envelope: &Envelope) -> B
     } = envelope;
     let kind = kind_of(request);
     let Request::Call(called) = request else {
-        return message::error(id.as_deref(), &Failure::unexpected("a call was expected"));
+        return Frame::text(&message::error(
+            id.as_deref(),
+            &Failure::unexpected("a call was expected"),
+        ));
     };
     let span = tracing::debug_span!(target: REQUEST_LOG, "request", id = id.as_deref(), kind = called.call.name);
     let begun = span.in_scope(|| begin(shared, (caller, key.as_deref()), called));
@@ -131,7 +135,7 @@ async fn answer(shared: &Arc<Shared>, caller: &Caller, envelope: &Envelope) -> B
     shared.metrics.finished(kind, &result, started.elapsed());
     match &result {
         Ok(answered) => message::reply_of(id.as_deref(), &answered.json),
-        Err(failure) => message::error(id.as_deref(), failure),
+        Err(failure) => Frame::text(&message::error(id.as_deref(), failure)),
     }
 }
 

@@ -2,7 +2,7 @@
 //!
 //! Server frames are not masked, so every client can be sent the same bytes.
 
-use bytes::{BufMut, Bytes, BytesMut};
+use bytes::{BufMut, Bytes};
 
 /// A final text frame.
 const FINAL_TEXT: u8 = 0x81;
@@ -18,25 +18,25 @@ pub(crate) struct Frame {
 
 impl Frame {
     pub(crate) fn text(payload: &[u8]) -> Self {
-        let mut wire = BytesMut::with_capacity(payload.len() + 10);
-        wire.put_u8(FINAL_TEXT);
-        match payload.len() {
-            length @ ..=SHORT_BYTES_MAX => wire.put_u8(length as u8),
-            length => match u16::try_from(length) {
-                Ok(length) => {
-                    wire.put_u8(126);
-                    wire.put_u16(length);
-                }
-                Err(_) => {
-                    wire.put_u8(127);
-                    wire.put_u64(length as u64);
-                }
-            },
-        }
-        let head = wire.len();
-        wire.put_slice(payload);
+        Self::joined(&[payload])
+    }
+
+    /// The frame of a text that consists of these parts.
+    pub(crate) fn joined(parts: &[&[u8]]) -> Self {
+        let length: usize = parts.iter().map(|part| part.len()).sum();
+        let (marker, length_bytes) = match length {
+            0..=SHORT_BYTES_MAX => (length as u8, 0),
+            _ if u16::try_from(length).is_ok() => (126, 2),
+            _ => (127, 8),
+        };
+        let head = 2 + length_bytes;
+        // With spare capacity, `Bytes` would allocate a second time.
+        let mut wire = Vec::with_capacity(head + length);
+        wire.put_slice(&[FINAL_TEXT, marker]);
+        wire.put_uint(length as u64, length_bytes);
+        parts.iter().for_each(|part| wire.put_slice(part));
         Self {
-            wire: wire.freeze(),
+            wire: wire.into(),
             head,
         }
     }

@@ -5,6 +5,7 @@ use grid_core::Cursor;
 use serde::Serialize;
 use serde_json::value::RawValue;
 
+use super::frame::Frame;
 use super::topic::{Fields, Topic};
 use crate::failure::{Detail, Failure};
 
@@ -119,12 +120,10 @@ pub(crate) fn reply<T: Serialize>(id: Option<&str>, data: &T) -> Bytes {
 }
 
 /// A success reply whose data is already serialised.
-pub(crate) fn reply_of(id: Option<&str>, json: &[u8]) -> Bytes {
+pub(crate) fn reply_of(id: Option<&str>, json: &[u8]) -> Frame {
     let (name, id) = id.map_or(("", ""), |id| (r#","id":"#, id));
     let head = [r#"{"type":"reply""#, name, id, r#","data":"#].map(str::as_bytes);
-    [head[0], head[1], head[2], head[3], json, b"}"]
-        .concat()
-        .into()
+    Frame::joined(&[head[0], head[1], head[2], head[3], json, b"}"])
 }
 
 /// An error reply.
@@ -139,7 +138,7 @@ pub(crate) fn error(id: Option<&str>, failure: &Failure) -> Bytes {
 }
 
 /// The reply to a batch. Each entry has the same form as a standalone reply.
-pub(crate) fn answers(id: Option<&str>, answers: &[Bytes]) -> Bytes {
+pub(crate) fn answers(id: Option<&str>, answers: &[Bytes]) -> Frame {
     let answers: Vec<&[u8]> = answers.iter().map(|answer| &answer[..]).collect();
     let data = [&b"{\"answers\":["[..], &answers.join(&b','), b"]}"];
     reply_of(id, &data.concat())
