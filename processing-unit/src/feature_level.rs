@@ -50,6 +50,8 @@ pub const LEVEL_LIVE: u16 = 21;
 pub const LEVEL_ELASTIC: u16 = 22;
 /// Sales with lots and closed support requests can be archived, and one command counts and sends a login code.
 pub const LEVEL_LEAN: u16 = 23;
+/// A bid on a lot has a compact encoding, and repeated outbid notifications for a lot are merged.
+pub const LEVEL_COMPACT: u16 = 24;
 
 /// The newest level that this build knows.
-pub(crate) const LEVEL_NEWEST: u16 = LEVEL_LEAN;
+pub(crate) const LEVEL_NEWEST: u16 = LEVEL_COMPACT;

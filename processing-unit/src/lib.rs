@@ -61,4 +61,6 @@ pub use ids::{AuctionId, BidId, EventId, HoldId, ItemId, TicketId, UserId};
 pub use messages::Change;
 pub use moment::Moment;
 pub use money::{Currency, Money};
-pub use unit::{Answer, Command, Prepare, Query, Reply, Unit, UnitView};
+pub use unit::{
+    Answer, Command, CompactBid, CompactBidReply, Prepare, Query, Reply, Unit, UnitView,
+};

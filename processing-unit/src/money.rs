@@ -10,6 +10,9 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 /// The most minor units in any amount: 10^15, far from overflow when many are added.
 pub const AMOUNT_MINOR_MAX: i64 = 1_000_000_000_000_000;
 
+/// The 19 digits of an `i64`, a sign and a decimal point.
+const AMOUNT_TEXT_BYTES_MAX: usize = 21;
+
 /// An ISO 4217 currency code this build knows the minor digits of.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Currency([u8; 3]);
@@ -143,19 +146,28 @@ impl Currency {
     /// Writes minor units as a decimal string with exactly the currency's digits.
     #[must_use]
     pub fn format_amount(self, minor: i64) -> String {
-        // Written from the last digit, without `format!`: most replies have several amounts.
-        let decimals = self.minor_digits() as usize;
-        let (mut rest, mut text) = (minor.unsigned_abs(), Vec::with_capacity(16));
-        while rest > 0 || text.len() <= decimals {
-            if decimals > 0 && text.len() == decimals {
-                text.push(b'.');
+        self.write_amount(minor, &mut [0; _]).to_owned()
+    }
+
+    /// Writes from the last digit, without `format!`: most replies have several amounts.
+    fn write_amount(self, minor: i64, buffer: &mut [u8; AMOUNT_TEXT_BYTES_MAX]) -> &str {
+        let (decimals, mut start) = (self.minor_digits(), buffer.len());
+        let mut prepend = |byte| {
+            start -= 1;
+            buffer[start] = byte;
+        };
+        let (mut rest, mut digits) = (minor.unsigned_abs(), 0);
+        while rest > 0 || digits <= decimals {
+            if decimals > 0 && digits == decimals {
+                prepend(b'.');
             }
-            text.push(b'0' + (rest % 10) as u8);
-            rest /= 10;
+            prepend(b'0' + (rest % 10) as u8);
+            (rest, digits) = (rest / 10, digits + 1);
         }
-        text.extend((minor < 0).then_some(b'-'));
-        text.reverse();
-        String::from_utf8(text).unwrap_or_default()
+        if minor < 0 {
+            prepend(b'-');
+        }
+        str::from_utf8(&buffer[start..]).unwrap_or_default()
     }
 }
 
@@ -225,7 +237,9 @@ impl Money {
 #[derive(Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 struct MoneyText<'a> {
+    #[serde(borrow)]
     amount: Cow<'a, str>,
+    #[serde(borrow)]
     currency: Cow<'a, str>,
 }
 
@@ -234,8 +248,9 @@ impl Serialize for Money {
         if !serializer.is_human_readable() {
             return (self.minor, self.currency).serialize(serializer);
         }
+        let mut buffer = [0; _];
         let written = MoneyText {
-            amount: self.currency.format_amount(self.minor).into(),
+            amount: self.currency.write_amount(self.minor, &mut buffer).into(),
             currency: self.currency.code().into(),
         };
         written.serialize(serializer)

@@ -4,6 +4,7 @@
 //! waiting room part only if there are rooms), then the other domains' parts by name. Deadlines due at the same time fire in
 //! the order of [`Domains`].
 
+mod compact;
 mod feed_key;
 mod preparation;
 
@@ -19,18 +20,20 @@ use serde_bytes::ByteBuf;
 use uuid::Uuid;
 
 use crate::archive::ended::{Away, Spaces};
-use crate::auctions::auction;
+use crate::auctions::{auction, saleroom};
 use crate::budget::{self, WatchList};
 use crate::common::named::Named;
 use crate::common::slots::SlotsView;
 use crate::domains::{self, Domains};
 use crate::feature_level::{
-    LEVEL_ACCESS, LEVEL_BUDGETS, LEVEL_MONEY, LEVEL_NEWEST, LEVEL_TERMS, LEVEL_WAITING_ROOM,
+    LEVEL_ACCESS, LEVEL_BUDGETS, LEVEL_COMPACT, LEVEL_MONEY, LEVEL_NEWEST, LEVEL_TERMS,
+    LEVEL_WAITING_ROOM,
 };
 use crate::ids::EventId;
 use crate::messages::{Change, Context};
 use crate::ticketing::show::ShowSpace;
 use crate::ticketing::{box_office, waiting_room};
+pub use compact::{CompactBid, CompactBidReply};
 pub use preparation::Prepare;
 use preparation::Preparing;
 
@@ -50,9 +53,37 @@ pub enum Command {
     WaitingRoom(waiting_room::Command),
     Domain(Named<domains::Issued>),
     Prepare(Box<Prepare>),
+    /// See [`Command::of_domain`].
+    LotBid(CompactBid),
 }
 
 impl Command {
+    /// A domain's command, in the shortest form that the feature level has. [`Reply::into_domain`] unwraps its reply.
+    #[must_use]
+    pub fn of_domain(issued: domains::Issued, feature_level: u16) -> Self {
+        match issued.command {
+            domains::Command::Saleroom(saleroom::Command::Bid(bid))
+                if feature_level >= LEVEL_COMPACT =>
+            {
+                Self::LotBid(CompactBid { by: issued.by, bid })
+            }
+            _ => Self::Domain(Named(issued)),
+        }
+    }
+
+    /// The inverse of [`Self::of_domain`]; `None` for the commands of the three oldest domains.
+    #[must_use]
+    pub fn into_domain(self) -> Option<domains::Issued> {
+        match self {
+            Self::Domain(Named(issued)) => Some(issued),
+            Self::LotBid(CompactBid { by, bid }) => Some(domains::Issued {
+                by,
+                command: bid.into(),
+            }),
+            _ => None,
+        }
+    }
+
     /// See [`crate::domain::message::Command::adds`].
     fn adds(&self) -> bool {
         use auction::Command as A;
@@ -85,6 +116,7 @@ impl Command {
             },
             Self::Domain(Named(issued)) => issued.command.adds(),
             Self::Prepare(_) => false,
+            Self::LotBid(_) => true,
         }
     }
 }
@@ -101,6 +133,22 @@ pub enum Reply {
     Away(Away),
     /// The reply to [`Command::Prepare`].
     Preparing,
+    /// The reply to an accepted [`Command::LotBid`].
+    LotBid(CompactBidReply),
+}
+
+impl Reply {
+    /// The result of a [`Command::of_domain`], in either form; `None` for any other reply.
+    #[must_use]
+    pub fn into_domain(self) -> Option<Result<domains::Done, domains::Rejection>> {
+        match self {
+            Self::Domain(Named(result)) => Some(result),
+            Self::LotBid(CompactBidReply(taken)) => {
+                Some(Ok(domains::Done::Saleroom(saleroom::Done::Bid(taken))))
+            }
+            _ => None,
+        }
+    }
 }
 
 /// A query to one of the domains.
@@ -167,6 +215,11 @@ impl Unit {
                 domains.deliver_released(context);
                 Reply::Domain(Named(done))
             }
+            Command::LotBid(CompactBid { by, bid }) => match domains.saleroom.bid(context, by, bid)
+            {
+                Ok(taken) => Reply::LotBid(CompactBidReply(taken)),
+                Err(rejection) => Reply::Domain(Named(Err(rejection.into()))),
+            },
             Command::Prepare(announced) => {
                 let events = &domains.sales.box_office;
                 self.preparing.begin(context, events, *announced);
@@ -183,6 +236,7 @@ impl Unit {
             Command::WaitingRoom(command) => ended.away(command.event_id().0),
             Command::Domain(Named(issued)) => self.domains.away_of(&issued.command),
             Command::Prepare(_) => None,
+            Command::LotBid(compact) => ended.away_sale(compact.bid.sale_id),
         }
     }
 
@@ -296,6 +350,7 @@ impl Space for Unit {
             Command::WaitingRoom(_) => rules >= LEVEL_WAITING_ROOM,
             Command::Domain(Named(issued)) => rules >= issued.command.since(),
             Command::Prepare(_) => rules >= LEVEL_ACCESS,
+            Command::LotBid(_) => rules >= LEVEL_COMPACT,
         }
     }
 
@@ -313,7 +368,23 @@ impl Space for Unit {
             Command::WaitingRoom(command) => command.event_id().0,
             Command::Domain(Named(issued)) => issued.command.entity(issued.by.user),
             Command::Prepare(announced) => announced.event_id.0,
+            Command::LotBid(compact) => compact.bid.sale_id,
         }
+    }
+
+    fn encode_for_hash(
+        feature_level: u16,
+        change: &Change,
+        out: &mut Vec<u8>,
+    ) -> Result<(), CodecError> {
+        if let Change::Domain(Named(change)) = change
+            && let domains::DomainChange::Saleroom(saleroom::Change::Step(step)) = &**change
+            && step.event == saleroom::LotEvent::Bid
+            && feature_level >= LEVEL_COMPACT
+        {
+            return compact::encode_bid_step(step, out);
+        }
+        codec::encode_into(change, out)
     }
 
     fn heap_bytes_of(change: &Change, encoded_bytes: usize) -> usize {

@@ -3,12 +3,13 @@
 use std::marker::PhantomData;
 
 use axum::http::Method;
+use futures_util::FutureExt as _;
 use grid::Read;
+use processing_unit::UserId;
 use processing_unit::accounts::person;
 use processing_unit::auctions::auction::Actor;
-use processing_unit::domains::{self, Answer, Command, DomainQuery};
+use processing_unit::domains::{self, Answer, Command, DomainQuery, Done};
 use processing_unit::ticketing::order::OrderCommand;
-use processing_unit::{Named, UserId};
 use schemars::JsonSchema;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -18,6 +19,7 @@ use uuid::Uuid;
 use super::call::{Call, Serve};
 use super::context::{self, CallContext};
 use super::domains::{answer, check_allowed, outcome_of, plain};
+use super::untagged::Untagged;
 use crate::api::payments::features;
 use crate::failure::Failure;
 use crate::people::authorisation::Who;
@@ -42,6 +44,17 @@ impl<A: JsonSchema> context::Answer for DomainResponse<A> {
     }
 }
 
+/// Like [`DomainResponse`], for a result that is not serialised yet.
+struct CommandResponse<A>(Untagged<Done>, PhantomData<fn() -> A>);
+
+impl<A: JsonSchema> context::Answer for CommandResponse<A> {
+    type Schema = A;
+
+    fn view(&self) -> &impl Serialize {
+        &self.0
+    }
+}
+
 /// A domain's command with the request `S` and the response `A`.
 pub(crate) fn command<S, A>(name: &'static str, path: &'static str, who: Who) -> Call
 where
@@ -52,9 +65,9 @@ where
         context: CallContext<'_>,
         (): (),
         sent: S,
-    ) -> DomainResult<A> {
-        let command = sent.into();
-        as_caller(context, &fingerprint_of(&command), command).await
+    ) -> Result<CommandResponse<A>, Failure> {
+        let done = submit(&context, None, context.by.caller.actor(), sent.into())?.await?;
+        Ok(CommandResponse(Untagged(done), PhantomData))
     }
     command_with(name, path, who, serve::<S, A>)
 }
@@ -156,26 +169,44 @@ pub(crate) async fn execute(
     context: CallContext<'_>,
     fingerprint: &str,
     by: Actor,
-    order: Command,
+    command: Command,
 ) -> Result<Box<RawValue>, Failure> {
-    features::check(context.shared, &order)?;
-    let bought = purchase(&order);
-    let done = async {
-        let operation = context
-            .on(context.name, order.entity(by.user))?
-            .text(fingerprint);
-        let command =
-            processing_unit::Command::Domain(Named(domains::Issued { by, command: order }));
-        let replied = operation.execute(command).await;
-        let reply = replied.map_err(|failure| failure.too_new(&format!("`{}`", context.name)))?;
-        outcome_of(reply).map(|done| plain(&done))
+    let done = submit(&context, Some(fingerprint), by, command)?.await?;
+    Ok(plain(&done))
+}
+
+/// Without a `fingerprint`, the command is the client's own, and has that of [`fingerprint_of`]. The future holds only the
+/// encoded command.
+fn submit<'a>(
+    context: &'a CallContext<'a>,
+    fingerprint: Option<&str>,
+    by: Actor,
+    command: Command,
+) -> Result<impl Future<Output = Result<Done, Failure>> + use<'a>, Failure> {
+    features::check(context.shared, &command)?;
+    let bought = purchase(&command);
+    let log_purchase = move |failure: Option<&Failure>| {
+        if let Some(ids) = bought {
+            let purchases = &context.shared.purchases;
+            purchases.note(&context.by.caller, context.name, ids, failure);
+        }
     };
-    let done = done.await;
-    if let Some(what) = bought {
-        let purchases = &context.shared.purchases;
-        purchases.note(&context.by.caller, context.name, what, done.as_ref().err());
-    }
-    done
+    let operation = context.on(context.name, command.entity(by.user));
+    let operation = operation.inspect_err(|failure| log_purchase(Some(failure)))?;
+    let operation = match fingerprint {
+        Some(fingerprint) => operation.text(fingerprint),
+        None => operation.json(&command),
+    };
+    let feature_level = context.grid().client.feature_level();
+    let command =
+        processing_unit::Command::of_domain(domains::Issued { by, command }, feature_level);
+    Ok(operation.execute(command).map(move |replied| {
+        let done = replied
+            .map_err(|failure| failure.too_new(&format!("`{}`", context.name)))
+            .and_then(outcome_of);
+        log_purchase(done.as_ref().err());
+        done
+    }))
 }
 
 /// The IDs for the purchase log: the event, and the hold, order or ticket.

@@ -30,7 +30,7 @@ use crate::quotas::{self, Quota};
 use crate::shared::Shared;
 
 /// Room for a usual answer, in bytes.
-const ANSWER_BYTES: usize = 256;
+const ANSWER_BYTES: usize = 384;
 
 /// A request's weight in the rate limits of its address and its user, in ordinary requests.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -9,7 +9,6 @@ use processing_unit::domains::{self, Answer, Command, DomainQuery, Done};
 use processing_unit::ticketing::{order, show};
 use processing_unit::{Named, Query, Reply, UserId, desk};
 use serde::Serialize;
-use serde_json::Value;
 use serde_json::value::{RawValue, to_raw_value};
 use uuid::Uuid;
 
@@ -66,11 +65,10 @@ pub(crate) async fn execute(
 
 /// Unwraps a domain's reply, and converts a rejection into the client's error.
 pub(super) fn outcome_of(reply: Reply) -> Result<Done, Failure> {
-    match reply {
-        Reply::Domain(Named(Ok(done))) => Ok(done),
-        Reply::Domain(Named(Err(rejection))) => Err(refused(rejection)),
-        _ => Err(Failure::unexpected("another domain's reply")),
-    }
+    let result = reply.into_domain();
+    result
+        .ok_or_else(|| Failure::unexpected("another domain's reply"))?
+        .map_err(refused)
 }
 
 /// Converts an answer that the caller may not see into an error.
@@ -113,7 +111,7 @@ pub(crate) fn refused(rejection: domains::Rejection) -> Failure {
         "not_found" => Failure::not_found(text),
         "overloaded" => Failure::later(ErrorCode::Overloaded, text, 1_000),
         code => Failure {
-            detail: serde_json::from_str::<Value>(plain(&rejection).get())
+            detail: serde_json::to_value(Untagged(&rejection))
                 .ok()
                 .filter(|detail| *detail != serde_json::json!({}))
                 .map(Detail::OfDomain),

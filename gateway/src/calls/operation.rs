@@ -7,6 +7,7 @@
 use grid::CommandClass;
 use grid_core::PartitionId;
 use processing_unit::{Command, Reply, UserId};
+use serde::Serialize;
 use uuid::Uuid;
 use xxhash_rust::xxh3::{xxh3_64, xxh3_128};
 
@@ -110,6 +111,12 @@ impl<'a> Operation<'a> {
         self
     }
 
+    /// Equals [`Self::text`] of the value's JSON, without a string in between.
+    pub(crate) fn json(mut self, value: &impl Serialize) -> Self {
+        append_json(&mut self.fingerprint_input, value);
+        self
+    }
+
     pub(crate) fn id(mut self, id: Uuid) -> Self {
         self.fingerprint_input.extend_from_slice(id.as_bytes());
         self
@@ -130,5 +137,27 @@ impl<'a> Operation<'a> {
         let fingerprint = xxh3_64(&self.fingerprint_input);
         let key = (self.key.key, fingerprint);
         self.grid.execute(self.class, self.partition, key, &command)
+    }
+}
+
+/// Appends the length of a value's JSON, then the JSON. A value that has no JSON counts as empty.
+fn append_json(input: &mut Vec<u8>, value: &impl Serialize) {
+    let length_at = input.len();
+    input.extend_from_slice(&0_u64.to_le_bytes());
+    let start = input.len();
+    if serde_json::to_writer(&mut *input, value).is_err() {
+        input.truncate(start);
+    }
+    let length = (input.len() - start) as u64;
+    input[length_at..start].copy_from_slice(&length.to_le_bytes());
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn json_enters_a_fingerprint_in_its_released_form() {
+        let mut input = b"head".to_vec();
+        super::append_json(&mut input, &[1, 20]);
+        assert_eq!(input, b"head\x06\0\0\0\0\0\0\0[1,20]");
     }
 }

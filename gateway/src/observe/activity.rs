@@ -36,7 +36,7 @@ impl CommandCounts {
         let kind = match command {
             Command::Auction(_) => "auction",
             Command::BoxOffice(_) | Command::WaitingRoom(_) | Command::Prepare(_) => "event",
-            Command::Domain(_) => "other",
+            Command::Domain(_) | Command::LotBid(_) => "other",
         };
         self.add(Unit::entity_of(command), kind);
     }

@@ -84,6 +84,20 @@ pub trait Space: Default + Send + Sync + 'static {
         Uuid::nil()
     }
 
+    /// Appends the bytes that represent a change event in the state hash. They are never decoded, so a space may write a shorter
+    /// form from some feature level on. Different events must give different bytes.
+    ///
+    /// # Errors
+    /// See [`codec::encode_into`].
+    fn encode_for_hash(
+        feature_level: u16,
+        change: &Self::Change,
+        out: &mut Vec<u8>,
+    ) -> Result<(), CodecError> {
+        let _ = feature_level;
+        codec::encode_into(change, out)
+    }
+
     /// The heap memory that a change event retains, in bytes, given its encoded length. It counts towards the feed's memory.
     fn heap_bytes_of(change: &Self::Change, encoded_bytes: usize) -> usize {
         let _ = change;

@@ -131,11 +131,12 @@ impl TestGrid {
     pub(crate) fn order_as(&mut self, by: Actor, order: Command) -> Result<Done, Rejection> {
         let partition = self.layout.partition_of(order.entity(by.user));
         let command =
-            processing_unit::Command::Domain(Named(domains::Issued { by, command: order }));
-        match self.apply(partition, Some(command), vec![]).0 {
-            Some(Reply::Domain(Named(reply))) => reply,
-            other => panic!("{other:?}"),
-        }
+            processing_unit::Command::of_domain(domains::Issued { by, command: order }, self.rules);
+        let (reply, _) = self.apply(partition, Some(command), vec![]);
+        reply
+            .clone()
+            .and_then(Reply::into_domain)
+            .unwrap_or_else(|| panic!("{reply:?}"))
     }
 
     pub(crate) fn query(&mut self, by: UserId, query: domains::DomainQuery) -> domains::Answer {

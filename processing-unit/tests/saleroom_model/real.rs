@@ -7,7 +7,7 @@ use processing_unit::auctions::saleroom::{
     LotQuery, NewLot, PaddlesQuery, Party, PublishSale, Query, QueryKind, RegisterToBid, Rejection,
     RunLot, SaleAccountQuery, SaleTerms, SetLimit, SetLots, WithdrawLotBid,
 };
-use processing_unit::{Change, Moment, Named, Reply, Unit, UserId, domains};
+use processing_unit::{Change, Moment, Named, Unit, UserId, domains};
 use serde_json::json;
 use uuid::Uuid;
 
@@ -161,10 +161,10 @@ impl<'a> Real<'a> {
             by: actor(who),
             command: domains::Command::Saleroom(command),
         };
-        let command = processing_unit::Command::Domain(Named(issued));
-        let reply = match self.unit.apply(context, command) {
-            Reply::Domain(Named(Ok(domains::Done::Saleroom(done)))) => Ok(done),
-            Reply::Domain(Named(Err(domains::Rejection::Saleroom(rejection)))) => Err(rejection),
+        let command = processing_unit::Command::of_domain(issued, context.feature_level());
+        let reply = match self.unit.apply(context, command).into_domain() {
+            Some(Ok(domains::Done::Saleroom(done))) => Ok(done),
+            Some(Err(domains::Rejection::Saleroom(rejection))) => Err(rejection),
             other => panic!("{other:?}"),
         };
         // A cancelled sale withdraws its lots at once.

@@ -14,7 +14,7 @@ use processing_unit::ticketing::order::{
 };
 use processing_unit::ticketing::show;
 use processing_unit::{
-    AuctionId, Command, Currency, EventId, HoldId, ItemId, Money, Named, Query, UserId, domains,
+    AuctionId, Command, Currency, EventId, HoldId, ItemId, Money, Query, UserId, domains,
 };
 use uuid::Uuid;
 
@@ -45,7 +45,10 @@ pub(super) struct OwedRefund {
 }
 
 pub(super) fn issued(by: Actor, command: domains::Command) -> Command {
-    Command::Domain(Named(domains::Issued { by, command }))
+    Command::of_domain(
+        domains::Issued { by, command },
+        processing_unit::LEVEL_COMPACT,
+    )
 }
 
 /// Tops up the user's wallet, transfers money to another user, or sets the email address.

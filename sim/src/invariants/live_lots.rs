@@ -13,7 +13,7 @@ use processing_unit::auctions::saleroom::{
     self, ClerkAction, LiveBidOutcome, LotNow, LotState, RunRing,
 };
 use processing_unit::domains::{self, DomainChange, Done};
-use processing_unit::{Change, Command, Named, Reply};
+use processing_unit::{Change, Command, Named};
 use uuid::Uuid;
 
 use super::check::{Invariant, RunEvent};
@@ -170,9 +170,10 @@ impl LiveLots {
                 reply,
                 replayed: false,
             } = outcome
-                && let Reply::Domain(Named(Ok(Done::Saleroom(done)))) = reply
-                && let Command::Domain(Named(issued)) =
-                    codec::decode(record.body).map_err(|error| error.to_string())?
+                && let Some(Ok(Done::Saleroom(done))) = &reply.clone().into_domain()
+                && let Some(issued) = codec::decode::<Command>(record.body)
+                    .map_err(|error| error.to_string())?
+                    .into_domain()
                 && let domains::Command::Saleroom(command) = &issued.command
             {
                 self.check_reply(command, done)?;

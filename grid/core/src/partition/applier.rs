@@ -13,7 +13,7 @@ use crate::time::Timestamp;
 use crate::work::{ENTRY_STEPS_MAX, EntryWork};
 
 /// The capacity that each output buffer keeps between entries, in bytes.
-const BUFFER_BYTES_KEPT: usize = 1 << 20;
+const BUFFER_BYTES_KEPT: usize = 64 << 10;
 
 /// The result of one command.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -92,7 +92,6 @@ impl<S: Space> EntryApplier<'_, S> {
             self.deliver(delivery)?;
         }
         // Each look-up misses the processor's cache. In a loop of their own, the misses overlap.
-
         for record in &entry.commands {
             std::hint::black_box(self.idempotency.look_up(record.key, record.fingerprint));
         }
@@ -114,7 +113,7 @@ impl<S: Space> EntryApplier<'_, S> {
         let outputs = &mut *self.outputs;
         for change in &self.context.changes[outputs.changes_encoded..] {
             let start = outputs.changes.len();
-            codec::encode_into(change, &mut outputs.changes)?;
+            S::encode_for_hash(self.context.feature_level(), change, &mut outputs.changes)?;
             outputs.heap_bytes += S::heap_bytes_of(change, outputs.changes.len() - start);
         }
         outputs.changes_encoded = self.context.changes.len();

@@ -137,14 +137,6 @@ impl Sale {
         })
     }
 
-    /// Notifies the previous leader if they have been outbid.
-    pub(super) fn notify_outbid(&self, context: Context, number: u32, before: Option<u32>) {
-        if let Some(paddle) = before.filter(|_| self.lot(number).leader() != before) {
-            let news = self.lot_notification(MailKind::Outbid, number);
-            self.notify(context, self.bidder(paddle).user, news);
-        }
-    }
-
     pub(super) fn extend(&mut self, context: Context, number: u32) {
         let (lot, least_ms) = (self.lot(number), u64::from(self.terms.extension_s) * 1_000);
         let ends_at = context.now() + least_ms;

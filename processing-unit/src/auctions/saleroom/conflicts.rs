@@ -56,12 +56,16 @@ impl Sale {
         if is_new_staff {
             self.staff_history.insert(by.user);
         }
+        self.record_managers_paddle(by);
+        Ok(done)
+    }
+
+    pub(super) fn record_managers_paddle(&mut self, by: Actor) {
         if by.is_manager
             && let Some(&paddle) = self.paddles.get(&by.user)
         {
             self.bidder_mut(paddle).is_manager = true;
         }
-        Ok(done)
     }
 }
 

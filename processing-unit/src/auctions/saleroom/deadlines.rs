@@ -92,6 +92,7 @@ impl Sale {
                 self.turns.insert((context.now() + AGAIN_MS, turn));
             }
             Turn::Soon(number, first) => self.notify_watchers(context, number, first),
+            Turn::Outbid(number, paddle) => self.send_deferred_outbid(context, number, paddle),
             Turn::Reckon(paddle) => self.reckon(context, paddle),
             Turn::Invoice(number) => self.press(context, number),
             Turn::Capture(payment_id) => self.capture(context, payment_id),
@@ -185,7 +186,11 @@ impl Sale {
         self.turns.retain(|(_, turn)| {
             !matches!(
                 turn,
-                Turn::Draw | Turn::Soon(..) | Turn::InvoiceEarly(_) | Turn::EndSale
+                Turn::Draw
+                    | Turn::Soon(..)
+                    | Turn::InvoiceEarly(_)
+                    | Turn::EndSale
+                    | Turn::Outbid(..)
             )
         });
         self.drop_live_maximums();

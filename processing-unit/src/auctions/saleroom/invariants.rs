@@ -44,9 +44,7 @@ impl Sale {
             })?;
             let is_unnamed = lot.state == LotState::Sold && lot.leader() == self.room_paddle;
             holds(!is_unnamed, || format!("lot {number} is sold to no bidder"))?;
-            for (paddle, share) in lot.shares() {
-                used[paddle as usize] += share;
-            }
+            lot.each_share(|paddle, share| used[paddle as usize] += share);
         }
         let counted = self.bidders.iter().map(|bidder| bidder.used);
         holds(self.is_over() || counted.eq(used), || {

@@ -190,6 +190,7 @@ impl Sale {
             step: self.step + 1,
             gift: 0,
             is_revocable: false,
+            outbid: None,
             channel,
         };
         let lot = self.lot_mut(number);

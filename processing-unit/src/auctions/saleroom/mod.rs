@@ -44,6 +44,7 @@ mod lot_edits;
 pub(crate) mod messages;
 mod notifications;
 mod office_answers;
+mod outbid;
 mod paddles;
 mod promoter;
 mod recorded_payments;

@@ -52,13 +52,14 @@ impl Sale {
             step: self.step + 1,
             gift,
             is_revocable: false,
+            outbid: None,
             channel: Channel::Absentee,
         };
         let lot = self.lot_mut(number);
         if lot.lead.is_none_or(|lead| lead.price < most + gift) {
             lot.lead = Some(lead_by(paddle, offer));
         }
-        let before = lot.offers.insert(paddle, offer);
+        let before = lot.replace_offer(paddle, offer);
         self.bidder_mut(paddle).used += most - before.map_or(0, |before| before.most);
         self.bidder_mut(PROMOTER).used += gift - before.map_or(0, |before| before.gift);
     }

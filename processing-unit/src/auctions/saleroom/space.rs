@@ -11,8 +11,9 @@ use uuid::Uuid;
 use super::answers::PageRoom;
 use super::checks::{self, invalid};
 use super::messages::{
-    Answer, Change, Command, Done, InvoiceStatus, LookFrom, LotStatus, Notice, OwnSaleChanged,
-    OwnSales, Query, QueryKind, Rejection, SALES_LISTED_MAX, SaleList, SaleStage, SalesQuery,
+    Answer, BidOnLot, Change, Command, Done, InvoiceStatus, LookFrom, LotBidTaken, LotStatus,
+    Notice, OwnSaleChanged, OwnSales, Query, QueryKind, Rejection, SALES_LISTED_MAX, SaleList,
+    SaleStage, SalesQuery,
 };
 use super::notifications::check_room;
 use super::search::Search;
@@ -134,6 +135,24 @@ impl SaleroomSpace {
                 done.ok_or_else(no_sale)?
             }
         }
+    }
+
+    /// Has the effect of [`Self::apply`] with a bid, without the steps that only other commands need.
+    pub(crate) fn bid(
+        &mut self,
+        context: Context,
+        by: Actor,
+        bid: BidOnLot,
+    ) -> Result<LotBidTaken, Rejection> {
+        let taken = self.change(bid.sale_id, |sale| {
+            if !sale.is_seen_by(by) {
+                return Err(no_sale());
+            }
+            let taken = sale.bid(context, by.user, bid)?;
+            sale.record_managers_paddle(by);
+            Ok(taken)
+        });
+        taken.ok_or_else(no_sale)?
     }
 
     /// Handles a cross-partition message from a wallet to a sale, or from a sale to a user.

@@ -149,6 +149,8 @@ pub(super) enum Turn {
     ForgetBidder(u32),
     /// Ends a sale whose last live lot was not reopened.
     EndSale,
+    /// Sends the deferred outbid notification of a lot and a paddle.
+    Outbid(u32, u32),
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -225,6 +227,16 @@ pub(super) struct Offer {
     /// Only live lots use it.
     #[serde(default, skip_serializing_if = "is_default")]
     pub(super) channel: Channel,
+    /// The paddle's latest outbid notification for this lot. Since feature level 24.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) outbid: Option<OutbidNotice>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) enum OutbidNotice {
+    Sent(Timestamp),
+    /// A [`Turn::Outbid`] is scheduled.
+    Deferred,
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -293,6 +305,15 @@ impl Lot {
         self.lead.map(|lead| lead.paddle)
     }
 
+    /// Stores a paddle's bid, and returns its previous one, whose notification state carries over.
+    pub(super) fn replace_offer(&mut self, paddle: u32, offer: Offer) -> Option<Offer> {
+        let Some(known) = self.offers.get_mut(&paddle) else {
+            return self.offers.insert(paddle, offer);
+        };
+        let outbid = known.outbid;
+        Some(std::mem::replace(known, Offer { outbid, ..offer }))
+    }
+
     /// The amount that the promoter adds to the leader's bid.
     pub(super) fn gift(&self) -> i64 {
         let offer = self.leader().and_then(|paddle| self.offers.get(&paddle));
@@ -325,16 +346,19 @@ impl Lot {
         lead.map_or(0, |lead| lead.price - self.gift())
     }
 
-    /// Each paddle's share in this lot, including the promoter's.
-    pub(super) fn shares(&self) -> Vec<(u32, i64)> {
+    /// Visits each paddle's share in this lot, including the promoter's.
+    pub(super) fn each_share(&self, mut visit: impl FnMut(u32, i64)) {
         if self.is_silent() && self.is_unfinished() {
-            let both =
-                |(paddle, offer): (&u32, &Offer)| [(*paddle, offer.most), (PROMOTER, offer.gift)];
-            return self.offers.iter().flat_map(both).collect();
+            for (paddle, offer) in &self.offers {
+                visit(*paddle, offer.most);
+                visit(PROMOTER, offer.gift);
+            }
+        } else if let Some(paddle) = self.leader()
+            && let share @ 1.. = self.share(paddle)
+        {
+            visit(paddle, share);
+            visit(PROMOTER, self.gift());
         }
-        let leader = self.leader().filter(|paddle| self.share(*paddle) > 0);
-        let both = |paddle| [(paddle, self.share(paddle)), (PROMOTER, self.gift())];
-        leader.into_iter().flat_map(both).collect()
     }
 }
 
@@ -510,13 +534,17 @@ impl Sale {
 
     /// Changes a lot and updates the used limits. This scans all silent bids, so silent bidding updates the limits itself.
     pub(super) fn change_lot(&mut self, number: u32, change: impl FnOnce(&mut Lot)) {
-        for (paddle, share) in self.lot(number).shares() {
-            self.bidder_mut(paddle).used -= share;
-        }
+        self.add_shares(number, -1);
         change(self.lot_mut(number));
-        for (paddle, share) in self.lot(number).shares() {
-            self.bidder_mut(paddle).used += share;
-        }
+        self.add_shares(number, 1);
+    }
+
+    fn add_shares(&mut self, number: u32, sign: i64) {
+        self.lots[number as usize - 1].each_share(|paddle, share| {
+            if share != 0 {
+                Arc::make_mut(&mut self.bidders[paddle as usize]).used += sign * share;
+            }
+        });
     }
 
     /// Changes a lot that has ended. After the sale's end, the used limits stay as they are.

@@ -83,6 +83,7 @@ impl Sale {
             step: self.step + 1,
             gift: 0,
             is_revocable: false,
+            outbid: None,
             channel: Channel::Absentee,
         };
         self.challenge(number, paddle, offer);
@@ -104,7 +105,7 @@ impl Sale {
         let lead = self.lead_of(lot, leader, beaten.map(|beaten| beaten.reach));
         self.change_lot(number, |lot| {
             lot.lead = Some(lead);
-            lot.offers.insert(paddle, offer);
+            lot.replace_offer(paddle, offer);
             if let Some(beaten) = beaten
                 && let Some(spent) = lot.offers.get_mut(&beaten.paddle)
             {

@@ -152,6 +152,7 @@ fn notices_that_bind_and_the_first_outbid_notice_of_a_lot_are_not_rate_limited()
             1,
             20_000 * round + 10_000 + 10_000 * i64::from(round > 9),
         );
+        wait(&mut room.grid, 10_000);
     }
     assert_eq!(room.mails(1), [MailKind::Outbid; 7]);
     room.bid(1, 2, 10_000);

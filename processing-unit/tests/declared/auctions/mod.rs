@@ -1,6 +1,7 @@
 //! Tests of sales with lots.
 
 mod archive;
+mod compact;
 mod corrections;
 mod live;
 mod live_sequences;
