@@ -66,7 +66,7 @@ impl Runner {
                     Reply::BoxOffice(Err(rejection)) => format!("refused: {rejection:?}"),
                     Reply::Domain(reply) => format!("{reply:?}"),
                     Reply::Away(away) => format!("{away:?}"),
-                    Reply::Preparing => format!("{reply:?}"),
+                    Reply::Preparing | Reply::LotBid(_) => format!("{reply:?}"),
                 },
                 other => format!("{other:?}"),
             };

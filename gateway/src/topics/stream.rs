@@ -206,7 +206,7 @@ mod tests {
             refunds: Vec::new(),
         };
         desk::Change::Changed(RequestChanged {
-            request: request.into(),
+            request: Box::new(request),
         })
         .into()
     }

@@ -49,7 +49,10 @@ impl Model {
                 Command::BoxOffice(command) => {
                     Reply::BoxOffice(self.box_office.apply(&mut context, command))
                 }
-                Command::WaitingRoom(_) | Command::Domain(_) | Command::Prepare(_) => {
+                Command::WaitingRoom(_)
+                | Command::Domain(_)
+                | Command::Prepare(_)
+                | Command::LotBid(_) => {
                     unreachable!("they have models of their own")
                 }
             })

@@ -454,7 +454,7 @@ fn desk(log: &mut Log) {
     };
     let mut add_request = |seconds, request| {
         let change = DomainChange::Desk(desk::Change::Changed(RequestChanged {
-            request: request.into(),
+            request: Box::new(request),
         }));
         log.add(seconds, Change::Domain(Named(Box::new(change))));
     };
