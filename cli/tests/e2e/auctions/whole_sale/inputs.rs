@@ -138,8 +138,8 @@ impl Inputs {
         let entry = Entry::decode(bytes).expect("an entry");
         let mut commands = Vec::new();
         for record in &entry.commands {
-            let Command::Domain(Named(issued)) = codec::decode(record.body).expect("a command")
-            else {
+            let command: Command = codec::decode(record.body).expect("a command");
+            let Some(issued) = command.into_domain() else {
                 continue;
             };
             let command = json!(issued.command);
