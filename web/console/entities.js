@@ -5,6 +5,7 @@ import { bytes, count } from "./format.js";
 import { sourceEvents } from "./source.js";
 
 const NAMES_MAX = 500;
+const RETRY_MS = 1000;
 /** The public route and the page of each kind of entity that has a name. @type {Record<string, [route: string, page: string]>} */
 const NAMED = { event: ["/v1/events/", "/event/"], auction: ["/v1/auctions/", "/auction/"], sale: ["/v1/saleroom/catalogue?limit=1&sale_id=", "/catalogue/"] };
 
@@ -17,8 +18,14 @@ async function fetchName(id, route) {
     names.clear();
   }
   names.set(id, "");
-  /** @type {{name?: string, title?: string, sale?: {terms: {title: string}}}} */
-  const found = await fetch(`${route}${id}`).then((response) => (response.ok ? response.json() : {})).catch(() => ({}));
+  const isTemporary = (/** @type {Response} */ { status }) => status >= 500 || status === 429;
+  /** @type {{name?: string, title?: string, sale?: {terms: {title: string}}} | null} */
+  const found = await fetch(`${route}${id}`).then((response) => (response.ok ? response.json() : isTemporary(response) ? null : {})).catch(() => null);
+  if (!found) {
+    // During a failover, for example. A later update of the view fetches the name again.
+    setTimeout(() => names.delete(id), RETRY_MS);
+    return;
+  }
   names.set(id, found.name ?? found.sale?.terms?.title ?? found.title ?? "");
   sourceEvents.dispatchEvent(new Event("change"));
 }

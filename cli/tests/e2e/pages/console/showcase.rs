@@ -15,6 +15,11 @@ use crate::units::deploy;
 
 const MARKUP: &str = "<img src=x onerror=alert(1)>";
 
+/// Answers the first request for each event with 503, as a gateway may during a failover.
+const FAIL_FIRST_LOOKUPS: &str = "void (globalThis.fetch = ((real, failed) => async (url, options) =>
+    String(url).startsWith('/v1/events/') && !failed.has(url) && failed.add(url) ? new Response('', {status: 503}) : real(url, options)
+)(fetch, new Set()))";
+
 async fn start(page: &mut Page, scenario: &str) {
     click(page, &format!("button[data-target={scenario}]")).await;
     confirm(page, "a check looks for every confirmed purchase", "").await;
@@ -144,6 +149,8 @@ async fn the_showcase_survives_its_scenarios_and_the_console_shows_them() {
     let browser = Browser::start(&program);
     let mut page = browser.page(grid.gateway(0), DESKTOP).await;
     the_front_page_links_every_view(&mut page).await;
+    page.until("location.pathname.startsWith('/console')").await;
+    page.eval(FAIL_FIRST_LOOKUPS).await;
     enter_token(&mut page, &grid.admin_token()).await;
     start(&mut page, "rush").await;
     start(&mut page, "kill-leader").await;
