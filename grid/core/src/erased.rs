@@ -6,7 +6,7 @@
 //!
 //! ```text
 //!   S::kind() ──► Box<dyn Partition> ──apply──► Box<dyn Outcomes>, Arc<dyn Batch>
-//!                                                   └── callers that know S downcast them to the concrete types
+//!                                                   └── callers that know S get the concrete values from them
 //! ```
 //!
 //! Invariant: type erasure does not change the encoding. [`Outcomes::encode`], [`Batch::encode_into`] and
@@ -24,7 +24,7 @@ use uuid::Uuid;
 use crate::codec::{self, CodecError};
 use crate::demand::Demand;
 use crate::key::PartitionId;
-use crate::partition::{ApplyError, ChangeBatch, Outcome, PartitionState};
+use crate::partition::{ApplyError, ChangeBatch, EncodedOutcomes, Outcome, PartitionState};
 use crate::relay::Post;
 use crate::snapshot::{PartitionView, Restore, RestoreError};
 use crate::space::{EntitySize, FeedKey, Part, Preparation, SlowAnswer, Space, SpaceView};
@@ -240,9 +240,12 @@ pub trait Partition: Any + Send + Sync {
 
 impl<S: Space> Partition for PartitionState<S> {
     fn apply(&mut self, index: u64, bytes: &[u8]) -> Result<AppliedEntry, ApplyError> {
-        let applied = Self::apply(self, index, bytes)?;
+        let mut outcomes = EncodedOutcomes::<S>::for_entry(bytes);
+        let applied = self.apply_into(index, bytes, &mut |outcome, reply| {
+            outcomes.push(&outcome, reply)
+        })?;
         Ok(AppliedEntry {
-            outcomes: Box::new(applied.outcomes),
+            outcomes: Box::new(outcomes),
             batch: applied.batch,
             batch_bytes: applied.batch_bytes,
             preparations: applied.preparations,
@@ -323,7 +326,7 @@ impl<S: Space> Partition for PartitionState<S> {
     }
 }
 
-/// The outcomes of one entry's commands: a `Vec<Outcome<S::Reply>>`.
+/// The outcomes of one entry's commands.
 pub trait Outcomes: Any + Send + Sync {
     /// The number of outcomes, which equals the number of commands.
     fn count(&self) -> usize;

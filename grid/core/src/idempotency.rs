@@ -77,11 +77,18 @@ impl KeySecret {
     /// Returns the idempotency key for the `key` that `caller` chose.
     #[must_use]
     pub fn bind(&self, caller: uuid::Uuid, key: &[u8]) -> IdempotencyKey {
-        let mut hasher = blake3::Hasher::new_keyed(&self.0);
-        hasher.update(caller.as_bytes());
-        hasher.update(key);
+        // Most keys fit into one block, and need no streaming hasher with its 2 KiB of state.
+        let mut block = [0; blake3::BLOCK_LEN];
+        let hash = match block.get_mut(..16 + key.len()) {
+            Some(input) => {
+                input[..16].copy_from_slice(caller.as_bytes());
+                input[16..].copy_from_slice(key);
+                blake3::keyed_hash(&self.0, input)
+            }
+            None => blake3::keyed_hash(&self.0, &[caller.as_bytes(), key].concat()),
+        };
         let mut half = [0; 16];
-        half.copy_from_slice(&hasher.finalize().as_bytes()[..16]);
+        half.copy_from_slice(&hash.as_bytes()[..16]);
         IdempotencyKey(u128::from_le_bytes(half))
     }
 }
@@ -531,6 +538,22 @@ mod tests {
             records.expire(Timestamp::from_millis(millis));
             copy.expire(Timestamp::from_millis(millis));
             assert_eq!(records.len(), copy.len());
+        }
+    }
+
+    #[test]
+    fn bound_keys_of_every_length_keep_their_released_values() {
+        let (secret, caller) = (KeySecret::derive(&[7; 32]), uuid::Uuid::from_u128(9));
+        for length in 0..=u8::MAX {
+            let key: Vec<u8> = (0..length).collect();
+            let hash = blake3::Hasher::new_keyed(&secret.0)
+                .update(caller.as_bytes())
+                .update(&key)
+                .finalize();
+            assert_eq!(
+                secret.bind(caller, &key).0.to_le_bytes(),
+                hash.as_bytes()[..16]
+            );
         }
     }
 }

@@ -1,6 +1,7 @@
 //! A partition's replicated state: a space, plus the log position, idempotency records, state hash, messages and outbox.
 
 mod applier;
+mod encoded_outcomes;
 
 use std::sync::Arc;
 
@@ -16,7 +17,8 @@ use crate::space::{ApplyContext, Preparation, Space};
 use crate::state_hash::StateHash;
 use crate::time::Timestamp;
 pub use applier::Outcome;
-use applier::{EntryApplier, Outputs};
+use applier::{EntryApplier, OutcomeSink, Outputs};
+pub(crate) use encoded_outcomes::EncodedOutcomes;
 
 /// The change events of one entry, in order. This is the unit of the change feed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -127,6 +129,24 @@ impl<S: Space> PartitionState<S> {
     /// # Errors
     /// See [`ApplyError`]; after one, the state must not be used again.
     pub fn apply(&mut self, index: u64, bytes: &[u8]) -> Result<Applied<S>, ApplyError> {
+        let mut outcomes = Vec::new();
+        let applied = self.apply_into(index, bytes, &mut |outcome, _| {
+            outcomes.push(outcome);
+            Ok(())
+        })?;
+        Ok(Applied {
+            outcomes,
+            ..applied
+        })
+    }
+
+    /// Like [`Self::apply`], but hands the outcomes to `outcomes` instead of returning them.
+    pub(crate) fn apply_into(
+        &mut self,
+        index: u64,
+        bytes: &[u8],
+        outcomes: OutcomeSink<'_, S::Reply>,
+    ) -> Result<Applied<S>, ApplyError> {
         let unencodable = |source| ApplyError::Unencodable { index, source };
         self.step_to(index)?;
         let entry =
@@ -159,6 +179,7 @@ impl<S: Space> PartitionState<S> {
             idempotency: &mut self.idempotency,
             post: &mut self.post,
             outputs: &mut self.outputs,
+            outcomes,
             context: ApplyContext::new(
                 feature_level,
                 now,
@@ -169,7 +190,7 @@ impl<S: Space> PartitionState<S> {
             ),
             has_budgets,
         };
-        let outcomes = applying.run(entry, before).map_err(unencodable)?;
+        applying.run(entry, before).map_err(unencodable)?;
         let preparations = applying.context.preparations;
         let heap_bytes = self.outputs.heap_bytes();
         self.hash = self.outputs.finish(self.hash, index, now);
@@ -185,7 +206,7 @@ impl<S: Space> PartitionState<S> {
             changes,
         };
         Ok(Applied {
-            outcomes,
+            outcomes: Vec::new(),
             batch: Arc::new(batch),
             batch_bytes,
             preparations,

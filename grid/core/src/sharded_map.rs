@@ -54,12 +54,11 @@ impl<K: Hash + Eq, V> ShardedMap<K, V> {
         }
     }
 
-    fn shard_to_grow(&mut self, key: &K) -> &mut FixedHashMap<K, V> {
+    fn shard_to_grow(&mut self, key: &K) -> usize {
         if self.shards.len() == 1 && self.len >= WHOLE_ENTRIES_MAX {
             self.split();
         }
-        let shard = self.shard_of(key);
-        &mut self.shards[shard]
+        self.shard_of(key)
     }
 
     /// The value of a key.
@@ -76,14 +75,17 @@ impl<K: Hash + Eq, V> ShardedMap<K, V> {
 
     /// Returns the value of a key, inserting the result of `make` first if the key is absent.
     pub fn get_or_insert_with(&mut self, key: K, make: impl FnOnce() -> V) -> &mut V {
-        let is_new = self.get(&key).is_none();
-        self.len += usize::from(is_new);
-        self.shard_to_grow(&key).entry(key).or_insert_with(make)
+        let shard = self.shard_to_grow(&key);
+        self.shards[shard].entry(key).or_insert_with(|| {
+            self.len += 1;
+            make()
+        })
     }
 
     /// Inserts a value and returns the key's previous value, if any.
     pub fn insert(&mut self, key: K, value: V) -> Option<V> {
-        let before = self.shard_to_grow(&key).insert(key, value);
+        let shard = self.shard_to_grow(&key);
+        let before = self.shards[shard].insert(key, value);
         self.len += usize::from(before.is_none());
         before
     }

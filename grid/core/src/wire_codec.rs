@@ -20,6 +20,18 @@ pub trait WireCodec<S: Space>: Send + Sync {
     /// See [`codec::encode`].
     fn encode_command(&self, command: &S::Command) -> Result<Vec<u8>, CodecError>;
 
+    /// Appends the bytes of [`Self::encode_command`] to `out`.
+    ///
+    /// # Errors
+    /// See [`codec::encode_into`].
+    fn encode_command_into(
+        &self,
+        command: &S::Command,
+        out: &mut Vec<u8>,
+    ) -> Result<(), CodecError> {
+        self.encode_command(command).map(|bytes| out.extend(bytes))
+    }
+
     /// Decodes a command that takes up all of `bytes`.
     ///
     /// # Errors
@@ -62,6 +74,14 @@ struct SerdeCodec;
 impl<S: Space> WireCodec<S> for SerdeCodec {
     fn encode_command(&self, command: &S::Command) -> Result<Vec<u8>, CodecError> {
         codec::encode(command)
+    }
+
+    fn encode_command_into(
+        &self,
+        command: &S::Command,
+        out: &mut Vec<u8>,
+    ) -> Result<(), CodecError> {
+        codec::encode_into(command, out)
     }
 
     fn decode_command(&self, bytes: &[u8]) -> Result<S::Command, CodecError> {

@@ -82,6 +82,26 @@ fn partition() -> PartitionState<Words> {
 }
 
 #[test]
+fn a_replicas_encoded_outcomes_equal_the_typed_ones() {
+    // A new command, its retry, a conflict, and another new command.
+    let bytes = entry(
+        1,
+        &[(7, 1, "one"), (7, 1, "one"), (7, 2, "two"), (8, 2, "two")],
+    );
+    let typed = partition().apply(1, &bytes).expect("applied").outcomes;
+    let applied = grid_core::erased::Partition::apply(&mut partition(), 1, &bytes);
+    let mut encoded = applied.expect("applied").outcomes;
+    assert_eq!((encoded.count(), typed.len()), (4, 4));
+    for (place, outcome) in typed.iter().enumerate() {
+        let mut sent = Vec::new();
+        encoded.encode(place, &mut sent).expect("plain");
+        assert_eq!(sent, codec::encode(outcome).expect("plain"));
+        assert!(!encoded.is_deferred(place));
+        assert_eq!(encoded.take(place).downcast_ref(), Some(outcome));
+    }
+}
+
+#[test]
 fn a_retry_gets_the_first_reply_and_changes_nothing() {
     let mut state = partition();
     let first = state

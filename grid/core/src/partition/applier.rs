@@ -12,7 +12,7 @@ use crate::state_hash::StateHash;
 use crate::time::Timestamp;
 use crate::work::{ENTRY_STEPS_MAX, EntryWork};
 
-/// The capacity that each output buffer keeps between entries, in bytes.
+/// An output buffer shrinks to this capacity, in bytes, after an entry that fits into it.
 const BUFFER_BYTES_KEPT: usize = 64 << 10;
 
 /// The result of one command.
@@ -34,6 +34,10 @@ pub enum Outcome<R> {
     /// The command was already applied, and its large reply is no longer stored. It was not applied again.
     ReplyDropped,
 }
+
+/// Receives each command's outcome in order, with the encoded reply if the command has just been applied.
+pub(crate) type OutcomeSink<'a, R> =
+    &'a mut dyn FnMut(Outcome<R>, Option<&[u8]>) -> Result<(), CodecError>;
 
 /// The encoded outputs of one entry, for the state hash. The hash has all changes after everything else.
 #[derive(Debug, Default)]
@@ -57,8 +61,10 @@ impl Outputs {
         self.replies.extend_from_slice(&self.changes);
         let hash = hash.chain(index, now.as_millis(), &self.replies);
         for buffer in [&mut self.replies, &mut self.changes] {
+            if buffer.len() <= BUFFER_BYTES_KEPT {
+                buffer.shrink_to(BUFFER_BYTES_KEPT);
+            }
             buffer.clear();
-            buffer.shrink_to(BUFFER_BYTES_KEPT);
         }
         (self.changes_encoded, self.heap_bytes) = (0, 0);
         hash
@@ -71,18 +77,15 @@ pub(super) struct EntryApplier<'a, S: Space> {
     pub(super) idempotency: &'a mut IdempotencyRecords,
     pub(super) post: &'a mut Post,
     pub(super) outputs: &'a mut Outputs,
+    pub(super) outcomes: OutcomeSink<'a, S::Reply>,
     pub(super) context: ApplyContext<'a, S::Change>,
     /// See [`Space::BUDGETS_SINCE`].
     pub(super) has_budgets: bool,
 }
 
 impl<S: Space> EntryApplier<'_, S> {
-    /// Returns one outcome for each command. `level_before` is the feature level of the previous entry.
-    pub(super) fn run(
-        &mut self,
-        entry: Entry<'_>,
-        level_before: u16,
-    ) -> Result<Vec<Outcome<S::Reply>>, CodecError> {
+    /// `level_before` is the feature level of the previous entry.
+    pub(super) fn run(&mut self, entry: Entry<'_>, level_before: u16) -> Result<(), CodecError> {
         self.post.make_room(&mut self.context.sending);
         if level_before < self.context.feature_level() {
             self.space.follow_newer(&mut self.context, level_before);
@@ -96,11 +99,10 @@ impl<S: Space> EntryApplier<'_, S> {
             std::hint::black_box(self.idempotency.look_up(record.key, record.fingerprint));
         }
         let mut work = EntryWork::new(self.has_budgets);
-        let mut outcomes = Vec::with_capacity(entry.commands.len());
-        for record in &entry.commands {
-            outcomes.push(self.command(record, &mut work)?);
-        }
-        Ok(outcomes)
+        entry
+            .commands
+            .iter()
+            .try_for_each(|record| self.command(record, &mut work))
     }
 
     /// The work of the entry so far, in steps, without the bytes that it has decoded.
@@ -173,7 +175,7 @@ impl<S: Space> EntryApplier<'_, S> {
         &mut self,
         record: &CommandRecord<'_>,
         work: &mut EntryWork,
-    ) -> Result<Outcome<S::Reply>, CodecError> {
+    ) -> Result<(), CodecError> {
         // A command that is not applied contributes one marker byte to the state hash.
         let (mark, outcome) = match self.idempotency.look_up(record.key, record.fingerprint) {
             KeyLookup::Before([]) if self.has_budgets => (b'-', Outcome::ReplyDropped),
@@ -190,10 +192,9 @@ impl<S: Space> EntryApplier<'_, S> {
                     Some(command) => match S::entity_of(&command) {
                         entity if work.admits_entity(entity) => {
                             let before = self.steps();
-                            let reply = self.carry_out(record, command)?;
+                            self.carry_out(record, command)?;
                             work.charge(entity, self.steps() - before + record.body.len() as u64);
-                            let replayed = false;
-                            return Ok(Outcome::Reply { reply, replayed });
+                            return Ok(());
                         }
                         _ => (b'>', Outcome::Deferred),
                     },
@@ -202,14 +203,14 @@ impl<S: Space> EntryApplier<'_, S> {
             KeyLookup::Before(_) | KeyLookup::Never => (b'>', Outcome::Deferred),
         };
         self.outputs.replies.push(mark);
-        Ok(outcome)
+        (self.outcomes)(outcome, None)
     }
 
     fn carry_out(
         &mut self,
         record: &CommandRecord<'_>,
         command: S::Command,
-    ) -> Result<S::Reply, CodecError> {
+    ) -> Result<(), CodecError> {
         let reply = self.space.apply(&mut self.context, command);
         let start = self.outputs.replies.len();
         codec::encode_into(&reply, &mut self.outputs.replies)?;
@@ -227,7 +228,8 @@ impl<S: Space> EntryApplier<'_, S> {
                 encoded,
             );
         }
-        self.collect()?;
-        Ok(reply)
+        let replayed = false;
+        (self.outcomes)(Outcome::Reply { reply, replayed }, Some(encoded))?;
+        self.collect()
     }
 }
