@@ -18,6 +18,7 @@
 //!
 //! Out of scope: auctions, seats, SQL and HTTP. openraft's types stay inside the private module `raft`.
 
+mod buffer_pool;
 mod client;
 mod clock;
 mod cluster;
@@ -41,6 +42,7 @@ pub mod trace;
 mod transport;
 mod wal;
 
+pub use buffer_pool::pooled_bytes;
 pub use client::connection::{ConnectError, ConnectOptions, Connection, GridConnection};
 pub use client::leader_orders::LeaderOrder;
 pub use client::{

@@ -6,12 +6,14 @@ use std::task::{Context, Poll};
 use std::time::Instant;
 
 use async_recursion::async_recursion as boxed;
+use bytes::Bytes;
 use futures_util::FutureExt as _;
 use grid_config::WalSync;
 use grid_core::{CodecError, Cursor, IdempotencyKey, Outcome, PartitionId, Space, codec};
 
 use super::logged;
 use super::{ATTEMPT_TIMEOUT, NodeClient, Router, SpaceClient};
+use crate::buffer_pool::pooled_bytes;
 use crate::error::{COMMAND_BYTES_MAX, GridError};
 use crate::node_id::NodeId;
 use crate::platform::{self, monotonic_now, remaining, whole_ms};
@@ -94,9 +96,8 @@ impl<S: Space, H: AsRef<Router>> SpaceClient<S, H> {
             fingerprint: request.fingerprint,
             class,
             body: self
-                .encode_command(&request.command)
-                .map_err(|_| GridError::Malformed)?
-                .into(),
+                .command_body(&request.command)
+                .map_err(|_| GridError::Malformed)?,
         };
         self.execute_encoded(&command, deadline).await
     }
@@ -108,6 +109,14 @@ impl<S: Space, H: AsRef<Router>> SpaceClient<S, H> {
     /// When serde cannot describe the command, which is a bug of the space's types.
     pub fn encode_command(&self, command: &S::Command) -> Result<Vec<u8>, CodecError> {
         S::wire_codec().encode_command(command)
+    }
+
+    /// Like [`Self::encode_command`], in a [pooled buffer](pooled_bytes).
+    ///
+    /// # Errors
+    /// See [`Self::encode_command`].
+    pub fn command_body(&self, command: &S::Command) -> Result<Bytes, CodecError> {
+        pooled_bytes(|out| S::wire_codec().encode_command_into(command, out))
     }
 
     /// Like [`Self::execute`], for a command that the caller has encoded and so need not keep while it waits.
@@ -148,7 +157,7 @@ impl Future for PendingAttempt {
             Self::There(pending) => pending.poll_unpin(cx).map(|replied| match replied {
                 Ok(reply) => match codec::decode_prefix(&reply) {
                     Ok((ExecuteReply::Decided, settled)) => {
-                        Attempt::Done(ErasedOutcome::There(reply.slice_ref(settled)))
+                        Attempt::Done(ErasedOutcome(reply.slice_ref(settled)))
                     }
                     Ok((refused, _)) => attempt_of(refused),
                     Err(_) => Attempt::Unknown,
@@ -160,7 +169,7 @@ impl Future for PendingAttempt {
 }
 
 impl Router {
-    #[boxed]
+    /// Not boxed, unlike the retries, so that the usual single attempt needs no allocation for its future.
     async fn carry_out(
         &self,
         command: &EncodedCommand,
@@ -169,22 +178,26 @@ impl Router {
         if command.body.len() > COMMAND_BYTES_MAX {
             return Err(GridError::CommandTooLarge);
         }
-        let mut unknown = false;
         let sent_at = monotonic_now();
+        let settled = match self.attempt(command, sent_at, deadline).await {
+            Attempt::Done(settled) => settled,
+            first => self.retry(command, first, deadline).await?,
+        };
+        self.grid_view.command_delay.note(platform::since(sent_at));
+        Ok(settled)
+    }
+
+    #[boxed]
+    async fn retry(
+        &self,
+        command: &EncodedCommand,
+        mut attempt: Attempt,
+        deadline: Instant,
+    ) -> Result<ErasedOutcome, GridError> {
+        let mut unknown = false;
         loop {
-            let attempt = match self.begin(command, deadline) {
-                Ok((begun, until)) => {
-                    let ended = tokio::time::timeout_at(until.into(), begun).await;
-                    ended.unwrap_or(Attempt::Unknown)
-                }
-                Err(attempt) => attempt,
-            };
             match attempt {
-                Attempt::Done(settled) => {
-                    let took = platform::since(sent_at);
-                    self.grid_view.command_delay.note(took);
-                    return Ok(settled);
-                }
+                Attempt::Done(settled) => return Ok(settled),
                 Attempt::Failed(error) => return Err(error),
                 Attempt::Unknown => unknown = true,
                 Attempt::Elsewhere(leader) => self.hint(command.partition, leader),
@@ -195,7 +208,22 @@ impl Router {
                     false => GridError::Unavailable,
                 });
             }
-            Box::pin(self.pause(command.partition, deadline)).await;
+            self.pause(command.partition, deadline).await;
+            attempt = self.attempt(command, monotonic_now(), deadline).await;
+        }
+    }
+
+    fn attempt(
+        &self,
+        command: &EncodedCommand,
+        now: Instant,
+        deadline: Instant,
+    ) -> impl Future<Output = Attempt> + use<> {
+        match self.begin(command, now, deadline) {
+            Ok((begun, until)) => tokio::time::timeout_at(until.into(), begun)
+                .map(|ended| ended.unwrap_or(Attempt::Unknown))
+                .left_future(),
+            Err(attempt) => std::future::ready(attempt).right_future(),
         }
     }
 
@@ -203,6 +231,7 @@ impl Router {
     fn begin(
         &self,
         command: &EncodedCommand,
+        now: Instant,
         deadline: Instant,
     ) -> Result<(PendingAttempt, Instant), Attempt> {
         let EncodedCommand {
@@ -216,10 +245,9 @@ impl Router {
         let node = leader.ok_or(Attempt::Elsewhere(None))?;
         if node == self.grid_view.node {
             let member = self.replica(partition).ok_or(Attempt::Elsewhere(None))?;
-            let deciding = member.begin(command.clone(), deadline);
+            let deciding = member.begin(command.clone(), now, deadline);
             return Ok((PendingAttempt::Here(deciding), deadline));
         }
-        let now = monotonic_now();
         let timeout = deadline.saturating_duration_since(now).min(ATTEMPT_TIMEOUT);
         let message = ExecuteRequest {
             partition,
@@ -230,12 +258,18 @@ impl Router {
             body,
         };
         let (service, payload) = match trace::current().filter(|_| self.grid_view.is_elastic()) {
-            Some(parent) => (SERVICE_EXECUTE_TRACED, codec::encode(&(parent, &message))),
-            None => (SERVICE_EXECUTE, codec::encode(&message)),
+            Some(parent) => (
+                SERVICE_EXECUTE_TRACED,
+                pooled_bytes(|out| codec::encode_into(&(parent, &message), out)),
+            ),
+            None => (
+                SERVICE_EXECUTE,
+                pooled_bytes(|out| codec::encode_into(&message, out)),
+            ),
         };
         let payload = payload.map_err(|_| Attempt::Failed(GridError::Malformed))?;
         let transport = &self.grid_view.transport;
-        match transport.send_request(node, Lane::Control, service, payload.into()) {
+        match transport.send_request(node, Lane::Control, service, payload) {
             Ok(pending) => Ok((PendingAttempt::There(pending), now + timeout)),
             Err(error) => Err(attempt_after(&error)),
         }

@@ -65,7 +65,7 @@ pub(crate) type Decision<'a> = Result<OutcomeRef<'a>, ProposalError>;
 
 /// A reference to one command's outcome among the outcomes of its entry.
 pub(crate) struct OutcomeRef<'a> {
-    pub(crate) outcomes: &'a mut dyn Outcomes,
+    pub(crate) outcomes: &'a dyn Outcomes,
     /// The command's position in `outcomes`.
     pub(crate) place: usize,
     /// The entry's log index.
@@ -397,13 +397,13 @@ fn answer(
     (partition, proposed_at): (grid_core::PartitionId, Instant),
 ) {
     match result {
-        Ok((index, mut outcomes)) => {
+        Ok((index, outcomes)) => {
             assert_eq!(
                 outcomes.as_ref().map_or(0, |outcomes| outcomes.count()),
                 waiting.len(),
                 "partition {partition}: an entry has one outcome a command"
             );
-            if let Some(outcomes) = outcomes.as_deref_mut() {
+            if let Some(outcomes) = outcomes.as_deref() {
                 for (place, decided) in waiting.into_iter().enumerate() {
                     if outcomes.is_deferred(place) {
                         // The command was not executed. Its sender backs off and retries, as after a leader change.

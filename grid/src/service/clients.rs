@@ -44,8 +44,9 @@ pub(super) fn execute(
         class: request.class,
         body: payload.slice_ref(request.body),
     };
-    let deadline = platform::monotonic_now() + Duration::from_millis(request.remaining_ms);
-    member.submit_traced((command, parent), deadline, move |decision| {
+    let now = platform::monotonic_now();
+    let deadline = now + Duration::from_millis(request.remaining_ms);
+    member.submit_traced((command, parent), (now, deadline), move |decision| {
         reply_encoded(reply, encode_decision(decision))
     });
 }

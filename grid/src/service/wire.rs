@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use grid_core::erased::{AnyValue, Batch};
+use grid_core::erased::Batch;
 use grid_core::relay::messages::Mark;
 use grid_core::wire_codec::Prefix;
 use grid_core::{
@@ -14,6 +14,7 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
+use crate::buffer_pool::pooled_bytes;
 use crate::feed::FeedError;
 use crate::proposer::admission::CommandClass;
 use crate::proposer::{Decision, OutcomeRef};
@@ -96,53 +97,40 @@ impl From<ProposalError> for ExecuteReply {
     }
 }
 
-/// The type-erased outcome of a decided command. A caller that knows the space's reply type can read it.
-pub(crate) enum ErasedOutcome {
-    /// Decided on this node: the `Outcome<S::Reply>` and the index of its entry.
-    Here(AnyValue, u64),
-    /// Decided on another node: the encoded outcome and index.
-    There(Bytes),
-}
+/// The encoded outcome of a decided command, and the index of its entry. A caller that knows the space's reply type can read it.
+pub(crate) struct ErasedOutcome(pub(crate) Bytes);
 
 impl ErasedOutcome {
-    /// Takes one command's outcome out of the outcomes of its entry.
-    pub(crate) fn here(placed: OutcomeRef<'_>) -> Self {
-        let OutcomeRef {
-            outcomes,
-            place,
-            index,
-            ..
-        } = placed;
-        Self::Here(outcomes.take(place), index)
+    /// Copies the outcome of a command that this node has decided.
+    pub(crate) fn of(decision: Decision<'_>) -> Result<Self, ProposalError> {
+        let placed = decision?;
+        let encoded = pooled_bytes(|out| encode_outcome(&placed, out));
+        encoded.map(Self).map_err(|_| ProposalError::Unknown)
     }
 
     /// Returns the outcome and the index of its entry; `None` if the outcome is from another space or a newer build.
-    pub(crate) fn read<R: 'static>(
+    pub(crate) fn read<R>(
         self,
         decode_outcome: impl FnOnce(&[u8]) -> Prefix<'_, Outcome<R>>,
     ) -> Option<(Outcome<R>, u64)> {
-        match self {
-            Self::Here(outcome, index) => {
-                let outcome = outcome.downcast::<Outcome<R>>().ok()?;
-                Some((*outcome, index))
-            }
-            Self::There(bytes) => {
-                let (outcome, rest) = decode_outcome(&bytes).ok()?;
-                Some((outcome, codec::decode(rest).ok()?))
-            }
-        }
+        let (outcome, rest) = decode_outcome(&self.0).ok()?;
+        Some((outcome, codec::decode(rest).ok()?))
     }
 }
 
-pub(super) fn encode_decision(decision: Decision<'_>) -> Result<Vec<u8>, CodecError> {
-    let placed = match decision {
-        Ok(placed) => placed,
-        Err(error) => return codec::encode(&ExecuteReply::from(error)),
-    };
-    let mut reply = codec::encode(&ExecuteReply::Decided)?;
-    placed.outcomes.encode(placed.place, &mut reply)?;
-    codec::encode_into(&placed.index, &mut reply)?;
-    Ok(reply)
+fn encode_outcome(placed: &OutcomeRef<'_>, out: &mut Vec<u8>) -> Result<(), CodecError> {
+    placed.outcomes.encode(placed.place, out)?;
+    codec::encode_into(&placed.index, out)
+}
+
+pub(super) fn encode_decision(decision: Decision<'_>) -> Result<Bytes, CodecError> {
+    pooled_bytes(|out| match decision {
+        Ok(placed) => {
+            codec::encode_into(&ExecuteReply::Decided, out)?;
+            encode_outcome(&placed, out)
+        }
+        Err(error) => codec::encode_into(&ExecuteReply::from(error), out),
+    })
 }
 
 /// The timeout of one attempt to deliver a batch of cross-partition messages.
@@ -244,7 +232,7 @@ pub(crate) fn reply_with<T: Serialize>(reply: Replier, value: &T) {
     reply_encoded(reply, codec::encode(value));
 }
 
-pub(super) fn reply_encoded(reply: Replier, encoded: Result<Vec<u8>, CodecError>) {
+pub(super) fn reply_encoded(reply: Replier, encoded: Result<impl Into<Bytes>, CodecError>) {
     match encoded {
         Ok(bytes) => reply.send(bytes.into()),
         Err(error) => tracing::error!(%error, "a reply could not be encoded"),
@@ -355,9 +343,9 @@ mod tests {
             reply: "seat 7".to_owned(),
             replayed: true,
         };
-        let mut outcomes = vec![Outcome::Malformed, outcome.clone()];
+        let outcomes = vec![Outcome::Malformed, outcome.clone()];
         let placed = OutcomeRef {
-            outcomes: &mut outcomes,
+            outcomes: &outcomes,
             place: 1,
             index: 70_000,
             proposed_at: std::time::Instant::now(),
@@ -370,17 +358,18 @@ mod tests {
         assert_eq!(bytes, encode(&whole));
         let (kind, rest) = codec::decode_prefix::<ExecuteReply>(&bytes).expect("its own words");
         assert_eq!(kind, ExecuteReply::Decided);
-        let there = ErasedOutcome::There(Bytes::copy_from_slice(rest));
+        let there = ErasedOutcome(Bytes::copy_from_slice(rest));
         assert_eq!(
             there.read(codec::decode_prefix),
             Some((outcome.clone(), 70_000))
         );
-        let here = ErasedOutcome::here(OutcomeRef {
-            outcomes: &mut outcomes,
+        let here = ErasedOutcome::of(Ok(OutcomeRef {
+            outcomes: &outcomes,
             place: 1,
             index: 70_000,
             proposed_at: std::time::Instant::now(),
-        });
+        }))
+        .expect("plain");
         assert_eq!(here.read(codec::decode_prefix), Some((outcome, 70_000)));
     }
 

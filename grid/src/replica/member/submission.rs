@@ -35,10 +35,10 @@ impl Member {
     fn submit(
         &self,
         command: EncodedCommand,
-        deadline: Instant,
+        (now, deadline): (Instant, Instant),
         decided: impl FnOnce(Decision<'_>) + Send + 'static,
     ) {
-        let (class, now) = (command.class, monotonic_now());
+        let class = command.class;
         let delay = match self.admit(class, command.body.len(), now) {
             Ok(delay) => delay,
             Err(error) => return decided(Err(error)),
@@ -67,21 +67,21 @@ impl Member {
     pub(crate) fn submit_traced(
         &self,
         (command, parent): (EncodedCommand, Option<SpanContext>),
-        deadline: Instant,
+        (now, deadline): (Instant, Instant),
         decided: impl FnOnce(Decision<'_>) + Send + 'static,
     ) {
         let Some(parent) = parent.filter(|_| trace::is_enabled()) else {
-            return self.submit(command, deadline, decided);
+            return self.submit(command, (now, deadline), decided);
         };
-        let (replica, queued_at) = (Arc::clone(&self.replica), monotonic_now());
-        self.submit(command, deadline, move |decision| {
+        let replica = Arc::clone(&self.replica);
+        self.submit(command, (now, deadline), move |decision| {
             let entry = decision
                 .as_ref()
                 .ok()
                 .map(|outcome| (outcome.index, outcome.proposed_at));
             replica
                 .apply_times
-                .emit_stages(parent, replica.partition(), queued_at, entry);
+                .emit_stages(parent, replica.partition(), now, entry);
             decided(decision);
         });
     }
@@ -150,12 +150,21 @@ impl Member {
     }
 
     /// Submits a command without awaiting its outcome. If the group stops meanwhile, the receiver closes without a value.
-    pub(crate) fn begin(&self, command: EncodedCommand, deadline: Instant) -> OutcomeReceiver {
+    pub(crate) fn begin(
+        &self,
+        command: EncodedCommand,
+        now: Instant,
+        deadline: Instant,
+    ) -> OutcomeReceiver {
         let (sender, decision) = oneshot::channel();
-        self.submit_traced((command, trace::current()), deadline, move |decided| {
-            // The caller may have stopped waiting. The decision is final regardless.
-            let _ = sender.send(decided.map(ErasedOutcome::here));
-        });
+        self.submit_traced(
+            (command, trace::current()),
+            (now, deadline),
+            move |decided| {
+                // The caller may have stopped waiting. The decision is final regardless.
+                let _ = sender.send(ErasedOutcome::of(decided));
+            },
+        );
         decision
     }
 
@@ -165,7 +174,7 @@ impl Member {
         command: EncodedCommand,
         deadline: Instant,
     ) -> Result<ErasedOutcome, ProposalError> {
-        let decision = self.begin(command, deadline);
+        let decision = self.begin(command, monotonic_now(), deadline);
         match tokio::time::timeout_at(deadline.into(), decision).await {
             Ok(Ok(decided)) => decided,
             // The group stopped while the command was pending, or the deadline passed.
