@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use grid_core::Slot;
 
+use super::expiries::Expiries;
 use super::index::EventIndex;
 use super::messages::SeatUse;
 use super::pricing::AT_COUNTER;
@@ -19,7 +20,7 @@ impl BoxOfficeSpace {
     /// A description of the first violated invariant.
     pub(super) fn check(&self) -> Result<(), String> {
         let mut listed = SignatureFile::default();
-        let mut expiries = BTreeSet::new();
+        let mut expiries = Expiries::default();
         for (slot, state) in self.slots.iter() {
             for (event_id, event) in state {
                 let wrong = |what: String| format!("event {event_id}: {what}");
@@ -27,8 +28,9 @@ impl BoxOfficeSpace {
                     return Err(wrong(format!("is in slot {slot}, not its own")));
                 }
                 listed.add(*event_id, event.terms.marks());
-                let holds = event.holds.iter();
-                expiries.extend(holds.map(|(_, hold)| (hold.expires_at, *event_id, hold.hold_id)));
+                for (_, hold) in event.holds.iter() {
+                    expiries.insert((hold.expires_at, *event_id, hold.hold_id));
+                }
                 event.check().map_err(wrong)?;
                 let Some(index) = self.indexes.get(event_id) else {
                     return Err(wrong("has no index".to_owned()));

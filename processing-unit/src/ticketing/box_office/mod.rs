@@ -29,6 +29,7 @@ mod buyers;
 mod codes;
 mod draft;
 mod edits;
+mod expiries;
 mod extras;
 mod first_ladder;
 mod free_runs;

@@ -1,11 +1,11 @@
 //! The box-office space: the state, the dispatch of commands, views and restore.
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use grid_core::{CodecError, FixedHashMap, Slot, SlotMap, Timestamp};
 use uuid::Uuid;
 
+use super::expiries::Expiries;
 use super::extras::Head;
 use super::hall_work::{HallWork, NewHall};
 use super::index::{Counters, EventIndex};
@@ -18,7 +18,7 @@ use crate::common::signatures::{Mark, SignatureFile};
 use crate::common::slots::{SlotState, SlotsView, ids_in};
 use crate::domain::Domain;
 use crate::feature_level::LEVEL_HALLS;
-use crate::ids::{EventId, HoldId, UserId};
+use crate::ids::{EventId, UserId};
 use crate::messages::Context;
 
 /// All events of a partition with their seats.
@@ -31,7 +31,7 @@ pub struct BoxOfficeSpace {
     /// A text search index over all events, in ID order.
     pub(super) listed: SignatureFile<EventId>,
     /// When each open hold expires.
-    pub(super) expiries: BTreeSet<(Timestamp, EventId, HoldId)>,
+    pub(super) expiries: Expiries,
     /// Precomputed work for the command that is being applied. It is not part of the state.
     pub(crate) work_done: Option<Box<HallWork>>,
 }
@@ -51,7 +51,7 @@ pub struct OnSaleStatus {
 pub(super) struct EventWriter<'a> {
     pub(super) event: &'a mut Event,
     pub(super) index: &'a mut EventIndex,
-    pub(super) expiries: &'a mut BTreeSet<(Timestamp, EventId, HoldId)>,
+    pub(super) expiries: &'a mut Expiries,
 }
 
 impl BoxOfficeSpace {
@@ -183,12 +183,12 @@ impl BoxOfficeSpace {
     /// The earliest expiry.
     #[must_use]
     pub fn next_deadline(&self) -> Option<Timestamp> {
-        self.expiries.first().map(|(at, ..)| *at)
+        self.expiries.first().map(|(at, ..)| at)
     }
 
     /// Returns the seats of the earliest expiring hold.
     pub(crate) fn fire_next(&mut self, context: Context) {
-        if let Some(&(_, event_id, hold_id)) = self.expiries.first() {
+        if let Some((_, event_id, hold_id)) = self.expiries.first() {
             self.expire(context, event_id, hold_id);
         }
     }

@@ -1,0 +1,70 @@
+//! A partition's open holds, in the order in which they expire.
+
+use std::collections::btree_map::Entry;
+use std::collections::{BTreeMap, BTreeSet};
+
+use grid_core::Timestamp;
+use uuid::Uuid;
+
+use crate::ids::{EventId, HoldId};
+
+type Expiry = (Timestamp, EventId, HoldId);
+
+/// An ordered set. The holds of one log entry and event expire together, so they share a small set, and an insert rarely searches
+/// the large one. Hold IDs are stored as numbers, which have the same order and compare faster.
+///
+/// Invariant: no inner set is empty.
+#[derive(Debug, Default, PartialEq, Eq)]
+pub(super) struct Expiries(BTreeMap<(Timestamp, EventId), BTreeSet<u128>>);
+
+impl Expiries {
+    pub(super) fn insert(&mut self, (at, event_id, hold_id): Expiry) {
+        let holds = match self.0.last_entry() {
+            Some(last) if *last.key() == (at, event_id) => last.into_mut(),
+            _ => self.0.entry((at, event_id)).or_default(),
+        };
+        holds.insert(hold_id.0.as_u128());
+    }
+
+    pub(super) fn remove(&mut self, &(at, event_id, hold_id): &Expiry) {
+        if let Entry::Occupied(mut holds) = self.0.entry((at, event_id)) {
+            holds.get_mut().remove(&hold_id.0.as_u128());
+            if holds.get().is_empty() {
+                holds.remove();
+            }
+        }
+    }
+
+    pub(super) fn first(&self) -> Option<Expiry> {
+        let (&(at, event_id), holds) = self.0.first_key_value()?;
+        Some((at, event_id, HoldId(Uuid::from_u128(*holds.first()?))))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+
+    use super::*;
+
+    proptest! {
+        #[test]
+        fn holds_expire_in_the_order_of_a_flat_set(
+            steps in prop::collection::vec((any::<bool>(), 0..3_u64, 0..2_u128, 0..4_u32), 0..100),
+        ) {
+            let (mut expiries, mut model) = (Expiries::default(), BTreeSet::new());
+            for (adds, at, event, hold) in steps {
+                let [event, hold] = [event, 1 << (42 * hold)].map(Uuid::from_u128);
+                let expiry = (Timestamp::from_millis(at), EventId(event), HoldId(hold));
+                if adds {
+                    expiries.insert(expiry);
+                    model.insert(expiry);
+                } else {
+                    expiries.remove(&expiry);
+                    model.remove(&expiry);
+                }
+                prop_assert_eq!(expiries.first(), model.first().copied());
+            }
+        }
+    }
+}
