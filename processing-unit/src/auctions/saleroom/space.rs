@@ -144,10 +144,8 @@ impl SaleroomSpace {
         by: Actor,
         bid: BidOnLot,
     ) -> Result<LotBidTaken, Rejection> {
+        self.seen_by(by, bid.sale_id)?;
         let taken = self.change(bid.sale_id, |sale| {
-            if !sale.is_seen_by(by) {
-                return Err(no_sale());
-            }
             let taken = sale.bid(context, by.user, bid)?;
             sale.record_managers_paddle(by);
             Ok(taken)
