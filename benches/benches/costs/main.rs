@@ -19,7 +19,7 @@ use std::time::Duration;
 use bench::{Bench, Sender};
 
 #[global_allocator]
-static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+static ALLOCATOR: tikv_jemallocator::Jemalloc = tikv_jemallocator::Jemalloc;
 
 const ROUNDS: usize = 2;
 /// How many entries are listed per kind of sender, in addition to all that exceed their bound.

@@ -11,6 +11,8 @@ pub(crate) struct Usage {
     /// Processor time of all its threads, also of those that have ended.
     pub(crate) cpu: Duration,
     pub(crate) resident_kib: u64,
+    /// The resident memory without the program's file, whose pages the kernel may evict at any time.
+    pub(crate) anonymous_kib: u64,
     /// The voluntary context switches of each thread, by thread ID.
     wakeups: BTreeMap<u64, u64>,
 }
@@ -26,9 +28,11 @@ impl Usage {
             let number = thread.file_name().to_str()?.parse().ok()?;
             Some((number, number_after(&status, "voluntary_ctxt_switches:")?))
         });
+        let status = text("status")?;
         Some(Self {
             cpu: cpu_time(&text("stat")?, ticks_per_second()?)?,
-            resident_kib: number_after(&text("status")?, "VmRSS:")?,
+            resident_kib: number_after(&status, "VmRSS:")?,
+            anonymous_kib: number_after(&status, "RssAnon:")?,
             wakeups: wakeups.collect(),
         })
     }
@@ -121,7 +125,7 @@ mod tests {
     fn what_is_read_of_this_process_grows() {
         let pid = i32::try_from(std::process::id()).expect("a number");
         let before = Usage::read(pid).expect("it runs");
-        assert!(before.resident_kib > 0);
+        assert!((1..before.resident_kib).contains(&before.anonymous_kib));
         for _ in 0..20 {
             std::thread::sleep(Duration::from_millis(1));
         }
@@ -136,6 +140,7 @@ mod tests {
         let usage = |wakeups: &[(u64, u64)]| Usage {
             cpu: Duration::ZERO,
             resident_kib: 1,
+            anonymous_kib: 1,
             wakeups: wakeups.iter().copied().collect(),
         };
         let before = usage(&[(1, 10), (2, 100)]);

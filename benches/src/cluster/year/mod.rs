@@ -62,6 +62,8 @@ pub(crate) struct Year {
     growth: f64,
     /// Each node's resident memory at the same two times.
     nodes_mb: [Vec<f64>; 2],
+    /// Like `settled_mb`, without the pages of the program's file.
+    anonymous_mb: [f64; 2],
     /// The snapshots of all partitions together, at the same two times.
     snapshots_mb: [f64; 2],
     #[serde(flatten)]
@@ -103,8 +105,12 @@ async fn archive(context: &Context, kind: &str, mut left: u64) -> anyhow::Result
     archived.with_context(|| format!("`grid {kind} archive` left {left} in memory: {staying}"))
 }
 
-/// Each node's resident memory once the idempotency records have expired, in megabytes.
-async fn settled_mb(context: &Context, api: &Api, plan: &YearPlan) -> anyhow::Result<Vec<f64>> {
+/// Each node's usage once the idempotency records have expired.
+async fn settled_usage(
+    context: &Context,
+    api: &Api,
+    plan: &YearPlan,
+) -> anyhow::Result<Vec<Usage>> {
     if !plan.settle.is_zero() {
         let bar = context.output.bar(plan.settle.as_secs(), "seconds of rest");
         for _ in 0..plan.settle.as_secs() {
@@ -118,10 +124,8 @@ async fn settled_mb(context: &Context, api: &Api, plan: &YearPlan) -> anyhow::Re
         tokio::time::sleep(PURGE_WAIT).await;
         bar.finish_and_clear();
     }
-    let resident_mb = |node: &NodeId| {
-        Some(Usage::read(process(&context.data_dir, *node)?)?.resident_kib as f64 * 1_024.0 / 1e6)
-    };
-    let all: Option<_> = plan.nodes.iter().map(resident_mb).collect();
+    let usage = |node: &NodeId| Usage::read(process(&context.data_dir, *node)?);
+    let all: Option<_> = plan.nodes.iter().map(usage).collect();
     all.context("the nodes do not run on this machine")
 }
 
@@ -192,22 +196,30 @@ pub(crate) async fn run(context: &Context, api: &Api, plan: &YearPlan) -> anyhow
             .context("orders need the payment sandbox; --orders 0 runs without it")?;
     }
     let business = Business::new(api)?;
-    let (mut months, mut nodes_mb, mut state_mb) = (Vec::new(), [Vec::new(), Vec::new()], [0.0; 2]);
+    let (mut months, mut usage, mut state_mb) = (Vec::new(), [Vec::new(), Vec::new()], [0.0; 2]);
     let bar = context.output.bar(plan.months.into(), "months");
     for month in 1..=plan.months {
         months.push(run_month(context, &business, plan, month).await?);
         bar.inc(1);
         for (place, measured) in [plan.baseline_month, plan.months].into_iter().enumerate() {
             if month == measured {
-                nodes_mb[place] = settled_mb(context, api, plan).await?;
+                usage[place] = settled_usage(context, api, plan).await?;
                 state_mb[place] = snapshots_mb(api).await?;
             }
         }
     }
     bar.finish_and_clear();
-    let settled_mb = nodes_mb
-        .each_ref()
-        .map(|all| all.iter().copied().fold(0.0, f64::max));
+    let mb = |kib: fn(&Usage) -> u64| {
+        usage.each_ref().map(|nodes| {
+            nodes
+                .iter()
+                .map(|node| kib(node) as f64 * 1_024.0 / 1e6)
+                .collect()
+        })
+    };
+    let largest = |nodes: &Vec<f64>| nodes.iter().copied().fold(0.0, f64::max);
+    let nodes_mb = mb(|node| node.resident_kib);
+    let settled_mb = nodes_mb.each_ref().map(largest);
     let growth = settled_mb[1] / settled_mb[0];
     Ok(Year {
         months,
@@ -215,6 +227,7 @@ pub(crate) async fn run(context: &Context, api: &Api, plan: &YearPlan) -> anyhow
         settled_mb,
         growth,
         nodes_mb,
+        anonymous_mb: mb(|node| node.anonymous_kib).each_ref().map(largest),
         snapshots_mb: state_mb,
         read_back: business.ledger.read_back(api).await?,
         met: growth <= GROWTH_GOAL,
@@ -260,8 +273,9 @@ impl Year {
             .map(|(kind, count)| format!("{} {kind:?}", grouped(*count)).to_lowercase())
             .collect();
         format!(
-            "{rows}\n\nthe largest node: {}\nall snapshots: {}\nread back: {}; entities that lack any: {}",
+            "{rows}\n\nthe largest node: {}\nwithout the program's file: {}\nall snapshots: {}\nread back: {}; entities that lack any: {}",
             compared(self.settled_mb),
+            compared(self.anonymous_mb),
             compared(self.snapshots_mb),
             counts.join(", "),
             self.read_back.missing.len()
