@@ -11,12 +11,15 @@ pub(crate) mod scatter;
 
 use std::time::{Duration, Instant};
 
-use grid::{CommandClass, EncodedCommand, REQUEST_LOG, Read, RoutingClient};
-use grid_core::{Cursor, IdempotencyKey, PartitionId, SlotLayout};
+use futures_util::FutureExt as _;
+use grid::{CommandClass, EncodedCommand, Executed, GridError, REQUEST_LOG, Read, RoutingClient};
+use grid_core::{Cursor, IdempotencyKey, PartitionId, SlotLayout, Space};
 use processing_unit::auctions::auction;
 use processing_unit::ticketing::box_office;
 use processing_unit::ticketing::box_office::Query as BoxOfficeQuery;
-use processing_unit::{Answer, AuctionId, Command, Currency, EventId, Query, Reply, Unit, UserId};
+use processing_unit::{
+    Answer, AuctionId, Command, Currency, EventId, Named, Query, Reply, Unit, UserId,
+};
 use xxhash_rust::xxh3;
 
 use crate::cache::Cache;
@@ -108,19 +111,34 @@ impl Grid {
             fingerprint,
             class,
             // If encoding fails, the body is empty, and the grid rejects it as malformed.
-            body: self
-                .client
-                .encode_command(command)
-                .unwrap_or_default()
-                .into(),
+            body: self.client.command_body(command).unwrap_or_default(),
         };
         async move {
-            let executing = self.client.execute_encoded(&command, self.deadline());
-            let pack = match executing.await?.reply {
-                Reply::Away(pack) => pack,
-                reply => return unless_full(reply),
+            let rare = match self.client.execute_encoded(&command, self.deadline()).await {
+                Ok(Executed {
+                    reply: Reply::Away(pack),
+                    ..
+                }) => self.execute_archived(pack, command).boxed(),
+                Err(GridError::Malformed) => self.execute_named(command).boxed(),
+                executed => return unless_full(executed?.reply),
             };
-            unless_full(Box::pin(self.execute_archived(pack, command)).await?)
+            unless_full(rare.await?)
+        }
+    }
+
+    /// Sends a compact command again in its named form. A gateway may learn of a new feature level just before the leader does.
+    async fn execute_named(&self, mut command: EncodedCommand) -> Result<Reply, Failure> {
+        command.body = named_form(&command.body)
+            .ok_or(GridError::Malformed)?
+            .into();
+        match self
+            .client
+            .execute_encoded(&command, self.deadline())
+            .await?
+            .reply
+        {
+            Reply::Away(pack) => self.execute_archived(pack, command).await,
+            reply => Ok(reply),
         }
     }
 
@@ -249,9 +267,20 @@ impl Grid {
     }
 }
 
+/// `None` unless `body` is a compact command.
+fn named_form(body: &[u8]) -> Option<Vec<u8>> {
+    let codec = Unit::wire_codec();
+    let compact @ Command::LotBid(_) = codec.decode_command(body).ok()? else {
+        return None;
+    };
+    codec
+        .encode_command(&Command::Domain(Named(compact.into_domain()?)))
+        .ok()
+}
+
 /// A full entity rejects the commands of all domains with the same reply.
 fn unless_full(reply: Reply) -> Result<Reply, Failure> {
-    use processing_unit::{Named, budget, domains};
+    use processing_unit::{budget, domains};
 
     match &reply {
         Reply::Domain(Named(Err(
@@ -301,4 +330,36 @@ fn is_nothing(answer: &Answer) -> bool {
 /// A short hash of the grid ID. A grid that was restored from a backup or from SQL has a new ID, and so a new epoch.
 fn epoch(grid_id: u128) -> String {
     format!("{:016x}", xxh3::xxh3_64(&grid_id.to_le_bytes()))
+}
+
+#[cfg(test)]
+mod tests {
+    use processing_unit::auctions::saleroom::BidOnLot;
+    use processing_unit::domains::Issued;
+    use uuid::Uuid;
+
+    use super::*;
+
+    #[test]
+    fn a_compact_bid_falls_back_to_the_form_of_the_previous_feature_level() {
+        let by = auction::Actor::new(UserId(Uuid::max()), false);
+        let bid = BidOnLot {
+            sale_id: Uuid::max(),
+            lot: 3,
+            amount: None,
+            maximum: None,
+        };
+        let [named, compact] = [23, 24].map(|level| {
+            let command = Command::of_domain(
+                Issued {
+                    by,
+                    command: bid.into(),
+                },
+                level,
+            );
+            Unit::wire_codec().encode_command(&command).expect("plain")
+        });
+        assert_eq!(named_form(&named), None);
+        assert_eq!(named_form(&compact), Some(named));
+    }
 }

@@ -27,8 +27,8 @@ use crate::people::authorisation::Who;
 /// The longest command, in bytes. No valid command is longer, so a longer one is rejected before it reaches the log.
 const COMMAND_BYTES_MAX: usize = 16 << 10;
 
-/// A domain's result as JSON, documented as an `A`.
-pub(crate) struct DomainResponse<A>(Box<RawValue>, PhantomData<fn() -> A>);
+/// A domain's result, serialised as a `T` and documented as an `A`.
+pub(crate) struct DomainResponse<A, T = Box<RawValue>>(T, PhantomData<fn() -> A>);
 
 impl<A> From<Box<RawValue>> for DomainResponse<A> {
     fn from(value: Box<RawValue>) -> Self {
@@ -36,18 +36,7 @@ impl<A> From<Box<RawValue>> for DomainResponse<A> {
     }
 }
 
-impl<A: JsonSchema> context::Answer for DomainResponse<A> {
-    type Schema = A;
-
-    fn view(&self) -> &impl Serialize {
-        &self.0
-    }
-}
-
-/// Like [`DomainResponse`], for a result that is not serialised yet.
-struct CommandResponse<A>(Untagged<Done>, PhantomData<fn() -> A>);
-
-impl<A: JsonSchema> context::Answer for CommandResponse<A> {
+impl<A: JsonSchema, T: Serialize> context::Answer for DomainResponse<A, T> {
     type Schema = A;
 
     fn view(&self) -> &impl Serialize {
@@ -65,9 +54,9 @@ where
         context: CallContext<'_>,
         (): (),
         sent: S,
-    ) -> Result<CommandResponse<A>, Failure> {
+    ) -> Result<DomainResponse<A, Untagged<Done>>, Failure> {
         let done = submit(&context, None, context.by.caller.actor(), sent.into())?.await?;
-        Ok(CommandResponse(Untagged(done), PhantomData))
+        Ok(DomainResponse(Untagged(done), PhantomData))
     }
     command_with(name, path, who, serve::<S, A>)
 }

@@ -19,6 +19,7 @@ use crate::observe::RequestKind;
 use crate::people::authorisation::Action;
 use crate::protocol::code::ErrorCode;
 use crate::protocol::message;
+use crate::protocol::owned_call::OwnedCall;
 use crate::protocol::pace::Pace;
 use crate::protocol::request::{BadMessage, CallMessage, Envelope, Request};
 use crate::protocol::topic::Topic;
@@ -34,7 +35,7 @@ impl Session {
             Ok(envelope) => envelope,
             Err(bad) => {
                 let failure = Failure::bad_request(bad.reason);
-                return self.refuse(RequestKind::Unreadable, bad.id.as_deref(), failure);
+                return self.refuse(RequestKind::Unreadable, bad.id, failure);
             }
         };
         let kind = work::kind_of(&envelope.request);
@@ -42,17 +43,17 @@ impl Session {
             Failure::later(ErrorCode::RateLimited, "too many messages", retry_after_ms)
         });
         if let Err(failure) = allowed.and_then(|()| self.admit_request(&envelope.request)) {
-            return self.refuse(kind, envelope.id.as_deref(), failure);
+            return self.refuse(kind, envelope.id, failure);
         }
         match envelope.request {
             Request::Authenticate { token } => {
                 let shared = Arc::clone(&self.shared);
-                let work = work::renew(shared, self.caller, envelope.id, token);
+                let work = work::renew(shared, self.caller, envelope.id.map(Box::from), token);
                 self.in_flight.push(Box::pin(work));
             }
             Request::Ping => {
                 let data = json!({"timestamp": now().as_millis()});
-                self.reply(RequestKind::Ping, envelope.id.as_deref(), &data);
+                self.reply(RequestKind::Ping, envelope.id, &data);
             }
             Request::Subscribe {
                 topic,
@@ -64,7 +65,7 @@ impl Session {
                 let topic = topic.of(self.caller.user.0);
                 let past = ResumeRequest { from, epoch };
                 let watch = entity.map(|entity| Box::new(subscription(*entity, &self.caller)));
-                self.subscribe(envelope.id, (topic, pace, watch), past);
+                self.subscribe(envelope.id.map(Box::from), (topic, pace, watch), past);
             }
             Request::Unsubscribe { topic } => {
                 let topic = topic.of(self.caller.user.0);
@@ -73,43 +74,38 @@ impl Session {
                 }
                 // Events that are already queued for the topic must precede the reply.
                 self.drain_queue();
-                let id = envelope.id.as_deref();
-                self.reply(RequestKind::Unsubscribe, id, &Empty {});
+                self.reply(RequestKind::Unsubscribe, envelope.id, &Empty {});
             }
-            _ => {
-                let called = match &envelope.request {
-                    Request::Call(called) => Some(called),
-                    _ => None,
-                };
-                let class = called.map_or(CommandClass::New, |called| called.call.class);
-                let permit = match self.shared.admission.admit(class, text.len()) {
+            Request::Call(called) => {
+                let permit = match self.shared.admission.admit(called.call.class, text.len()) {
                     Ok(permit) => permit,
-                    Err(failure) => {
-                        return self.refuse(kind, envelope.id.as_deref(), failure);
-                    }
+                    Err(failure) => return self.refuse(kind, envelope.id, failure),
                 };
-                let joining = called.filter(|called| called.call.name == JOIN_QUEUE);
-                if let Some(event_id) = joining.and_then(CallMessage::event) {
+                if called.call.name == JOIN_QUEUE
+                    && let Some(event_id) = called.event()
+                {
                     let key = (self.caller.user, self.number);
                     self.queues.enter(&self.shared.lobby, event_id, key);
                 }
-                let shared = Arc::clone(&self.shared);
-                if let Request::Batch(calls) = envelope.request {
-                    let calls = calls
-                        .into_iter()
-                        .map(|call| self.admit_batched(call))
-                        .collect();
-                    let work = work::batch(shared, self.caller, envelope.id, calls, permit);
-                    return self.in_flight.push(Box::pin(work));
-                }
-                let work = work::command(shared, self.caller, envelope, permit);
+                let (shared, call) = (Arc::clone(&self.shared), OwnedCall::new(&envelope, called));
+                let work = work::command(shared, self.caller, call, permit, self.heard);
+                self.in_flight.push(Box::pin(work));
+            }
+            Request::Batch(calls) => {
+                let permit = match self.shared.admission.admit(CommandClass::New, text.len()) {
+                    Ok(permit) => permit,
+                    Err(failure) => return self.refuse(kind, envelope.id, failure),
+                };
+                let calls = calls.into_iter().map(|call| self.admit_batched(call));
+                let (shared, id) = (Arc::clone(&self.shared), envelope.id.map(Box::from));
+                let work = work::batch(shared, self.caller, id, calls.collect(), permit);
                 self.in_flight.push(Box::pin(work));
             }
         }
     }
 
     /// Checks the rate limits of the IP address and the user, and authorises the request.
-    fn admit_request(&self, request: &Request) -> Result<(), Failure> {
+    fn admit_request(&self, request: &Request<'_>) -> Result<(), Failure> {
         let (action, called) = match request {
             Request::Call(called) => (called.call.action, Some(called)),
             Request::Subscribe {
@@ -143,13 +139,21 @@ impl Session {
     }
 
     /// Applies [`Self::admit_request`] to one command of a batch. A rejected command gets its own error reply.
-    fn admit_batched(&self, call: Result<Envelope, BadMessage>) -> Result<Envelope, Bytes> {
+    fn admit_batched(
+        &self,
+        call: Result<Envelope<'_>, BadMessage<'_>>,
+    ) -> Result<OwnedCall, Bytes> {
         let refuse = |id: Option<&str>, failure| message::error(id, &failure);
-        let envelope =
-            call.map_err(|bad| refuse(bad.id.as_deref(), Failure::bad_request(bad.reason)))?;
+        let envelope = call.map_err(|bad| refuse(bad.id, Failure::bad_request(bad.reason)))?;
+        let Request::Call(called) = envelope.request else {
+            return Err(refuse(
+                envelope.id,
+                Failure::unexpected("a call was expected"),
+            ));
+        };
         match self.admit_request(&envelope.request) {
-            Ok(()) => Ok(envelope),
-            Err(failure) => Err(refuse(envelope.id.as_deref(), failure)),
+            Ok(()) => Ok(OwnedCall::new(&envelope, called)),
+            Err(failure) => Err(refuse(envelope.id, failure)),
         }
     }
 

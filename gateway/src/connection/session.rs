@@ -63,7 +63,7 @@ pub(super) struct Session {
     pub(super) queues: Queues,
     messages: Rate,
     opened: Instant,
-    heard: Instant,
+    pub(super) heard: Instant,
     pinged: Instant,
     timer: Pin<Box<Sleep>>,
     /// The timer's deadline. The timer need not be polled before then.

@@ -9,14 +9,15 @@ use tracing::Instrument;
 
 use super::admission::WorkPermit;
 use crate::body_budget::SMALL_BYTES_MAX;
-use crate::calls::{LargeRequest, Requester, Sent, Work};
+use crate::calls::{Answered, LargeRequest, Requester, Sent, Work};
 use crate::failure::Failure;
 use crate::observe::RequestKind;
 use crate::people::Caller;
 use crate::protocol::code::ErrorCode;
 use crate::protocol::frame::Frame;
 use crate::protocol::message;
-use crate::protocol::request::{CallMessage, Envelope, Request, Token};
+use crate::protocol::owned_call::OwnedCall;
+use crate::protocol::request::{CallMessage, Request, Token};
 use crate::protocol::topic::Topic;
 use crate::protocol::view::Empty;
 use crate::quotas::has_staff_role;
@@ -43,7 +44,7 @@ pub(crate) enum WorkOutcome {
     },
 }
 
-pub(crate) fn kind_of(request: &Request) -> RequestKind {
+pub(crate) fn kind_of(request: &Request<'_>) -> RequestKind {
     match request {
         Request::Subscribe { .. } => RequestKind::Subscribe,
         Request::Unsubscribe { .. } => RequestKind::Unsubscribe,
@@ -61,13 +62,14 @@ pub(crate) fn kind_of(request: &Request) -> RequestKind {
 pub(crate) fn command(
     shared: Arc<Shared>,
     caller: Caller,
-    envelope: Envelope,
+    call: OwnedCall,
     permit: WorkPermit,
+    received: Instant,
 ) -> impl Future<Output = WorkOutcome> {
     async move {
-        let reply = answer(&shared, &caller, &envelope).await;
+        let result = start(&shared, &caller, &call).await;
         drop(permit);
-        WorkOutcome::Reply(reply)
+        WorkOutcome::Reply(reply(&shared, &call, result, received))
     }
 }
 
@@ -79,7 +81,7 @@ pub(crate) async fn batch(
     shared: Arc<Shared>,
     caller: Caller,
     id: Option<Box<str>>,
-    calls: Vec<Result<Envelope, Bytes>>,
+    calls: Vec<Result<OwnedCall, Bytes>>,
     _permit: WorkPermit,
 ) -> WorkOutcome {
     let started = Instant::now();
@@ -91,7 +93,11 @@ pub(crate) async fn batch(
     while calls.len() > 0 {
         let part = calls.by_ref().take(at_a_time).map(|call| async {
             match call {
-                Ok(envelope) => answer(&shared, &caller, &envelope).await.payload(),
+                Ok(call) => {
+                    let started = Instant::now();
+                    let result = start(&shared, &caller, &call).await;
+                    reply(&shared, &call, result, started).payload()
+                }
                 Err(refused) => refused,
             }
         });
@@ -103,28 +109,26 @@ pub(crate) async fn batch(
     WorkOutcome::Reply(message::answers(id.as_deref(), &answers))
 }
 
-async fn answer(shared: &Arc<Shared>, caller: &Caller, envelope: &Envelope) -> Frame {
-    let started = Instant::now();
-    let Envelope {
-        id,
-        key,
-        traceparent,
-        request,
-    } = envelope;
-    let kind = kind_of(request);
-    let Request::Call(called) = request else {
-        return Frame::text(&message::error(
-            id.as_deref(),
-            &Failure::unexpected("a call was expected"),
-        ));
-    };
-    let span = tracing::debug_span!(target: REQUEST_LOG, "request", id = id.as_deref(), kind = called.call.name);
-    let begun = span.in_scope(|| begin(shared, (caller, key.as_deref()), called));
-    let result = match traced(shared, called.call.name, traceparent.as_deref(), begun) {
-        Ok(work) => work.instrument(span).await,
-        Err(failure) => Err(failure),
-    };
-    let call = called.call;
+fn start<'a>(shared: &'a Arc<Shared>, caller: &Caller, call: &'a OwnedCall) -> Work<'a> {
+    let message = call.message();
+    let span = tracing::debug_span!(target: REQUEST_LOG, "request", id = call.id(), kind = message.call.name);
+    let begun = span.in_scope(|| begin(shared, (caller, call.key()), message));
+    match traced(shared, message.call.name, call.traceparent(), begun) {
+        Ok(work) if span.is_disabled() => work,
+        Ok(work) => Box::pin(work.instrument(span)),
+        Err(failure) => Box::pin(std::future::ready(Err(failure))),
+    }
+}
+
+/// Counts a finished call in the metrics, and serialises its result.
+fn reply(
+    shared: &Shared,
+    request: &OwnedCall,
+    result: Result<Answered, Failure>,
+    started: Instant,
+) -> Frame {
+    let (id, call) = (request.id(), request.message().call);
+    let kind = RequestKind::Call(call.number);
     let result = result.and_then(|answered| {
         if answered.json.len() > LONG_ANSWER_BYTES_MAX && call.may_answer_at_length() {
             let text = "the answer is too long for a message: ask for less, or over HTTP";
@@ -134,8 +138,8 @@ async fn answer(shared: &Arc<Shared>, caller: &Caller, envelope: &Envelope) -> F
     });
     shared.metrics.finished(kind, &result, started.elapsed());
     match &result {
-        Ok(answered) => message::reply_of(id.as_deref(), &answered.json),
-        Err(failure) => Frame::text(&message::error(id.as_deref(), failure)),
+        Ok(answered) => message::reply_of(id, &answered.json),
+        Err(failure) => Frame::pooled(&[&message::error(id, failure)]),
     }
 }
 
@@ -165,7 +169,7 @@ fn traced<'a>(
 fn begin<'a>(
     shared: &'a Arc<Shared>,
     (caller, key): (&Caller, Option<&'a str>),
-    called: &'a CallMessage,
+    called: CallMessage<'a>,
 ) -> Result<Work<'a>, Failure> {
     let (call, sent, caller) = (called.call, called.sent(), *caller);
 

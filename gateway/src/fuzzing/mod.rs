@@ -249,22 +249,19 @@ fn decode(target: &str, input: &[u8]) -> Option<Vec<u8>> {
 
 fn decode_message(text: &str) -> Option<bytes::Bytes> {
     match Envelope::read(text) {
-        Err(bad) => Some(message::error(
-            bad.id.as_deref(),
-            &Failure::bad_request(bad.reason),
-        )),
+        Err(bad) => Some(message::error(bad.id, &Failure::bad_request(bad.reason))),
         Ok(envelope) => {
             let Request::Call(called) = &envelope.request else {
                 return None;
             };
             let failure = decode_call(called).err()?;
-            Some(message::error(envelope.id.as_deref(), &failure))
+            Some(message::error(envelope.id, &failure))
         }
     }
 }
 
 /// Decodes a call as far as is possible without a grid.
-fn decode_call(called: &CallMessage) -> Result<(), Failure> {
+fn decode_call(called: &CallMessage<'_>) -> Result<(), Failure> {
     let (call, sent) = (called.call, called.sent());
     call.address_in(sent)?;
     match call.name {

@@ -2,6 +2,8 @@
 //!
 //! Server frames are not masked, so every client can be sent the same bytes.
 
+use std::convert::Infallible;
+
 use bytes::{BufMut, Bytes};
 
 /// A final text frame.
@@ -18,27 +20,22 @@ pub(crate) struct Frame {
 
 impl Frame {
     pub(crate) fn text(payload: &[u8]) -> Self {
-        Self::joined(&[payload])
-    }
-
-    /// The frame of a text that consists of these parts.
-    pub(crate) fn joined(parts: &[&[u8]]) -> Self {
-        let length: usize = parts.iter().map(|part| part.len()).sum();
-        let (marker, length_bytes) = match length {
-            0..=SHORT_BYTES_MAX => (length as u8, 0),
-            _ if u16::try_from(length).is_ok() => (126, 2),
-            _ => (127, 8),
-        };
-        let head = 2 + length_bytes;
-        // With spare capacity, `Bytes` would allocate a second time.
-        let mut wire = Vec::with_capacity(head + length);
-        wire.put_slice(&[FINAL_TEXT, marker]);
-        wire.put_uint(length as u64, length_bytes);
-        parts.iter().for_each(|part| wire.put_slice(part));
+        let mut wire = Vec::new();
+        let head = write(&[payload], &mut wire);
         Self {
             wire: wire.into(),
             head,
         }
+    }
+
+    /// The frame of a text that consists of these parts, in a pooled buffer. Only for a message that is sent once and dropped.
+    pub(crate) fn pooled(parts: &[&[u8]]) -> Self {
+        let mut head = 0;
+        let Ok(wire) = grid::pooled_bytes::<Infallible>(|wire| {
+            head = write(parts, wire);
+            Ok(())
+        });
+        Self { wire, head }
     }
 
     /// The whole frame, including its header.
@@ -54,6 +51,23 @@ impl Frame {
     pub(crate) fn payload(&self) -> Bytes {
         self.wire.slice(self.head..)
     }
+}
+
+/// Appends a frame, and returns the length of its header.
+fn write(parts: &[&[u8]], wire: &mut Vec<u8>) -> usize {
+    let length: usize = parts.iter().map(|part| part.len()).sum();
+    let (marker, length_bytes) = match length {
+        0..=SHORT_BYTES_MAX => (length as u8, 0),
+        _ if u16::try_from(length).is_ok() => (126, 2),
+        _ => (127, 8),
+    };
+    let head = 2 + length_bytes;
+    // With spare capacity, `Bytes` would allocate a second time.
+    wire.reserve_exact(head + length);
+    wire.put_slice(&[FINAL_TEXT, marker]);
+    wire.put_uint(length as u64, length_bytes);
+    parts.iter().for_each(|part| wire.put_slice(part));
+    head
 }
 
 #[cfg(test)]
@@ -73,6 +87,8 @@ mod tests {
             made.format(&mut expected).expect("in memory");
             assert_eq!(frame.wire(), &expected, "{bytes}");
             assert_eq!(frame.payload(), payload);
+            let pooled = Frame::pooled(&<[_; 2]>::from(payload.split_at(bytes / 2)));
+            assert_eq!((pooled.wire(), pooled.payload()), (frame.wire(), payload));
         }
     }
 }

@@ -123,7 +123,7 @@ pub(crate) fn reply<T: Serialize>(id: Option<&str>, data: &T) -> Bytes {
 pub(crate) fn reply_of(id: Option<&str>, json: &[u8]) -> Frame {
     let (name, id) = id.map_or(("", ""), |id| (r#","id":"#, id));
     let head = [r#"{"type":"reply""#, name, id, r#","data":"#].map(str::as_bytes);
-    Frame::joined(&[head[0], head[1], head[2], head[3], json, b"}"])
+    Frame::pooled(&[head[0], head[1], head[2], head[3], json, b"}"])
 }
 
 /// An error reply.

@@ -8,6 +8,7 @@ pub(crate) mod body;
 pub(crate) mod code;
 pub(crate) mod frame;
 pub(crate) mod message;
+pub(crate) mod owned_call;
 pub(crate) mod pace;
 pub(crate) mod page;
 pub(crate) mod request;

@@ -22,7 +22,7 @@ const BATCH_CALLS_MAX: usize = 256;
 
 /// The operation that a message requests.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) enum Request {
+pub(crate) enum Request<'a> {
     Subscribe {
         topic: Topic,
         from: Option<String>,
@@ -40,27 +40,27 @@ pub(crate) enum Request {
     Authenticate {
         token: Token,
     },
-    Call(CallMessage),
+    Call(CallMessage<'a>),
     /// Commands that are answered in one message. A malformed command gets its own error entry.
-    Batch(Vec<Result<Envelope, BadMessage>>),
+    Batch(Vec<Result<Envelope<'a>, BadMessage<'a>>>),
 }
 
 /// A request for a call in the call table.
-#[derive(Debug, PartialEq, Eq)]
-pub(crate) struct CallMessage {
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct CallMessage<'a> {
     pub(crate) call: &'static Call,
     /// The message's `data`, or the whole message if `is_flat` is set.
-    json: Box<str>,
-    is_flat: bool,
+    pub(super) json: &'a str,
+    pub(super) is_flat: bool,
     /// The ID in the route of a flat call, if that is its only parameter.
-    entity: Option<Uuid>,
+    pub(super) entity: Option<Uuid>,
 }
 
-impl CallMessage {
-    pub(crate) fn sent(&self) -> Sent<'_> {
+impl<'m> CallMessage<'m> {
+    pub(crate) fn sent(&self) -> Sent<'m> {
         match self.is_flat {
-            true => Sent::Message(&self.json),
-            false => Sent::Data(&self.json),
+            true => Sent::Message(self.json),
+            false => Sent::Data(self.json),
         }
     }
 
@@ -100,20 +100,20 @@ impl std::fmt::Debug for Token {
 
 /// A request with the fields that all messages share.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) struct Envelope {
+pub(crate) struct Envelope<'a> {
     /// The client's request ID, as JSON.
-    pub(crate) id: Option<Box<str>>,
-    pub(crate) key: Option<String>,
+    pub(crate) id: Option<&'a str>,
+    pub(crate) key: Option<Text<'a>>,
     /// The W3C trace context of the caller.
-    pub(crate) traceparent: Option<Box<str>>,
-    pub(crate) request: Request,
+    pub(crate) traceparent: Option<&'a str>,
+    pub(crate) request: Request<'a>,
 }
 
 /// A malformed message.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) struct BadMessage {
+pub(crate) struct BadMessage<'a> {
     /// The request ID, if it could be parsed.
-    pub(crate) id: Option<Box<str>>,
+    pub(crate) id: Option<&'a str>,
     pub(crate) reason: String,
 }
 
@@ -155,9 +155,9 @@ struct OnlyId<'a> {
     id: Option<&'a RawValue>,
 }
 
-impl Envelope {
+impl<'a> Envelope<'a> {
     /// Parses a text message. The error includes the request ID whenever the JSON itself is well-formed.
-    pub(crate) fn read(text: &str) -> Result<Self, BadMessage> {
+    pub(crate) fn read(text: &'a str) -> Result<Self, BadMessage<'a>> {
         shape::check(text.as_bytes()).map_err(|error| BadMessage {
             id: None,
             reason: error.to_string(),
@@ -182,9 +182,7 @@ impl Envelope {
                 });
             }
         };
-        let traceparent = fields
-            .traceparent
-            .map(|raw| raw.get().trim_matches('"').into());
+        let traceparent = fields.traceparent.map(|raw| raw.get().trim_matches('"'));
         match fields.request(text) {
             Ok((key, request)) => Ok(Self {
                 id,
@@ -199,7 +197,7 @@ impl Envelope {
 
 /// Validates a request ID for echoing. It must be a short number or string that every JSON parser can read back, which excludes
 /// numbers that overflow and lone surrogates.
-fn echoable(raw: &RawValue) -> Result<Option<Box<str>>, &'static str> {
+fn echoable(raw: &RawValue) -> Result<Option<&str>, &'static str> {
     let json = raw.get();
     let is_whole = json.len() <= ID_BYTES_MAX
         && match json.as_bytes().first() {
@@ -210,14 +208,14 @@ fn echoable(raw: &RawValue) -> Result<Option<Box<str>>, &'static str> {
             _ => false,
         };
     if is_whole {
-        Ok(Some(json.into()))
+        Ok(Some(json))
     } else {
         Err("`id` is a number or a short string")
     }
 }
 
-impl Fields<'_> {
-    fn request(self, message: &str) -> Result<(Option<String>, Request), String> {
+impl<'a> Fields<'a> {
+    fn request(self, message: &'a str) -> Result<(Option<Text<'a>>, Request<'a>), String> {
         let request = match self.kind.as_str() {
             "subscribe" => Request::Subscribe {
                 topic: self.topic()?,
@@ -246,8 +244,8 @@ impl Fields<'_> {
                     _ => None,
                 };
                 let json = match is_flat {
-                    true => message.into(),
-                    false => self.data.map_or("{}", RawValue::get).into(),
+                    true => message,
+                    false => self.data.map_or("{}", RawValue::get),
                 };
                 Request::Call(CallMessage {
                     call,
@@ -257,7 +255,7 @@ impl Fields<'_> {
                 })
             }
         };
-        Ok((self.key.map(Text::into_string), request))
+        Ok((self.key, request))
     }
 
     fn entity(&self) -> Result<Option<Address>, String> {
@@ -292,13 +290,13 @@ fn required<T>(value: Option<T>, field: &str) -> Result<T, String> {
 }
 
 /// Parses the commands of a batch. Requests that need the connection, or that may have a long reply, are not allowed in one.
-fn batch(calls: &[&RawValue]) -> Result<Vec<Result<Envelope, BadMessage>>, String> {
+fn batch<'a>(calls: &[&'a RawValue]) -> Result<Vec<Result<Envelope<'a>, BadMessage<'a>>>, String> {
     if calls.is_empty() || calls.len() > BATCH_CALLS_MAX {
         return Err(format!(
             "`calls` has between 1 and {BATCH_CALLS_MAX} commands"
         ));
     }
-    let read = |call: &&RawValue| {
+    let read = |call: &&'a RawValue| {
         let envelope = Envelope::read(call.get())?;
         match &envelope.request {
             Request::Call(called)
@@ -337,7 +335,7 @@ mod tests {
 
     const ID: &str = "6f0e2d52-3a5c-4c8e-9b58-1f2d3c4b5a69";
 
-    fn bad(text: &str) -> BadMessage {
+    fn bad(text: &str) -> BadMessage<'_> {
         Envelope::read(text).expect_err("refused")
     }
 
@@ -347,8 +345,8 @@ mod tests {
             r#"{{"type":"place_bid","id":"a\"b","auction_id":"{ID}","amount":150.00,"key":"k","later":[1]}}"#
         );
         let envelope = Envelope::read(&text).expect("well-formed");
-        assert_eq!(envelope.id.as_deref(), Some(r#""a\"b""#));
-        assert_eq!(envelope.key.as_deref(), Some("k"));
+        assert_eq!(envelope.id, Some(r#""a\"b""#));
+        assert_eq!(envelope.key.as_ref().map(Text::as_str), Some("k"));
         let in_data =
             format!(r#"{{"type":"place_bid","data":{{"auction_id":"{ID}","amount":150.00}}}}"#);
         let with_other = format!(
@@ -401,7 +399,7 @@ mod tests {
         let refused = calls[1..]
             .iter()
             .map(|call| call.as_ref().expect_err("refused"));
-        let ids: Vec<_> = refused.map(|bad| bad.id.as_deref()).collect();
+        let ids: Vec<_> = refused.map(|bad| bad.id).collect();
         assert_eq!(ids, [Some(r#""b""#), Some(r#""c""#)]);
         let nested = format!(r#"{{"type":"batch","calls":[{text}]}}"#);
         let Request::Batch(calls) = Envelope::read(&nested).expect("well-formed").request else {
@@ -421,7 +419,7 @@ mod tests {
             r#"{"type":"subscribe","id":7,"auction_id":"not-a-uuid"}"#,
             r#"{"type":"place_bid","id":7,"auction_id":[],"amount":"1.00"}"#,
         ] {
-            assert_eq!(bad(text).id.as_deref(), Some("7"), "{text}");
+            assert_eq!(bad(text).id, Some("7"), "{text}");
         }
         for text in [
             "",
