@@ -182,7 +182,7 @@ impl Session {
         let is_resumed = std::mem::take(&mut self.has_yielded);
         self.outlet.register(cx.waker());
         // An empty socket wakes this task when data arrives. Polling it again before then costs as much as a message.
-        let mut is_dry = false;
+        let mut is_dry = self.in_flight.len() > 0 && self.socket.is_dry(cx);
         let mut now = Instant::now();
         loop {
             let ended = self.outlet.ended();

@@ -74,6 +74,17 @@ impl Socket {
         }
     }
 
+    /// Whether [`Self::poll_next`] is certain to find nothing. The task is then woken when data arrives.
+    pub(super) fn is_dry(&self, cx: &mut Context<'_>) -> bool {
+        let lent = self.stream.get_ref();
+        match &lent.socket {
+            ConnectionSocket::Shared(outlet) if lent.is_between_messages() => outlet
+                .stream()
+                .is_ok_and(|stream| stream.poll_read_ready(cx).is_pending()),
+            _ => false,
+        }
+    }
+
     /// Polls for the next message, which may borrow from `room`. Returns `None` at the end of the stream.
     pub(super) fn poll_next<'a>(
         &mut self,
