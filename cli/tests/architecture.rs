@@ -204,6 +204,7 @@ fn no_domain_knows_the_list_of_them() {
         "domains",
         "unit",
         "unit/feed_key",
+        "unit/messages",
         "unit/preparation",
         "archive/unpacked",
         "archive/inquiry",
