@@ -46,10 +46,11 @@ const LAYERS: [&str; 13] = [
 ];
 
 /// Crates that may use less than their layer allows, with the folders that they may use.
-const RESTRICTED: [(&str, &[&str]); 14] = [
+const RESTRICTED: [(&str, &[&str]); 15] = [
     // These two only talk to gateways, and build without consensus or a database driver.
     ("benches", &["cli/console", "grid/core", "client"]),
     ("cli/console", &["processing-unit"]),
+    ("cli/huge-pages", &[]),
     ("integrations/credentials", &[]),
     ("integrations/pictures", &[]),
     ("integrations/tickets", &["config"]),

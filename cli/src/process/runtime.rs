@@ -1,30 +1,26 @@
-//! The async runtime, and the use of huge pages while it is busy.
+//! The async runtime, and the task that samples its utilisation.
 
 use std::io;
 use std::time::Duration;
 
 use tokio::runtime::{Builder, Runtime};
 
+use super::heap_pages::{HeapPages, allow_huge_pages};
+
 /// How many ready tasks run before the sockets are polled again. A larger number lets more requests share a write to a peer.
 const TASKS_BETWEEN_POLLS: u32 = 500;
 const START_TIME: Duration = Duration::from_secs(2);
 const UTILISATION_INTERVAL: Duration = Duration::from_millis(250);
-/// Huge pages save page faults, but double an idle node's resident memory. So only a busy process gets new ones.
-const HUGE_PAGES_UTILISATION_MIN: f64 = 0.5;
-
-fn allow_huge_pages(is_allowed: bool) {
-    // If the call is forbidden, the system's setting applies.
-    let _ = nix::sys::prctl::set_thp_disable(!is_allowed);
-}
 
 async fn follow_utilisation() {
+    let mut pages = HeapPages::default();
     let utilisation = grid::Utilisation::default();
     // Starting is busy too, but is no sign of load.
     tokio::time::sleep(START_TIME).await;
     loop {
         let share = utilisation.share();
         metrics::gauge!("grid_utilisation_ratio").set(share);
-        allow_huge_pages(share >= HUGE_PAGES_UTILISATION_MIN);
+        pages = pages.follow(share).await;
         tokio::time::sleep(UTILISATION_INTERVAL).await;
     }
 }

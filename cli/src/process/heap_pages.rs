@@ -1,0 +1,78 @@
+//! Gives the heap huge pages while the process is busy, and splits them once it is calm again.
+//!
+//! Huge pages save page faults, but keep unused memory resident.
+
+use huge_pages::Splitter;
+use tokio::task::spawn_blocking;
+
+const BUSY_UTILISATION_MIN: f64 = 0.5;
+/// A minute of samples. A short lull in a sale must not cost its huge pages.
+const CALM_SAMPLES_BEFORE_SPLIT: u32 = 240;
+/// Keeps splitting below a tenth of a core.
+const SPLIT_BYTES_PER_SAMPLE: usize = 32 << 20;
+
+#[derive(Debug, Default)]
+pub(super) enum HeapPages {
+    #[default]
+    Small,
+    Huge {
+        calm_samples: u32,
+    },
+    Splitting(Splitter),
+}
+
+pub(super) fn allow_huge_pages(is_allowed: bool) {
+    // If the call is forbidden, the system's setting applies.
+    let _ = nix::sys::prctl::set_thp_disable(!is_allowed);
+}
+
+impl HeapPages {
+    /// Acts on one sample of the runtime's utilisation.
+    pub(super) async fn follow(self, utilisation: f64) -> Self {
+        let is_busy = utilisation >= BUSY_UTILISATION_MIN;
+        allow_huge_pages(is_busy);
+        let step = match self {
+            _ if is_busy => return Self::Huge { calm_samples: 0 },
+            Self::Small => return self,
+            Self::Huge { calm_samples } if calm_samples < CALM_SAMPLES_BEFORE_SPLIT => {
+                return Self::Huge {
+                    calm_samples: calm_samples + 1,
+                };
+            }
+            // Without `/proc`, the huge pages stay.
+            Self::Huge { .. } => spawn_blocking(|| Splitter::for_process().ok()),
+            Self::Splitting(mut splitter) => {
+                spawn_blocking(|| splitter.advance(SPLIT_BYTES_PER_SAMPLE).then_some(splitter))
+            }
+        };
+        step.await
+            .ok()
+            .flatten()
+            .map_or(Self::Small, Self::Splitting)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    async fn after_calm(mut pages: HeapPages, samples: u32) -> HeapPages {
+        for _ in 0..samples {
+            pages = pages.follow(0.1).await;
+        }
+        pages
+    }
+
+    #[tokio::test]
+    async fn huge_pages_are_split_once_after_an_unbroken_calm_minute() {
+        let mut pages = HeapPages::default();
+        for _ in 0..2 {
+            pages = after_calm(pages.follow(0.9).await, CALM_SAMPLES_BEFORE_SPLIT).await;
+            assert!(matches!(pages, HeapPages::Huge { .. }), "{pages:?}");
+        }
+        pages = after_calm(pages, 1).await;
+        assert!(matches!(pages, HeapPages::Splitting(_)), "{pages:?}");
+        pages = after_calm(pages, 1_000).await;
+        assert!(matches!(pages, HeapPages::Small), "{pages:?}");
+    }
+}
