@@ -241,9 +241,7 @@ pub trait Partition: Any + Send + Sync {
 impl<S: Space> Partition for PartitionState<S> {
     fn apply(&mut self, index: u64, bytes: &[u8]) -> Result<AppliedEntry, ApplyError> {
         let mut outcomes = EncodedOutcomes::<S>::for_entry(bytes);
-        let applied = self.apply_into(index, bytes, &mut |outcome, reply| {
-            outcomes.push(&outcome, reply)
-        })?;
+        let applied = self.apply_into(index, bytes, &mut |outcome| outcomes.push(&outcome))?;
         Ok(AppliedEntry {
             outcomes: Box::new(outcomes),
             batch: applied.batch,

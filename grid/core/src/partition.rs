@@ -130,8 +130,8 @@ impl<S: Space> PartitionState<S> {
     /// See [`ApplyError`]; after one, the state must not be used again.
     pub fn apply(&mut self, index: u64, bytes: &[u8]) -> Result<Applied<S>, ApplyError> {
         let mut outcomes = Vec::new();
-        let applied = self.apply_into(index, bytes, &mut |outcome, _| {
-            outcomes.push(outcome);
+        let applied = self.apply_into(index, bytes, &mut |outcome| {
+            outcomes.push(outcome.into_typed()?);
             Ok(())
         })?;
         Ok(Applied {

@@ -28,9 +28,7 @@ pub trait WireCodec<S: Space>: Send + Sync {
         &self,
         command: &S::Command,
         out: &mut Vec<u8>,
-    ) -> Result<(), CodecError> {
-        self.encode_command(command).map(|bytes| out.extend(bytes))
-    }
+    ) -> Result<(), CodecError>;
 
     /// Decodes a command that takes up all of `bytes`.
     ///

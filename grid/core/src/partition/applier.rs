@@ -1,5 +1,6 @@
 //! Applies the parts of one log entry in order (deadlines, deliveries, commands) and counts their work.
 
+use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
@@ -14,6 +15,8 @@ use crate::work::{ENTRY_STEPS_MAX, EntryWork};
 
 /// An output buffer shrinks to this capacity, in bytes, after an entry that fits into it.
 const BUFFER_BYTES_KEPT: usize = 64 << 10;
+/// After a larger entry it shrinks to this capacity, because an idle partition may not apply another entry for long.
+const BUFFER_BYTES_KEPT_MAX: usize = 512 << 10;
 
 /// The result of one command.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -35,9 +38,28 @@ pub enum Outcome<R> {
     ReplyDropped,
 }
 
-/// Receives each command's outcome in order, with the encoded reply if the command has just been applied.
-pub(crate) type OutcomeSink<'a, R> =
-    &'a mut dyn FnMut(Outcome<R>, Option<&[u8]>) -> Result<(), CodecError>;
+/// An [`Outcome`] in the forms that the applier has at hand.
+pub(crate) enum RawOutcome<'a, R> {
+    /// The reply to a command that has just been applied, and its encoding.
+    Applied(R, &'a [u8]),
+    /// The stored reply of an earlier command.
+    Replayed(&'a [u8]),
+    WithoutReply(Outcome<R>),
+}
+
+impl<R: DeserializeOwned> RawOutcome<'_, R> {
+    pub(super) fn into_typed(self) -> Result<Outcome<R>, CodecError> {
+        let (reply, replayed) = match self {
+            Self::Applied(reply, _) => (reply, false),
+            Self::Replayed(encoded) => (codec::decode(encoded)?, true),
+            Self::WithoutReply(outcome) => return Ok(outcome),
+        };
+        Ok(Outcome::Reply { reply, replayed })
+    }
+}
+
+/// Receives each command's outcome in order.
+pub(crate) type OutcomeSink<'a, R> = &'a mut dyn FnMut(RawOutcome<'_, R>) -> Result<(), CodecError>;
 
 /// The encoded outputs of one entry, for the state hash. The hash has all changes after everything else.
 #[derive(Debug, Default)]
@@ -61,10 +83,12 @@ impl Outputs {
         self.replies.extend_from_slice(&self.changes);
         let hash = hash.chain(index, now.as_millis(), &self.replies);
         for buffer in [&mut self.replies, &mut self.changes] {
-            if buffer.len() <= BUFFER_BYTES_KEPT {
-                buffer.shrink_to(BUFFER_BYTES_KEPT);
-            }
+            let kept = match buffer.len() <= BUFFER_BYTES_KEPT {
+                true => BUFFER_BYTES_KEPT,
+                false => BUFFER_BYTES_KEPT_MAX,
+            };
             buffer.clear();
+            buffer.shrink_to(kept);
         }
         (self.changes_encoded, self.heap_bytes) = (0, 0);
         hash
@@ -181,8 +205,8 @@ impl<S: Space> EntryApplier<'_, S> {
             KeyLookup::Before([]) if self.has_budgets => (b'-', Outcome::ReplyDropped),
             KeyLookup::Before(reply) if work.admits_bytes(reply.len()) => {
                 work.charge(Uuid::nil(), reply.len() as u64);
-                let (reply, replayed) = (codec::decode(reply)?, true);
-                (b'=', Outcome::Reply { reply, replayed })
+                self.outputs.replies.push(b'=');
+                return (self.outcomes)(RawOutcome::Replayed(reply));
             }
             KeyLookup::Conflict => (b'!', Outcome::IdempotencyConflict),
             KeyLookup::Never if work.admits_bytes(record.body.len()) => {
@@ -203,7 +227,7 @@ impl<S: Space> EntryApplier<'_, S> {
             KeyLookup::Before(_) | KeyLookup::Never => (b'>', Outcome::Deferred),
         };
         self.outputs.replies.push(mark);
-        (self.outcomes)(outcome, None)
+        (self.outcomes)(RawOutcome::WithoutReply(outcome))
     }
 
     fn carry_out(
@@ -228,8 +252,7 @@ impl<S: Space> EntryApplier<'_, S> {
                 encoded,
             );
         }
-        let replayed = false;
-        (self.outcomes)(Outcome::Reply { reply, replayed }, Some(encoded))?;
+        (self.outcomes)(RawOutcome::Applied(reply, encoded))?;
         self.collect()
     }
 }

@@ -4,6 +4,7 @@
 //! replica frees the typed reply at once, and the next command reuses its memory.
 
 use super::Outcome;
+use super::applier::RawOutcome;
 use crate::codec::{self, CodecError};
 use crate::erased::{AnyValue, Outcomes};
 use crate::space::Space;
@@ -33,18 +34,15 @@ impl<S: Space> EncodedOutcomes<S> {
     }
 
     /// See [`super::applier::OutcomeSink`].
-    pub(crate) fn push(
-        &mut self,
-        outcome: &Outcome<S::Reply>,
-        new_reply: Option<&[u8]>,
-    ) -> Result<(), CodecError> {
-        match new_reply {
-            Some(reply) => {
+    pub(crate) fn push(&mut self, outcome: &RawOutcome<'_, S::Reply>) -> Result<(), CodecError> {
+        match outcome {
+            RawOutcome::Applied(_, reply) | RawOutcome::Replayed(reply) => {
                 self.bytes.push(REPLY_TAG);
                 self.bytes.extend_from_slice(reply);
-                self.bytes.push(u8::from(false));
+                self.bytes
+                    .push(matches!(outcome, RawOutcome::Replayed(_)).into());
             }
-            None => codec::encode_into(outcome, &mut self.bytes)?,
+            RawOutcome::WithoutReply(outcome) => codec::encode_into(outcome, &mut self.bytes)?,
         }
         self.ends.push(self.bytes.len());
         Ok(())
