@@ -115,28 +115,31 @@ impl Grid {
         };
         async move {
             let rare = match self.client.execute_encoded(&command, self.deadline()).await {
-                Ok(Executed {
-                    reply: Reply::Away(pack),
+                executed @ (Ok(Executed {
+                    reply: Reply::Away(_),
                     ..
-                }) => self.execute_archived(pack, command).boxed(),
-                Err(GridError::Malformed) => self.execute_named(command).boxed(),
+                })
+                | Err(GridError::Malformed)) => self.execute_again(executed, command).boxed(),
                 executed => return unless_full(executed?.reply),
             };
             unless_full(rare.await?)
         }
     }
 
-    /// Sends a compact command again in its named form. A gateway may learn of a new feature level just before the leader does.
-    async fn execute_named(&self, mut command: EncodedCommand) -> Result<Reply, Failure> {
-        command.body = named_form(&command.body)
-            .ok_or(GridError::Malformed)?
-            .into();
-        match self
-            .client
-            .execute_encoded(&command, self.deadline())
-            .await?
-            .reply
+    /// Repeats a command if its entity was archived, or if the leader did not know its compact form. A gateway may learn of a new
+    /// feature level just before the leader does.
+    async fn execute_again(
+        &self,
+        mut executed: Result<Executed<Reply>, GridError>,
+        mut command: EncodedCommand,
+    ) -> Result<Reply, Failure> {
+        if matches!(executed, Err(GridError::Malformed))
+            && let Some(body) = named_form(&command.body)
         {
+            command.body = body.into();
+            executed = self.client.execute_encoded(&command, self.deadline()).await;
+        }
+        match executed?.reply {
             Reply::Away(pack) => self.execute_archived(pack, command).await,
             reply => Ok(reply),
         }
