@@ -5,16 +5,20 @@ import { bytes, count } from "./format.js";
 import { sourceEvents } from "./source.js";
 
 const NAMES_MAX = 500;
-const RETRY_MS = 1000;
+/** The delays before each retry of a name. After the last one, the entity is shown without a name. */
+const RETRY_DELAYS_MS = [1000, 2000, 4000, 8000, 30_000, 120_000];
 /** The public route and the page of each kind of entity that has a name. @type {Record<string, [route: string, page: string]>} */
 const NAMED = { event: ["/v1/events/", "/event/"], auction: ["/v1/auctions/", "/auction/"], sale: ["/v1/saleroom/catalogue?limit=1&sale_id=", "/catalogue/"] };
 
 /** Empty while the name is being fetched, or if the public cannot read it. @type {Map<string, string>} */
 const names = new Map();
+/** The number of failed lookups by ID. @type {Map<string, number>} */
+const failures = new Map();
 
 /** @param {string} id @param {string} route */
 async function fetchName(id, route) {
-  if (names.size >= NAMES_MAX) {
+  if (names.size + failures.size >= NAMES_MAX) {
+    failures.clear();
     names.clear();
   }
   names.set(id, "");
@@ -23,7 +27,11 @@ async function fetchName(id, route) {
   const found = await fetch(`${route}${id}`).then((response) => (response.ok ? response.json() : isTemporary(response) ? null : {})).catch(() => null);
   if (!found) {
     // During a failover, for example. A later update of the view fetches the name again.
-    setTimeout(() => names.delete(id), RETRY_MS);
+    const failed = failures.get(id) ?? 0;
+    failures.set(id, failed + 1);
+    if (failed < RETRY_DELAYS_MS.length) {
+      setTimeout(() => names.delete(id), RETRY_DELAYS_MS[failed]);
+    }
     return;
   }
   names.set(id, found.name ?? found.sale?.terms?.title ?? found.title ?? "");
