@@ -131,6 +131,15 @@ pub(crate) fn ids_in<K, V>(entities: Option<&Entities<K, V>>, id_of: fn(&K) -> U
         .collect()
 }
 
+/// Removes an entry, and frees the map's last node with its last entry. `BTreeMap::remove` keeps that node.
+pub(crate) fn remove_and_free<K: Ord, V>(map: &mut BTreeMap<K, V>, key: &K) -> Option<V> {
+    let removed = map.remove(key);
+    if map.is_empty() {
+        *map = BTreeMap::new();
+    }
+    removed
+}
+
 /// Forgets an entity. A slot that is left empty is as one that never had any, also in a snapshot.
 pub(crate) fn take_entity<K: Clone + Ord, V>(
     slots: &mut SlotMap<Entities<K, V>>,

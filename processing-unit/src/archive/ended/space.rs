@@ -19,7 +19,7 @@ use crate::archive::pack_id;
 use crate::auctions::auction::AuctionSpace;
 use crate::auctions::saleroom::SaleroomSpace;
 use crate::common::named::Named;
-use crate::common::slots::{SlotsView, restore_slot};
+use crate::common::slots::{SlotsView, remove_and_free, restore_slot};
 use crate::common::weight::weigh;
 use crate::desk::DeskSpace;
 use crate::domain::Domain;
@@ -150,7 +150,7 @@ impl EndedSpace {
 
     /// Changes an entity's pending work, and updates the indexes.
     fn change<T>(&mut self, entity: Uuid, change: impl FnOnce(&mut Unfinished) -> T) -> T {
-        let unfinished = self.slot_mut(entity).unfinished.remove(&entity);
+        let unfinished = remove_and_free(&mut self.slot_mut(entity).unfinished, &entity);
         let mut unfinished = unfinished.unwrap_or_default();
         if let Some((at, _)) = unfinished.round {
             self.due.remove(&(at, entity));

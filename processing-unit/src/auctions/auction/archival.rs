@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 use super::bidder_index::LaterBids;
 use super::space::AuctionSpace;
 use super::state::{Auction, Item};
+use crate::common::slots::remove_and_free;
 use crate::ids::{AuctionId, ItemId, UserId};
 
 /// An auction with its bids, and its item whether or not that leaves with it.
@@ -60,7 +61,7 @@ impl AuctionSpace {
     /// Removes an ended auction. Also removes and returns its item, unless another auction in memory has that item.
     pub(crate) fn take_out(&mut self, auction_id: AuctionId) -> Option<ItemId> {
         let slot = self.slots.get_mut(Slot::of(auction_id.0));
-        let auction = slot.auctions.remove(&auction_id)?;
+        let auction = remove_and_free(&mut slot.auctions, &auction_id)?;
         self.index.remove(auction_id, &auction);
         let item_id = auction.item_id;
         if slot.auctions.values().any(|other| other.item_id == item_id) {
