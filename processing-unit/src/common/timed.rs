@@ -11,7 +11,7 @@ use serde::de::DeserializeOwned;
 use uuid::Uuid;
 
 use crate::common::named::Named;
-use crate::common::slots::{Entities, SlotsView, restore_slot};
+use crate::common::slots::{Entities, SlotsView, remove_and_free, restore_slot};
 use crate::common::weight::weigh;
 use crate::domain::Domain;
 
@@ -84,7 +84,7 @@ impl<T: Due> Timed<T> {
 
     /// Inserts or replaces a value.
     pub(crate) fn put(&mut self, key: Key, value: T) {
-        self.remove(key);
+        self.unindex(key);
         self.due.extend(value.due().map(|at| (at, key)));
         *self.bytes.get_or_insert_with(key.0, || 0) += weigh(&(key, &value));
         let slot = self.slots.get_mut(Slot::of(key.0));
@@ -92,11 +92,18 @@ impl<T: Due> Timed<T> {
     }
 
     pub(crate) fn remove(&mut self, key: Key) {
+        if self.unindex(key) {
+            remove_and_free(self.slots.get_mut(Slot::of(key.0)), &key);
+        }
+    }
+
+    /// Takes a value out of `due` and `bytes`, and returns whether it exists.
+    fn unindex(&mut self, key: Key) -> bool {
         let Some((due, bytes)) = self
             .get(key)
             .map(|value| (value.due(), weigh(&(key, value))))
         else {
-            return;
+            return false;
         };
         match self.bytes.get_mut(&key.0) {
             Some(total) if *total > bytes => *total -= bytes,
@@ -105,7 +112,7 @@ impl<T: Due> Timed<T> {
         if let Some(at) = due {
             self.due.remove(&(at, key));
         }
-        self.slots.get_mut(Slot::of(key.0)).remove(&key);
+        true
     }
 
     pub(crate) fn next_deadline(&self) -> Option<Timestamp> {

@@ -11,6 +11,7 @@ use super::request::OwnRequest;
 use super::space::DeskSpace;
 use super::state::OwnRequests;
 use crate::accounts::person::messages::{self as person, Mail, MailKind};
+use crate::common::slots::remove_and_free;
 use crate::feature_level::{LEVEL_DESK, LEVEL_LEAN, LEVEL_PEOPLE};
 use crate::ids::UserId;
 use crate::messages::{Context, write};
@@ -63,7 +64,7 @@ impl DeskSpace {
         let has_other_desks = person.desks.iter().any(|desk_id| *desk_id != DESK_ID);
         if person.requests.is_empty() && !has_other_desks && person.forgotten_at.is_none() {
             let slot = self.slots.get_mut(Slot::of(user.0));
-            slot.people.remove(&user);
+            remove_and_free(&mut slot.people, &user);
             if slot.people.is_empty() && slot.desks.is_empty() {
                 self.slots.clear(Slot::of(user.0));
             }

@@ -10,6 +10,7 @@ use super::model::{Order, RefundStage};
 use super::space::{OrderSpace, return_copy};
 use super::state::{EventIndex, EventState};
 use crate::common::named::Named;
+use crate::common::slots::remove_and_free;
 use crate::ids::{EventId, UserId};
 use crate::messages::{Context, write};
 
@@ -73,7 +74,7 @@ impl OrderSpace {
         self.returned.remove(&event_id);
         if self.indexes.remove(&event_id).is_some() {
             let slot = self.slots.get_mut(Slot::of(event_id.0));
-            slot.events.remove(&event_id);
+            remove_and_free(&mut slot.events, &event_id);
             self.clear_if_empty(Slot::of(event_id.0));
         }
     }
@@ -117,7 +118,7 @@ impl OrderSpace {
         orders.retain(|Named(order)| order.event_id != event_id);
         orders.shrink_to_fit();
         if orders.is_empty() {
-            self.slots.get_mut(Slot::of(buyer.0)).people.remove(&buyer);
+            remove_and_free(&mut self.slots.get_mut(Slot::of(buyer.0)).people, &buyer);
             self.clear_if_empty(Slot::of(buyer.0));
         }
     }
