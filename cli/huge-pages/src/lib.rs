@@ -10,7 +10,7 @@ use std::{fs, io};
 const STEP_BYTES: usize = 1 << 20;
 
 /// The address ranges that remain to be split.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub struct Splitter(Vec<Range<usize>>);
 
 impl Splitter {
@@ -75,7 +75,6 @@ fn advise(range: Range<usize>, advice: Advice) {
 
 #[cfg(test)]
 mod tests {
-
     use super::*;
 
     #[test]
@@ -105,6 +104,11 @@ mod tests {
         advise(start..start + BYTES - STEP_BYTES, Advice::Huge);
         heap.iter_mut().step_by(STRIDE).for_each(|byte| *byte = 7);
         std::hint::black_box(&mut heap);
+        if bytes_of("AnonHugePages:") < BYTES / 2 {
+            return test_support::skip!(
+                "the kernel gave no huge pages: set transparent_hugepage/enabled to madvise"
+            );
+        }
 
         assert!(!Splitter::for_process().expect("Linux").advance(usize::MAX));
 

@@ -2,14 +2,20 @@
 //!
 //! Huge pages save page faults, but keep unused memory resident.
 
+use std::time::Duration;
+
 use huge_pages::Splitter;
 use tokio::task::spawn_blocking;
 
+const SAMPLES_PER_SECOND: u32 = 4;
+/// How often [`HeapPages::follow`] must be called.
+pub(super) const SAMPLE_INTERVAL: Duration =
+    Duration::from_millis(1_000 / SAMPLES_PER_SECOND as u64);
 const BUSY_UTILISATION_MIN: f64 = 0.5;
-/// A minute of samples. A short lull in a sale must not cost its huge pages.
-const CALM_SAMPLES_BEFORE_SPLIT: u32 = 240;
-/// Keeps splitting below a tenth of a core.
-const SPLIT_BYTES_PER_SAMPLE: usize = 32 << 20;
+/// A short lull in a sale must not cost its huge pages.
+const CALM_SAMPLES_BEFORE_SPLIT: u32 = 60 * SAMPLES_PER_SECOND;
+/// Keeps splitting at about a tenth of a core or less.
+const SPLIT_BYTES_PER_SAMPLE: usize = (128 << 20) / SAMPLES_PER_SECOND as usize;
 
 #[derive(Debug, Default)]
 pub(super) enum HeapPages {

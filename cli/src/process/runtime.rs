@@ -5,12 +5,11 @@ use std::time::Duration;
 
 use tokio::runtime::{Builder, Runtime};
 
-use super::heap_pages::{HeapPages, allow_huge_pages};
+use super::heap_pages::{HeapPages, SAMPLE_INTERVAL, allow_huge_pages};
 
 /// How many ready tasks run before the sockets are polled again. A larger number lets more requests share a write to a peer.
 const TASKS_BETWEEN_POLLS: u32 = 500;
 const START_TIME: Duration = Duration::from_secs(2);
-const UTILISATION_INTERVAL: Duration = Duration::from_millis(250);
 
 async fn follow_utilisation() {
     let mut pages = HeapPages::default();
@@ -21,7 +20,7 @@ async fn follow_utilisation() {
         let share = utilisation.share();
         metrics::gauge!("grid_utilisation_ratio").set(share);
         pages = pages.follow(share).await;
-        tokio::time::sleep(UTILISATION_INTERVAL).await;
+        tokio::time::sleep(SAMPLE_INTERVAL).await;
     }
 }
 
