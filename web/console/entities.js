@@ -5,7 +5,7 @@ import { bytes, count } from "./format.js";
 import { sourceEvents } from "./source.js";
 
 const NAMES_MAX = 500;
-/** The delays before each retry of a name. After the last one, the entity is shown without a name. */
+/** The delays before each retry of a name. The last one repeats while the entity is in view. */
 const RETRY_DELAYS_MS = [1000, 2000, 4000, 8000, 30_000, 120_000];
 /** The public route and the page of each kind of entity that has a name. @type {Record<string, [route: string, page: string]>} */
 const NAMED = { event: ["/v1/events/", "/event/"], auction: ["/v1/auctions/", "/auction/"], sale: ["/v1/saleroom/catalogue?limit=1&sale_id=", "/catalogue/"] };
@@ -29,9 +29,7 @@ async function fetchName(id, route) {
     // During a failover, for example. A later update of the view fetches the name again.
     const failed = failures.get(id) ?? 0;
     failures.set(id, failed + 1);
-    if (failed < RETRY_DELAYS_MS.length) {
-      setTimeout(() => names.delete(id), RETRY_DELAYS_MS[failed]);
-    }
+    setTimeout(() => names.delete(id), RETRY_DELAYS_MS[Math.min(failed, RETRY_DELAYS_MS.length - 1)]);
     return;
   }
   names.set(id, found.name ?? found.sale?.terms?.title ?? found.title ?? "");
