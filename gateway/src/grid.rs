@@ -114,6 +114,7 @@ impl Grid {
             body: self.client.command_body(command).unwrap_or_default(),
         };
         async move {
+            // The repeats are boxed, so that they do not enlarge the future of every command.
             let rare = match self.client.execute_encoded(&command, self.deadline()).await {
                 executed @ (Ok(Executed {
                     reply: Reply::Away(_),
