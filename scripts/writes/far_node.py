@@ -7,21 +7,18 @@ import secrets
 import socket
 import subprocess
 import threading
-import time
 from collections.abc import Iterator
-from contextlib import ExitStack, closing, contextmanager, suppress
-from http import HTTPStatus
-from http.client import HTTPConnection
+from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
 
 from gateways import Gateways
 from ports import free_ports
+from readiness import await_ready
 from runs import ended
 
 HOST = "127.0.0.1"
 NODES = (1, 2, 3)
 FAR = 3
-START_S_MAX = 60
 CHUNK_BYTES = 1 << 16
 
 
@@ -80,17 +77,6 @@ def grid_with_far_node(program: str, directory: Path, relays: Relays) -> Iterato
             await_ready(port)
         urls = ",".join(f"http://{HOST}:{client[node]}" for node in NODES if node != FAR)
         yield Gateways([program, "--json", f"--url={urls}", token, f"--data-dir={directory}"])
-
-
-def await_ready(port: int) -> None:
-    deadline = time.monotonic() + START_S_MAX
-    while time.monotonic() < deadline:
-        with suppress(OSError), closing(HTTPConnection(HOST, port)) as connection:
-            connection.request("GET", "/ready")
-            if connection.getresponse().status == HTTPStatus.OK:
-                return
-        time.sleep(0.2)
-    raise SystemExit(f"the node on port {port} does not become ready")
 
 
 @contextmanager

@@ -12,6 +12,7 @@ from pathlib import Path
 from urllib.request import Request
 
 from gateways import Gateways
+from readiness import await_ready
 from runs import Run, Work, ended
 
 NODES = 3
@@ -48,8 +49,10 @@ class Grid:
     def metrics_requests(self) -> list[Request]:
         """A request for the metrics of each node."""
         headers = {"Authorization": f"Bearer {(self._data / 'admin.token').read_text().strip()}"}
-        nodes = json.loads((self._data / "grid.json").read_text())["nodes"]
-        return [Request(f"http://127.0.0.1:{node['gateway_port']}/metrics", headers=headers) for node in nodes]
+        return [Request(f"http://127.0.0.1:{port}/metrics", headers=headers) for port in self._ports()]
+
+    def _ports(self) -> list[int]:
+        return [node["gateway_port"] for node in json.loads((self._data / "grid.json").read_text())["nodes"]]
 
     def _database(self) -> list[int]:
         """The private PostgreSQL's first process; those of its sessions are its children."""
@@ -67,6 +70,9 @@ class Grid:
             if up.poll() is not None or time.monotonic() > deadline:
                 raise SystemExit(f"the grid does not start:\n{log.read_text()}")
             time.sleep(0.2)
+        # `grid status` succeeds as soon as one gateway answers.
+        for port in self._ports():
+            await_ready(port)
         self._catch_up()
 
     def _catch_up(self) -> None:

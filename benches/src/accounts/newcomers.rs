@@ -119,7 +119,10 @@ impl Newcomers {
             let request = request
                 .header("x-user-id", visitor.to_string())
                 .header("idempotency-key", format!("{step}-{visitor}"));
-            let unanswered = |_| format!("{step}: no answer");
+            let unanswered = |error: reqwest::Error| match error.is_connect() {
+                true => format!("{step}: cannot connect to {gateway}"),
+                false => format!("{step}: no answer"),
+            };
             let response = request.json(body).send().await.map_err(unanswered)?;
             let status = response.status();
             let answer: Value = response.json().await.unwrap_or_default();
