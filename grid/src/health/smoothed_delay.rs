@@ -50,19 +50,24 @@ impl SmoothedDelay {
     /// Records one latency sample.
     pub(crate) fn note(&self, took: Duration) {
         let took_us = u64::try_from(took.as_micros()).unwrap_or(u64::MAX);
-        let before_us = self.smoothed_us.load(Ordering::Relaxed);
+        let now_ms = self.now_ms();
+        let before_us = self.average_us(now_ms);
         let after_us = before_us - before_us / self.memory + took_us / self.memory;
         self.smoothed_us.store(after_us, Ordering::Relaxed);
-        self.noted_ms.store(self.now_ms(), Ordering::Relaxed);
+        self.noted_ms.store(now_ms, Ordering::Relaxed);
     }
 
     /// The current average; zero if there is no recent sample.
     pub(crate) fn present(&self) -> Duration {
+        Duration::from_micros(self.average_us(self.now_ms()))
+    }
+
+    fn average_us(&self, now_ms: u64) -> u64 {
         let noted_ms = self.noted_ms.load(Ordering::Relaxed);
-        if self.now_ms().saturating_sub(noted_ms) > FORGOTTEN_AFTER_MS {
-            return Duration::ZERO;
+        if now_ms.saturating_sub(noted_ms) > FORGOTTEN_AFTER_MS {
+            return 0;
         }
-        Duration::from_micros(self.smoothed_us.load(Ordering::Relaxed))
+        self.smoothed_us.load(Ordering::Relaxed)
     }
 }
 
@@ -70,8 +75,17 @@ impl SmoothedDelay {
 mod tests {
     use super::*;
 
+    #[tokio::test(start_paused = true)]
+    async fn a_sample_after_a_pause_does_not_revive_the_old_average() {
+        let delay = SmoothedDelay::of_entries();
+        delay.note(Duration::from_secs(1));
+        tokio::time::advance(Duration::from_millis(FORGOTTEN_AFTER_MS + 1)).await;
+        delay.note(Duration::from_millis(ENTRY_MEMORY));
+        assert_eq!(delay.present(), Duration::from_millis(1));
+    }
+
     #[test]
-    fn it_follows_what_is_noted() {
+    fn the_average_follows_the_samples() {
         let delay = SmoothedDelay::of_entries();
         assert_eq!(delay.present(), Duration::ZERO);
         for _ in 0..100 {

@@ -346,6 +346,8 @@ impl Proposer {
                 .collect(),
             deliveries: Vec::new(),
         };
+        // No client waits for a tick or a pump checkpoint. If they counted, the pump would throttle itself on an idle grid.
+        let has_client_work = !bodies.is_empty() || !deliveries.is_empty();
         let entry = entry.with_deliveries(deliveries);
         let bytes = match entry.encode() {
             Ok(bytes) => Bytes::from(bytes),
@@ -380,7 +382,9 @@ impl Proposer {
             if result.is_ok() {
                 commit_seconds.record(took.as_secs_f64());
             }
-            replica.commit_delay().note(took);
+            if has_client_work {
+                replica.commit_delay().note(took);
+            }
             answer(waiting, noted, result, (partition, present));
         };
         // If the group has stopped, the callbacks are dropped, and their callers notice that.

@@ -79,3 +79,20 @@ async fn between_the_bounds_new_work_waits_its_turn_and_is_done() {
     assert_eq!(backlog(&client).state, BacklogState::Slowed);
     assert_eq!(backlog(&client).delayed, 0, "none is left waiting");
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_pump_checkpoint_does_not_count_as_client_latency() {
+    let cluster = node(8_000, 16_000).await;
+    let client = cluster.client(1);
+    let command = client.execute(P0, request(1, Command::Add(1)), soon());
+    let index = command.await.expect("applied").position.index;
+    until("the command's latency is forgotten", || {
+        client.commit_delay(P0).is_zero()
+    })
+    .await;
+    client
+        .record_pumped(P0, index, soon())
+        .await
+        .expect("recorded");
+    assert!(client.commit_delay(P0).is_zero());
+}
