@@ -13,7 +13,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 use sqlx::{Connection, Executor, PgConnection};
-use tokio::sync::{Semaphore, SemaphorePermit};
+use tokio::sync::{Semaphore, SemaphorePermit, watch};
 
 use crate::database::{Address, silence, within};
 
@@ -51,6 +51,8 @@ pub(super) struct Connections {
     places: Semaphore,
     idle: Mutex<Vec<OpenConnection>>,
     waiting: AtomicUsize,
+    /// Whether the last attempt to connect failed.
+    is_unreachable: watch::Sender<bool>,
 }
 
 #[derive(Debug)]
@@ -87,6 +89,7 @@ impl Connections {
             places: Semaphore::new(places.min(Semaphore::MAX_PERMITS)),
             idle: Mutex::default(),
             waiting: AtomicUsize::new(0),
+            is_unreachable: watch::Sender::new(false),
         }))
     }
 
@@ -132,13 +135,27 @@ impl Connections {
     }
 
     async fn open(&self) -> Result<OpenConnection, sqlx::Error> {
-        let mut connection = self.address.connect_to_write(PUMP_APPLICATION).await?;
+        let connected = self.address.connect_to_write(PUMP_APPLICATION).await;
+        self.is_unreachable.send_replace(connected.is_err());
+        let mut connection = connected?;
         within(SESSION_WAIT, connection.execute(SESSION)).await?;
         Ok(OpenConnection {
             connection,
             opened_at: Instant::now(),
             used_at: Instant::now(),
         })
+    }
+
+    /// Completes when another task connects after the current outage. Never completes if there is no outage.
+    pub(super) async fn outage_ended(&self) {
+        let mut is_unreachable = self.is_unreachable.subscribe();
+        if !*is_unreachable.borrow() {
+            return std::future::pending().await;
+        }
+        // This cannot fail, because `self` owns the sender.
+        let _ = is_unreachable
+            .wait_for(|is_unreachable| !is_unreachable)
+            .await;
     }
 
     /// Fails if the address leads to a connection pooler that shares sessions.

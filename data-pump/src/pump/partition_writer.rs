@@ -155,8 +155,18 @@ impl PartitionWriter {
             tokio::select! {
                 _ = stop.wait_for(|stop| *stop) => return,
                 () = tokio::time::sleep(backoff.next()) => {}
+                () = self.early_retry() => {}
             }
         }
+    }
+
+    /// Shortens the backoff once the database is back. The minimum delay remains, in case it accepts only some connections.
+    async fn early_retry(&self) {
+        let minimum = Duration::from_millis(self.shared.settings.retry_min_ms);
+        tokio::join!(
+            self.shared.connections.outage_ended(),
+            tokio::time::sleep(minimum)
+        );
     }
 
     /// Resets the writer's status after this node has lost leadership.

@@ -1,6 +1,8 @@
-//! Tests of a partition writer's connection that is not returned to the pool.
+//! The connection pool with abandoned connections and outages.
 
 use std::time::Duration;
+
+use futures_util::FutureExt;
 
 use super::fixtures::TestDatabase;
 use crate::database::network::Network;
@@ -49,4 +51,30 @@ async fn questions_that_the_network_swallows_stop_no_writer() {
     }
     let mut lease = connections.acquire().await.expect("their places are free");
     session(&mut lease).await;
+}
+
+#[tokio::test]
+async fn the_first_connection_after_an_outage_wakes_the_waiting_writers() {
+    let Some(database) = TestDatabase::start_for_several().await else {
+        return;
+    };
+    let (server, sockets) = database
+        .database
+        .url
+        .split_once("?host=")
+        .expect("a socket file");
+    let directory = tempfile::tempdir().expect("a directory");
+    let link = directory.path().join("run");
+    let url = format!("{server}?host={}", link.display());
+    let connections = Connections::new(&url, false, 2).expect("an address");
+    assert_eq!(connections.outage_ended().now_or_never(), None, "no outage");
+
+    let mut ended = std::pin::pin!(connections.outage_ended());
+    for _ in 0..2 {
+        connections.acquire().await.expect_err("no socket");
+        assert_eq!(ended.as_mut().now_or_never(), None);
+    }
+    std::os::unix::fs::symlink(sockets, link).expect("linked");
+    connections.acquire().await.expect("connected");
+    assert_eq!(ended.now_or_never(), Some(()));
 }
