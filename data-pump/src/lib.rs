@@ -28,6 +28,7 @@ pub mod bare_rate;
 pub mod database;
 pub mod export;
 pub mod history;
+pub mod line_files;
 mod projections;
 pub mod pump;
 pub mod reports;

@@ -15,6 +15,7 @@ use std::sync::OnceLock;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 
+use data_pump::line_files::end_partial_line;
 use gateway::AUDIT_LOG;
 use tracing::Subscriber;
 use tracing_subscriber::Layer;
@@ -122,11 +123,16 @@ struct AuditFile {
 
 impl AuditFile {
     fn open(path: PathBuf, bytes_max: u64) -> io::Result<Self> {
-        let file = OpenOptions::new()
+        let mut file = OpenOptions::new()
             .create(true)
+            .read(true)
             .append(true)
             .mode(0o600)
             .open(&path)?;
+        // A full disk must not prevent a start.
+        if let Err(error) = end_partial_line(&mut file) {
+            tracing::warn!(%error, "the audit log's last line may be incomplete");
+        }
         Ok(Self {
             bytes: file.metadata()?.len(),
             writer: BufWriter::new(file),
@@ -167,6 +173,17 @@ mod tests {
     fn what_is_not_for_the_audit_log_is_not_even_looked_at() {
         let highest = layer::<tracing_subscriber::Registry>().max_level_hint();
         assert_eq!(highest, Some(LevelFilter::INFO));
+    }
+
+    #[test]
+    fn the_first_record_after_a_crash_has_its_own_line() {
+        let folder = tempfile::tempdir().expect("temporary directory");
+        let path = folder.path().join("audit.log");
+        std::fs::write(&path, "cut sho").expect("written");
+        let mut file = AuditFile::open(path.clone(), 100).expect("a file");
+        file.line(b"next\n").expect("written");
+        drop(file);
+        assert_eq!(std::fs::read(path).expect("read"), b"cut sho\nnext\n");
     }
 
     #[test]

@@ -13,7 +13,7 @@ mod payments;
 pub(crate) mod planner;
 mod records;
 pub(crate) mod rows;
-mod statement_builder;
+pub(crate) mod statement_builder;
 pub(crate) mod statements;
 #[cfg(test)]
 mod tests;

@@ -11,6 +11,8 @@
 //! Invariant: a statement's text consists only of constants and depends on no row, so it is safe from injection and is prepared
 //! once per connection.
 
+use std::net::IpAddr;
+
 use sqlx::error::BoxDynError;
 use sqlx::postgres::{PgArguments, PgRow};
 use sqlx::{Arguments, AssertSqlSafe, Encode, FromRow, PgConnection, Postgres, Type, TypeInfo};
@@ -103,6 +105,13 @@ impl<I: ExactSizeIterator + Clone> Columns<I> {
     {
         let json = format!("u.{name}::jsonb");
         self.array(name, |row| value(row).into()).sql(name, json)
+    }
+
+    /// Adds an `inet` column, which is bound as text.
+    pub(crate) fn address(self, name: &'static str, value: impl Fn(I::Item) -> IpAddr) -> Self {
+        let address = format!("u.{name}::inet");
+        self.array(name, |row| value(row).to_string())
+            .sql(name, address)
     }
 
     /// Adds the column `partition`, which is bound once for all rows.

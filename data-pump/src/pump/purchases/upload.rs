@@ -1,0 +1,114 @@
+//! The task that moves purchase records from a gateway to the spool, and from there to the database.
+//!
+//! Spooling never waits for an upload. Otherwise a slow database or a long backlog would overflow the gateway's buffer.
+
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+use std::{fs, io};
+
+use tokio::sync::watch;
+use uuid::Uuid;
+
+use super::spool::{BatchReader, Spool};
+use super::{Purchase, Records};
+
+/// How often records are spooled and uploaded, and how often a failed batch is retried.
+pub(super) const PERIOD: Duration = Duration::from_secs(1);
+/// How long a shutdown waits for the last records to be written.
+const SHUTDOWN_WAIT: Duration = Duration::from_secs(2);
+
+/// The receiver of uploads.
+pub(in crate::pump) trait Destination {
+    /// Returns whether all records were stored.
+    async fn store(&self, records: &Records) -> bool;
+}
+
+#[derive(Clone, Copy)]
+enum OnFailure {
+    Retry,
+    KeepFile,
+}
+
+/// Spools and uploads records until `stop`, then flushes the rest. `take` returns the records since its previous call.
+pub(in crate::pump) async fn keep_purchases(
+    destination: impl Destination,
+    mut stop: watch::Receiver<bool>,
+    folder: PathBuf,
+    take: impl Fn() -> Vec<Purchase>,
+) {
+    let spool = Spool { folder };
+    let (spooled, mut awaited) = watch::channel(());
+    let spooling = async {
+        loop {
+            tokio::time::sleep(PERIOD).await;
+            append(&spool, &take());
+            spooled.send_replace(());
+        }
+    };
+    let uploading = async {
+        while awaited.changed().await.is_ok() {
+            upload(&destination, &spool, OnFailure::Retry).await;
+        }
+    };
+    tokio::select! {
+        _ = stop.wait_for(|stop| *stop) => {}
+        () = spooling => {}
+        () = uploading => {}
+    }
+    append(&spool, &take());
+    let flushing = upload(&destination, &spool, OnFailure::KeepFile);
+    if tokio::time::timeout(SHUTDOWN_WAIT, flushing).await.is_err() {
+        tracing::debug!("the remaining purchase records will be uploaded after the next start");
+    }
+}
+
+fn append(spool: &Spool, purchases: &[Purchase]) {
+    match spool.append(purchases) {
+        Ok(0) => {}
+        Ok(lost) => tracing::error!(
+            lost,
+            "the purchase log's spool is full; restore the database"
+        ),
+        Err(error) => tracing::error!(%error, "the purchase log cannot be written"),
+    }
+}
+
+/// Uploads all records that are in the spool now. An unreadable file does not block the others.
+async fn upload(destination: &impl Destination, spool: &Spool, on_failure: OnFailure) {
+    // A rename can fail on a full disk, where uploading the closed files frees space.
+    if let Err(error) = spool.rotate() {
+        tracing::error!(%error, "the purchase log cannot be rotated");
+    }
+    let files = spool.closed_files().unwrap_or_else(|error| {
+        tracing::error!(%error, "the purchase log's files cannot be listed");
+        Vec::new()
+    });
+    for (file, path) in files {
+        if let Err(error) = upload_file(destination, file, &path, on_failure).await {
+            tracing::error!(%error, path = %path.display(), "the purchase log cannot be read");
+        }
+    }
+}
+
+/// Deletes the file once all its records are stored.
+async fn upload_file(
+    destination: &impl Destination,
+    file: Uuid,
+    path: &Path,
+    on_failure: OnFailure,
+) -> io::Result<()> {
+    let mut reader = BatchReader::open(file, path)?;
+    while let Some(records) = reader.next_batch()? {
+        while !destination.store(&records).await {
+            match on_failure {
+                OnFailure::Retry => tokio::time::sleep(PERIOD).await,
+                OnFailure::KeepFile => return Ok(()),
+            }
+        }
+    }
+    if reader.damaged_lines > 0 {
+        let lines = reader.damaged_lines;
+        tracing::warn!(%file, lines, "skipped damaged lines of the purchase log");
+    }
+    fs::remove_file(path)
+}
