@@ -244,7 +244,9 @@ impl Session {
                     self.socket.blocked.get_or_insert_with(Instant::now);
                 }
             }
-            if !moved {
+            // Only a read that finds the socket empty registers a wake-up. If reading stopped for lack of capacity instead, it
+            // must resume here.
+            if !moved && (is_dry || is_draining || !self.can_take_request()) {
                 return Poll::Pending;
             }
             now = now.max(self.heard);
@@ -290,6 +292,14 @@ impl Session {
         self.timer_due = due;
     }
 
+    fn can_take_request(&mut self) -> bool {
+        let room = self.shared.settings.requests_in_flight_max;
+        self.socket.blocked.is_none()
+            && self.in_flight.len() < room
+            && self.socket.waiting() < room
+            && self.has_room_for_long_messages()
+    }
+
     fn has_room_for_long_messages(&mut self) -> bool {
         if self.in_flight.len() == 0 {
             self.long_bytes = 0;
@@ -301,12 +311,7 @@ impl Session {
     fn poll_requests(&mut self, cx: &mut Context<'_>, is_dry: &mut bool) -> Result<bool, Ending> {
         let mut took = false;
         let mut frame = [0; SHORT_FRAME_BYTES_MAX];
-        let room = self.shared.settings.requests_in_flight_max;
-        while self.socket.blocked.is_none()
-            && self.in_flight.len() < room
-            && self.socket.waiting() < room
-            && self.has_room_for_long_messages()
-        {
+        while self.can_take_request() {
             let heard = match self.socket.poll_next(cx, &mut frame) {
                 Poll::Pending => {
                     *is_dry = true;
