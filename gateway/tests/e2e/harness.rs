@@ -414,15 +414,13 @@ pub(crate) struct Client {
 }
 
 impl Client {
-    /// Shrinks the socket's buffers.
+    /// Shrinks the socket's receive buffer.
     pub(crate) fn receive_little(&self) {
         let MaybeTlsStream::Plain(stream) = self.socket.get_ref() else {
             panic!("in plain text");
         };
         let socket = socket2::SockRef::from(stream);
         socket.set_recv_buffer_size(65_536).expect("set");
-        // After its goodbye the server reads only a limited number of bytes. Unread bytes reset the connection.
-        socket.set_send_buffer_size(65_536).expect("set");
     }
 
     pub(crate) async fn send_text(&mut self, text: &str) {
@@ -435,13 +433,14 @@ impl Client {
     pub(crate) async fn next(&mut self) -> Option<Value> {
         match self.kept.pop_front() {
             Some(kept) => Some(kept),
-            None => self.receive().await,
+            None => patiently("a message", self.receive()).await,
         }
     }
 
+    /// Has no time limit of its own, because each ping would restart it.
     async fn receive(&mut self) -> Option<Value> {
         loop {
-            match patiently("a message", self.socket.next()).await? {
+            match self.socket.next().await? {
                 Ok(Message::Text(text)) => {
                     return Some(serde_json::from_str(&text).expect("JSON"));
                 }
@@ -459,12 +458,15 @@ impl Client {
 
     /// The next message of a type; others before it are dropped.
     pub(crate) async fn expect_type(&mut self, kind: &str) -> Value {
-        loop {
-            let message = self.expect().await;
-            if message["type"] == kind {
-                return message;
+        patiently(kind, async {
+            loop {
+                let message = self.expect().await;
+                if message["type"] == kind {
+                    return message;
+                }
             }
-        }
+        })
+        .await
     }
 
     /// Sends a request with a fresh id and returns the message that answers it.
@@ -472,15 +474,18 @@ impl Client {
         self.next_id += 1;
         request["id"] = json!(self.next_id);
         self.send_text(&request.to_string()).await;
-        loop {
-            let Some(message) = self.receive().await else {
-                panic!("closed without an answer, after {:?}", self.kept.back());
-            };
-            if message["id"] == request["id"] {
-                return message;
+        patiently("a reply", async {
+            loop {
+                let Some(message) = self.receive().await else {
+                    panic!("closed without an answer, after {:?}", self.kept.back());
+                };
+                if message["id"] == request["id"] {
+                    return message;
+                }
+                self.kept.push_back(message);
             }
-            self.kept.push_back(message);
-        }
+        })
+        .await
     }
 
     /// As [`Self::request`], for a request that must succeed.

@@ -131,28 +131,33 @@ async fn a_slow_consumer_is_sent_away_and_others_are_not() {
     let mut slow = grid.connect(person(3)).await;
     slow.receive_little();
     slow.request(subscribe.clone()).await;
-    // The slow client requests a large hall repeatedly without reading, until the server stops reading from it.
-    let rows = (0..100).map(|row| json!({"name": row.to_string(), "seats": 200}));
+    // A snapshot grows with the number of sections, not of seats.
+    let rows = json!([{"name": "1", "seats": 1}]);
+    let section = |number: u32| json!({"name": number.to_string(), "price": "50.00", "rows": rows});
     let mut hall = event_body(60);
-    hall["sections"] = json!([{"name": "A", "price": "50.00", "rows": rows.collect::<Vec<_>>()}]);
+    hall["sections"] = (0..500).map(section).collect();
     let (_, hall) = grid.post("/v1/events", person(9), hall).await;
     let ask = json!({"type": "subscribe", "event_id": hall["event_id"]}).to_string();
-    let mut refused = 0;
-    while refused < 3 {
-        let sending = slow.send_text(&ask);
-        let sent = tokio::time::timeout(Duration::from_millis(500), sending).await;
-        refused = if sent.is_ok() { 0 } else { refused + 1 };
-    }
     let mut good = grid.connect(person(4)).await;
     good.request(subscribe).await;
     let mut bidders = [grid.connect(person(1)).await, grid.connect(person(2)).await];
-    // Barely more bids than needed, because the gateway waits only briefly for the client to read its goodbye.
-    for amount in 100..120_u64 {
+    for bidder in &mut bidders {
+        bidder.assert_alive().await;
+    }
+    let activity = grid.gateway.as_ref().expect("running").activity();
+    let connections = activity().connections;
+    // The hall's snapshots fill the slow client's socket, and then the bids fill its queue.
+    for amount in 100..2_100_u64 {
+        if activity().connections < connections {
+            break;
+        }
+        slow.send_text(&ask).await;
         let bid = json!({"type": "place_bid", "auction_id": auction, "amount": amount.to_string()});
         bidders[(amount % 2) as usize].data(bid).await;
         good.expect_type("bid_placed").await;
     }
-    // What was written before is read first; the goodbye is the last message.
+    assert_eq!(activity().connections, connections - 1);
+    // The goodbye follows the messages that were already in the socket.
     let mut last = None;
     while let Some(message) = slow.next().await {
         last = Some(message);
