@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 
 use uuid::Uuid;
 
-use super::{Purchase, RECORDS_MAX, Records};
+use super::records::{Purchase, RECORDS_MAX, Records};
 use crate::line_files::end_partial_line;
 
 /// The size limit of all spool files. Beyond it, new records are dropped and an error is logged.

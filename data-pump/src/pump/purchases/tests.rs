@@ -3,10 +3,13 @@
 use std::cell::{Cell, RefCell};
 use std::fs::{self, OpenOptions};
 use std::io::Write;
+use std::net::IpAddr;
 
 use tempfile::TempDir;
 use tokio::sync::watch;
+use uuid::Uuid;
 
+use super::records::RECORDS_MAX;
 use super::spool::{CURRENT_FILE, Spool};
 use super::upload::PERIOD;
 use super::*;
@@ -37,6 +40,16 @@ struct FakeDatabase {
     health: Health,
     calls: Cell<u32>,
     rows: RefCell<Vec<(u32, Purchase)>>,
+}
+
+impl FakeDatabase {
+    fn new(health: Health) -> Self {
+        Self {
+            health,
+            calls: Cell::new(0),
+            rows: RefCell::default(),
+        }
+    }
 }
 
 impl Destination for &FakeDatabase {
@@ -71,11 +84,7 @@ async fn run(
     health: Health,
     take: impl Fn() -> Vec<Purchase>,
 ) -> Vec<(u32, Purchase)> {
-    let database = FakeDatabase {
-        health,
-        calls: Cell::new(0),
-        rows: RefCell::default(),
-    };
+    let database = FakeDatabase::new(health);
     let (_stop, stopped) = watch::channel(false);
     let task = keep_purchases(&database, stopped, spool.folder.clone(), take);
     let ended = tokio::time::timeout(PERIOD * 100 + PERIOD / 2, task).await;
@@ -144,11 +153,7 @@ async fn a_shutdown_uploads_the_last_records_or_keeps_them() {
         (Health::Hanging, 0, 1),
     ] {
         let (_directory, spool) = empty_spool();
-        let database = FakeDatabase {
-            health,
-            calls: Cell::new(0),
-            rows: RefCell::default(),
-        };
+        let database = FakeDatabase::new(health);
         let (_stop, stopped) = watch::channel(true);
         keep_purchases(&database, stopped, spool.folder.clone(), || {
             vec![purchase(1)]
@@ -160,6 +165,19 @@ async fn a_shutdown_uploads_the_last_records_or_keeps_them() {
             "{health:?}"
         );
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_shutdown_stops_uploading_at_the_first_failure() {
+    let (_directory, spool) = empty_spool();
+    for person in 0..3 {
+        spool.append(&[purchase(person)]).expect("written");
+        spool.rotate().expect("rotated");
+    }
+    let database = FakeDatabase::new(Health::Down);
+    let (_stop, stopped) = watch::channel(true);
+    keep_purchases(&database, stopped, spool.folder.clone(), Vec::new).await;
+    assert_eq!((database.calls.get(), file_count(&spool)), (1, 3));
 }
 
 #[tokio::test]

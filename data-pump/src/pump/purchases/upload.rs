@@ -2,6 +2,7 @@
 //!
 //! Spooling never waits for an upload. Otherwise a slow database or a long backlog would overflow the gateway's buffer.
 
+use std::ops::ControlFlow;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 use std::{fs, io};
@@ -9,8 +10,8 @@ use std::{fs, io};
 use tokio::sync::watch;
 use uuid::Uuid;
 
+use super::records::{Purchase, Records};
 use super::spool::{BatchReader, Spool};
-use super::{Purchase, Records};
 
 /// How often records are spooled and uploaded, and how often a failed batch is retried.
 pub(super) const PERIOD: Duration = Duration::from_secs(1);
@@ -18,7 +19,7 @@ pub(super) const PERIOD: Duration = Duration::from_secs(1);
 const SHUTDOWN_WAIT: Duration = Duration::from_secs(2);
 
 /// The receiver of uploads.
-pub(in crate::pump) trait Destination {
+pub(crate) trait Destination {
     /// Returns whether all records were stored.
     async fn store(&self, records: &Records) -> bool;
 }
@@ -26,11 +27,12 @@ pub(in crate::pump) trait Destination {
 #[derive(Clone, Copy)]
 enum OnFailure {
     Retry,
-    KeepFile,
+    /// The remaining files stay for the next start.
+    Stop,
 }
 
 /// Spools and uploads records until `stop`, then flushes the rest. `take` returns the records since its previous call.
-pub(in crate::pump) async fn keep_purchases(
+pub(crate) async fn keep_purchases(
     destination: impl Destination,
     mut stop: watch::Receiver<bool>,
     folder: PathBuf,
@@ -56,7 +58,7 @@ pub(in crate::pump) async fn keep_purchases(
         () = uploading => {}
     }
     append(&spool, &take());
-    let flushing = upload(&destination, &spool, OnFailure::KeepFile);
+    let flushing = upload(&destination, &spool, OnFailure::Stop);
     if tokio::time::timeout(SHUTDOWN_WAIT, flushing).await.is_err() {
         tracing::debug!("the remaining purchase records will be uploaded after the next start");
     }
@@ -67,7 +69,7 @@ fn append(spool: &Spool, purchases: &[Purchase]) {
         Ok(0) => {}
         Ok(lost) => tracing::error!(
             lost,
-            "the purchase log's spool is full; restore the database"
+            "the purchase log's spool is full; check the database with `grid pump status`"
         ),
         Err(error) => tracing::error!(%error, "the purchase log cannot be written"),
     }
@@ -84,8 +86,12 @@ async fn upload(destination: &impl Destination, spool: &Spool, on_failure: OnFai
         Vec::new()
     });
     for (file, path) in files {
-        if let Err(error) = upload_file(destination, file, &path, on_failure).await {
-            tracing::error!(%error, path = %path.display(), "the purchase log cannot be read");
+        match upload_file(destination, file, &path, on_failure).await {
+            Ok(ControlFlow::Continue(())) => {}
+            Ok(ControlFlow::Break(())) => return,
+            Err(error) => {
+                tracing::error!(%error, path = %path.display(), "the purchase log cannot be read");
+            }
         }
     }
 }
@@ -96,13 +102,13 @@ async fn upload_file(
     file: Uuid,
     path: &Path,
     on_failure: OnFailure,
-) -> io::Result<()> {
+) -> io::Result<ControlFlow<()>> {
     let mut reader = BatchReader::open(file, path)?;
     while let Some(records) = reader.next_batch()? {
         while !destination.store(&records).await {
             match on_failure {
                 OnFailure::Retry => tokio::time::sleep(PERIOD).await,
-                OnFailure::KeepFile => return Ok(()),
+                OnFailure::Stop => return Ok(ControlFlow::Break(())),
             }
         }
     }
@@ -110,5 +116,5 @@ async fn upload_file(
         let lines = reader.damaged_lines;
         tracing::warn!(%file, lines, "skipped damaged lines of the purchase log");
     }
-    fs::remove_file(path)
+    fs::remove_file(path).map(ControlFlow::Continue)
 }
