@@ -44,7 +44,7 @@ fn the_manual_has_the_tables_of_the_catalogue() {
         .expect("where the tables begin");
     let mut manual = head.to_owned();
     for section in SECTIONS {
-        let table = "| metric | kind | what |\n|---|---|---|\n";
+        let table = "| metric | kind | meaning |\n|---|---|---|\n";
         write!(manual, "## {}\n\n{table}", section.title).expect("room");
         manual.extend(section.metrics.iter().map(row));
         manual.push('\n');
