@@ -11,7 +11,7 @@ import { withBrowser } from "./browser.js";
 const shows = (selector, words) => `document.querySelector("${selector}").textContent.includes("${words}")`;
 
 const directory = mkdtempSync(join(tmpdir(), "showcase-"));
-const grid = spawn(process.argv[2], ["--json", `--data-dir=${directory}`, "up", "--port=0", "--showcase", "--demo-pictures=12"], { stdio: ["ignore", "pipe", "inherit"] });
+const grid = spawn(process.argv[2], ["--json", `--data-dir=${directory}`, "up", "--port=0", "--showcase"], { stdio: ["ignore", "pipe", "inherit"] });
 const ended = once(grid, "exit");
 try {
   const ready = JSON.parse((await once(createInterface(grid.stdout), "line"))[0]);

@@ -237,7 +237,7 @@ fn rounded(amount: u64) -> u64 {
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Sample {
     pub(crate) number: u64,
-    /// Determines details that are not in the catalogue, such as the appearance. Renumbering the lot does not change it.
+    /// Determines details that are not in the catalogue. Renumbering the lot does not change it.
     pub(super) seed: u64,
     pub(super) category: &'static str,
     pub(super) maker: &'static str,

@@ -16,7 +16,7 @@ pub(crate) enum SampleCommand {
     Venue,
     /// Print an auction catalogue with 500 lots, for `grid import lots`
     Lots {
-        /// Generate the lots' pictures in this directory (12_1.jpg and so on), and print the lots as one sale with sections
+        /// Write the lots' pictures to this directory (12_1.jpg and so on), and print the lots as one sale with sections
         #[arg(long, value_name = "DIR")]
         pictures: Option<PathBuf>,
         /// Include only the first LOTS lots of that sale
@@ -32,9 +32,9 @@ fn with_pictures(output: Output, folder: &Path, first: Option<usize>) -> anyhow:
     std::fs::create_dir_all(folder).with_context(unwritable)?;
     let bar = output.bar(lots.len() as u64, "lots");
     for lot in &lots {
-        for view in 0..sample::pictures::count(lot) {
-            let path = folder.join(format!("{}_{}.jpg", lot.number, view + 1));
-            std::fs::write(path, sample::pictures::draw(lot, view)?).with_context(unwritable)?;
+        for (view, file) in (1..).zip(sample::pictures::of_lot(lot)) {
+            let path = folder.join(format!("{}_{view}.jpg", lot.number));
+            std::fs::write(path, file).with_context(unwritable)?;
         }
         bar.inc(1);
     }

@@ -1,5 +1,6 @@
-//! The sales with lots of `grid up --demo`. The slow steps, generating pictures and funding the promoter, run after the grid is ready.
+//! The sales with lots of `grid up --demo`. The slow steps, uploading pictures and funding the promoter, run after the grid is ready.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use anyhow::{Context as _, bail};
@@ -19,15 +20,13 @@ const CHARITY_END: SignedDuration = SignedDuration::from_mins(30);
 /// The planned time for one live lot.
 const LIVE_PACE: SignedDuration = SignedDuration::from_secs(30);
 const LIVE_GRACE_MS: u32 = 4_000;
-/// The number of lots whose pictures are set in one batch.
-const PICTURED_AT_A_TIME: usize = 20;
 /// The budget from which the charity's promoter matches bids, in euros.
 const BUDGET: &str = "2000.00";
 /// The maximum number of polls during a top-up, first for the sandbox's payment page and then for the money.
 const LOOKS_MAX: u32 = 120;
 const LOOK_PAUSE: Duration = Duration::from_millis(250);
 
-/// A sale, and the samples from which its lots and pictures are generated.
+/// A sale, and the samples from which its lots are generated.
 #[derive(Debug)]
 pub(super) struct Sale {
     pub(super) id: Uuid,
@@ -121,25 +120,28 @@ impl Sale {
         bail!("the sandbox has not paid")
     }
 
-    /// Generates the pictures of the first `count` lots, one at a time.
+    /// Gives the first `count` lots their pictures.
     pub(super) async fn illustrate(&self, api: &Api, count: usize) -> anyhow::Result<()> {
-        for samples in self.samples[..count.min(self.samples.len())].chunks(PICTURED_AT_A_TIME) {
-            let mut lots = Vec::new();
-            for &sample in samples {
-                let mut lot = sample.lot();
-                for view in 0..sample::pictures::count(&sample) {
-                    let drawn =
-                        tokio::task::spawn_blocking(move || sample::pictures::draw(&sample, view));
-                    match sale_client::send_picture(api, &drawn.await??).await? {
-                        UploadOutcome::New(id) | UploadOutcome::Known(id) => lot.pictures.push(id),
-                        UploadOutcome::Unfit(why) => bail!(why),
-                    }
+        let (mut uploaded, mut lots) = (BTreeMap::new(), Vec::new());
+        for sample in self.samples.iter().take(count) {
+            let mut lot = sample.lot();
+            for &file in sample::pictures::of_lot(sample) {
+                if !uploaded.contains_key(file) {
+                    uploaded.insert(file, upload_picture(api, file).await?);
                 }
-                lots.push(lot);
+                lot.pictures.push(uploaded[file].clone());
             }
-            let set = sale_client::set_lots(api, self.id, &lots).await;
-            set.context(self.title)?;
+            lots.push(lot);
         }
-        Ok(())
+        let set = sale_client::set_lots(api, self.id, &lots).await;
+        set.context(self.title)
+    }
+}
+
+/// Returns the picture's ID.
+pub(super) async fn upload_picture(api: &Api, file: &[u8]) -> anyhow::Result<String> {
+    match sale_client::send_picture(api, file).await? {
+        UploadOutcome::New(id) | UploadOutcome::Known(id) => Ok(id),
+        UploadOutcome::Unfit(why) => bail!(why),
     }
 }

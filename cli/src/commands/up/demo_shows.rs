@@ -1,12 +1,12 @@
 //! The shows of `grid up --demo`: their artists, dates and posters.
 
-use anyhow::{Context as _, bail};
+use anyhow::Context as _;
 use futures_util::future::try_join_all;
 use jiff::Zoned;
 use serde_json::{Value, json};
 
+use super::demo_sales::upload_picture;
 use crate::api::Api;
-use crate::commands::auctions::sale_client::{self, UploadOutcome};
 use crate::sample;
 use crate::sample::programme::{self, Bill, Motif};
 
@@ -66,14 +66,9 @@ impl Show {
         })
     }
 
-    /// Generates the show's poster, and sets it on its events and its artist. Edits that users made in the meantime are kept.
+    /// Uploads the show's poster, and sets it on its events and its artist. Edits that users made in the meantime are kept.
     pub(super) async fn illustrate(&self, api: &Api) -> anyhow::Result<()> {
-        let motif = self.motif;
-        let drawn = tokio::task::spawn_blocking(move || sample::pictures::poster(motif));
-        let picture = match sale_client::send_picture(api, &drawn.await??).await? {
-            UploadOutcome::New(id) | UploadOutcome::Known(id) => id,
-            UploadOutcome::Unfit(why) => bail!(why),
-        };
+        let picture = upload_picture(api, sample::pictures::poster(self.motif)).await?;
         for event_id in &self.event_ids {
             let mut show: Value = api
                 .get(&format!("/v1/shows/one?event_id={event_id}"))

@@ -122,8 +122,7 @@ pub(crate) struct UpArgs {
     /// Start MediaMTX on free loopback ports, for the video of live sales
     #[arg(long)]
     video: bool,
-    /// Number of demo shows, and of lots in each sale, that get pictures. Generating them keeps one core busy for a minute
-    /// or two
+    /// Number of demo shows, and of lots in each sale, that get pictures
     #[arg(long, value_name = "LOTS", default_value_t = 500, requires = "samples")]
     demo_pictures: usize,
 }

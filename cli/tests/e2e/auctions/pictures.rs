@@ -34,7 +34,7 @@ async fn the_demo_has_its_sales(grid: &Grid, browser: &Client) {
         Some(sale["lots"][0]["picture"].as_str()?.to_owned())
     })
     .await;
-    for (size, pixels) in [("", (800, 600)), ("/small", (400, 300))] {
+    for (size, pixels) in [("", (640, 480)), ("/small", (400, 300))] {
         let address = format!("{}/v1/pictures/{id}{size}", grid.gateway(2));
         let shown = browser.get(address).send().await.expect("an answer");
         assert_eq!(shown.headers()["content-type"], "image/jpeg");

@@ -174,8 +174,8 @@ pub(crate) struct Grid {
     pub(crate) tokens: BTreeMap<Uuid, String>,
 }
 
-/// The demo renders pictures only for tests that set their number, to save processor time.
-fn undrawn(arguments: &[&str]) -> Option<&'static str> {
+/// The demo uploads pictures only for tests that set their number, to save processor time.
+fn without_pictures(arguments: &[&str]) -> Option<&'static str> {
     let is_said = arguments
         .iter()
         .any(|one| one.starts_with("--demo-pictures"));
@@ -238,7 +238,7 @@ impl Grid {
         let mut up = program
             .args(["--json", "--data-dir", path, "up", "--port", "0"])
             .args(arguments)
-            .args(undrawn(arguments))
+            .args(without_pictures(arguments))
             .envs(environment.iter().copied())
             .stdin(Stdio::null())
             .stdout(Stdio::piped())
