@@ -37,7 +37,7 @@ pub(crate) enum Command {
     Node(Box<members::NodeCommand>),
     /// Run a standalone gateway, to serve more clients than the nodes' gateways can
     Gateway(Box<gateway::GatewayArgs>),
-    /// Run the media server for the video of live sales (`grid up --video` does this for you)
+    /// Run the media server of live sales (`grid up --video` does this for you)
     Video(video::VideoArgs),
     /// Restart nodes on this machine one at a time, without downtime
     Restart(restart::RestartArgs),
@@ -55,20 +55,20 @@ pub(crate) enum Command {
     Leaders(leaders::LeadersArgs),
     /// Show where leaders and replicas are and will go, and set preferences for leaders
     Placement(placement::PlacementCommand),
-    /// Show how many nodes and gateways the grid needs and why, and configure the autoscaler
+    /// Show how many nodes and gateways the grid needs, and configure the autoscaler
     Scale(scale::ScaleCommand),
     /// List the entities that have used the most of their byte budgets
     Entities(entities::EntitiesArgs),
     /// Show partitions, or rebuild a replica
     #[command(subcommand)]
     Partition(partition::PartitionCommand),
-    /// Show, pause or resume the data pump, which writes to the database, and handle dead letters
+    /// Show, pause or resume the writes to the database, and handle dead letters
     #[command(subcommand)]
     Pump(pump::PumpCommand),
     /// Show the exporter, which publishes change events to NATS JetStream
     #[command(subcommand)]
     Export(export::ExportCommand),
-    /// Verify that the database was not tampered with, and create proofs of single changes
+    /// Verify that the database was not tampered with, and prove single changes
     #[command(subcommand)]
     Audit(audit::AuditCommand),
     /// Take or list snapshots
@@ -100,7 +100,7 @@ pub(crate) enum Command {
     /// List, show, create and archive ticketed events
     #[command(subcommand)]
     Event(event::EventCommand),
-    /// Manage an event's waiting room: a lottery orders early arrivals, and passes admit buyers
+    /// Manage an event's waiting room, with its lottery and its passes
     #[command(subcommand, name = "waitingroom")]
     WaitingRoom(waiting_room::WaitingRoomCommand),
     /// Create, list and control single auctions
@@ -112,7 +112,7 @@ pub(crate) enum Command {
     /// Archive the closed requests of support desks
     #[command(subcommand)]
     Desk(archive::DeskCommand),
-    /// Make an API call, such as for orders, wallets or exchange rates; without a name, list the calls
+    /// Make an API call; without a name, list the calls
     Call(call::CallArgs),
     /// Export or erase a user's personal data
     #[command(subcommand)]

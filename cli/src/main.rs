@@ -18,6 +18,7 @@ mod comparison;
 mod dispatch;
 mod doctor;
 mod drawing;
+mod help;
 mod import;
 mod monitor;
 mod process;
@@ -32,7 +33,7 @@ mod video;
 
 use std::process::ExitCode;
 
-use clap::Parser;
+use clap::{CommandFactory, FromArgMatches};
 use nix::sys::stat::{Mode, umask};
 // Modules shared with the load generator, imported here so that paths such as `crate::api` resolve.
 use grid_console::{
@@ -54,7 +55,9 @@ fn main() -> ExitCode {
         let output = Output { json: false };
         return failure::conclude(output, commands::tools::load::hand_over());
     }
-    let cli = Cli::parse_from(security::secret_argument::arguments());
+    let arguments = security::secret_argument::arguments();
+    let cli = Cli::from_arg_matches(&help::with_groups(Cli::command()).get_matches_from(arguments))
+        .unwrap_or_else(|error| error.exit());
     let output = Output {
         json: cli.global.json,
     };
