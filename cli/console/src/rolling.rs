@@ -194,10 +194,17 @@ async fn wait_for<T>(
 pub fn process(data_dir: &DataDir, node: NodeId) -> Option<i32> {
     let path = data_dir.node(node).join("node.pid");
     let pid: i32 = std::fs::read_to_string(path).ok()?.trim().parse().ok()?;
-    let arguments = std::fs::read(format!("/proc/{pid}/cmdline")).ok()?;
+    let (arguments, separator) = if cfg!(target_os = "linux") {
+        (std::fs::read(format!("/proc/{pid}/cmdline")).ok()?, 0)
+    } else {
+        let mut ps = std::process::Command::new("ps");
+        ps.args(["-ww", "-o", "args=", "-p", &pid.to_string()]);
+        (ps.output().ok()?.stdout, b' ')
+    };
     let wanted = format!("--node-id={node}");
     arguments
-        .split(|byte| *byte == 0)
+        .trim_ascii_end()
+        .split(|byte| *byte == separator)
         .any(|argument| argument == wanted.as_bytes())
         .then_some(pid)
 }

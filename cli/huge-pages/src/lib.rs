@@ -1,10 +1,22 @@
-//! Splits the transparent huge pages of this process, so that the kernel frees their unused parts.
+//! Makes the allocator ask for transparent huge pages, and splits them so that the kernel frees their unused parts. On other systems
+//! than Linux it does nothing.
 //!
 //! A huge page is resident as a whole, even if the allocator has never used most of it, or has already returned that memory. The
 //! allocator does not know about this, and so never releases it. Since Linux 6.12, a split frees every part that holds only zeros.
 
 use std::ops::Range;
 use std::{fs, io};
+
+/// jemalloc reads its options from this symbol, so they apply however the program is built. A second background thread would start
+/// late, and print errors if `grid load` is just replacing the process.
+#[cfg(target_os = "linux")]
+#[expect(
+    unsafe_code,
+    reason = "jemalloc defines the symbol weakly, as a pointer to a C string"
+)]
+#[unsafe(export_name = "_rjem_malloc_conf")]
+#[used]
+static ALLOCATOR_OPTIONS: &[u8; 36] = b"thp:always,max_background_threads:1\0";
 
 /// Less than the smallest huge page, which is 2 MiB: the kernel splits a page only if the advice covers a part of it.
 const STEP_BYTES: usize = 1 << 20;
@@ -30,6 +42,7 @@ impl Splitter {
         for _ in 0..bytes.div_ceil(STEP_BYTES) {
             let Some(range) = self.0.pop() else { break };
             let end = range.end.min(range.start + STEP_BYTES);
+            #[cfg(target_os = "linux")]
             advise(range.start..end, Advice::Cold);
             if end < range.end {
                 self.0.push(end..range.end);
@@ -58,6 +71,7 @@ fn advised_ranges(smaps: &str) -> Vec<Range<usize>> {
 }
 
 /// Only advice that leaves the contents of memory unchanged.
+#[cfg(target_os = "linux")]
 #[derive(Clone, Copy)]
 #[repr(i32)]
 enum Advice {
@@ -67,12 +81,14 @@ enum Advice {
 }
 
 /// A failure is harmless: the range was unmapped meanwhile, or the kernel does not know the advice.
+#[cfg(target_os = "linux")]
 #[expect(unsafe_code, reason = "safe wrappers only advise their own mappings")]
 fn advise(range: Range<usize>, advice: Advice) {
     // SAFETY: no `Advice` changes the contents or the protection of memory, and the kernel checks the range.
     unsafe { libc::madvise(range.start as *mut _, range.len(), advice as i32) };
 }
 
+#[cfg(target_os = "linux")]
 #[cfg(test)]
 mod tests {
     use super::*;

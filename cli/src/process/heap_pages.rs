@@ -27,10 +27,18 @@ pub(super) enum HeapPages {
     Splitting(Splitter),
 }
 
+#[cfg(target_os = "linux")]
 pub(super) fn allow_huge_pages(is_allowed: bool) {
+    use nix::unistd::{SysconfVar, sysconf};
+
+    // With ARM's pages of 16 or 64 KiB, one huge page would take 32 or 512 MiB.
+    let has_small_pages = sysconf(SysconfVar::PAGE_SIZE) == Ok(Some(4_096));
     // If the call is forbidden, the system's setting applies.
-    let _ = nix::sys::prctl::set_thp_disable(!is_allowed);
+    let _ = nix::sys::prctl::set_thp_disable(!(is_allowed && has_small_pages));
 }
+
+#[cfg(not(target_os = "linux"))]
+pub(super) fn allow_huge_pages(_: bool) {}
 
 impl HeapPages {
     /// Acts on one sample of the runtime's utilisation.

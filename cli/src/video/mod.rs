@@ -125,10 +125,8 @@ impl MediaServer {
         } else {
             least.saturating_add(least / 4)
         };
-        let disk = nix::sys::statvfs::statvfs(&self.folder);
-        let has_space = disk.is_ok_and(|disk| {
-            disk.blocks_available().saturating_mul(disk.fragment_size()) >= least
-        });
+        let disk = rustix::fs::statvfs(&self.folder);
+        let has_space = disk.is_ok_and(|disk| disk.f_bavail.saturating_mul(disk.f_frsize) >= least);
         let folder = self.folder.display();
         match (is_recording, has_space) {
             (true, false) => {

@@ -32,6 +32,9 @@ const SETTINGS: &[(&str, &str)] = &[
     ("unix_socket_permissions", "0700"),
     ("max_connections", "32"),
     ("fsync", "on"),
+    // The default method of macOS leaves commits in the drive's cache.
+    #[cfg(target_os = "macos")]
+    ("wal_sync_method", "fsync_writethrough"),
     ("synchronous_commit", "on"),
     ("full_page_writes", "on"),
     ("max_wal_size", "4GB"),
@@ -106,8 +109,14 @@ pub(super) fn start(data_dir: &Path) -> Result<RunningCluster, DatabaseError> {
 }
 
 /// The machine's memory in MiB, or zero if it is unknown.
+#[cfg(target_os = "linux")]
 fn memory_mib() -> u64 {
     nix::sys::sysinfo::sysinfo().map_or(0, |system| system.ram_total() >> 20)
+}
+
+#[cfg(not(target_os = "linux"))]
+fn memory_mib() -> u64 {
+    0
 }
 
 fn shared_buffers(memory_mib: u64) -> String {

@@ -35,8 +35,10 @@ pub(super) fn free<T: Send + 'static>(value: T) {
 fn spawn(work: impl FnOnce() + Send + 'static) -> io::Result<()> {
     let thread = std::thread::Builder::new().name("background".to_owned());
     let started = thread.spawn(move || {
-        // On Linux the priority applies to this thread only.
-        if let Err(error) = rustix::process::setpriority_process(None, NICENESS) {
+        // Only Linux applies the priority to this thread alone. Other systems would slow the whole node.
+        if cfg!(target_os = "linux")
+            && let Err(error) = rustix::process::setpriority_process(None, NICENESS)
+        {
             tracing::debug!(%error, "the system does not let a thread give way");
         }
         work();

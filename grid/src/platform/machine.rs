@@ -17,26 +17,30 @@ pub(crate) mod fs {
     use std::path::Path;
     use std::time::UNIX_EPOCH;
 
-    use nix::fcntl::{PosixFadviseAdvice, posix_fadvise};
-
     use crate::platform::DiskRoom;
 
     /// Evicts a file's clean pages from the page cache, so that the next read goes to the disk. If the operating system does
     /// not evict them, reads are served from the cache as usual.
+    #[cfg(target_os = "linux")]
     pub(crate) fn forget_cached(file: &File) {
+        use nix::fcntl::{PosixFadviseAdvice, posix_fadvise};
+
         let advice = PosixFadviseAdvice::POSIX_FADV_DONTNEED;
         if let Err(error) = posix_fadvise(file, 0, 0, advice) {
             tracing::debug!(%error, "the system keeps a file in memory");
         }
     }
 
+    /// Scrubbing then finds damage on the disk only once the cache has dropped the file. Writes are synced all the same.
+    #[cfg(not(target_os = "linux"))]
+    pub(crate) fn forget_cached(_: &File) {}
+
     /// The free and total space of the file system that holds `path`; `None` if the operating system does not report it.
     pub(crate) fn room(path: &Path) -> Option<DiskRoom> {
-        let found = nix::sys::statvfs::statvfs(path).ok()?;
-        let unit = found.fragment_size();
+        let found = rustix::fs::statvfs(path).ok()?;
         Some(DiskRoom {
-            free_bytes: found.blocks_available().saturating_mul(unit),
-            total_bytes: found.blocks().saturating_mul(unit),
+            free_bytes: found.f_bavail.saturating_mul(found.f_frsize),
+            total_bytes: found.f_blocks.saturating_mul(found.f_frsize),
         })
     }
 
