@@ -81,6 +81,9 @@ fn run(global: GlobalArgs, command: LoadCommand) -> anyhow::Result<()> {
         .with_writer(std::io::stderr)
         .with_ansi(false)
         .init();
+    if let Some(warning) = grid_console::quick_build::warning().filter(|_| !global.json) {
+        eprintln!("{warning}");
+    }
     harness::machine::allow_open_files();
     let runtime = tokio::runtime::Builder::new_multi_thread()
         .worker_threads(command.threads())

@@ -47,6 +47,7 @@ use context::Context;
 use output::Output;
 
 /// Nodes allocate heavily from many threads; the system allocator would cost a tenth of the throughput.
+#[cfg(feature = "jemalloc")]
 #[global_allocator]
 static ALLOCATOR: tikv_jemallocator::Jemalloc = tikv_jemallocator::Jemalloc;
 

@@ -76,6 +76,7 @@ function objectiveColumn({ target_percent: target, within_ms: withinMs, requests
 export function showOverview(overview, history) {
   const { showcase, objectives, at_ms: nowMs } = overview;
   render("alarm", alarm(overview));
+  render("build-warning", overview.build_warning && h("p", { class: "notice warn" }, withCode(overview.build_warning)));
   render("tiles", tiles(overview));
   render("showcase", showcase && card("Showcase", h("div", { class: "columns" }, showcase.map(scenarioColumn))));
   render("cluster", clusterCard(overview));

@@ -21,6 +21,7 @@ pub mod failure;
 pub mod membership;
 pub mod output;
 pub mod private_file;
+pub mod quick_build;
 pub mod rolling;
 pub mod seat_map;
 pub mod sequence;

@@ -91,7 +91,7 @@ impl NodeProcess {
         let retire = CancellationToken::new();
         let stop = retire.child_token();
         let keeper = Supervisor {
-            program: std::env::current_exe().context("cannot find this program's file")?,
+            program: crate::beside::own_file()?,
             spec: spec.clone(),
             log: NodeLog::in_directory(&spec.directory, spec.kind),
             state: sender,

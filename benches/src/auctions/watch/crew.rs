@@ -14,7 +14,7 @@ const ANSWER_WAIT: Duration = Duration::from_secs(300);
 
 /// Starts this program with other arguments. The process ends when its handle is dropped.
 pub(super) fn start(arguments: &[String]) -> anyhow::Result<Worker> {
-    let program = std::env::current_exe().context("cannot find this program's file")?;
+    let program = crate::beside::own_file()?;
     let mut command = Command::new(program);
     Worker::start(command.args(arguments).kill_on_drop(true), ANSWER_WAIT)
 }

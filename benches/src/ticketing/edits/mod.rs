@@ -18,7 +18,7 @@ pub(crate) mod visitors;
 
 use std::time::{Duration, Instant};
 
-use anyhow::{Context as _, ensure};
+use anyhow::ensure;
 use serde::Deserialize;
 use serde_json::Value;
 use tokio::process::Command;
@@ -59,7 +59,7 @@ pub(crate) struct EditsPlan {
 
 impl EditsPlan {
     fn crew(&self, event_id: Uuid) -> anyhow::Result<Vec<Worker>> {
-        let program = std::env::current_exe().context("cannot find this program's file")?;
+        let program = crate::beside::own_file()?;
         let processes = self.buyers.div_ceil(VISITORS_PER_PROCESS_MAX);
         let start = |first| {
             let mut command = Command::new(&program);

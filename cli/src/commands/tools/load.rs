@@ -12,7 +12,13 @@ use std::process::{Command, Stdio};
 use anyhow::Context as _;
 use clap::Args;
 
-use crate::beside::GRID_LOAD;
+use crate::beside::{GRID_LOAD, own_file};
+
+const FEATURES: [(&str, bool); 3] = [
+    ("jemalloc", cfg!(feature = "jemalloc")),
+    ("quick", cfg!(feature = "quick")),
+    ("embedded-postgres", cfg!(feature = "embedded-postgres")),
+];
 
 /// `grid load …`
 #[derive(Debug, Args)]
@@ -32,7 +38,7 @@ pub(crate) fn hand_over() -> anyhow::Result<()> {
     let program = match GRID_LOAD.find() {
         Ok(program) => program,
         Err(missing) => {
-            let own = std::env::current_exe().context("cannot find this program's file")?;
+            let own = own_file()?;
             if !Checkout::of(&own).map_or(Ok(false), |checkout| checkout.build())? {
                 return Err(missing);
             }
@@ -73,11 +79,14 @@ impl Checkout {
     /// Builds the load generator next to this binary. Returns `false` if cargo is not installed.
     fn build(&self) -> anyhow::Result<bool> {
         let mut cargo = Command::new("cargo");
-        // Selecting this binary's package too makes cargo reuse the dependencies already compiled for it.
+        let features = FEATURES.iter().filter(|(_, is_on)| *is_on);
+        // Selecting this binary's package and features too makes cargo reuse the dependencies already compiled for it.
         cargo
             .args(["build", "--locked", "--package", "grid-cli"])
             .args(["--package", "benches", "--bin", "grid-load"])
             .args(["--profile", &self.profile, "--target-dir", "target"])
+            .arg("--no-default-features")
+            .args(features.map(|(name, _)| format!("--features={name}")))
             .current_dir(&self.root)
             .stdin(Stdio::null())
             // Standard output is reserved for the load test's results.

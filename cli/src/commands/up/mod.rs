@@ -116,8 +116,9 @@ pub(crate) struct UpArgs {
     /// start a rush, kill a leader and stop the database
     #[arg(long, group = "samples")]
     showcase: bool,
-    /// Requests per second of the showcase's rush. The autoscaler is set so that this rate needs more than three nodes
-    #[arg(long, value_name = "RATE", default_value_t = 2_000, requires = "showcase", value_parser = clap::value_parser!(u32).range(20..=20_000))]
+    /// Requests per second of the showcase's rush. The autoscaler is set so that this rate needs more than three nodes. The
+    /// quick build has a lower default [default: 2000]
+    #[arg(long, value_name = "RATE", default_value_t = showcase::RUSH_PER_S, hide_default_value = true, requires = "showcase", value_parser = clap::value_parser!(u32).range(20..=20_000))]
     showcase_rush: u32,
     /// Start MediaMTX on free loopback ports, for the video of live sales
     #[arg(long)]

@@ -3,6 +3,7 @@
 use std::net::SocketAddr;
 use std::time::Duration;
 
+use grid_console::quick_build;
 use serde_json::json;
 
 use super::database::DatabaseState;
@@ -95,6 +96,7 @@ impl Ready<'_> {
             "database": database,
             "video": self.video.document(),
             "started_in_ms": u64::try_from(self.took.as_millis()).unwrap_or(u64::MAX),
+            "build_warning": quick_build::warning(),
             "demo": demo.map(Demo::document),
         });
         output.result(&document, || self.text(demo))
@@ -211,13 +213,14 @@ impl Ready<'_> {
                 let gateway = self.nodes_present().next().map(NodeEntry::gateway_url);
                 text.push_str(&demo.text(&gateway.unwrap_or_default()));
             }
-            None => text.push_str(
+            None => text.push_str(&format!(
                 "What to type next, in another terminal:\n\
                  \x20 grid sample venue | grid import venue /dev/stdin    a sale of 20,000 seats\n\
                  \x20 grid sample lots | grid import lots /dev/stdin      500 auctions\n\
-                 \x20 grid load onsale --rate 1000 --duration 10s\n\
+                 \x20 grid load onsale --rate {} --duration 10s\n\
                  \x20 grid status\n",
-            ),
+                if quick_build::IS_QUICK { 100 } else { 1_000 }
+            )),
         }
         if self.context.data_dir.path() != std::path::Path::new("data")
             && self.context.data_dir.path()
@@ -225,9 +228,25 @@ impl Ready<'_> {
         {
             text.push_str(&format!("(each with --data-dir {directory})\n"));
         }
+        text.push_str(&path_advice().unwrap_or_default());
         text.push_str("Ctrl-C stops the grid; its data stays.\n");
+        if let Some(warning) = quick_build::warning() {
+            text.push_str(&format!("\n{warning}\n"));
+        }
         text
     }
+}
+
+/// How to make `grid` mean this program, unless it does already.
+fn path_advice() -> Option<String> {
+    let own = crate::beside::own_file().ok()?;
+    let path = std::env::var_os("PATH").unwrap_or_default();
+    let found =
+        std::env::split_paths(&path).find_map(|folder| folder.join("grid").canonicalize().ok());
+    let folder = own.parent()?.to_str()?.replace('\'', r"'\''");
+    (found.as_ref() != Some(&own)).then(|| {
+        format!("To get the commands `grid` and `grid load` in another terminal:\n  export PATH='{folder}':\"$PATH\"\n")
+    })
 }
 
 /// One line for each standalone gateway, with its plain and TLS addresses.

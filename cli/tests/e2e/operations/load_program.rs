@@ -126,8 +126,14 @@ fn in_a_checkout_the_load_generator_is_built_when_it_is_first_asked_for() {
     assert_eq!(first.stdout, b"measured load onsale\n", "{first:?}");
     let word = String::from_utf8_lossy(&first.stderr);
     assert!(word.contains("is built first"), "{word}");
-    let calls = "build --locked --package grid-cli --package benches --bin grid-load --profile release \
-                 --target-dir target\n";
+    let embedded = match cfg!(feature = "embedded-postgres") {
+        true => " --features=embedded-postgres",
+        false => "",
+    };
+    let calls = format!(
+        "build --locked --package grid-cli --package benches --bin grid-load --profile release \
+         --target-dir target --no-default-features --features=jemalloc{embedded}\n"
+    );
     assert_eq!(checkout.calls(), calls);
 
     let second = checkout.load();

@@ -59,7 +59,16 @@ pub(crate) struct Outcome {
 /// The built binary, or the one in `TEST_GRID`, independent of the developer's environment.
 pub(crate) fn grid_command() -> Command {
     let other = std::env::var("TEST_GRID");
-    let mut command = Command::new(other.as_deref().unwrap_or(env!("CARGO_BIN_EXE_grid")));
+    grid_command_at(
+        other
+            .as_deref()
+            .unwrap_or(env!("CARGO_BIN_EXE_grid"))
+            .as_ref(),
+    )
+}
+
+pub(crate) fn grid_command_at(program: &Path) -> Command {
+    let mut command = Command::new(program);
     command.env_remove("DATABASE_URL").env_remove("RUST_LOG");
     // Tests start hundreds of nodes. Parsing the machine's root certificates, which no test needs, and zeroing huge pages
     // would take half of each start.

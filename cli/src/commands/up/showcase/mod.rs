@@ -19,6 +19,7 @@ mod world;
 use std::sync::Arc;
 
 use anyhow::Context as _;
+use grid_console::quick_build::IS_QUICK;
 use parking_lot::Mutex;
 use serde_json::{Value, json};
 use tokio::net::TcpListener;
@@ -29,6 +30,9 @@ use super::demo::Demo;
 use crate::api::Api;
 use crate::context::Context;
 use world::{Switches, World};
+
+/// The default rate of a rush. Two slow cores must reach it, or the autoscaler sees too little load to add a node.
+pub(super) const RUSH_PER_S: u32 = if IS_QUICK { 100 } else { 2_000 };
 
 pub(super) struct Showcase {
     /// The server's address.

@@ -10,7 +10,7 @@ use super::{
     DESKTOP, Page, assert_accessible, choose, click, confirm, enter_token, open_view, shows,
 };
 use crate::support::browser::{Browser, chromium};
-use crate::support::{Grid, person, text, wait_for};
+use crate::support::{Grid, grid_command, grid_command_at, person, text, wait_for};
 use crate::units::deploy;
 
 const MARKUP: &str = "<img src=x onerror=alert(1)>";
@@ -138,11 +138,24 @@ async fn the_front_page_links_every_view(page: &mut Page) {
     click(page, "#showcase-guide a[href='/console']").await;
 }
 
+/// `./test` rebuilds the program beside a running showcase, which must still be able to start nodes.
+fn start_and_replace_the_program(data_dir: &Path, program: &Path) -> Grid {
+    let built = grid_command();
+    let install = || std::fs::hard_link(built.get_program(), program).expect("one file system");
+    install();
+    let arguments = ["--partitions=4", "--showcase", "--showcase-rush=40"];
+    let grid = Grid::up_by(grid_command_at(program), data_dir, &arguments, &[]);
+    std::fs::remove_file(program).expect("removed");
+    install();
+    grid
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_showcase_survives_its_scenarios_and_the_console_shows_them() {
     let Some(program) = chromium() else { return };
     let folder = tempfile::tempdir().expect("temporary directory");
-    let grid = Grid::up_with(folder.path(), &["--showcase", "--showcase-rush=40"]);
+    let programs = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).expect("temporary directory");
+    let grid = start_and_replace_the_program(folder.path(), &programs.path().join("grid"));
     if !grid.has_database() {
         return;
     }
@@ -152,6 +165,11 @@ async fn the_showcase_survives_its_scenarios_and_the_console_shows_them() {
     page.until("location.pathname.startsWith('/console')").await;
     page.eval(FAIL_FIRST_LOOKUPS).await;
     enter_token(&mut page, &grid.admin_token()).await;
+    if grid_console::quick_build::IS_QUICK && std::env::var_os("TEST_GRID").is_none() {
+        assert!(text(&grid.ready["build_warning"]).contains("is slow"));
+        page.until(&shows("#build-warning", "./up without --quick"))
+            .await;
+    }
     start(&mut page, "rush").await;
     start(&mut page, "kill-leader").await;
     page.until("document.querySelector('.node.down')").await;
