@@ -1,12 +1,10 @@
 # shellcheck shell=bash
-# Sourced by ./up and the tests: finds or installs MediaMTX, the media server of live sales.
+# Sourced by ./up and the tests, after packages.sh: finds MediaMTX, the media server of live sales. Debian has no package of it.
 
 mediamtx_version=1.17
 
-# Debian has no package of it, so it comes from conda-forge.
-install_media_server() {
-    local place="$PWD/target/mediamtx"
-    PATH="$PATH:$place/bin"
-    command -v mediamtx >/dev/null && return
-    command -v micromamba >/dev/null && micromamba create -q -y -p "$place" -c conda-forge "mediamtx=$mediamtx_version" >&2
+want_media_server() {
+    PATH="$PATH:$PWD/target/mediamtx/bin"
+    have mediamtx || want_from_conda "MediaMTX $mediamtx_version, for the video of live sales" \
+        "Put its program from https://mediamtx.org on the PATH" mediamtx "mediamtx=$mediamtx_version"
 }

@@ -1,24 +1,80 @@
 # shellcheck shell=bash
-# Sourced by the scripts that set a machine up.
+# Sourced by the scripts that set a machine up. A script first notes the missing tools with want_*. install_wanted then lists
+# them, and installs them unless NO_INSTALL is set. Only Debian's packages need root; all else goes into target/.
 
-# Installs Debian packages, if that is possible without asking for a password.
-install_packages() {
-    local become=()
-    if [ "$(id -u)" != 0 ]; then
-        command -v sudo >/dev/null && sudo -n true 2>/dev/null || return 1
-        become=(sudo -n)
+wanted_packages=()
+wanted_names=()
+wanted_commands=()
+
+have() {
+    command -v "$1" >/dev/null
+}
+
+want_package() {
+    [[ " ${wanted_packages[*]-} " == *" $1 "* ]] || wanted_packages+=("$1")
+}
+
+# want NAME COMMAND...
+want() {
+    wanted_names+=("$1")
+    wanted_commands+=("$(printf '%q ' "${@:2}")")
+}
+
+# want_from_conda NAME ADVICE FOLDER PACKAGE...
+want_from_conda() {
+    if have micromamba; then
+        want "$1, from conda-forge into target/$3" micromamba create -q -y -p "$PWD/target/$3" -c conda-forge "${@:4}"
+    else
+        echo "Missing: $1. $2, or install micromamba (https://mamba.readthedocs.io) and run this again." >&2
     fi
-    command -v apt-get >/dev/null || return 1
-    echo "installing $*" >&2
-    "${become[@]}" apt-get update -qq &&
-        "${become[@]}" env DEBIAN_FRONTEND=noninteractive \
-            apt-get install -y -qq --no-install-recommends "$@" >/dev/null
 }
 
-# The allocator is built with make.
-install_build_tools() {
-    command -v make >/dev/null || install_packages make || {
-        echo "the build needs make: apt-get install make" >&2
-        return 2
-    }
+# sudo asks for a password only in a terminal.
+install_packages() {
+    local become=(env)
+    if [[ "$(id -u)" != 0 ]]; then
+        have sudo || return 1
+        if [[ -t 0 ]]; then become=(sudo env); else become=(sudo -n env); fi
+    fi
+    have apt-get && "${become[@]}" apt-get update -qq &&
+        "${become[@]}" DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends "$@" >/dev/null
 }
+
+# unpack_packages FOLDER PACKAGE...: needs no root, and starts no service.
+unpack_packages() (
+    apt=(apt-get -qq -o "APT::Sandbox::User=$(id -un)")
+    lists="$PWD/target/apt-lists"
+    rm -rf "${1:?}" && mkdir -p "$1" && cd "$1" || exit
+    # The machine's list of packages may be missing or outdated, and only root can update it.
+    if ! "${apt[@]}" download "${@:2}" 2>/dev/null; then
+        apt+=(-o "Dir::State::Lists=$lists" -o "Dir::Cache=$lists")
+        mkdir -p "$lists/partial" && "${apt[@]}" update && "${apt[@]}" download "${@:2}" || exit
+    fi
+    for package in *.deb; do
+        dpkg --extract "$package" . && rm "$package" || exit
+    done
+)
+
+# Fails if a wanted tool is still missing afterwards.
+install_wanted() {
+    local i status=0 packages="${wanted_packages[*]-}" count=${#wanted_names[@]}
+    [[ -n "$packages" || "$count" != 0 ]] || return 0
+    if [[ -n "${NO_INSTALL:-}" ]]; then
+        echo "These tools are missing, and --no-install leaves them out:"
+    else
+        echo "These missing tools will be installed (./up and ./test skip this with --no-install):"
+    fi
+    [[ -z "$packages" ]] || echo "  Debian's packages, system-wide: sudo apt-get install $packages"
+    ((count == 0)) || printf '  %s\n' "${wanted_names[@]}"
+    [[ -z "${NO_INSTALL:-}" ]] || return 1
+
+    if [[ -n "$packages" ]] && ! install_packages "${wanted_packages[@]}"; then
+        echo "The packages could not be installed. As root, run: apt-get install $packages"
+        status=1
+    fi
+    for ((i = 0; i < count; i++)); do
+        eval "${wanted_commands[i]}" || { echo "Could not install ${wanted_names[i]}." && status=1; }
+    done
+    wanted_packages=() wanted_names=() wanted_commands=()
+    return "$status"
+} >&2

@@ -1,102 +1,115 @@
 # shellcheck shell=bash
-# Sourced by ./test and by other scripts: installs the programs that tests need.
+# Sourced by ./test and by other scripts: notes the missing programs that tests need, for install_wanted.
 
+. ./scripts/packages.sh
 . ./scripts/database.sh
 . ./scripts/media-server.sh
-. ./scripts/packages.sh
 
 bun_version=1.4.4
 websockets_version=17.4
 wasm_target=wasm32-unknown-unknown
 
-# The examples need it. Where rustup cannot add it, conda-forge's Rust builds them.
+# Where rustup cannot add the target, conda-forge's Rust builds the examples.
 install_wasm_target() {
-    [[ ! -d "$(rustc --print target-libdir --target "$wasm_target")" ]] || return 0
     rustup target add "$wasm_target" 2>/dev/null && return
-    local place="$PWD/target/wasm-rust"
-    [[ -x "$place/bin/cargo" ]] || micromamba create -q -y -p "$place" -c conda-forge rust=1.96 "rust-std-$wasm_target=1.96" >&2 || return
-    export TEST_WASM_TOOLCHAIN="$place/bin"
+    have micromamba && micromamba create -q -y -p "$PWD/target/wasm-rust" -c conda-forge rust=1.96 "rust-std-$wasm_target=1.96" &&
+        have_wasm_target
 }
 
-# A real API server and its controllers, for the autoscaler's driver. Debian has no package of them.
-install_kubernetes() {
-    local place="$PWD/target/kubernetes"
-    PATH="$PATH:$place/bin"
-    command -v kube-apiserver >/dev/null && command -v etcd >/dev/null && return
-    command -v micromamba >/dev/null && micromamba create -q -y -p "$place" -c conda-forge kubernetes-server=1.34 etcd >&2
+have_wasm_target() {
+    [[ ! -d "$(rustc --print target-libdir --target "$wasm_target")" ]] || return 0
+    [[ -x target/wasm-rust/bin/cargo ]] && export TEST_WASM_TOOLCHAIN="$PWD/target/wasm-rust/bin"
 }
 
-# The package is unpacked, because installing it would start the server. A fresh machine has no list of packages yet.
-unpack_server() {
-    PATH="$PATH:/usr/sbin:$PWD/target/$1/usr/sbin"
-    command -v "$1" >/dev/null && return
-    mkdir -p "target/$1"
-    (
-        cd "target/$1" && { apt-get download -qq "$1" || { apt-get update -qq && apt-get download -qq "$1"; }; } &&
-            dpkg --extract "$1"_*.deb .
-    ) || echo "cannot download $1" >&2
+# want_unpacked PROGRAM PACKAGE FOLDER: for packages whose installation would start a server.
+want_unpacked() {
+    PATH="$PATH:/usr/sbin:$PWD/$3/usr/sbin:$PWD/$3/usr/bin"
+    have "$1" || want "$1, from Debian's package into $3" unpack_packages "$3" "$2"
 }
 
-install_websockets() {
+want_promtool() {
+    want_unpacked promtool prometheus target/lint/prometheus
+}
+
+# install_npm_packages SOURCE FOLDER: installs the lock file of SOURCE into FOLDER.
+install_npm_packages() {
+    [[ "$1" == "$2" ]] || { mkdir -p "$2" && cp "$1"/package*.json "$2"; } || return
+    npm ci --prefix "$2" --ignore-scripts --no-audit --no-fund --loglevel=error >/dev/null &&
+        cp "$1/package-lock.json" "$2/node_modules/.installed"
+}
+
+# want_npm_packages NAME SOURCE FOLDER
+want_npm_packages() {
+    have npm || want_package npm
+    cmp -s "$2/package-lock.json" "$3/node_modules/.installed" || want "$1, from npm into $3" install_npm_packages "$2" "$3"
+}
+
+want_node_tools() {
+    want_npm_packages "axe, TypeScript and ESLint" scripts/lint.d target/lint
+}
+
+# scripts/lint needs their types.
+want_microservices_libraries() {
+    want_npm_packages "the microservices' libraries" benches/peers/microservices benches/peers/microservices
+}
+
+# The tools that both the microservices and the tests of clients and the exporter need.
+want_nats_and_websockets() {
+    want_unpacked nats-server nats-server target/nats-server
     # Debian 12's package is too old for the sample client.
     export PYTHONPATH="$PWD/target/python${PYTHONPATH:+:$PYTHONPATH}"
-    if ! "${TEST_PYTHON:-python3}" -c 'import websockets.sync.client' 2>/dev/null; then
-        PIP_DISABLE_PIP_VERSION_CHECK=1 PIP_ROOT_USER_ACTION=ignore "${TEST_PYTHON:-python3}" -m pip install --quiet \
-            --target target/python "websockets==$websockets_version" || echo "cannot install websockets" >&2
-    fi
+    local python="${TEST_PYTHON:-python3}"
+    "$python" -c 'import websockets.sync.client' 2>/dev/null && return
+    "$python" -m pip --version >/dev/null 2>&1 || want_package python3-pip
+    want "websockets, from PyPI into target/python" env PIP_DISABLE_PIP_VERSION_CHECK=1 PIP_ROOT_USER_ACTION=ignore \
+        "$python" -m pip install --quiet --target target/python "websockets==$websockets_version"
 }
 
-# The libraries of benches/peers/microservices. scripts/lint needs their types.
-install_microservices_libraries() {
-    local place=benches/peers/microservices
-    cmp -s "$place/package-lock.json" "$place/node_modules/.installed" && return
-    npm ci --prefix "$place" --ignore-scripts --no-audit --no-fund --loglevel=error >/dev/null &&
-        cp "$place/package-lock.json" "$place/node_modules/.installed"
-}
+# Debian has no package of Bun, so this is its makers' build.
+install_bun() (
+    mkdir -p target/bun && cd target/bun &&
+        tar -xzf "$(npm pack --silent "@oven/bun-linux-$(uname -m | sed s/x86_64/x64/)@$bun_version")"
+)
 
 # Everything that scripts/microservices needs. Fails, and names the tool, if one cannot be installed.
 install_microservices_tools() {
     PATH="$PATH:$PWD/target/redis:$PWD/target/bun/package/bin"
-    local tool missing=()
-    have_postgres || missing+=(postgresql)
-    command -v npm >/dev/null || missing+=(npm)
-    python3 -m pip --version >/dev/null 2>&1 || missing+=(python3-pip)
-    command -v redis-server >/dev/null || command -v redis-check-rdb >/dev/null || missing+=(redis-tools)
-    ((${#missing[@]} == 0)) || install_packages "${missing[@]}" || { echo "cannot install ${missing[*]}" >&2 && return 1; }
-
+    have_postgres || want_package postgresql
+    have redis-server || have redis-check-rdb || want_package redis-tools
+    have bun || want "Bun, from npm into target/bun" install_bun
+    want_nats_and_websockets
+    want_microservices_libraries
+    install_wanted || return
     # Debian's package redis-server has only this link, and a service that it would start.
-    command -v redis-server >/dev/null || { mkdir -p target/redis && ln -sf "$(command -v redis-check-rdb)" target/redis/redis-server; }
-    unpack_server nats-server
-    # Debian has no package of Bun, so this is its makers' build.
-    command -v bun >/dev/null || (
-        mkdir -p target/bun && cd target/bun &&
-            tar -xzf "$(npm pack --silent "@oven/bun-linux-$(uname -m | sed s/x86_64/x64/)@$bun_version")"
-    )
-    for tool in redis-server nats-server bun; do
-        command -v "$tool" >/dev/null || { echo "cannot install $tool" >&2 && return 1; }
-    done
-    install_websockets
+    have redis-server || { mkdir -p target/redis && ln -sf "$(command -v redis-check-rdb)" target/redis/redis-server; }
     export PYTHONPATH="$PWD/scripts:$PWD/scripts/writes:$PYTHONPATH" PYTHONDONTWRITEBYTECODE=1
-    python3 -c 'import websockets.sync.client' && install_microservices_libraries
 }
 
-# A tool that cannot be installed is no error here: the tests that need it report themselves as skipped.
-install_test_tools() {
-    install_build_tools
-    PATH="$PATH:/usr/sbin"
-    local tool missing=()
-    for tool in ip:iproute2 nft:nftables node:nodejs openssl:openssl prlimit:util-linux python3:python3; do
-        command -v "${tool%:*}" >/dev/null || missing+=("${tool#*:}")
+# For plain ./test.
+want_main_test_tools() {
+    local tool
+    for tool in cc:build-essential make:make node:nodejs openssl:openssl python3:python3; do
+        have "${tool%:*}" || want_package "${tool#*:}"
     done
-    [[ -n "${TEST_CHROMIUM:-}" ]] || command -v chromium >/dev/null || missing+=(chromium)
-    python3 -m pip --version >/dev/null 2>&1 || missing+=(python3-pip)
-    have_postgres || missing+=(postgresql)
-    ((${#missing[@]} == 0)) || install_packages "${missing[@]}" || echo "cannot install ${missing[*]}" >&2
+    [[ -n "${TEST_CHROMIUM:-}" ]] || have chromium || want_package chromium
+    have_postgres || want_package postgresql
+    want_unpacked nginx nginx target/nginx
+}
 
-    unpack_server nginx
-    unpack_server nats-server
-    install_media_server || echo "cannot install MediaMTX" >&2
-    install_kubernetes || echo "cannot install kube-apiserver and etcd" >&2
-    install_wasm_target || echo "cannot install Rust's target $wasm_target" >&2
-    install_websockets
+# For ./test --all.
+want_other_test_tools() {
+    PATH="$PATH:/usr/sbin:$PWD/target/kubernetes/bin"
+    local tool
+    for tool in ip:iproute2 nft:nftables prlimit:util-linux; do
+        have "${tool%:*}" || want_package "${tool#*:}"
+    done
+    want_promtool
+    want_nats_and_websockets
+    want_node_tools
+    want_media_server
+    if ! have kube-apiserver || ! have etcd; then
+        want_from_conda "Kubernetes 1.34 and etcd, for the autoscaler's driver" \
+            "Put kube-apiserver, kube-controller-manager and etcd on the PATH" kubernetes kubernetes-server=1.34 etcd
+    fi
+    have_wasm_target || want "Rust's WebAssembly target, by \`rustup target add $wasm_target\`" install_wasm_target
 }

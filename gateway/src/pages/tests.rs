@@ -335,14 +335,10 @@ fn modules_import_and_export_as_they_can_be_joined() {
         .names()
         .filter(|name| !name.starts_with(folder::CONSOLE));
     for module in bundled.filter(|name| name.ends_with(".js")) {
+        assert!(!imports_itself(module), "{module} is in a circle");
         for line in named(module).lines() {
             if line.starts_with("import") || line.starts_with("export {") {
-                let (_, from) =
-                    bundle::import_of(line).unwrap_or_else(|| panic!("{module}: {line}"));
-                assert!(
-                    !imports(from, module, 0),
-                    "{module} and {from} import each other"
-                );
+                assert!(bundle::import_of(line).is_some(), "{module}: {line}");
             }
             for later in line.split("import(").skip(1) {
                 named(between(later, "\"./", "\""));
@@ -358,9 +354,16 @@ fn modules_import_and_export_as_they_can_be_joined() {
     }
 }
 
-/// Whether `module` imports `other`, directly or transitively.
-fn imports(module: &str, other: &str, depth: usize) -> bool {
-    assert!(depth < FOLDER.names().count(), "{module} is in a circle");
-    let mut imported = named(module).lines().filter_map(bundle::import_of);
-    imported.any(|(_, from)| from == other || imports(from, other, depth + 1))
+/// Directly or through other modules.
+fn imports_itself(module: &str) -> bool {
+    let (mut reached, mut next) = (BTreeSet::new(), vec![module]);
+    while let Some(importer) = next.pop() {
+        let imported = named(importer).lines().filter_map(bundle::import_of);
+        next.extend(
+            imported
+                .map(|(_, from)| from)
+                .filter(|from| reached.insert(*from)),
+        );
+    }
+    reached.contains(module)
 }

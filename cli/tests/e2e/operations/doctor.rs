@@ -4,7 +4,7 @@ use std::path::Path;
 
 use serde_json::{Value, json};
 
-use crate::support::faulty_disk::SmallDisk;
+use crate::support::faulty_disk::{REAL_SEGMENTS, SmallDisk};
 use crate::support::nodes::Nodes;
 use crate::support::{Grid, closed_port, person, text, wait_for};
 
@@ -72,7 +72,7 @@ async fn a_full_disk_is_named() {
         test_support::skip!("a full disk, because nothing can be mounted here");
         return;
     };
-    let nodes = Nodes::start(folder.path(), "--no-database").await;
+    let nodes = Nodes::start_with(folder.path(), "--no-database", &[REAL_SEGMENTS]).await;
     let full = nodes
         .finding(
             &[1, 2, 3],

@@ -120,9 +120,7 @@ impl Visitor {
 #[tokio::test(flavor = "multi_thread")]
 async fn no_page_has_a_barrier_in_any_language() {
     if !in_project(AXE).exists() {
-        test_support::skip!(
-            "barriers on the pages, because there is no axe: run scripts/lint once"
-        );
+        test_support::skip!("barriers on the pages, because there is no axe: run ./test --all");
         return;
     }
     let Some((site, grid)) = DemoSite::open().await else {

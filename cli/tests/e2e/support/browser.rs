@@ -245,7 +245,7 @@ impl Page {
 
     /// Waits until an expression is true.
     pub(crate) async fn until(&mut self, expression: &str) {
-        let deadline = tokio::time::Instant::now() + PATIENCE;
+        let start = tokio::time::Instant::now();
         // The expression may throw in the previous document, before a navigation completes.
         let asked = format!(
             "Boolean((() => {{ try {{ return {expression}; }} catch {{ return false; }} }})())"
@@ -254,7 +254,7 @@ impl Page {
         while self.try_call("Runtime.evaluate", evaluation(&asked)).await["result"]["result"]["value"]
             != true
         {
-            if tokio::time::Instant::now() > deadline {
+            if start.elapsed() > PATIENCE {
                 let text = self.eval("document.body.innerText").await;
                 // The condition comes last, because CI keeps only the end of a long message.
                 panic!(
@@ -262,7 +262,9 @@ impl Page {
                     self.faults
                 );
             }
-            tokio::time::sleep(Duration::from_millis(20)).await;
+            // Each poll passes through two of the browser's processes, so a long wait polls less often.
+            let pause = Duration::from_millis(20) + start.elapsed() / 8;
+            tokio::time::sleep(pause.min(Duration::from_millis(200))).await;
         }
     }
 

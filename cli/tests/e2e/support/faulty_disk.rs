@@ -8,6 +8,9 @@ use std::process::Command;
 
 use crate::support::preload;
 
+/// The variable that gives a node log segments of 64 MiB, for which the small disks are sized.
+pub(crate) const REAL_SEGMENTS: (&str, &str) = ("TEST_SMALL_SEGMENTS", "0");
+
 /// A small tmpfs. Dropping it unmounts it.
 pub(crate) struct SmallDisk(PathBuf);
 

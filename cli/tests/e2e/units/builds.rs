@@ -24,6 +24,7 @@ fn tool(name: &str) -> Command {
     }
     // All projects share one build folder, so that their dependencies are compiled once.
     command.env("CARGO_TARGET_DIR", root().join("target/examples"));
+    command.envs([("CARGO_INCREMENTAL", "0"), ("CARGO_PROFILE_DEV_DEBUG", "0")]);
     command.env_remove("RUSTFLAGS").env_remove("RUSTDOC");
     command
 }

@@ -276,9 +276,7 @@ async fn run(command: &mut Command, folder: &Path) -> String {
 async fn the_npm_package_installs_type_checks_and_runs_in_node() {
     let tools = in_project(NODE_MODULES);
     if !tools.join("ws").exists() {
-        test_support::skip!(
-            "the npm package, because its tools are missing: run scripts/lint once"
-        );
+        test_support::skip!("the npm package, because its tools are missing: run ./test --all");
         return;
     }
     let folder = tempfile::tempdir().expect("temporary directory");

@@ -64,9 +64,7 @@ async fn confirm(page: &mut Page, explanation: &str, outcome: &str) {
 /// Runs axe on the open view, wide and narrow, light and dark. Screenshots are taken of all four combinations.
 async fn assert_accessible(page: &mut Page, name: &str) {
     if !in_project(AXE).exists() {
-        test_support::skip!(
-            "barriers in the console, because there is no axe: run scripts/lint once"
-        );
+        test_support::skip!("barriers in the console, because there is no axe: run ./test --all");
         return;
     }
     if page.eval("typeof axe").await == "undefined" {

@@ -7,7 +7,7 @@ use std::time::Instant;
 use super::{
     ALL, Buyer, import, is_whole, leader_of, leads_nothing, partition_of, request_hold, status,
 };
-use crate::support::faulty_disk::SmallDisk;
+use crate::support::faulty_disk::{REAL_SEGMENTS, SmallDisk};
 use crate::support::nodes::Nodes;
 use crate::support::wait_for;
 
@@ -23,7 +23,10 @@ async fn on_small_disks(folder: &Path) -> Option<(Vec<SmallDisk>, Nodes)> {
         return None;
     };
     // Room for two log segments and a reserve of 64 MiB, half of which is kept for emergencies.
-    let reserve = [("SPACEGRID_NODE__DISK_RESERVE_BYTES", "67108864")];
+    let reserve = [
+        ("SPACEGRID_NODE__DISK_RESERVE_BYTES", "67108864"),
+        REAL_SEGMENTS,
+    ];
     let nodes = Nodes::start_with(folder, "--no-database", &reserve).await;
     Some((disks, nodes))
 }
