@@ -52,6 +52,8 @@ pub const LEVEL_ELASTIC: u16 = 22;
 pub const LEVEL_LEAN: u16 = 23;
 /// A bid on a lot has a compact encoding, and repeated outbid notifications for a lot are merged.
 pub const LEVEL_COMPACT: u16 = 24;
+/// The memory guard, resuming skipped work, and the containment of failures within deployed units.
+pub const LEVEL_CONTAINMENT: u16 = 25;
 
 /// The newest level that this build knows.
-pub(crate) const LEVEL_NEWEST: u16 = LEVEL_COMPACT;
+pub(crate) const LEVEL_NEWEST: u16 = LEVEL_CONTAINMENT;

@@ -26,8 +26,8 @@ use crate::common::named::Named;
 use crate::common::slots::SlotsView;
 use crate::domains::{self, Domains};
 use crate::feature_level::{
-    LEVEL_ACCESS, LEVEL_BUDGETS, LEVEL_COMPACT, LEVEL_MONEY, LEVEL_NEWEST, LEVEL_TERMS,
-    LEVEL_WAITING_ROOM,
+    LEVEL_ACCESS, LEVEL_BUDGETS, LEVEL_COMPACT, LEVEL_CONTAINMENT, LEVEL_MONEY, LEVEL_NEWEST,
+    LEVEL_TERMS, LEVEL_WAITING_ROOM,
 };
 use crate::messages::{Change, Context};
 use crate::ticketing::show::ShowSpace;
@@ -193,6 +193,7 @@ impl SpaceView for UnitView {
 impl Space for Unit {
     const RULES: u16 = LEVEL_NEWEST;
     const BUDGETS_SINCE: u16 = LEVEL_BUDGETS;
+    const MEMORY_GUARD_SINCE: u16 = LEVEL_CONTAINMENT;
     type Command = Command;
     type Reply = Reply;
     type Change = Change;

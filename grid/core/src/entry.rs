@@ -6,6 +6,7 @@
 use serde::{Deserialize, Serialize};
 
 use crate::codec::{self, CodecError};
+use crate::directives::Directives;
 use crate::idempotency::IdempotencyKey;
 use crate::relay::Delivery;
 use crate::time::Timestamp;
@@ -125,16 +126,18 @@ impl<'a> Entry<'a> {
     /// # Errors
     /// See [`Self::decode`].
     pub fn stamp(bytes: &[u8]) -> Result<Timestamp, CodecError> {
+        let (_, bytes) = Directives::split(bytes)?;
         let ((format, _level, now), _): ((u16, u16, Timestamp), _) = codec::decode_prefix(bytes)?;
         check_format(format)?;
         Ok(now)
     }
 
-    /// Decodes an entry. Its commands borrow from `bytes`.
+    /// Decodes an entry without its [`Directives`]. Its commands borrow from `bytes`.
     ///
     /// # Errors
     /// [`CodecError::Version`] for an unknown format version, otherwise a decoding error.
     pub fn decode(bytes: &'a [u8]) -> Result<Self, CodecError> {
+        let (_, bytes) = Directives::split(bytes)?;
         let (mut entry, rest): (Self, _) = codec::decode_borrowed_prefix(bytes)?;
         check_format(entry.format)?;
         if entry.format == ENTRY_FORMAT_DELIVERIES {
@@ -177,12 +180,12 @@ mod tests {
     #[test]
     fn another_layout_is_refused() {
         let mut entry = Entry::tick(Timestamp::ZERO, 0);
-        entry.format = 3;
+        entry.format = 4;
         let bytes = entry.encode().expect("plain");
         assert!(matches!(
             Entry::decode(&bytes),
             Err(CodecError::Version {
-                found: 3,
+                found: 4,
                 supported: ENTRY_FORMAT_DELIVERIES
             })
         ));

@@ -23,6 +23,7 @@ use uuid::Uuid;
 
 use crate::codec::{self, CodecError};
 use crate::demand::Demand;
+use crate::directives::Step;
 use crate::key::PartitionId;
 use crate::partition::{ApplyError, ChangeBatch, EncodedOutcomes, Outcome, PartitionState};
 use crate::relay::Post;
@@ -45,6 +46,17 @@ pub trait SpaceKind: fmt::Debug + Send + Sync + 'static {
     /// Former name of [`Self::feature_level`], and still the method to implement.
     #[deprecated(note = "call `feature_level`")]
     fn rules(&self) -> u16;
+
+    /// See [`Space::MEMORY_GUARD_SINCE`].
+    fn memory_guard_since(&self) -> u16 {
+        u16::MAX
+    }
+
+    /// The [name](Space::name_of) and the entity of an encoded command.
+    fn describe_command(&self, body: &[u8]) -> Option<(String, Uuid)> {
+        let _ = body;
+        None
+    }
 
     /// Creates the empty state that precedes the first entry.
     fn begin(&self, partition: PartitionId) -> Box<dyn Partition>;
@@ -100,6 +112,15 @@ impl<S> fmt::Debug for KindOf<S> {
 impl<S: Space> SpaceKind for KindOf<S> {
     fn rules(&self) -> u16 {
         S::RULES
+    }
+
+    fn memory_guard_since(&self) -> u16 {
+        S::MEMORY_GUARD_SINCE
+    }
+
+    fn describe_command(&self, body: &[u8]) -> Option<(String, Uuid)> {
+        let command = codec::decode(body).ok()?;
+        Some((S::name_of(&command), S::entity_of(&command)))
     }
 
     fn begin(&self, partition: PartitionId) -> Box<dyn Partition> {
@@ -186,6 +207,11 @@ pub trait Partition: Any + Send + Sync {
     /// [`ApplyError::OutOfOrder`].
     fn apply_blank(&mut self, index: u64) -> Result<(), ApplyError>;
 
+    /// See [`PartitionState::last_step`].
+    fn last_step(&self) -> Step {
+        Step::Other
+    }
+
     /// The partition's ID.
     fn partition(&self) -> PartitionId;
 
@@ -252,6 +278,10 @@ impl<S: Space> Partition for PartitionState<S> {
 
     fn apply_blank(&mut self, index: u64) -> Result<(), ApplyError> {
         Self::apply_blank(self, index)
+    }
+
+    fn last_step(&self) -> Step {
+        Self::last_step(self)
     }
 
     fn partition(&self) -> PartitionId {

@@ -23,6 +23,7 @@ pub mod codec;
 pub mod cow;
 pub mod demand;
 mod deprecated;
+pub mod directives;
 pub mod entry;
 pub mod erased;
 pub mod idempotency;
@@ -31,6 +32,8 @@ mod large_replies;
 pub mod partition;
 #[cfg(feature = "planted-bugs")]
 pub mod planted;
+#[cfg(any(debug_assertions, feature = "planted-bugs"))]
+pub mod planted_panic;
 pub mod position;
 pub mod relay;
 pub mod sharded_map;
@@ -56,7 +59,7 @@ pub use relay::messages::PartitionMessage;
 pub use relay::{Delivery, Post};
 pub use sharded_map::ShardedMap;
 pub use space::{
-    ApplyContext, EntitySize, FeedKey, Part, Preparation, SlowAnswer, Space, SpaceView,
+    ApplyContext, EntitySize, FeedKey, Part, Preparation, Skipped, SlowAnswer, Space, SpaceView,
 };
 pub use state_hash::StateHash;
 pub use time::Timestamp;

@@ -8,6 +8,7 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use crate::codec::CodecError;
+use crate::directives::{Directives, Step};
 use crate::entry::{Entry, LEVEL_FIRST};
 use crate::idempotency::{IdempotencyRecords, REPLIES_BYTES_MAX};
 use crate::key::PartitionId;
@@ -149,8 +150,10 @@ impl<S: Space> PartitionState<S> {
     ) -> Result<Applied<S>, ApplyError> {
         let unencodable = |source| ApplyError::Unencodable { index, source };
         self.step_to(index)?;
-        let entry =
-            Entry::decode(bytes).map_err(|source| ApplyError::Unreadable { index, source })?;
+        self.outputs.step = Step::Other;
+        let unreadable = |source| ApplyError::Unreadable { index, source };
+        let (directives, bytes) = Directives::split(bytes).map_err(unreadable)?;
+        let entry = Entry::decode(bytes).map_err(unreadable)?;
         let feature_level = self.feature_level.max(entry.rules);
         if feature_level > S::RULES {
             return Err(ApplyError::NewerRules {
@@ -187,7 +190,10 @@ impl<S: Space> PartitionState<S> {
                 index,
                 entry.entropy,
                 &mut changes,
-            ),
+            )
+            .with_memory_full(directives.is_memory_full),
+            skips: &directives.skips,
+            messages_delivered: 0,
             has_budgets,
         };
         applying.run(entry, before).map_err(unencodable)?;
@@ -234,6 +240,12 @@ impl<S: Space> PartitionState<S> {
         }
         self.applied_index = index;
         Ok(())
+    }
+
+    /// The step that ran last. After a panic in [`Self::apply`], only this method may be used.
+    #[must_use]
+    pub fn last_step(&self) -> Step {
+        self.outputs.step
     }
 
     /// The space, for queries.

@@ -9,6 +9,7 @@ use uuid::Uuid;
 use crate::codec::{self, CodecError};
 use crate::demand::Demand;
 use crate::erased::{self, SpaceKind};
+use crate::idempotency::IdempotencyKey;
 use crate::key::{PartitionId, Slot};
 use crate::relay::PendingSends;
 use crate::relay::messages::PartitionMessage;
@@ -33,6 +34,9 @@ pub trait Space: Default + Send + Sync + 'static {
     /// The feature level from which the grid applies the [work budget](crate::work) and the byte limits of
     /// [idempotency records](crate::idempotency) to this space. No reply of such a space may encode to zero bytes.
     const BUDGETS_SINCE: u16 = u16::MAX;
+
+    /// The feature level from which the grid tells this space that [memory is full](ApplyContext::is_memory_full).
+    const MEMORY_GUARD_SINCE: u16 = u16::MAX;
 
     /// A client's write request. It is stored in the log.
     type Command: Serialize + DeserializeOwned + Debug + Send + Sync + 'static;
@@ -156,6 +160,29 @@ pub trait Space: Default + Send + Sync + 'static {
         let _ = (context, job, result);
     }
 
+    /// The command's name for operators, without its arguments, which may be secret.
+    fn name_of(command: &Self::Command) -> String {
+        let _ = command;
+        "a command".to_owned()
+    }
+
+    /// The entity whose deadline [`Self::fire_due`] would fire next. Without it, a deadline that panics cannot be skipped.
+    fn next_deadline_entity(&self) -> Option<Uuid> {
+        None
+    }
+
+    /// Runs in place of a step that panicked and that an operator has skipped, at any feature level.
+    ///
+    /// For a command, return the rejection that its retries get too. With `None`, the command counts as malformed.
+    fn skip(
+        &mut self,
+        context: &mut ApplyContext<'_, Self::Change>,
+        skipped: Skipped<'_>,
+    ) -> Option<Self::Reply> {
+        let _ = (context, skipped);
+        None
+    }
+
     /// Answers a query from the current state in one call, however long that takes.
     fn query(&self, query: &Self::Query) -> Self::Answer;
 
@@ -203,6 +230,19 @@ pub trait Space: Default + Send + Sync + 'static {
     /// # Errors
     /// A description of the first violated invariant. The caller must stop serving.
     fn check_invariants(&self) -> Result<(), String>;
+}
+
+/// The input of a skipped step; see [`Space::skip`].
+#[derive(Clone, Copy, Debug)]
+pub enum Skipped<'a> {
+    /// A command. It is not decoded, because decoding may have caused the panic.
+    Command(IdempotencyKey),
+    /// A deadline of this entity. It would fire again, so the space must suspend the entity's deadlines.
+    Deadline(Uuid),
+    /// A cross-partition message. It may carry money, so the space should keep it for operators.
+    Message(&'a PartitionMessage),
+    /// An outbox job with its result, which the space should keep too.
+    JobResult(&'a OutboxJob, Option<&'a [u8]>),
 }
 
 /// The readers of a filtered feed that receive a change event; see [`Space::feed_key`].
@@ -318,6 +358,7 @@ pub struct ApplyContext<'a, C> {
     index: u64,
     entropy: u128,
     drawn: u64,
+    is_memory_full: bool,
     /// The work that was reported with [`Self::spend`].
     pub(crate) steps: u64,
     pub(crate) changes: &'a mut Vec<C>,
@@ -342,11 +383,26 @@ impl<'a, C> ApplyContext<'a, C> {
             index,
             entropy,
             drawn: 0,
+            is_memory_full: false,
             steps: 0,
             changes,
             sending: PendingSends::default(),
             preparations: Vec::new(),
         }
+    }
+
+    /// Sets [`Self::is_memory_full`].
+    #[must_use]
+    pub fn with_memory_full(mut self, is_memory_full: bool) -> Self {
+        self.is_memory_full = is_memory_full;
+        self
+    }
+
+    /// Whether a replica of the partition was short of memory when the leader proposed the entry. Give a command that adds data
+    /// a [transient](Space::is_transient) rejection, unless it settles earlier work, and postpone background work that adds data.
+    #[must_use]
+    pub fn is_memory_full(&self) -> bool {
+        self.is_memory_full
     }
 
     /// The feature level at which the entry must be applied; at most [`Space::RULES`].

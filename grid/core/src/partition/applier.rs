@@ -5,10 +5,15 @@ use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use crate::codec::{self, CodecError};
+use crate::directives::Step;
 use crate::entry::{CommandRecord, Entry, TICK_DEADLINES_MAX};
 use crate::idempotency::{IdempotencyRecords, KeyLookup};
+#[cfg(any(debug_assertions, feature = "planted-bugs"))]
+use crate::planted_panic::check as check_planted;
+use crate::relay::messages::PartitionMessage;
+use crate::relay::outbox::OutboxJob;
 use crate::relay::{Delivery, Post};
-use crate::space::{ApplyContext, Space};
+use crate::space::{ApplyContext, Skipped, Space};
 use crate::state_hash::StateHash;
 use crate::time::Timestamp;
 use crate::work::{ENTRY_STEPS_MAX, EntryWork};
@@ -17,6 +22,9 @@ use crate::work::{ENTRY_STEPS_MAX, EntryWork};
 const BUFFER_BYTES_KEPT: usize = 64 << 10;
 /// After a larger entry it shrinks to this capacity, because an idle partition may not apply another entry for long.
 const BUFFER_BYTES_KEPT_MAX: usize = 512 << 10;
+
+#[cfg(not(any(debug_assertions, feature = "planted-bugs")))]
+const fn check_planted(_: Step, _: &[u8]) {}
 
 /// The result of one command.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -70,6 +78,8 @@ pub(super) struct Outputs {
     /// How many of the entry's changes are in `changes`.
     changes_encoded: usize,
     heap_bytes: usize,
+    /// The running step. It is stored here so that it outlives a panic.
+    pub(super) step: Step,
 }
 
 impl Outputs {
@@ -103,6 +113,8 @@ pub(super) struct EntryApplier<'a, S: Space> {
     pub(super) outputs: &'a mut Outputs,
     pub(super) outcomes: OutcomeSink<'a, S::Reply>,
     pub(super) context: ApplyContext<'a, S::Change>,
+    pub(super) skips: &'a [Step],
+    pub(super) messages_delivered: u32,
     /// See [`Space::BUDGETS_SINCE`].
     pub(super) has_budgets: bool,
 }
@@ -113,6 +125,12 @@ impl<S: Space> EntryApplier<'_, S> {
         self.post.make_room(&mut self.context.sending);
         if level_before < self.context.feature_level() {
             self.space.follow_newer(&mut self.context, level_before);
+        }
+        for step in self.skips {
+            if let Step::Deadline(entity) = step {
+                self.space
+                    .skip(&mut self.context, Skipped::Deadline(*entity));
+            }
         }
         self.fire_due()?;
         for delivery in entry.deliveries {
@@ -127,6 +145,12 @@ impl<S: Space> EntryApplier<'_, S> {
             .commands
             .iter()
             .try_for_each(|record| self.command(record, &mut work))
+    }
+
+    /// Records that a step begins. Returns `false` if it must be skipped.
+    fn begin(&mut self, step: Step) -> bool {
+        self.outputs.step = step;
+        !self.skips.contains(&step)
     }
 
     /// The work of the entry so far, in steps, without the bytes that it has decoded.
@@ -158,23 +182,59 @@ impl<S: Space> EntryApplier<'_, S> {
             self.space.fire_due(&mut self.context, TICK_DEADLINES_MAX);
             return self.collect();
         }
+        let mut is_due = self.has_due_deadline();
         for _ in 0..TICK_DEADLINES_MAX {
+            let entity = is_due.then(|| self.space.next_deadline_entity()).flatten();
+            self.outputs.step = entity.map_or(Step::Other, Step::Deadline);
             self.space.fire_due(&mut self.context, 1);
+            check_planted(self.outputs.step, &[]);
             self.collect()?;
-            let next = self.space.next_deadline();
-            if next.is_none_or(|at| at > self.context.now()) || self.steps() >= ENTRY_STEPS_MAX {
+            is_due = self.has_due_deadline();
+            if !is_due || self.steps() >= ENTRY_STEPS_MAX {
                 break;
             }
         }
         Ok(())
     }
 
+    fn has_due_deadline(&self) -> bool {
+        let next = self.space.next_deadline();
+        next.is_some_and(|at| at <= self.context.now())
+    }
+
+    fn deliver_message(&mut self, message: &PartitionMessage) {
+        let step = Step::Message {
+            number: self.messages_delivered,
+            from: message.from,
+            to: message.to,
+        };
+        self.messages_delivered += 1;
+        if self.begin(step) {
+            self.space.deliver(&mut self.context, message);
+            check_planted(step, &message.body);
+        } else {
+            self.space
+                .skip(&mut self.context, Skipped::Message(message));
+        }
+    }
+
+    fn finish_job(&mut self, job: &OutboxJob, result: Option<&[u8]>) {
+        if self.begin(Step::JobResult(job.key)) {
+            self.space.finish_errand(&mut self.context, job, result);
+            check_planted(self.outputs.step, &job.body);
+        } else {
+            self.space
+                .skip(&mut self.context, Skipped::JobResult(job, result));
+        }
+    }
+
     fn deliver(&mut self, delivery: Delivery) -> Result<(), CodecError> {
+        self.outputs.step = Step::Other;
         match delivery {
             Delivery::Parcel(batch) => {
                 let from = batch.from;
                 for sent in self.post.messages.take(batch) {
-                    self.space.deliver(&mut self.context, &sent.letter);
+                    self.deliver_message(&sent.letter);
                     let messages = self.context.sending.messages.iter();
                     let answers = messages.filter(|message| message.is_answer).count();
                     self.post.messages.answered(from, answers as u64);
@@ -185,8 +245,7 @@ impl<S: Space> EntryApplier<'_, S> {
             Delivery::Settle { with, layout } => self.post.messages.settle(with, layout),
             Delivery::Errand(update) => {
                 if let Some((job, result)) = self.post.outbox.update(update) {
-                    let context = &mut self.context;
-                    self.space.finish_errand(context, &job, result.as_deref());
+                    self.finish_job(&job, result.as_deref());
                     self.collect()?;
                 }
             }
@@ -200,6 +259,7 @@ impl<S: Space> EntryApplier<'_, S> {
         record: &CommandRecord<'_>,
         work: &mut EntryWork,
     ) -> Result<(), CodecError> {
+        let is_skipped = !self.begin(Step::Command(record.key));
         // A command that is not applied contributes one marker byte to the state hash.
         let (mark, outcome) = match self.idempotency.look_up(record.key, record.fingerprint) {
             KeyLookup::Before([]) if self.has_budgets => (b'-', Outcome::ReplyDropped),
@@ -209,6 +269,16 @@ impl<S: Space> EntryApplier<'_, S> {
                 return (self.outcomes)(RawOutcome::Replayed(reply));
             }
             KeyLookup::Conflict => (b'!', Outcome::IdempotencyConflict),
+            KeyLookup::Never if is_skipped => match self
+                .space
+                .skip(&mut self.context, Skipped::Command(record.key))
+            {
+                Some(reply) => return self.finish_command(record, reply),
+                None => {
+                    self.collect()?;
+                    (b'?', Outcome::Malformed)
+                }
+            },
             KeyLookup::Never if work.admits_bytes(record.body.len()) => {
                 let command = self.space.decode_command(record.body);
                 match command.filter(|command| S::is_known(self.context.feature_level(), command)) {
@@ -216,7 +286,9 @@ impl<S: Space> EntryApplier<'_, S> {
                     Some(command) => match S::entity_of(&command) {
                         entity if work.admits_entity(entity) => {
                             let before = self.steps();
-                            self.carry_out(record, command)?;
+                            let reply = self.space.apply(&mut self.context, command);
+                            check_planted(self.outputs.step, record.body);
+                            self.finish_command(record, reply)?;
                             work.charge(entity, self.steps() - before + record.body.len() as u64);
                             return Ok(());
                         }
@@ -230,12 +302,11 @@ impl<S: Space> EntryApplier<'_, S> {
         (self.outcomes)(RawOutcome::WithoutReply(outcome))
     }
 
-    fn carry_out(
+    fn finish_command(
         &mut self,
         record: &CommandRecord<'_>,
-        command: S::Command,
+        reply: S::Reply,
     ) -> Result<(), CodecError> {
-        let reply = self.space.apply(&mut self.context, command);
         let start = self.outputs.replies.len();
         codec::encode_into(&reply, &mut self.outputs.replies)?;
         let remember = match self.has_budgets {
