@@ -298,7 +298,13 @@ impl Space for Unit {
     }
 
     fn is_transient(reply: &Reply) -> bool {
-        matches!(reply, Reply::Domain(Named(Ok(domains::Done::Units(reply)))) if reply.is_transient())
+        match reply {
+            Reply::Domain(Named(Ok(domains::Done::Units(reply)))) => reply.is_transient(),
+            Reply::Domain(Named(Err(domains::Rejection::Budget(rejection)))) => {
+                matches!(rejection, budget::Rejection::MemoryFull {})
+            }
+            _ => false,
+        }
     }
 
     fn deliver(&mut self, context: Context, message: &PartitionMessage) {

@@ -54,6 +54,12 @@ rejections! {
          check-ins and cancellations still work. Ask the operator to raise its budget"
     )]
     EntityFull {} => "entity_full",
+    /// A node is short of memory, and the command would add data. A retry with the same key runs the command again.
+    #[error(
+        "the grid's memory is full, so nothing was added; paying, cancelling, deleting and reading still work. Try again \
+         later, or ask the operator to archive or delete data, or to add memory"
+    )]
+    MemoryFull {} => shared "memory_full",
     /// The budget is out of range.
     #[error("bytes: from 1 to {BUDGET_BYTES_MAX}")]
     OutOfRange {} => shared "bad_request",
