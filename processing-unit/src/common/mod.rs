@@ -1,5 +1,6 @@
 //! Storage, encoding and validation helpers that all domains share.
 
+pub(crate) mod deadlines;
 pub(crate) mod folding;
 pub(crate) mod hex;
 mod msgpack;

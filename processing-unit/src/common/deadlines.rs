@@ -1,0 +1,145 @@
+//! A domain's index of deadlines, in which the deadlines of single entities can be suspended.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use grid_core::Timestamp;
+use uuid::Uuid;
+
+use crate::ids::{AuctionId, EventId};
+
+/// Identifies an object that has a deadline.
+pub(crate) trait DeadlineKey: Copy + Ord {
+    /// The entity that owns the object.
+    fn entity(self) -> Uuid;
+}
+
+impl DeadlineKey for Uuid {
+    fn entity(self) -> Uuid {
+        self
+    }
+}
+
+impl DeadlineKey for (Uuid, Uuid) {
+    fn entity(self) -> Uuid {
+        self.0
+    }
+}
+
+impl DeadlineKey for AuctionId {
+    fn entity(self) -> Uuid {
+        self.0
+    }
+}
+
+impl DeadlineKey for EventId {
+    fn entity(self) -> Uuid {
+        self.0
+    }
+}
+
+/// An ordered set of deadlines. Those of a suspended entity can still be inserted and removed, but never come first.
+#[derive(Debug)]
+pub(crate) struct Deadlines<K> {
+    active: BTreeSet<(Timestamp, K)>,
+    suspended: BTreeMap<Uuid, BTreeSet<(Timestamp, K)>>,
+}
+
+impl<K> Default for Deadlines<K> {
+    fn default() -> Self {
+        Self {
+            active: BTreeSet::new(),
+            suspended: BTreeMap::new(),
+        }
+    }
+}
+
+impl<K: DeadlineKey> Deadlines<K> {
+    fn set_of(&mut self, key: K) -> &mut BTreeSet<(Timestamp, K)> {
+        let suspended = self.suspended.get_mut(&key.entity());
+        suspended.unwrap_or(&mut self.active)
+    }
+
+    pub(crate) fn insert(&mut self, deadline: (Timestamp, K)) {
+        self.set_of(deadline.1).insert(deadline);
+    }
+
+    pub(crate) fn extend(&mut self, deadlines: impl IntoIterator<Item = (Timestamp, K)>) {
+        for deadline in deadlines {
+            self.insert(deadline);
+        }
+    }
+
+    pub(crate) fn remove(&mut self, deadline: &(Timestamp, K)) {
+        self.set_of(deadline.1).remove(deadline);
+    }
+
+    pub(crate) fn first(&self) -> Option<&(Timestamp, K)> {
+        self.active.first()
+    }
+
+    pub(crate) fn pop_first(&mut self) -> Option<(Timestamp, K)> {
+        self.active.pop_first()
+    }
+
+    pub(crate) fn next_deadline(&self) -> Option<Timestamp> {
+        self.first().map(|(at, _)| *at)
+    }
+
+    pub(crate) fn next_deadline_entity(&self) -> Option<Uuid> {
+        self.first().map(|(_, key)| key.entity())
+    }
+
+    /// Suspending scans the whole index.
+    pub(crate) fn set_suspended(&mut self, entity: Uuid, is_suspended: bool) {
+        if is_suspended {
+            let own = self
+                .active
+                .extract_if(.., |(_, key)| key.entity() == entity);
+            self.suspended.entry(entity).or_default().extend(own);
+        } else if let Some(own) = self.suspended.remove(&entity) {
+            self.active.extend(own);
+        }
+    }
+
+    /// Whether a deadline of the entity would have fired by now, if it were not suspended.
+    pub(crate) fn is_overdue(&self, entity: Uuid, now: Timestamp) -> bool {
+        let first = self.suspended.get(&entity).and_then(BTreeSet::first);
+        first.is_some_and(|(at, _)| *at <= now)
+    }
+
+    fn all(&self) -> BTreeSet<&(Timestamp, K)> {
+        let suspended = self.suspended.values().flatten();
+        self.active.iter().chain(suspended).collect()
+    }
+}
+
+/// Ignores suspensions, so that an index equals its recount.
+impl<K: DeadlineKey> PartialEq for Deadlines<K> {
+    fn eq(&self, other: &Self) -> bool {
+        match self.suspended.is_empty() && other.suspended.is_empty() {
+            true => self.active == other.active,
+            false => self.all() == other.all(),
+        }
+    }
+}
+
+/// Gives a space the methods that `Domains` needs to schedule it, from the index in one of its fields.
+macro_rules! scheduled_by {
+    ($Space:ident $(.$field:ident)+) => {
+        impl $Space {
+            pub(crate) fn next_deadline(&self) -> Option<grid_core::Timestamp> {
+                self$(.$field)+.next_deadline()
+            }
+
+            pub(crate) fn next_deadline_entity(&self) -> Option<uuid::Uuid> {
+                self$(.$field)+.next_deadline_entity()
+            }
+
+            pub(crate) fn set_suspended(&mut self, entity: uuid::Uuid, is_suspended: bool) {
+                self$(.$field)+.set_suspended(entity, is_suspended);
+            }
+        }
+    };
+}
+
+pub(crate) use scheduled_by;
