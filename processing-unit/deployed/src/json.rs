@@ -52,6 +52,25 @@ impl Json {
         }
     }
 
+    /// For a text that comes from another [`Json`].
+    pub(crate) fn from_checked(json: &str) -> Self {
+        Self(json.into())
+    }
+
+    /// A string. Control characters become blanks, because PostgreSQL cannot store NUL.
+    pub(crate) fn text(text: &str) -> Self {
+        let escaped = text.replace('\\', r"\\").replace('"', "\\\"");
+        Self(format!("\"{}\"", escaped.replace(|c| c < ' ', " ")).into())
+    }
+
+    /// An object. The names must differ, and need no escapes.
+    pub(crate) fn object(fields: &[(&str, Self)]) -> Self {
+        let fields = fields
+            .iter()
+            .map(|(name, value)| format!("\"{name}\":{}", value.0));
+        Self(format!("{{{}}}", fields.collect::<Vec<_>>().join(",")).into())
+    }
+
     /// The text.
     #[must_use]
     pub fn as_str(&self) -> &str {

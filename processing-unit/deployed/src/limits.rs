@@ -60,12 +60,24 @@ pub const LOG_LINES_MAX: usize = 200;
 
 /// The timers and messages that one call may cause, directly or through each other, without a pause.
 pub const CHAIN_MAX: u32 = 4_096;
-/// A timer that is set at least this far ahead starts a new chain, in ms.
+/// Before containment, only a timer that is set at least this far ahead starts a new chain, in ms.
 pub const CHAIN_PAUSE_MS: u64 = 1_000;
-/// A unit's messages from one partition that are not handled yet. Commands may use half of them.
+/// A unit's messages in flight from one partition to one range of slots. Commands and timers may use half of them.
 pub const OPEN_MESSAGES_MAX: u32 = 512;
-/// A unit's undelivered webhooks in one partition.
+/// A unit's undelivered webhooks of one name in one partition.
 pub const OPEN_WEBHOOKS_MAX: u32 = 512;
+/// A unit's undelivered webhooks of all names in one partition.
+pub const UNIT_WEBHOOKS_MAX: u32 = 8_192;
+/// The failed and waiting messages of one entity, or a partition's failed webhooks of one name. Further ones block their senders.
+pub const RECEIVER_BACKLOG_MAX: u32 = 1_024;
+/// The same limit for all of a unit's receivers in one partition.
+pub const BACKLOG_BYTES_MAX: u64 = 32 << 20;
+/// Its value while memory is full.
+pub const BACKLOG_BYTES_MAX_WHEN_FULL: u64 = 1 << 20;
+/// A unit's messages from one partition that exceed these limits. At this number it sends no more from there.
+pub const BLOCKING_MESSAGES_MAX: u32 = 8_192;
+/// The entities or failed tasks in one page of a listing, and the tasks that one command resolves.
+pub const PAGE_ITEMS_MAX: usize = 100;
 
 /// The fuel per ms that a unit's commands may use in one partition, and likewise its queries on one replica. This is
 /// less than two thirds of a core.

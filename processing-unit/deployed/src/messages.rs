@@ -11,7 +11,12 @@ use crate::interface::{Audience, Interface, Kind, Roles};
 use crate::json::Json;
 use crate::names::Address;
 use crate::runtime::Program;
-use crate::status::{Description, LogLine, UnitStatus};
+use crate::status::{
+    Description, EntityDetails, EntitySummary, FailedTask, LogLine, TaskId, UnitStatus,
+};
+
+/// The reason of a reply for which [`Reply::is_memory_full`] holds.
+pub(crate) const MEMORY_FULL: &str = "the grid's memory is full";
 
 /// A write request.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -30,6 +35,51 @@ pub enum Command {
         /// Whether to drop the timers and messages instead of retrying them.
         discard: bool,
     },
+    /// Retries or discards single failed tasks in one partition.
+    Resolve {
+        /// The partition's key in [`homes`](crate::homes).
+        home: Uuid,
+        /// The unit's name.
+        unit: String,
+        /// Each with its entity's key.
+        tasks: Vec<(Uuid, TaskId)>,
+        /// Applies to all of them.
+        resolution: Resolution,
+    },
+    /// An operator repairs or deletes an entity.
+    Edit {
+        /// The entity.
+        to: Address,
+        /// The change.
+        edit: Edit,
+        /// The operator's user ID.
+        by: Uuid,
+    },
+}
+
+/// An operator's decision about a failed task.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Resolution {
+    /// Runs it again, with a corrected input if one is given.
+    Retry(Option<Json>),
+    /// Drops it, and records its content in a private event.
+    Discard,
+}
+
+/// An operator's change of an entity.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Edit {
+    /// Replaces or deletes one value.
+    Write {
+        /// See [`Row::key`].
+        key: String,
+        /// `None` deletes it.
+        value: Option<Json>,
+        /// The edit is refused if the stored value differs from this one.
+        expected: Option<Json>,
+    },
+    /// Deletes all values and timers.
+    Delete,
 }
 
 impl Command {
@@ -39,7 +89,8 @@ impl Command {
         match self {
             Self::Call(call) => call.to.key,
             Self::Change(request) => request.homes.first().copied().unwrap_or_default(),
-            Self::Failed { home, .. } => *home,
+            Self::Failed { home, .. } | Self::Resolve { home, .. } => *home,
+            Self::Edit { to, .. } => to.key,
         }
     }
 }
@@ -112,6 +163,14 @@ pub struct Release {
     pub webhooks: BTreeMap<String, String>,
 }
 
+impl Release {
+    /// `None` if the webhook is not declared, or an operator has turned it off with an empty URL.
+    pub(crate) fn webhook_url(&self, name: &str) -> Option<&str> {
+        let url = self.webhooks.get(name)?;
+        (!url.is_empty()).then_some(url)
+    }
+}
+
 /// The result of a command.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Reply {
@@ -122,13 +181,26 @@ pub enum Reply {
         /// Counts the changes of all units.
         epoch: u64,
     },
-    /// The change cannot begin, for this reason.
+    /// The change or edit was not made, for this reason.
     Refused(String),
-    /// The number of failed timers and messages that [`Command::Failed`] has found.
+    /// The number of failed tasks or entities that an operator's command has found.
     Found(u64),
 }
 
 impl Reply {
+    /// Whether the command changed nothing, because it would have added data while memory is full.
+    #[must_use]
+    pub fn is_memory_full(&self) -> bool {
+        match self {
+            Self::Called(Called {
+                outcome: Outcome::Busy(reason),
+                ..
+            })
+            | Self::Refused(reason) => reason == MEMORY_FULL,
+            _ => false,
+        }
+    }
+
     /// Whether the unit did not run or changed nothing, and the same request may succeed later. The grid stores no idempotency
     /// record for such a reply.
     #[must_use]
@@ -172,6 +244,19 @@ pub enum Outcome {
     Unknown(String),
     /// The unit's share of time, or one of its queues, is used up.
     Busy(String),
+}
+
+impl Outcome {
+    /// The reason for logs and operators; empty after a success.
+    pub(crate) fn error_text(&self) -> String {
+        match self {
+            Self::Done(_) => String::new(),
+            Self::Rejected { code, message } => format!("rejected: {code}: {message}"),
+            Self::Failed(Failure { message, .. })
+            | Self::Unknown(message)
+            | Self::Busy(message) => message.clone(),
+        }
+    }
 }
 
 /// A fault of a unit.
@@ -228,6 +313,20 @@ pub enum Query {
     Describe { home: Uuid, unit: String },
     /// A unit's log lines in the partition.
     Logs { home: Uuid, unit: String },
+    /// A page of a unit's entities in the partition, in the order of their keys.
+    Entities {
+        home: Uuid,
+        unit: String,
+        after: Option<Uuid>,
+    },
+    /// An entity's stored values and timers.
+    Entity { key: Uuid },
+    /// A page of a unit's failed tasks in the partition, from an entity's key and a task on.
+    Failed {
+        home: Uuid,
+        unit: String,
+        first: (Uuid, TaskId),
+    },
 }
 
 impl Query {
@@ -236,7 +335,12 @@ impl Query {
     pub const fn key(&self) -> Uuid {
         match self {
             Self::Call { call, .. } => call.to.key,
-            Self::Status { home } | Self::Describe { home, .. } | Self::Logs { home, .. } => *home,
+            Self::Status { home }
+            | Self::Describe { home, .. }
+            | Self::Logs { home, .. }
+            | Self::Entities { home, .. }
+            | Self::Failed { home, .. } => *home,
+            Self::Entity { key } => *key,
         }
     }
 }
@@ -249,6 +353,9 @@ pub enum Answer {
     Status(Vec<UnitStatus>),
     Describe(Option<Box<Description>>),
     Logs(Vec<LogLine>),
+    Entities(Vec<EntitySummary>),
+    Entity(Option<Box<EntityDetails>>),
+    Failed(Vec<FailedTask>),
 }
 
 /// A cross-partition message about a unit.
@@ -275,8 +382,12 @@ pub enum NoticeBody {
     Activated,
     /// A message from one entity to another.
     Message(Arc<UnitMessage>),
-    /// The receiver is done with a message, which frees a place in the sending partition's quota.
+    /// The receiver has handled a message or moved it to its backlog, which frees a place in the sending partition's quota.
     Handled,
+    /// A message exceeds the limits of the backlog, so the sending partition must send no more to this `type/id`.
+    Blocked(String),
+    /// Such a message has left the backlog.
+    Unblocked(String),
 }
 
 /// A message between two entities of a unit.
@@ -294,9 +405,22 @@ pub struct UnitMessage {
     pub allowance: u32,
 }
 
+/// The end of a webhook's delivery.
+#[derive(Clone, Copy, Debug)]
+pub enum WebhookResult<'a> {
+    /// The receiver has accepted it.
+    Delivered,
+    /// The outbox has given up, for this reason.
+    Failed(&'a str),
+    /// An operator has dropped its outbox job.
+    Dropped,
+}
+
 /// A webhook for the outbox.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Webhook {
+    /// The time of the call that sent it. A retry keeps the time and the number, and so the webhook's ID.
+    pub at: Timestamp,
     /// The sending entity.
     pub from: Address,
     /// The unit's epoch, for [`Units::finish_webhook`](crate::Units::finish_webhook).
@@ -316,6 +440,16 @@ impl Webhook {
     #[must_use]
     pub fn kind(&self) -> String {
         format!("{}.{}.{}", self.from.unit, self.from.entity, self.name)
+    }
+
+    /// The payload within a [body](Self::body).
+    #[must_use]
+    pub fn data_of(body: &str) -> Json {
+        // The fields before it are strings, in which every quote is escaped.
+        let data = body
+            .split_once(r#"","data":"#)
+            .and_then(|(_, rest)| rest.strip_suffix('}'));
+        data.map_or_else(Json::null, Json::from_checked)
     }
 
     /// The request's body, in the form of Standard Webhooks. `timestamp` is an RFC 3339 time.

@@ -67,6 +67,12 @@ impl Address {
         })
     }
 
+    /// The name within its unit: `type/id`.
+    #[must_use]
+    pub fn local_name(&self) -> String {
+        format!("{}/{}", self.entity, self.id)
+    }
+
     /// Parses `unit/type/id`.
     ///
     /// # Errors

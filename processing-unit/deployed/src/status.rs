@@ -1,12 +1,17 @@
 //! The answers to operators' queries.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
 
 use grid_core::Timestamp;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
+use crate::interface::Kind;
 use crate::json::Json;
+
+/// The length of [`UnitStatus::blocked`].
+pub(crate) const BLOCKED_LISTED_MAX: usize = 10;
 
 /// A unit's figures in one partition.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -27,7 +32,7 @@ pub struct UnitStatus {
     pub timers: u64,
     /// The received messages that wait for their handler.
     pub messages: u64,
-    /// The timers and messages whose handlers have failed. They wait for a deployment or an operator.
+    /// The failed timers, messages and webhooks. They wait for a deployment or an operator.
     pub failed: u64,
     /// The undelivered webhooks.
     pub webhooks: u64,
@@ -37,6 +42,9 @@ pub struct UnitStatus {
     pub failures: u64,
     /// Their fuel.
     pub fuel: u64,
+    /// Some of the receivers whose senders must wait: `type/id`, or `webhook NAME`.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub blocked: BTreeSet<String>,
 }
 
 impl UnitStatus {
@@ -53,6 +61,8 @@ impl UnitStatus {
         self.calls += other.calls;
         self.failures += other.failures;
         self.fuel += other.fuel;
+        let blocked = self.blocked.union(&other.blocked);
+        self.blocked = blocked.take(BLOCKED_LISTED_MAX).cloned().collect();
     }
 }
 
@@ -137,4 +147,107 @@ pub struct LogLine {
     pub is_error: bool,
     /// The text, which may contain control characters.
     pub text: String,
+}
+
+/// An entity in a listing.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct EntitySummary {
+    /// The entity, as `type/id`.
+    pub entity: String,
+    /// Its partition key, which orders the listing.
+    pub key: Uuid,
+    /// The state version that its values follow.
+    pub state_version: u32,
+    /// The logical size of its values and timers.
+    pub bytes: u64,
+    /// Counts its state and its rows.
+    pub values: u64,
+    /// Includes the failed ones.
+    pub timers: u64,
+}
+
+/// An entity as it is stored. Values and inputs are JSON in strings, so that no reader rounds their numbers.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct EntityDetails {
+    /// Its name and figures.
+    pub summary: EntitySummary,
+    /// The state under the empty key, and each row under `collection/key`.
+    pub values: BTreeMap<String, String>,
+    /// In the order of their names and keys.
+    pub timers: Vec<StoredTimer>,
+}
+
+/// A timer of an entity.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct StoredTimer {
+    /// The handler's name.
+    pub name: String,
+    /// The key that the unit has chosen.
+    pub key: String,
+    /// `None` if it has failed.
+    pub at: Option<Timestamp>,
+    /// JSON text.
+    pub input: String,
+}
+
+/// Identifies a failed task within its entity. As text it is a number, or a timer's `name/key`.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(into = "String", try_from = "String")]
+pub enum TaskId {
+    /// A message or a webhook.
+    Number(u64),
+    /// A timer's handler name and key.
+    Timer((String, String)),
+}
+
+impl fmt::Display for TaskId {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Number(number) => write!(f, "{number}"),
+            Self::Timer((name, key)) => write!(f, "{name}/{key}"),
+        }
+    }
+}
+
+impl From<TaskId> for String {
+    fn from(task: TaskId) -> Self {
+        task.to_string()
+    }
+}
+
+impl TryFrom<String> for TaskId {
+    type Error = &'static str;
+
+    fn try_from(text: String) -> Result<Self, Self::Error> {
+        match (text.split_once('/'), text.parse()) {
+            (Some((name, key)), _) => Ok(Self::Timer((name.to_owned(), key.to_owned()))),
+            (None, Ok(number)) => Ok(Self::Number(number)),
+            (None, Err(_)) => {
+                Err("a task is a number, or a timer's NAME/KEY, as `grid unit failed` shows it")
+            }
+        }
+    }
+}
+
+/// A timer, message or webhook that waits for a deployment or an operator.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct FailedTask {
+    /// The timer's entity, the message's receiver or the webhook's sender, as `type/id`.
+    pub entity: String,
+    /// That entity's partition key.
+    pub key: Uuid,
+    /// Unique within the entity.
+    pub task: TaskId,
+    /// A timer, a message or a webhook.
+    pub kind: Kind,
+    /// The declared name.
+    pub name: String,
+    /// A message's sender, as `type/id`.
+    pub sender: Option<String>,
+    /// JSON text.
+    pub input: String,
+    /// The last error, which may contain control characters.
+    pub error: String,
+    /// `None` if it failed at an earlier feature level.
+    pub failed_at: Option<Timestamp>,
 }

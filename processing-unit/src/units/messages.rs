@@ -1,13 +1,13 @@
 //! Declares the messages of deployed units to the table of domains.
 
-use deployed::{Address, Audience};
+use deployed::{Address, Audience, NoticeBody};
 pub(crate) use deployed::{Answer, Change, Command, Deployment, Notice, Query, Reply, Row};
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use crate::desk::webhook::Webhook;
 use crate::domain::message::{self, ChangeKind, JobKind, RecordKey};
-use crate::feature_level::LEVEL_UNITS;
+use crate::feature_level::{LEVEL_CONTAINMENT, LEVEL_UNITS};
 use crate::ids::UserId;
 
 /// The kind of topic that carries the events of one entity of a unit.
@@ -42,7 +42,10 @@ impl message::Command for Command {
     }
 
     fn since(&self) -> u16 {
-        LEVEL_UNITS
+        match self {
+            Self::Call(_) | Self::Change(_) | Self::Failed { .. } => LEVEL_UNITS,
+            Self::Resolve { .. } | Self::Edit { .. } => LEVEL_CONTAINMENT,
+        }
     }
 
     /// Units have byte limits of their own.
@@ -59,7 +62,10 @@ impl message::Query for Query {
 
 impl message::Notice for Notice {
     fn since(&self) -> u16 {
-        LEVEL_UNITS
+        match self.body {
+            NoticeBody::Blocked(_) | NoticeBody::Unblocked(_) => LEVEL_CONTAINMENT,
+            _ => LEVEL_UNITS,
+        }
     }
 }
 

@@ -2,16 +2,21 @@
 
 use std::sync::Arc;
 
-use deployed::{Answer, Change, Command, Entry, Notice, Program, Query, Reply, Units, View};
+use deployed::{
+    Answer, Change, Command, Entry, Notice, Program, Query, Release, Reply, Units, View,
+    WebhookResult,
+};
 use grid_core::relay::outbox::OutboxJob;
 use grid_core::{CodecError, PartitionMessage, Slot, SlowAnswer, Timestamp};
 use uuid::Uuid;
 
 use super::messages::UnitWebhook;
+use crate::budget;
 use crate::common::slots::SlotsView;
 use crate::desk::webhook::{Webhook, WebhookOutcome};
 use crate::domain::Domain;
 use crate::domain::records::RecordPage;
+use crate::feature_level::LEVEL_CONTAINMENT;
 use crate::ids::Actor;
 use crate::messages::{Context, Record, Rejection, Task, enqueue_job, write};
 use crate::moment::Moment;
@@ -28,6 +33,14 @@ struct CurrentEntry<'a, 'b>(Context<'a, 'b>);
 impl Entry for CurrentEntry<'_, '_> {
     fn now(&self) -> Timestamp {
         self.0.now()
+    }
+
+    fn has_containment(&self) -> bool {
+        self.0.feature_level() >= LEVEL_CONTAINMENT
+    }
+
+    fn is_memory_full(&self) -> bool {
+        self.has_containment() && self.0.is_memory_full()
     }
 
     fn draw(&mut self) -> u128 {
@@ -55,7 +68,7 @@ impl Entry for CurrentEntry<'_, '_> {
     }
 
     fn enqueue(&mut self, sent: deployed::Webhook) {
-        let at = Moment(self.0.now());
+        let at = Moment(sent.at);
         let webhook = Webhook {
             receiver: deployed::webhook_receiver(&sent.from.unit, &sent.name),
             body: sent.body(&at.to_string()),
@@ -87,7 +100,10 @@ impl UnitsSpace {
         _: Actor,
         command: Command,
     ) -> Result<Reply, Rejection> {
-        Ok(self.0.apply(&mut CurrentEntry(context), command))
+        match self.0.apply(&mut CurrentEntry(context), command) {
+            reply if reply.is_memory_full() => Err(budget::Rejection::MemoryFull {}.into()),
+            reply => Ok(reply),
+        }
     }
 
     pub(crate) fn deliver(&mut self, context: Context, message: &PartitionMessage, notice: Notice) {
@@ -105,14 +121,38 @@ impl UnitsSpace {
         job: &UnitWebhook,
         outcome: Option<&WebhookOutcome>,
     ) {
-        let error = match outcome {
-            Some(WebhookOutcome::Taken { .. }) => None,
-            Some(WebhookOutcome::Refused { reason, .. }) => Some(reason.as_str()),
-            None => Some("an operator dropped it"),
+        let result = match outcome {
+            Some(WebhookOutcome::Taken { .. }) => WebhookResult::Delivered,
+            Some(WebhookOutcome::Refused { reason, .. }) => WebhookResult::Failed(reason),
+            None => WebhookResult::Dropped,
         };
-        let sent = (&job.from, job.epoch, job.name.as_str());
+        let sent = deployed::Webhook {
+            at: job.webhook.at.0,
+            from: job.from.clone(),
+            epoch: job.epoch,
+            name: job.name.clone(),
+            url: job.webhook.url.clone(),
+            number: job.webhook.number,
+            data: deployed::Webhook::data_of(&job.webhook.body),
+        };
         self.0
-            .finish_webhook(&mut CurrentEntry(context), sent, error);
+            .finish_webhook(&mut CurrentEntry(context), &sent, result);
+    }
+
+    /// See [`Units::releases`].
+    pub fn releases(&self) -> impl Iterator<Item = (u64, &Release)> {
+        self.0.releases()
+    }
+
+    /// See [`Units::next_deadline_entity`].
+    #[must_use]
+    pub fn next_deadline_entity(&self) -> Option<Uuid> {
+        self.0.next_deadline_entity()
+    }
+
+    /// See [`Units::set_suspended`].
+    pub fn set_suspended(&mut self, entity: Uuid, is_suspended: bool) {
+        self.0.set_suspended(entity, is_suspended);
     }
 
     pub(crate) const fn next_deadline(&self) -> Option<Timestamp> {

@@ -6,8 +6,10 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use axum::Router;
 use axum::extract::{Path, State};
 use axum::response::Response;
+use axum::routing::{get, post};
 use futures_util::future::join_all;
 use grid::Read;
 use processing_unit::LEVEL_UNITS;
@@ -24,6 +26,14 @@ use crate::shared::Shared;
 const PARTITION_WAIT: Duration = Duration::from_secs(3);
 /// The log lines in one response, over all partitions.
 const LOG_LINES_MAX: usize = 1_000;
+
+pub(super) fn routes() -> Router<Arc<Shared>> {
+    Router::new()
+        .route("/units", get(list).post(changes::deploy))
+        .route("/units/{unit}", get(describe))
+        .route("/units/{unit}/logs", get(logs))
+        .route("/units/{unit}/{action}", post(changes::change))
+}
 
 /// Sends a query to every partition. Returns the answers with their partitions' numbers, and the numbers of the others.
 async fn query_all(shared: &Shared, to: impl Fn(Uuid) -> Query) -> (Vec<(u32, Answer)>, Vec<u32>) {

@@ -298,7 +298,7 @@ impl Frame {
         input: &[u8],
         at: u64,
     ) -> Result<(), Stop> {
-        let at = Timestamp::from_millis(at.min(TIME_MS_MAX)).max(self.inputs.now);
+        let at = Timestamp::from_millis(at.min(TIME_MS_MAX));
         let timer = (at, json("a timer's input", input, TASK_BYTES_MAX)?);
         self.effects
             .timers

@@ -1,53 +1,113 @@
 //! The work that no caller waits for: timers, received messages, and the sweep over a unit's entities.
 //!
-//! A timer or message that its handler rejects is done. One whose handler fails is kept, and runs again after the next
-//! deployment or rollback, or when an operator retries it.
+//! A timer or message whose handler fails or rejects it is kept, and runs again after the next deployment or rollback, or when an
+//! operator retries it.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use grid_core::Timestamp;
 use uuid::Uuid;
 
-use super::calls::{MESSAGES_FULL, ROW_FUEL, Task};
-use super::entities::{Entity, Index, Timer};
-use super::registry::{LogSource, Purpose, Received, Sweep, Unit};
+use super::backlog::{Attempt, Wait};
+use super::calls::{PAUSE_MS, ROW_FUEL, Task};
+use super::entities::{Entity, Index, TaskError, Timer};
+use super::quotas::MESSAGES_FULL;
+use super::registry::{LogSource, Purpose, Sweep, Unit};
 use super::{Entry, Units, Work};
 use crate::interface::Kind;
 use crate::limits::{BACKGROUND_FUEL_PER_MS, ENTRY_BACKGROUND_FUEL_MAX};
-use crate::messages::{Change, Notice, NoticeBody, Outcome, UnitMessage};
+use crate::messages::{Change, MEMORY_FULL, Outcome, Resolution};
 use crate::names::Address;
 use crate::runtime::Inputs;
 
 /// The cost of a step apart from any handler that it runs.
 const STEP_FUEL: u64 = 1_000;
-/// A handler that has found a queue full runs again after this long, in ms.
-const PAUSE_MS: u64 = 200;
-/// After this many pauses in which the message quota has stayed full, messages that need it count as failed. Thus no
-/// cycle of full queues blocks an inbox.
-const PAUSES_MAX: u32 = 150;
 
 #[derive(Clone, Copy)]
-enum Lane {
+enum Action {
     Timer,
-    Message,
-    Sweep,
+    /// The message at this position of the inbox.
+    Message(usize),
+    WaitingMessage(Attempt),
+    Pass,
+    /// The sweep's next entity, or its end.
+    Sweep(Option<Uuid>),
+    SweepAgain,
+}
+
+#[derive(Clone, Copy)]
+struct Step {
+    at: Timestamp,
+    /// The entity whose handler runs. A step without a handler has the partition's home key.
+    entity: Uuid,
+    action: Action,
 }
 
 impl Unit {
-    fn lanes(&self, index: &Index) -> [(Lane, Option<Timestamp>); 3] {
-        let is_active = self.versions.active().is_some();
-        let timer = index.due.first().filter(|_| is_active);
-        let message = self.inbox.front().filter(|first| first.epoch <= self.epoch);
+    /// The next steps of the three lanes that take turns: timers, messages and maintenance. Within a lane the first due step runs.
+    fn lanes(
+        &self,
+        index: &Index,
+        home: Uuid,
+        suspended: &BTreeSet<Uuid>,
+    ) -> [[Option<Step>; 2]; 3] {
+        let step = |at, entity, action| {
+            (!suspended.contains(&entity)).then_some(Step { at, entity, action })
+        };
+        let timer = index
+            .due
+            .iter()
+            .find_map(|(at, key)| step(*at, *key, Action::Timer));
+        let inbox = self
+            .inbox
+            .iter()
+            .take_while(|received| received.epoch <= self.epoch);
+        let message = inbox.enumerate().find_map(|(position, received)| {
+            step(
+                self.inbox_paused_until,
+                received.message.to.key,
+                Action::Message(position),
+            )
+        });
+        let waiting = self.backlog.attempts.iter().find_map(|&attempt| {
+            let (at, _, (receiver, _)) = attempt;
+            step(at, receiver, Action::WaitingMessage(attempt))
+        });
+        let sweep = match self.sweep {
+            Some(Sweep {
+                purpose: Purpose::Remove { .. },
+                after,
+            }) => step(
+                Timestamp::ZERO,
+                home,
+                Action::Sweep(index.keys_after(after).next()),
+            ),
+            Some(Sweep { after, .. }) => {
+                let key = index.keys_after(after).find(|key| !suspended.contains(key));
+                step(Timestamp::ZERO, key.unwrap_or(home), Action::Sweep(key))
+            }
+            None => self
+                .backlog
+                .sweep_again_at
+                .and_then(|at| step(at, home, Action::SweepAgain)),
+        };
+        let pass = self
+            .backlog
+            .pass
+            .and_then(|_| step(Timestamp::ZERO, home, Action::Pass));
         [
-            (Lane::Timer, timer.map(|(at, _)| *at)),
-            (Lane::Message, message.map(|_| self.inbox_paused_until)),
-            (Lane::Sweep, self.sweep.map(|_| Timestamp::ZERO)),
+            [timer.filter(|_| self.versions.active().is_some()), None],
+            match self.backlog.inbox_credit {
+                0 => [waiting, message],
+                _ => [message, waiting],
+            },
+            [pass, sweep],
         ]
     }
 
-    fn due(&self, index: &Index) -> Option<Timestamp> {
-        let earliest = self.lanes(index).into_iter().filter_map(|(_, at)| at).min();
-        Some(earliest?.max(self.background.ready_at()))
+    const fn next_turn(&self) -> u8 {
+        (self.turn + 1) % 3
     }
 }
 
@@ -59,30 +119,69 @@ impl Units {
         self.due
     }
 
+    /// The entity on which [`Self::fire_next`] works next, or the partition's home key for a step that runs no handler. Before
+    /// containment the choice also depends on the entry's time, so another due entity may come first.
+    #[must_use]
+    pub fn next_deadline_entity(&self) -> Option<Uuid> {
+        self.next_step(self.due?).map(|(_, step)| step.entity)
+    }
+
+    /// Suspends or resumes an entity's timers, messages and background migration. Snapshots do not store this.
+    pub fn set_suspended(&mut self, entity: Uuid, is_suspended: bool) {
+        match is_suspended {
+            true => self.suspended.insert(entity),
+            false => self.suspended.remove(&entity),
+        };
+        self.schedule();
+    }
+
+    /// A unit's next steps, in the order of their turns.
+    fn steps(&self, name: &str, unit: &Unit) -> impl Iterator<Item = Step> + use<> {
+        let home = self.registry.home.unwrap_or_default();
+        let mut lanes = unit.lanes(self.entities.index(name), home, &self.suspended);
+        lanes.rotate_left(unit.next_turn().into());
+        lanes.into_iter().flatten().flatten()
+    }
+
+    /// A step of the unit that has used the least of its share, among those that are due at `time`.
+    fn next_step(&self, time: Timestamp) -> Option<(&String, Step)> {
+        let due = self.registry.units.iter().filter_map(|(name, unit)| {
+            let step = self.steps(name, unit).find(|step| step.at <= time)?;
+            Some((unit.background.ready_at(), name, step))
+        });
+        let (ready_at, name, step) = due.min_by_key(|(ready_at, _, _)| *ready_at)?;
+        (ready_at <= time).then_some((name, step))
+    }
+
     pub(super) fn schedule(&mut self) {
-        let units = self.registry.units.iter();
-        let due = units
-            .filter_map(|(name, unit)| unit.due(self.entities.index(name)))
-            .min();
+        let dues = self.registry.units.iter().filter_map(|(name, unit)| {
+            let earliest = self.steps(name, unit).map(|step| step.at).min()?;
+            Some(earliest.max(unit.background.ready_at()))
+        });
+        let due = dues.min();
         let (last, fuel) = self.registry.background;
         let earliest = last + u64::from(fuel >= ENTRY_BACKGROUND_FUEL_MAX);
         self.due = due.map(|due| due.max(earliest));
     }
 
-    /// Runs one step of the due unit that has used the least of its share.
+    /// Runs one due step.
     pub fn fire_next(&mut self, entry: &mut dyn Entry) {
         let now = entry.now();
-        let units = self.registry.units.iter();
-        let due = units.filter(|(name, unit)| {
-            unit.due(self.entities.index(name))
-                .is_some_and(|at| at <= now)
-        });
-        let Some((name, _)) = due.min_by_key(|(_, unit)| unit.background.ready_at()) else {
+        // `next_deadline_entity` must make the same choice without knowing the entry's time.
+        let time = self
+            .due
+            .filter(|due| entry.has_containment() && *due <= now);
+        let Some((name, step)) = self.next_step(time.unwrap_or(now)) else {
             return;
         };
         let (name, busy_shares) = (name.clone(), self.registry.busy_shares(now));
+        // Adopting earlier failures changes the inbox, so it takes the place of the chosen step.
+        if entry.has_containment() && !self.registry.units[&name].failed.is_empty() {
+            self.with(entry, &name, |_| ());
+            return self.schedule();
+        }
         let fuel = self.with(entry, &name, |work| {
-            let fuel = STEP_FUEL + work.step();
+            let fuel = STEP_FUEL + work.step(step).unwrap_or(0);
             work.unit
                 .background
                 .spend(now, fuel, BACKGROUND_FUEL_PER_MS, busy_shares);
@@ -96,50 +195,46 @@ impl Units {
         self.finish_removal(entry, &name);
         self.schedule();
     }
-
-    /// Records the end of a webhook's delivery. `error` says why it was given up.
-    pub fn finish_webhook(
-        &mut self,
-        entry: &mut dyn Entry,
-        (from, epoch, name): (&Address, u64, &str),
-        error: Option<&str>,
-    ) {
-        self.with(entry, &from.unit, |work| {
-            if epoch < work.unit.first_epoch {
-                return;
-            }
-            work.unit.open_webhooks = work.unit.open_webhooks.saturating_sub(1);
-            if let Some(error) = error {
-                work.log_error(
-                    from,
-                    name,
-                    &format!("the webhook was not delivered: {error}"),
-                );
-            }
-        });
-    }
 }
 
 impl Work<'_> {
     /// Returns the fuel of the step's handlers.
-    fn step(&mut self) -> u64 {
-        let mut lanes = self.unit.lanes(self.entities.index(self.name));
-        self.unit.turn = (self.unit.turn + 1) % 3;
-        lanes.rotate_left(self.unit.turn.into());
-        let now = self.entry.now();
-        let fuel = match lanes
-            .into_iter()
-            .find(|(_, at)| at.is_some_and(|at| at <= now))
-        {
-            Some((Lane::Timer, _)) => self.fire_timer(),
-            Some((Lane::Message, _)) => self.handle_message(),
-            Some((Lane::Sweep, _)) => self.sweep(),
-            None => None,
-        };
-        fuel.unwrap_or(0)
+    fn step(&mut self, step: Step) -> Option<u64> {
+        self.unit.turn = self.unit.next_turn();
+        match step.action {
+            Action::Timer => self.fire_timer(step.entity),
+            Action::Message(position) => self.handle_message(position),
+            Action::WaitingMessage(attempt) => self.handle_waiting(attempt),
+            Action::Pass => self.continue_pass(),
+            Action::Sweep(key) => self.sweep(key),
+            Action::SweepAgain if self.entry.is_memory_full() => {
+                self.unit.backlog.sweep_again_at = Some(self.retry_at(MEMORY_FULL, 0));
+                None
+            }
+            Action::SweepAgain => {
+                self.unit.backlog.sweep_again_at = None;
+                self.unit.sweep = Some(Sweep {
+                    purpose: Purpose::Upgrade,
+                    after: None,
+                });
+                None
+            }
+        }
     }
 
-    fn log_error(&mut self, entity: &Address, handler: &str, text: &str) {
+    /// The time of the next attempt of a task that has used `fuel`, and must wait for this reason.
+    pub(super) fn retry_at(&mut self, reason: &str, fuel: u64) -> Timestamp {
+        let wait = match reason {
+            _ if !self.entry.has_containment() => return self.entry.now() + PAUSE_MS,
+            MESSAGES_FULL => Wait::Short,
+            _ => Wait::Long,
+        };
+        self.unit
+            .backlog
+            .retry_at(wait, self.entry.now(), STEP_FUEL + fuel)
+    }
+
+    pub(super) fn log_error(&mut self, entity: &Address, handler: &str, text: &str) {
         let version = self
             .unit
             .versions
@@ -155,21 +250,16 @@ impl Work<'_> {
     }
 
     /// Runs a task, and logs the outcomes that no caller would see.
-    fn run_logged(&mut self, task: Task<'_>) -> (Outcome, u64) {
+    pub(super) fn run_logged(&mut self, task: Task<'_>) -> (Outcome, u64) {
         let (to, name) = (task.to, task.name);
         let (outcome, fuel) = self.run(task);
-        match &outcome {
-            Outcome::Rejected { code, message } => {
-                self.log_error(to, name, &format!("rejected: {code}: {message}"))
-            }
-            Outcome::Unknown(reason) => self.log_error(to, name, reason),
-            Outcome::Done(_) | Outcome::Failed(_) | Outcome::Busy(_) => {}
+        if matches!(outcome, Outcome::Rejected { .. } | Outcome::Unknown(_)) {
+            self.log_error(to, name, &outcome.error_text());
         }
         (outcome, fuel.total())
     }
 
-    fn fire_timer(&mut self) -> Option<u64> {
-        let (_, key) = *self.entities.index(self.name).due.first()?;
+    fn fire_timer(&mut self, key: Uuid) -> Option<u64> {
         let entity = self.entities.get(key)?;
         let (address, id) = (entity.address.clone(), entity.next_timer()?.1.clone());
         let timer = entity.timer(&id)?.clone();
@@ -184,101 +274,30 @@ impl Work<'_> {
             allowance: timer.allowance,
             timer: Some(&id),
         });
-        let kept = match outcome {
+        let has_containment = self.entry.has_containment();
+        let kept = match &outcome {
             Outcome::Done(_) => return Some(fuel),
-            Outcome::Rejected { .. } => None,
-            Outcome::Busy(_) => Some(Timer {
-                at: Some(self.entry.now() + PAUSE_MS),
+            Outcome::Rejected { .. } if !has_containment => None,
+            Outcome::Busy(reason) => Some(Timer {
+                at: Some(self.retry_at(reason, fuel)),
                 ..timer
             }),
-            Outcome::Failed(_) | Outcome::Unknown(_) => Some(Timer { at: None, ..timer }),
+            _ => Some(Timer {
+                at: None,
+                error: has_containment
+                    .then(|| TaskError::new(self.entry.now(), &outcome.error_text())),
+                ..timer
+            }),
         };
         self.entities
             .update(&address, (0, 0), |entity| entity.set_timer(&id, kept));
         Some(fuel)
     }
 
-    pub(super) fn receive(&mut self, epoch: u64, message: Arc<UnitMessage>) {
-        let is_removed = self.unit.epoch > 0 && self.unit.versions.active().is_none();
-        if epoch >= self.unit.first_epoch && !is_removed {
-            self.unit.inbox.push_back(Received { epoch, message });
-        }
-    }
-
-    fn handle_message(&mut self) -> Option<u64> {
-        let received = self.unit.inbox.pop_front()?;
-        let message = Arc::clone(&received.message);
-        let (outcome, fuel) = self.run_logged(Task {
-            to: &message.to,
-            kind: Kind::Message,
-            name: &message.name,
-            inputs: Inputs {
-                input: message.input.as_str().into(),
-                sender: Some(format!("{}/{}", message.from.entity, message.from.id)),
-                ..Inputs::default()
-            },
-            allowance: message.allowance,
-            timer: None,
-        });
-        match outcome {
-            Outcome::Done(_) | Outcome::Rejected { .. } => self.acknowledge(&received),
-            Outcome::Busy(reason)
-                if reason != MESSAGES_FULL || self.unit.inbox_pauses < PAUSES_MAX =>
-            {
-                self.unit.inbox_pauses += u32::from(reason == MESSAGES_FULL);
-                self.unit.inbox_paused_until = self.entry.now() + PAUSE_MS;
-                self.unit.inbox.push_front(received);
-            }
-            Outcome::Busy(reason) => {
-                self.log_error(&message.to, &message.name, &reason);
-                self.unit.failed.push(received);
-            }
-            Outcome::Failed(_) | Outcome::Unknown(_) => self.unit.failed.push(received),
-        }
-        Some(fuel)
-    }
-
-    fn acknowledge(&mut self, Received { epoch, message }: &Received) {
-        let notice = Notice {
-            unit: self.name.to_owned(),
-            epoch: *epoch,
-            body: NoticeBody::Handled,
-        };
-        self.entry.send(message.to.key, message.from.key, notice);
-    }
-
-    /// Retries or discards the failed messages, and starts a sweep for failed timers and migrations. Returns the number of
-    /// failed timers and messages.
-    pub(super) fn resolve_failed(&mut self, discard: bool) -> u64 {
-        if self.unit.versions.active().is_none() {
-            return 0;
-        }
+    fn sweep(&mut self, key: Option<Uuid>) -> Option<u64> {
+        let purpose = self.unit.sweep?.purpose;
         let index = self.entities.index(self.name);
-        let found = index.failed_timers + self.unit.failed.len() as u64;
-        if index.failed_timers > 0 || self.unit.unmigrated(index) > 0 {
-            let purpose = if discard {
-                Purpose::Discard
-            } else {
-                Purpose::Upgrade
-            };
-            self.unit.sweep = Some(Sweep {
-                purpose,
-                after: None,
-            });
-        }
-        for received in std::mem::take(&mut self.unit.failed).into_iter().rev() {
-            match discard {
-                true => self.acknowledge(&received),
-                false => self.unit.inbox.push_front(received),
-            }
-        }
-        found
-    }
-
-    fn sweep(&mut self) -> Option<u64> {
-        let Sweep { purpose, after } = self.unit.sweep?;
-        let index = self.entities.index(self.name);
-        let Some(key) = index.key_after(after) else {
+        let Some(key) = key else {
             // `Units::finish_removal` ends a removal.
             if !matches!(purpose, Purpose::Remove { .. }) {
                 self.unit.sweep = None;
@@ -292,11 +311,12 @@ impl Work<'_> {
         });
         match purpose {
             Purpose::Remove { .. } => self.delete(key),
-            Purpose::Upgrade | Purpose::Discard => self.upgrade(key, purpose == Purpose::Discard),
+            Purpose::Upgrade => self.upgrade(key, &Resolution::Retry(None)),
+            Purpose::Discard => self.upgrade(key, &Resolution::Discard),
         }
     }
 
-    fn delete(&mut self, key: Uuid) -> Option<u64> {
+    pub(super) fn delete(&mut self, key: Uuid) -> Option<u64> {
         let entity = Arc::clone(self.entities.get(key)?);
         for key in entity.values.keys() {
             self.entry.emit(Change::Stored(entity.row(key, None)));
@@ -306,29 +326,38 @@ impl Work<'_> {
         Some(ROW_FUEL * entity.values.len() as u64)
     }
 
-    fn upgrade(&mut self, key: Uuid, discard: bool) -> Option<u64> {
-        let entity = self.entities.get(key)?;
-        let (address, failed) = (entity.address.clone(), entity.failed_timers());
-        let mut fuel = 0;
-        if let Some(shape) = self.unit.versions.active_shape(&address.entity)
-            && let Err(failure) = self.migrate(&address, shape, &mut fuel)
-        {
-            self.unit.failures += 1;
-            self.log_error(&address, "migration", &failure.message);
-        }
-        self.unit.fuel += fuel;
-        let at = Some(self.entry.now());
-        for (id, timer) in failed {
-            let timer = (!discard).then_some(Timer { at, ..timer });
-            self.entities
-                .update(&address, (0, 0), |entity| entity.set_timer(&id, timer));
+    fn upgrade(&mut self, key: Uuid, resolution: &Resolution) -> Option<u64> {
+        let entity = Arc::clone(self.entities.get(key)?);
+        let mut fuel = self.migrate_in_background(&entity.address);
+        for (id, _) in entity.failed_timers() {
+            self.resolve_timer(key, id, resolution);
             fuel += STEP_FUEL;
         }
         Some(fuel)
     }
+
+    /// Returns the fuel.
+    pub(super) fn migrate_in_background(&mut self, address: &Address) -> u64 {
+        let mut fuel = 0;
+        let shape = self.unit.versions.active_shape(&address.entity);
+        match shape.map(|shape| self.migrate(address, shape, &mut fuel)) {
+            None | Some(Ok(None)) => {}
+            Some(Ok(Some(_))) => self.unit.backlog.sweep_again_at = Some(self.entry.now()),
+            Some(Err(failure)) => {
+                self.unit.failures += 1;
+                self.log_error(address, "migration", &failure.message);
+            }
+        }
+        self.unit.fuel += fuel;
+        fuel
+    }
 }
 
 impl Unit {
+    pub(super) fn failed_count(&self, index: &Index) -> u64 {
+        index.failed_timers + (self.failed.len() + self.backlog.failed.len()) as u64
+    }
+
     /// The number of entities whose shape is not the active one of their type.
     pub(super) fn unmigrated(&self, index: &Index) -> u64 {
         let is_behind = |((entity, shape), _): &(&(String, u32), &u64)| {

@@ -2,7 +2,10 @@
 
 use std::sync::Arc;
 
+use grid_core::Timestamp;
+
 use super::entities::{Entity, Timer, TimerId, timer_bytes, value_bytes};
+use super::quotas::{MESSAGES_FULL, in_flight_max};
 use super::registry::LogSource;
 use super::share::Fuel;
 use super::versions::{Step, Versions};
@@ -10,18 +13,20 @@ use super::{Entry, Units, Work};
 use crate::interface::Kind;
 use crate::limits::{
     CALL_FUEL_MAX, CALLS_FUEL_PER_MS, CHAIN_MAX, CHAIN_PAUSE_MS, ENTITY_BYTES_MAX,
-    MIGRATION_FUEL_PER_BYTE, OPEN_MESSAGES_MAX, OPEN_WEBHOOKS_MAX, UNIT_BYTES_MAX,
+    MIGRATION_FUEL_PER_BYTE, OPEN_WEBHOOKS_MAX, UNIT_BYTES_MAX, UNIT_WEBHOOKS_MAX,
 };
 use crate::messages::{
-    Call, Called, Cause, Change, Event, Failure, Notice, NoticeBody, Outcome, Release, UnitMessage,
-    Webhook,
+    Call, Called, Cause, Change, Event, Failure, MEMORY_FULL, Notice, NoticeBody, Outcome, Release,
+    UnitMessage, Webhook,
 };
 use crate::names::Address;
 use crate::runtime::{Effects, Frame, Inputs, Run};
 
 /// The cost of a change event that the host emits by itself, for a migrated or removed value.
 pub(super) const ROW_FUEL: u64 = 1_000;
-pub(super) const MESSAGES_FULL: &str = "too many of the unit's messages are not handled yet";
+/// Before containment, a handler that has found a queue full runs again after this long.
+pub(super) const PAUSE_MS: u64 = 200;
+const WEBHOOKS_FULL: &str = "too many of the unit's webhooks are not delivered yet";
 pub(super) const SHARE_USED: &str = "the unit has used up its share of the partition's time";
 
 /// A handler to run.
@@ -140,6 +145,42 @@ fn over_limit(message: String) -> Outcome {
     Outcome::Failed(Failure::new(Cause::Limit, message))
 }
 
+/// The entity's logical size once the effects are committed.
+fn bytes_after(entity: Option<&Entity>, effects: &Effects) -> u64 {
+    let mut bytes = entity.map_or(0, Entity::bytes);
+    for (key, value) in &effects.writes {
+        bytes += value_bytes(key, value.as_ref());
+        bytes -= value_bytes(key, entity.and_then(|entity| entity.values.get(key)));
+    }
+    for (id, timer) in &effects.timers {
+        let before = entity.and_then(|entity| entity.timer(id));
+        bytes += timer_bytes(id, timer.as_ref().map(|(_, input)| input));
+        bytes -= timer_bytes(id, before.map(|timer| &timer.input));
+    }
+    bytes
+}
+
+/// A call that deletes the state and leaves no row deletes the entity. Its timers must not fire on a successor with the same ID.
+fn cancel_timers_if_deleted(entity: Option<&Entity>, effects: &mut Effects) {
+    let writes = &effects.writes;
+    if writes.get("") == Some(&None)
+        && writes.values().all(Option::is_none)
+        && entity.is_none_or(|entity| entity.values.keys().all(|key| writes.contains_key(key)))
+    {
+        let timers = entity.into_iter().flat_map(Entity::timers);
+        effects.timers = timers.map(|(id, _)| (id.clone(), None)).collect();
+    }
+}
+
+/// Whether a timer for `at` belongs to the chain of the call that sets it. A time in the past does not: that is a steady timer
+/// which catches up after an outage.
+fn continues_chain(entry: &dyn Entry, at: Timestamp) -> bool {
+    match entry.has_containment() {
+        true => at == entry.now(),
+        false => at.max(entry.now()).millis_since(entry.now()) < CHAIN_PAUSE_MS,
+    }
+}
+
 impl Units {
     pub(super) fn call(&mut self, entry: &mut dyn Entry, call: Call) -> Called {
         let now = entry.now();
@@ -200,21 +241,28 @@ impl Work<'_> {
         };
         let outcome = match self.migrate(task.to, handler.shape, &mut fuel.migration) {
             Err(failure) => Outcome::Failed(failure),
-            Ok(()) => {
+            Ok(unstored) => {
                 let inputs = Inputs {
                     now: at,
                     entropy: self.entry.draw(),
                     ..std::mem::take(&mut task.inputs)
                 };
                 let entity = self.entities.get(task.to.key).map(AsRef::as_ref);
-                let run = handler.run(task.kind, &task.to.id, entity, inputs);
+                let entity = unstored.as_ref().or(entity);
+                let mut run = handler.run(task.kind, &task.to.id, entity, inputs);
+                if let Some(fired) = task.timer {
+                    run.effects.timers.entry(fired.clone()).or_insert(None);
+                }
+                if self.entry.has_containment() {
+                    cancel_timers_if_deleted(entity, &mut run.effects);
+                }
                 fuel.handler = run.fuel;
                 for line in &run.effects.logs {
                     self.unit.logs.push(source, false, line);
                 }
                 match run.outcome {
                     Outcome::Done(_) => self
-                        .commit(&handler, &task, run.effects)
+                        .commit(&handler, &task, unstored, run.effects)
                         .err()
                         .unwrap_or(run.outcome),
                     outcome => outcome,
@@ -230,19 +278,19 @@ impl Work<'_> {
         (outcome, fuel)
     }
 
-    /// Brings a stored entity to the active shape. Every value is emitted again, with its new state version.
+    /// Brings a stored entity to the active shape. If it would grow while memory is full, it is returned instead of stored.
     pub(super) fn migrate(
         &mut self,
         address: &Address,
         shape: (u32, u32),
         fuel: &mut u64,
-    ) -> Result<(), Failure> {
+    ) -> Result<Option<Entity>, Failure> {
         let Some(old) = self
             .entities
             .get(address.key)
             .filter(|old| old.shape != shape.0)
         else {
-            return Ok(());
+            return Ok(None);
         };
         let steps = self.unit.versions.steps(&address.entity, old.shape);
         let inputs = Inputs {
@@ -267,31 +315,47 @@ impl Work<'_> {
             self.unit.logs.push(source, false, &line);
         }
         let new = new?;
+        if self.entry.is_memory_full() && new.bytes() > old.bytes() {
+            return Ok(Some(new));
+        }
+        *fuel += self.store_migrated(new);
+        Ok(None)
+    }
+
+    /// Emits every value again, with its new state version. Returns the fuel.
+    fn store_migrated(&mut self, new: Entity) -> u64 {
+        let old = self.entities.get(new.address.key).into_iter();
         let deleted = old
-            .values
-            .keys()
+            .flat_map(|old| old.values.keys())
             .filter(|key| !new.values.contains_key(*key));
+        let mut fuel = 0;
         for key in deleted.chain(new.values.keys()) {
-            *fuel += ROW_FUEL;
+            fuel += ROW_FUEL;
             self.entry
                 .emit(Change::Stored(new.row(key, new.values.get(key))));
         }
         self.entities.put(new);
-        Ok(())
+        fuel
     }
 
+    /// `unstored` is the migrated entity that the handler has seen, if [`Self::migrate`] has not stored it.
     fn commit(
         &mut self,
         handler: &Handler,
         task: &Task<'_>,
-        mut effects: Effects,
+        unstored: Option<Entity>,
+        effects: Effects,
     ) -> Result<(), Outcome> {
-        if let Some(fired) = task.timer {
-            effects.timers.entry(fired.clone()).or_insert(None);
-        }
-        self.check_size(task.to, &effects)?;
+        self.check_size(task.to, unstored.as_ref(), &effects)?;
         let allowance = self.check_chain(task, &effects)?;
-        self.check_queues(task.kind, &effects)?;
+        match self.entry.has_containment() {
+            true => self.check_quotas(task.kind, &handler.release, &effects),
+            false => self.check_shared_quotas(task.kind, &effects),
+        }
+        .map_err(Outcome::Busy)?;
+        if let Some(migrated) = unstored {
+            self.store_migrated(migrated);
+        }
 
         let (now, entry) = (self.entry.now(), &mut *self.entry);
         self.entities.update(task.to, handler.shape, |entity| {
@@ -302,10 +366,11 @@ impl Work<'_> {
             }
             for (id, timer) in effects.timers {
                 let timer = timer.map(|(at, input)| {
-                    let is_new_chain = at.millis_since(now) >= CHAIN_PAUSE_MS;
+                    let is_new_chain = !continues_chain(entry, at);
                     let allowance = if is_new_chain { CHAIN_MAX } else { allowance };
                     Timer {
-                        at: Some(at),
+                        at: Some(at.max(now)),
+                        error: None,
                         input,
                         allowance,
                     }
@@ -325,6 +390,9 @@ impl Work<'_> {
         for (to, name, input) in effects.messages {
             self.unit.open_messages += 1;
             let receiver = to.key;
+            if entry.has_containment() {
+                self.unit.quotas.note_sent(receiver);
+            }
             let message = UnitMessage {
                 from: task.to.clone(),
                 to,
@@ -344,19 +412,13 @@ impl Work<'_> {
             );
         }
         for (name, data) in effects.webhooks {
-            // An operator turns a webhook off by assigning no URL.
-            let Some(url) = handler
-                .release
-                .webhooks
-                .get(&name)
-                .filter(|url| !url.is_empty())
-            else {
+            let Some(url) = handler.release.webhook_url(&name) else {
                 continue;
             };
-            self.unit.open_webhooks += 1;
             self.unit.webhooks_sent += 1;
-            let (from, url, number) = (task.to.clone(), url.clone(), self.unit.webhooks_sent);
-            entry.enqueue(Webhook {
+            let (from, url, number) = (task.to.clone(), url.to_owned(), self.unit.webhooks_sent);
+            self.enqueue(Webhook {
+                at: now,
                 from,
                 epoch,
                 name,
@@ -369,20 +431,19 @@ impl Work<'_> {
     }
 
     /// A call that does not grow its entity always passes.
-    fn check_size(&self, address: &Address, effects: &Effects) -> Result<(), Outcome> {
-        let entity = self.entities.get(address.key);
-        let (mut added, mut removed) = (0, 0);
-        for (key, value) in &effects.writes {
-            added += value_bytes(key, value.as_ref());
-            removed += value_bytes(key, entity.and_then(|entity| entity.values.get(key)));
+    pub(super) fn check_size(
+        &self,
+        address: &Address,
+        unstored: Option<&Entity>,
+        effects: &Effects,
+    ) -> Result<(), Outcome> {
+        let stored = self.entities.get(address.key).map(AsRef::as_ref);
+        let bytes = bytes_after(unstored.or(stored), effects);
+        let growth = bytes.saturating_sub(stored.map_or(0, Entity::bytes));
+        if growth > 0 && self.entry.is_memory_full() {
+            return Err(Outcome::Busy(MEMORY_FULL.to_owned()));
         }
-        for (id, timer) in &effects.timers {
-            let before = entity.and_then(|entity| entity.timer(id));
-            added += timer_bytes(id, timer.as_ref().map(|(_, input)| input));
-            removed += timer_bytes(id, before.map(|timer| &timer.input));
-        }
-        let growth = added.saturating_sub(removed);
-        if growth > 0 && entity.map_or(0, |entity| entity.bytes()) + growth > ENTITY_BYTES_MAX {
+        if growth > 0 && bytes > ENTITY_BYTES_MAX {
             return Err(over_limit(format!(
                 "the entity would exceed {} KiB: remove rows, or spread them over more entities",
                 ENTITY_BYTES_MAX >> 10
@@ -400,34 +461,52 @@ impl Work<'_> {
     /// Divides the task's allowance among the messages and early timers that it causes, and returns the part of each.
     fn check_chain(&self, task: &Task<'_>, effects: &Effects) -> Result<u32, Outcome> {
         let timers = effects.timers.values().flatten();
-        let early = timers.filter(|(at, _)| at.millis_since(self.entry.now()) < CHAIN_PAUSE_MS);
+        let early = timers.filter(|(at, _)| continues_chain(self.entry, *at));
         let caused = (effects.messages.len() + early.count()) as u32;
         let left = task.allowance.checked_sub(caused).ok_or_else(|| {
+            let pause_ms = if self.entry.has_containment() { 1 } else { CHAIN_PAUSE_MS };
             over_limit(format!(
                 "a chain of timers and messages is longer than {CHAIN_MAX}, or branches too often: break the loop, or set a \
-                 timer at least {CHAIN_PAUSE_MS} ms ahead"
+                 timer at least {pause_ms} ms ahead"
             ))
         })?;
         Ok(left / caused.max(1))
     }
 
-    fn check_queues(&self, kind: Kind, effects: &Effects) -> Result<(), Outcome> {
+    /// Returns the reason why the handler must wait.
+    fn check_quotas(&self, kind: Kind, release: &Release, effects: &Effects) -> Result<(), String> {
+        let (quotas, count) = (&self.unit.quotas, effects.messages.len() as u32);
+        for (to, _, _) in &effects.messages {
+            quotas.check_message(to, kind, count)?;
+        }
+        if count > 0 && !self.entry.may_send() {
+            return Err(MESSAGES_FULL.to_owned());
+        }
+        let names = effects.webhooks.iter().map(|(name, _)| name);
+        for name in names.filter(|name| release.webhook_url(name).is_some()) {
+            if !quotas.has_room_for_webhook(name) {
+                return Err(format!(
+                    "too many of the webhooks `{name}` are not delivered yet"
+                ));
+            }
+            if self.unit.open_webhooks >= UNIT_WEBHOOKS_MAX || !self.entry.may_enqueue() {
+                return Err(WEBHOOKS_FULL.to_owned());
+            }
+        }
+        Ok(())
+    }
+
+    /// Before containment, all receivers share one quota.
+    fn check_shared_quotas(&self, kind: Kind, effects: &Effects) -> Result<(), String> {
         let (messages, webhooks) = (effects.messages.len() as u32, effects.webhooks.len() as u32);
-        let quota = match kind {
-            // Passing one message on adds none to the grid's total. Without this, two full partitions could block each other.
-            Kind::Message if messages == 1 => u32::MAX,
-            Kind::Message => OPEN_MESSAGES_MAX,
-            _ => OPEN_MESSAGES_MAX / 2,
-        };
+        let quota = in_flight_max(kind, messages);
         if messages > 0 && (self.unit.open_messages + messages > quota || !self.entry.may_send()) {
-            return Err(Outcome::Busy(MESSAGES_FULL.to_owned()));
+            return Err(MESSAGES_FULL.to_owned());
         }
         if webhooks > 0
             && (self.unit.open_webhooks + webhooks > OPEN_WEBHOOKS_MAX || !self.entry.may_enqueue())
         {
-            return Err(Outcome::Busy(
-                "too many of the unit's webhooks are not delivered yet".to_owned(),
-            ));
+            return Err(WEBHOOKS_FULL.to_owned());
         }
         Ok(())
     }

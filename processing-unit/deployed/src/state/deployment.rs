@@ -16,6 +16,7 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
+use super::backlog::Backlog;
 use super::registry::{Purpose, Sweep, Unit};
 use super::versions::Versions;
 use super::{Entry, Units, Work};
@@ -23,7 +24,7 @@ use crate::interface::{Kind, Role};
 use crate::json::Json;
 use crate::limits::UNITS_MAX;
 use crate::messages::{
-    Action, Activation, Change, ChangeRequest, Deployment, Notice, NoticeBody, Reply,
+    Action, Activation, Change, ChangeRequest, Deployment, MEMORY_FULL, Notice, NoticeBody, Reply,
 };
 use crate::status::{HistoryEntry, Progress};
 
@@ -114,6 +115,9 @@ impl Units {
         if let Err(reason) = self.check_change(&request) {
             return Reply::Refused(reason);
         }
+        if entry.is_memory_full() && self.adds_module(&request) {
+            return Reply::Refused(MEMORY_FULL.to_owned());
+        }
         let ChangeRequest {
             unit: name,
             homes,
@@ -135,6 +139,13 @@ impl Units {
         });
         self.with(entry, &name, |work| work.repeat_step());
         Reply::Started { epoch }
+    }
+
+    /// Deploying the active module again only corrects its webhooks' URLs, which lets waiting work drain.
+    fn adds_module(&self, request: &ChangeRequest) -> bool {
+        let unit = self.registry.units.get(&request.unit);
+        let active = unit.and_then(|unit| unit.versions.active());
+        matches!(&request.action, Action::Deploy(new) if active.is_none_or(|(_, old)| old.digest != new.digest))
     }
 
     fn check_change(&self, request: &ChangeRequest) -> Result<(), String> {
@@ -317,6 +328,7 @@ impl Work<'_> {
                 unit.versions = Versions::default();
                 unit.inbox.clear();
                 unit.failed.clear();
+                unit.backlog = Backlog::default();
                 unit.sweep = Some(Sweep {
                     purpose: Purpose::Remove { coordinator },
                     after: None,

@@ -11,7 +11,7 @@ use uuid::Uuid;
 use crate::json::Json;
 use crate::limits::ENTRY_OVERHEAD_BYTES;
 use crate::messages::Row;
-use crate::names::Address;
+use crate::names::{Address, cut};
 use crate::runtime::Values;
 
 /// A timer's handler name and key.
@@ -24,6 +24,32 @@ pub(super) struct Timer {
     pub(super) input: Json,
     /// See [`crate::limits::CHAIN_MAX`].
     pub(super) allowance: u32,
+    /// Stored apart from the entity; see [`super::snapshot`].
+    #[serde(skip)]
+    pub(super) error: Option<Arc<TaskError>>,
+}
+
+/// The stored part of an error. The unit's log has more of it.
+const ERROR_BYTES_MAX: usize = 300;
+
+/// The last failure of a timer, message or webhook.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct TaskError {
+    pub(super) at: Option<Timestamp>,
+    pub(super) text: String,
+}
+
+impl TaskError {
+    pub(super) fn new(at: Timestamp, text: &str) -> Arc<Self> {
+        let text = cut(text, ERROR_BYTES_MAX).to_owned();
+        Arc::new(Self { at: Some(at), text })
+    }
+
+    /// For a task that failed before containment.
+    pub(super) fn unrecorded() -> Arc<Self> {
+        let text = "it failed before the grid's upgrade: retry it to see the error".to_owned();
+        Arc::new(Self { at: None, text })
+    }
 }
 
 /// An entity exists while it has a value or a timer.
@@ -87,11 +113,13 @@ impl Entity {
         self.schedule.first()
     }
 
-    pub(super) fn failed_timers(&self) -> Vec<(TimerId, Timer)> {
-        let failed = self.timers.iter().filter(|(_, timer)| timer.at.is_none());
-        failed
-            .map(|(id, timer)| (id.clone(), timer.clone()))
-            .collect()
+    pub(super) fn timers(&self) -> impl ExactSizeIterator<Item = (&TimerId, &Timer)> {
+        self.timers.iter()
+    }
+
+    pub(super) fn failed_timers(&self) -> impl Iterator<Item = (&TimerId, &Timer)> {
+        let failed = self.timers().filter(|(_, timer)| timer.at.is_none());
+        failed.take(self.timers.len() - self.schedule.len())
     }
 
     pub(super) fn set_timer(&mut self, id: &TimerId, timer: Option<Timer>) {
@@ -150,6 +178,7 @@ pub(super) struct Index {
     pub(super) bytes: u64,
     pub(super) timers: u64,
     pub(super) failed_timers: u64,
+    pub(super) with_failed_timers: BTreeSet<Uuid>,
     /// The earliest timer of each entity.
     pub(super) due: BTreeSet<(Timestamp, Uuid)>,
     /// The number of entities of each type and shape.
@@ -161,6 +190,7 @@ static EMPTY: Index = Index {
     bytes: 0,
     timers: 0,
     failed_timers: 0,
+    with_failed_timers: BTreeSet::new(),
     due: BTreeSet::new(),
     shapes: BTreeMap::new(),
 };
@@ -170,9 +200,9 @@ impl Index {
         self.keys.len() as u64
     }
 
-    pub(super) fn key_after(&self, after: Option<Uuid>) -> Option<Uuid> {
+    pub(super) fn keys_after(&self, after: Option<Uuid>) -> impl Iterator<Item = Uuid> {
         let start = after.map_or(Bound::Unbounded, Bound::Excluded);
-        self.keys.range((start, Bound::Unbounded)).next().copied()
+        self.keys.range((start, Bound::Unbounded)).copied()
     }
 
     fn replace(&mut self, address: &Address, before: Option<Summary>, after: Option<Summary>) {
@@ -183,6 +213,10 @@ impl Index {
         total(|entity| entity.bytes, &mut self.bytes);
         total(|entity| entity.timers, &mut self.timers);
         total(|entity| entity.failed_timers, &mut self.failed_timers);
+        match after.is_some_and(|entity| entity.failed_timers > 0) {
+            true => self.with_failed_timers.insert(key),
+            false => self.with_failed_timers.remove(&key),
+        };
         let dues = [before, after].map(|entity| Some((entity?.due?, key)));
         if dues[0] != dues[1] {
             dues[0].map(|due| self.due.remove(&due));

@@ -2,24 +2,29 @@
 //!
 //! ```text
 //!   Units ─┬─ Registry (in the home slot) ── Unit ─┬─ Versions: modules, and the shapes of stored state
-//!          │                                       └─ shares, inbox, failed messages, logs
+//!          │                                       └─ shares, inbox, backlog, quotas, logs
 //!          └─ Entities (in their own slots): values and timers, with an index for each unit
 //! ```
 //!
 //! Invariants: a handler's effects are committed together or not at all; an entity is migrated before any handler sees it; a
-//! message counts against its sender's quota until its handler has returned or an operator has discarded it.
+//! message is stored until its handler has succeeded or an operator has discarded it.
 
 mod background;
+mod backlog;
 mod calls;
+mod delivery;
 mod deployment;
 mod entities;
+mod inspection;
 mod queries;
+mod quotas;
 mod registry;
+mod repairs;
 mod share;
 mod snapshot;
 mod versions;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use grid_core::Timestamp;
@@ -36,6 +41,10 @@ pub use snapshot::View;
 pub trait Entry {
     /// The entry's time.
     fn now(&self) -> Timestamp;
+    /// Whether the entry's feature level has *containment*: the backlog, quotas for each receiver, and the newer rules for timers.
+    fn has_containment(&self) -> bool;
+    /// Whether work that adds data must be rejected or wait.
+    fn is_memory_full(&self) -> bool;
     /// The entry's next random number.
     fn draw(&mut self) -> u128;
     /// Reports fuel to the entry's work budget.
@@ -61,6 +70,8 @@ pub struct Units {
     entities: Entities,
     /// Derived: see [`Self::next_deadline`].
     due: Option<Timestamp>,
+    /// Derived: see [`Self::set_suspended`].
+    suspended: BTreeSet<Uuid>,
     /// Not replicated: the shares and failures of the queries that this replica answers.
     local: BTreeMap<String, Arc<LocalState>>,
 }
@@ -71,6 +82,7 @@ struct Work<'a> {
     name: &'a str,
     unit: &'a mut Unit,
     entities: &'a mut Entities,
+    suspended: &'a BTreeSet<Uuid>,
 }
 
 impl Units {
@@ -82,9 +94,26 @@ impl Units {
             Command::Failed { unit, discard, .. } => {
                 let found = self.with(entry, &unit, |work| {
                     work.repeat_step();
+                    work.unit.quotas.reset_messages();
                     work.resolve_failed(discard)
                 });
                 Reply::Found(found.unwrap_or(0))
+            }
+            Command::Resolve {
+                unit,
+                tasks,
+                resolution,
+                ..
+            } => {
+                let found = self.with(entry, &unit, |work| work.resolve(&tasks, &resolution));
+                Reply::Found(found.unwrap_or(0))
+            }
+            Command::Edit { to, edit, by } => {
+                match self.with(entry, &to.unit, |work| work.edit(&to, edit, by)) {
+                    Some(Ok(())) => Reply::Found(1),
+                    Some(Err(reason)) => Reply::Refused(reason),
+                    None => Reply::Refused(calls::unknown_unit(&to.unit).error_text()),
+                }
             }
         };
         self.schedule();
@@ -105,8 +134,10 @@ impl Units {
             NoticeBody::Message(message) => {
                 self.with(entry, &unit, |work| work.receive(epoch, message));
             }
-            NoticeBody::Handled => {
-                self.with(entry, &unit, |work| work.unit.note_handled(epoch));
+            NoticeBody::Handled | NoticeBody::Blocked(_) | NoticeBody::Unblocked(_) => {
+                self.with(entry, &unit, |work| {
+                    work.unit.note_receipt(from, epoch, body)
+                });
             }
         }
         self.schedule();
@@ -124,13 +155,17 @@ impl Units {
         work: impl FnOnce(&mut Work<'_>) -> T,
     ) -> Option<T> {
         let unit = Arc::make_mut(self.registry.units.get_mut(name)?);
-        let entities = &mut self.entities;
-        Some(work(&mut Work {
+        let mut current = Work {
             entry,
             name,
             unit,
-            entities,
-        }))
+            entities: &mut self.entities,
+            suspended: &self.suspended,
+        };
+        if !current.unit.failed.is_empty() && current.entry.has_containment() {
+            current.adopt_failed();
+        }
+        Some(work(&mut current))
     }
 
     /// Checks the derived figures against the entities.
@@ -138,6 +173,10 @@ impl Units {
     /// # Errors
     /// The first violated invariant.
     pub fn check_invariants(&self) -> Result<(), String> {
+        let mut units = self.registry.units.iter();
+        if let Some((name, _)) = units.find(|(_, unit)| !unit.backlog.is_consistent()) {
+            return Err(format!("the backlog of `{name}` differs from its totals"));
+        }
         self.entities
             .check(|unit| self.registry.units.contains_key(unit))
     }

@@ -15,7 +15,7 @@ use crate::limits::CALLS_FUEL_PER_MS;
 use crate::messages::{Answer, Call, Called, Deployment, Outcome, Query, Release, Row};
 use crate::names::Address;
 use crate::runtime::Inputs;
-use crate::status::{Description, LogLine, UnitStatus, VersionInfo};
+use crate::status::{BLOCKED_LISTED_MAX, Description, LogLine, UnitStatus, VersionInfo};
 
 /// A longer wait can only come from a gateway whose clock is ahead, and is forgiven.
 const WAIT_MS_MAX: u64 = 10_000;
@@ -152,6 +152,11 @@ impl Units {
                     .map(|unit| Box::new(describe(unit))),
             ),
             Query::Logs { unit, .. } => Answer::Logs(self.logs(unit)),
+            Query::Entities { unit, after, .. } => {
+                Answer::Entities(self.list_entities(unit, *after))
+            }
+            Query::Entity { key } => Answer::Entity(self.read_entity(*key)),
+            Query::Failed { unit, first, .. } => Answer::Failed(self.list_failed(unit, first)),
         }
     }
 
@@ -219,8 +224,9 @@ impl Units {
             bytes: index.bytes,
             unmigrated: unit.unmigrated(index),
             timers: index.timers,
-            messages: unit.inbox.len() as u64,
-            failed: index.failed_timers + unit.failed.len() as u64,
+            messages: unit.inbox.len() as u64 + unit.backlog.waiting_count(),
+            blocked: unit.quotas.blocked().take(BLOCKED_LISTED_MAX).collect(),
+            failed: unit.failed_count(index),
             webhooks: unit.open_webhooks.into(),
             calls: unit.calls,
             failures: unit.failures,
@@ -244,6 +250,12 @@ impl Units {
             .flatten()
             .map(Arc::unwrap_or_clone)
             .collect()
+    }
+
+    /// Each unit's active release, with the epoch of the unit's first deployment.
+    pub fn releases(&self) -> impl Iterator<Item = (u64, &Release)> {
+        let units = self.registry.units.values();
+        units.filter_map(|unit| Some((unit.first_epoch, &**unit.versions.active()?.1)))
     }
 
     /// A function for each value in a slot, which builds its record. The order is deterministic.

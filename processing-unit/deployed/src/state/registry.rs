@@ -7,11 +7,13 @@ use grid_core::Timestamp;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
+use super::backlog::{Backlog, Received};
 use super::deployment::Coordination;
+use super::quotas::Quotas;
 use super::share::Share;
 use super::versions::Versions;
 use crate::limits::{LOG_LINES_MAX, TEXT_BYTES_MAX};
-use crate::messages::{Action, UnitMessage};
+use crate::messages::{Action, NoticeBody};
 use crate::names::{Address, cut};
 use crate::status::LogLine;
 
@@ -51,11 +53,11 @@ pub(super) struct Unit {
     pub(super) background: Share,
     /// Received messages, oldest first.
     pub(super) inbox: VecDeque<Received>,
-    /// The first message of the inbox waits for room in a queue until then.
+    /// Before containment: the first message of the inbox waits for room in a queue until then.
     pub(super) inbox_paused_until: Timestamp,
     /// How often it has waited for the message quota since the quota last gained room.
     pub(super) inbox_pauses: u32,
-    /// Messages whose handlers have failed.
+    /// Before containment: the messages whose handlers have failed.
     pub(super) failed: Vec<Received>,
     /// Messages from this partition that are not handled yet.
     pub(super) open_messages: u32,
@@ -68,22 +70,27 @@ pub(super) struct Unit {
     pub(super) calls: u64,
     pub(super) failures: u64,
     pub(super) fuel: u64,
+    /// This field and the next are empty before containment, and stored apart; see [`super::snapshot`].
+    #[serde(skip)]
+    pub(super) backlog: Backlog,
+    #[serde(skip)]
+    pub(super) quotas: Quotas,
 }
 
 impl Unit {
-    pub(super) fn note_handled(&mut self, epoch: u64) {
-        if epoch >= self.first_epoch {
-            self.open_messages = self.open_messages.saturating_sub(1);
-            self.inbox_pauses = 0;
+    /// Applies a receiver's notice about a message that was sent from here in `epoch`.
+    pub(super) fn note_receipt(&mut self, receiver: Uuid, epoch: u64, receipt: NoticeBody) {
+        match receipt {
+            _ if epoch < self.first_epoch => {}
+            NoticeBody::Blocked(name) => self.quotas.block(name),
+            NoticeBody::Unblocked(name) => self.quotas.unblock(&name),
+            _ => {
+                self.open_messages = self.open_messages.saturating_sub(1);
+                self.inbox_pauses = 0;
+                self.quotas.note_handled(receiver);
+            }
         }
     }
-}
-
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub(super) struct Received {
-    /// The sender's epoch. The message waits until this partition has reached it.
-    pub(super) epoch: u64,
-    pub(super) message: Arc<UnitMessage>,
 }
 
 /// A pass over all of a unit's entities, in the order of their keys.
@@ -129,7 +136,7 @@ impl Logs {
             at: source.at,
             number: self.written,
             version: source.version,
-            entity: format!("{}/{}", source.entity.entity, source.entity.id),
+            entity: source.entity.local_name(),
             handler: source.handler.to_owned(),
             is_error,
             text: cut(text, TEXT_BYTES_MAX).to_owned(),

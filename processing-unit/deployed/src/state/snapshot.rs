@@ -1,12 +1,26 @@
 //! The units' part of a slot's snapshot: the format version, the registry if this is the home slot, and the slot's entities.
+//!
+//! Format 2 appends the state that containment has added. A slot without any keeps format 1, which older builds read.
+
+use std::sync::Arc;
 
 use grid_core::{CodecError, Slot, SlotMap, codec};
 
 use super::Units;
-use super::entities::SlotEntities;
+use super::backlog::Backlog;
+use super::entities::{SlotEntities, TaskError, Timer, TimerId};
+use super::quotas::Quotas;
 use super::registry::Registry;
+use crate::names::Address;
 
-const FORMAT: u16 = 1;
+const FORMAT_FIRST: u16 = 1;
+const FORMAT: u16 = 2;
+
+/// The end of a slot in format 2: the backlogs by unit, and the errors of failed timers.
+type Appendix = (
+    Vec<(String, Backlog, Quotas)>,
+    Vec<(Address, TimerId, Arc<TaskError>)>,
+);
 
 /// An immutable view of a partition's units.
 #[derive(Debug)]
@@ -48,11 +62,27 @@ impl View {
         let registry = (self.home() == Some(slot)).then_some(&self.registry);
         let entities = self.entities.get(slot);
         let count = entities.map_or(0, |all| all.len() as u64);
-        codec::encode_into(&(FORMAT, registry, count), out)?;
-        entities
-            .into_iter()
-            .flatten()
-            .try_for_each(|(_, entity)| codec::encode_into(entity, out))
+        let entities = || entities.into_iter().flat_map(|all| all.values());
+        let units = registry.into_iter().flat_map(|registry| &registry.units);
+        let backlogs: Vec<_> = units
+            .filter(|(_, unit)| {
+                unit.backlog != Backlog::default() || unit.quotas != Quotas::default()
+            })
+            .map(|(name, unit)| (name, &unit.backlog, &unit.quotas))
+            .collect();
+        let errors = entities().flat_map(|entity| {
+            let failed = entity.failed_timers();
+            failed.filter_map(|(id, timer)| Some((&entity.address, id, timer.error.as_ref()?)))
+        });
+        let errors: Vec<_> = errors.collect();
+        let has_appendix = !backlogs.is_empty() || !errors.is_empty();
+        let format = if has_appendix { FORMAT } else { FORMAT_FIRST };
+        codec::encode_into(&(format, registry, count), out)?;
+        entities().try_for_each(|entity| codec::encode_into(entity, out))?;
+        match has_appendix {
+            true => codec::encode_into(&(backlogs, errors), out),
+            false => Ok(()),
+        }
     }
 }
 
@@ -72,7 +102,7 @@ impl Units {
     /// If [`View::encode_slot`] has not written the bytes.
     pub fn restore_slot<'a>(&mut self, bytes: &'a [u8]) -> Result<&'a [u8], CodecError> {
         let (found, rest) = codec::decode_prefix(bytes)?;
-        if found != FORMAT {
+        if !(FORMAT_FIRST..=FORMAT).contains(&found) {
             return Err(CodecError::Version {
                 found,
                 supported: FORMAT,
@@ -93,7 +123,29 @@ impl Units {
             (entity, rest) = codec::decode_prefix(rest)?;
             self.entities.put(entity);
         }
+        if found == FORMAT {
+            let appendix;
+            (appendix, rest) = codec::decode_prefix(rest)?;
+            let orphan = || CodecError::Decode("a failed task has no unit or timer".to_owned());
+            self.restore_appendix(appendix).ok_or_else(orphan)?;
+        }
         self.schedule();
         Ok(rest)
+    }
+
+    fn restore_appendix(&mut self, (backlogs, errors): Appendix) -> Option<()> {
+        for (name, backlog, quotas) in backlogs {
+            let unit = Arc::make_mut(self.registry.units.get_mut(&name)?);
+            (unit.backlog, unit.quotas) = (backlog, quotas);
+        }
+        for (address, id, error) in errors {
+            let timer = Some(Timer {
+                error: Some(error),
+                ..self.entities.get(address.key)?.timer(&id)?.clone()
+            });
+            self.entities
+                .update(&address, (0, 0), |entity| entity.set_timer(&id, timer));
+        }
+        Some(())
     }
 }

@@ -91,7 +91,6 @@ fn a_timer_or_message_that_triggers_itself_ends_with_an_error_and_is_kept() {
     let fan_out = [send("b"), send("c")].concat();
     for (kind, again) in [
         ("timer", set_timer("k", 0)),
-        ("timer", set_timer("k", 5)),
         ("message", send(THING)),
         ("message", fan_out),
     ] {

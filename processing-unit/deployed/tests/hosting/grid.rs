@@ -7,7 +7,7 @@ use std::sync::Arc;
 use deployed_units::{
     Action, Address, Answer, Call, Called, Cause, Change, ChangeRequest, Command, Description,
     Entry, Kind, LogLine, Notice, Outcome, Program, Query, Reply, Role, Roles, UnitStatus, Units,
-    Webhook, homes, module,
+    Webhook, WebhookResult, homes, module,
 };
 use grid_core::{SlotLayout, Timestamp};
 use serde_json::Value;
@@ -17,6 +17,8 @@ pub(crate) const USER: Uuid = Uuid::from_u128(7);
 
 #[derive(Clone, Debug, Default, PartialEq)]
 struct Outputs {
+    has_containment: bool,
+    is_memory_full: bool,
     now: Timestamp,
     drawn: u128,
     changes: Vec<Change>,
@@ -27,6 +29,14 @@ struct Outputs {
 impl Entry for Outputs {
     fn now(&self) -> Timestamp {
         self.now
+    }
+
+    fn has_containment(&self) -> bool {
+        self.has_containment
+    }
+
+    fn is_memory_full(&self) -> bool {
+        self.is_memory_full
     }
 
     fn draw(&mut self) -> u128 {
@@ -67,6 +77,8 @@ pub(crate) struct Grid {
     drawn: u128,
     /// A partition that gets no messages.
     pub(crate) cut_off: Option<usize>,
+    pub(crate) has_containment: bool,
+    pub(crate) is_memory_full: bool,
     pub(crate) now: Timestamp,
     pub(crate) roles: Roles,
     pub(crate) changes: Vec<Change>,
@@ -124,6 +136,8 @@ impl Grid {
             relay: VecDeque::new(),
             drawn: 0,
             cut_off: None,
+            has_containment: true,
+            is_memory_full: false,
             now: Timestamp::from_millis(1_000_000),
             roles: Role::ALL.into_iter().collect(),
             changes: Vec::new(),
@@ -156,6 +170,8 @@ impl Grid {
     ) -> T {
         let partition = self.partition_of(key);
         let start = Outputs {
+            has_containment: self.has_containment,
+            is_memory_full: self.is_memory_full,
             now: self.now,
             drawn: self.drawn,
             ..Outputs::default()
@@ -298,7 +314,11 @@ impl Grid {
     pub(crate) fn finish_webhooks(&mut self, error: Option<&str>) {
         for sent in std::mem::take(&mut self.webhooks) {
             self.apply(sent.from.key, |units, entry| {
-                units.finish_webhook(entry, (&sent.from, sent.epoch, &sent.name), error)
+                units.finish_webhook(
+                    entry,
+                    &sent,
+                    error.map_or(WebhookResult::Delivered, WebhookResult::Failed),
+                )
             });
         }
     }

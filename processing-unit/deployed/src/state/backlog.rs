@@ -1,0 +1,209 @@
+//! The messages and webhooks that a unit has set aside, because they have failed or must wait.
+//!
+//! A message that enters the backlog frees its place in the sender's quota, so it delays no message to another entity. Beyond the
+//! backlog's limits it is still stored, but blocks further messages to its receiver until it leaves. Nothing is dropped.
+//!
+//! Invariant: an entity with messages in the backlog has none in the inbox, which keeps the order of each sender's messages.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use grid_core::Timestamp;
+use serde::{Deserialize, Serialize};
+use uuid::Uuid;
+
+use super::entities::TaskError;
+use crate::limits::{
+    BACKGROUND_FUEL_PER_MS, BACKLOG_BYTES_MAX, BACKLOG_BYTES_MAX_WHEN_FULL, RECEIVER_BACKLOG_MAX,
+};
+use crate::messages::{UnitMessage, Webhook};
+use crate::names::{Address, webhook_receiver};
+
+/// A task's logical size beyond its input: its addresses, its error and the nodes of the maps.
+const TASK_OVERHEAD_BYTES: u64 = 768;
+/// Attempts that end in another wait use at most one part in this many of the unit's share.
+const RETRY_SHARE_DIVISOR: u64 = 10;
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct Received {
+    /// The sender's epoch. The message waits until this partition has reached it.
+    pub(super) epoch: u64,
+    pub(super) message: Arc<UnitMessage>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) enum Payload {
+    Message(Received),
+    Webhook(Arc<Webhook>),
+}
+
+impl Payload {
+    /// The entity in this partition that the task belongs to.
+    pub(super) fn entity(&self) -> &Address {
+        match self {
+            Self::Message(received) => &received.message.to,
+            Self::Webhook(webhook) => &webhook.from,
+        }
+    }
+
+    fn receiver(&self) -> Uuid {
+        match self {
+            Self::Message(received) => received.message.to.key,
+            Self::Webhook(webhook) => webhook_receiver(&webhook.from.unit, &webhook.name),
+        }
+    }
+
+    pub(super) fn bytes(&self) -> u64 {
+        let input = match self {
+            Self::Message(received) => &received.message.input,
+            Self::Webhook(webhook) => &webhook.data,
+        };
+        TASK_OVERHEAD_BYTES + input.as_str().len() as u64
+    }
+}
+
+/// A message or webhook that counts towards the backlog.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct Held {
+    pub(super) number: u64,
+    pub(super) payload: Payload,
+    /// Whether it arrived beyond the limits.
+    pub(super) is_blocking: bool,
+}
+
+/// The keys of a message's receiver and sender.
+pub(super) type Channel = (Uuid, Uuid);
+/// The time of a channel's next attempt, and a task number that keeps the order of arrival among equal times.
+pub(super) type Attempt = (Timestamp, u64, Channel);
+
+/// A background pass that retries or discards the tasks that had failed when it began.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct Pass {
+    pub(super) discard: bool,
+    pub(super) began: Timestamp,
+    /// The lowest key of [`Backlog::failed`] that it has not visited.
+    pub(super) next: (Uuid, u64),
+}
+
+/// The expected length of a wait.
+#[derive(Clone, Copy)]
+pub(super) enum Wait {
+    /// For messages in flight.
+    Short,
+    /// For memory, or for a failing receiver.
+    Long,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct Backlog {
+    last_number: u64,
+    /// By entity and number.
+    pub(super) failed: BTreeMap<(Uuid, u64), (Held, Arc<TaskError>)>,
+    waiting: BTreeMap<(Channel, u64), Held>,
+    /// One for each channel in `waiting`.
+    pub(super) attempts: BTreeSet<Attempt>,
+    /// The number of tasks for each receiver.
+    counts: BTreeMap<Uuid, u32>,
+    pub(super) bytes: u64,
+    pub(super) pass: Option<Pass>,
+    /// The inbox goes first until it has used as much fuel as the last waiting message did.
+    pub(super) inbox_credit: u64,
+    /// For each kind of [`Wait`], the time by which its attempts are paid off.
+    retries_paid_until_us: [u64; 2],
+    /// The next check for memory, if a sweep has left out migrations for lack of it.
+    pub(super) sweep_again_at: Option<Timestamp>,
+}
+
+impl Backlog {
+    pub(super) fn has_tasks_for(&self, receiver: Uuid) -> bool {
+        self.counts.contains_key(&receiver)
+    }
+
+    pub(super) fn waiting_count(&self) -> u64 {
+        self.waiting.len() as u64
+    }
+
+    /// Counts a new task. The caller passes it on to [`Self::fail`] or [`Self::wait`].
+    pub(super) fn admit(&mut self, payload: Payload, is_memory_full: bool) -> Held {
+        let count = self.counts.entry(payload.receiver()).or_default();
+        *count += 1;
+        self.bytes += payload.bytes();
+        self.last_number += 1;
+        let bytes_max = match is_memory_full {
+            true => BACKLOG_BYTES_MAX_WHEN_FULL,
+            false => BACKLOG_BYTES_MAX,
+        };
+        Held {
+            number: self.last_number,
+            payload,
+            is_blocking: *count > RECEIVER_BACKLOG_MAX || self.bytes > bytes_max,
+        }
+    }
+
+    /// Stops counting a task that was taken out.
+    pub(super) fn release(&mut self, held: &Held) {
+        self.bytes -= held.payload.bytes();
+        super::quotas::decrement(&mut self.counts, &held.payload.receiver());
+    }
+
+    pub(super) fn fail(&mut self, held: Held, error: Arc<TaskError>) {
+        let key = (held.payload.entity().key, held.number);
+        self.failed.insert(key, (held, error));
+    }
+
+    fn first_of(&self, channel: Channel) -> Option<&Held> {
+        let mut all = self.waiting.range((channel, 0)..=(channel, u64::MAX));
+        all.next().map(|(_, held)| held)
+    }
+
+    /// Queues a message. It runs at `at`, unless its channel is waiting already.
+    pub(super) fn wait(&mut self, channel: Channel, held: Held, at: Timestamp) {
+        if self.first_of(channel).is_none() {
+            self.attempts.insert((at, held.number, channel));
+        }
+        self.waiting.insert((channel, held.number), held);
+    }
+
+    /// The channel's first message. End the attempt with [`Self::postpone`] or [`Self::advance`].
+    pub(super) fn begin(&mut self, attempt: Attempt) -> Option<Held> {
+        self.attempts.remove(&attempt);
+        self.first_of(attempt.2).cloned()
+    }
+
+    pub(super) fn postpone(&mut self, (_, number, channel): Attempt, at: Timestamp) {
+        self.attempts.insert((at, number, channel));
+    }
+
+    /// Takes a message out of its channel, and schedules the next one.
+    pub(super) fn advance(&mut self, channel: Channel, number: u64, now: Timestamp) {
+        self.waiting.remove(&(channel, number));
+        let next = self
+            .first_of(channel)
+            .map(|next| (now, next.number, channel));
+        self.attempts.extend(next);
+    }
+
+    /// The next attempt of a task that has used `fuel` and must wait. Times are rounded up, so that attempts share log entries.
+    pub(super) fn retry_at(&mut self, wait: Wait, now: Timestamp, fuel: u64) -> Timestamp {
+        let paid_until_us = &mut self.retries_paid_until_us[wait as usize];
+        *paid_until_us = (*paid_until_us).max(now.as_millis() * 1_000)
+            + fuel * 1_000 * RETRY_SHARE_DIVISOR / BACKGROUND_FUEL_PER_MS;
+        let period_ms = match wait {
+            Wait::Short => 200,
+            Wait::Long => 1_000,
+        };
+        Timestamp::from_millis((*paid_until_us / 1_000 + 1).next_multiple_of(period_ms))
+    }
+
+    pub(super) fn is_consistent(&self) -> bool {
+        let mut recounted = Self::default();
+        let failed = self.failed.values().map(|(held, _)| held);
+        for held in failed.chain(self.waiting.values()) {
+            recounted.admit(held.payload.clone(), false);
+        }
+        let channels: BTreeSet<_> = self.waiting.keys().map(|(channel, _)| channel).collect();
+        (recounted.bytes, &recounted.counts) == (self.bytes, &self.counts)
+            && channels.len() == self.attempts.len()
+            && channels == self.attempts.iter().map(|attempt| &attempt.2).collect()
+    }
+}
