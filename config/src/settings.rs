@@ -140,10 +140,12 @@ pub struct NodeSettings {
     /// The node's failure domain, such as a rack. A partition's replicas are placed in different zones if there are enough.
     /// Default empty: the node shares its zone with no other.
     pub zone: String,
-    /// A partition's snapshot is taken after this many log entries. Default 50,000.
+    /// The node's memory limit, if it is below that of its cgroup, rlimit or machine. Default 0: none of its own.
+    pub memory_limit_bytes: u64,
+    /// A partition's snapshot is taken after this many log entries, or later if its state is large. Default 50,000.
     pub snapshot_every_entries: u64,
-    /// The most bytes of log entries that a restart may have to replay. Beyond it, the partition with the largest share takes a
-    /// snapshot. At least 1 MiB. Default 64 MiB, which replays in about a second.
+    /// The cost, in bytes of log, that a restart may replay in addition to half the size of the snapshots. Beyond it, a partition
+    /// takes a snapshot. At least 1 MiB. Default 64 MiB, which replays in about a second.
     pub replay_bytes_max: u64,
     /// The most commands queued for a partition's leader. Further commands get `overloaded`. Default 16,384.
     pub proposal_queue_max: usize,
@@ -202,6 +204,7 @@ impl Default for NodeSettings {
         Self {
             data_dir: PathBuf::from("data"),
             zone: String::new(),
+            memory_limit_bytes: 0,
             snapshot_every_entries: 50_000,
             replay_bytes_max: 64 << 20,
             proposal_queue_max: 16_384,
@@ -549,6 +552,9 @@ impl Settings {
         if self.pump.archive_state_every_bytes < REPLAY_BYTES_MIN {
             return invalid("pump.archive_state_every_bytes", "at least 1048576");
         }
+        if (1..64 << 20).contains(&node.memory_limit_bytes) {
+            return invalid("node.memory_limit_bytes", "0, or at least 67108864");
+        }
         if node.replay_bytes_max < REPLAY_BYTES_MIN {
             return invalid("node.replay_bytes_max", "at least 1048576");
         }
@@ -560,6 +566,10 @@ impl Settings {
                 "0, or above pump_backlog_soft_bytes",
             );
         }
+        self.validate_positive()
+    }
+
+    fn validate_positive(&self) -> Result<(), ConfigError> {
         let positive = [
             (
                 "node.snapshot_every_entries",
@@ -600,7 +610,10 @@ impl Settings {
             ),
         ];
         match positive.iter().find(|(_, holds)| !holds) {
-            Some((setting, _)) => invalid(setting, "at least 1"),
+            Some((setting, _)) => Err(ConfigError::Invalid {
+                setting: (*setting).to_owned(),
+                rule: "at least 1".to_owned(),
+            }),
             None => Ok(()),
         }
     }

@@ -9,7 +9,8 @@
 //!
 //! Invariants:
 //! * A successful reply is sent only after a quorum has synced the command to disk.
-//! * A replica stops if its log is damaged or contains an entry that it does not understand.
+//! * A replica stops if its log is damaged or contains an entry that it does not understand. A panic of the space halts only
+//!   its partition.
 //! * Every queue between the components above is bounded.
 //!
 //! The grid is compiled once, not once per space: thin typed wrappers ([`SpaceClient`], [`Feed`], [`GridNode`])
@@ -49,6 +50,7 @@ pub use client::{
     Answered, CommandRequest, EncodedCommand, Executed, GridClient, LogError, LoggedEntry,
     NodeClient, OpenJobs, Read, Router, RoutingClient, SpaceClient,
 };
+pub use cluster::decisions::{Decision, Remedy};
 pub use cluster::elastic;
 pub use cluster::{
     ClusterMap, Deposit, GroupEntry, Inquiry, KeyId, KeyOrder, KeyVerdict, META, MemberAction,
@@ -67,10 +69,12 @@ pub use health::status::{
 };
 pub use leadership::handover::Handover;
 pub use leadership::{Leadership, balance};
+pub use memory::{MemoryLevel, MemoryStatus};
 pub use node::identity::NodeRecord;
 pub use node::{GridNode, NodeOptions, RunningNode};
 pub use node_id::NodeId;
-pub use platform::{Utilisation, align_timers};
+pub use platform::{Allocator, Utilisation, align_timers, register_allocator};
+pub use replica::halt::Halt;
 
 #[cfg(feature = "sim")]
 pub use platform::simulated as simulation;

@@ -2,6 +2,8 @@
 
 mod backlog;
 mod deprecated;
+mod halts;
+mod large_state;
 mod members;
 mod replica_count;
 mod support;

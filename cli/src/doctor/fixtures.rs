@@ -43,6 +43,8 @@ fn replica(partition: u32, node: u64) -> ReplicaStatus {
         proposal_queue: 0,
         refuses_new: false,
         fault: None,
+        halt: None,
+        is_unloaded: false,
         voters: NODES.to_vec(),
         learners: Vec::new(),
         voters_change: false,
@@ -64,6 +66,7 @@ fn replica(partition: u32, node: u64) -> ReplicaStatus {
 
 fn status(node: u64) -> NodeStatus {
     NodeStatus {
+        memory: None,
         node_id: node,
         grid_id: "g".to_owned(),
         version: "0.1.0".to_owned(),

@@ -32,7 +32,25 @@ pub enum Step {
     /// The result of the outbox job with this key.
     JobResult(Uuid),
     /// The command with this key.
-    Command(IdempotencyKey),
+    Command(#[serde(with = "key_as_uuid")] IdempotencyKey),
+}
+
+/// Operators read steps as JSON, whose readers lose digits of a 128-bit number.
+mod key_as_uuid {
+    use super::{Deserialize, IdempotencyKey, Serialize, Uuid};
+
+    pub(super) fn serialize<S: serde::Serializer>(
+        key: &IdempotencyKey,
+        serializer: S,
+    ) -> Result<S::Ok, S::Error> {
+        Uuid::from_u128(key.0).serialize(serializer)
+    }
+
+    pub(super) fn deserialize<'de, D: serde::Deserializer<'de>>(
+        deserializer: D,
+    ) -> Result<IdempotencyKey, D::Error> {
+        Uuid::deserialize(deserializer).map(|id| IdempotencyKey(id.as_u128()))
+    }
 }
 
 /// The directives of one entry.

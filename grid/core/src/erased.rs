@@ -212,6 +212,11 @@ pub trait Partition: Any + Send + Sync {
         Step::Other
     }
 
+    /// The [work](crate::work) of the last applied entry, in steps.
+    fn last_work(&self) -> u64 {
+        0
+    }
+
     /// The partition's ID.
     fn partition(&self) -> PartitionId;
 
@@ -282,6 +287,10 @@ impl<S: Space> Partition for PartitionState<S> {
 
     fn last_step(&self) -> Step {
         Self::last_step(self)
+    }
+
+    fn last_work(&self) -> u64 {
+        Self::last_work(self)
     }
 
     fn partition(&self) -> PartitionId {

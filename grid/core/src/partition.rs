@@ -248,6 +248,10 @@ impl<S: Space> PartitionState<S> {
         self.outputs.step
     }
 
+    pub(crate) fn last_work(&self) -> u64 {
+        self.outputs.work
+    }
+
     /// The space, for queries.
     #[must_use]
     pub fn space(&self) -> &S {

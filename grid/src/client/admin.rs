@@ -65,14 +65,14 @@ impl NodeClient {
     #[must_use]
     pub fn applied_index(&self, partition: PartitionId) -> Option<u64> {
         let member = self.replica(partition)?;
-        Some(member.replica.read(|state| state.applied_index()))
+        member.replica.read_loaded(|state| state.applied_index())
     }
 
     /// The data pump's checkpoint according to this node's replica: the database has the partition up to at least this index.
     #[must_use]
     pub fn pumped_index(&self, partition: PartitionId) -> Option<u64> {
         let member = self.replica(partition)?;
-        Some(member.replica.read(|state| state.pumped_index()))
+        member.replica.read_loaded(|state| state.pumped_index())
     }
 
     /// The approximate size of the partition's entries after `index` in this node's WAL, in bytes.
@@ -272,9 +272,9 @@ impl NodeClient {
     }
 }
 
-/// Hashes a replica's whole state. Returns `None` if the state cannot be encoded, which is a bug.
+/// Hashes a replica's whole state. Returns `None` if the state is not loaded, or cannot be encoded, which is a bug.
 pub(crate) async fn digest_of(member: &Member) -> Option<DigestReply> {
-    let view = member.replica.view();
+    let view = member.replica.read_loaded(|state| state.view())?;
     let digesting = platform::blocking(move || {
         let digest = view.digest();
         digest.map(|digest| DigestReply {
@@ -306,9 +306,7 @@ async fn keep_moment(
     clock: &GridClock,
     at: Timestamp,
 ) -> Result<u64, OperationError> {
-    if member.replica.has_diverged() {
-        return Err(OperationError::Diverged);
-    }
+    member.check_in_service()?;
     let kept = member.replica.awaited_moment().expect(at);
     if member.replica.read(|state| state.clock()) > at {
         let text = "the partition's log has passed that moment: choose a later one";

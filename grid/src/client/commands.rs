@@ -194,7 +194,7 @@ impl Router {
         mut attempt: Attempt,
         deadline: Instant,
     ) -> Result<ErasedOutcome, GridError> {
-        let mut unknown = false;
+        let (mut unknown, mut is_halted) = (false, false);
         loop {
             match attempt {
                 Attempt::Done(settled) => return Ok(settled),
@@ -202,13 +202,14 @@ impl Router {
                 Attempt::Unknown => unknown = true,
                 Attempt::Elsewhere(leader) => self.hint(command.partition, leader),
             }
-            if remaining(deadline).is_zero() {
+            if is_halted || remaining(deadline).is_zero() {
                 return Err(match unknown {
                     true => GridError::OutcomeUnknown,
                     false => GridError::Unavailable,
                 });
             }
             self.pause(command.partition, deadline).await;
+            is_halted = self.is_halted(command.partition);
             attempt = self.attempt(command, monotonic_now(), deadline).await;
         }
     }

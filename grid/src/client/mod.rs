@@ -263,10 +263,10 @@ impl Router {
         self.components.as_ref()?.held.get(partition)
     }
 
-    /// The local replica, if it can serve reads. A diverged replica cannot.
+    /// The local replica, if it can serve reads. A diverged, halted or unloaded replica cannot.
     fn serving(&self, partition: PartitionId) -> Option<Arc<Member>> {
         let own = self.replica(partition);
-        own.filter(|member| member.is_serving() && !member.replica.has_diverged())
+        own.filter(|member| member.is_serving() && member.replica.is_in_service())
     }
 
     pub(crate) fn known(&self, partition: PartitionId) -> Result<(), GridError> {
@@ -318,6 +318,11 @@ impl Router {
             Some(components) => components.note_leader(partition, leader, 0),
             None => self.grid_view.record_leader(partition, leader, 0),
         }
+    }
+
+    /// Requests for a halted partition fail early, so that they do not occupy the places of requests for other partitions.
+    fn is_halted(&self, partition: PartitionId) -> bool {
+        self.grid_view.policy.borrow().halted.contains(&partition)
     }
 
     /// Pauses before a retry, and returns early if the leader changes.

@@ -223,7 +223,7 @@ impl Router {
         read: Read,
         deadline: Instant,
     ) -> Result<ErasedAnswer, GridError> {
-        let mut passed_over = Vec::new();
+        let (mut passed_over, mut is_halted) = (Vec::new(), false);
         loop {
             let target = match read {
                 Read::Linearizable => self.leader(partition)?,
@@ -257,10 +257,11 @@ impl Router {
                 }
                 passed_over.clear();
             }
-            if remaining(deadline).is_zero() {
+            if is_halted || remaining(deadline).is_zero() {
                 return Err(GridError::Unavailable);
             }
             self.pause(partition, deadline).await;
+            is_halted = self.is_halted(partition);
         }
     }
 

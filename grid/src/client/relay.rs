@@ -60,13 +60,13 @@ impl NodeClient {
         if !member.leadership.borrow().is_local {
             return None;
         }
-        Some(member.replica.read(|state| {
+        member.replica.read_loaded(|state| {
             let outbox = state.post().outbox();
             OpenJobs {
                 grid: outbox.grid(),
                 errands: outbox.after(number).cloned().collect(),
             }
-        }))
+        })
     }
 
     /// The outbox job with this number. Returns `None` if it is finished or dead-lettered, or if this node is not the leader.

@@ -12,7 +12,7 @@ use super::map::{ClusterMap, GroupEntry, META};
 use super::messages::SERVICE_ADMIN;
 use super::meta::{execute_meta, meta_leader, present};
 use super::plan::{Conditions, Move, plan};
-use super::reconciler::{conditions, disks, down};
+use super::reconciler::{conditions, surveyed_conditions};
 use super::space::{MapCommand, MapSpace, Rejection};
 use crate::client::NodeClient;
 use crate::error::GridError;
@@ -153,6 +153,10 @@ pub(super) fn prepare(
         .map(|(partition, _)| partition)
         .collect();
     if !stuck.is_empty() {
+        let unlimited = after.after(&plan(after, &conditions.without_memory()));
+        if !unlimited.groups.values().any(is_stuck) {
+            return Err(Rejection::NoMemory { partitions: stuck });
+        }
         let mut why = conditions.in_words();
         if why.is_empty() {
             "no other node can take a copy".clone_into(&mut why);
@@ -222,11 +226,7 @@ async fn prepare_connected(
     let until = monotonic_now() + CONNECT_WAIT;
     loop {
         let map = present(meta)?;
-        let conditions = Conditions {
-            down: down(components, &map),
-            disks: disks(components, &map).await,
-            policy: components.present_policy(),
-        };
+        let conditions = surveyed_conditions(components, &map).await;
         let prepared = prepare(&map, action, &conditions);
         let may_pass = matches!(prepared, Err(Rejection::NoQuorum { .. }));
         if !may_pass || monotonic_now() >= until {

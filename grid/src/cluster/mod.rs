@@ -22,6 +22,10 @@
 
 mod admin;
 mod bootstrap;
+mod capacity;
+#[cfg(test)]
+mod capacity_tests;
+pub(crate) mod decisions;
 mod departure;
 pub(crate) mod deposits;
 mod disk_check;

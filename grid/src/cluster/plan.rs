@@ -1,13 +1,16 @@
 //! Plans replica placement and the order of moves. A pure function of the map, the placement policy, the unreachable nodes,
-//! and the disk problems.
+//! the disk problems and the nodes' memory.
 //!
 //! A plan is a list of moves, each of one replica of one group. The priorities are: evict replicas from nodes that are
 //! draining, being removed or back with an empty disk; add missing replicas; drop surplus replicas; separate replicas that
-//! share a zone; follow the policy; balance the weights. Each move is chosen on the map that results from the previous moves. So
+//! share a zone; follow the policy; relieve nodes that are short of memory; balance the weights.
+//!
+//! Each move is chosen on the map that results from the previous moves. So
 //! the first move is always the next step, and planning again resumes an interrupted plan.
 //!
 //! Invariants:
 //! * no move leaves a group without a reachable quorum, or with fewer replicas than the eligible nodes allow;
+//! * no replica moves to a node where it does not fit, and only a repair may take a node past its memory warning;
 //! * planning terminates: a replica is moved for balance only if that brings two nodes' loads closer together.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -17,6 +20,7 @@ use grid_core::PartitionId;
 use grid_core::entry::LEVEL_FIRST;
 use serde::{Deserialize, Serialize};
 
+use super::capacity::{Capacity, Usage};
 use super::elastic::policy::{Policy, Rank};
 use super::map::{ClusterMap, GroupEntry, META, NodeEntry, NodeInfo};
 use crate::health::status::DiskProblem;
@@ -37,7 +41,7 @@ pub enum MoveReason {
     SurplusCopy,
     /// Two replicas of the group share a zone.
     Zone,
-    /// The source node holds more than its share of replicas, by weight.
+    /// The source node holds more than its share of replicas, by weight or by memory.
     Balance,
     /// The group has no replica on a node that should lead.
     LeaderZone,
@@ -83,10 +87,19 @@ pub(crate) struct Conditions {
     pub(crate) down: BTreeSet<NodeId>,
     /// Reported disk problems. A disk without a report counts as healthy.
     pub(crate) disks: BTreeMap<NodeId, DiskProblem>,
+    pub(super) capacity: Capacity,
     pub(crate) policy: Arc<Policy>,
 }
 
 impl Conditions {
+    /// For finding out whether memory is what blocks a move.
+    pub(super) fn without_memory(&self) -> Self {
+        Self {
+            capacity: Capacity::default(),
+            ..self.clone()
+        }
+    }
+
     /// Describes the problems for operators; empty if there are none.
     pub(super) fn in_words(&self) -> String {
         let silent = self.down.iter();
@@ -136,6 +149,7 @@ pub(crate) fn next_move(map: &ClusterMap, conditions: &Conditions) -> Option<Mov
         .or_else(|| planner.grow())
         .or_else(|| planner.shrink())
         .or_else(|| planner.improve())
+        .or_else(|| planner.relieve())
         .or_else(|| planner.balance())
 }
 
@@ -215,6 +229,8 @@ struct Planner<'a> {
     policy: &'a Policy,
     down: &'a BTreeSet<NodeId>,
     disks: &'a BTreeMap<NodeId, DiskProblem>,
+    capacity: &'a Capacity,
+    memory: BTreeMap<NodeId, Usage<'a>>,
     eligible: BTreeSet<NodeId>,
     /// The sum of the weights of each node's replicas.
     loads: BTreeMap<NodeId, u32>,
@@ -239,6 +255,8 @@ impl<'a> Planner<'a> {
             policy: &conditions.policy,
             down: &conditions.down,
             disks: &conditions.disks,
+            capacity: &conditions.capacity,
+            memory: conditions.capacity.usage(map),
             eligible,
             loads,
             copies,
@@ -287,29 +305,41 @@ impl<'a> Planner<'a> {
         !after.is_empty() && self.has_quorum(&group.replicas) && self.has_quorum(&after)
     }
 
-    /// Whether a node can take another replica: it is reachable, and its disk is not full.
-    fn can_take(&self, node: NodeId) -> bool {
-        !self.down.contains(&node) && self.disks.get(&node) != Some(&DiskProblem::Full)
+    /// Whether a node can take a replica: it is reachable, its disk is not full, and it has the memory.
+    fn can_take(&self, node: NodeId, partition: PartitionId) -> bool {
+        !self.down.contains(&node)
+            && self.disks.get(&node) != Some(&DiskProblem::Full)
+            && self
+                .memory
+                .get(&node)
+                .is_none_or(|usage| usage.fits(self.capacity.bytes_of(partition)))
+    }
+
+    fn fits_easily(&self, node: NodeId, partition: PartitionId) -> bool {
+        self.memory
+            .get(&node)
+            .is_none_or(|usage| usage.fits_easily(self.capacity.bytes_of(partition)))
     }
 
     fn is_slow(&self, node: NodeId) -> bool {
         self.disks.get(&node) == Some(&DiskProblem::Slow)
     }
 
-    /// The best node for a replica in addition to `others`. Prefers the lowest penalty, then a disk that is not slow, then
-    /// the lowest load.
+    /// The best node for a replica in addition to `others`. Prefers the lowest penalty, then ample memory, then a disk that
+    /// is not slow, then the lowest load.
     fn best_target(&self, partition: PartitionId, others: &[NodeId]) -> Option<NodeId> {
         let candidates = self
             .eligible
             .iter()
             .copied()
-            .filter(|node| !others.contains(node) && self.can_take(*node));
+            .filter(|node| !others.contains(node) && self.can_take(*node, partition));
         candidates.min_by_key(|node| {
             let mut with: Vec<NodeId> = others.to_vec();
             with.push(*node);
             let is_slow = self.is_slow(*node);
             (
                 self.penalty(partition, &with),
+                !self.fits_easily(*node, partition),
                 is_slow,
                 self.load(*node),
                 *node,
@@ -345,7 +375,9 @@ impl<'a> Planner<'a> {
                 .get(&leaver)
                 .and_then(|entry| entry.replaced_by)
                 .filter(|node| {
-                    self.eligible.contains(node) && !others.contains(node) && self.can_take(*node)
+                    self.eligible.contains(node)
+                        && !others.contains(node)
+                        && self.can_take(*node, partition)
                 });
             let to = successor.or_else(|| self.best_target(partition, &others));
             let is_spare = others.len() >= self.copies;
@@ -464,6 +496,28 @@ impl<'a> Planner<'a> {
         })
     }
 
+    /// The swap of the largest replica that can leave a node past its memory warning. A freeze does not delay it, because a full
+    /// node would stop the sale.
+    fn relieve(&self) -> Option<Move> {
+        let swaps = self.groups().flat_map(|(partition, group)| {
+            let bytes = self.capacity.bytes_of(partition);
+            self.swaps(partition, group, MoveReason::Balance)
+                .filter_map(move |candidate| {
+                    self.memory
+                        .get(&candidate.from?)
+                        .filter(|usage| usage.is_relieved_by(bytes))?;
+                    let penalty = self.penalty(partition, &candidate.applied_to(&group.replicas));
+                    let rank = (penalty, std::cmp::Reverse(bytes), self.load(candidate.to?));
+                    (penalty.collisions <= self.collisions(&group.replicas)
+                        && self.allowed(group, &candidate))
+                    .then_some((rank, candidate))
+                })
+        });
+        swaps
+            .min_by_key(|(rank, _)| *rank)
+            .map(|(_, candidate)| candidate)
+    }
+
     /// The swap that evens out the loads most without raising a penalty. It never targets a slow disk.
     fn balance(&self) -> Option<Move> {
         let groups = self.groups().filter(|_| !self.policy.is_frozen);
@@ -497,7 +551,10 @@ impl<'a> Planner<'a> {
             .eligible
             .iter()
             .copied()
-            .filter(|node| !group.replicas.contains(node) && self.can_take(*node));
+            .filter(|node| !group.replicas.contains(node))
+            .filter(move |node| {
+                self.can_take(*node, partition) && self.fits_easily(*node, partition)
+            });
         targets.flat_map(move |to| {
             group.replicas.iter().map(move |from| Move {
                 partition,

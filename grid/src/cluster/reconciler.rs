@@ -13,11 +13,12 @@ use std::time::Duration;
 use grid_core::{PartitionId, codec};
 use tokio_util::sync::CancellationToken;
 
+use super::capacity::Capacity;
 use super::map::{ClusterMap, GroupEntry, META, name_of};
 use super::messages::{GroupReply, GroupRequest, SERVICE_GROUP, SERVICE_MAP};
 use super::meta::{execute_meta, present};
-use super::plan::{Conditions, next_move};
-use super::space::MapCommand;
+use super::plan::{Conditions, MoveReason, next_move};
+use super::space::{MapCommand, Rejection};
 use super::step::{GroupView, Step, next_step};
 use crate::health::status::{DiskProblem, NodeStatus};
 use crate::node::components::Components;
@@ -111,16 +112,23 @@ async fn turn(components: &Arc<Components>) -> bool {
     let group = moving.map(|(partition, _)| partition);
     components.local_state.reconciling.lock().note_moving(group);
     if let Some((partition, group)) = moving {
-        let down = down(components, &map);
-        return move_on(components, &map, partition, group, &down).await;
+        return move_on(components, &map, partition, group).await;
     }
     if let Some(command) = housekeeping(components, &map) {
         return command_now(components, &command).await;
     }
     let conditions = conditions(components, &map).await;
     let Some(next) = next_move(&map, &conditions) else {
-        // A disk problem may be blocking a move, so report it.
-        let waits = (!conditions.disks.is_empty()).then(|| conditions.in_words());
+        // A lack of memory or a disk problem may be blocking a move, so report it.
+        let lacks_memory = next_move(&map, &conditions.without_memory())
+            .filter(|next| matches!(next.reason, MoveReason::Leaving | MoveReason::MissingCopy));
+        let waits = lacks_memory.map(|next| {
+            Rejection::NoMemory {
+                partitions: vec![next.partition],
+            }
+            .to_string()
+        });
+        let waits = waits.or_else(|| (!conditions.disks.is_empty()).then(|| conditions.in_words()));
         note(components, waits);
         return false;
     };
@@ -139,34 +147,45 @@ async fn turn(components: &Arc<Components>) -> bool {
     command_now(components, &command).await
 }
 
-/// Current node health. Disk status is fetched only if the next move has a target node.
+/// Current node health. The nodes are asked only if the next move has a target node.
 pub(super) async fn conditions(components: &Components, map: &ClusterMap) -> Conditions {
-    let mut conditions = Conditions {
-        down: down(components, map),
-        policy: components.present_policy(),
-        ..Conditions::default()
-    };
-    if next_move(map, &conditions).is_some_and(|next| next.to.is_some()) {
-        conditions.disks = disks(components, map).await;
+    let reported = reported_conditions(components, map);
+    match next_move(map, &reported).is_some_and(|next| next.to.is_some()) {
+        true => surveyed_conditions(components, map).await,
+        false => reported,
     }
-    conditions
 }
 
-/// Fetches the disk problems that the nodes report. A node that does not respond counts as having a healthy disk; reachability
-/// is checked separately.
-pub(super) async fn disks(
-    components: &Components,
-    map: &ClusterMap,
-) -> BTreeMap<NodeId, DiskProblem> {
-    let requests = map.members().map(async |(node, _)| {
-        if node == components.node {
-            return Some((node, problem_of(&components.status())?));
-        }
-        let status = components.status_of(node, DISK_WAIT).await?;
-        Some((node, problem_of(&status)?))
-    });
+/// Node health from the load reports, which say nothing about disks.
+pub(super) fn reported_conditions(components: &Components, map: &ClusterMap) -> Conditions {
+    Conditions {
+        down: down(components, map),
+        disks: BTreeMap::new(),
+        capacity: Capacity::of(components.local_state.loads.lock().memory()),
+        policy: components.present_policy(),
+    }
+}
+
+/// Node health from each node's status. A node that does not respond counts as having a healthy disk; reachability is checked
+/// separately.
+pub(super) async fn surveyed_conditions(components: &Components, map: &ClusterMap) -> Conditions {
+    let requests = map
+        .members()
+        .map(async |(node, _)| match node == components.node {
+            true => Some(components.status()),
+            false => components.status_of(node, DISK_WAIT).await,
+        });
     let statuses = futures_util::future::join_all(requests).await;
-    statuses.into_iter().flatten().collect()
+    let mut conditions = reported_conditions(components, map);
+    let mut memory = components.local_state.loads.lock().memory();
+    for status in statuses.into_iter().flatten() {
+        conditions
+            .disks
+            .extend(problem_of(&status).map(|problem| (status.node_id, problem)));
+        memory.extend(status.memory.map(|own| (status.node_id, own)));
+    }
+    conditions.capacity = Capacity::of(memory);
+    conditions
 }
 
 fn problem_of(status: &NodeStatus) -> Option<DiskProblem> {
@@ -227,7 +246,6 @@ async fn move_on(
     map: &ClusterMap,
     partition: PartitionId,
     group: &GroupEntry,
-    down: &BTreeSet<NodeId>,
 ) -> bool {
     let view = match call_leader(components, group, partition, None).await {
         Ok(Some(view)) => view,
@@ -238,6 +256,16 @@ async fn move_on(
         }
     };
     let wanted: BTreeSet<NodeId> = group.replicas.iter().copied().collect();
+    let Conditions {
+        mut down, capacity, ..
+    } = reported_conditions(components, map);
+    // A target that the replica does not fit into counts as unreachable, so that the move is reverted.
+    down.extend(
+        wanted
+            .difference(&view.voters)
+            .filter(|node| capacity.has_overflowed(**node, partition)),
+    );
+    let down = &down;
     let step = next_step(&wanted, &view, down);
     note(components, Some(format!("{}: {step}", name_of(partition))));
     if let Some(command) = give_up(components, map, partition, group, &view, &step, down) {
@@ -319,7 +347,7 @@ fn give_up(
     let known = |node: &&NodeId| map.nodes.contains_key(node) && !replicas.contains(node);
     let others: Vec<NodeId> = view.voters.iter().filter(known).copied().collect();
     replicas.extend(others);
-    tracing::warn!(%partition, target, "a move is taken back, its target does not answer");
+    tracing::warn!(%partition, target, "a move is taken back, its target does not answer or lacks memory");
     Some(MapCommand::Place {
         group: partition,
         replicas,

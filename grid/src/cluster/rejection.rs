@@ -159,6 +159,12 @@ pub enum Rejection {
         /// Half of the partitions.
         most: u32,
     },
+    /// No node that could take these partitions has the memory for them.
+    #[error("no other node has the memory for {}; add a node, or delete or archive data", names_of(.partitions))]
+    NoMemory {
+        /// The groups that cannot be moved.
+        partitions: Vec<PartitionId>,
+    },
 }
 
 fn names_of(groups: &[PartitionId]) -> String {
@@ -191,6 +197,7 @@ impl Rejection {
             Self::UpgradeUnfinished { .. } => "upgrade_unfinished",
             Self::Policy { .. } => "invalid_policy",
             Self::NoPartitionFree { .. } => "no_partition_free",
+            Self::NoMemory { .. } => "no_memory",
         }
     }
 }

@@ -27,7 +27,7 @@ use super::space::{MapCommand, Rejection};
 use crate::health::status::GatewayEntry;
 use crate::node::components::Components;
 use crate::platform::{monotonic_now, wall_now};
-use crate::service::wire::{reply_with, spawn_decoded};
+use crate::service::wire::{SERVICE_MEMORY, reply_with, spawn_decoded};
 use crate::transport::Replier;
 
 /// Timeout for committing a join and seeing it in the local map.
@@ -79,6 +79,12 @@ pub(crate) fn serve(
         SERVICE_DISK => {
             if let Ok(report) = codec::decode::<DiskReport>(payload) {
                 reply_with(reply, &components.local_state.disks.record(&report));
+            }
+        }
+        SERVICE_MEMORY => {
+            if let Ok(partitions) = codec::decode(payload) {
+                components.opener.memory.note_full_peer(from, partitions);
+                reply_with(reply, &());
             }
         }
         SERVICE_REPORT => {

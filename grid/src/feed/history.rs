@@ -7,13 +7,14 @@
 //! If a reader is dropped, its blocking work continues and keeps its slot until it finishes.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use grid_core::Partition;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 use super::{FeedError, FeedSource, Reach, Slice};
+use crate::memory::CopyPermit;
 use crate::platform;
-use crate::raft::Group;
 use crate::recovery::replay::{self, ReplayError};
 
 /// The maximum number of concurrent replays per node for the data pump and for gateways' feeds. Further replays wait.
@@ -22,6 +23,8 @@ const REPLAYS_MAX: usize = 2;
 const CLIENT_REPLAYS_MAX: usize = 1;
 /// The maximum number of concurrent background replays per node. Further replays wait.
 const BACKGROUND_REPLAYS_MAX: usize = 1;
+/// How often a replay that waits for memory asks again.
+const MEMORY_POLL: Duration = Duration::from_millis(100);
 
 /// The priority of a reader's replays, relative to the node's other work.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -78,21 +81,41 @@ impl ReplaySlots {
 
 /// A replay in progress, which holds its concurrency slot.
 pub(super) struct HistoryReplay {
-    state: Box<dyn Partition>,
+    state: platform::DeferredDrop<StateCopy>,
     source: FeedSource,
     slot: OwnedSemaphorePermit,
 }
+
+/// The permit is dropped after the state.
+struct StateCopy(
+    Box<dyn Partition>,
+    #[expect(dead_code, reason = "only dropped")] CopyPermit,
+);
 
 impl HistoryReplay {
     /// Restores the state at or before `after`.
     pub(super) async fn begin(source: FeedSource, after: u64) -> Result<Self, FeedError> {
         let slot = source.replays.take(source.pace).await?;
+        let memory = Arc::clone(&source.replica.memory);
+        let permit = loop {
+            match memory.admit_copy(source.replica.partition(), source.pace) {
+                Some(permit) => break permit,
+                None if source.pace == ReplayPace::Client => return Err(FeedError::CursorTooOld),
+                None => tokio::time::sleep(MEMORY_POLL).await,
+            }
+        };
         metrics::counter!("grid_feed_replays_total").increment(1);
         let snapshots = source.snapshots.clone();
-        let restoring = run(source.pace, slot, move || snapshots.restore_before(after));
+        let restoring = run(source.pace, slot, move || {
+            // The pages of an earlier copy may belong to another thread's arena.
+            platform::release_memory();
+            snapshots
+                .restore_before(after, &memory)
+                .map(|state| StateCopy(state, permit))
+        });
         let (restored, slot) = restoring.await?;
         let state =
-            restored.unwrap_or_else(|| source.snapshots.kind().begin(source.replica.partition()));
+            platform::DeferredDrop::new(restored.map_err(|error| feed_error(error.into()))?);
         Ok(Self {
             state,
             source,
@@ -102,7 +125,7 @@ impl HistoryReplay {
 
     /// Whether the replay has applied the log at least up to `after`.
     pub(super) fn is_at(&self, after: u64) -> bool {
-        self.state.applied_index() >= after
+        self.state.0.applied_index() >= after
     }
 
     /// Applies the next entries, at most up to `present`, and returns their change events after the index `after`.
@@ -112,9 +135,9 @@ impl HistoryReplay {
             source,
             slot,
         } = self;
-        let group = source.group.clone();
+        let replayed = source.clone();
         let stepping = run(source.pace, slot, move || {
-            let slice = step_blocking(&group, &mut *state, after, present)?;
+            let slice = step_blocking(&replayed, &mut *state.0, after, present)?;
             Ok((state, slice))
         });
         let (stepped, slot) = stepping.await?;
@@ -128,26 +151,30 @@ impl HistoryReplay {
     }
 }
 
+fn feed_error(error: ReplayError) -> FeedError {
+    match error {
+        ReplayError::TooOld(_) => FeedError::CursorTooOld,
+        error => {
+            tracing::error!(%error, "a replay has failed");
+            FeedError::Stopped
+        }
+    }
+}
+
 fn step_blocking(
-    group: &Group,
+    source: &FeedSource,
     state: &mut dyn Partition,
     after: u64,
     present: u64,
 ) -> Result<Slice, FeedError> {
     let mut batches = Vec::new();
     while batches.is_empty() && state.applied_index() < present {
-        let stepped = replay::step(group, state, present, |batch| {
+        let stepped = replay::step(&source.group, &source.replica, state, present, |batch| {
             if batch.index() > after && batch.count() > 0 {
                 batches.push(batch);
             }
         });
-        stepped.map_err(|error| match error {
-            ReplayError::TooOld(_) => FeedError::CursorTooOld,
-            ReplayError::Apply(error) => {
-                tracing::error!(%error, "a replay cannot apply the log");
-                FeedError::Stopped
-            }
-        })?;
+        stepped.map_err(feed_error)?;
     }
     Ok(Slice::Here {
         batches,

@@ -329,10 +329,10 @@ async fn next_local(
     after: u64,
 ) -> Result<Slice, FeedError> {
     loop {
-        if source.replica.has_diverged() {
+        let present = *applied.borrow_and_update();
+        if !source.replica.is_in_service() {
             return Err(FeedError::Stopped);
         }
-        let present = *applied.borrow_and_update();
         match source.replica.recent(after) {
             RecentChanges::Slice(batches, upto_index) => {
                 *replaying = Replaying::No;

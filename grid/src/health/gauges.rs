@@ -1,11 +1,12 @@
 //! Gauges that are computed on each scrape, so that they cost nothing between scrapes.
 //!
-//! The only labels are partitions (at most 256) and nodes. Counters and histograms are recorded where their events
+//! The only labels are partitions (at most 256), nodes and halts. Counters and histograms are recorded where their events
 //! happen; docs/reference/metrics.md lists all metrics.
 
 use metrics::gauge;
 
 use crate::health::status::{BacklogState, NodeStatus, ReplicaRole, ReplicaStatus};
+use crate::memory::MemoryLevel;
 use crate::node::components::Components;
 
 /// Sets this node's gauges.
@@ -47,6 +48,16 @@ fn publish_node(status: &NodeStatus) {
         gauge!("grid_start_replayed_entries").set(start.replayed_entries as f64);
     }
     gauge!("grid_peers_unreachable").set(status.unreachable.len() as f64);
+    if let Some(memory) = &status.memory {
+        gauge!("grid_memory_used_bytes").set(memory.used_bytes as f64);
+        gauge!("grid_memory_limit_bytes").set(memory.limit_bytes as f64);
+        gauge!("grid_memory_warning").set(flag(memory.level >= MemoryLevel::Warning));
+        gauge!("grid_memory_full").set(flag(memory.level == MemoryLevel::Full));
+        for replica in &status.replicas {
+            gauge!("grid_replica_memory_bytes", "partition" => replica.partition.to_string())
+                .set(memory.bytes_of(replica.partition) as f64);
+        }
+    }
     let wal = &status.wal;
     gauge!("grid_wal_segments").set(wal.segments as f64);
     gauge!("grid_wal_bytes").set(wal.bytes as f64);
@@ -90,7 +101,15 @@ fn publish_replica(replica: &ReplicaStatus, has_leader: bool) {
     set("grid_replica_applied_index", replica.applied_index as f64);
     set("grid_replica_pumped_index", replica.pumped_index as f64);
     set("grid_replica_diverged", flag(replica.divergence.is_some()));
-    set("grid_replica_stopped", flag(replica.fault.is_some()));
+    set("grid_replica_unloaded", flag(replica.is_unloaded));
+    set(
+        "grid_replica_stopped",
+        flag(replica.fault.is_some() && !replica.is_unloaded && replica.halt.is_none()),
+    );
+    if let Some(halt) = &replica.halt {
+        let (entry, step) = (halt.index.to_string(), halt.description.clone());
+        gauge!("grid_replica_halted", "partition" => partition.clone(), "entry" => entry, "step" => step).set(1.0);
+    }
     set("grid_replica_learners", replica.learners.len() as f64);
     set(
         "grid_remembered_commands",

@@ -22,6 +22,7 @@ use grid_core::PartitionId;
 use serde::{Deserialize, Serialize};
 
 use crate::health::status::{DiskProblem, NodeReport, NodeStatus, ReplicaRole, ReplicaStatus};
+use crate::memory::MemoryLevel;
 use crate::node_id::NodeId;
 
 /// A replica that is more than this many entries behind its leader counts as lagging.
@@ -106,7 +107,7 @@ pub struct GridHealth {
 }
 
 /// Whether a replica answers queries and takes part in its Raft group.
-fn serves(replica: &ReplicaStatus) -> bool {
+pub(crate) fn serves(replica: &ReplicaStatus) -> bool {
     let diverged = replica
         .divergence
         .as_ref()
@@ -168,6 +169,13 @@ fn assess_node(report: &NodeReport, partitions: &[PartitionHealth]) -> NodeHealt
     if !status.wal.writable {
         let reason = "its log takes no writes: it failed, or the disk has no room";
         note(HealthState::ReadOnly, reason.to_owned());
+    }
+    if status
+        .memory
+        .as_ref()
+        .is_some_and(|memory| memory.level == MemoryLevel::Full)
+    {
+        note(HealthState::Degraded, "its memory is full".to_owned());
     }
     if let Some(jump) = status.clock_jump {
         let worse = match jump.waits {
@@ -274,6 +282,8 @@ fn assess_partition(reports: &[NodeReport], partition: PartitionId) -> Partition
                 )
             } else if 2 * away >= reference.voters.len() {
                 "no majority of its voters answers".to_owned()
+            } else if !can_answer {
+                "none of its replicas is in service".to_owned()
             } else {
                 "it has no leader: an election is under way".to_owned()
             });

@@ -9,7 +9,9 @@ use std::fmt;
 use grid_core::{EntitySize, PartitionId, Post, StateHash, Timestamp};
 use serde::{Deserialize, Serialize};
 
+use crate::memory::MemoryStatus;
 use crate::node_id::NodeId;
+use crate::replica::halt::Halt;
 
 /// A replica's role in its Raft group.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -95,6 +97,12 @@ pub struct ReplicaStatus {
     pub refuses_new: bool,
     /// Where and why this replica stopped, if it did.
     pub fault: Option<String>,
+    /// Set with `fault` if the space has failed to apply an entry.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub halt: Option<Halt>,
+    /// Set with `fault` while the state is being loaded, or does not fit into memory.
+    #[serde(default)]
+    pub is_unloaded: bool,
     /// The nodes whose replicas vote, as this replica knows them.
     #[serde(default)]
     pub voters: Vec<NodeId>,
@@ -389,6 +397,9 @@ pub struct NodeStatus {
     /// The log that is not in the database yet.
     #[serde(default)]
     pub backlog: BacklogStatus,
+    /// `None` if the node does not report its memory.
+    #[serde(default)]
+    pub memory: Option<MemoryStatus>,
     pub replicas: Vec<ReplicaStatus>,
     /// Peers that are currently unreachable.
     pub unreachable: Vec<NodeId>,
@@ -407,6 +418,16 @@ pub struct NodeStatus {
     /// Status supplied by other parts of the process, such as the pump; see [`NodeClient::attach`](crate::NodeClient::attach).
     #[serde(default)]
     pub attached: BTreeMap<String, serde_json::Value>,
+}
+
+impl NodeStatus {
+    /// The node's replica of a partition.
+    #[must_use]
+    pub fn replica(&self, partition: PartitionId) -> Option<&ReplicaStatus> {
+        self.replicas
+            .iter()
+            .find(|replica| replica.partition == partition)
+    }
 }
 
 /// The result of a status request to one node, which may be the requesting node itself.

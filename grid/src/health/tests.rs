@@ -24,6 +24,8 @@ fn replica(role: ReplicaRole) -> ReplicaStatus {
         proposal_queue: 0,
         refuses_new: false,
         fault: None,
+        halt: None,
+        is_unloaded: false,
         voters: vec![1, 2, 3],
         learners: Vec::new(),
         voters_change: false,
@@ -50,6 +52,7 @@ fn grid() -> Vec<NodeReport> {
         .map(|node_id| NodeReport {
             node_id,
             status: Some(NodeStatus {
+                memory: None,
                 node_id,
                 grid_id: String::new(),
                 version: "1".to_owned(),

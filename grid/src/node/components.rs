@@ -103,6 +103,7 @@ impl Components {
             start: Some(*self.start.lock()),
             wal: self.storage.status(self.opener.settings.disk_reserve_bytes),
             backlog: self.opener.backlog.status(),
+            memory: Some(self.opener.memory.status()),
             clock_ms: wall_now().as_millis(),
             clock_jump: self.opener.clock.jump(),
             database_clock_ahead_ms: self.opener.clock.database_ahead_ms(),

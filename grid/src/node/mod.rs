@@ -1,6 +1,7 @@
 //! A node: the replicas in one process, and the handle with which that process controls them.
 //!
-//! The node must stop if one of its Raft groups terminates or its WAL fails. [`RunningNode::failed`] returns the reason.
+//! The node must stop if one of its Raft groups terminates or its WAL fails. [`RunningNode::failed`] returns the reason. A panic of
+//! the space, or a lack of memory, only takes one replica out of service.
 
 pub(crate) mod components;
 mod duties;

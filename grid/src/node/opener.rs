@@ -19,12 +19,14 @@ use tokio_util::task::TaskTracker;
 
 use crate::clock::{ClockMark, GridClock};
 use crate::cluster::disks::Vouchers;
+use crate::cluster::elastic::Policy;
 use crate::cluster::grid_view::GridView;
 use crate::cluster::map::META;
 use crate::error::StartError;
 use crate::feed::ReplaySlots;
 use crate::health::status::ReplicaRole;
 use crate::leadership::Leadership;
+use crate::memory::Memory;
 use crate::node::identity::in_file;
 use crate::node_id::NodeId;
 use crate::platform::Utilisation;
@@ -36,6 +38,7 @@ use crate::raft::{Group, GroupOptions, LogId, LogStore};
 use crate::recovery::restore::{RestoreSource, Restored};
 use crate::replica::member::Member;
 use crate::replica::recency::Recency;
+use crate::replica::state::ReplicaState;
 use crate::snapshot;
 use crate::storage::files;
 use crate::transport::Transport;
@@ -49,6 +52,8 @@ pub(crate) struct Opener {
     pub(crate) settings: NodeSettings,
     pub(crate) wal: Arc<Wal>,
     pub(crate) backlog: Arc<Backlog>,
+    pub(crate) memory: Arc<Memory>,
+    policy: watch::Receiver<Arc<Policy>>,
     pub(crate) clock: Arc<GridClock>,
     pub(crate) streams: Arc<Streams>,
     utilisation: Arc<Utilisation>,
@@ -73,6 +78,7 @@ impl Opener {
         cluster: ClusterSettings,
         settings: NodeSettings,
         (wal, recovered): (Wal, Recovered),
+        memory: Memory,
         is_new: bool,
     ) -> Self {
         let gap_max = Duration::from_secs(settings.clock_gap_max_s);
@@ -85,6 +91,8 @@ impl Opener {
             node: grid_view.node,
             grid_id: grid_view.grid_id,
             wal: Arc::new(wal),
+            memory: Arc::new(memory),
+            policy: grid_view.policy.subscribe(),
             backlog: Arc::new(Backlog::new(BacklogBounds {
                 soft_bytes: settings.pump_backlog_soft_bytes,
                 max_bytes: settings.pump_backlog_max_bytes,
@@ -175,7 +183,10 @@ impl Opener {
             grid_id: self.grid_id,
             wal: Arc::clone(&self.wal),
             recovered: self.recovered.lock().groups.remove(&partition.0),
-            feed_bytes_max: self.settings.feed_bytes_max,
+            feed_bytes_max: self
+                .memory
+                .cache_bytes(self.settings.feed_bytes_max, self.cluster.partitions),
+            memory: Arc::clone(&self.memory),
         };
         let restored = platform::blocking(move || restoring.run()).await;
         let Restored {
@@ -194,18 +205,8 @@ impl Opener {
             utilisation: Arc::clone(&self.utilisation),
         })
         .await?;
-        if let Some(divergence) = snapshots
-            .diverged()
-            .map_err(in_file("cannot read", &directory))?
-        {
-            tracing::error!(
-                %partition,
-                index = divergence.index,
-                "this replica differed from the others and does not serve until it is rebuilt"
-            );
-            replica.set_divergence(divergence);
-            group.set_may_lead(false);
-        }
+        recall_divergence(&snapshots, &replica, &group)
+            .map_err(in_file("cannot read", &directory))?;
         // Reserve one extra slot for the pump's checkpoint, and more for the relay's cross-partition messages.
         let room = self.settings.proposal_queue_max + 1 + ENTRY_DELIVERIES_MAX;
         let (submissions, queue) = mpsc::channel(room);
@@ -228,6 +229,7 @@ impl Opener {
             feature_level: Arc::clone(&self.feature_level),
             stop: stop.clone(),
             metrics: ProposerMetrics::new(partition),
+            policy: self.policy.clone(),
         };
         self.tasks.spawn(proposer.run());
         let (started, ended) = (group.clone(), stop.clone());
@@ -236,7 +238,7 @@ impl Opener {
         let watched = leadership.subscribe();
         let serving = Arc::new(AtomicBool::new(is_first));
         self.watch(
-            partition,
+            &replica,
             group.clone(),
             (leadership, Arc::clone(&serving)),
             stop.clone(),
@@ -263,17 +265,20 @@ impl Opener {
     /// Publishes the group's leadership changes, and stops the node if the group terminates unexpectedly.
     fn watch(
         &self,
-        partition: PartitionId,
+        replica: &ReplicaState,
         group: Group,
         (leadership, serving): (watch::Sender<Leadership>, Arc<AtomicBool>),
         stop: CancellationToken,
     ) {
+        let (partition, mut outage) = (replica.partition(), replica.watch_outage());
         let failure = self.failure.clone();
         let log_failure = self.wal.failure();
         self.tasks.spawn(async move {
             let mut leaderless_since: Option<Instant> = None;
             let leaderless_seconds = metrics::histogram!("grid_leaderless_seconds");
-            let watching = group.watch_leadership(|present, role| {
+            let mut publish = |mut present: Leadership, role, is_loaded: bool| {
+// Without its state, a leader must do none of a leader's work.
+present.is_local &= is_loaded;
                 let has_vote = !matches!(role, ReplicaRole::Learner | ReplicaRole::Stopped);
                 serving.fetch_or(has_vote, Ordering::Relaxed);
                 // A new replica that no leader has contacted yet must not overwrite the leader known from gossip.
@@ -295,9 +300,17 @@ impl Opener {
                         metrics::counter!("grid_leader_changes_total").increment(1);
                     }
                     *known = present;
-                    changed
-                });
-            });
+                    changed }); };
+            let watching = async {
+                loop {
+                    let is_loaded = outage.borrow_and_update().is_none();
+                    tokio::select! {
+                        biased;
+                        Ok(()) = outage.changed() => {}
+                        () = group.watch_leadership(|present, role| publish(present, role, is_loaded)) => return,
+                    }
+                }
+            };
             let ended = stop.run_until_cancelled(watching).await.is_some();
             if ended && !stop.is_cancelled() {
                 let fault = group.state().fault.unwrap_or_else(|| "it ended".to_owned());
@@ -351,4 +364,21 @@ impl Opener {
         let removed = platform::blocking(move || files::remove_all(&directory));
         removed.await.map_err(std::io::Error::other)?
     }
+}
+
+fn recall_divergence(
+    snapshots: &snapshot::SnapshotStore,
+    replica: &ReplicaState,
+    group: &Group,
+) -> std::io::Result<()> {
+    if let Some(divergence) = snapshots.diverged()? {
+        tracing::error!(
+            partition = %replica.partition(),
+            index = divergence.index,
+            "this replica differed from the others and does not serve until it is rebuilt"
+        );
+        replica.set_divergence(divergence);
+        group.set_may_lead(false);
+    }
+    Ok(())
 }

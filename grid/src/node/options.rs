@@ -7,6 +7,7 @@ use grid_core::{SlotLayout, SpaceKind};
 
 use crate::cluster::NodeInfo;
 use crate::error::StartError;
+use crate::memory::Memory;
 use crate::node_id::NodeId;
 use crate::platform;
 use crate::platform::net::Listener;
@@ -94,6 +95,7 @@ impl NodeOptions {
     pub(super) async fn open_log(
         &self,
         has_manifest: bool,
+        memory: &Memory,
     ) -> Result<(Wal, Recovered), StartError> {
         let wal_options = WalOptions {
             directory: self.settings.data_dir.join("wal"),
@@ -102,6 +104,7 @@ impl NodeOptions {
             has_manifest,
             sync: self.cluster.wal_sync == WalSync::Always,
             keep_free_bytes: self.settings.disk_reserve_bytes / SEGMENT_RESERVE_DIVISOR,
+            cache_bytes_max: memory.cache_bytes(WalOptions::default().cache_bytes_max, 2),
             ..WalOptions::default()
         };
         let opened = platform::blocking(move || Wal::open(wal_options)).await;

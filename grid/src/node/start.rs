@@ -17,6 +17,7 @@ use crate::cluster::observers::Observers;
 use crate::cluster::{self, Bootstrap, ClusterMap, LocalState};
 use crate::error::StartError;
 use crate::health::status::StartStatus;
+use crate::memory::Memory;
 use crate::node::components::Components;
 use crate::node::identity::NodeDirectory;
 use crate::node::opener::Opener;
@@ -45,7 +46,8 @@ pub(super) async fn start(
     let info = options.introduce(kind, claimed.incarnation)?;
     let security = options.secure()?;
     let began = monotonic_now();
-    let (wal, recovered) = options.open_log(claimed.has_manifest).await?;
+    let memory = Memory::new(options.settings.memory_limit_bytes, options.keep_for_pump);
+    let (wal, recovered) = options.open_log(claimed.has_manifest, &memory).await?;
     if !claimed.has_manifest
         && let Err(error) = directory.note_manifest()
     {
@@ -72,7 +74,14 @@ pub(super) async fn start(
     })?;
     let grid_view = Arc::new(GridView::new(kind, node, grid_id, layout, transport));
     let (cluster, settings, log) = (&options.cluster, options.settings, (wal, recovered));
-    let opener = Opener::new(&grid_view, cluster.clone(), settings, log, claimed.is_new);
+    let opener = Opener::new(
+        &grid_view,
+        cluster.clone(),
+        settings,
+        log,
+        memory,
+        claimed.is_new,
+    );
     let components = Arc::new(Components {
         kind,
         info,

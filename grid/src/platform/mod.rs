@@ -18,6 +18,8 @@ mod delegation;
 #[cfg(not(feature = "sim"))]
 mod machine;
 #[cfg(not(feature = "sim"))]
+mod memory;
+#[cfg(not(feature = "sim"))]
 mod runtime;
 #[cfg(feature = "sim")]
 pub mod simulated;
@@ -31,7 +33,7 @@ pub(crate) use deferred_drop::DeferredDrop;
 pub(crate) use machine::{AsyncFile, Runtime, blocking, fs, net, random, uptime};
 #[cfg(feature = "sim")]
 pub(crate) use simulated::{
-    AsyncFile, Runtime, blocking, fs, in_background, net, random, rest, uptime,
+    AsyncFile, Runtime, blocking, fs, in_background, net, random, read_memory, rest, uptime,
 };
 #[cfg(feature = "sim")]
 use simulated::{free, wall_clock_ms};
@@ -41,9 +43,20 @@ pub use utilisation::Utilisation;
 use {background::free, machine::wall_clock_ms};
 
 #[cfg(not(feature = "sim"))]
+pub use memory::register_allocator;
+#[cfg(not(feature = "sim"))]
+pub(crate) use memory::{read_memory, release_memory};
+#[cfg(not(feature = "sim"))]
 pub use runtime::align_timers;
 #[cfg(not(feature = "sim"))]
 pub(crate) use runtime::pause;
+
+/// Does nothing: a simulation sets its nodes' memory itself.
+#[cfg(feature = "sim")]
+pub fn register_allocator(_: Allocator) {}
+
+#[cfg(feature = "sim")]
+pub(crate) fn release_memory() {}
 
 /// Does nothing: in a simulation, timers fire exactly when they are due.
 #[cfg(feature = "sim")]
@@ -110,4 +123,39 @@ pub(crate) struct DiskRoom {
     /// The space available to unprivileged users.
     pub(crate) free_bytes: u64,
     pub(crate) total_bytes: u64,
+}
+
+/// Access to the process's allocator; see [`register_allocator`].
+#[derive(Clone, Copy, Debug)]
+pub struct Allocator {
+    /// The bytes that are allocated and not freed.
+    pub allocated_bytes: fn() -> Option<u64>,
+    /// Returns freed pages to the operating system.
+    pub release: fn(),
+}
+
+/// The process's memory, and the tightest limit on it.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct MemoryReading {
+    pub(crate) allocated_bytes: u64,
+    /// What the system counts against the limit.
+    pub(crate) charged_bytes: u64,
+    pub(crate) limit_bytes: u64,
+    pub(crate) source: &'static str,
+}
+
+impl MemoryReading {
+    /// Stands for an unknown limit, and is exact in JSON.
+    const UNLIMITED: u64 = 1 << 52;
+
+    pub(crate) fn is_charged(self, percent: u64) -> bool {
+        self.charged_bytes >= self.limit_bytes / 100 * percent
+    }
+
+    /// Exceeding the setting kills no process, so the allocator's overhead does not count against it here.
+    pub(crate) fn is_exhausted(self, percent: u64) -> bool {
+        self.is_charged(percent)
+            && (self.source != "setting"
+                || self.allocated_bytes >= self.limit_bytes / 100 * percent)
+    }
 }

@@ -18,9 +18,10 @@ use std::sync::atomic::{AtomicU16, Ordering};
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
+use grid_core::directives::{Directives, Step};
 use grid_core::entry::{ENTRY_COMMANDS_MAX, ENTRY_DELIVERIES_MAX, ENTRY_FORMAT};
 use grid_core::erased::Outcomes;
-use grid_core::{CommandRecord, Delivery, Entry, IdempotencyKey, SpaceKind, Timestamp};
+use grid_core::{CodecError, CommandRecord, Delivery, Entry, IdempotencyKey, SpaceKind, Timestamp};
 use tokio::sync::{Semaphore, mpsc, watch};
 use tokio_util::sync::CancellationToken;
 
@@ -29,6 +30,7 @@ use batching::{ENTRIES_IN_FLIGHT_MAX, gather};
 
 use crate::REQUEST_LOG;
 use crate::clock::GridClock;
+use crate::cluster::elastic::Policy;
 use crate::leadership::Leadership;
 use crate::platform::{self, monotonic_now, random};
 use crate::proposer::admission::Admission;
@@ -128,6 +130,7 @@ pub(crate) struct Proposer {
     pub(crate) clock: Arc<GridClock>,
     /// The feature level that is active in the grid.
     pub(crate) feature_level: Arc<AtomicU16>,
+    pub(crate) policy: watch::Receiver<Arc<Policy>>,
     pub(crate) stop: CancellationToken,
     pub(crate) metrics: ProposerMetrics,
 }
@@ -307,6 +310,34 @@ impl Proposer {
         }
     }
 
+    /// Encodes an entry with its directives. A client may retry a skipped command after its idempotency record has expired, so
+    /// the skip is repeated.
+    fn encode(&self, entry: &Entry<'_>) -> Result<Vec<u8>, CodecError> {
+        let (partition, policy) = (self.replica.partition(), self.policy.borrow());
+        let decisions = policy
+            .decisions
+            .iter()
+            .filter(|decision| decision.partition == partition);
+        let is_retried = |step: &Step| {
+            entry
+                .commands
+                .iter()
+                .any(|record| Step::Command(record.key) == *step)
+        };
+        let directives = Directives {
+            is_memory_full: entry.rules >= self.kind.memory_guard_since()
+                && self.replica.memory.is_full_for(partition),
+            skips: decisions
+                .filter_map(|decision| decision.skip)
+                .filter(is_retried)
+                .collect(),
+        };
+        match directives == Directives::default() {
+            true => entry.encode(),
+            false => directives.add_to(&entry.encode()?),
+        }
+    }
+
     /// Proposes `batch` as one entry; an empty batch is a tick. No entry is proposed if all of its commands have timed out.
     async fn propose(&self, batch: Vec<Submission>, permit: tokio::sync::OwnedSemaphorePermit) {
         let present = monotonic_now();
@@ -349,7 +380,7 @@ impl Proposer {
         // No client waits for a tick or a pump checkpoint. If they counted, the pump would throttle itself on an idle grid.
         let has_client_work = !bodies.is_empty() || !deliveries.is_empty();
         let entry = entry.with_deliveries(deliveries);
-        let bytes = match entry.encode() {
+        let bytes = match self.encode(&entry) {
             Ok(bytes) => Bytes::from(bytes),
             Err(error) => {
                 tracing::error!(%error, "an entry could not be encoded");
@@ -400,28 +431,29 @@ fn answer(
     result: Result<(u64, Option<Box<dyn Outcomes>>), ProposalError>,
     (partition, proposed_at): (grid_core::PartitionId, Instant),
 ) {
-    match result {
+    // Without outcomes, this replica has not applied the entry. Other replicas may have.
+    match result.and_then(|(index, outcomes)| Ok((index, outcomes.ok_or(ProposalError::Unknown)?)))
+    {
         Ok((index, outcomes)) => {
             assert_eq!(
-                outcomes.as_ref().map_or(0, |outcomes| outcomes.count()),
+                outcomes.count(),
                 waiting.len(),
                 "partition {partition}: an entry has one outcome a command"
             );
-            if let Some(outcomes) = outcomes.as_deref() {
-                for (place, decided) in waiting.into_iter().enumerate() {
-                    if outcomes.is_deferred(place) {
-                        // The command was not executed. Its sender backs off and retries, as after a leader change.
-                        metrics::counter!("grid_deferred_commands_total").increment(1);
-                        decided(Err(ProposalError::NotLeader(None)));
-                        continue;
-                    }
-                    decided(Ok(OutcomeRef {
-                        outcomes,
-                        place,
-                        index,
-                        proposed_at,
-                    }));
+
+            for (place, decided) in waiting.into_iter().enumerate() {
+                if outcomes.is_deferred(place) {
+                    // The command was not executed. Its sender backs off and retries, as after a leader change.
+                    metrics::counter!("grid_deferred_commands_total").increment(1);
+                    decided(Err(ProposalError::NotLeader(None)));
+                    continue;
                 }
+                decided(Ok(OutcomeRef {
+                    outcomes: &*outcomes,
+                    place,
+                    index,
+                    proposed_at,
+                }));
             }
             for decided in noted {
                 decided(Ok(()));

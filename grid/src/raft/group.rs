@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use grid_config::ClusterSettings;
-use grid_core::erased::Outcomes;
+use grid_core::erased::{Outcomes, Partition};
 use openraft::{Config, Raft, SnapshotPolicy};
 use tokio::sync::watch;
 
@@ -197,6 +197,18 @@ impl Group {
         bytes_max: usize,
     ) -> Result<Vec<(u64, Option<Bytes>)>, io::Error> {
         self.log.read_for_replay(first, last, bytes_max)
+    }
+
+    /// Gives a replica that is out of service a state, and applies the entries that the state lacks. Returns the index reached.
+    ///
+    /// # Errors
+    /// The group has stopped, or its log does not continue from the state.
+    pub(crate) async fn resume(&self, state: Box<dyn Partition>) -> io::Result<u64> {
+        let log = self.log.clone();
+        let resumed = self.raft.with_state_machine(move |machine| {
+            Box::pin(async move { machine.resume(&log, state) })
+        });
+        resumed.await.map_err(io::Error::other)?
     }
 
     /// Changes whenever a snapshot was written, installed, or could not be written.

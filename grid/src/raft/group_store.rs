@@ -35,7 +35,7 @@ impl GroupStore {
         let log = LogStore::open(wal, group.0, recovered)
             .map_err(|error| StartError::Damaged(error.to_string()))?;
         Ok(Self {
-            log,
+            log: log.with_skips(Arc::clone(&replica.halts)),
             machine: StateMachine::new(replica, snapshots.clone(), restored),
             snapshots,
         })

@@ -17,6 +17,7 @@ use tokio::sync::oneshot;
 use super::purge_delay::PurgeDelay;
 use super::types::{Entry, EntryBytes, LeaderTerm, LogId, TypeConfig, Vote};
 use crate::platform::monotonic_now;
+use crate::replica::halt::HaltFile;
 use crate::wal::{DurableCallback, RecoveredGroup, Wal, WalEntry};
 
 /// The most bytes of entries that are read from the log at once to be sent to one peer.
@@ -38,6 +39,7 @@ pub(crate) struct LogStore {
     group: u32,
     known: Arc<Mutex<LogMetadata>>,
     delay: Arc<Mutex<PurgeDelay>>,
+    halts: Arc<HaltFile>,
 }
 
 /// A decoded cache of values that are read often and change rarely.
@@ -93,7 +95,31 @@ impl LogStore {
             group,
             known: Arc::new(Mutex::new(known)),
             delay: Arc::default(),
+            halts: Arc::default(),
         })
+    }
+
+    /// Makes every read include the skips of `halts`.
+    pub(crate) fn with_skips(self, halts: Arc<HaltFile>) -> Self {
+        Self { halts, ..self }
+    }
+
+    fn read_amended(
+        &self,
+        range: std::ops::Range<u64>,
+        bytes_max: usize,
+    ) -> io::Result<Vec<WalEntry>> {
+        let mut entries = self
+            .wal
+            .read(self.group, range, bytes_max)
+            .map_err(invalid)?;
+        for entry in entries
+            .iter_mut()
+            .filter(|entry| entry.meta.last() == Some(&KIND_NORMAL))
+        {
+            self.halts.amend(entry.index, &mut entry.payload)?;
+        }
+        Ok(entries)
     }
 
     /// The node that this replica last voted for or followed, possibly itself.
@@ -240,10 +266,7 @@ impl LogStore {
         last: u64,
         bytes_max: usize,
     ) -> Result<Vec<(u64, Option<Bytes>)>, io::Error> {
-        let entries = self
-            .wal
-            .read(self.group, first..last + 1, bytes_max)
-            .map_err(invalid)?;
+        let entries = self.read_amended(first..last + 1, bytes_max)?;
         let normal = |entry: &WalEntry| entry.meta.last() == Some(&KIND_NORMAL);
         Ok(entries
             .into_iter()
@@ -290,10 +313,7 @@ impl LogStore {
             Bound::Excluded(&end) => end,
             Bound::Unbounded => u64::MAX,
         };
-        let entries = self
-            .wal
-            .read(self.group, first..end, bytes_max)
-            .map_err(invalid)?;
+        let entries = self.read_amended(first..end, bytes_max)?;
         entries.into_iter().map(from_wal).collect()
     }
 }

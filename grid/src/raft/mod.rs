@@ -32,6 +32,7 @@ mod network;
 mod pacing;
 mod purge_delay;
 mod server;
+mod snapshot_receiver;
 mod state_machine;
 mod types;
 

@@ -54,8 +54,8 @@ const APPENDS_IN_FLIGHT_MAX: usize = 64;
 const SNAPSHOT_CHUNK_BYTES: usize = 1 << 20;
 /// The most unacknowledged chunks of a snapshot transfer.
 const SNAPSHOT_CHUNKS_IN_FLIGHT_MAX: usize = 8;
-/// A peer that acknowledges no chunk for this long has failed.
-const SNAPSHOT_STALL: Duration = Duration::from_secs(10);
+/// A peer that sends neither a chunk, an acknowledgement nor a sign that it is installing for this long has failed.
+pub(super) const SNAPSHOT_STALL: Duration = Duration::from_secs(10);
 /// The minimum timeout of an append, because a peer under load may be slow to sync.
 const APPEND_TIMEOUT_MIN: Duration = Duration::from_millis(2_000);
 
@@ -236,7 +236,8 @@ impl Peer {
                 .map_err(|_| StreamingError::from(self.timed_out(SNAPSHOT_STALL)))?
                 .ok_or_else(|| lost(TransportError::StreamClosed))?
                 .map_err(lost)?;
-            // An empty message acknowledges a chunk. The final, non-empty message is the Raft response.
+            // An empty message acknowledges a chunk, or shows that the install goes on.
+            // The final, non-empty message is the Raft response.
             if reply.is_empty() {
                 unacknowledged = unacknowledged.saturating_sub(1);
             } else {

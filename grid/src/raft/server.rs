@@ -1,23 +1,16 @@
-//! Serves the Raft requests of a group's other replicas: votes, appends and snapshots.
+//! Serves the Raft requests of a group's other replicas: votes and appends.
 
-use std::io;
 use std::sync::Arc;
 
-use bytes::Bytes;
 use futures_util::StreamExt;
 use grid_core::codec;
 use openraft::raft::AppendEntriesRequest;
-use openraft::storage::Snapshot;
-#[cfg(not(feature = "sim"))]
-use tokio::io::AsyncWriteExt;
 
 use super::group::Group;
-use super::network::{RaftEnvelope, RaftRequest, SnapshotHeader};
+use super::network::{RaftEnvelope, RaftRequest};
 #[cfg(feature = "planted-bugs")]
 use super::types::AppendResult;
-use super::types::{LeaderTerm, SnapshotPosition, TypeConfig};
-use crate::platform::{self, AsyncFile};
-use crate::snapshot::{self, SnapshotFile};
+use super::types::TypeConfig;
 use crate::transport::{Replier, StreamReceiver, StreamSender};
 
 /// Decodes a peer's request and the number of the group that it addresses.
@@ -91,7 +84,7 @@ impl Group {
         let contact = Arc::clone(&self.contact);
         let requests = requests.inspect(move |_| contact.note());
         #[cfg(feature = "planted-bugs")]
-        if platform::simulated::is_planted("reply-before-commit") {
+        if crate::platform::simulated::is_planted("reply-before-commit") {
             return self.serve_appends_too_early(sender, requests).await;
         }
         let replies = self.raft.stream_append(requests);
@@ -135,74 +128,6 @@ impl Group {
             };
             if sender.send(bytes.into()).await.is_err() {
                 return;
-            }
-        }
-    }
-
-    /// Receives a snapshot and installs it.
-    pub(crate) async fn serve_snapshot(
-        &self,
-        header: SnapshotHeader,
-        sender: StreamSender,
-        mut receiver: StreamReceiver,
-    ) {
-        let received = self.receive_snapshot(&header, &sender, &mut receiver).await;
-        let snapshot = match received {
-            Ok(snapshot) => snapshot,
-            Err(error) => {
-                tracing::warn!(%error, "a snapshot from a peer was not received");
-                return;
-            }
-        };
-        let snapshot: Snapshot<LeaderTerm, u64, (), SnapshotFile> = Snapshot {
-            meta: header.meta,
-            snapshot,
-        };
-        match self.raft.install_full_snapshot(header.vote, snapshot).await {
-            Ok(response) => {
-                if let Ok(bytes) = codec::encode(&response) {
-                    // If the peer has disconnected, it will retry.
-                    let _ = sender.send(bytes.into()).await;
-                }
-            }
-            Err(error) => tracing::warn!(%error, "a snapshot was not installed"),
-        }
-    }
-
-    /// Receives a snapshot into a file and verifies it, because a damaged snapshot must not be installed.
-    async fn receive_snapshot(
-        &self,
-        header: &SnapshotHeader,
-        sender: &StreamSender,
-        receiver: &mut StreamReceiver,
-    ) -> io::Result<SnapshotFile> {
-        let file = self
-            .snapshots
-            .incoming(&SnapshotPosition(header.meta.clone()));
-        let received = async {
-            self.snapshots.check_room(header.bytes)?;
-            let mut out = AsyncFile::create(&file.path).await?;
-            let mut left = header.bytes;
-            while left > 0 {
-                let chunk = receiver.recv().await.ok_or(io::ErrorKind::UnexpectedEof)?;
-                let chunk = chunk.map_err(io::Error::other)?;
-                left = left
-                    .checked_sub(chunk.len() as u64)
-                    .ok_or(io::ErrorKind::InvalidData)?;
-                self.contact.note();
-                out.write_all(&chunk).await?;
-                sender.send(Bytes::new()).await.map_err(io::Error::other)?;
-            }
-            out.sync_all().await?;
-            let (snapshots, checked) = (self.snapshots.clone(), file.clone());
-            let checking = platform::blocking(move || snapshots.check(&checked));
-            checking.await.map_err(io::Error::other)?
-        };
-        match received.await {
-            Ok(()) => Ok(file),
-            Err(error) => {
-                snapshot::discard(&file.path);
-                Err(error)
             }
         }
     }

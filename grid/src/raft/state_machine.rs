@@ -5,11 +5,13 @@
 //!
 //! An impossible input is an error that stops the group, and with it the node. Such inputs are an out-of-order
 //! entry (which the partition detects), an entry of an earlier term, a snapshot older than the state, and a
-//! snapshot whose state does not match its declared position.
+//! snapshot whose state does not match its declared position. A failure of the space only halts the replica, and the state
+//! machine then passes over entries until it is given a new state.
 
 use std::io;
 use std::path::PathBuf;
 use std::sync::Arc;
+use std::time::Duration;
 
 use futures_util::{Stream, StreamExt};
 use grid_core::erased::{Partition, View};
@@ -21,6 +23,7 @@ use tokio::sync::{oneshot, watch};
 use super::log_store::LogStore;
 use super::types::SnapshotPosition;
 use super::types::{ApplyReply, Entry, LeaderTerm, LogId, Membership, SnapshotMeta, TypeConfig};
+use crate::cluster::META;
 use crate::platform;
 use crate::recovery::replay_cost::ReplayMark;
 use crate::replica::state::ReplicaState;
@@ -29,6 +32,8 @@ use crate::snapshot::{SnapshotFile, SnapshotStore};
 
 /// Bytes of entries per log read during a replay.
 const REPLAY_READ_BYTES: usize = 1 << 20;
+/// The time that a backup gets to open its snapshot's file.
+const BACKUP_OPEN_WAIT: Duration = Duration::from_secs(5);
 
 type StoredSnapshot = Snapshot<LeaderTerm, u64, (), SnapshotFile>;
 
@@ -85,8 +90,56 @@ impl StateMachine {
             for entry in entries {
                 self.apply_entry(entry)?;
                 replayed += 1;
+                if self.replica.partition() != META
+                    && self.replica.is_in_service()
+                    && let Err(error) = self.replica.memory.check_load()
+                {
+                    self.replica.unload(&error.to_string());
+                }
             }
         }
+    }
+
+    /// See [`Group::resume`](super::Group::resume).
+    pub(super) fn resume(&mut self, log: &LogStore, state: Box<dyn Partition>) -> io::Result<u64> {
+        // A state that stays behind would stop the node at the next entry.
+        self.catch_up(log, state)
+            .inspect_err(|error| self.replica.unload(&error.to_string()))
+    }
+
+    fn catch_up(&self, log: &LogStore, state: Box<dyn Partition>) -> io::Result<u64> {
+        // An empty state also lacks entry 0.
+        let mut next = match state.applied_index() {
+            0 => 0,
+            index => index + 1,
+        };
+        let end = self.last_applied.map_or(0, |last| last.index + 1);
+        self.replica.replace(state);
+        while next != end {
+            let entries = if next < end {
+                log.read_for_replay(next, end - 1, REPLAY_READ_BYTES)?
+            } else {
+                Vec::new()
+            };
+            if entries.is_empty() {
+                return Err(io::Error::other(format!(
+                    "the log does not continue at entry {next}"
+                )));
+            }
+            for (index, payload) in entries {
+                match payload {
+                    Some(bytes) => drop(
+                        self.replica
+                            .apply(index, &bytes)
+                            .map_err(io::Error::other)?,
+                    ),
+                    None => self.replica.apply_blank(index).map_err(io::Error::other)?,
+                }
+                next = index + 1;
+            }
+        }
+        self.replica.end_outage();
+        Ok(end.saturating_sub(1))
     }
 
     fn apply_entry(&mut self, entry: Entry) -> io::Result<ApplyReply> {
@@ -104,9 +157,7 @@ impl StateMachine {
                 }
                 let outcomes = self.replica.apply(index, &bytes.0);
                 let outcomes = outcomes.map_err(|error| self.stop(error))?;
-                ApplyReply {
-                    outcomes: Some(outcomes),
-                }
+                ApplyReply { outcomes }
             }
             EntryPayload::Membership(membership) => {
                 self.replica
@@ -131,6 +182,7 @@ impl StateMachine {
         let mut builder = self.builder();
         tokio::spawn(async move {
             let position = builder.meta.last_log_id;
+            let _reserved = position.map(|last| builder.snapshots.reserve(last.index));
             let turn = WRITING.acquire().await;
             let written = builder.build_snapshot().await;
             drop(turn);
@@ -139,6 +191,8 @@ impl StateMachine {
                 && written.meta.last_log_id == position
             {
                 let _ = kept.send(last.index);
+                drop(builder);
+                tokio::time::sleep(BACKUP_OPEN_WAIT).await;
             }
         });
     }
@@ -149,7 +203,7 @@ impl StateMachine {
             last_membership: self.membership.clone(),
         };
         Builder {
-            view: Some(self.replica.marked_view()),
+            view: self.replica.marked_view(),
             meta,
             snapshots: self.snapshots.clone(),
             ended: self.snapshots_ended.clone(),
@@ -209,15 +263,29 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
                 "a snapshot at entry {index} came after entry {applied}"
             )));
         }
-        let (state, position) = platform::blocking(move || {
-            let (state, _) = snapshots.read(&snapshot)?;
+        let replica = Arc::clone(&self.replica);
+        let position = platform::blocking(move || {
+            let state = match snapshots.take_decoded() {
+                Some(state) => state,
+                None => snapshots.load(&snapshot, &replica.memory)?,
+            };
             check_position(&position, state.applied_index())?;
             snapshots.adopt(&snapshot, &position)?;
-            Ok::<(Box<dyn Partition>, SnapshotPosition), io::Error>((state, position))
+            // The snapshot is on the local disk, so a restart replays no earlier entries.
+            replica.replay_cost().covered(replica.replay_cost().mark());
+            let passes_halt = replica
+                .halts
+                .record()
+                .halt
+                .is_none_or(|halt| halt.index <= index);
+            if passes_halt && replica.forget_halt().is_ok() {
+                replica.replace(state);
+                replica.end_outage();
+            }
+            io::Result::Ok(position)
         })
         .await
         .map_err(io::Error::other)??;
-        self.replica.replace(state);
         self.snapshots_ended.send_modify(|ended| *ended += 1);
         self.last_applied = position.0.last_log_id;
         self.membership = position.0.last_membership;
@@ -239,7 +307,7 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
 
 /// Must pass before a snapshot is stored. A snapshot replaces older snapshots and the log, so one with a wrong
 /// position would make every start fail.
-fn check_position(position: &SnapshotPosition, applied: u64) -> io::Result<()> {
+pub(super) fn check_position(position: &SnapshotPosition, applied: u64) -> io::Result<()> {
     let index = position.index();
     if index == applied {
         return Ok(());
@@ -250,6 +318,7 @@ fn check_position(position: &SnapshotPosition, applied: u64) -> io::Result<()> {
 
 /// Writes one view of the state to a snapshot file, on a low-priority thread.
 pub(crate) struct Builder {
+    /// `None` if the replica has no state.
     view: Option<(Box<dyn View>, ReplayMark)>,
     meta: SnapshotMeta,
     snapshots: SnapshotStore,
@@ -261,10 +330,10 @@ impl RaftSnapshotBuilder<TypeConfig> for Builder {
     type SnapshotData = SnapshotFile;
 
     async fn build_snapshot(&mut self) -> Result<StoredSnapshot, io::Error> {
-        let (view, mark) = self
-            .view
-            .take()
-            .ok_or_else(|| io::Error::other("a builder builds once"))?;
+        let Some((view, mark)) = self.view.take() else {
+            self.ended.send_modify(|ended| *ended += 1);
+            return Ok(self.previous());
+        };
         let position = SnapshotPosition(self.meta.clone());
         check_position(&position, view.applied_index())?;
         let snapshots = self.snapshots.clone();
@@ -311,7 +380,8 @@ mod tests {
     use grid_core::Space;
 
     use super::*;
-    use crate::cluster::{META, MapSpace};
+    use crate::cluster::MapSpace;
+    use crate::replica::halt::HaltFile;
 
     fn blank(term: u64, index: u64) -> Entry {
         Entry {
@@ -327,7 +397,13 @@ mod tests {
     fn machine_at(last: u64) -> (StateMachine, tempfile::TempDir) {
         let (kind, directory) = (MapSpace::kind(), tempfile::tempdir().unwrap());
         let snapshots = SnapshotStore::open(directory.path().to_owned(), 7, META, kind).unwrap();
-        let replica = Arc::new(ReplicaState::new(kind.begin(META), 1 << 10));
+        let replica = Arc::new(ReplicaState::new(
+            kind,
+            kind.begin(META),
+            HaltFile::default(),
+            Arc::default(),
+            1 << 10,
+        ));
         let mut machine = StateMachine::new(replica, snapshots, None);
         for index in 0..=last {
             machine.apply_entry(blank(2, index)).unwrap();

@@ -7,3 +7,4 @@ pub(crate) mod replay_cost;
 pub(crate) mod restore;
 #[cfg(not(feature = "sim"))]
 pub mod salvage;
+pub(crate) mod supervisor;

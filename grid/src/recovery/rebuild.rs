@@ -10,18 +10,17 @@
 //! Only the state and the snapshots are replaced. The log and the vote are still correct and must stay: other replicas rely on
 //! this replica's acknowledgements. A voter that lost them could help elect a leader that lacks acknowledged writes.
 //!
-//! Invariants: the swap happens between two entries, at the old state's applied index. A crash at any point leaves either the old
+//! Invariants: the old state is freed before the new one is loaded. A crash at any point leaves either the old
 //! state, still marked as diverged, or the new state.
 
 use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
-use bytes::Bytes;
 use grid_core::{PartitionId, codec};
 use serde::{Deserialize, Serialize};
 #[cfg(not(feature = "sim"))]
-use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::io::AsyncReadExt;
 
 use crate::error::OperationError;
 use crate::node::components::Components;
@@ -31,26 +30,27 @@ use crate::raft::SnapshotPosition;
 use crate::recovery::replay;
 use crate::replica::member::Member;
 use crate::service::wire::SERVICE_FETCH;
-use crate::snapshot::discard;
+use crate::snapshot::{discard, transfer};
 use crate::storage::retention;
 use crate::transport::{Lane, StreamReceiver, StreamSender};
 
 const CHUNK_BYTES: usize = 1 << 20;
 /// The most chunks that may be sent but unacknowledged.
 const CHUNKS_IN_FLIGHT_MAX: usize = 8;
-/// A peer that sends nothing for this long has failed. The timeout is long because the leader may have to take a snapshot first.
+/// While the leader takes a snapshot, it shows this often that it works. Older builds cannot read that, but time out soon after.
+const KEEP_ALIVE_PERIOD: Duration = Duration::from_secs(60);
+/// A peer that sends nothing for this long has failed.
 const STALL: Duration = Duration::from_secs(70);
 /// How long to wait for the replica to apply the snapshot's index, or its first entry.
 const CATCH_UP_WAIT: Duration = Duration::from_secs(30);
-/// The new state catches up to within about this many entries. The replica pauses while the rest are applied.
-const LAST_ENTRIES: u64 = 64;
+const CATCH_UP_POLL: Duration = Duration::from_millis(20);
 
 /// A follower's request for a snapshot of the leader.
 #[derive(Serialize, Deserialize)]
 pub(crate) struct FetchRequest {
     pub(crate) partition: PartitionId,
-    /// The requesting replica has purged its log up to this index.
-    purged_index: u64,
+    /// The snapshot must be at or after this index.
+    index_min: u64,
 }
 
 /// The first message of a snapshot transfer.
@@ -82,10 +82,19 @@ fn failed(error: impl std::fmt::Display) -> OperationError {
 /// Rebuilds this node's replica of a partition.
 ///
 /// # Errors
-/// See [`OperationError`]. The replica keeps its old state.
+/// See [`OperationError`]. The replica keeps its old state, or loads it again.
 pub(crate) async fn rebuild(
     components: &Components,
     partition: PartitionId,
+) -> Result<Rebuilt, OperationError> {
+    rebuild_from(components, partition, 0).await
+}
+
+/// Like [`rebuild`], with a snapshot at or after `index_min`.
+pub(super) async fn rebuild_from(
+    components: &Components,
+    partition: PartitionId,
+    index_min: u64,
 ) -> Result<Rebuilt, OperationError> {
     let member = components
         .held
@@ -93,6 +102,11 @@ pub(crate) async fn rebuild(
         .ok_or(OperationError::NotHeld)?;
     let turn = components.held.rebuilding.try_lock();
     let _only = turn.map_err(|_| OperationError::Busy)?;
+    let _loading = member
+        .snapshots
+        .loading()
+        .try_lock()
+        .map_err(|_| OperationError::Busy)?;
     let leader = member.leadership.borrow().leader;
     let from = match leader {
         Some(node) if node == components.node => return Err(OperationError::Leads),
@@ -100,48 +114,14 @@ pub(crate) async fn rebuild(
         None => return Err(OperationError::NoLeader),
     };
     let started = monotonic_now();
-    let position = match fetch(components, &member, from).await {
-        Ok(position) => position,
-        Err(error) => {
-            // The disk may be full, so remove the partial file.
-            discard(&member.snapshots.fetched().path);
-            return Err(error);
-        }
+    let replaced = async {
+        let position = fetch(components, &member, from, index_min).await?;
+        Ok((position.index(), replace_state(&member, position).await?))
     };
-    let snapshot_index = position.index();
-    let mut applied = member.replica.applied();
-    let reached = applied.wait_for(|applied| *applied >= snapshot_index);
-    let reached = tokio::time::timeout(CATCH_UP_WAIT, reached).await;
-    reached
-        .map_err(|_| OperationError::TimedOut)?
-        .map_err(failed)?;
-
-    let (snapshots, group) = (member.snapshots.clone(), member.group.clone());
-    let replica = Arc::clone(&member.replica);
-    let swapped = platform::blocking(move || {
-        let file = snapshots.fetched();
-        let (mut state, _) = snapshots.read(&file).map_err(failed)?;
-        loop {
-            let present = replica.read(|state| state.applied_index());
-            if state.applied_index() + LAST_ENTRIES >= present {
-                break;
-            }
-            replay::step(&group, &mut *state, present, drop).map_err(failed)?;
-        }
-        // From here on, a restart uses the fetched snapshot.
-        snapshots.adopt(&file, &position).map_err(failed)?;
-        let index = replica.replace_at_present(state, |state, present| {
-            while state.applied_index() < present {
-                replay::step(&group, state, present, drop).map_err(failed)?;
-            }
-            Ok::<(), OperationError>(())
-        })?;
-        snapshots.unmark_diverged().map_err(failed)?;
-        replica.clear_divergence();
-        Ok::<u64, OperationError>(index)
-    });
-    let index = swapped.await.map_err(failed)??;
-    member.group.set_may_lead(true);
+    // The disk may be full, so remove the partial file.
+    let replaced: Result<_, OperationError> = replaced.await;
+    let (snapshot_index, index) =
+        replaced.inspect_err(|_| discard(&member.snapshots.incoming().path))?;
     let took = platform::since(started);
     metrics::histogram!("grid_rebuild_seconds").record(took.as_secs_f64());
     tracing::info!(%partition, from, snapshot_index, index, "a replica was rebuilt");
@@ -154,45 +134,78 @@ pub(crate) async fn rebuild(
     })
 }
 
-/// Downloads a snapshot from the leader into the store's `fetched` file.
+/// Loads the fetched snapshot and the log after it. Returns the index at which the replica serves again.
+async fn replace_state(
+    member: &Arc<Member>,
+    position: SnapshotPosition,
+) -> Result<u64, OperationError> {
+    let reached = async {
+        while member.group.state().applied_index < position.index() {
+            tokio::time::sleep(CATCH_UP_POLL).await;
+        }
+    };
+    tokio::time::timeout(CATCH_UP_WAIT, reached)
+        .await
+        .map_err(|_| OperationError::TimedOut)?;
+    let rebuilt = Arc::clone(member);
+    let loading = platform::blocking(move || {
+        let Member {
+            snapshots,
+            replica,
+            group,
+            ..
+        } = &*rebuilt;
+        replica.unload("the replica is being rebuilt");
+        let mut state = snapshots.load(&snapshots.incoming(), &replica.memory)?;
+        replay::catch_up(group, replica, &mut *state).map(|()| state)
+    });
+    let state = loading.await.map_err(failed)?.map_err(failed)?;
+    let Member {
+        snapshots,
+        replica,
+        group,
+        ..
+    } = &**member;
+    // From here on, a restart uses the fetched snapshot.
+    snapshots
+        .adopt(&snapshots.incoming(), &position)
+        .map_err(failed)?;
+    snapshots.unmark_diverged().map_err(failed)?;
+    replica.forget_halt().map_err(failed)?;
+    replica.clear_divergence();
+    group.set_may_lead(true);
+    let index = group.resume(state).await.map_err(failed)?;
+    member.check_in_service().map(|()| index)
+}
+
+/// Downloads a snapshot from the leader into the store's `incoming` file.
 async fn fetch(
     components: &Components,
     member: &Member,
     from: NodeId,
+    index_min: u64,
 ) -> Result<SnapshotPosition, OperationError> {
     let request = FetchRequest {
         partition: member.replica.partition(),
-        purged_index: member.group.state().purged_index,
+        index_min: index_min.max(member.group.state().purged_index),
     };
     let header = codec::encode(&request).map_err(failed)?;
     let (sender, mut receiver) = components
         .transport
         .open_stream(from, Lane::Bulk, SERVICE_FETCH, header.into())
         .map_err(|_| OperationError::Unreachable { node: from })?;
-    let first = next(&mut receiver).await?;
-    let header: FetchHeader = codec::decode(&first).map_err(failed)?;
-    let file = member.snapshots.fetched();
-    let mut out = AsyncFile::create(&file.path).await.map_err(failed)?;
-    let mut left = header.bytes;
-    while left > 0 {
-        let chunk = next(&mut receiver).await?;
-        left = left
-            .checked_sub(chunk.len() as u64)
-            .ok_or_else(|| failed("the leader sent more than it said"))?;
-        out.write_all(&chunk).await.map_err(failed)?;
-        sender.send(Bytes::new()).await.map_err(failed)?;
-    }
-    out.sync_all().await.map_err(failed)?;
+    let header: FetchHeader = loop {
+        let message = transfer::next(&mut receiver, STALL).await.map_err(failed)?;
+        if !message.is_empty() {
+            break codec::decode(&message).map_err(failed)?;
+        }
+    };
+    member.snapshots.check_room(header.bytes).map_err(failed)?;
+    let file = member.snapshots.incoming();
+    transfer::receive(&file, header.bytes, (&sender, &mut receiver), STALL, || ())
+        .await
+        .map_err(failed)?;
     Ok(header.position)
-}
-
-async fn next(receiver: &mut StreamReceiver) -> Result<Bytes, OperationError> {
-    let message = tokio::time::timeout(STALL, receiver.recv()).await;
-    match message.map_err(|_| OperationError::TimedOut)? {
-        Some(Ok(message)) => Ok(message),
-        Some(Err(error)) => Err(failed(error)),
-        None => Err(failed("the leader ended the transfer")),
-    }
 }
 
 /// Takes a snapshot at the applied index, unless one exists there. Returns the snapshot's index.
@@ -200,9 +213,7 @@ async fn next(receiver: &mut StreamReceiver) -> Result<Bytes, OperationError> {
 /// # Errors
 /// See [`OperationError`].
 pub(crate) async fn take_snapshot(member: &Member) -> Result<u64, OperationError> {
-    if member.replica.has_diverged() {
-        return Err(OperationError::Diverged);
-    }
+    member.check_in_service()?;
     // A new group has no state to snapshot until it has applied its first leader's entry.
     let mut applied = member.replica.applied();
     let begun = applied.wait_for(|applied| *applied > 0);
@@ -239,12 +250,12 @@ async fn send(
     sender: &StreamSender,
     receiver: &mut StreamReceiver,
 ) -> io::Result<()> {
-    if member.replica.has_diverged() {
-        return Err(io::Error::other(OperationError::Diverged));
-    }
-    let mut kept = member.snapshots.oldest_from(request.purged_index);
+    member.check_in_service().map_err(io::Error::other)?;
+    let mut kept = member.snapshots.oldest_from(request.index_min);
     if kept.is_none() {
-        take_snapshot(member).await.map_err(io::Error::other)?;
+        transfer::keep_alive(sender, KEEP_ALIVE_PERIOD, take_snapshot(member))
+            .await
+            .map_err(io::Error::other)?;
         kept = member.snapshots.newest();
     }
     let (position, snapshot) = kept.ok_or_else(|| io::Error::other("there is no snapshot"))?;
@@ -267,10 +278,8 @@ async fn send(
             unacknowledged += 1;
             sender.send(chunk.into()).await.map_err(io::Error::other)?;
         }
-        match tokio::time::timeout(STALL, receiver.recv()).await {
-            Ok(Some(Ok(_))) => unacknowledged -= 1,
-            _ => return Err(io::ErrorKind::BrokenPipe.into()),
-        }
+        transfer::next(receiver, STALL).await?;
+        unacknowledged -= 1;
     }
     Ok(())
 }

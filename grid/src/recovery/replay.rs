@@ -9,11 +9,15 @@ use grid_core::Partition;
 use grid_core::erased::Batch;
 
 use crate::raft::Group;
+use crate::replica::halt::{ApplyFailure, apply_caught};
+use crate::replica::state::ReplicaState;
 
 /// The most bytes of log that one step applies.
 const STEP_BYTES: usize = 4 << 20;
 /// The most entries that one step applies.
 const STEP_ENTRIES: u64 = 4_096;
+/// A new state catches up to within about this many entries. The replica pauses while the rest are applied.
+const LAST_ENTRIES: u64 = 64;
 
 /// Why a replay cannot continue.
 #[derive(Debug, thiserror::Error)]
@@ -23,7 +27,30 @@ pub(crate) enum ReplayError {
     TooOld(u64),
     /// An entry cannot be applied. Discard the state.
     #[error("the log cannot be applied: {0}")]
-    Apply(#[from] grid_core::ApplyError),
+    Apply(#[from] ApplyFailure),
+    /// The state does not fit into memory. Discard it.
+    #[error(transparent)]
+    Memory(#[from] std::io::Error),
+}
+
+/// Brings a state close enough to the present for [`Group::resume`]. Blocking.
+///
+/// # Errors
+/// See [`ReplayError`].
+pub(crate) fn catch_up(
+    group: &Group,
+    replica: &ReplicaState,
+    state: &mut dyn Partition,
+) -> Result<(), ReplayError> {
+    // From the position of the discarded state, the feed continues without a gap.
+    let discarded_at = *replica.applied().borrow();
+    loop {
+        let upto = discarded_at.max(group.state().applied_index.saturating_sub(LAST_ENTRIES));
+        if state.applied_index() >= discarded_at && state.applied_index() + LAST_ENTRIES >= upto {
+            return Ok(());
+        }
+        step(group, replica, state, upto, drop)?;
+    }
 }
 
 /// Applies the next entries, up to `upto` at most, and passes each batch of change events to `sink`. Blocking.
@@ -32,6 +59,7 @@ pub(crate) enum ReplayError {
 /// See [`ReplayError`].
 pub(crate) fn step(
     group: &Group,
+    replica: &ReplicaState,
     state: &mut dyn Partition,
     upto: u64,
     mut sink: impl FnMut(Arc<dyn Batch>),
@@ -62,11 +90,12 @@ pub(crate) fn step(
         }
         match payload {
             Some(bytes) => {
-                let applied = state.apply(index, &bytes)?;
+                replica.memory.check_load()?;
+                let applied = apply_caught(replica.kind, state, index, &bytes)?;
                 kept_bytes += applied.batch_bytes;
                 sink(applied.batch);
             }
-            None => state.apply_blank(index)?,
+            None => state.apply_blank(index).map_err(ApplyFailure::Log)?,
         }
     }
     Ok(())

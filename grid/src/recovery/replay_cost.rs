@@ -4,8 +4,8 @@
 //!   applied ─► + entry      view taken ─► mark      snapshot on disk ─► covered up to the mark
 //! ```
 //!
-//! The cost is the size of the entries in bytes, plus a fixed overhead per entry. The number of entries would be a poor measure,
-//! because an entry may hold one command or a thousand.
+//! The cost is the size of the entries in bytes, plus a fixed overhead per entry, plus their work: a short command may compute
+//! for long, or write many rows.
 //!
 //! Invariant: covered never exceeds applied.
 
@@ -13,6 +13,8 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 /// The fixed cost of looking up an entry, reading it and passing it to the state machine.
 const ENTRY_OVERHEAD_BYTES: u64 = 256;
+/// So many [steps of work](grid_core::work) take about as long as a byte of typical log.
+const STEPS_PER_BYTE: u64 = 4;
 
 /// One replica's cost counters, in bytes since the replica was opened.
 #[derive(Debug, Default)]
@@ -27,8 +29,8 @@ pub(crate) struct ReplayMark(u64);
 
 impl ReplayCost {
     /// Counts an applied entry of size `bytes`.
-    pub(crate) fn applied(&self, bytes: usize) {
-        let cost = ENTRY_OVERHEAD_BYTES + bytes as u64;
+    pub(crate) fn applied(&self, bytes: usize, steps: u64) {
+        let cost = ENTRY_OVERHEAD_BYTES + bytes as u64 + steps / STEPS_PER_BYTE;
         self.applied.fetch_add(cost, Ordering::Relaxed);
     }
 
@@ -56,10 +58,10 @@ mod tests {
     #[test]
     fn a_snapshot_covers_what_was_applied_before_its_view() {
         let cost = ReplayCost::default();
-        cost.applied(1_000);
+        cost.applied(1_000, 0);
         let mark = cost.mark();
-        cost.applied(10);
-        cost.applied(0);
+        cost.applied(10, 0);
+        cost.applied(0, 0);
         assert_eq!(cost.bytes(), 1_010 + 3 * ENTRY_OVERHEAD_BYTES);
         cost.covered(mark);
         assert_eq!(cost.bytes(), 10 + 2 * ENTRY_OVERHEAD_BYTES);

@@ -16,8 +16,10 @@ use std::sync::Arc;
 use grid_core::{PartitionId, SpaceKind};
 
 use crate::error::StartError;
+use crate::memory::Memory;
 use crate::node::identity::in_file;
 use crate::raft::{GroupStore, SnapshotPosition};
+use crate::replica::halt::HaltFile;
 use crate::replica::state::ReplicaState;
 use crate::snapshot::SnapshotStore;
 use crate::wal::{RecoveredGroup, Wal};
@@ -34,6 +36,7 @@ pub(crate) struct RestoreSource {
     pub(crate) recovered: Option<RecoveredGroup>,
     /// The memory limit for recent change events.
     pub(crate) feed_bytes_max: usize,
+    pub(crate) memory: Arc<Memory>,
 }
 
 /// A restored replica whose Raft group has not started yet.
@@ -55,12 +58,30 @@ impl RestoreSource {
         let (partition, directory) = (self.partition, &self.directory);
         let snapshots = SnapshotStore::open(directory.clone(), self.grid_id, partition, self.kind)
             .map_err(in_file("cannot open", directory))?;
-        let (state, position) = match snapshots.restore_newest() {
-            Some((state, position)) => (state, Some(position)),
-            None => (self.kind.begin(partition), None),
+        let halts = HaltFile::open(directory).map_err(in_file("cannot read", directory))?;
+        let restored = match halts.record().halt {
+            Some(halt) => Err(halt.to_string()),
+            None => snapshots
+                .restore_newest(&self.memory)
+                .map_err(|error| error.to_string()),
         };
+        let position = snapshots.newest().map(|(position, _)| position);
         self.join_to_log(&snapshots, position.as_ref())?;
-        let replica = Arc::new(ReplicaState::new(state, self.feed_bytes_max));
+        let obstacle = restored.as_ref().err().cloned();
+        let state = restored
+            .ok()
+            .flatten()
+            .unwrap_or_else(|| self.kind.begin(partition));
+        let replica = Arc::new(ReplicaState::new(
+            self.kind,
+            state,
+            halts,
+            self.memory,
+            self.feed_bytes_max,
+        ));
+        if let Some(reason) = obstacle {
+            replica.unload(&reason);
+        }
         #[cfg(feature = "sim")]
         if partition != crate::cluster::META {
             crate::platform::simulated::observe_opened(partition);

@@ -18,6 +18,7 @@ use crate::error::StartError;
 use crate::node::identity::NodeRecord;
 use crate::node_id::NodeId;
 use crate::raft::{LogStore, SnapshotPosition};
+use crate::replica::halt::{HaltFile, apply_caught};
 use crate::snapshot::{self, Header};
 use crate::storage::files;
 use crate::wal::{Recovered, Wal, WalOptions};
@@ -153,8 +154,10 @@ impl Survivor {
         };
         let (mut unconfirmed_entries, mut was_catching_up) = (0, false);
         if let Some(log) = self.log_of(partition) {
+            let halts = HaltFile::open(&snapshot::directory(&self.directory, partition))?;
+            let log = log.with_skips(Arc::new(halts));
             let committed = log.committed_index().max(state.applied_index());
-            replay(&log, first, &mut *state)?;
+            replay(self.kind, &log, first, &mut *state)?;
             unconfirmed_entries = state.applied_index().saturating_sub(committed);
             was_catching_up = log.is_below_floor();
         }
@@ -231,7 +234,12 @@ fn open_log(record: &NodeRecord, scratch: &Path) -> Result<(Arc<Wal>, Recovered)
 }
 
 /// Applies the log from index `next` to its end.
-fn replay(log: &LogStore, mut next: u64, state: &mut dyn Partition) -> Result<(), SalvageError> {
+fn replay(
+    kind: &dyn SpaceKind,
+    log: &LogStore,
+    mut next: u64,
+    state: &mut dyn Partition,
+) -> Result<(), SalvageError> {
     let Some((_, last)) = log.end()? else {
         return Ok(());
     };
@@ -242,8 +250,8 @@ fn replay(log: &LogStore, mut next: u64, state: &mut dyn Partition) -> Result<()
         }
         for (index, payload) in entries {
             let applied = match payload {
-                Some(bytes) => state.apply(index, &bytes).map(drop),
-                None => state.apply_blank(index),
+                Some(bytes) => apply_caught(kind, state, index, &bytes).map(drop),
+                None => state.apply_blank(index).map_err(Into::into),
             };
             applied.map_err(|error| SalvageError::Replica(format!("entry {index}: {error}")))?;
             next = index + 1;

@@ -240,7 +240,7 @@ pub(crate) fn answer(components: &Components, request: &HashesRequest) -> Hashes
         .take(PARTITIONS_MAX as usize)
         .map(|(partition, indexes)| {
             let member = components.held.get(*partition);
-            let member = member.filter(|member| !member.replica.has_diverged());
+            let member = member.filter(|member| member.replica.is_in_service());
             indexes
                 .iter()
                 .take(INDEXES_MAX)
@@ -255,7 +255,7 @@ pub(crate) async fn obey(member: &Member, order: DivergedOrder) {
     let Some(own) = member.replica.hash_at(order.index) else {
         return;
     };
-    if own == order.hash || member.replica.has_diverged() {
+    if own == order.hash || !member.replica.is_in_service() {
         return;
     }
     let divergence = Divergence {

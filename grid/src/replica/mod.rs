@@ -3,6 +3,7 @@
 
 pub(crate) mod divergence;
 mod each;
+pub(crate) mod halt;
 pub(crate) mod hash_trail;
 pub(crate) mod member;
 pub(crate) mod recency;

@@ -121,6 +121,6 @@ impl Recency {
     /// The read index: it covers every write acknowledged so far. `None` if this replica cannot confirm that it leads.
     pub(crate) async fn frontier(&self) -> Option<u64> {
         self.group.await_linearizable().await.ok()?;
-        Some(self.replica.read(|state| state.applied_index()))
+        self.replica.read_loaded(|state| state.applied_index())
     }
 }

@@ -1,5 +1,7 @@
 //! One replica's in-memory state, shared by the Raft group that applies entries and by all readers.
 
+mod outage;
+
 use std::any::Any;
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -7,19 +9,24 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 use grid_core::erased::{Batch, Outcomes, View};
 use grid_core::{
-    ApplyError, Cursor, Partition, PartitionId, PartitionState, Space, StateHash, Timestamp,
+    ApplyError, Cursor, Partition, PartitionId, PartitionState, Space, SpaceKind, StateHash,
+    Timestamp,
 };
 use parking_lot::{Mutex, RwLock};
 use tokio::sync::{Semaphore, watch};
 
 use crate::REQUEST_LOG;
+use crate::cluster::META;
 use crate::health::smoothed_delay::SmoothedDelay;
 use crate::health::status::Divergence;
+use crate::memory::Memory;
 use crate::platform::{self, DeferredDrop, monotonic_now};
 use crate::recovery::replay_cost::{ReplayCost, ReplayMark};
+use crate::replica::halt::{ApplyFailure, HaltFile, apply_caught};
 use crate::replica::hash_trail::HashTrail;
 use crate::replica::sync_point::AwaitedMoment;
 use crate::trace::ApplyTimes;
+pub(crate) use outage::Outage;
 
 /// The most batches that one feed read returns.
 const FEED_BATCHES_MAX: usize = 4_096;
@@ -97,6 +104,13 @@ fn replace_if_other<T: PartialEq>(sender: &watch::Sender<T>, value: T) {
 pub(crate) struct ReplicaState {
     partition: PartitionId,
     state: RwLock<DeferredDrop<Box<dyn Partition>>>,
+    /// Whether `state` is only an empty placeholder. It changes under the state's write lock.
+    is_discarded: AtomicBool,
+    /// Begins when the state is discarded, and ends when a new state has caught up.
+    outage: watch::Sender<Option<Outage>>,
+    pub(crate) kind: &'static dyn SpaceKind,
+    pub(crate) halts: Arc<HaltFile>,
+    pub(crate) memory: Arc<Memory>,
     ring: Mutex<DeferredDrop<Ring>>,
     applied: watch::Sender<u64>,
     deadline: watch::Sender<Option<Timestamp>>,
@@ -120,13 +134,24 @@ pub(crate) struct ReplicaState {
 
 impl ReplicaState {
     /// Starts at the applied index of `state`, with an empty feed of at most `feed_bytes_max` bytes.
-    pub(crate) fn new(state: Box<dyn Partition>, feed_bytes_max: usize) -> Self {
+    pub(crate) fn new(
+        kind: &'static dyn SpaceKind,
+        state: Box<dyn Partition>,
+        halts: HaltFile,
+        memory: Arc<Memory>,
+        feed_bytes_max: usize,
+    ) -> Self {
         let index = state.applied_index();
         let ring = Ring::at(index, feed_bytes_max);
         let mut trail = HashTrail::default();
         trail.restart(index, state.hash());
         Self {
             partition: state.partition(),
+            is_discarded: AtomicBool::new(false),
+            outage: watch::Sender::new(None),
+            kind,
+            halts: Arc::new(halts),
+            memory,
             trail: Mutex::new(trail),
             divergence: Mutex::default(),
             has_diverged: AtomicBool::new(false),
@@ -151,19 +176,32 @@ impl ReplicaState {
         self.partition
     }
 
-    /// Applies an entry and publishes its changes.
+    /// Applies an entry and publishes its changes. Returns `None` if the replica has no state, or halts at this entry.
     ///
     /// # Errors
-    /// See [`ApplyError`]; the replica must stop.
-    pub(crate) fn apply(&self, index: u64, bytes: &[u8]) -> Result<Box<dyn Outcomes>, ApplyError> {
+    /// The log is damaged, or the cluster map has failed. The node must stop.
+    pub(crate) fn apply(
+        &self,
+        index: u64,
+        bytes: &[u8],
+    ) -> Result<Option<Box<dyn Outcomes>>, ApplyFailure> {
         let started = monotonic_now();
         let (applied, due) = {
             let mut state = self.state.write();
-            let applied = state.apply(index, bytes)?;
+            if self.is_discarded.load(Ordering::Relaxed) {
+                return Ok(None);
+            }
+            let applied = match apply_caught(self.kind, &mut ***state, index, bytes) {
+                Err(ApplyFailure::Space(halt)) if self.partition != META => {
+                    self.halt_locked(&mut state, *halt);
+                    return Ok(None);
+                }
+                applied => applied?,
+            };
             self.trail.lock().push(index, state.hash());
+            self.replay_cost.applied(bytes.len(), state.last_work());
             (applied, LeaderWork::of(&***state))
         };
-        self.replay_cost.applied(bytes.len());
         let took = platform::since(started);
         self.apply_seconds.record(took.as_secs_f64());
         self.apply_times.note(index, started, started + took);
@@ -181,7 +219,7 @@ impl ReplicaState {
             // If no thread is available, the command that needs the result computes it.
             tokio::spawn(platform::in_background(|| preparation.run()));
         }
-        Ok(applied.outcomes)
+        Ok(Some(applied.outcomes))
     }
 
     /// Logs each command of an entry, so that a request can be traced to its log index.
@@ -207,11 +245,14 @@ impl ReplicaState {
     pub(crate) fn apply_blank(&self, index: u64) -> Result<(), ApplyError> {
         let due = {
             let mut state = self.state.write();
+            if self.is_discarded.load(Ordering::Relaxed) {
+                return Ok(());
+            }
             state.apply_blank(index)?;
             self.trail.lock().push(index, state.hash());
             LeaderWork::of(&***state)
         };
-        self.replay_cost.applied(0);
+        self.replay_cost.applied(0, 0);
         self.ring.lock().upto = index;
         #[cfg(feature = "sim")]
         self.observe(Some(None));
@@ -219,50 +260,20 @@ impl ReplicaState {
         Ok(())
     }
 
-    /// Replaces the current state with a snapshot's state.
+    /// Replaces the state between two entries. An outage lasts until [`Self::end_outage`].
     pub(crate) fn replace(&self, state: Box<dyn Partition>) {
-        let (index, due) = (state.applied_index(), LeaderWork::of(&*state));
-        self.replace_in(&mut self.state.write(), state);
-        // The snapshot is on the local disk, so a restart replays no earlier entries.
-        self.replay_cost.covered(self.replay_cost.mark());
-        self.replaced(index, due);
-    }
-
-    /// Replaces the current state with another at the same applied index, and returns that index. `advance` must bring `state` to
-    /// the index that it receives. No entry is applied while it runs.
-    ///
-    /// # Errors
-    /// The error of `advance`. The current state is then kept.
-    pub(crate) fn replace_at_present<E>(
-        &self,
-        mut state: Box<dyn Partition>,
-        advance: impl FnOnce(&mut dyn Partition, u64) -> Result<(), E>,
-    ) -> Result<u64, E> {
-        let (index, due) = {
+        let (index, hash, due) = (state.applied_index(), state.hash(), LeaderWork::of(&*state));
+        {
             let mut present = self.state.write();
-            let index = present.applied_index();
-            advance(&mut *state, index)?;
-            let due = LeaderWork::of(&*state);
-            self.replace_in(&mut present, state);
-            (index, due)
-        };
-        self.replaced(index, due);
-        Ok(index)
-    }
-
-    fn replace_in(
-        &self,
-        present: &mut DeferredDrop<Box<dyn Partition>>,
-        state: Box<dyn Partition>,
-    ) {
-        let index = state.applied_index();
-        self.trail.lock().restart(index, state.hash());
-        *present = DeferredDrop::new(state);
-        let mut ring = self.ring.lock();
-        *ring = DeferredDrop::new(Ring::at(index, ring.bytes_max));
-    }
-
-    fn replaced(&self, index: u64, due: LeaderWork) {
+            *present = DeferredDrop::new(state);
+            self.is_discarded.store(false, Ordering::Relaxed);
+            let mut ring = self.ring.lock();
+            // If the new state equals the discarded one, the feed's readers continue without a replay.
+            if ring.upto != index || self.hash_at(index) != Some(hash) {
+                self.trail.lock().restart(index, hash);
+                *ring = DeferredDrop::new(Ring::at(index, ring.bytes_max));
+            }
+        }
         #[cfg(feature = "sim")]
         self.observe(None);
         self.publish(index, due);
@@ -330,7 +341,7 @@ impl ReplicaState {
     #[cfg(feature = "sim")]
     fn observe(&self, entry: Option<Option<&[u8]>>) {
         // The simulation's model covers only the data partitions, not the cluster map.
-        if self.partition == crate::cluster::META {
+        if self.partition == META {
             return;
         }
         let (index, hash) = self.read(|state| (state.applied_index(), state.hash()));
@@ -349,12 +360,12 @@ impl ReplicaState {
         read(&***self.state.read())
     }
 
-    /// Reads the state as that of space `S`. `None` if it belongs to another space.
+    /// Reads the state as that of space `S`. `None` during an outage, or if it belongs to another space.
     pub(crate) fn read_as<S: Space, T>(
         &self,
         read: impl FnOnce(&PartitionState<S>) -> T,
     ) -> Option<T> {
-        self.read(|state| (state as &dyn Any).downcast_ref().map(read))
+        self.read_loaded(|state| (state as &dyn Any).downcast_ref().map(read))?
     }
 
     /// The semaphore that limits concurrent slow queries.
@@ -373,14 +384,8 @@ impl ReplicaState {
     }
 
     /// A view for a snapshot, with the matching [`ReplayMark`]. Must be called between two entries.
-    pub(crate) fn marked_view(&self) -> (Box<dyn View>, ReplayMark) {
-        let state = self.state.read();
-        (state.view(), self.replay_cost.mark())
-    }
-
-    /// A view for a digest.
-    pub(crate) fn view(&self) -> Box<dyn View> {
-        self.state.read().view()
+    pub(crate) fn marked_view(&self) -> Option<(Box<dyn View>, ReplayMark)> {
+        self.read_loaded(|state| (state.view(), self.replay_cost.mark()))
     }
 
     /// Watches the index of the last applied entry.

@@ -185,10 +185,12 @@ impl Handler for Services {
                     return;
                 };
                 if let Some(member) = components.held.group(PartitionId(header.group)) {
-                    let group = member.group.clone();
-                    tokio::spawn(
-                        async move { group.serve_snapshot(header, sender, receiver).await },
-                    );
+                    tokio::spawn(async move {
+                        member
+                            .group
+                            .serve_snapshot(&member.replica, header, sender, receiver)
+                            .await
+                    });
                 }
             }
             SERVICE_FETCH => spawn_decoded(

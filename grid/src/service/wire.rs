@@ -61,6 +61,8 @@ pub(crate) const SERVICE_REBUILD: u8 = 42;
 pub(crate) const SERVICE_TAKE_SNAPSHOT: u8 = 43;
 /// Service: a stream with a snapshot of a replica.
 pub(crate) const SERVICE_FETCH: u8 = 44;
+/// Reports the partitions on a node whose memory is full.
+pub(crate) const SERVICE_MEMORY: u8 = 45;
 
 /// A command forwarded to the leader.
 #[derive(Serialize, Deserialize)]

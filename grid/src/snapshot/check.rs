@@ -100,18 +100,26 @@ mod tests {
         let state = MapSpace::kind().begin(META);
         let position = SnapshotPosition::default();
         let file = store.write(&*state.view(), &position).expect("written");
-        store.check(&file).expect("sound");
+        SnapshotCheck::new(file.clone(), 7, META)
+            .finish()
+            .expect("sound");
         let sound = std::fs::read(&file.path).expect("a snapshot");
         for at in 0..sound.len() {
             let mut bytes = sound.clone();
             bytes[at] ^= 1 << (at % 8);
             std::fs::write(&file.path, &bytes).expect("written");
-            store.check(&file).expect_err("flipped");
+            SnapshotCheck::new(file.clone(), 7, META)
+                .finish()
+                .expect_err("flipped");
             std::fs::write(&file.path, &sound[..at]).expect("written");
-            store.check(&file).expect_err("cut");
+            SnapshotCheck::new(file.clone(), 7, META)
+                .finish()
+                .expect_err("cut");
         }
         std::fs::remove_file(&file.path).expect("removed");
-        let lost = store.check(&file).expect_err("lost");
+        let lost = SnapshotCheck::new(file.clone(), 7, META)
+            .finish()
+            .expect_err("lost");
         assert_eq!(lost.kind(), io::ErrorKind::NotFound);
 
         std::fs::write(&file.path, &sound).expect("written");

@@ -196,14 +196,25 @@ pub(crate) fn restore_from(
     partition: PartitionId,
 ) -> io::Result<(Box<dyn Partition>, SnapshotPosition)> {
     let header = read_header(&mut input, path, grid_id, partition)?;
+    let state = restore_sections(kind, input, path, &|| Ok(()))?;
+    Ok((state, header.position))
+}
+
+/// Reads the sections after the header, and calls `check` before each.
+pub(super) fn restore_sections(
+    kind: &dyn SpaceKind,
+    mut input: &mut dyn Read,
+    path: &Path,
+    check: &dyn Fn() -> io::Result<()>,
+) -> io::Result<Box<dyn Partition>> {
     let mut restore = kind.restore();
     while let Some(section) = read_frame(&mut input, path)? {
+        check()?;
         restore
             .section(&section)
             .map_err(|error| damaged(path, error))?;
     }
-    let state = restore.finish().map_err(|error| damaged(path, error))?;
-    Ok((state, header.position))
+    restore.finish().map_err(|error| damaged(path, error))
 }
 
 #[cfg(test)]

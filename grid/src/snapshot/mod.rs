@@ -12,8 +12,8 @@
 use std::collections::BTreeMap;
 use std::io;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, Weak};
 
 use grid_core::erased::View;
 use grid_core::{Partition, PartitionId, SpaceKind};
@@ -28,9 +28,11 @@ use crate::storage::files;
 mod check;
 mod format;
 mod kinds;
+mod loading;
 mod paced_file;
 #[cfg(all(test, not(feature = "sim")))]
 mod tests;
+pub(crate) mod transfer;
 mod trial_decode;
 
 pub(crate) use check::SnapshotCheck;
@@ -83,7 +85,6 @@ impl RetainedSnapshot {
     }
 }
 
-#[derive(Debug)]
 struct Inner {
     directory: PathBuf,
     grid_id: u128,
@@ -97,10 +98,16 @@ struct Inner {
     failures: AtomicU64,
     /// The latest attempt's failure, and the earliest time of a retry in ms since the Unix epoch.
     failure: Mutex<Option<(SnapshotFailure, u64)>>,
+    /// Held during a write. A backup's snapshot and a scheduled one may have the same temporary file.
+    writing: Mutex<()>,
+    /// See [`SnapshotStore::reserve`].
+    reserved: Mutex<Weak<u64>>,
+    loading: tokio::sync::Mutex<()>,
+    decoded: Mutex<Option<Box<dyn Partition>>>,
 }
 
 /// One replica's snapshots; clones share them.
-#[derive(Clone, Debug)]
+#[derive(Clone)]
 pub(crate) struct SnapshotStore {
     inner: Arc<Inner>,
 }
@@ -146,6 +153,10 @@ impl SnapshotStore {
             missed: Mutex::default(),
             failures: AtomicU64::new(0),
             failure: Mutex::default(),
+            writing: Mutex::default(),
+            reserved: Mutex::default(),
+            loading: tokio::sync::Mutex::default(),
+            decoded: Mutex::default(),
         };
         Ok(Self {
             inner: Arc::new(inner),
@@ -157,50 +168,6 @@ impl SnapshotStore {
         self.inner.kind
     }
 
-    /// Restores the newest readable snapshot. Sets each corrupt one aside and tries the next older one.
-    pub(crate) fn restore_newest(&self) -> Option<(Box<dyn Partition>, SnapshotPosition)> {
-        loop {
-            let file = self.inner.kept.lock().values().next_back()?.file.clone();
-            match self.read(&file) {
-                Ok(restored) => {
-                    self.note_decoded(restored.1.index());
-                    return Some(restored);
-                }
-                Err(error) => {
-                    set_aside(&file.path, &error);
-                    self.inner.kept.lock().pop_last();
-                }
-            }
-        }
-    }
-
-    /// Restores the newest snapshot at or before `index`, for a replay.
-    pub(crate) fn restore_before(&self, index: u64) -> Option<Box<dyn Partition>> {
-        let file = {
-            let kept = self.inner.kept.lock();
-            kept.range(..=index).next_back()?.1.file.clone()
-        };
-        match self.read(&file) {
-            Ok((state, _)) => Some(state),
-            Err(error) => {
-                tracing::error!(%error, "a snapshot could not be read for a replay");
-                None
-            }
-        }
-    }
-
-    /// Restores the state from a snapshot file.
-    ///
-    /// # Errors
-    /// The file is corrupt, belongs to another grid, or has a newer format.
-    pub(crate) fn read(
-        &self,
-        file: &SnapshotFile,
-    ) -> io::Result<(Box<dyn Partition>, SnapshotPosition)> {
-        let (grid_id, partition) = (self.inner.grid_id, self.inner.partition);
-        restore(self.inner.kind, &file.path, grid_id, partition)
-    }
-
     /// Writes a view as a snapshot. On success the file is synced, has been decoded, and has its final name.
     ///
     /// # Errors
@@ -210,7 +177,11 @@ impl SnapshotStore {
         view: &dyn View,
         position: &SnapshotPosition,
     ) -> io::Result<SnapshotFile> {
-        let temporary = self.incoming(position).path;
+        let _writing = self.inner.writing.lock();
+        let temporary = self
+            .inner
+            .directory
+            .join(format!("{:016x}.part", position.index()));
         let written = self
             .write_file(&temporary, view, position)
             .and_then(|()| self.decode(&temporary))
@@ -237,14 +208,7 @@ impl SnapshotStore {
         view: &dyn View,
         position: &SnapshotPosition,
     ) -> io::Result<()> {
-        let likely = self
-            .inner
-            .kept
-            .lock()
-            .values()
-            .next_back()
-            .map(|kept| kept.bytes);
-        self.check_room(likely.unwrap_or(0))?;
+        self.check_room(self.newest_bytes())?;
         let mut out = Paced::create(temporary)?;
         let header = Header {
             format: FORMAT,
@@ -266,6 +230,20 @@ impl SnapshotStore {
             Some(room) if room.free_bytes < bytes => Err(io::ErrorKind::StorageFull.into()),
             _ => Ok(()),
         }
+    }
+
+    pub(crate) fn is_writing(&self) -> bool {
+        self.inner.writing.is_locked()
+    }
+
+    /// The size of the newest snapshot; 0 without one.
+    pub(crate) fn newest_bytes(&self) -> u64 {
+        self.inner
+            .kept
+            .lock()
+            .values()
+            .next_back()
+            .map_or(0, |kept| kept.bytes)
     }
 
     /// The number of failed snapshot writes since the store was opened.
@@ -341,15 +319,6 @@ impl SnapshotStore {
         ))
     }
 
-    /// Verifies a whole file in one call, such as a snapshot received from a peer.
-    ///
-    /// # Errors
-    /// The file is corrupt or incomplete, belongs to another grid, or has a newer format.
-    pub(crate) fn check(&self, file: &SnapshotFile) -> io::Result<()> {
-        let (grid_id, partition) = (self.inner.grid_id, self.inner.partition);
-        SnapshotCheck::new(file.clone(), grid_id, partition).finish()
-    }
-
     /// Takes a corrupt snapshot out of use. Returns `false` if it was no longer in use.
     pub(crate) fn set_aside(&self, index: u64, error: &io::Error) -> bool {
         let Some(kept) = self.inner.kept.lock().remove(&index) else {
@@ -367,10 +336,9 @@ impl SnapshotStore {
     }
 
     /// The temporary file for a snapshot from a peer, until [`Self::adopt`].
-    pub(crate) fn incoming(&self, position: &SnapshotPosition) -> SnapshotFile {
-        let name = format!("{:016x}.part", position.index());
+    pub(crate) fn incoming(&self) -> SnapshotFile {
         SnapshotFile {
-            path: self.inner.directory.join(name),
+            path: self.inner.directory.join("incoming.part"),
         }
     }
 
@@ -380,15 +348,8 @@ impl SnapshotStore {
     /// Any I/O error from the file system.
     pub(crate) fn adopt(&self, file: &SnapshotFile, position: &SnapshotPosition) -> io::Result<()> {
         self.publish(&file.path, position)?;
-        self.forget_except(&[position.index()]);
+        self.forget(|index| index != position.index());
         Ok(())
-    }
-
-    /// The temporary file for the snapshot that a rebuild fetches, until [`Self::adopt`].
-    pub(crate) fn fetched(&self) -> SnapshotFile {
-        SnapshotFile {
-            path: self.inner.directory.join("fetched.part"),
-        }
     }
 
     /// Records on disk that the replica has diverged, so that the mark survives a restart.
@@ -461,11 +422,12 @@ impl SnapshotStore {
     /// Removes the snapshots before `index`. Call it with the log's purged index: a removed file can reappear after a power
     /// failure, and the log no longer continues from it.
     pub(crate) fn forget_before(&self, index: u64) {
-        let keep: Vec<u64> = {
-            let kept = self.inner.kept.lock();
-            kept.range(index..).map(|(index, _)| *index).collect()
-        };
-        self.forget_except(&keep);
+        self.forget(|kept| kept < index);
+    }
+
+    /// Removes the snapshots at and after `index`.
+    pub(crate) fn forget_from(&self, index: u64) {
+        self.forget(|kept| kept >= index);
     }
 
     pub(crate) fn newest_index(&self) -> Option<u64> {
@@ -483,20 +445,33 @@ impl SnapshotStore {
         Some((kept.position.clone(), kept.file.clone()))
     }
 
+    /// Keeps the snapshot at `index` for a backup, even if a newer one is written, until the result is dropped.
+    pub(crate) fn reserve(&self, index: u64) -> Arc<u64> {
+        let reservation = Arc::new(index);
+        *self.inner.reserved.lock() = Arc::downgrade(&reservation);
+        reservation
+    }
+
     /// Removes the snapshots that are not needed with the pump at `pumped_index`, see [`Kinds`]. Returns the replay base's index
     /// if the pump has passed it. The log may be purged up to that index.
     pub(crate) fn retain(&self, pumped_index: u64, reach: LogReach<'_>) -> Option<u64> {
-        let kinds = Kinds::of(&self.indexes(), pumped_index, reach);
-        let keep = [kinds.base, kinds.next_base, kinds.newest];
-        let keep: Vec<u64> = keep.into_iter().flatten().collect();
-        self.forget_except(&keep);
+        let indexes = self.indexes();
+        let reserved = self.inner.reserved.lock().upgrade().map(|index| *index);
+        let pumped_index = pumped_index.min(reserved.unwrap_or(u64::MAX));
+        let kinds = Kinds::of(&indexes, pumped_index, reach);
+        let keep = [kinds.base, kinds.next_base, kinds.newest, reserved];
+        // A snapshot may have been finished meanwhile.
+        self.forget(|index| indexes.contains(&index) && !keep.contains(&Some(index)));
         kinds.base.filter(|base| *base <= pumped_index)
     }
 
-    fn forget_except(&self, keep: &[u64]) {
+    fn forget(&self, is_obsolete: impl Fn(u64) -> bool) {
         let mut kept = self.inner.kept.lock();
         kept.retain(|index, snapshot| {
-            let stays = keep.contains(index);
+            let stays = !is_obsolete(*index);
+            // Freeing a large file's blocks takes long, and happens when its last handle is closed.
+            let _handle =
+                (!stays).then(|| platform::DeferredDrop::new(File::open(&snapshot.file.path)));
             if !stays && let Err(error) = fs::remove_file(&snapshot.file.path) {
                 tracing::warn!(%error, "an old snapshot could not be removed");
             }

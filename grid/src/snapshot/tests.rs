@@ -99,7 +99,12 @@ fn a_file_that_was_set_aside_is_used_again_only_if_its_checksums_are_right() {
         .path;
     let too_large = std::io::Error::other("too large for an older build");
     set_aside(&path, &too_large);
-    assert!(open(&directory).restore_newest().is_some());
+    assert!(
+        open(&directory)
+            .restore_newest(&crate::memory::Memory::default())
+            .unwrap()
+            .is_some()
+    );
 
     let mut bytes = std::fs::read(&path).expect("it has its name again");
     *bytes.last_mut().expect("not empty") ^= 1;

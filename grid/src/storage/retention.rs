@@ -1,11 +1,15 @@
 //! Decides when a replica takes a snapshot and how much of its log is purged.
 //!
-//! A reconciliation loop checks each replica every second, and takes one snapshot at a time per node. A snapshot is due when:
+//! One loop takes snapshots, one at a time per node. Another removes old snapshots and log, so that clean-up never waits for a
+//! snapshot. A snapshot is due when:
 //!
 //! * enough entries were applied since the last one;
 //! * a restart of the node would replay too much log (the replica with the largest share takes the snapshot);
 //! * the group pins old WAL segments: earlier if disk space is low, and at once if such a segment is corrupt;
 //! * the last one is a day old, so that erased personal data does not stay on the disks of a quiet grid.
+//!
+//! A snapshot costs as much as the state is large. So the first three reasons wait until the log has a size in proportion to the
+//! state, and the cost of snapshots follows the rate of writes.
 //!
 //! The replicas of a partition apply the same entries, and would all take their snapshots in the same second. [`Turn`] staggers
 //! them.
@@ -13,10 +17,12 @@
 //! The log is purged up to the *replay base*: the newest snapshot that the pump has passed by a margin. The margin is for a
 //! database that loses recent writes. It is zero while the group pins old segments. Purged entries are freed after a short delay.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
 use grid_core::Timestamp;
+use parking_lot::Mutex;
 use tokio_util::sync::CancellationToken;
 
 use crate::cluster::META;
@@ -24,11 +30,12 @@ use crate::node::components::Components;
 use crate::node_id::NodeId;
 use crate::platform;
 use crate::replica::member::Member;
+use crate::replica::sync_point::WRITING;
 use crate::snapshot::LogReach;
 use crate::wal::{RoomLevel, Wal};
 
 const PERIOD: Duration = Duration::from_millis(1_000);
-/// How long to wait for a snapshot before moving on to the next replica.
+/// How long to wait for a snapshot that is not being written.
 const SNAPSHOT_WAIT: Duration = Duration::from_secs(60);
 /// A scheduled snapshot is at least the usual interval divided by this after the previous snapshot.
 const SNAPSHOT_DISTANCE_DIVISOR: u64 = 4;
@@ -36,15 +43,19 @@ const SNAPSHOT_DISTANCE_DIVISOR: u64 = 4;
 const AGE_MS_MAX: u64 = 24 * 3_600_000;
 /// The age limit forces a rotation of the WAL segment at most once per this period.
 const SEAL_PERIOD_MS: u64 = 3_600_000;
-/// Once the WAL has this many segments, the group that pins the oldest takes a snapshot even if it applied few entries.
-const SEGMENTS_BEFORE_UNPINNING: u64 = 8;
+/// The WAL may have this many segments, or as many as the snapshots' size allows. Groups that pin older ones take a snapshot.
+const SEGMENTS_MIN: u64 = 7;
+/// A snapshot pays off once the cost of a replay reaches its size divided by this.
+const STATE_DIVISOR: u64 = 2;
+/// A snapshot up to this size is always cheap enough.
+const CHEAP_BYTES_MAX: u64 = 1 << 20;
 
 /// The settings for snapshots and log retention.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct RetentionPolicy {
     /// A snapshot is due after this many entries.
     pub(crate) snapshot_every_entries: u64,
-    /// The most log that a restart may replay, summed over the node's replicas. See `ReplayCost`.
+    /// The log that a restart may replay whatever the state's size, summed over the node's replicas. See `ReplayCost`.
     pub(crate) replay_bytes_max: u64,
     /// Whether a pump reads the changes, so that the log must be kept for it.
     pub(crate) keep_for_pump: bool,
@@ -106,95 +117,152 @@ pub(crate) async fn run(
     policy: RetentionPolicy,
     stop: CancellationToken,
 ) {
-    let (wal, mut sealed) = (&components.storage.wal, LastSeal::default());
-    while platform::goes_on_after(PERIOD, &stop).await {
-        let mut unpin = wal.must_unpin();
-        let is_short_of_room = wal.room() > RoomLevel::Plenty;
-        if is_short_of_room || wal.stats().segments >= SEGMENTS_BEFORE_UNPINNING {
-            unpin.extend(wal.pinned_by().map(|(_, group)| group));
-        }
-        for (partition, member) in components.held.replicas() {
-            if stop.is_cancelled() {
-                return;
+    let (components, wal) = (&*components, &components.storage.wal);
+    // The groups that have taken a snapshot because of the age limit, and have not purged their log since.
+    let aged = Mutex::new(BTreeSet::new());
+    let snapshots = async {
+        while platform::goes_on_after(PERIOD, &stop).await {
+            let mut pinning = pinning_groups(components);
+            for (partition, member) in components.held.all() {
+                if !stop.is_cancelled()
+                    && may_take(&member)
+                    && is_due(components, &member, policy, &pinning)
+                {
+                    if member.snapshots.is_older_than(old_ms()) {
+                        aged.lock().insert(partition);
+                    }
+                    take(&member, member.snapshots.newest_index().unwrap_or(0)).await;
+                    pinning = pinning_groups(components);
+                }
             }
-            let turn = Turn::of(components.node, &components.holders(partition));
-            let unpin = unpin.contains(&partition.0);
-            reconcile(&member, policy, turn, (unpin, &mut sealed)).await;
+            bound_replay(components, policy.replay_bytes_max).await;
         }
-        bound_replay(&components, policy.replay_bytes_max, &stop).await;
-        if let Some(meta) = components.held.meta() {
-            // No pump reads the cluster map.
-            let policy = RetentionPolicy {
-                keep_for_pump: false,
-                ..policy
-            };
-            let turn = Turn::of(components.node, &components.holders(META));
-            let unpin = unpin.contains(&META.0);
-            reconcile(&meta, policy, turn, (unpin, &mut sealed)).await;
+    };
+    let clean_ups = async {
+        let mut sealed = LastSeal::default();
+        while platform::goes_on_after(PERIOD, &stop).await {
+            let pinning = pinning_groups(components);
+            for (partition, member) in components.held.all() {
+                let has_old = member.snapshots.old_upto(old_ms()) > 0;
+                if let Some(base) = clean_up(&member, policy, pinning.contains(&partition.0)).await
+                {
+                    if aged.lock().remove(&partition) || has_old {
+                        // Rotate first, so that the purge record goes to a new segment. The old one can be freed once its last
+                        // entry is purged.
+                        sealed.seal(wal);
+                    }
+                    member.group.purge_log(base).await;
+                }
+            }
+            wal.forget_freed(Timestamp::from_millis(old_ms()));
         }
-        let old_ms = platform::wall_now().as_millis().saturating_sub(AGE_MS_MAX);
-        wal.forget_freed(Timestamp::from_millis(old_ms));
+    };
+    futures_util::future::join(snapshots, clean_ups).await;
+}
+
+/// Files from before this time, in ms since the Unix epoch, have reached the age limit.
+fn old_ms() -> u64 {
+    platform::wall_now().as_millis().saturating_sub(AGE_MS_MAX)
+}
+
+impl RetentionPolicy {
+    /// No pump reads the cluster map.
+    fn has_pump(self, member: &Member) -> bool {
+        self.keep_for_pump && member.replica.partition() != META
+    }
+
+    /// The applied index, and the index up to which no pump needs the log.
+    fn positions(self, member: &Member) -> (u64, u64) {
+        let (applied, pumped) = member
+            .replica
+            .read(|state| (state.applied_index(), state.pumped_index()));
+        (
+            applied,
+            if self.has_pump(member) {
+                pumped
+            } else {
+                applied
+            },
+        )
     }
 }
 
-/// Takes snapshots until a restart would replay at most `bytes_max`.
-async fn bound_replay(components: &Components, bytes_max: u64, stop: &CancellationToken) {
-    let bytes_max = Turn::of(components.node, &components.nodes()).part(bytes_max);
-    while !stop.is_cancelled() {
-        let mut all_bytes = 0;
-        let mut largest: Option<(u64, Arc<Member>)> = None;
-        for (_, member) in components.held.replicas() {
-            let bytes = member.replica.replay_cost().bytes();
-            all_bytes += bytes;
-            let is_larger = largest.as_ref().is_none_or(|(most, _)| bytes > *most);
-            if is_larger && !member.replica.has_diverged() && !member.snapshots.is_backing_off() {
-                largest = Some((bytes, member));
-            }
-        }
-        let Some((bytes, member)) = largest.filter(|_| all_bytes > bytes_max) else {
-            return;
-        };
-        let newest = member.snapshots.newest_index().unwrap_or(0);
-        let taken = take(&member, newest).await;
-        // Without progress, retry in the next round, when the log may also be purged.
-        if !taken || member.replica.replay_cost().bytes() >= bytes {
-            return;
-        }
+/// The groups whose entries keep WAL segments that should be freed.
+fn pinning_groups(components: &Components) -> Vec<u32> {
+    let (wal, replicas) = (&components.storage.wal, components.held.replicas());
+    let state_bytes: u64 = replicas
+        .iter()
+        .map(|(_, member)| member.snapshots.newest_bytes())
+        .sum();
+    let segments_max = SEGMENTS_MIN.max(state_bytes / STATE_DIVISOR / wal.stats().segment_bytes);
+    let mut groups = wal.must_unpin(usize::try_from(segments_max).unwrap_or(usize::MAX));
+    if wal.room() > RoomLevel::Plenty {
+        groups.extend(wal.pinned_by().map(|(_, group)| group));
     }
+    groups
 }
 
-async fn reconcile(
+/// A snapshot of a diverged state would be wrong too. A backup's snapshots go first, since their views cost memory while they wait.
+fn may_take(member: &Member) -> bool {
+    WRITING.available_permits() > 0
+        && member.replica.is_in_service()
+        && !member.snapshots.is_backing_off()
+}
+
+fn pays_off(member: &Member, turn: Turn) -> bool {
+    let bytes = member.snapshots.newest_bytes();
+    bytes <= CHEAP_BYTES_MAX
+        || member.replica.replay_cost().bytes() >= turn.part(bytes / STATE_DIVISOR)
+}
+
+fn is_due(
+    components: &Components,
     member: &Member,
     policy: RetentionPolicy,
-    turn: Turn,
-    (unpin, sealed): (bool, &mut LastSeal),
-) {
-    if member.replica.has_diverged() {
-        // A snapshot of a diverged state would be wrong too, and the rebuild needs the log.
-        return;
-    }
-    let old_ms = platform::wall_now().as_millis().saturating_sub(AGE_MS_MAX);
-    let (applied, pumped) = member
-        .replica
-        .read(|state| (state.applied_index(), state.pumped_index()));
-    let pumped = if policy.keep_for_pump {
-        pumped
-    } else {
-        applied
-    };
+    pinning: &[u32],
+) -> bool {
+    let (partition, (applied, pumped)) = (member.replica.partition(), policy.positions(member));
     let newest = member.snapshots.newest_index().unwrap_or(0);
-    let is_old = applied > newest && member.snapshots.is_older_than(old_ms);
-    let due =
-        is_old || applied > newest && turn.is_due(applied, newest, policy.snapshot_every_entries);
-    member.group.free_purged();
-    let is_pinning = unpin;
-    // Unpinning an old segment also requires the pump to pass the new snapshot. A purge that is still waiting to be freed may
-    // already be enough.
-    let unpin = unpin && !member.group.is_freeing();
-    let due = due || (unpin && applied > newest && pumped > newest);
-    if due && !member.snapshots.is_backing_off() {
-        take(member, newest).await;
+    if applied <= newest {
+        return false;
     }
+    let turn = Turn::of(components.node, &components.holders(partition));
+    // Unpinning also requires the pump to pass the new snapshot. A purge that is still to come may already be enough.
+    let may_unpin =
+        pumped > newest && !member.group.is_freeing() && member.snapshots.indexes().len() <= 1;
+    member.snapshots.is_older_than(old_ms())
+        || (turn.is_due(applied, newest, policy.snapshot_every_entries) && pays_off(member, turn))
+        || (may_unpin && pinning.contains(&partition.0))
+}
+
+/// Takes snapshots that pay off, costliest replay first, until a restart would replay at most `bytes_max`. Each replica takes at
+/// most one, so that the other reasons get their turn.
+async fn bound_replay(components: &Components, bytes_max: u64) {
+    let turn = Turn::of(components.node, &components.nodes());
+    let cost = |(_, member): &(_, Arc<Member>)| member.replica.replay_cost().bytes();
+    let mut replicas = components.held.replicas();
+    replicas.retain(|(_, member)| may_take(member));
+    replicas.sort_by_cached_key(|replica| std::cmp::Reverse(cost(replica)));
+    // A large replica that must wait does not make the small ones take snapshots in its place.
+    replicas.retain(|(_, member)| pays_off(member, turn));
+    let mut left: u64 = replicas.iter().map(cost).sum();
+    for replica in replicas {
+        if left <= turn.part(bytes_max) || replica.1.stop.is_cancelled() {
+            return;
+        }
+        left = left.saturating_sub(cost(&replica));
+        take(&replica.1, replica.1.snapshots.newest_index().unwrap_or(0)).await;
+    }
+}
+
+/// Removes obsolete snapshots, and returns the index up to which the log can now be purged.
+async fn clean_up(member: &Member, policy: RetentionPolicy, is_pinning: bool) -> Option<u64> {
+    // Loading a new state needs the log.
+    if !member.replica.is_in_service() || member.snapshots.loading().try_lock().is_err() {
+        return None;
+    }
+    member.group.free_purged();
+    let (_, pumped) = policy.positions(member);
     // Never purge the log behind a snapshot that has not been decoded. Snapshots written by this process already have been.
     for (index, file) in member
         .snapshots
@@ -202,36 +270,21 @@ async fn reconcile(
     {
         let snapshots = member.snapshots.clone();
         let decoding = platform::in_background(move || snapshots.decode_found(index, &file));
-        if !matches!(
-            member.stop.run_until_cancelled(decoding).await,
-            Some(Ok(()))
-        ) {
-            return;
-        }
+        member.stop.run_until_cancelled(decoding).await?.ok()?;
     }
     let reach = LogReach {
-        bytes: match policy.keep_for_pump && !is_pinning {
+        bytes: match policy.has_pump(member) && !is_pinning {
             true => policy.keep_behind_bytes,
             false => 0,
         },
         bytes_after: &|index| member.wal.bytes_after(member.replica.partition().0, index),
-        old_upto: member.snapshots.old_upto(old_ms),
+        old_upto: member.snapshots.old_upto(old_ms()),
     };
-    let lets_go = is_old || reach.old_upto > 0;
-    if let Some(base) = member.snapshots.retain(pumped, reach)
-        && base > member.group.state().purged_index
-    {
-        if lets_go {
-            // Rotate first, so that the purge record goes to a new segment. The old one can be freed once its last entry is
-            // purged.
-            sealed.seal(&member.wal);
-        }
-        member.group.purge_log(base).await;
-    }
+    let base = member.snapshots.retain(pumped, reach)?;
+    (base > member.group.state().purged_index).then_some(base)
 }
 
-/// Takes a snapshot newer than index `newest`. Returns `false` if the write fails or times out. After a timeout the snapshot may
-/// still complete.
+/// Takes a snapshot newer than index `newest`, however long the write takes. Returns `false` if it fails or does not begin.
 pub(crate) async fn take(member: &Member, newest: u64) -> bool {
     let started = platform::monotonic_now();
     let failures = member.snapshots.failures();
@@ -243,26 +296,21 @@ pub(crate) async fn take(member: &Member, newest: u64) -> bool {
             if member.snapshots.newest_index().unwrap_or(0) > newest {
                 return true;
             }
-            if member.snapshots.failures() > failures || ended.changed().await.is_err() {
+            if member.snapshots.failures() > failures || !member.replica.is_in_service() {
                 return false;
+            }
+            match tokio::time::timeout(SNAPSHOT_WAIT, ended.changed()).await {
+                Ok(Ok(())) => {}
+                Err(_) if member.snapshots.is_writing() => {}
+                Ok(Err(_)) | Err(_) => return false,
             }
         }
     };
-    let waiting = tokio::time::timeout(SNAPSHOT_WAIT, taken);
-    match member.stop.run_until_cancelled(waiting).await {
-        Some(Ok(is_taken)) => {
-            let took = platform::since(started);
-            if is_taken {
-                metrics::histogram!("grid_snapshot_seconds").record(took.as_secs_f64());
-            }
-            is_taken
-        }
-        Some(Err(_)) => {
-            tracing::warn!(partition = %member.replica.partition(), "a snapshot takes very long");
-            false
-        }
-        None => false,
+    let is_taken = member.stop.run_until_cancelled(taken).await == Some(true);
+    if is_taken {
+        metrics::histogram!("grid_snapshot_seconds").record(platform::since(started).as_secs_f64());
     }
+    is_taken
 }
 
 #[cfg(test)]

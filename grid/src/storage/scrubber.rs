@@ -135,7 +135,7 @@ impl Scrubber {
                 continue;
             }
             self.note(&path.display().to_string(), &what.to_string(), "snapshot");
-            if !member.replica.has_diverged() {
+            if member.replica.is_in_service() {
                 let newest = member.snapshots.newest_index().unwrap_or(0);
                 retention::take(member, newest).await;
             }

@@ -443,10 +443,20 @@ impl Wal {
         }
     }
 
-    /// The groups whose live entries pin a corrupt segment or an earlier one.
-    pub(crate) fn must_unpin(&self) -> Vec<u32> {
+    /// The groups whose live entries pin a corrupt segment or an earlier one, or any but the newest `segments_max` segments.
+    pub(crate) fn must_unpin(&self, segments_max: usize) -> Vec<u32> {
+        let surplus = self
+            .shared
+            .segments
+            .lock()
+            .keys()
+            .nth_back(segments_max)
+            .copied();
         let condemned = self.shared.condemned.load(Ordering::Relaxed);
-        self.shared.pins.lock().up_to(condemned)
+        self.shared
+            .pins
+            .lock()
+            .up_to(condemned.max(surplus.unwrap_or(0)))
     }
 
     /// The number of the last synced record. It never decreases, even after a purge or truncation.

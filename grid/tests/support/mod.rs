@@ -21,6 +21,8 @@ pub(crate) struct Sum<const BUILD: u16 = 1> {
     later: BTreeMap<Timestamp, u64>,
     /// A query stays incomplete, and continues in further parts, until the total reaches this value.
     answered_from: u64,
+    /// Makes snapshots large.
+    ballast: String,
 }
 
 #[derive(Debug, serde::Serialize, serde::Deserialize)]
@@ -36,6 +38,28 @@ pub(crate) enum Command {
     Fill(String),
     /// From now on, a query is answered in parts until the total reaches this value.
     AnswerFrom(u64),
+    /// Sets the size of the state, in bytes.
+    Grow(usize),
+    /// Reports so many steps of work.
+    Work(u64),
+}
+
+/// How many more times adding a number, or restoring a snapshot with that total, panics. Each test has its own numbers.
+static PANICS: parking_lot::Mutex<BTreeMap<u64, u32>> = parking_lot::Mutex::new(BTreeMap::new());
+
+pub(crate) fn set_panics(number: u64, times: u32) {
+    PANICS.lock().insert(number, times);
+}
+
+pub(crate) fn panics_left(number: u64) -> u32 {
+    PANICS.lock()[&number]
+}
+
+fn panic_if_set(number: u64) {
+    if let Some(left @ 1..) = PANICS.lock().get_mut(&number) {
+        *left -= 1;
+        panic!("a planted bug");
+    }
 }
 
 /// Whether [`Command::AddImpurely`] has already been applied by one replica, the one that diverges.
@@ -47,7 +71,10 @@ impl<const BUILD: u16> SpaceView for Sum<BUILD> {
     }
 
     fn encode_slot(&self, _slot: Slot, out: &mut Vec<u8>) -> Result<(), CodecError> {
-        codec::encode_into(&(self.total, &self.later, self.answered_from), out)
+        codec::encode_into(
+            &(self.total, &self.later, self.answered_from, &self.ballast),
+            out,
+        )
     }
 }
 
@@ -67,12 +94,15 @@ impl<const BUILD: u16> Space for Sum<BUILD> {
                 let counted = number * u64::from(context.feature_level());
                 self.total += counted;
                 context.emit(counted);
+                panic_if_set(number);
             }
             Command::AddImpurely(number) => {
                 let first = !WAS_IMPURE.swap(true, Ordering::SeqCst);
                 self.total += number + u64::from(first);
             }
             Command::Fill(_) => {}
+            Command::Grow(bytes) => self.ballast = "x".repeat(bytes),
+            Command::Work(steps) => context.spend(steps),
             Command::AnswerFrom(total) => self.answered_from = total,
             Command::AddAfter { wait_ms, number } => {
                 self.later.insert(context.now() + wait_ms, number);
@@ -114,7 +144,8 @@ impl<const BUILD: u16> Space for Sum<BUILD> {
     }
 
     fn restore_slot(&mut self, _slot: Slot, bytes: &[u8]) -> Result<(), CodecError> {
-        (self.total, self.later, self.answered_from) = codec::decode(bytes)?;
+        (self.total, self.later, self.answered_from, self.ballast) = codec::decode(bytes)?;
+        panic_if_set(self.total);
         Ok(())
     }
 

@@ -80,6 +80,8 @@ pub(super) struct Outputs {
     heap_bytes: usize,
     /// The running step. It is stored here so that it outlives a panic.
     pub(super) step: Step,
+    /// The [work](crate::work) of the last entry.
+    pub(super) work: u64,
 }
 
 impl Outputs {
@@ -144,7 +146,9 @@ impl<S: Space> EntryApplier<'_, S> {
         entry
             .commands
             .iter()
-            .try_for_each(|record| self.command(record, &mut work))
+            .try_for_each(|record| self.command(record, &mut work))?;
+        self.outputs.work = self.steps();
+        Ok(())
     }
 
     /// Records that a step begins. Returns `false` if it must be skipped.

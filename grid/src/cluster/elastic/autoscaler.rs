@@ -69,7 +69,10 @@ impl Autoscaler {
             current: current.nodes,
             bounds: (nodes_min, settings.nodes_max.max(nodes_min)),
             planned: planned_nodes(policy, seen),
-            measured: measured_nodes(settings, current.nodes, seen),
+            measured: largest([
+                measured_nodes(settings, current.nodes, seen),
+                nodes_for_memory(current.nodes, seen),
+            ]),
         };
         let (users, connections) = (
             seen.load.sum(|load| load.expected_users),
@@ -209,6 +212,20 @@ fn measured_nodes(settings: &ScalingSettings, current: u32, seen: Observation<'_
     // Another node is added only once the previous one has taken its share.
     let has_settled = seen.map.eligible().len() as u32 >= current && seen.map.moving().is_none();
     largest([by_rate, Need(current + u32::from(has_settled), strain)])
+}
+
+fn nodes_for_memory(current: u32, seen: Observation<'_>) -> Need {
+    let (capacity, replicas) = (&seen.conditions.capacity, seen.map.replicas);
+    let padded = capacity.nodes_needed(replicas, SHRINK_FILL_PERCENT);
+    Need(
+        capacity
+            .nodes_needed(replicas, 100)
+            .max(padded.min(current)),
+        format!(
+            "the state takes {} MiB of memory for each of {replicas} replicas",
+            capacity.state_bytes() >> 20
+        ),
+    )
 }
 
 /// The node to drain now, if any, or the reason why the grid is not at its target yet.

@@ -12,7 +12,7 @@ use crate::cluster::admin::{MemberAction, prepare};
 use crate::cluster::map::ClusterMap;
 use crate::cluster::meta::{MetaReply, execute_here, learn_policy, present};
 use crate::cluster::plan::Conditions;
-use crate::cluster::reconciler::{disks, down};
+use crate::cluster::reconciler::{reported_conditions, surveyed_conditions};
 use crate::cluster::space::MapCommand;
 use crate::node::components::Components;
 use crate::node_id::NodeId;
@@ -84,24 +84,21 @@ async fn turn(components: &Components, controller: &mut Controller) -> Option<()
         .loads
         .lock()
         .summary(&map, monotonic_now());
-    let mut conditions = Conditions {
-        down: down(components, &map),
-        policy: Arc::clone(&policy),
-        ..Conditions::default()
-    };
     let is_shrinking = policy
         .target
         .is_some_and(|target| map.eligible().len() > target.nodes as usize);
-    if is_shrinking {
-        conditions.disks = disks(components, &map).await;
-    }
+    let conditions = match is_shrinking {
+        true => surveyed_conditions(components, &map).await,
+        false => reported_conditions(components, &map),
+    };
     let seen = Observation {
         map: &map,
         load: &load,
         conditions: &conditions,
         now_ms: whole_ms(platform::since(components.started)),
     };
-    let (next, assessment) = controller.step(&policy, seen, now);
+    let (mut next, assessment) = controller.step(&policy, seen, now);
+    next.halted = components.local_state.loads.lock().halted();
     let drains = assessment.drains;
     *components.local_state.assessment.lock() = Some((next.scaling, assessment));
     if next != *policy {

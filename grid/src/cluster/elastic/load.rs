@@ -1,7 +1,7 @@
 //! The load that processes report to the meta leader, and its sum over the grid.
 
 use std::cmp::Reverse;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
 use grid_core::{Demand, PartitionId, Timestamp};
@@ -11,6 +11,7 @@ use uuid::Uuid;
 use super::policy::Policy;
 use super::settings::ms;
 use crate::cluster::map::ClusterMap;
+use crate::memory::MemoryStatus;
 use crate::node_id::NodeId;
 
 /// An older report counts as missing.
@@ -32,6 +33,10 @@ pub(crate) struct LoadReport {
     pub(crate) connections: u64,
     /// The partitions that the sender leads.
     pub(crate) partitions: BTreeMap<PartitionId, PartitionLoad>,
+    /// The partitions that the sender leads although it has halted.
+    pub(crate) halted: Vec<PartitionId>,
+    /// `None` from a gateway.
+    pub(crate) memory: Option<MemoryStatus>,
 }
 
 /// The measured and expected load of one partition.
@@ -193,6 +198,8 @@ impl GridLoad {
 pub(crate) struct LoadTable {
     connections: BTreeMap<u64, (u64, Instant)>,
     partitions: BTreeMap<PartitionId, (PartitionLoad, Instant)>,
+    memory: BTreeMap<NodeId, (MemoryStatus, Instant)>,
+    halted: BTreeMap<NodeId, (Vec<PartitionId>, Instant)>,
 }
 
 impl LoadTable {
@@ -205,6 +212,11 @@ impl LoadTable {
         }
         // A gateway leads no partition.
         if map.nodes.contains_key(&from) {
+            self.memory.retain(|_, (_, at)| is_fresh(*at, now));
+            self.memory
+                .extend(report.memory.map(|memory| (from, (memory, now))));
+            self.halted.retain(|_, (_, at)| is_fresh(*at, now));
+            self.halted.insert(from, (report.halted, now));
             let known = report
                 .partitions
                 .into_iter()
@@ -212,6 +224,21 @@ impl LoadTable {
             self.partitions
                 .extend(known.map(|(partition, load)| (partition, (load, now))));
         }
+    }
+
+    pub(crate) fn memory(&self) -> Vec<(NodeId, MemoryStatus)> {
+        self.memory
+            .iter()
+            .map(|(node, (memory, _))| (*node, memory.clone()))
+            .collect()
+    }
+
+    pub(super) fn halted(&self) -> BTreeSet<PartitionId> {
+        self.halted
+            .values()
+            .flat_map(|(halted, _)| halted)
+            .copied()
+            .collect()
     }
 
     pub(super) fn summary(&self, map: &ClusterMap, now: Instant) -> GridLoad {

@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use super::settings::ScalingSettings;
+use crate::cluster::decisions::Decision;
 use crate::cluster::map::ClusterMap;
 use crate::node_id::NodeId;
 
@@ -30,6 +31,12 @@ pub struct Policy {
     pub history: VecDeque<ScaleEvent>,
     /// Whether a large peak is starting, so that only repairs may move replicas.
     pub is_frozen: bool,
+    /// The partitions whose leader has halted at a faulty entry.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub halted: BTreeSet<PartitionId>,
+    /// The latest decisions of operators about such entries, oldest first.
+    #[serde(skip_serializing_if = "VecDeque::is_empty")]
+    pub decisions: VecDeque<Decision>,
 }
 
 /// The operator's preferences for leaders.

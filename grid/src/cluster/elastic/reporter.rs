@@ -1,6 +1,5 @@
 //! Reports this process's load to the meta leader every second, and receives the policy in return.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
@@ -14,6 +13,7 @@ use crate::cluster::grid_view::GridView;
 use crate::cluster::map::META;
 use crate::node::components::Components;
 use crate::platform::{self, monotonic_now, whole_ms};
+use crate::replica::state::Outage;
 use crate::transport::Replier;
 
 const PERIOD: Duration = Duration::from_secs(1);
@@ -40,14 +40,20 @@ pub(crate) fn report_of(grid_view: &GridView) -> LoadReport {
     LoadReport {
         serial: grid_view.present_policy().serial,
         connections: grid_view.connections.load(Ordering::Relaxed),
-        partitions: BTreeMap::new(),
+        ..LoadReport::default()
     }
 }
 
 fn measure(components: &Components, elapsed_ms: u64, report: &mut LoadReport) {
     let policy = components.present_policy();
     let now = components.opener.clock.now();
+    report.memory = Some(components.opener.memory.status());
     for (partition, member) in components.held.replicas() {
+        if matches!(member.replica.outage(), Some(Outage::Halted(_)))
+            && components.leader(partition) == Some(components.node)
+        {
+            report.halted.push(partition);
+        }
         // Followers are sampled too, so that a new leader does not report the commands of its last term.
         let sample = member.admission.take_sample();
         // Without the grid's time, the schedule cannot be read, and a missing report is the safe result.

@@ -5,6 +5,7 @@ use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
 use async_recursion::async_recursion as boxed;
+use grid_core::PartitionId;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
@@ -14,11 +15,12 @@ use super::policy::{LeaderPreferences, Policy, Rank};
 use super::settings::ScalingSettings;
 use super::status::{PartitionPlacement, PlacementStatus, ScaleStatus};
 use crate::client::{NodeClient, Router};
+use crate::cluster::decisions::{Decision, Remedy, decide};
 use crate::cluster::gateways::SERVICE_RESERVE;
 use crate::cluster::map::{ClusterMap, META};
 use crate::cluster::messages::SERVICE_POLICY;
 use crate::cluster::plan::{Conditions, plan};
-use crate::cluster::reconciler::down;
+use crate::cluster::reconciler::reported_conditions;
 use crate::cluster::rejection::Rejection;
 use crate::error::GridError;
 use crate::leadership::balance::View;
@@ -34,6 +36,8 @@ const RETRY_PAUSE: Duration = Duration::from_millis(50);
 const STATUS_WAIT: Duration = Duration::from_secs(1);
 /// Every process fetches the policy once a second, so this long after a reservation no gateway places a sale in its partition.
 const SPREAD_WAIT: Duration = Duration::from_millis(1_500);
+/// Builds of this feature level and later follow decisions about halts, also before the upgrade is finished.
+const HALTS_LEVEL: u16 = 25;
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
 enum Request {
@@ -50,6 +54,7 @@ enum Request {
     Release {
         entity: Uuid,
     },
+    Decide(PartitionId, u64, Remedy),
 }
 
 #[derive(Debug, Serialize, Deserialize)]
@@ -59,6 +64,7 @@ enum Response {
     Reserved(Uuid),
     /// Whether the entity had a reservation.
     Released(bool),
+    Decided(Decision),
     Rejected(Rejection),
     /// This node does not lead the meta group, or another change came first.
     Retry,
@@ -146,6 +152,9 @@ async fn try_answer(
             });
             Some(Response::Released(released.is_some()))
         }
+        (Request::Decide(partition, index, remedy), _) => {
+            Some(decide_halt(components, &mut policy, (*partition, *index, *remedy)).await?)
+        }
         (Request::Reserve { .. } | Request::Release { .. }, None) => return Ok(None),
     };
     if policy != *before && !is_dry_run {
@@ -177,6 +186,21 @@ async fn try_answer(
             }))
         }
     }))
+}
+
+async fn decide_halt(
+    components: &Arc<Components>,
+    policy: &mut Policy,
+    order: (PartitionId, u64, Remedy),
+) -> Result<Response, Rejection> {
+    let client = NodeClient::new(Arc::clone(components));
+    let reports = client
+        .cluster_status(monotonic_now() + 2 * STATUS_WAIT)
+        .await;
+    let decided = decide(policy, order, &reports, crate::platform::wall_now());
+    decided
+        .map(Response::Decided)
+        .map_err(|mistake| Rejection::Policy { mistake })
 }
 
 /// Catches typos. Names that are already in the policy may stay, even if their nodes have left since.
@@ -219,9 +243,8 @@ async fn placement(
             .map(|report| (report.node_id, report.status.as_ref())),
     );
     let conditions = Conditions {
-        down: down(components, map),
         policy: Arc::new(policy.clone()),
-        ..Conditions::default()
+        ..reported_conditions(components, map)
     };
     let groups = map
         .groups
@@ -327,6 +350,39 @@ impl Router {
 }
 
 impl NodeClient {
+    /// Decides about the entry at which a partition has halted. Its replicas follow the decision in the background.
+    ///
+    /// # Errors
+    /// As for [`Self::scale`].
+    #[boxed]
+    pub async fn resolve_halt(
+        &self,
+        partition: PartitionId,
+        index: u64,
+        remedy: Remedy,
+        deadline: Instant,
+    ) -> Decided<Decision> {
+        self.known(partition)?;
+        let map = self.grid_view.present_map().ok_or(GridError::Unavailable)?;
+        let rules = self.components.kind.feature_level().min(HALTS_LEVEL);
+        let nodes: Vec<_> = map
+            .members()
+            .filter(|(_, entry)| entry.rules < rules)
+            .map(|(node, _)| node)
+            .collect();
+        if !nodes.is_empty() {
+            return Ok(Err(Rejection::OlderNodes { rules, nodes }));
+        }
+        match self
+            .ask_about_policy(Request::Decide(partition, index, remedy), deadline)
+            .await?
+        {
+            Ok(Response::Decided(decision)) => Ok(Ok(decision)),
+            Ok(_) => Err(GridError::Unavailable),
+            Err(rejection) => Ok(Err(rejection)),
+        }
+    }
+
     /// Ends a sale's reservation. Returns whether the policy knows one for it.
     ///
     /// # Errors

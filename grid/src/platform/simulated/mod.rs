@@ -22,8 +22,8 @@ pub use disk::{CrashLoss, DiskFaults};
 pub use socket::Listener;
 pub use world::{
     Observation, WALL_EPOCH_MS, begin, copy_disk, corrupt_disk, crash_disk, disk_faults, draw,
-    enter, is_planted, plant, put_back_disk, set_segment_bytes, set_wall_skew, take_observations,
-    trace_hash, trace_note, trace_to_memory, wipe_disk,
+    enter, is_planted, plant, put_back_disk, set_memory_percent, set_segment_bytes, set_wall_skew,
+    take_observations, trace_hash, trace_note, trace_to_memory, wipe_disk,
 };
 
 pub(crate) use file::{AsyncFile, fs};
@@ -31,4 +31,6 @@ pub(super) use runtime::free;
 pub(crate) use runtime::{SimulatedRuntime as Runtime, blocking, in_background, rest};
 pub(crate) use socket::net;
 pub(crate) use world::segment_bytes;
-pub(crate) use world::{observe, observe_opened, random, sync_delay, uptime, wall_clock_ms};
+pub(crate) use world::{
+    observe, observe_opened, random, read_memory, sync_delay, uptime, wall_clock_ms,
+};

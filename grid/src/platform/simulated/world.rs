@@ -12,7 +12,7 @@ use parking_lot::Mutex;
 use tokio::runtime::{Handle, Id};
 
 use super::disk::{CrashLoss, Disk, DiskFaults};
-use crate::platform::Uptime;
+use crate::platform::{MemoryReading, Uptime};
 
 /// The wall clock time at which every simulation starts: 2026-01-01.
 pub const WALL_EPOCH_MS: u64 = 1_767_225_600_000;
@@ -64,6 +64,7 @@ struct Node {
     copy: Option<Disk>,
     wall_skew_ms: i64,
     power_cuts: u64,
+    memory_percent: u64,
 }
 
 #[derive(Default)]
@@ -209,6 +210,23 @@ pub(crate) fn sync_delay(path: &Path) -> Duration {
 /// Sets how far a node's wall clock is from the true time.
 pub fn set_wall_skew(node: u64, skew_ms: i64) {
     with(|world| world.nodes.entry(node).or_default().wall_skew_ms = skew_ms);
+}
+
+/// Sets how much of its memory a node uses, whatever its state.
+pub fn set_memory_percent(node: u64, percent: u64) {
+    with(|world| world.nodes.entry(node).or_default().memory_percent = percent);
+}
+
+pub(crate) fn read_memory(_setting_bytes: u64) -> MemoryReading {
+    let percent =
+        current_node().and_then(|node| with(|world| Some(world.nodes.get(&node)?.memory_percent)));
+    let bytes = MemoryReading::UNLIMITED / 100 * percent.unwrap_or(0);
+    MemoryReading {
+        allocated_bytes: bytes,
+        charged_bytes: bytes,
+        limit_bytes: MemoryReading::UNLIMITED,
+        source: "machine",
+    }
 }
 
 /// Milliseconds since the Unix epoch, as the current node sees it.

@@ -10,6 +10,7 @@ use grid_core::Cursor;
 use tokio::sync::{mpsc, watch};
 use tokio_util::sync::CancellationToken;
 
+use crate::error::OperationError;
 use crate::feed::{FeedSource, Reader, ReplayPace, ReplaySlots};
 use crate::health::status::{PostStatus, ReplicaRole, ReplicaStatus};
 use crate::leadership::Leadership;
@@ -18,7 +19,7 @@ use crate::proposer::admission::Admission;
 use crate::proposer::backlog::Backlog;
 use crate::raft::Group;
 use crate::replica::recency::Recency;
-use crate::replica::state::ReplicaState;
+use crate::replica::state::{Outage, ReplicaState};
 use crate::snapshot::SnapshotStore;
 use crate::wal::Wal;
 
@@ -53,6 +54,17 @@ impl Member {
         self.serving.load(Ordering::Relaxed)
     }
 
+    /// Checks that the state may be copied.
+    pub(crate) fn check_in_service(&self) -> Result<(), OperationError> {
+        match self.replica.outage() {
+            _ if self.replica.has_diverged() => Err(OperationError::Diverged),
+            Some(outage) => Err(OperationError::Failed(format!(
+                "the replica is out of service, see `grid doctor`: {outage}"
+            ))),
+            None => Ok(()),
+        }
+    }
+
     /// Reads this replica's changes.
     pub(crate) fn feed(&self, from: Option<Cursor>, pace: ReplayPace) -> Reader {
         let source = FeedSource {
@@ -75,13 +87,20 @@ impl Member {
                 state.remembered_commands() as u64,
             )
         });
+        let outage = self.replica.outage();
+        let halt = match &outage {
+            Some(Outage::Halted(halt)) => Some(halt.clone()),
+            _ => None,
+        };
         ReplicaStatus {
             partition: self.replica.partition(),
             role: group.role,
             term: group.term,
             leader: group.leader,
             last_log_index: group.last_log_index,
-            applied_index,
+            applied_index: halt
+                .as_ref()
+                .map_or(applied_index, |halt| halt.index.saturating_sub(1)),
             snapshot_index: self.snapshots.newest_index().unwrap_or(0),
             purged_index: group.purged_index,
             pumped_index,
@@ -89,7 +108,13 @@ impl Member {
             remembered_commands: remembered,
             proposal_queue: self.admission.waiting() as u64,
             refuses_new: self.admission.refuses_new(),
-            fault: self.replica.fault().or(group.fault),
+            is_unloaded: matches!(outage, Some(Outage::Unloaded(_))),
+            fault: self
+                .replica
+                .fault()
+                .or(group.fault)
+                .or(outage.map(|outage| outage.to_string())),
+            halt,
             voters: group.voters,
             learners: group.learners,
             voters_change: group.voters_change,

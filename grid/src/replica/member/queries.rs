@@ -37,8 +37,8 @@ impl Member {
         let age_ms = age.map(|age| whole_ms(age + Duration::from_micros(999)));
         let slow = self
             .replica
-            .read(|state| Some((state.slow_answer(query)?, state.applied_index())));
-        if let Some((slow, index)) = slow {
+            .read_loaded(|state| Some((state.slow_answer(query)?, state.applied_index())));
+        if let Some((slow, index)) = slow.flatten() {
             let answer = Box::pin(self.compute(slow, deadline)).await?;
             return Ok(ReplicaAnswer {
                 answer,
@@ -51,7 +51,8 @@ impl Member {
         loop {
             let (part, index) = self
                 .replica
-                .read(|state| (state.answer(query, before.take()), state.applied_index()));
+                .read_loaded(|state| (state.answer(query, before.take()), state.applied_index()))
+                .ok_or(QueryReply::NotYet)?;
             let index = *first_index.get_or_insert(index);
             // `None` means a query of another space, which a space's client never sends.
             let part = part.ok_or(QueryReply::NotYet)?;
@@ -93,7 +94,7 @@ impl Member {
         deadline: Instant,
     ) -> Result<Option<Duration>, QueryReply> {
         self.queries.increment(1);
-        if self.replica.has_diverged() {
+        if !self.replica.is_in_service() {
             return Err(QueryReply::NotLeader(None));
         }
         let mut age = None;

@@ -86,10 +86,10 @@ impl Member {
         });
     }
 
-    /// Checks that this replica leads, has not diverged, and has a writable WAL.
+    /// Checks that this replica leads, is in service, and has a writable WAL.
     fn may_propose(&self) -> Result<(), ProposalError> {
         let leadership = *self.leadership.borrow();
-        if self.replica.has_diverged() {
+        if !self.replica.is_in_service() {
             return Err(ProposalError::NotLeader(None));
         }
         if !leadership.is_local {
@@ -194,14 +194,15 @@ impl Member {
         clock.reach(latest.unwrap_or_default()).await;
         let awaited = self.submit_delivery(Delivery::Parcel(batch))?;
         awaited.await.map_err(|_| ProposalError::Unknown)??;
-        Ok(self.replica.read(|state| {
+        let ack = self.replica.read_loaded(|state| {
             let taken = state.post().messages().taken(from);
             BatchAck {
                 mark: taken.mark,
                 answers: taken.answers,
                 at: state.clock(),
             }
-        }))
+        });
+        ack.ok_or(ProposalError::Unknown)
     }
 }
 

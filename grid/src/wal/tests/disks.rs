@@ -284,14 +284,14 @@ fn records_longer_than_what_is_read_at_a_time_are_read_whole() {
 fn a_damaged_segment_goes_when_its_groups_have_let_go_of_it() {
     let directory = with_a_group_in_the_first_segment();
     let (wal, _) = open(directory.path());
-    assert!(wal.must_unpin().is_empty());
+    assert!(wal.must_unpin(usize::MAX).is_empty());
     wal.condemn(2);
-    assert_eq!(wal.must_unpin(), [1, 9]);
+    assert_eq!(wal.must_unpin(usize::MAX), [1, 9]);
     let last = last_index(&wal);
     purge(&wal, 9, 3);
     purge(&wal, 1, last);
     vote(&wal, 1, b"vote");
-    assert!(wal.must_unpin().is_empty());
+    assert!(wal.must_unpin(usize::MAX).is_empty());
     assert!(!wal.has_segment(1) && !wal.has_segment(2) && wal.has_segment(3));
 
     // Condemning the active segment forces a rotation, so that it can be freed too.
