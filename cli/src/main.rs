@@ -46,11 +46,6 @@ use cli::Cli;
 use context::Context;
 use output::Output;
 
-/// Nodes allocate heavily from many threads; the system allocator would cost a tenth of the throughput.
-#[cfg(feature = "jemalloc")]
-#[global_allocator]
-static ALLOCATOR: tikv_jemallocator::Jemalloc = tikv_jemallocator::Jemalloc;
-
 fn main() -> ExitCode {
     if commands::tools::load::is_help_request() {
         let output = Output { json: false };
@@ -71,6 +66,12 @@ fn run(cli: Cli) -> anyhow::Result<()> {
         umask(Mode::S_IRWXG | Mode::S_IRWXO);
     }
     process::logging::begin(&cli.command);
+    #[cfg(feature = "jemalloc")]
+    if cli.command.serves() {
+        process::allocator::prepare();
+    }
+    #[cfg(debug_assertions)]
+    process::planted_panic::plant_if_asked();
     let runtime = process::runtime::build(cli.command.worker_threads())?;
     let context = match cli.command.is_about_a_grid() {
         true => Context::of_a_grid(cli.global),

@@ -4,6 +4,9 @@
 //! A huge page is resident as a whole, even if the allocator has never used most of it, or has already returned that memory. The
 //! allocator does not know about this, and so never releases it. Since Linux 6.12, a split frees every part that holds only zeros.
 
+#[cfg(feature = "jemalloc")]
+pub mod allocator;
+
 use std::ops::Range;
 use std::{fs, io};
 
