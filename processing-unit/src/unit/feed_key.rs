@@ -21,6 +21,12 @@ pub(super) fn of(change: &Change) -> FeedKey {
         {
             FeedKey::Every
         }
+        // A write may end a subscriber's right to watch its entity.
+        Change::Domain(Named(change))
+            if let DomainChange::Units(units::Change::Stored(row)) = &**change =>
+        {
+            FeedKey::One(row.of.key)
+        }
         Change::Domain(Named(change)) => match change.kind().audience {
             Audience::Log => FeedKey::None,
             Audience::Person(user) => FeedKey::One(user.0),
