@@ -4,6 +4,7 @@
 
 mod archived;
 mod budgets;
+mod suspended;
 mod unread_messages;
 
 use grid_core::key::SLOT_COUNT;
@@ -21,7 +22,7 @@ use crate::archive::ended::{EndedSpace, Waiting};
 use crate::auctions::auction::AuctionSpace;
 use crate::auctions::reputation::ReputationSpace;
 use crate::auctions::saleroom::SaleroomSpace;
-use crate::budget::BudgetSpace;
+use crate::budget::{BudgetSpace, Reserves};
 use crate::common::named::from_bytes;
 use crate::desk::DeskSpace;
 use crate::domain::Domain;
@@ -33,6 +34,7 @@ use crate::ids::UserId;
 use crate::messages::Context;
 use crate::payments::rates::RatesSpace;
 use crate::payments::wallet::{self, WalletSpace};
+use crate::suspension::{SuspensionSpace, Work};
 use crate::ticketing::box_office;
 use crate::ticketing::on_sale::Sales;
 use crate::ticketing::order::OrderSpace;
@@ -71,6 +73,7 @@ macro_rules! states {
             pub(crate) sales: Sales,
             $(pub $field: $Space,)*
             unread: Unread,
+            pub(crate) reserves: Reserves,
         }
 
         impl Domains {
@@ -79,6 +82,7 @@ macro_rules! states {
                 vec![
                     $((stringify!($field), &self.$field as &dyn Domain),)*
                     ("unread", &self.unread),
+                    ("reserves", &self.reserves),
                 ]
             }
 
@@ -87,6 +91,7 @@ macro_rules! states {
                 vec![
                     $((stringify!($field), &mut self.$field as &mut dyn Domain),)*
                     ("unread", &mut self.unread),
+                    ("reserves", &mut self.reserves),
                 ]
             }
 
@@ -101,6 +106,7 @@ macro_rules! states {
             /// The earliest deadline. Called for every hold and bid, so it avoids dynamic dispatch.
             pub(crate) fn next_deadline(&self) -> Option<Timestamp> {
                 let due = [
+                    self.suspensions.next_deadline(),
                     self.auctions.next_deadline(),
                     self.sales.next_deadline(),
                     $($(self.$field.$due(),)?)*
@@ -109,13 +115,37 @@ macro_rules! states {
                 due.into_iter().flatten().min()
             }
 
+            /// The entity that `fire_next` takes next. The retry of unread messages has no entity, and is left out.
+            pub(crate) fn next_deadline_entity(&self) -> Option<Uuid> {
+                let due = [
+                    (self.suspensions.next_deadline(), self.suspensions.next_deadline_entity()),
+                    (self.auctions.next_deadline(), self.auctions.next_deadline_entity()),
+                    (self.sales.next_deadline(), self.sales.next_deadline_entity()),
+                    $($((self.$field.$due(), self.$field.next_deadline_entity()),)?)*
+                ];
+                due.into_iter().filter(|(at, _)| at.is_some()).min_by_key(|(at, _)| *at)?.1
+            }
+
+            fn set_suspended(&mut self, entity: Uuid, is_suspended: bool) {
+                self.suspensions.set_suspended(entity, is_suspended);
+                self.auctions.set_suspended(entity, is_suspended);
+                self.sales.set_suspended(entity, is_suspended);
+                $($(
+                    // Naming `$due` selects the domains that have deadlines.
+                    _ = stringify!($due);
+                    self.$field.set_suspended(entity, is_suspended);
+                )?)*
+            }
+
             /// Fires the earliest deadline if it is due, and returns whether it was.
             pub(crate) fn fire_next(&mut self, context: Context) -> bool {
                 let due = self.next_deadline().filter(|at| *at <= context.now());
                 if due.is_none() {
                     return false;
                 }
-                if self.auctions.next_deadline() == due {
+                if let Some(work) = self.suspensions.take_due() {
+                    self.deliver_work(context, work);
+                } else if self.auctions.next_deadline() == due {
                     self.auctions.fire_next(context);
                 } else if self.sales.next_deadline() == due {
                     self.sales.fire_next(context);
@@ -259,28 +289,30 @@ impl Domains {
         Ok(reply)
     }
 
-    /// Delivers stored cross-partition messages that have become readable.
-    pub(crate) fn deliver_kept(&mut self, context: Context, limit: usize) {
-        for message in self
+    /// Delivers stored cross-partition messages that have become readable. Returns whether there were any.
+    pub(crate) fn deliver_kept(&mut self, context: Context, limit: usize) -> bool {
+        let readable = self
             .unread
-            .take(context.feature_level(), context.now(), limit)
-        {
-            self.deliver(context, &message);
+            .take(context.feature_level(), context.now(), limit);
+        let has_any = !readable.is_empty();
+        for message in readable {
+            self.deliver_late(context, Work::Message(message));
         }
+        has_any
     }
 
     /// Delivers the messages and job results that waited for an entity just restored from the archive.
     pub(crate) fn deliver_released(&mut self, context: Context) {
         for waiting in self.ended.take_released() {
             match waiting {
-                Waiting::Letter(message) => self.deliver(context, &message),
+                Waiting::Letter(message) => self.deliver_late(context, Work::Message(message)),
                 Waiting::Erasure {
                     desk_id,
                     client,
                     at,
                 } => self.desks.erase_texts(context, desk_id, client, at),
                 Waiting::Errand(job, result) => {
-                    self.finish_job(context, &job, result.as_ref().map(|bytes| &bytes[..]));
+                    self.deliver_late(context, Work::JobResult(job, result));
                 }
             }
         }

@@ -10,7 +10,7 @@
 //! | [`accounts`] | users, login identifiers, mailboxes, gifts, follows |
 //! | [`desk`] | support requests |
 //! | [`units`] | the processing units that users deploy |
-//! | across areas | [`archive`], [`budget`], [`host`] |
+//! | across areas | [`archive`], [`budget`], [`host`], [`suspension`] |
 //!
 //! [`Unit`] combines them into the single [`grid_core::Space`] that a partition holds. It calls [`auctions::auction`],
 //! [`ticketing::box_office`] and [`ticketing::waiting_room`] directly, and all other domains through the table in
@@ -41,6 +41,7 @@ mod messages;
 pub mod budget;
 pub mod desk;
 pub mod host;
+pub mod suspension;
 
 pub mod accounts;
 pub mod archive;

@@ -33,6 +33,7 @@ use crate::moment::Moment;
 use crate::payments::payment;
 use crate::payments::rates::messages as rates;
 use crate::payments::wallet::messages as wallet;
+use crate::suspension::messages as suspension;
 use crate::ticketing::box_office::messages as box_office;
 use crate::ticketing::order::desk_refunds;
 use crate::ticketing::order::messages as order;

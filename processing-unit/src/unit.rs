@@ -4,6 +4,7 @@
 //! waiting room part only if there are rooms), then the other domains' parts by name. Deadlines due at the same time fire in
 //! the order of [`Domains`].
 
+mod admission;
 mod compact;
 mod feed_key;
 mod messages;
@@ -13,8 +14,8 @@ use grid_core::entry::TICK_DEADLINES_MAX;
 use grid_core::relay::outbox::OutboxJob;
 use grid_core::wire_codec::{self, WireCodec};
 use grid_core::{
-    CodecError, Demand, EntitySize, FeedKey, Part, PartitionMessage, Slot, SlowAnswer, Space,
-    SpaceKind, SpaceView, Timestamp, codec, erased,
+    CodecError, Demand, EntitySize, FeedKey, Part, PartitionMessage, Skipped, Slot, SlowAnswer,
+    Space, SpaceKind, SpaceView, Timestamp, codec, erased,
 };
 use serde_bytes::ByteBuf;
 use uuid::Uuid;
@@ -30,8 +31,10 @@ use crate::feature_level::{
     LEVEL_TERMS, LEVEL_WAITING_ROOM,
 };
 use crate::messages::{Change, Context};
+use crate::suspension;
 use crate::ticketing::show::ShowSpace;
 use crate::ticketing::{box_office, waiting_room};
+use admission::Growth;
 pub use compact::{CompactBid, CompactBidReply};
 pub use messages::{Answer, Command, Query, Reply};
 pub use preparation::Prepare;
@@ -43,6 +46,8 @@ const SLOT_FORMAT: u16 = 1;
 const SLOT_FORMAT_ROOMS: u16 = 2;
 /// The version with a possibly empty waiting room part, followed by the named parts.
 const SLOT_FORMAT_DOMAINS: u16 = 3;
+/// The least that a new entity takes from a reserve. A small entity needs far more memory than its logical size.
+const NEW_ENTITY_BYTES_MIN: u64 = 512;
 
 /// The state of one partition: all entities whose keys map to its slots.
 #[derive(Debug, Default)]
@@ -64,6 +69,55 @@ impl Unit {
         self.domains.spaces_mut()
     }
 
+    /// Runs before the check for an archived entity, so that a rejected command reloads nothing.
+    #[cold]
+    fn apply_with_full_memory(&mut self, context: Context, command: Command) -> Reply {
+        let entity = Self::entity_of(&command);
+        let (bytes_before, _) = self.domains.size_of(entity);
+        match admission::growth_of(&self.domains, &command, bytes_before == 0, context.now()) {
+            Growth::Allowed => self.apply_within_budget(context, command),
+            Growth::FromReserve(reserve) if self.domains.reserves.has_room(reserve) => {
+                let reply = self.apply_within_budget(context, command);
+                let bytes = match self.domains.size_of(entity).0.saturating_sub(bytes_before) {
+                    added @ 1.. if bytes_before == 0 => added.max(NEW_ENTITY_BYTES_MIN),
+                    added => added,
+                };
+                self.domains.reserves.charge(reserve, entity, bytes);
+                reply
+            }
+            Growth::FromReserve(_) | Growth::Rejected => {
+                Reply::rejected(budget::Rejection::MemoryFull {})
+            }
+        }
+    }
+
+    fn apply_within_budget(&mut self, context: Context, command: Command) -> Reply {
+        if let Some(away) = self.away_of(&command) {
+            return reply_while_away(&command, away);
+        }
+        let (entity, adds) = (Self::entity_of(&command), command.adds());
+        if let Some(rejection) =
+            admission::suspension_rejection(&self.domains, &command, entity, context.now())
+        {
+            return Reply::rejected(rejection);
+        }
+        let mut bytes_before = 0;
+        if adds {
+            let budget_bytes;
+            (bytes_before, budget_bytes) = self.domains.watch(&mut self.large, entity);
+            if bytes_before >= budget_bytes && context.feature_level() >= LEVEL_BUDGETS {
+                return Reply::rejected(budget::Rejection::EntityFull {});
+            }
+        }
+        // Holds and bids add little, and the next one records the new size.
+        let may_jump = matches!(command, Command::Domain(_)) || adds && bytes_before == 0;
+        let reply = self.dispatch(context, command);
+        if may_jump {
+            self.domains.watch(&mut self.large, entity);
+        }
+        reply
+    }
+
     fn dispatch(&mut self, context: Context, command: Command) -> Reply {
         let domains = &mut self.domains;
         match command {
@@ -79,6 +133,9 @@ impl Unit {
             }
             Command::Domain(Named(command)) => {
                 let done = domains.apply(context, command);
+                if let Ok(domains::Done::Suspension(done)) = &done {
+                    domains.refresh_suspension(done.entity);
+                }
                 domains.deliver_released(context);
                 Reply::Domain(Named(done))
             }
@@ -276,39 +333,38 @@ impl Space for Unit {
     }
 
     fn apply(&mut self, context: Context, command: Command) -> Reply {
-        if let Some(away) = self.away_of(&command) {
-            return reply_while_away(&command, away);
+        match context.is_memory_full() {
+            true => self.apply_with_full_memory(context, command),
+            false => self.apply_within_budget(context, command),
         }
-        let (entity, adds) = (Self::entity_of(&command), command.adds());
-        let mut bytes_before = 0;
-        if adds {
-            let budget_bytes;
-            (bytes_before, budget_bytes) = self.domains.watch(&mut self.large, entity);
-            if bytes_before >= budget_bytes && context.feature_level() >= LEVEL_BUDGETS {
-                return Reply::Domain(Named(Err(budget::Rejection::EntityFull {}.into())));
-            }
-        }
-        // Holds and bids add little, and the next one records the new size.
-        let may_jump = matches!(command, Command::Domain(_)) || adds && bytes_before == 0;
-        let reply = self.dispatch(context, command);
-        if may_jump {
-            self.domains.watch(&mut self.large, entity);
-        }
-        reply
+    }
+
+    fn name_of(command: &Command) -> String {
+        command.name()
+    }
+
+    fn skip(&mut self, context: Context, skipped: Skipped<'_>) -> Option<Reply> {
+        self.domains.skip(context, skipped);
+        matches!(skipped, Skipped::Command(_))
+            .then(|| Reply::rejected(suspension::Rejection::CommandSkipped {}))
     }
 
     fn is_transient(reply: &Reply) -> bool {
         match reply {
             Reply::Domain(Named(Ok(domains::Done::Units(reply)))) => reply.is_transient(),
-            Reply::Domain(Named(Err(domains::Rejection::Budget(rejection)))) => {
-                matches!(rejection, budget::Rejection::MemoryFull {})
-            }
+            Reply::Domain(Named(Err(rejection))) => matches!(
+                rejection,
+                domains::Rejection::Budget(budget::Rejection::MemoryFull {})
+                    | domains::Rejection::Suspension(suspension::Rejection::EntitySuspended {})
+            ),
             _ => false,
         }
     }
 
     fn deliver(&mut self, context: Context, message: &PartitionMessage) {
-        self.domains.deliver(context, message);
+        if !self.domains.suspensions.queue_if_blocked(context, message) {
+            self.domains.deliver(context, message);
+        }
     }
 
     fn finish_errand(&mut self, context: Context, job: &OutboxJob, result: Option<&[u8]>) {
@@ -330,10 +386,21 @@ impl Space for Unit {
         self.domains.next_deadline()
     }
 
+    fn next_deadline_entity(&self) -> Option<Uuid> {
+        self.domains.next_deadline_entity()
+    }
+
     fn fire_due(&mut self, context: Context, limit: usize) {
         self.preparing.drop_if_abandoned(context);
+        if !context.is_memory_full() {
+            self.domains.reserves.refill();
+        }
         // Each call looks at all unread messages, so it takes many whatever the limit.
-        self.domains.deliver_kept(context, TICK_DEADLINES_MAX);
+        let has_readable = self.domains.deliver_kept(context, TICK_DEADLINES_MAX);
+        if has_readable && context.feature_level() >= LEVEL_CONTAINMENT {
+            // They are the next deadlines now, and the caller must learn their entity first.
+            return;
+        }
         for _ in 0..limit {
             if !self.domains.fire_next(context) {
                 return;
@@ -472,6 +539,7 @@ impl Space for Unit {
         for event_id in ended.returned_in(slot) {
             orders.note_returned(event_id);
         }
+        self.domains.restore_suspensions(slot);
         self.domains.watch_slot(&mut self.large, slot);
         Ok(())
     }

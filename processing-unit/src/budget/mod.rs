@@ -10,9 +10,12 @@
 
 pub(crate) mod messages;
 
+mod reserves;
 mod space;
 mod watch_list;
 
 pub use messages::*;
+pub use reserves::RESERVE_BYTES;
+pub(crate) use reserves::{Reserve, Reserves};
 pub use space::BudgetSpace;
 pub(crate) use watch_list::WatchList;

@@ -101,6 +101,15 @@ impl<K: DeadlineKey> Deadlines<K> {
         }
     }
 
+    pub(crate) fn is_suspended(&self, entity: Uuid) -> bool {
+        self.suspended.contains_key(&entity)
+    }
+
+    /// Suspended deadlines count too.
+    pub(crate) fn is_empty(&self) -> bool {
+        self.active.is_empty() && self.suspended.values().all(BTreeSet::is_empty)
+    }
+
     /// Whether a deadline of the entity would have fired by now, if it were not suspended.
     pub(crate) fn is_overdue(&self, entity: Uuid, now: Timestamp) -> bool {
         let first = self.suspended.get(&entity).and_then(BTreeSet::first);

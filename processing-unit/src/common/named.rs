@@ -107,6 +107,22 @@ pub(crate) fn from_bytes<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, CodecEr
     msgpack::decode(bytes).map_err(|error| CodecError::Decode(error.to_string()))
 }
 
+/// The enum variants that wrap an encoded value, such as `Wallet.Credit`. It reads no field, so it reveals no data.
+pub(crate) fn variant_path(mut bytes: &[u8]) -> String {
+    const MAP_OF_ONE: u8 = 0x81;
+    const SHORT_STRING: u8 = 0xa0;
+
+    let mut names = Vec::new();
+    while let [MAP_OF_ONE, marker @ SHORT_STRING..=0xbf, rest @ ..] = bytes
+        && let Some((name, content)) = rest.split_at_checked(usize::from(marker - SHORT_STRING))
+        && name.first().is_some_and(u8::is_ascii_uppercase)
+    {
+        names.push(String::from_utf8_lossy(name));
+        bytes = content;
+    }
+    names.join(".")
+}
+
 #[cfg(test)]
 mod tests {
     use grid_core::codec;

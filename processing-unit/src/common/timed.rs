@@ -1,6 +1,5 @@
 //! Entities that each have at most one deadline, and go when nothing is left of them.
 
-use std::collections::BTreeSet;
 use std::fmt::Debug;
 use std::ops::RangeInclusive;
 use std::sync::Arc;
@@ -10,6 +9,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use uuid::Uuid;
 
+use crate::common::deadlines::Deadlines;
 use crate::common::named::Named;
 use crate::common::slots::{Entities, SlotsView, remove_and_free, restore_slot};
 use crate::common::weight::weigh;
@@ -30,7 +30,7 @@ pub(crate) trait Due:
 #[derive(Debug)]
 pub(crate) struct Timed<T> {
     slots: SlotMap<Entities<Key, Named<T>>>,
-    due: BTreeSet<(Timestamp, Key)>,
+    pub(crate) due: Deadlines<Key>,
     bytes: ShardedMap<Uuid, u64>,
 }
 
@@ -38,7 +38,7 @@ impl<T: Due> Default for Timed<T> {
     fn default() -> Self {
         Self {
             slots: SlotMap::default(),
-            due: BTreeSet::new(),
+            due: Deadlines::default(),
             bytes: ShardedMap::default(),
         }
     }
@@ -55,7 +55,7 @@ impl<T: Due> Timed<T> {
     }
 
     /// All of an entity.
-    pub(crate) fn of(&self, entity: Uuid) -> impl Iterator<Item = (Key, &T)> {
+    pub(crate) fn of(&self, entity: Uuid) -> impl DoubleEndedIterator<Item = (Key, &T)> {
         let slot = self.slots.get(Slot::of(entity)).into_iter();
         let all = slot.flat_map(move |slot| slot.range(all_of(entity)));
         all.map(|(key, kept)| (*key, &kept.0))
@@ -115,10 +115,6 @@ impl<T: Due> Timed<T> {
         true
     }
 
-    pub(crate) fn next_deadline(&self) -> Option<Timestamp> {
-        self.due.first().map(|(at, _)| *at)
-    }
-
     /// The value with the earliest deadline. The caller must put it back with a later deadline, or remove it.
     pub(crate) fn first_due(&self) -> Option<(Key, T)> {
         let (_, key) = self.due.first()?;
@@ -150,12 +146,7 @@ impl<T: Due> Domain for Timed<T> {
 /// Makes a space a domain whose state is the [`Timed`] in one field.
 macro_rules! timed_domain {
     ($Space:ident.$field:ident) => {
-        impl $Space {
-            /// When something happens by itself.
-            pub(crate) fn next_deadline(&self) -> Option<grid_core::Timestamp> {
-                self.$field.next_deadline()
-            }
-        }
+        $crate::common::deadlines::scheduled_by!($Space.$field.due);
 
         impl $crate::domain::Domain for $Space {
             fn view(&self) -> Box<dyn $crate::common::slots::SlotsView> {

@@ -1,6 +1,5 @@
 //! The space of desks: the dispatch of commands and messages, deadlines, views and restore.
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use grid_core::relay::outbox::OutboxJob;
@@ -12,6 +11,7 @@ use super::index::DeskIndex;
 use super::messages::{DESK_ID, DeskCommand, Done, Notice, Rejection};
 use super::state::{Desk, DeskSlot};
 use super::work::Work;
+use crate::common::deadlines::{Deadlines, scheduled_by};
 use crate::common::slots::{SlotState as _, SlotsView, bytes_in, ids_in};
 use crate::common::weight::{times, weigh};
 use crate::desk::webhook::{Webhook, WebhookOutcome};
@@ -30,8 +30,10 @@ use crate::ticketing::order::desk_refunds::DeskRefundUpdate;
 pub struct DeskSpace {
     pub(super) slots: SlotMap<DeskSlot>,
     indexes: FixedHashMap<Uuid, DeskIndex>,
-    due: BTreeSet<(Timestamp, Uuid)>,
+    due: Deadlines<Uuid>,
 }
+
+scheduled_by!(DeskSpace.due);
 
 impl DeskSpace {
     /// The logical size of a desk; 0 if there is none with this ID.
@@ -130,11 +132,6 @@ impl DeskSpace {
         self.work(context, job.entity, |work| {
             work.finish_webhook(webhook, outcome.cloned())
         });
-    }
-
-    /// The earliest deadline of any desk.
-    pub(crate) fn next_deadline(&self) -> Option<Timestamp> {
-        self.due.first().map(|(at, _)| *at)
     }
 
     /// Fires the earliest deadline.
@@ -236,7 +233,7 @@ impl Domain for DeskSpace {
     }
 
     fn check_invariants(&self) -> Result<(), String> {
-        let mut due = BTreeSet::new();
+        let mut due = Deadlines::default();
         let slots = self.slots.iter();
         for (desk_id, desk) in slots.flat_map(|(_, slot)| &slot.desks) {
             let wrong = |what: &str| Err(format!("desk {desk_id}: {what}"));

@@ -15,6 +15,8 @@ pub trait Command {
 
     /// Whether it makes its entity grow, so that an entity at its [byte budget](crate::budget) rejects it. A command that
     /// pays, refunds, checks in, cancels or archives does not count as adding, and so must not grow the entity without bound.
+    ///
+    /// It also decides whether the command is rejected while memory is full; `unit/admission.rs` has the exceptions.
     fn adds(&self) -> bool;
 }
 

@@ -10,7 +10,8 @@
 // All handlers of commands, messages and jobs get the context first. A `command` handler then gets the caller and the command; a
 // `message` handler the cross-partition message and its decoded body; a `job` handler the outbox job, its task and its result.
 // Names in parentheses add arguments: `deliver(people)` also gets `&mut people`.
-// Deadlines that are due at the same time fire in the order of this table.
+// Deadlines that are due at the same time fire in the order of this table. A domain with deadlines indexes them with
+// `common/deadlines.rs`, so that they can be suspended.
 
 macro_rules! domains {
     ($make:ident) => {
@@ -130,6 +131,11 @@ macro_rules! domains {
             hosts: HostSpace = Host {
                 command host::SetHost => set(auctions, sales, saleroom, shows) -> host::HostSet | host::Rejection,
                 change host::HostChanged,
+            }
+            suspensions: SuspensionSpace = Suspension {
+                command suspension::Command => apply() -> suspension::Done | suspension::Rejection,
+                query suspension::Query => query() -> suspension::Listing,
+                change suspension::Change,
             }
             units: UnitsSpace = Units {
                 command units::Command => apply() -> units::Reply,

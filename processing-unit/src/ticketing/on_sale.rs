@@ -1,6 +1,7 @@
 //! Combines the box office with the waiting rooms in front of it. Orders use both.
 
 use grid_core::Timestamp;
+use uuid::Uuid;
 
 use crate::ids::{EventId, HoldId, TicketId, UserId};
 use crate::messages::Context;
@@ -134,6 +135,18 @@ impl Sales {
             self.waiting_rooms.next_deadline(),
         ];
         due.into_iter().flatten().min()
+    }
+
+    pub(crate) fn next_deadline_entity(&self) -> Option<Uuid> {
+        match self.box_office.next_deadline() == self.next_deadline() {
+            true => self.box_office.next_deadline_entity(),
+            false => self.waiting_rooms.next_deadline_entity(),
+        }
+    }
+
+    pub(crate) fn set_suspended(&mut self, entity: Uuid, is_suspended: bool) {
+        self.box_office.set_suspended(entity, is_suspended);
+        self.waiting_rooms.set_suspended(entity, is_suspended);
     }
 
     /// Fires the earliest deadline. On a tie, the hold expires first.

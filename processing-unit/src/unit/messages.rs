@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 use super::{CompactBid, CompactBidReply, Prepare};
 use crate::archive::ended::Away;
 use crate::auctions::{auction, saleroom};
-use crate::common::named::Named;
+use crate::common::named::{Named, to_bytes, variant_path};
 use crate::domains;
 use crate::feature_level::LEVEL_COMPACT;
 use crate::ids::EventId;
@@ -49,6 +49,16 @@ impl Command {
             }),
             _ => None,
         }
+    }
+
+    /// The domain and the variant, such as `Auction.PlaceBid`.
+    pub(super) fn name(&self) -> String {
+        let encoded = match self {
+            Self::Domain(Named(issued)) => to_bytes(&issued.command),
+            Self::LotBid(_) => return "Saleroom.Bid".to_owned(),
+            _ => to_bytes(self),
+        };
+        variant_path(&encoded.unwrap_or_default())
     }
 
     /// See [`crate::domain::message::Command::adds`].
@@ -105,6 +115,11 @@ pub enum Reply {
 }
 
 impl Reply {
+    /// A rejection that commands of all domains can get.
+    pub(super) fn rejected(rejection: impl Into<domains::Rejection>) -> Self {
+        Self::Domain(Named(Err(rejection.into())))
+    }
+
     /// The result of a [`Command::of_domain`], in either form; `None` for any other reply.
     #[must_use]
     pub fn into_domain(self) -> Option<Result<domains::Done, domains::Rejection>> {

@@ -1,5 +1,6 @@
 //! A fixture of several partitions that are driven entry by entry, with a simulated relay between them.
 
+use grid_core::directives::Directives;
 use grid_core::relay::messages::{MessageBatch, Receipt, SentMessage};
 use grid_core::relay::outbox::{JobUpdate, OutboxJob};
 use grid_core::snapshot::Restore;
@@ -41,7 +42,10 @@ pub(crate) struct TestGrid {
     pub(crate) rules: u16,
     /// Whether all rules are checked after each entry.
     pub(crate) is_checked: bool,
-    keys: u128,
+    /// The idempotency key of the latest entry.
+    pub(crate) keys: u128,
+    /// The skips apply only to the next entry.
+    pub(crate) directives: Directives,
     /// What each partition has booked, with the index of the entry.
     pub(crate) postings: Vec<Vec<(u64, wallet::Posted)>>,
     /// The hash of everything that was stored, if somebody wants to know.
@@ -58,6 +62,7 @@ impl TestGrid {
             rules: Unit::RULES,
             is_checked: true,
             keys: 0,
+            directives: Directives::default(),
             postings: vec![Vec::new(); PARTITIONS as usize],
             noted: None,
         }
@@ -95,7 +100,11 @@ impl TestGrid {
             fingerprint: 0,
             body,
         }));
-        let bytes = entry.encode().expect("plain");
+        let mut bytes = entry.encode().expect("plain");
+        if self.directives != Directives::default() {
+            bytes = self.directives.add_to(&bytes).expect("plain");
+            self.directives.skips.clear();
+        }
         let state = self.state(partition);
         let index = state.applied_index() + 1;
         let mut applied = state.apply(index, &bytes).expect("well-formed");
@@ -274,13 +283,14 @@ impl TestGrid {
     pub(crate) fn on_its_way(&self) -> i128 {
         let mut sum = 0;
         for (from, state) in (0..).map(PartitionId).zip(&self.partitions) {
-            for sent in state.post().messages().after(0, usize::MAX) {
+            let sent = state.post().messages().after(0, usize::MAX).filter(|sent| {
                 let to = self.layout.partition_of(sent.letter.to);
                 let taken = self.partitions[to.0 as usize].post().messages().taken(from);
-                if sent.number <= taken.mark.number {
-                    continue;
-                }
-                let notice: Notice = rmp_serde::from_slice(&sent.letter.body).expect("a notice");
+                sent.number > taken.mark.number
+            });
+            let suspended = state.space().domains().suspensions.messages();
+            for message in sent.map(|sent| &sent.letter).chain(suspended) {
+                let notice: Notice = rmp_serde::from_slice(&message.body).expect("a notice");
                 if let Notice::Wallet(
                     wallet::Notice::Credit { money, .. } | wallet::Notice::Returned { money, .. },
                 ) = notice

@@ -158,7 +158,7 @@ impl FollowSpace {
 
         let now = context.now();
         match command {
-            _ if self.followers.next_deadline().is_none() => auctions.apply(context, command),
+            _ if self.followers.due.is_empty() => auctions.apply(context, command),
             PlaceBid { auction_id, .. } => {
                 let leader = auctions.leader(auction_id);
                 let reply = auctions.apply(context, command)?;

@@ -245,6 +245,10 @@ impl GiftSpace {
         }
     }
 
+    pub(crate) fn is_overdue(&self, entity: Uuid, now: Timestamp) -> bool {
+        self.gifts.due.is_overdue(entity, now)
+    }
+
     /// Expires the first gift that is due, or drops one that ended long ago.
     pub(crate) fn fire_next(&mut self, context: Context, wallets: &mut WalletSpace) {
         match self.gifts.first_due() {

@@ -182,6 +182,8 @@ pub enum Rejection {
     WorkPending,
     #[error("the partition has too many messages in flight: try again in a moment")]
     Busy,
+    #[error("it has suspended work: see `grid partition suspended`")]
+    Suspended,
 }
 
 impl Rejection {

@@ -18,6 +18,7 @@ use super::tombstones::{EndedView, Tombstones};
 use crate::archive::pack_id;
 use crate::auctions::auction::AuctionSpace;
 use crate::auctions::saleroom::SaleroomSpace;
+use crate::common::deadlines::{Deadlines, scheduled_by};
 use crate::common::named::Named;
 use crate::common::slots::{SlotsView, remove_and_free, restore_slot};
 use crate::common::weight::weigh;
@@ -71,7 +72,7 @@ fn check_room(context: Context, kind: Kind) -> Result<(), Rejection> {
 pub struct EndedSpace {
     slots: SlotMap<Named<EndedSlot>>,
     tombstones: Tombstones,
-    due: BTreeSet<(Timestamp, Uuid)>,
+    due: Deadlines<Uuid>,
     wanted: BTreeSet<Uuid>,
     expiries: BTreeSet<(Timestamp, Uuid)>,
     /// The queued input of an entity that was just reloaded; empty between commands.
@@ -80,6 +81,8 @@ pub struct EndedSpace {
     departure: Option<Arc<Departure>>,
     arrival: Option<Arc<Arrival>>,
 }
+
+scheduled_by!(EndedSpace.due);
 
 impl EndedSpace {
     /// Frees a slot that holds nothing beside its tombstones.
@@ -362,12 +365,7 @@ impl EndedSpace {
         Ok(Done::Back)
     }
 
-    /// The time of the next batch of messages that remove or restore buyers' copies of their orders.
-    pub(crate) fn next_deadline(&self) -> Option<Timestamp> {
-        self.due.first().map(|(at, _)| *at)
-    }
-
-    /// Sends that batch.
+    /// Sends the next batch of messages that remove or restore buyers' copies of their orders.
     pub(crate) fn fire_next(&mut self, context: Context, orders: &mut OrderSpace) {
         let Some(&(_, entity)) = self.due.first() else {
             return;

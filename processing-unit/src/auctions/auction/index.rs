@@ -8,6 +8,7 @@ use grid_core::{FixedHashMap, ShardedMap, Timestamp};
 use super::bidder_index::{BidderIndex, LaterBids};
 use super::messages::{Status, WithdrawalPolicy};
 use super::state::Auction;
+use crate::common::deadlines::Deadlines;
 use crate::common::signatures::{Mark, SignatureFile};
 use crate::ids::{AuctionId, BidId, ItemId, UserId};
 
@@ -17,7 +18,7 @@ pub(super) struct AuctionIndex {
     /// All auctions, for lists in the order of ids, by status, category and title.
     pub(super) listed: SignatureFile<AuctionId>,
     /// The next deadline of every unfinished auction.
-    pub(super) deadlines: BTreeSet<(Timestamp, AuctionId)>,
+    pub(super) deadlines: Deadlines<AuctionId>,
     /// The unfinished auction of an item.
     pub(super) unfinished: FixedHashMap<ItemId, AuctionId>,
     pub(super) aliases: ShardedMap<(AuctionId, UserId), u32>,

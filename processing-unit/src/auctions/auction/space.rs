@@ -8,6 +8,7 @@ use uuid::Uuid;
 use super::index::AuctionIndex;
 use super::messages::{Command, Rejection, Reply};
 use super::state::{Auction, AuctionSlot, Item};
+use crate::common::deadlines::scheduled_by;
 use crate::common::slots::{SlotState, SlotsView, ids_in};
 use crate::common::weight::weigh;
 use crate::domain::Domain;
@@ -22,6 +23,8 @@ pub struct AuctionSpace {
     pub(super) slots: SlotMap<AuctionSlot>,
     pub(super) index: AuctionIndex,
 }
+
+scheduled_by!(AuctionSpace.index.deadlines);
 
 impl AuctionSpace {
     /// Applies one command.
@@ -65,10 +68,8 @@ impl AuctionSpace {
         }
     }
 
-    /// The earliest opening or end.
-    #[must_use]
-    pub fn next_deadline(&self) -> Option<Timestamp> {
-        self.index.deadlines.first().map(|(at, _)| *at)
+    pub(crate) fn is_overdue(&self, entity: Uuid, now: Timestamp) -> bool {
+        self.index.deadlines.is_overdue(entity, now)
     }
 
     /// Fires the earliest opening or end.
@@ -76,6 +77,10 @@ impl AuctionSpace {
         if let Some(&(_, auction_id)) = self.index.deadlines.first() {
             self.pass_deadline(context, auction_id);
         }
+    }
+
+    pub(crate) fn end_time(&self, auction_id: AuctionId) -> Option<Timestamp> {
+        Some(self.auction(auction_id)?.end_time)
     }
 
     pub(super) fn auction(&self, auction_id: AuctionId) -> Option<&Auction> {

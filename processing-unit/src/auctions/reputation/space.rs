@@ -10,6 +10,7 @@ use super::messages::{
     BidderActivity, CarriedMark, CarryMarks, Command, MARK_MS, MARKS_LISTED_MAX, Mark, MarkKind,
     OBJECTION_MS, Objection, ObjectionState, Query, Rejection, Reputation, ReputationCounts,
 };
+use crate::common::deadlines::scheduled_by;
 use crate::common::slots::SlotsView;
 use crate::common::timed::{Due, Key, Timed};
 use crate::domain::Domain;
@@ -46,6 +47,8 @@ pub struct ReputationSpace {
     /// Derived: see [`Mark::waiting`].
     waiting: BTreeSet<(Moment, Key)>,
 }
+
+scheduled_by!(ReputationSpace.marks.due);
 
 impl ReputationSpace {
     /// Records an objection or its decision, and returns the mark.
@@ -178,11 +181,6 @@ impl ReputationSpace {
             self.waiting.remove(&place);
         }
         self.marks.remove(key);
-    }
-
-    /// When a mark is forgotten or struck by itself.
-    pub(crate) fn next_deadline(&self) -> Option<Timestamp> {
-        self.marks.next_deadline()
     }
 
     /// Forgets or strikes the first mark whose time it is.

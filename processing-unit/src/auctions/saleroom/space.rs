@@ -21,6 +21,7 @@ use super::singles;
 use super::state::Sale;
 use super::words::more_of_lot;
 use crate::auctions::auction::AuctionSpace;
+use crate::common::deadlines::{Deadlines, scheduled_by};
 use crate::common::named::Named;
 use crate::common::slots::{Entities, SlotsView, ids_in, restore_slot};
 use crate::domain::Domain;
@@ -38,12 +39,14 @@ pub struct SaleroomSpace {
     /// Derived: the IDs of all sales, for lists.
     pub(super) ids: BTreeSet<Uuid>,
     /// Derived: each sale's next deadline.
-    pub(super) due: BTreeSet<(Timestamp, Uuid)>,
+    pub(super) due: Deadlines<Uuid>,
 }
 
 fn no_sale() -> Rejection {
     Rejection::NotFound("sale".to_owned())
 }
+
+scheduled_by!(SaleroomSpace.due);
 
 impl SaleroomSpace {
     pub(super) fn sale(&self, sale_id: Uuid) -> Option<&Sale> {
@@ -51,6 +54,11 @@ impl SaleroomSpace {
             .get(Slot::of(sale_id))?
             .get(&sale_id)
             .map(|sale| &sale.0)
+    }
+
+    /// The planned end of a lot.
+    pub(crate) fn end_time(&self, sale_id: Uuid, lot: u32) -> Option<Timestamp> {
+        Some(self.sale(sale_id)?.named_lot(lot).ok()?.ends_at)
     }
 
     fn seen_by(&self, by: Actor, sale_id: Uuid) -> Result<&Sale, Rejection> {
@@ -190,9 +198,8 @@ impl SaleroomSpace {
         });
     }
 
-    /// The earliest deadline of any sale.
-    pub(crate) fn next_deadline(&self) -> Option<Timestamp> {
-        self.due.first().map(|(at, _)| *at)
+    pub(crate) fn is_overdue(&self, entity: Uuid, now: Timestamp) -> bool {
+        self.due.is_overdue(entity, now)
     }
 
     /// Fires the earliest deadline.

@@ -51,7 +51,7 @@ impl BoxOfficeSpace {
         if !listed.agrees_with(&self.listed) || listed.len() != self.indexes.len() {
             return Err("box-office index listed differs from a recount".to_owned());
         }
-        if expiries != self.expiries {
+        if !self.expiries.agrees_with(&expiries) {
             return Err("box-office index expiries differs from a recount".to_owned());
         }
         Ok(())

@@ -14,6 +14,7 @@ use super::seat::{Occupancy, Seat};
 use super::sizes::SEAT_STEPS;
 use super::state::{BoxOfficeSlot, Event, ExpiredHolds, HoldSlab, event_mut};
 use super::terms;
+use crate::common::deadlines::scheduled_by;
 use crate::common::signatures::{Mark, SignatureFile};
 use crate::common::slots::{SlotState, SlotsView, ids_in};
 use crate::domain::Domain;
@@ -53,6 +54,8 @@ pub(super) struct EventWriter<'a> {
     pub(super) index: &'a mut EventIndex,
     pub(super) expiries: &'a mut Expiries,
 }
+
+scheduled_by!(BoxOfficeSpace.expiries);
 
 impl BoxOfficeSpace {
     /// Applies one command.
@@ -178,12 +181,6 @@ impl BoxOfficeSpace {
             self.expiries
                 .insert((hold.expires_at, event_id, hold.hold_id));
         }
-    }
-
-    /// The earliest expiry.
-    #[must_use]
-    pub fn next_deadline(&self) -> Option<Timestamp> {
-        self.expiries.first().map(|(at, ..)| at)
     }
 
     /// Returns the seats of the earliest expiring hold.

@@ -9,6 +9,7 @@ use super::model::{Order, OrderTicket};
 use super::refunds::left_at_provider;
 use super::space::{OrderSpace, follows_money, keeps_terms};
 use super::state::Round;
+use crate::common::deadlines::scheduled_by;
 use crate::common::named::Named;
 use crate::ids::{EventId, HoldId, TicketId, UserId};
 use crate::messages::{Context, write};
@@ -23,6 +24,8 @@ pub(super) const SALES_AT_A_TIME: usize = 16;
 pub(crate) const PAUSE_MS: u64 = 100;
 /// A round pauses while this many refunds of the event are pending at the provider.
 const REFUNDS_UNDER_WAY_MAX: u32 = 1_000;
+
+scheduled_by!(OrderSpace.due);
 
 impl OrderSpace {
     /// Starts a round at the first holder. It replaces a running round, whose notification is out of date.
@@ -45,11 +48,6 @@ impl OrderSpace {
             self.due.remove(&(earlier.at, event_id));
         }
         self.due.insert((at, event_id));
-    }
-
-    /// When the next buyers have their turn.
-    pub(crate) fn next_deadline(&self) -> Option<Timestamp> {
-        self.due.first().map(|(at, _)| *at)
     }
 
     /// Runs the next batch that is due.

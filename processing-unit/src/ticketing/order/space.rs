@@ -18,6 +18,7 @@ use super::rights::{activity_of, right_for};
 use super::state::{EventIndex, EventState, OrderSlot, PersonState};
 use crate::accounts::gift::GiftSpace;
 use crate::accounts::person::{MailKind, PersonSpace};
+use crate::common::deadlines::Deadlines;
 use crate::common::named::Named;
 use crate::common::slots::{SlotState as _, SlotsView};
 use crate::common::validation::InvalidField;
@@ -38,7 +39,7 @@ use crate::ticketing::show::model::ActivityEntry;
 pub struct OrderSpace {
     pub(super) slots: SlotMap<OrderSlot>,
     pub(super) indexes: FixedHashMap<EventId, EventIndex>,
-    pub(super) due: std::collections::BTreeSet<(Timestamp, EventId)>,
+    pub(super) due: Deadlines<EventId>,
     /// Events that were restored from the archive. Derived from the archive's state.
     pub(super) returned: std::collections::BTreeSet<EventId>,
 }
@@ -422,7 +423,7 @@ impl OrderSpace {
     /// # Errors
     /// The first violated invariant.
     pub(crate) fn check_beside(&self, box_office: &BoxOfficeSpace) -> Result<(), String> {
-        let mut due = std::collections::BTreeSet::new();
+        let mut due = Deadlines::default();
         for (_, slot) in self.slots.iter() {
             for (event_id, event) in &slot.events {
                 let wrong = |what: &str| format!("orders of event {event_id}: {what}");

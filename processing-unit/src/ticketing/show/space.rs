@@ -10,6 +10,7 @@ use super::messages::{
     LINES_MAX, Query, QueryKind, Rejection, Right, Schedule,
 };
 use super::{answers, checks, code_commands, invoices};
+use crate::common::deadlines::scheduled_by;
 use crate::common::slots::SlotsView;
 use crate::common::timed::{Due, Key, Timed};
 use crate::domain::Domain;
@@ -66,6 +67,8 @@ const fn clearing_key(event_id: EventId) -> Key {
 pub struct ShowSpace {
     kept: Timed<StoredEntity>,
 }
+
+scheduled_by!(ShowSpace.kept.due);
 
 impl ShowSpace {
     /// Applies a command.
@@ -189,11 +192,6 @@ impl ShowSpace {
             context.emit(Change::Artist(artist));
         }
         Ok(previous)
-    }
-
-    /// When the next holders of seats that were taken out are reseated or refunded.
-    pub(crate) fn next_deadline(&self) -> Option<Timestamp> {
-        self.kept.next_deadline()
     }
 
     /// Reseats or refunds the next holders.

@@ -14,6 +14,9 @@ use crate::ticketing::box_office::OnSaleStatus;
 /// By how much a batch may exceed the rate while the room catches up, in percent.
 const CATCH_UP_PERCENT: u64 = 25;
 
+/// While memory is full, a room checks this often whether it can admit users again.
+const MEMORY_PAUSE_MS: u64 = 1_000;
+
 impl WaitingRoomSpace {
     pub(super) fn open_now(
         &mut self,
@@ -106,6 +109,9 @@ impl WaitingRoomSpace {
             }
         } else if writer.room.next_expiry().is_some_and(|at| at <= now) {
             writer.expire_batch(context, event_id);
+        } else if context.is_memory_full() {
+            // Holds are rejected, so an admitted user would lose their turn.
+            (writer.room.credit, writer.room.credited_at) = (0, now + MEMORY_PAUSE_MS);
         } else {
             writer.admit(context, sale, event_id);
         }

@@ -56,6 +56,13 @@ impl WaitingRoomSpace {
         Ok(Reply::Joined(room.place(index, event_id, number, user)))
     }
 
+    /// Whether the user waits or is admitted, so that joining only returns their place.
+    pub(crate) fn has_place(&self, event_id: EventId, user: UserId) -> bool {
+        let room = self.room(event_id);
+        let entry = room.and_then(|(room, index)| room.entry(*index.numbers.get(&user)?));
+        entry.is_some_and(|entry| matches!(entry.stage, Stage::Waiting | Stage::Admitted))
+    }
+
     /// Gives a place or a pass back.
     pub(super) fn leave(
         &mut self,

@@ -9,6 +9,7 @@ use super::lottery::{self, LIST_DIGEST_START};
 use super::messages::{Counts, Phase};
 use super::space::WaitingRoomSpace;
 use super::state::{Room, Stage};
+use crate::common::deadlines::Deadlines;
 use crate::ids::EventId;
 use crate::ticketing::box_office::BoxOfficeSpace;
 
@@ -18,7 +19,7 @@ impl WaitingRoomSpace {
     /// # Errors
     /// The first broken invariant, in words.
     pub(crate) fn check_beside(&self, sales: &BoxOfficeSpace) -> Result<(), String> {
-        let mut deadlines = BTreeSet::new();
+        let mut deadlines = Deadlines::default();
         let mut rooms = 0;
         for (slot, state) in self.slots.iter() {
             for (event_id, room) in state {

@@ -1,7 +1,5 @@
 //! The space of waiting rooms: the state, the dispatch of commands, deadlines, views and restore.
 
-use std::collections::BTreeSet;
-
 use grid_core::{CodecError, CowVec, FixedHashMap, Slot, SlotMap, Timestamp};
 use uuid::Uuid;
 
@@ -13,6 +11,7 @@ use super::messages::{
     Reply, SecretChoice,
 };
 use super::state::{Lottery, Room, RoomSlot, room_mut};
+use crate::common::deadlines::{Deadlines, scheduled_by};
 use crate::common::slots::{SlotState, SlotsView};
 use crate::common::weight::times;
 use crate::domain::Domain;
@@ -31,7 +30,7 @@ const ENTRY_BYTES: u64 = 24;
 pub struct WaitingRoomSpace {
     pub(super) slots: SlotMap<RoomSlot>,
     pub(super) indexes: FixedHashMap<EventId, RoomIndex>,
-    pub(super) deadlines: BTreeSet<(Timestamp, EventId)>,
+    pub(super) deadlines: Deadlines<EventId>,
 }
 
 /// A room for writing, with its index.
@@ -39,6 +38,8 @@ pub(super) struct RoomWriter<'a> {
     pub(super) room: &'a mut Room,
     pub(super) index: &'a mut RoomIndex,
 }
+
+scheduled_by!(WaitingRoomSpace.deadlines);
 
 impl WaitingRoomSpace {
     /// Applies one command, given the current state of the box office.
@@ -187,10 +188,8 @@ impl WaitingRoomSpace {
         }
     }
 
-    /// The earliest deadline of any room.
-    #[must_use]
-    pub fn next_deadline(&self) -> Option<Timestamp> {
-        self.deadlines.first().map(|(at, _)| *at)
+    pub(crate) fn is_overdue(&self, entity: Uuid, now: Timestamp) -> bool {
+        self.deadlines.is_overdue(entity, now)
     }
 
     /// Fires the earliest deadline.

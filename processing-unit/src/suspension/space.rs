@@ -1,0 +1,308 @@
+//! Stores suspended work in its entity's slot, in the order of arrival.
+
+use grid_core::relay::outbox::OutboxJob;
+use grid_core::{CodecError, PartitionMessage, Slot, Timestamp};
+use serde::{Deserialize, Serialize};
+use serde_bytes::ByteBuf;
+use uuid::Uuid;
+
+use super::messages::{
+    Change, Command, Done, Item, ItemKind, LISTED_MAX, Listing, QUEUED_BYTES_MAX, QUEUED_MAX,
+    Query, Rejection,
+};
+use crate::archive::pack_id;
+use crate::common::deadlines::scheduled_by;
+use crate::common::named::{from_bytes, variant_path};
+use crate::common::slots::SlotsView;
+use crate::common::timed::{Due, Timed};
+use crate::domain::Domain;
+use crate::ids::{Actor, UserId};
+use crate::messages::{Context, Notice, Task, read_task};
+use crate::moment::Moment;
+use crate::money::Money;
+use crate::payments::wallet;
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) enum Work {
+    Deadlines(Uuid),
+    Message(PartitionMessage),
+    JobResult(OutboxJob, Option<ByteBuf>),
+}
+
+impl Work {
+    const fn entity(&self) -> Uuid {
+        match self {
+            Self::Deadlines(entity) => *entity,
+            Self::Message(message) => message.to,
+            Self::JobResult(job, _) => job.entity,
+        }
+    }
+
+    const fn sender(&self) -> Option<Uuid> {
+        match self {
+            Self::Message(message) => Some(message.from),
+            _ => None,
+        }
+    }
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+struct StoredItem {
+    id: Uuid,
+    since: Timestamp,
+    work: Work,
+    is_queued: bool,
+    /// Whether it is delivered as soon as its entity's deadlines fire.
+    is_released: bool,
+}
+
+impl Due for StoredItem {
+    /// Before all other deadlines, so that a payment's result arrives before its overdue hold expires.
+    fn due(&self) -> Option<Timestamp> {
+        self.is_released.then_some(Timestamp::ZERO)
+    }
+}
+
+impl StoredItem {
+    fn new(context: Context, work: Work) -> Self {
+        Self {
+            id: context.mint_id(),
+            since: context.now(),
+            work,
+            is_queued: false,
+            is_released: false,
+        }
+    }
+
+    /// Decodes nothing, because a skip must not panic.
+    fn summary(&self) -> Item {
+        let (kind, body) = match &self.work {
+            Work::Deadlines(_) => (ItemKind::Deadlines, None),
+            Work::Message(message) => (ItemKind::Message, Some(&message.body[..])),
+            Work::JobResult(job, _) => (ItemKind::JobResult, Some(&job.body[..])),
+        };
+        Item {
+            id: self.id,
+            entity: self.work.entity(),
+            kind,
+            since: Moment(self.since),
+            is_queued: self.is_queued,
+            name: body.map(variant_path),
+            from: self.work.sender(),
+            money: None,
+            payment_id: None,
+        }
+    }
+
+    fn details(&self) -> Item {
+        let mut item = self.summary();
+        match &self.work {
+            Work::Deadlines(_) => {}
+            Work::Message(message) => item.money = money_in(message),
+            Work::JobResult(job, _) => item.payment_id = payment_of(job),
+        }
+        item
+    }
+}
+
+fn money_in(message: &PartitionMessage) -> Option<Money> {
+    use wallet::Notice::{Credit, PayBack, Release, Reserve, Returned, Take};
+    use wallet::SaleMoney::{Book, Collect, HoldDeposit, Pay, Recover};
+
+    match from_bytes(&message.body).ok()? {
+        Notice::Wallet(
+            Credit { money, .. }
+            | Returned { money, .. }
+            | Reserve { money, .. }
+            | Take { money, .. }
+            | Release { money, .. }
+            | PayBack { money, .. },
+        )
+        | Notice::SaleMoney(
+            HoldDeposit { money }
+            | Collect { money, .. }
+            | Pay { money, .. }
+            | Recover { money, .. }
+            | Book { money, .. },
+        ) => Some(money),
+        _ => None,
+    }
+}
+
+fn payment_of(job: &OutboxJob) -> Option<Uuid> {
+    match read_task(&job.body)? {
+        Task::Wallet(task) | Task::Order(task) | Task::Saleroom(task) => Some(task.payment_id()),
+        _ => None,
+    }
+}
+
+/// All suspended work of a partition.
+#[derive(Debug, Default)]
+pub struct SuspensionSpace {
+    /// Keyed by entity and sequence number.
+    items: Timed<StoredItem>,
+}
+
+scheduled_by!(SuspensionSpace.items.due);
+
+impl SuspensionSpace {
+    fn push(&mut self, item: StoredItem) {
+        let entity = item.work.entity();
+        let last = self.items.of(entity).next_back();
+        let number = last.map_or(0, |((_, number), _)| number.as_u128() + 1);
+        self.items.put((entity, Uuid::from_u128(number)), item);
+    }
+
+    /// Stores skipped work. For deadlines, the caller then updates the domains' indexes.
+    pub(crate) fn suspend(&mut self, context: Context, work: Work) {
+        let item = StoredItem::new(context, work);
+        context.emit(Change::Suspended(Box::new(item.summary())));
+        self.push(item);
+    }
+
+    /// Stores work for delivery as its entity's next deadline.
+    pub(crate) fn schedule(&mut self, context: Context, work: Work) {
+        self.push(StoredItem {
+            is_queued: true,
+            is_released: true,
+            ..StoredItem::new(context, work)
+        });
+    }
+
+    /// Queues a message behind a stored one of the same sender, so that a release never overtakes its reservation. Returns
+    /// `false` if the message must be delivered now.
+    pub(crate) fn queue_if_blocked(
+        &mut self,
+        context: Context,
+        message: &PartitionMessage,
+    ) -> bool {
+        let bytes = self.items.bytes_of(Slot::of(message.to), message.to);
+        let stored = || self.items.of(message.to).map(|(_, item)| item);
+        if bytes == 0 || bytes >= QUEUED_BYTES_MAX || stored().count() >= QUEUED_MAX {
+            return false;
+        }
+        let Some(previous) = stored().rfind(|item| item.work.sender() == Some(message.from)) else {
+            return false;
+        };
+        self.push(StoredItem {
+            is_queued: true,
+            is_released: previous.is_released,
+            ..StoredItem::new(context, Work::Message(message.clone()))
+        });
+        true
+    }
+
+    pub(crate) fn take_due(&mut self) -> Option<Work> {
+        let (key, item) = self.items.first_due()?;
+        self.items.remove(key);
+        Some(item.work)
+    }
+
+    /// The entities of a slot whose deadlines are suspended.
+    pub(crate) fn suspended_in(&self, slot: Slot) -> Vec<Uuid> {
+        let work = self.items.in_slot(slot).map(|item| &item.work);
+        work.filter(|work| matches!(work, Work::Deadlines(_)))
+            .map(Work::entity)
+            .collect()
+    }
+
+    /// Whether the owner of this pack has stored work.
+    pub(crate) fn blocks_archiving(&self, pack: Uuid) -> bool {
+        let mut entities = self
+            .items
+            .in_slot(Slot::of(pack))
+            .map(|item| item.work.entity());
+        entities.any(|entity| entity == pack || pack_id::part_in(pack, entity).is_some())
+    }
+
+    /// Applies a command. The caller then updates the domains' indexes.
+    pub(crate) fn apply(
+        &mut self,
+        context: Context,
+        by: Actor,
+        command: Command,
+    ) -> Result<Done, Rejection> {
+        match command {
+            _ if !by.is_manager => Err(Rejection::Forbidden {}),
+            Command::Resume { entity } => Ok(self.resume(context, by.user, entity)),
+            Command::Discard { entity, id } => self.discard(context, by.user, entity, id),
+        }
+    }
+
+    fn resume(&mut self, context: Context, by: UserId, entity: Uuid) -> Done {
+        let stored = self.items.of(entity).map(|(key, item)| (key, item.clone()));
+        let stored: Vec<_> = stored.collect();
+        let items = stored.len() as u64;
+        for (key, mut item) in stored {
+            item.is_released = true;
+            match item.work {
+                Work::Deadlines(_) => self.items.remove(key),
+                _ => self.items.put(key, item),
+            }
+        }
+        if items > 0 {
+            context.emit(Change::Resumed { entity, items, by });
+        }
+        Done { entity, items }
+    }
+
+    fn discard(
+        &mut self,
+        context: Context,
+        by: UserId,
+        entity: Uuid,
+        id: Uuid,
+    ) -> Result<Done, Rejection> {
+        let Some((key, stored)) = self.items.of(entity).find(|(_, item)| item.id == id) else {
+            return Ok(Done { entity, items: 0 });
+        };
+        if matches!(stored.work, Work::Deadlines(_)) {
+            return Err(Rejection::NotDiscardable {});
+        }
+        let item = Box::new(stored.details());
+        context.emit(Change::Discarded { item, by });
+        self.items.remove(key);
+        Ok(Done { entity, items: 1 })
+    }
+
+    /// Lists the items that wait for an operator.
+    #[must_use]
+    pub fn query(&self, _: &Query) -> Listing {
+        let waits = |item: &&StoredItem| {
+            !item.is_released || self.items.due.is_suspended(item.work.entity())
+        };
+        let mut items: Vec<_> = self.items.all().filter(waits).collect();
+        items.sort_by_key(|item| (item.is_queued, item.since));
+        Listing {
+            omitted: items.len().saturating_sub(LISTED_MAX) as u64,
+            items: items
+                .into_iter()
+                .take(LISTED_MAX)
+                .map(StoredItem::details)
+                .collect(),
+        }
+    }
+
+    /// The messages that were received and not delivered. Their money is still in transit.
+    pub fn messages(&self) -> impl Iterator<Item = &PartitionMessage> {
+        self.items.all().filter_map(|item| match &item.work {
+            Work::Message(message) => Some(message),
+            _ => None,
+        })
+    }
+}
+
+impl Domain for SuspensionSpace {
+    fn view(&self) -> Box<dyn SlotsView> {
+        self.items.view()
+    }
+
+    fn restore_slot<'a>(&mut self, slot: Slot, bytes: &'a [u8]) -> Result<&'a [u8], CodecError> {
+        self.items.restore_slot(slot, bytes)
+    }
+
+    /// Undelivered work is no part of its entity yet.
+    fn bytes_of(&self, _: Slot, _: Uuid) -> u64 {
+        0
+    }
+}
