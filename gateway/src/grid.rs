@@ -25,6 +25,7 @@ use xxhash_rust::xxh3;
 use crate::cache::Cache;
 use crate::failure::Failure;
 use crate::observe::CommandCounts;
+use crate::protocol::code::ErrorCode;
 
 pub(crate) use command_key::{CommandKey, CommandKeys};
 pub(crate) use known_halls::Document;
@@ -121,9 +122,9 @@ impl Grid {
                     ..
                 })
                 | Err(GridError::Malformed)) => self.execute_again(executed, command).boxed(),
-                executed => return unless_full(executed?.reply),
+                executed => return check_admitted(executed?.reply),
             };
-            unless_full(rare.await?)
+            check_admitted(rare.await?)
         }
     }
 
@@ -282,14 +283,20 @@ fn named_form(body: &[u8]) -> Option<Vec<u8>> {
         .ok()
 }
 
-/// A full entity rejects the commands of all domains with the same reply.
-fn unless_full(reply: Reply) -> Result<Reply, Failure> {
-    use processing_unit::{budget, domains};
+/// Converts the rejections that commands of all domains can get, so that no handler needs to know them.
+fn check_admitted(reply: Reply) -> Result<Reply, Failure> {
+    use processing_unit::budget::Rejection::{EntityFull, MemoryFull};
+    use processing_unit::domains::Rejection::{Budget, Suspension};
+    use processing_unit::suspension::Rejection::{CommandSkipped, EntitySuspended};
 
-    match &reply {
-        Reply::Domain(Named(Err(
-            rejection @ domains::Rejection::Budget(budget::Rejection::EntityFull {}),
-        ))) => Err(Failure::refused(rejection.code(), rejection.to_string())),
+    let Reply::Domain(Named(Err(rejection))) = &reply else {
+        return Ok(reply);
+    };
+    match rejection {
+        Budget(MemoryFull {}) => Err(Failure::new(ErrorCode::MemoryFull, rejection.to_string())),
+        Budget(EntityFull {}) | Suspension(CommandSkipped {} | EntitySuspended {}) => {
+            Err(Failure::refused(rejection.code(), rejection.to_string()))
+        }
         _ => Ok(reply),
     }
 }
@@ -343,6 +350,22 @@ mod tests {
     use uuid::Uuid;
 
     use super::*;
+
+    #[test]
+    fn rejections_of_the_unit_reach_clients_with_their_code_and_status() {
+        use processing_unit::{budget, suspension};
+
+        let rejections = [
+            budget::Rejection::MemoryFull {}.into(),
+            suspension::Rejection::CommandSkipped {}.into(),
+        ];
+        let seen = rejections.map(|rejection| {
+            let failure =
+                check_admitted(Reply::Domain(Named(Err(rejection)))).expect_err("rejected");
+            (failure.name(), failure.code.http_status())
+        });
+        assert_eq!(seen, [("memory_full", 507), ("command_skipped", 409)]);
+    }
 
     #[test]
     fn a_compact_bid_falls_back_to_the_form_of_the_previous_feature_level() {

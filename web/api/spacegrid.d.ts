@@ -15,7 +15,7 @@ export type Code =
   | "item_already_on_auction" | "seat_taken" | "hold_expired" | "hold_not_found" | "too_many_seats" | "not_enough_seats"
   | "on_sale_closed" | "waiting_room_required" | "waiting_room_full" | "waiting_room_state" | "sold_out"
   | "idempotency_conflict" | "membership_refused" | "wrong_gateway" | "rate_limited" | "overloaded" | "unavailable"
-  | "message_too_large" | "internal" | "refused"
+  | "message_too_large" | "internal" | "memory_full" | "refused"
   /** Raised by the client itself: the deadline passed, too many requests are pending, or the request was aborted. */
   | "deadline_exceeded" | "too_many_requests" | "aborted";
 
@@ -100,6 +100,7 @@ export class Unavailable extends SpacegridError {}
 export class MessageTooLarge extends SpacegridError {}
 export class Internal extends SpacegridError {}
 /** A call from calls.d.ts was rejected with a code specific to that call. */
+export class MemoryFull extends SpacegridError {}
 export class Refused extends SpacegridError {}
 export class DeadlineExceeded extends SpacegridError {}
 export class Aborted extends SpacegridError {}

@@ -24,6 +24,7 @@ mod people;
 pub(crate) mod routes;
 mod sessions;
 mod status;
+mod suspended;
 mod token;
 pub(crate) mod units;
 

@@ -108,6 +108,39 @@ pub(super) async fn holders(
     )
 }
 
+#[derive(Serialize)]
+struct ListedEvent {
+    event_id: Uuid,
+}
+
+/// The IDs of a partition's events, drafts included.
+pub(super) async fn events(
+    State(shared): State<Arc<Shared>>,
+    Path(partition): Path<String>,
+    Listing(list): Listing,
+) -> Result<Response, Problem> {
+    let (after, limit) = (list.after.get()?.map(EventId), list.limit.get());
+    let query = box_office::Query::Events {
+        text: None,
+        after,
+        limit,
+    };
+    let partition = http::partition(&partition)?;
+    let asked = shared
+        .grid
+        .query_box_office(partition, query, Read::Linearizable);
+    let (box_office::Answer::Events(events), reflected) = asked.await? else {
+        return Err(Failure::unexpected("events were asked for").into());
+    };
+    let listed = events.iter().map(|event| ListedEvent {
+        event_id: event.event_id.0,
+    });
+    ok_at(
+        &Page::of(listed.collect(), limit, |event| event.event_id),
+        reflected,
+    )
+}
+
 /// A partition's items with their owners.
 pub(super) async fn items(
     State(shared): State<Arc<Shared>>,

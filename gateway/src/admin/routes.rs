@@ -7,7 +7,7 @@ use axum::routing::{get, post};
 
 use super::{
     clock, elastic, ended, feature_level, history, members, messages, operate, outbox, people,
-    sessions, status, units,
+    sessions, status, suspended, units,
 };
 use crate::shared::Shared;
 
@@ -31,6 +31,7 @@ pub(crate) fn routes() -> Router<Arc<Shared>> {
             post(operate::move_leader),
         )
         .route("/partitions/{partition}/items", get(people::items))
+        .route("/partitions/{partition}/events", get(people::events))
         .route("/partitions/{partition}/records", get(people::records))
         .route("/partitions/{partition}/ended", get(ended::list))
         .route("/archive", post(ended::archive))
@@ -42,6 +43,9 @@ pub(crate) fn routes() -> Router<Arc<Shared>> {
             post(messages::settle),
         )
         .route("/outbox/{partition}/{number}/{step}", post(outbox::step))
+        .route("/suspended", get(suspended::list))
+        .route("/suspended/{entity}/resume", post(suspended::resume))
+        .route("/suspended/{entity}/discard/{id}", post(suspended::discard))
         .route("/events/{id}/holders", get(people::holders))
         .route("/auctions/{id}/bidders", get(people::bidders))
         .route("/history/{id}", get(history::history))
@@ -57,10 +61,7 @@ pub(crate) fn routes() -> Router<Arc<Shared>> {
         .route("/feature-level/raise", post(feature_level::follow_newest))
         .route("/clock/confirm", post(clock::confirm))
         .route("/sessions/{user}/revoke", post(sessions::revoke))
-        .route("/units", get(units::list).post(units::changes::deploy))
-        .route("/units/{unit}", get(units::describe))
-        .route("/units/{unit}/logs", get(units::logs))
-        .route("/units/{unit}/{action}", post(units::changes::change))
+        .merge(units::routes())
         // The released paths of some routes above.
         .route("/errands", get(outbox::list))
         .route("/errands/{partition}/{number}/{step}", post(outbox::step))

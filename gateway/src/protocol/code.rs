@@ -43,13 +43,14 @@ pub(crate) enum ErrorCode {
     Unavailable,
     MessageTooLarge,
     Internal,
+    MemoryFull,
     /// A rejection by a declared domain, which has its own codes.
     Refused,
 }
 
 impl ErrorCode {
     /// Every code, in the enum's order, with its name on the wire and the HTTP status that goes with it.
-    pub(crate) const ALL: [(Self, &'static str, u16); 27] = [
+    pub(crate) const ALL: [(Self, &'static str, u16); 28] = [
         (Self::BadRequest, "bad_request", 400),
         (Self::Unauthenticated, "unauthenticated", 401),
         (Self::Forbidden, "forbidden", 403),
@@ -76,6 +77,7 @@ impl ErrorCode {
         (Self::Unavailable, "unavailable", 503),
         (Self::MessageTooLarge, "message_too_large", 413),
         (Self::Internal, "internal", 500),
+        (Self::MemoryFull, "memory_full", 507),
         (Self::Refused, "refused", 409),
     ];
 
@@ -90,7 +92,10 @@ impl ErrorCode {
 
     /// Whether the code is a service failure, as opposed to a normal rejection of the request.
     pub(crate) const fn is_the_services_fault(self) -> bool {
-        matches!(self, Self::Overloaded | Self::Unavailable | Self::Internal)
+        matches!(
+            self,
+            Self::Overloaded | Self::Unavailable | Self::Internal | Self::MemoryFull
+        )
     }
 }
 
@@ -100,10 +105,11 @@ mod tests {
 
     #[test]
     fn the_client_knows_every_code() {
-        // The client maps the codes of declared domains to `Other`, with the code's name.
+        // The client maps the codes of declared domains to `Other`, with the code's name. So it does `memory_full`: its
+        // released enum is exhaustive, and cannot gain a variant.
         for (place, (code, name, _)) in ErrorCode::ALL.into_iter().enumerate() {
             assert_eq!(code as usize, place, "{name} is looked up by its place");
-            if code != ErrorCode::Refused {
+            if !matches!(code, ErrorCode::Refused | ErrorCode::MemoryFull) {
                 assert_eq!(spacegrid_client::Code::named(name).as_str(), name);
             }
         }

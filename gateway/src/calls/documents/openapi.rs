@@ -106,7 +106,7 @@ fn operation(call: &Call, (sent, answer): &(Option<Value>, Value)) -> Value {
     let mut rejections = vec!["400", "401", "403", "404", "503"];
     if call.is_command() {
         parameters.push(parameter("IdempotencyKey"));
-        rejections.extend(["409", "410"]);
+        rejections.extend(["409", "410", "507"]);
         if let Some(sent) = sent {
             operation["requestBody"] = json!({"required": true, "content": content(sent)});
             rejections.push("413");

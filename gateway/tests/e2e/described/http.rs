@@ -295,6 +295,16 @@ impl Walk<'_> {
         self.post(step, &["0", "0", "release"], nobody()).await;
         let settle = "/admin/v1/letters/{partition}/{with}/settle";
         self.post(settle, &["0", "1"], nobody()).await;
+        self.get("/admin/v1/suspended", &[]).await;
+        let id = person(1).to_string();
+        self.post("/admin/v1/suspended/{entity}/resume", &[&id], manager())
+            .await;
+        self.post(
+            "/admin/v1/suspended/{entity}/discard/{id}",
+            &[&id, &id],
+            manager(),
+        )
+        .await;
     }
 
     async fn tickets(&mut self) {
@@ -527,6 +537,8 @@ impl Walk<'_> {
         for id in [auction, event] {
             self.get("/admin/v1/history/{id}", &[id]).await;
         }
+        self.get("/admin/v1/partitions/{partition}/events", &["0"])
+            .await;
         let items = "/admin/v1/partitions/{partition}/items";
         self.get(items, &["0"]).await;
         self.get("/admin/v1/events/{id}/holders", &[event]).await;

@@ -1,0 +1,110 @@
+//! Admin routes for the deadlines, messages and job results that are suspended after a skip.
+
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use axum::extract::{Path, State};
+use axum::http::Uri;
+use axum::response::Response;
+use futures_util::future::join_all;
+use grid::Read;
+use grid_core::PartitionId;
+use processing_unit::suspension::{self, Command, Listing};
+use processing_unit::{Answer, LEVEL_CONTAINMENT, Named, Query, domains};
+use serde::Serialize;
+
+use crate::calls::{self, Untagged};
+use crate::connection::http::{self, AuthenticatedCaller, Problem, ok};
+use crate::failure::Failure;
+use crate::shared::Shared;
+
+/// A slower partition is reported as unreachable.
+const LIST_TIMEOUT: Duration = Duration::from_secs(2);
+
+#[derive(Default, Serialize)]
+struct SuspendedWork {
+    partitions: Vec<PartitionWork>,
+    unreachable: Vec<PartitionId>,
+}
+
+#[derive(Serialize)]
+struct PartitionWork {
+    partition: PartitionId,
+    #[serde(flatten)]
+    listing: Listing,
+}
+
+/// With `?read=stale`, partitions without a leader answer too.
+pub(super) async fn list(State(shared): State<Arc<Shared>>, uri: Uri) -> Result<Response, Problem> {
+    let read = match uri.query() {
+        None | Some("") => Read::Linearizable,
+        Some("read=stale") => Read::Stale,
+        Some(_) => return Err(Failure::bad_request("the only parameter is read=stale").into()),
+    };
+    let (grid, deadline) = (&shared.grid, Instant::now() + LIST_TIMEOUT);
+    let queries = grid.layout.iter().map(async |partition| {
+        let query = Query::Domain(Named(suspension::Query {}.into()));
+        (
+            partition,
+            grid.query_once(partition, query, read, deadline).await,
+        )
+    });
+    let mut work = SuspendedWork::default();
+    for (partition, answer) in join_all(queries).await {
+        match answer {
+            Ok((Answer::Domain(Named(domains::Answer::Suspension(listing))), _)) => {
+                if !listing.items.is_empty() {
+                    work.partitions.push(PartitionWork { partition, listing });
+                }
+            }
+            _ => work.unreachable.push(partition),
+        }
+    }
+    ok(&work)
+}
+
+pub(super) async fn resume(
+    State(shared): State<Arc<Shared>>,
+    Path(entity): Path<String>,
+    operator: AuthenticatedCaller,
+) -> Result<Response, Problem> {
+    let entity = http::id(&entity)?;
+    execute(
+        &shared,
+        &operator,
+        &format!("resume_work {entity}"),
+        Command::Resume { entity },
+    )
+    .await
+}
+
+pub(super) async fn discard(
+    State(shared): State<Arc<Shared>>,
+    Path((entity, id)): Path<(String, String)>,
+    operator: AuthenticatedCaller,
+) -> Result<Response, Problem> {
+    let (entity, id) = (http::id(&entity)?, http::id(&id)?);
+    execute(
+        &shared,
+        &operator,
+        &format!("discard_work {id}"),
+        Command::Discard { entity, id },
+    )
+    .await
+}
+
+/// `name` becomes part of the request's fingerprint.
+async fn execute(
+    shared: &Shared,
+    operator: &AuthenticatedCaller,
+    name: &str,
+    command: Command,
+) -> Result<Response, Problem> {
+    let grid = &shared.grid;
+    if grid.client.feature_level() < LEVEL_CONTAINMENT {
+        return Err(Failure::needs_upgrade("resuming or discarding suspended work").into());
+    }
+    let key = operator.requester().key(grid)?;
+    let done = calls::execute(grid, (key, name), operator.caller.actor(), command.into()).await?;
+    ok(&Untagged(done))
+}
