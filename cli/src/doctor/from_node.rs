@@ -9,6 +9,7 @@ use super::observations::{
     DatabaseObservation, GatewayAnswer, NodeObservation, Observations, UndecodedMessages,
     UnitListing,
 };
+use super::suspended::{self, SuspendedWork};
 use crate::api::Api;
 use crate::status::cluster::ClusterStatus;
 
@@ -19,20 +20,23 @@ const GATEWAY_WAIT: Duration = Duration::from_secs(4);
 pub(crate) struct SlowObservations {
     database: Option<DatabaseObservation>,
     unread: Vec<UndecodedMessages>,
+    suspended: SuspendedWork,
     units: Option<UnitListing>,
 }
 
 impl SlowObservations {
     pub(crate) async fn gather(api: &Api, database_url: Option<String>) -> Self {
         let gateway = api.gateways().first().map_or("", String::as_str);
-        let (database, unread, units) = tokio::join!(
+        let (database, unread, suspended, units) = tokio::join!(
             probe_database(database_url),
             api.get_once(gateway, "/admin/v1/messages/unread", GATEWAY_WAIT),
+            api.get_once(gateway, suspended::STALE_PATH, GATEWAY_WAIT),
             api.get_once(gateway, "/admin/v1/units", GATEWAY_WAIT),
         );
         Self {
             database: Some(database),
             unread: unread.unwrap_or_default(),
+            suspended: suspended.unwrap_or_default(),
             units: units.ok(),
         }
     }
@@ -59,6 +63,7 @@ impl SlowObservations {
             health: cluster.health,
             database: self.database.unwrap_or(DatabaseObservation::Unknown),
             unread: self.unread,
+            suspended: self.suspended,
             units: self.units,
             earlier_units: None,
         }

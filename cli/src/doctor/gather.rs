@@ -14,6 +14,7 @@ use serde::de::DeserializeOwned;
 use super::observations::{
     DatabaseObservation, GatewayAnswer, NodeObservation, Observations, UnitListing,
 };
+use super::suspended;
 use crate::api::{Api, Problem, RequestError};
 use crate::context::Context;
 use crate::failure::Failure;
@@ -82,9 +83,10 @@ pub(crate) async fn gather(context: &Context) -> anyhow::Result<Observations> {
     let cluster = fetch_from_any(&api, &probes, "/admin/v1/status").await;
     let removed = fetch_from_any::<Members>(&api, &probes, "/admin/v1/members").await;
     let removed = removed.map_or_else(BTreeSet::new, Members::removed);
-    // Gateways of older builds report neither.
-    let (unread, (earlier_units, units)) = tokio::join!(
+    // Gateways of older builds lack these routes.
+    let (unread, suspended, (earlier_units, units)) = tokio::join!(
         fetch_from_any(&api, &probes, "/admin/v1/letters/unread"),
+        fetch_from_any(&api, &probes, suspended::STALE_PATH),
         list_units(&api, &probes)
     );
     // Also probe the gateways that were not named but appear in the cluster status.
@@ -142,6 +144,7 @@ pub(crate) async fn gather(context: &Context) -> anyhow::Result<Observations> {
         nodes,
         database,
         unread: unread.unwrap_or_default(),
+        suspended: suspended.unwrap_or_default(),
         units,
         earlier_units,
     })

@@ -27,6 +27,7 @@ mod pumps;
 mod replicas;
 mod services;
 mod setup;
+pub(crate) mod suspended;
 mod units;
 
 use grid::health::HealthState;
@@ -48,6 +49,7 @@ pub(crate) fn examine(observed: &Observations) -> Vec<Finding> {
     audit::check(observed, &mut findings);
     payments::check(observed, &mut findings);
     messaging::check(observed, &mut findings);
+    findings.extend(observed.suspended.partitions.iter().map(suspended::finding));
     units::check(observed, &mut findings);
     setup::check(observed, &mut findings);
     services::check(observed, &mut findings);

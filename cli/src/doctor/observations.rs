@@ -10,6 +10,7 @@ use processing_unit::domains::UnreadMessages;
 use processing_unit::units::{Progress, UnitStatus};
 use serde::Deserialize;
 
+use super::suspended::SuspendedWork;
 use crate::status::cluster::{self, AttachedPump};
 use crate::status::placement::Placement;
 
@@ -99,6 +100,7 @@ pub(crate) struct Observations {
     pub(crate) database: DatabaseObservation,
     /// Cross-partition messages of a newer feature level that wait to be read.
     pub(crate) unread: Vec<UndecodedMessages>,
+    pub(crate) suspended: SuspendedWork,
     /// The deployed units; `None` if no gateway lists them, as with older builds.
     pub(crate) units: Option<UnitListing>,
     /// A listing from a few seconds earlier, which shows whether unfinished work makes progress.

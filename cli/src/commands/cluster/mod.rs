@@ -8,4 +8,5 @@ pub(crate) mod members;
 pub(crate) mod partition;
 pub(crate) mod placement;
 pub(crate) mod restart;
+mod suspended;
 pub(crate) mod upgrade;

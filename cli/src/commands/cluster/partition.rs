@@ -7,6 +7,7 @@ use grid::health::PartitionHealth;
 use grid::{Rebuilt, ReplicaStatus};
 use serde::{Deserialize, Serialize};
 
+use super::suspended::{self, SuspendedCommand};
 use crate::commands::operations::status::state_cell;
 use crate::context::Context;
 use crate::failure::Failure;
@@ -35,6 +36,8 @@ pub(crate) enum PartitionCommand {
     },
     /// Resume cross-partition messages between partitions that were restored to different points in time
     Settle,
+    #[command(flatten)]
+    Suspended(SuspendedCommand),
 }
 
 /// Two partitions that disagree on the cross-partition messages sent and received between them.
@@ -103,6 +106,7 @@ pub(crate) async fn run(context: &Context, command: PartitionCommand) -> anyhow:
                 .result(&moved, || format!("node {to} leads partition {partition}"))
         }
         PartitionCommand::Settle => settle(context).await,
+        PartitionCommand::Suspended(command) => suspended::run(context, command).await,
     }
 }
 
