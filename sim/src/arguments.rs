@@ -54,6 +54,9 @@ pub(crate) struct Run {
     /// Run the autoscaler and the placement policy in every seed.
     #[arg(long)]
     pub(crate) elastic: bool,
+    /// Plant panics in every seed, which a simulated operator skips.
+    #[arg(long)]
+    pub(crate) panics: bool,
     /// Write a trace of every step to this file (requires --seed).
     #[arg(long, requires = "seed")]
     pub(crate) trace: Option<PathBuf>,
@@ -84,7 +87,8 @@ impl Run {
         let partitions = self.partitions.iter();
         let partitions = partitions.map(|count| format!("--partitions={count}"));
         let elastic = self.elastic.then(|| "--elastic".to_owned());
-        bug.chain(partitions).chain(elastic).collect()
+        let panics = self.panics.then(|| "--panics".to_owned());
+        bug.chain(partitions).chain(elastic).chain(panics).collect()
     }
 }
 

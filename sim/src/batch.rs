@@ -29,12 +29,17 @@ pub(crate) fn run_here(arguments: &Run, seed: u64) -> io::Result<bool> {
     if arguments.elastic && !plan.is_elastic {
         plan = plan.elastic();
     }
+    if arguments.panics {
+        plan = plan.with_panics();
+    }
     plan.partitions = arguments.partitions.unwrap_or(plan.partitions);
     if let Some(bug) = &arguments.bug {
         plant(bug)?;
         // The planted bugs are in consensus and messaging, which the basic workload exercises harder.
         plan.has_market = false;
         plan.has_unit = false;
+        plan.has_panics = arguments.panics;
+        plan.faults.full_memory = false;
     }
     if arguments.trace.is_some() {
         simulation::trace_to_memory();

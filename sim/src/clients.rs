@@ -1,14 +1,15 @@
 //! Simulated buyers and bidders. Each sends one request at a time, retries with the same idempotency key when the outcome is
 //! unknown, and sometimes gives up.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use grid::{CommandRequest, Executed, GridError, Read};
 use grid_core::{Cursor, IdempotencyKey, PartitionId, Slot, SlotLayout};
 use processing_unit::domains::{self, Done};
+use processing_unit::ids::Actor;
 use processing_unit::ticketing::box_office;
 use processing_unit::ticketing::order::{self, OrderCommand, RefundStage};
-use processing_unit::{Command, EventId, Named, Query, Reply, UserId};
+use processing_unit::{Command, EventId, Named, Query, Reply, UserId, suspension};
 use uuid::Uuid;
 
 use crate::cluster::Cluster;
@@ -185,6 +186,22 @@ impl Clients {
             let job = self.command(partition, event, 0);
             self.to_create.push(job);
         }
+    }
+
+    /// Resumes every entity that has suspended work. Returns whether there is one.
+    pub(crate) fn resume_all(&mut self, history: &History) -> bool {
+        let queued = self.to_create.len();
+        for (partition, log) in history.logs() {
+            let suspensions = &log.state().space().domains().suspensions;
+            let items = suspensions.query(&suspension::Query {}).items;
+            for entity in BTreeSet::from_iter(items.iter().map(|item| item.entity)) {
+                let resume = suspension::Command::Resume { entity };
+                let command = shows::issued(Actor::new(shows::HOST, true), resume.into());
+                let job = self.command(*partition, command, log.acknowledged);
+                self.to_create.push(job);
+            }
+        }
+        self.to_create.len() > queued
     }
 
     /// Whether the outcome of every command is known.

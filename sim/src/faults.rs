@@ -11,6 +11,7 @@
 
 mod clocks;
 mod orders;
+pub(crate) mod panics;
 mod scaling;
 mod stories;
 
@@ -36,6 +37,8 @@ const LASTS_MS: (u64, u64) = (100, 5_000);
 const LEADER_PERCENT: u64 = 60;
 /// A node may notice a disk error only after the fault is healed, so it may still stop for this long.
 const EXCUSE_MS: u64 = 2_000;
+/// A node that uses this share of its memory rejects growth, and keeps its replicas.
+const FULL_MEMORY_PERCENT: u64 = 85;
 
 enum FaultKind {
     Down(u64),
@@ -54,6 +57,7 @@ enum FaultKind {
     /// The node's disk is full or slow; the node must keep running.
     DiskDegraded(u64),
     Clock(u64),
+    MemoryFull(u64),
 }
 
 struct Active {
@@ -168,7 +172,7 @@ impl Faults {
         }
         self.next_ms = now_ms + self.random.between(PAUSE_MS.0, PAUSE_MS.1);
         let mix = self.mix;
-        let kinds: [(bool, Strike); 12] = [
+        let kinds: [(bool, Strike); 13] = [
             (mix.crashes || mix.bit_flips, Self::crash),
             (mix.power_cuts, Self::power_cut),
             (mix.partitions, Self::partition),
@@ -181,6 +185,7 @@ impl Faults {
             (mix.failing_disks, Self::failing_disk),
             (mix.full_disks, Self::full_disk),
             (mix.wiped_disks, Self::wipe),
+            (mix.full_memory, Self::full_memory),
         ];
         let kinds: Vec<Strike> = kinds
             .into_iter()
@@ -267,6 +272,7 @@ impl Faults {
                 simulation::disk_faults(node, DiskFaults::default());
             }
             FaultKind::DiskDegraded(node) => simulation::disk_faults(node, DiskFaults::default()),
+            FaultKind::MemoryFull(node) => simulation::set_memory_percent(node, 0),
             FaultKind::Clock(node) => self.clocks.set_right(node, now_ms),
         }
     }
@@ -409,6 +415,14 @@ impl Faults {
         simulation::wipe_disk(node);
         self.wiped = Some(node);
         self.keep(FaultKind::Down(node), now_ms);
+    }
+
+    fn full_memory(&mut self, cluster: &mut Cluster<'_>, now_ms: u64) {
+        if let Some(node) = self.any_up(cluster) {
+            simulation::trace_note(&format!("full memory {node}"));
+            simulation::set_memory_percent(node, FULL_MEMORY_PERCENT);
+            self.keep(FaultKind::MemoryFull(node), now_ms);
+        }
     }
 
     fn clock_jump(&mut self, cluster: &mut Cluster<'_>, now_ms: u64) {

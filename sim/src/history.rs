@@ -4,6 +4,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use grid_core::directives::{Directives, Step};
 use grid_core::{
     ChangeBatch, Entry, IdempotencyKey, Outcome, PartitionId, PartitionState, Space as _,
     StateHash, Timestamp,
@@ -88,6 +89,16 @@ impl History {
         };
         let changes = batches.flat_map(|batch| &batch.changes);
         changes.filter(is_displaced).count() as u64
+    }
+
+    /// The number of skipped steps of a kind.
+    pub(crate) fn skips(&self, is_counted: fn(&Step) -> bool) -> u64 {
+        let entries = self.logs.values().flat_map(|log| log.entries.values());
+        let split = entries.filter_map(|entry| Directives::split(entry.entry.as_ref()?).ok());
+        split
+            .flat_map(|(directives, _)| directives.skips)
+            .filter(is_counted)
+            .count() as u64
     }
 
     /// Records that a node applied an entry. Returns the entry if no node had applied it before.

@@ -202,6 +202,12 @@ async fn serve(client: GridClient<Unit>, request: Request, shared: Rc<RefCell<Sh
             shared.borrow_mut().scale_statuses.extend(status);
             Result::Ordered(text)
         }
+        Operation::ResolveHalt(index, remedy) => {
+            let decided = client
+                .resolve_halt(partition, index, remedy, deadline)
+                .await;
+            Result::Ordered(format!("{decided:?}"))
+        }
         Operation::Prefer(leaders) => {
             let answered = client.placement(Some(leaders), false, deadline).await;
             Result::Ordered(format!(

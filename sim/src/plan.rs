@@ -27,6 +27,8 @@ pub struct Plan {
     pub has_unit: bool,
     /// Whether the autoscaler and the placement policy change the grid. Every seed that ends in 7 does, unless it has a story.
     pub is_elastic: bool,
+    /// Whether some steps panic until an operator skips them. Every seed that ends in 1 does, unless it has a story.
+    pub has_panics: bool,
     /// A scripted scenario that replaces the random faults.
     pub story: Option<Story>,
     /// The kinds of faults to inject. Each run has only a subset, because together they would mask each other.
@@ -87,6 +89,8 @@ pub struct FaultMix {
     pub membership: bool,
     /// A node restarts with an empty disk; at most one node per run.
     pub wiped_disks: bool,
+    /// A node is short of memory for a while. Every seed that ends in 2 has this fault.
+    pub full_memory: bool,
 }
 
 impl Plan {
@@ -108,6 +112,7 @@ impl Plan {
             bit_flips: random.chance(15),
             membership: random.chance(35),
             wiped_disks: random.chance(20),
+            full_memory: seed % 10 == 2,
         };
         // Each of these faults removes a replica. A run may lose only one, since the next could be the last.
         if faults.membership || faults.wiped_disks {
@@ -120,6 +125,7 @@ impl Plan {
             seed,
             story: None,
             is_elastic: false,
+            has_panics: false,
             nodes: if random.chance(70) { 3 } else { 5 },
             partitions: random.between(1, 3).max(partitions_min) as u32,
             clients: random.between(3, 8) as usize,
@@ -134,7 +140,18 @@ impl Plan {
         match Story::of(seed) {
             Some(story) => plan.with(story),
             None if seed % 10 == 7 => plan.elastic(),
+            None if seed % 10 == 1 => plan.with_panics(),
             None => plan,
+        }
+    }
+
+    /// Plants panics. The run has no deployed unit, whose deployments must complete before the operator resumes anything.
+    #[must_use]
+    pub fn with_panics(self) -> Self {
+        Self {
+            has_panics: true,
+            has_unit: false,
+            ..self
         }
     }
 

@@ -3,7 +3,7 @@
 //! The network between a client and a node is not simulated: a request reaches its node at once, or is lost when the node crashes.
 
 use grid::elastic::{LeaderPreferences, ScalingSettings};
-use grid::{Answered, CommandRequest, Executed, FeedSlice, GridError, MemberAction, Read};
+use grid::{Answered, CommandRequest, Executed, FeedSlice, GridError, MemberAction, Read, Remedy};
 use grid_core::PartitionId;
 use processing_unit::{Answer, Change, Command, Query, Reply};
 
@@ -27,6 +27,8 @@ pub(crate) enum Operation {
     Scale(Option<ScalingSettings>),
     /// Replace the preferences for leaders.
     Prefer(LeaderPreferences),
+    /// Skip or retry the entry at this index.
+    ResolveHalt(u64, Remedy),
 }
 
 #[derive(Clone, Debug)]

@@ -6,10 +6,12 @@ use std::rc::Rc;
 
 use grid::simulation::{self, Observation, WALL_EPOCH_MS};
 use grid::{ClusterMap, META, ReplicaRole};
+use grid_core::directives::Step;
 use grid_core::{PartitionId, SlotLayout, Timestamp};
 
 use crate::clients::{Clients, Reached};
 use crate::cluster::{Cluster, STEP_MS};
+use crate::faults::panics::{PLANTED_MESSAGE, Panics};
 use crate::faults::{Faults, ScalingCounts};
 use crate::history::History;
 use crate::invariants::{Invariants, ReplicaState, RunEvent, UnitCounts, Violation};
@@ -49,6 +51,12 @@ pub struct Summary {
     pub faults: u64,
     /// Purchases that were moved or refunded because their seats were taken out of the hall.
     pub displaced: u64,
+    /// Commands that panicked and were skipped.
+    pub skipped_commands: u64,
+    /// The same for deadlines.
+    pub skipped_deadlines: u64,
+    /// The same for messages and job results.
+    pub skipped_deliveries: u64,
     /// The rare outcomes of a run with a market.
     pub reached: Reached,
     /// The figures of a run with a deployed unit.
@@ -75,9 +83,12 @@ thread_local! {
     static PANIC: RefCell<Option<String>> = const { RefCell::new(None) };
 }
 
-/// A panic in any task of any node fails the run; tokio alone would swallow it.
+/// A panic in any task of any node fails the run, unless it was planted; tokio alone would swallow it.
 fn watch_panics() {
     std::panic::set_hook(Box::new(|info| {
+        if info.payload_as_str() == Some(PLANTED_MESSAGE) {
+            return;
+        }
         PANIC.with_borrow_mut(|panic| {
             panic.get_or_insert_with(|| {
                 // Print it now: a second panic during unwinding aborts the process before the first is reported.
@@ -92,6 +103,7 @@ struct Run<'a> {
     cluster: Cluster<'a>,
     clients: Clients,
     faults: Faults,
+    panics: Option<Panics>,
     history: History,
     invariants: Invariants,
     unit_counts: Rc<Cell<UnitCounts>>,
@@ -123,6 +135,7 @@ pub fn run(plan: &Plan) -> Outcome {
         cluster,
         clients: Clients::new(plan, layout),
         faults: Faults::new(plan),
+        panics: plan.has_panics.then(|| Panics::plant(plan)),
         history: History::default(),
         invariants,
         unit_counts,
@@ -158,6 +171,11 @@ impl Run<'_> {
             faults: self.faults.count(),
             scaling: self.faults.scaling_counts(),
             displaced: self.history.displaced(),
+            skipped_commands: self.history.skips(|step| matches!(step, Step::Command(_))),
+            skipped_deadlines: self.history.skips(|step| matches!(step, Step::Deadline(_))),
+            skipped_deliveries: self
+                .history
+                .skips(|step| matches!(step, Step::Message { .. } | Step::JobResult(_))),
         }
     }
 
@@ -180,6 +198,7 @@ impl Run<'_> {
             if self.steps.is_multiple_of(STATUS_EVERY) && self.clients.is_settled() {
                 let unsettled = self.unsettled();
                 match unsettled {
+                    None if self.fix_and_resume() => {}
                     None => return self.settle(),
                     Some(what) if self.converging_ms(healed_at_ms) > CONVERGE_MS_MAX => {
                         return Err(not_converged(what));
@@ -192,6 +211,14 @@ impl Run<'_> {
                 return Err(not_converged(what));
             }
         }
+    }
+
+    /// Runs once the cluster has converged in spite of the planted panics. Returns whether there was work to resume.
+    fn fix_and_resume(&mut self) -> bool {
+        if let Some(panics) = &self.panics {
+            panics.fix();
+        }
+        self.clients.resume_all(&self.history)
     }
 
     fn converging_ms(&self, since_ms: u64) -> u64 {
@@ -237,6 +264,9 @@ impl Run<'_> {
         }
         self.look_after_stopped(now_ms)?;
         self.faults.scale(&mut self.cluster, now_ms);
+        if let Some(panics) = &mut self.panics {
+            panics.act(&mut self.cluster, now_ms, now_ms > self.plan.safety_ms);
+        }
         self.clients.act(&mut self.cluster, &self.history, now_ms);
         if self.steps.is_multiple_of(STATUS_EVERY) {
             self.check_status()?;
@@ -442,6 +472,13 @@ impl Run<'_> {
             if jobs > 0 {
                 return Some(format!("{jobs} outbox jobs of partition {partition} wait"));
             }
+            if log
+                .state()
+                .next_deadline()
+                .is_some_and(|at| at <= log.state().clock())
+            {
+                return Some(format!("partition {partition} has overdue deadlines"));
+            }
             let last = log.last_index();
             let mut has_leader = false;
             for node in self.cluster.up() {
@@ -455,7 +492,7 @@ impl Run<'_> {
                 };
                 has_leader |= replica.role == ReplicaRole::Leader;
                 let fed = self.fed.get(&(node, *partition)).copied().unwrap_or(0);
-                if replica.applied_index != last || fed != last {
+                if replica.applied_index != last || fed != last || replica.halt.is_some() {
                     return Some(format!(
                         "partition {partition} is at {last}, its feed on node {node} at {fed}, the replica {replica:?}"
                     ));

@@ -92,3 +92,20 @@ fn the_autoscaler_grows_and_shrinks_the_grid_under_faults() {
         assert!(run[figure].as_u64() > Some(0), "no {figure}: {run}");
     }
 }
+
+#[test]
+fn planted_panics_are_skipped_and_full_memory_rejects_growth() {
+    let skips = [
+        "skipped_commands",
+        "skipped_deadlines",
+        "skipped_deliveries",
+    ];
+    for (seed, figures) in [("1", &skips[..]), ("22", &["memory_full"])] {
+        let (passed, text) = simulate(&["run", "--seed", seed, "--json"]);
+        assert!(passed, "{text}");
+        let run: serde_json::Value = serde_json::from_str(&text).expect("one line of JSON");
+        for figure in figures {
+            assert!(run[figure].as_u64() > Some(0), "no {figure}: {run}");
+        }
+    }
+}

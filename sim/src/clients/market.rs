@@ -41,6 +41,8 @@ const ROOM_BYTES_MAX: u64 = 200;
 pub struct Reached {
     /// Rejections with `entity_full`.
     pub full: u64,
+    /// Rejections with `memory_full`.
+    pub memory_full: u64,
     /// Invoices that were corrected or paid.
     pub invoices: u64,
     /// Online bids on live lots that were accepted.
@@ -66,6 +68,7 @@ impl Reached {
         };
         match result {
             Err(Rejection::Budget(budget::Rejection::EntityFull {})) => self.full += 1,
+            Err(Rejection::Budget(budget::Rejection::MemoryFull {})) => self.memory_full += 1,
             Ok(Done::Saleroom(saleroom::Done::Invoice(_))) => self.invoices += 1,
             Ok(Done::Saleroom(saleroom::Done::LiveBid(bid))) => match bid.outcome {
                 LiveBidOutcome::Accepted => self.live_bids += 1,

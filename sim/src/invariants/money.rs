@@ -17,17 +17,23 @@ impl Money {
     fn on_its_way(&self, history: &History) -> Result<i128, String> {
         let mut sum = 0;
         for (from, log) in history.logs() {
-            for sent in log.state().post().messages().after(0, usize::MAX) {
-                let to = self.layout.partition_of(sent.letter.to);
-                let taken = history.get(to).map_or(0, |log| {
-                    let taken = log.state().post().messages().taken(*from);
-                    taken.mark.number
+            let sent = log
+                .state()
+                .post()
+                .messages()
+                .after(0, usize::MAX)
+                .filter(|sent| {
+                    let to = self.layout.partition_of(sent.letter.to);
+                    let taken = history.get(to).map_or(0, |log| {
+                        let taken = log.state().post().messages().taken(*from);
+                        taken.mark.number
+                    });
+                    sent.number > taken
                 });
-                if sent.number <= taken {
-                    continue;
-                }
-                let notice: Notice = rmp_serde::from_slice(&sent.letter.body)
-                    .map_err(|error| format!("message {} of {from}: {error}", sent.number))?;
+            let suspended = log.state().space().domains().suspensions.messages();
+            for message in sent.map(|sent| &sent.letter).chain(suspended) {
+                let notice: Notice = rmp_serde::from_slice(&message.body)
+                    .map_err(|error| format!("a message in partition {from}: {error}"))?;
                 if let Notice::Wallet(
                     wallet::Notice::Credit { money, .. } | wallet::Notice::Returned { money, .. },
                 ) = notice

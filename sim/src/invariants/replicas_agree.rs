@@ -51,6 +51,16 @@ impl Invariant for ReplicasAgree {
                     return Err(format!("{place} follows entry {last}"));
                 }
             }
+            // A replica that is reloaded without a snapshot starts from the empty state, before entry 0.
+            RunEvent::Opened { node, partition }
+            | RunEvent::Restored {
+                node,
+                partition,
+                index: 0,
+                ..
+            } => {
+                self.last.remove(&(*node, *partition));
+            }
             RunEvent::Restored {
                 node,
                 partition,
@@ -66,9 +76,6 @@ impl Invariant for ReplicasAgree {
                         "node {node} takes over partition {partition} at {index} with another state"
                     ));
                 }
-            }
-            RunEvent::Opened { node, partition } => {
-                self.last.remove(&(*node, *partition));
             }
             RunEvent::Crashed { node } => self.last.retain(|(of, _), _| of != node),
             RunEvent::Settled { replicas } => {
