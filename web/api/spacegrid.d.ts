@@ -99,8 +99,8 @@ export class Overloaded extends SpacegridError {}
 export class Unavailable extends SpacegridError {}
 export class MessageTooLarge extends SpacegridError {}
 export class Internal extends SpacegridError {}
-/** A call from calls.d.ts was rejected with a code specific to that call. */
 export class MemoryFull extends SpacegridError {}
+/** A call from calls.d.ts was rejected with a code specific to that call. */
 export class Refused extends SpacegridError {}
 export class DeadlineExceeded extends SpacegridError {}
 export class Aborted extends SpacegridError {}
