@@ -13,6 +13,7 @@ pub use money::{SaleOff, WrittenMoney};
 pub use rows::{WrittenBid, WrittenEvent, WrittenHold, WrittenItem, WrittenSeat, as_written};
 
 use async_recursion::async_recursion as boxed;
+use futures_util::TryStreamExt as _;
 use serde::Serialize;
 use sqlx::{Connection, PgConnection};
 use uuid::Uuid;
@@ -318,23 +319,24 @@ impl Verifier {
         .await
     }
 
-    /// A partition's records that the grid should have in memory, which excludes the records of archived entities.
+    /// Streams a partition's records that the grid should have in memory, which excludes the records of archived entities.
     /// `requests_in_memory` has the IDs of the grid's support requests: one may have been closed after its block was archived.
     ///
     /// # Errors
     /// As [`Self::checkpoints`].
     #[boxed]
-    pub async fn records(
+    pub async fn scan_records(
         &mut self,
         partition: u32,
-        requests_in_memory: Vec<String>,
-    ) -> Result<Vec<WrittenRecord>, sqlx::Error> {
+        requests_in_memory: Vec<Uuid>,
+        visit: &mut (dyn FnMut(WrittenRecord) + Send),
+    ) -> Result<(), sqlx::Error> {
         // A derived pack ID has its owner's ID from the tenth character on, with the part's number XORed into the last eight: see
         // `processing_unit::archive::pack_id`.
-        sqlx::query_as(
+        let mut rows = sqlx::query_as(
             "WITH away AS (SELECT entity, kind FROM archived WHERE partition = $1)
              SELECT kind, entity, part, data::text AS data
-             FROM records LEFT JOIN unnest($2::text[]) AS in_memory (id) ON kind = 'request' AND part = id
+             FROM records LEFT JOIN unnest($2::uuid[]) AS in_memory (id) ON kind = 'request' AND part = id::text
              WHERE partition = $1 AND CASE
                  WHEN kind IN ('order', 'order_terms', 'sale_rules', 'show')
                      THEN entity NOT IN (SELECT entity FROM away WHERE kind = 'event')
@@ -350,8 +352,11 @@ impl Verifier {
             .bind(i32::try_from(partition).unwrap_or(i32::MAX))
             .bind(requests_in_memory)
             .bind(i64::from(processing_unit::desk::BLOCK_REQUESTS))
-            .fetch_all(self.connected().await?)
-            .await
+            .fetch(self.connected().await?);
+        while let Some(row) = rows.try_next().await? {
+            visit(row);
+        }
+        Ok(())
     }
 
     /// Up to `limit` archived entities whose packs are missing.

@@ -61,6 +61,31 @@ struct Page<T> {
     next: Option<String>,
 }
 
+/// Reads a list one page at a time.
+#[derive(Debug)]
+pub struct Pages<'a> {
+    api: &'a Api,
+    first: String,
+    next: Option<String>,
+}
+
+impl Pages<'_> {
+    /// Fetches the next page, or returns `None` after the last.
+    ///
+    /// # Errors
+    /// As [`Api::get`].
+    pub async fn fetch<T: DeserializeOwned>(&mut self) -> anyhow::Result<Option<Vec<T>>> {
+        let Some(path) = &self.next else {
+            return Ok(None);
+        };
+        let page: Page<T> = self.api.get(path).await?;
+        self.next = page
+            .next
+            .map(|after| format!("{}&after={after}", self.first));
+        Ok(Some(page.items))
+    }
+}
+
 /// The body of an error response (a problem details document).
 #[derive(Debug, Default, Deserialize)]
 #[serde(default)]
@@ -224,21 +249,22 @@ impl Api {
     /// # Errors
     /// As [`Self::get`].
     pub async fn list<T: DeserializeOwned>(&self, path: &str) -> anyhow::Result<Vec<T>> {
-        let mut items = Vec::new();
-        let mut after: Option<String> = None;
+        let (mut items, mut pages) = (Vec::new(), self.pages(path));
+        while let Some(page) = pages.fetch::<T>().await? {
+            items.extend(page);
+        }
+        Ok(items)
+    }
+
+    /// Like [`Self::list`], for a list that need not fit into memory.
+    #[must_use]
+    pub fn pages(&self, path: &str) -> Pages<'_> {
         let separator = if path.contains('?') { '&' } else { '?' };
-        loop {
-            let mut page = format!("{path}{separator}limit={PAGE_LIMIT}");
-            if let Some(after) = &after {
-                page.push_str("&after=");
-                page.push_str(after);
-            }
-            let page: Page<T> = self.get(&page).await?;
-            items.extend(page.items);
-            match page.next {
-                Some(next) => after = Some(next),
-                None => return Ok(items),
-            }
+        let first = format!("{path}{separator}limit={PAGE_LIMIT}");
+        Pages {
+            api: self,
+            next: Some(first.clone()),
+            first,
         }
     }
 

@@ -1,5 +1,6 @@
 //! Lists the entities that exist both in the grid and in SQL, for comparison.
 
+use anyhow::Context as _;
 use data_pump::pump::EntityKind;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
@@ -7,33 +8,63 @@ use uuid::Uuid;
 use crate::api::Api;
 use crate::status::cluster::ClusterStatus;
 
+/// Calls `visit` with every event, auction and item, drafts included. Only one page is in memory at a time.
+pub(crate) async fn for_each_entity(
+    api: &Api,
+    mut visit: impl AsyncFnMut((EntityKind, Uuid)) -> anyhow::Result<()>,
+) -> anyhow::Result<()> {
+    #[derive(Deserialize)]
+    struct Listed {
+        event_id: Option<Uuid>,
+        auction_id: Option<Uuid>,
+        item_id: Option<Uuid>,
+    }
+    let partitions = ClusterStatus::fetch(api).await?.partitions();
+    let by_partition = |list: &str| -> Vec<String> {
+        partitions
+            .iter()
+            .map(|partition| format!("/admin/v1/partitions/{partition}/{list}"))
+            .collect()
+    };
+    let events = match api.has("/admin/v1/partitions/0/events?limit=1").await? {
+        true => by_partition("events"),
+        // A node of an older build lists only published events.
+        false => vec!["/v1/events".to_owned()],
+    };
+    for (kind, paths) in [
+        (EntityKind::Event, events),
+        (EntityKind::Auction, vec!["/v1/auctions".to_owned()]),
+        (EntityKind::Item, by_partition("items")),
+    ] {
+        for path in paths {
+            let mut pages = api.pages(&path);
+            while let Some(page) = pages.fetch::<Listed>().await? {
+                for listed in page {
+                    let id = match kind {
+                        EntityKind::Event => listed.event_id,
+                        EntityKind::Auction => listed.auction_id,
+                        EntityKind::Item => listed.item_id,
+                    };
+                    visit((
+                        kind,
+                        id.with_context(|| format!("{path} lists an entity without an ID"))?,
+                    ))
+                    .await?;
+                }
+            }
+        }
+    }
+    Ok(())
+}
+
 /// Every event, auction and item.
 pub(crate) async fn entities(api: &Api) -> anyhow::Result<Vec<(EntityKind, Uuid)>> {
-    #[derive(Deserialize)]
-    struct Event {
-        event_id: Uuid,
-    }
-    #[derive(Deserialize)]
-    struct Auction {
-        auction_id: Uuid,
-    }
-    #[derive(Deserialize)]
-    struct Item {
-        item_id: Uuid,
-    }
-    let events: Vec<Event> = api.list("/v1/events").await?;
-    let events = events
-        .iter()
-        .map(|event| (EntityKind::Event, event.event_id));
-    let auctions: Vec<Auction> = api.list("/v1/auctions").await?;
-    let auctions = auctions.iter();
-    let auctions = auctions.map(|auction| (EntityKind::Auction, auction.auction_id));
-    let mut all: Vec<_> = events.chain(auctions).collect();
-    for partition in ClusterStatus::fetch(api).await?.partitions() {
-        let items = format!("/admin/v1/partitions/{partition}/items");
-        let items: Vec<Item> = api.list(&items).await?;
-        all.extend(items.iter().map(|item| (EntityKind::Item, item.item_id)));
-    }
+    let mut all = Vec::new();
+    let collect = async |entity| {
+        all.push(entity);
+        Ok(())
+    };
+    for_each_entity(api, collect).await?;
     Ok(all)
 }
 
@@ -48,14 +79,16 @@ pub(crate) struct ComparedCounts {
 impl ComparedCounts {
     pub(crate) fn of(entities: &[(EntityKind, Uuid)]) -> Self {
         let mut compared = Self::default();
-        for (kind, _) in entities {
-            match kind {
-                EntityKind::Event => compared.events += 1,
-                EntityKind::Auction => compared.auctions += 1,
-                EntityKind::Item => compared.items += 1,
-            }
-        }
+        entities.iter().for_each(|(kind, _)| compared.count(*kind));
         compared
+    }
+
+    pub(crate) const fn count(&mut self, kind: EntityKind) {
+        match kind {
+            EntityKind::Event => self.events += 1,
+            EntityKind::Auction => self.auctions += 1,
+            EntityKind::Item => self.items += 1,
+        }
     }
 }
 

@@ -31,6 +31,14 @@ pub(crate) fn database(error: &DatabaseError) -> Failure {
     Failure::Database(format!("the database cannot be read: {}", explain(error)))
 }
 
+/// Postpones the deadline by the time that `work` takes. A timeout limits waiting and retries, not the first pass over a large state.
+pub(crate) async fn untimed<T>(deadline: &mut Instant, work: impl Future<Output = T>) -> T {
+    let started = Instant::now();
+    let result = work.await;
+    *deadline += started.elapsed();
+    result
+}
+
 #[derive(Debug, Deserialize)]
 struct BidView {
     bid_id: Uuid,
@@ -105,7 +113,10 @@ pub(crate) async fn compare(
         let grid = in_grid(api, kind, entity).await?;
         let sql = in_sql(verifier, kind, entity).await;
         let sql = sql.map_err(|error| database(&error))?;
-        if grid == sql || Instant::now() > deadline {
+        if grid == sql {
+            return Ok(Vec::new());
+        }
+        if Instant::now() > deadline {
             return Ok(differences(&format!("{kind} {entity}"), &grid, &sql));
         }
         verifier.pause().await;

@@ -1,25 +1,35 @@
 //! Compares the records of the declared domains, such as wallet balances, between the grid and SQL.
+//!
+//! The two sides list records in different orders, and neither fits into memory. Each record's hash is therefore summed into a bucket
+//! that its key selects. Only the records of a few unequal buckets are then loaded, to name the differences.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher, Hash};
 use std::time::Instant;
 
-use data_pump::verify::{UNIT_RECORD_KINDS, Verifier, stored_json};
+use data_pump::verify::{UNIT_RECORD_KINDS, Verifier, WrittenRecord, stored_json};
 use serde::Deserialize;
 use serde_json::value::RawValue;
 use uuid::Uuid;
 
 use super::fields::Fields;
-use super::{EXAMPLES_MAX, RETRY_PAUSE, database};
+use super::{EXAMPLES_MAX, RETRY_PAUSE, database, untimed};
 use crate::api::Api;
+use crate::output::Output;
 use crate::status::cluster::ClusterStatus;
 
 /// The longest part of a record that a message quotes. A unit's value can have 64 KiB.
 const QUOTED_BYTES_MAX: usize = 1_000;
+const BUCKETS: usize = 1 << 16;
 
-/// Canonical JSON by kind, entity and part. Texts are compared, because parsing would round the numbers of deployed units.
-type Records = BTreeMap<(String, Uuid, String), String>;
+/// A record's kind, entity and part.
+type Key = (String, Uuid, String);
+/// Canonical JSON. Texts are compared, because parsing would round the numbers of deployed units.
+type Records = BTreeMap<Key, String>;
+type Visitor<'a> = &'a mut (dyn FnMut(Key, String) + Send);
 
-pub(crate) async fn records_in_grid(api: &Api, partition: u32) -> anyhow::Result<Records> {
+/// Visits a partition's records in the grid. Returns the IDs of its support requests, for [`scan_sql`].
+async fn scan_grid(api: &Api, partition: u32, visit: Visitor<'_>) -> anyhow::Result<Vec<Uuid>> {
     #[derive(Deserialize)]
     struct Listed {
         kind: String,
@@ -27,38 +37,67 @@ pub(crate) async fn records_in_grid(api: &Api, partition: u32) -> anyhow::Result
         part: String,
         data: Box<RawValue>,
     }
-    let path = format!("/admin/v1/partitions/{partition}/records");
-    let rows = api.list::<Listed>(&path).await?.into_iter();
-    let keyed = rows.map(|row| {
-        (
-            (row.kind, row.entity, row.part),
-            stored_json(row.data.get()),
-        )
-    });
-    Ok(keyed.collect())
+    let mut pages = api.pages(&format!("/admin/v1/partitions/{partition}/records"));
+    let mut requests = Vec::new();
+    while let Some(page) = pages.fetch::<Listed>().await? {
+        for row in page {
+            if row.kind == "request" {
+                requests.push(row.part.parse()?);
+            }
+            visit_canonical(visit, (row.kind, row.entity, row.part), row.data.get());
+        }
+    }
+    Ok(requests)
 }
 
-pub(crate) async fn records_in_sql(
+async fn scan_sql(
     verifier: &mut Verifier,
     partition: u32,
-    in_grid: &Records,
-) -> anyhow::Result<Records> {
-    let requests = in_grid.keys().filter(|(kind, ..)| kind == "request");
-    let rows = verifier
-        .records(partition, requests.map(|(.., id)| id.clone()).collect())
+    requests: Vec<Uuid>,
+    visit: Visitor<'_>,
+) -> anyhow::Result<()> {
+    let mut visit_row =
+        |row: WrittenRecord| visit_canonical(visit, (row.kind, row.entity, row.part), &row.data);
+    let scanned = verifier
+        .scan_records(partition, requests, &mut visit_row)
         .await;
-    let rows = rows.map_err(|error| database(&error))?.into_iter();
-    let keyed = rows.map(|row| ((row.kind, row.entity, row.part), stored_json(&row.data)));
-    Ok(keyed.collect())
+    Ok(scanned.map_err(|error| database(&error))?)
 }
 
-/// Selects the records of deployed units, each as one field.
-pub(crate) fn of_units(records: Records) -> Fields {
-    records
-        .into_iter()
-        .filter(|((kind, ..), _)| UNIT_RECORD_KINDS.contains(&kind.as_str()))
-        .map(|((kind, entity, part), data)| (format!("{kind} {entity} {part}"), data))
-        .collect()
+fn visit_canonical(visit: Visitor<'_>, key: Key, json: &str) {
+    // Cleared rules keep an empty row in SQL, but have no record in the grid.
+    if json != "{}" {
+        visit(key, stored_json(json));
+    }
+}
+
+/// A partition's records of deployed units in the grid, each as one field.
+pub(crate) async fn units_in_grid(api: &Api, partition: u32) -> anyhow::Result<Fields> {
+    let mut fields = Fields::new();
+    scan_grid(api, partition, &mut |key, json| {
+        fields.extend(unit_field(key, json))
+    })
+    .await?;
+    Ok(fields)
+}
+
+/// Like [`units_in_grid`], in SQL.
+pub(crate) async fn units_in_sql(
+    verifier: &mut Verifier,
+    partition: u32,
+) -> anyhow::Result<Fields> {
+    let mut fields = Fields::new();
+    scan_sql(verifier, partition, Vec::new(), &mut |key, json| {
+        fields.extend(unit_field(key, json))
+    })
+    .await?;
+    Ok(fields)
+}
+
+fn unit_field((kind, entity, part): Key, json: String) -> Option<(String, String)> {
+    UNIT_RECORD_KINDS
+        .contains(&kind.as_str())
+        .then(|| (format!("{kind} {entity} {part}"), json))
 }
 
 /// Shortens a record's JSON for a message.
@@ -71,34 +110,84 @@ pub(crate) fn abridged(json: &str) -> String {
 
 /// Compares the records of all partitions, retrying until they match or the deadline passes. Returns the differences.
 pub(crate) async fn compare_records(
+    output: Output,
     api: &Api,
     verifier: &mut Verifier,
-    deadline: Instant,
+    deadline: &mut Instant,
 ) -> anyhow::Result<Vec<String>> {
+    let partitions = ClusterStatus::fetch(api).await?.partitions();
+    let bar = output.bar(partitions.len() as u64, "records, by partition");
     let mut all = Vec::new();
-    for partition in ClusterStatus::fetch(api).await?.partitions() {
-        loop {
-            let grid = records_in_grid(api, partition).await?;
-            let sql = records_in_sql(verifier, partition, &grid).await?;
-            if grid == sql || Instant::now() > deadline {
-                all.extend(differences(&grid, &sql));
-                break;
-            }
+    for partition in partitions {
+        let mut unequal = untimed(deadline, unequal_buckets(api, verifier, partition)).await?;
+        while !unequal.is_empty() && Instant::now() < *deadline {
             verifier.pause().await;
             tokio::time::sleep(RETRY_PAUSE).await;
+            // A bucket needs to match only once, so that writes to other records do not keep the comparison from ending.
+            unequal = &unequal & &unequal_buckets(api, verifier, partition).await?;
         }
+        if !unequal.is_empty() {
+            all.extend(describe(api, verifier, partition, &unequal).await?);
+        }
+        bar.inc(1);
     }
+    bar.finish_and_clear();
     Ok(all)
 }
 
-fn differences(grid: &Records, sql: &Records) -> Vec<String> {
-    let keys: std::collections::BTreeSet<_> = grid.keys().chain(sql.keys()).collect();
-    // Cleared rules keep an empty row in SQL, but have no record in the grid.
-    let says_something = |json: &&String| *json != "{}";
-    let different = keys.into_iter().filter(|key| {
-        grid.get(*key).filter(says_something) != sql.get(*key).filter(says_something)
-    });
-    let different: Vec<_> = different.collect();
+fn hash(value: impl Hash) -> u64 {
+    BuildHasherDefault::<DefaultHasher>::default().hash_one(value)
+}
+
+fn bucket_of(key: &Key) -> usize {
+    hash(key) as usize % BUCKETS
+}
+
+async fn unequal_buckets(
+    api: &Api,
+    verifier: &mut Verifier,
+    partition: u32,
+) -> anyhow::Result<BTreeSet<usize>> {
+    let (mut grid, mut sql) = (vec![0; BUCKETS], vec![0; BUCKETS]);
+    let add = |sums: &mut [u64], key: Key, json: String| {
+        let sum = &mut sums[bucket_of(&key)];
+        *sum = sum.wrapping_add(hash((key, json)));
+    };
+    let requests = scan_grid(api, partition, &mut |key, json| add(&mut grid, key, json)).await?;
+    scan_sql(verifier, partition, requests, &mut |key, json| {
+        add(&mut sql, key, json)
+    })
+    .await?;
+    Ok((0..BUCKETS)
+        .filter(|bucket| grid[*bucket] != sql[*bucket])
+        .collect())
+}
+
+/// Names the differences in the first few of the unequal buckets.
+async fn describe(
+    api: &Api,
+    verifier: &mut Verifier,
+    partition: u32,
+    unequal: &BTreeSet<usize>,
+) -> anyhow::Result<Vec<String>> {
+    let loaded: Vec<usize> = unequal.iter().copied().take(EXAMPLES_MAX).collect();
+    let select = |key: Key, json: String| loaded.contains(&bucket_of(&key)).then_some((key, json));
+    let (mut grid, mut sql) = (Records::new(), Records::new());
+    let requests = scan_grid(api, partition, &mut |key, json| {
+        grid.extend(select(key, json))
+    })
+    .await?;
+    scan_sql(verifier, partition, requests, &mut |key, json| {
+        sql.extend(select(key, json))
+    })
+    .await?;
+    Ok(differences(&grid, &sql, unequal.len() - loaded.len()))
+}
+
+/// Each of the `other_buckets` has at least one more difference.
+fn differences(grid: &Records, sql: &Records, other_buckets: usize) -> Vec<String> {
+    let mut different: BTreeSet<_> = grid.keys().chain(sql.keys()).collect();
+    different.retain(|key| grid.get(*key) != sql.get(*key));
     let say = |json: Option<&String>| json.map_or("missing".to_owned(), |json| abridged(json));
     let told = different.iter().take(EXAMPLES_MAX).map(|key| {
         let (kind, entity, part) = key;
@@ -106,11 +195,9 @@ fn differences(grid: &Records, sql: &Records) -> Vec<String> {
         format!("{kind} {entity} {part}: {grid} in the grid, {sql} in SQL")
     });
     let mut told: Vec<String> = told.collect();
-    if different.len() > told.len() {
-        told.push(format!(
-            "{} more records differ",
-            different.len() - told.len()
-        ));
+    let more = different.len() - told.len() + other_buckets;
+    if more > 0 {
+        told.push(format!("at least {more} more records differ"));
     }
     told
 }
@@ -124,14 +211,25 @@ mod tests {
         let key = |part: &str| ("wallet".to_owned(), Uuid::nil(), part.to_owned());
         let grid = Records::from([(key("EUR"), "1".to_owned()), (key("USD"), "2".to_owned())]);
         let sql = Records::from([(key("EUR"), "1".to_owned()), (key("JPY"), "3".to_owned())]);
-        let told = differences(&grid, &sql);
+        let told = differences(&grid, &sql, 0);
         assert_eq!(told.len(), 2);
         assert!(
             told[0].ends_with("JPY: missing in the grid, 3 in SQL"),
             "{told:?}"
         );
-        assert_eq!(differences(&grid, &grid), [] as [String; 0]);
-        let unset = Records::from([(key("rules"), "{}".to_owned())]);
-        assert_eq!(differences(&Records::new(), &unset), [] as [String; 0]);
+        assert_eq!(differences(&grid, &grid, 0), [] as [String; 0]);
+        assert_eq!(
+            differences(&grid, &grid, 3),
+            ["at least 3 more records differ"]
+        );
+    }
+
+    #[test]
+    fn a_cleared_return_policy_counts_as_no_record() {
+        let mut visited = Vec::new();
+        for json in ["{}", r#"{"a": 1}"#] {
+            visit_canonical(&mut |_, json| visited.push(json), Key::default(), json);
+        }
+        assert_eq!(visited, [r#"{"a":1}"#]);
     }
 }

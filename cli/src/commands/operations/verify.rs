@@ -7,16 +7,21 @@ use data_pump::verify::Verifier;
 use serde::{Deserialize, Serialize};
 
 use crate::api::Api;
-use crate::comparison::entities::{ComparedCounts, entities};
+use crate::comparison::entities::{ComparedCounts, for_each_entity};
 use crate::comparison::money::{Sums, add_up};
 use crate::comparison::records::compare_records;
-use crate::comparison::{await_written, compare, database};
+use crate::comparison::{await_written, compare, database, untimed};
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::output::table;
 use crate::status::cluster::ClusterStatus;
 
 const RETRY_PAUSE: Duration = Duration::from_millis(300);
+/// After this many lines, entities that differ are only counted.
+const DIFFERENCES_MAX: usize = 1_000;
+const LOST_PACKS_MAX: i64 = 100;
+/// How long the nodes get to write lost packs again from their copies.
+const PACK_REPAIR_WAIT: Duration = Duration::from_secs(4);
 
 /// `grid verify`
 #[derive(Debug, Args)]
@@ -89,8 +94,8 @@ struct Verdict {
 
 pub(crate) async fn run(context: &Context, args: VerifyArgs) -> anyhow::Result<()> {
     let api = context.api()?;
-    let deadline = Instant::now() + Duration::from_secs(args.timeout);
-    let replicas = compare_replicas(context, &api, deadline).await?;
+    let mut deadline = Instant::now() + Duration::from_secs(args.timeout);
+    let replicas = compare_replicas(context, &api, &mut deadline).await?;
     let mut differences: Vec<String> = replicas
         .iter()
         .filter(|digests| digests.verdict() != "equal")
@@ -130,20 +135,19 @@ pub(crate) async fn run(context: &Context, args: VerifyArgs) -> anyhow::Result<(
 async fn compare_replicas(
     context: &Context,
     api: &Api,
-    deadline: Instant,
+    deadline: &mut Instant,
 ) -> anyhow::Result<Vec<Digests>> {
     let partitions = ClusterStatus::fetch(api).await?.partitions();
     let bar = context.output.bar(partitions.len() as u64, "partitions");
     let mut all = Vec::with_capacity(partitions.len());
     for partition in partitions {
-        loop {
-            let digests: Digests = api.get(&format!("/admin/v1/digests/{partition}")).await?;
-            if digests.is_level() || !digests.agree || Instant::now() > deadline {
-                all.push(digests);
-                break;
-            }
+        let path = format!("/admin/v1/digests/{partition}");
+        let mut digests: Digests = untimed(deadline, api.get(&path)).await?;
+        while digests.agree && !digests.is_level() && Instant::now() < *deadline {
             tokio::time::sleep(RETRY_PAUSE).await;
+            digests = api.get(&path).await?;
         }
+        all.push(digests);
         bar.inc(1);
     }
     bar.finish_and_clear();
@@ -155,23 +159,16 @@ async fn compare_database(
     context: &Context,
     api: &Api,
     url: &str,
-    deadline: Instant,
+    mut deadline: Instant,
     differences: &mut Vec<String>,
 ) -> anyhow::Result<(ComparedCounts, Sums)> {
     let mut verifier = Verifier::connect(url)
         .await
         .map_err(|error| database(&error))?;
     await_written(context.output, api, &mut verifier, deadline).await?;
-    let entities = entities(api).await?;
-    let bar = context
-        .output
-        .bar(entities.len() as u64, "sales, auctions and items");
-    for entity in &entities {
-        differences.extend(compare(api, &mut verifier, *entity, deadline).await?);
-        bar.inc(1);
-    }
-    bar.finish_and_clear();
-    differences.extend(compare_records(api, &mut verifier, deadline).await?);
+    let compared =
+        compare_entities(context, api, &mut verifier, &mut deadline, differences).await?;
+    differences.extend(compare_records(context.output, api, &mut verifier, &mut deadline).await?);
     let added = add_up(&mut verifier, deadline).await;
     let (sums, wrong) = added.map_err(|error| database(&error))?;
     differences.extend(wrong);
@@ -185,14 +182,62 @@ async fn compare_database(
             letter.reason, letter.error
         ));
     }
-    let lost = verifier.lost_packs(100).await;
+    let repaired_by = deadline.min(Instant::now() + PACK_REPAIR_WAIT);
+    let mut lost = verifier.lost_packs(LOST_PACKS_MAX).await;
+    while lost.as_ref().is_ok_and(|lost| !lost.is_empty()) && Instant::now() < repaired_by {
+        verifier.pause().await;
+        tokio::time::sleep(RETRY_PAUSE).await;
+        lost = verifier.lost_packs(LOST_PACKS_MAX).await;
+    }
     for entity in lost.map_err(|error| database(&error))? {
         differences.push(format!(
             "{entity} is archived, and its pack is lost: restore the tables `packs` and `pack_holdings` from a backup"
         ));
     }
     verifier.pause().await;
-    Ok((ComparedCounts::of(&entities), sums))
+    Ok((compared, sums))
+}
+
+/// Compares one event, auction or item at a time.
+async fn compare_entities(
+    context: &Context,
+    api: &Api,
+    verifier: &mut Verifier,
+    deadline: &mut Instant,
+    differences: &mut Vec<String>,
+) -> anyhow::Result<ComparedCounts> {
+    let bar = context.output.bar(0, "sales, auctions and items");
+    if !bar.is_hidden() {
+        let count = async |_| {
+            bar.inc_length(1);
+            Ok(())
+        };
+        untimed(deadline, for_each_entity(api, count)).await?;
+    }
+    let (mut compared, mut unlisted) = (ComparedCounts::default(), 0_u64);
+    for_each_entity(api, async |entity| {
+        let mut found = untimed(
+            deadline,
+            Box::pin(compare(api, verifier, entity, Instant::now())),
+        )
+        .await?;
+        if !found.is_empty() && Instant::now() < *deadline {
+            found = compare(api, verifier, entity, *deadline).await?;
+        }
+        match differences.len() < DIFFERENCES_MAX {
+            true => differences.extend(found),
+            false => unlisted += u64::from(!found.is_empty()),
+        }
+        compared.count(entity.0);
+        bar.inc(1);
+        Ok(())
+    })
+    .await?;
+    bar.finish_and_clear();
+    if unlisted > 0 {
+        differences.push(format!("{unlisted} more events, auctions and items differ"));
+    }
+    Ok(compared)
 }
 
 fn text(verdict: &Verdict) -> String {

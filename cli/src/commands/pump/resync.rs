@@ -28,7 +28,7 @@ use crate::commands::sql::database::DatabaseArgs;
 use crate::common::cause::Cause;
 use crate::comparison::entities::{ComparedCounts, entities};
 use crate::comparison::fields::{Differences, Fields, different, in_grid, in_sql};
-use crate::comparison::records::{of_units, records_in_grid, records_in_sql};
+use crate::comparison::records::{units_in_grid, units_in_sql};
 use crate::comparison::{await_written, database};
 use crate::context::Context;
 use crate::failure::Failure;
@@ -407,7 +407,7 @@ impl Comparison<'_> {
     async fn in_grid(&self, subject: Subject) -> anyhow::Result<Fields> {
         match subject {
             Subject::Entity(kind, id) => in_grid(&self.api, kind, id).await,
-            Subject::Units(partition) => records_in_grid(&self.api, partition).await.map(of_units),
+            Subject::Units(partition) => units_in_grid(&self.api, partition).await,
         }
     }
 
@@ -418,11 +418,7 @@ impl Comparison<'_> {
                 let fields = in_sql(verifier, kind, id).await;
                 Ok(fields.map_err(|error| database(&error))?)
             }
-            Subject::Units(partition) => {
-                records_in_sql(verifier, partition, &std::collections::BTreeMap::new())
-                    .await
-                    .map(of_units)
-            }
+            Subject::Units(partition) => units_in_sql(verifier, partition).await,
         }
     }
 }

@@ -7,3 +7,4 @@ pub(crate) mod faults;
 pub(crate) mod loads;
 pub(crate) mod refills;
 pub(crate) mod replays;
+mod verify;
