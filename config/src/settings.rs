@@ -405,6 +405,9 @@ pub struct PumpSettings {
     /// Events, auctions, sales and support requests are evicted from memory this many days after their end, and then exist only in
     /// the database. Default 0: only by commands such as `grid event archive`.
     pub archive_ended_after_days: u32,
+    /// The disk space for a node's copies of the entities that commands have archived in the last 25 hours. When it is used up,
+    /// further entities stay in memory. Default 4 GiB.
+    pub pack_copies_bytes_max: u64,
     /// Files with the ticket keys from before `--new-keys`, to decrypt the entities that were archived under them.
     /// Default none.
     #[serde(skip_serializing_if = "Vec::is_empty")]
@@ -442,6 +445,7 @@ impl Default for PumpSettings {
             archive_state_every_bytes: 256 << 20,
             archive_keep_hours: 744,
             archive_ended_after_days: 0,
+            pack_copies_bytes_max: 4 << 30,
             earlier_ticket_key_files: Vec::new(),
             audit_key_file: None,
             audit_root_interval_s: 60,

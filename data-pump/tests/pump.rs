@@ -82,6 +82,8 @@ fn pump_with(client: &GridClient<Unit>, database: &Database, settings: PumpSetti
         single_connection: database.single_connection,
         steps_back: true,
         settings,
+        // These tests archive no entities, so it is never created.
+        copies_directory: "unused".into(),
         archive_key: archive_key(),
         audit_key: None,
     })

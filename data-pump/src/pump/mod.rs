@@ -62,6 +62,7 @@ pub use dead_letters::{
     ChangePlace, DeadLetterFilter, DeadLetteredChange, DeadLetteredEntity, Dropped, RejectedChange,
     RetryOutcome,
 };
+use ended::copies::{self, Copies};
 pub use error::WriteError;
 pub use error_kind::WriterErrorKind;
 use partition_writer::PartitionWriter;
@@ -98,6 +99,8 @@ pub struct PumpOptions {
     pub steps_back: bool,
     /// Batch sizes, intervals and connection limits.
     pub settings: PumpSettings,
+    /// The directory for this node's copies of newly archived entities. It is created on first use.
+    pub copies_directory: PathBuf,
     /// The archive's encryption key. All nodes of a grid use the same key.
     pub archive_key: ArchiveKey,
     /// The grid's signing key for the audit trail. Without it, changes are still hash-chained, but no root is signed.
@@ -161,6 +164,10 @@ impl Pump {
             held: Arc::default(),
             drained: Arc::default(),
             seal: Seal::new(options.archive_key, options.grid_id).after(earlier_keys),
+            copies: Copies::new(
+                options.copies_directory,
+                options.settings.pack_copies_bytes_max,
+            ),
             settings: options.settings,
             audit_key: options.audit_key,
             stop: stopped,
@@ -186,6 +193,7 @@ impl Pump {
         writers.spawn(ended::archive_by_age(Arc::clone(&shared)));
         writers.spawn(ended::bring_wanted_back(Arc::clone(&shared)));
         writers.spawn(ended::purge_replaced_packs(Arc::clone(&shared)));
+        writers.spawn(copies::maintain(Arc::clone(&shared)));
         let statuses = Statuses {
             client: options.client,
             writers: Arc::new(receivers),
@@ -239,6 +247,13 @@ impl Pump {
     pub fn status_reader(&self) -> impl Fn() -> Vec<WriterStatus> + Clone + Send + Sync + 'static {
         let statuses = self.statuses.clone();
         move || statuses.read()
+    }
+
+    /// Takes a few seconds at most to send this node's copies of archived entities to the nodes that now hold their partitions. Call
+    /// this before a drained node stops or is removed.
+    #[boxed]
+    pub async fn hand_over(&self) {
+        copies::hand_over(&self.shared).await;
     }
 
     /// Gives the writers a few seconds to flush pending changes, then closes the connections.

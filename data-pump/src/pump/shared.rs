@@ -11,6 +11,7 @@ use tokio::sync::{Mutex, Notify, watch};
 use uuid::Uuid;
 
 use super::connections::{ACQUIRE_WAIT, Connections, Lease, WRITE_WAIT};
+use super::ended::copies::Copies;
 use super::error::WriteError;
 use super::months::make_first_months;
 use super::pacing::NodeBacklog;
@@ -38,6 +39,7 @@ pub(super) struct Shared {
     pub(super) drained: Arc<DrainedPlaces>,
     /// Encrypts the archived log.
     pub(super) seal: Seal,
+    pub(super) copies: Copies,
     /// Signs the audit trail's roots.
     pub(super) audit_key: Option<AuditKey>,
     pub(super) stop: watch::Receiver<bool>,

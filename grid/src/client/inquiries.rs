@@ -7,6 +7,7 @@ use bytes::Bytes;
 
 use super::Router;
 use crate::cluster::gateways::SERVICE_INQUIRY;
+use crate::node_id::NodeId;
 use crate::platform::remaining;
 use crate::transport::Lane;
 
@@ -15,24 +16,35 @@ impl Router {
     /// no node responds by `deadline`.
     #[boxed]
     pub async fn inquire(&self, payload: Bytes, deadline: Instant) -> Option<Bytes> {
-        if let Some(components) = self.node() {
-            let answer = components.inquiries.submit(&payload);
-            let answered = tokio::time::timeout_at(deadline.into(), answer).await;
-            if let Ok(answer) = answered.ok()? {
-                return Some(answer);
-            }
-        }
-        let transport = &self.grid_view.transport;
-        for node in self.grid_view.reachable() {
-            let (payload, wait) = (payload.clone(), remaining(deadline));
-            if wait.is_zero() {
+        let local = self.node().map(|components| components.node);
+        for node in local.into_iter().chain(self.grid_view.reachable()) {
+            if remaining(deadline).is_zero() {
                 break;
             }
-            let response = transport.request(node, Lane::Bulk, SERVICE_INQUIRY, payload, wait);
-            if let Ok(answer) = response.await {
+            if let Some(answer) = self.inquire_node(node, payload.clone(), deadline).await {
                 return Some(answer);
             }
         }
         None
+    }
+
+    /// Like [`Self::inquire`], for one node, which may be the local one.
+    #[boxed]
+    pub async fn inquire_node(
+        &self,
+        node: NodeId,
+        payload: Bytes,
+        deadline: Instant,
+    ) -> Option<Bytes> {
+        if let Some(components) = self.node().filter(|components| components.node == node) {
+            let answer = components.inquiries.submit(&payload);
+            return tokio::time::timeout_at(deadline.into(), answer)
+                .await
+                .ok()?
+                .ok();
+        }
+        let (transport, wait) = (&self.grid_view.transport, remaining(deadline));
+        let response = transport.request(node, Lane::Bulk, SERVICE_INQUIRY, payload, wait);
+        response.await.ok()
     }
 }

@@ -5,7 +5,7 @@
 //! Other crates use the `encode` and `decode` methods, which are neither generic nor inlined. Calling the generic codec
 //! there would compile the codecs of all queries, answers and replies again.
 
-use grid_core::{CodecError, Timestamp, codec};
+use grid_core::{CodecError, PartitionId, Timestamp, codec};
 use serde::{Deserialize, Serialize};
 use serde_bytes::ByteBuf;
 use uuid::Uuid;
@@ -51,6 +51,8 @@ pub enum Inquiry {
     Sales(SaleListing),
     /// Searches the lots of archived sales. Since feature level 23.
     FindLots(Named<Box<FindLots>>),
+    /// From one pump to another.
+    Copy(CopyRequest),
 }
 
 impl Inquiry {
@@ -71,6 +73,35 @@ impl Inquiry {
     pub fn decode(bytes: &[u8]) -> Result<Self, CodecError> {
         codec::decode(bytes)
     }
+}
+
+/// Identifies a file in which nodes keep new packs until a database backup has them.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct CopyId {
+    /// The partition of all its packs.
+    pub partition: PartitionId,
+    /// In milliseconds since the Unix epoch.
+    pub created_ms: u64,
+    /// In bytes.
+    pub length: u64,
+    /// Of the whole file.
+    pub sha256: [u8; 32],
+}
+
+/// A request about the copies of packs on a node's disk.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub enum CopyRequest {
+    /// Stores the next piece of a copy.
+    Append {
+        /// The file that the piece belongs to.
+        copy: CopyId,
+        /// In bytes.
+        offset: u64,
+        /// Empty to query the next offset.
+        piece: ByteBuf,
+    },
+    /// Writes a lost pack to the database again.
+    Repair(Away),
 }
 
 /// The first half of the SHA-256 of the file that was sent.
@@ -163,12 +194,14 @@ pub enum Finding {
     Later,
     /// The database has no such pack, or it was altered, or encrypted with another key. An operator must restore it.
     Lost,
-    /// The picture is committed.
+    /// The picture or pack is committed.
     Kept,
     /// A JPEG, or `None` if the database has no such picture.
     Picture(Option<ByteBuf>),
     /// Search results, to be merged with those of the partitions.
     Lots(Named<FoundLots>),
+    /// The offset of a copy's next piece, or the reason why the node cannot store the copy.
+    Appended(Result<u64, String>),
 }
 
 impl Finding {

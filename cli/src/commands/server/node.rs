@@ -380,6 +380,9 @@ async fn stop(end: &StopReason, node: GridNode<Unit>, gateway: Gateway, pump: No
         StopReason::Failed(reason) => tracing::error!(reason, "the node stops"),
     }
     gateway.shutdown().await;
+    if let (StopReason::Planned(_) | StopReason::Leaving, Some(pump)) = (end, &pump.running) {
+        pump.hand_over().await;
+    }
     if matches!(end, StopReason::Leaving) {
         node.clients_are_gone();
         if tokio::time::timeout(REMOVAL_TIMEOUT, node.failed())

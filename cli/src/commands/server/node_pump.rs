@@ -20,6 +20,8 @@ use crate::supervise::DatabaseAddress;
 
 /// The folder, in a node's or gateway's directory, that buffers purchase records until they are written to the database.
 pub(crate) const PURCHASES: &str = "purchases";
+/// The folder, in a node's directory, with the copies of newly archived entities.
+const PACK_COPIES: &str = "packs";
 
 /// A node's pump and its inputs. The pump starts once the database is known.
 pub(crate) struct NodePump {
@@ -69,6 +71,7 @@ impl NodePump {
             single_connection: database.single_connection,
             steps_back: database.is_private,
             settings: self.settings.clone(),
+            copies_directory: self.directory.join(PACK_COPIES),
             archive_key: self.archive_key.clone(),
             audit_key: self.audit_key.take(),
         });

@@ -1,5 +1,7 @@
 //! Ended entities are evicted from the nodes' memory, stay readable, and are loaded again when they change.
 
+use std::path::Path;
+
 use jiff::{SignedDuration, Timestamp};
 use reqwest::Method;
 use serde_json::{Value, json};
@@ -8,7 +10,7 @@ use sqlx::{Connection, PgConnection};
 use crate::cluster::clocks::{DAY_S, FaultyClocks};
 use crate::storage::archived_sales_and_requests as later_kinds;
 use crate::storage::restores::server;
-use crate::support::{Grid, person, text, wait_for};
+use crate::support::{Grid, is_running, person, sold, text, wait_for};
 
 const HOST: u128 = 9;
 
@@ -89,6 +91,104 @@ pub(super) async fn change(sql: &mut PgConnection, statement: &'static str) {
     assert!(changed.expect("changed").rows_affected() > 0, "{statement}");
 }
 
+/// Empties the pack tables. Without any read, the nodes write the packs in use again, and none that an erasure or a change replaced.
+async fn lose_all_packs(url: &str) {
+    let mut sql = PgConnection::connect(url).await.expect("there");
+    let lose = "CREATE TEMP TABLE old_packs AS TABLE packs; CREATE TEMP TABLE old_holdings AS TABLE pack_holdings;
+                TRUNCATE packs, pack_holdings";
+    sqlx::raw_sql(lose).execute(&mut sql).await.expect("lost");
+    wait_for("exactly the packs in use are back", async || {
+        let are_back = sqlx::query_scalar(
+            "SELECT bool_and(kind IS NOT NULL AND pack IS NOT NULL) AND count(DISTINCT kind) = 3
+                    AND (SELECT count(*) FROM pack_holdings) = (SELECT count(*) FROM old_holdings JOIN archived USING (entity, digest))
+             FROM packs FULL JOIN archived USING (entity, digest)",
+        );
+        let are_back: bool = are_back.fetch_one(&mut sql).await.expect("read");
+        are_back.then_some(())
+    })
+    .await;
+    // The later steps count the replaced packs.
+    change(
+        &mut sql,
+        "INSERT INTO packs TABLE old_packs ON CONFLICT DO NOTHING",
+    )
+    .await;
+    change(
+        &mut sql,
+        "INSERT INTO pack_holdings TABLE old_holdings ON CONFLICT DO NOTHING",
+    )
+    .await;
+}
+
+async fn await_expiry_of_copies(data: &Path) {
+    for node in 1..=3 {
+        wait_for("the expired copies are deleted", async || {
+            let copies = std::fs::read_dir(data.join(format!("node-{node}/packs")));
+            (copies.expect("it had copies").count() == 0).then_some(())
+        })
+        .await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn lost_packs_are_read_and_erased_after_their_only_replica_has_moved() {
+    let folder = tempfile::tempdir().expect("temporary directory");
+    let Some(database) = server(&folder.path().join("sql")).await else {
+        return;
+    };
+    let words = [
+        "--nodes=2",
+        "--partitions=1",
+        "--database-url",
+        &database.url,
+    ];
+    let data = folder.path().join("grid");
+    let grid = Grid::up_as_it_is(&data, &words, &[("SPACEGRID_CLUSTER__REPLICAS", "1")]);
+    let (event, _) = sold_event(&grid).await;
+    let question = json!({"subject": "Parking", "text": "Is there a car park?"});
+    let filed = grid.post("/v1/requests/file", person(3), question).await;
+    let request = json!({"request_id": filed["request_id"]});
+    grid.post("/v1/requests/cancel", person(3), request.clone())
+        .await;
+    let token = format!("--admin-token-file={}", data.join("admin.token").display());
+    for kind in ["desk", "event"] {
+        let archive = ["--url", grid.gateway(0), &token, kind, "archive", "--all"];
+        wait_for(kind, async || {
+            (grid.run(&archive).done()["archived"] == 1).then_some(())
+        })
+        .await;
+    }
+    assert!(
+        !data.join("node-2/packs").exists(),
+        "only node 1 has the partition"
+    );
+    let (pid, gateway) = (grid.node_pid(1), grid.gateway(1));
+    grid.run(&["node", "remove", "1", "--drain"]).done();
+    wait_for("node 1 exits", async || (!is_running(pid)).then_some(())).await;
+
+    let mut sql = PgConnection::connect(&database.url).await.expect("there");
+    change(&mut sql, "DELETE FROM packs").await;
+    let path = format!("/v1/events/{event}");
+    let (status, shown) = grid
+        .call_at(gateway, Method::GET, &path, person(1), Value::Null)
+        .await;
+    assert_eq!((status, sold(&shown)), (200, 2));
+    grid.call_at(
+        gateway,
+        Method::POST,
+        "/v1/person/forget",
+        person(3),
+        json!({}),
+    )
+    .await;
+    let read = ["call", "request", "--with", &request.to_string()];
+    wait_for("the texts are erased", async || {
+        (grid.run(&read).json["subject"] == "").then_some(())
+    })
+    .await;
+    grid.stop().await;
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn what_has_ended_is_read_from_the_database_and_comes_back_to_be_changed() {
     let folder = tempfile::tempdir().expect("temporary directory");
@@ -157,6 +257,7 @@ async fn what_has_ended_is_read_from_the_database_and_comes_back_to_be_changed()
     later_kinds::archive_sales(&grid, &sale, &auction).await;
     later_kinds::archive_requests(&grid).await;
     assert_eq!(grid.run(&["verify"]).done()["ok"], true);
+    lose_all_packs(&database.url).await;
     later_kinds::check_pages(&grid).await;
     grid.stop().await;
 
@@ -185,6 +286,7 @@ async fn what_has_ended_is_read_from_the_database_and_comes_back_to_be_changed()
     listed(&grid, "/v1/events", 0).await;
     later_kinds::check_archiving_by_age(&grid, &mut sql).await;
 
+    await_expiry_of_copies(&data).await;
     change(&mut sql, "DELETE FROM packs").await;
     let (status, lost) = request_as_buyer(&grid, Method::GET, &by_id[3], Value::Null).await;
     assert_eq!(status, 500, "{lost}");

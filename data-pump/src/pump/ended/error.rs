@@ -13,6 +13,8 @@ pub(super) enum PackError {
     Database(#[from] WriterFailure),
     #[error(transparent)]
     Grid(#[from] GridError),
+    #[error("a copy on this node's disk is unusable: {0}")]
+    Disk(#[from] std::io::Error),
     #[error("{0}")]
     Refused(#[from] ended::Rejection),
     #[error(

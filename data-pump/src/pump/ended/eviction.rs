@@ -13,6 +13,7 @@ use uuid::Uuid;
 use super::super::partition_writer::wall_clock_ms;
 use super::super::shared::Shared;
 use super::commands::order;
+use super::copies::{self, BACKED_UP_AFTER};
 use super::encryption;
 use super::error::PackError;
 use super::pack_export::{pack_of, query_grid};
@@ -28,8 +29,6 @@ const CATCH_UP_PAUSE: Duration = Duration::from_millis(50);
 const LOOK_INTERVAL: Duration = Duration::from_secs(3_600);
 const FIRST_LOOK_AFTER: Duration = Duration::from_secs(5);
 const RETRY_INTERVAL: Duration = Duration::from_secs(60);
-/// Eviction by age waits until the pack has been stored for this long, so that the nightly backup includes it.
-const BACKED_UP_AFTER: Duration = Duration::from_secs(25 * 3_600);
 const DAY_MS: u64 = 86_400_000;
 /// Eviction by age skips an entity that a retention deadline would reload within this time.
 const EXPIRY_MARGIN_MS: u64 = 7 * DAY_MS;
@@ -115,17 +114,29 @@ impl Packed {
         let owners = rows.iter().map(|row| row.owner).collect();
         let dead_lettered = tables::dead_lettered(shared, owners).await?;
         let settled = tables::write(shared, &rows, age).await?;
-        let mut leaving = Vec::with_capacity(rows.len());
-        for PackRow { pack, owner, .. } in rows {
+        let mut ready: BTreeMap<PartitionId, Vec<PackRow>> = BTreeMap::new();
+        for row in rows {
+            let PackRow { pack, owner, .. } = row;
             let why = if dead_lettered.contains(&owner) {
                 "it has dead-lettered changes: see `grid pump dead-letters`"
             } else if !settled.contains(&pack.entity) {
                 "it waits for the database's next backup"
             } else {
-                leaving.push(pack);
+                let partition = shared.client.layout().partition_of(pack.entity);
+                ready.entry(partition).or_default().push(row);
                 continue;
             };
             staying.push((pack.entity, why.to_owned()));
+        }
+        let mut leaving = Vec::new();
+        for (partition, rows) in ready {
+            if age < BACKED_UP_AFTER
+                && let Err(why) = copies::create(shared, partition, &rows).await
+            {
+                staying.extend(rows.iter().map(|row| (row.pack.entity, why.clone())));
+            } else {
+                leaving.extend(rows.iter().map(|row| row.pack));
+            }
         }
         let mut orders = Vec::with_capacity(leaving.len());
         for pack in &leaving {

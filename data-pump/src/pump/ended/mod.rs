@@ -8,12 +8,14 @@
 //!
 //! Invariants:
 //! - An entity is evicted only after its pack is committed and the other tables have all its changes.
+//! - Until a database backup can have a pack, the nodes keep its entity in memory, or [`copies`] on disk.
 //! - A pack is queried or reloaded only if its digest matches the one that the grid has stored.
 //! - Readers use one connection at a time, so that they cannot starve the writers.
 //!
 //! Pictures are never in the grid's memory, but are stored and read through this module too.
 
 mod commands;
+pub(super) mod copies;
 mod desks;
 mod encryption;
 mod error;
@@ -42,53 +44,79 @@ pub(super) use reload::bring_wanted_back;
 
 /// The most archive requests that a node handles concurrently. Further requests go to another node.
 const ORDERS_MAX: usize = 2;
+/// The most requests about copies that a node handles concurrently. Further ones are rejected, and their sender retries.
+const COPY_REQUESTS_MAX: usize = 64;
+/// The most requests, of up to 512 KiB each, that wait for the reader. Further requests go to another node.
+const READS_QUEUED_MAX: usize = 256;
 /// The cache of unpacked packs is cleared after this long without a request.
 const READER_IDLE_MAX: Duration = Duration::from_secs(30);
 
-/// Serves the gateways' archive requests until the pump stops.
+/// Serves the archive requests of gateways and pumps until the pump stops.
 pub(super) async fn answer(shared: Arc<Shared>, mut inquiries: mpsc::Receiver<grid::Inquiry>) {
-    let mut reader = Reader::new(Arc::clone(&shared));
-    let mut orders = JoinSet::new();
-    let answering = async {
-        loop {
-            let asked = match tokio::time::timeout(READER_IDLE_MAX, inquiries.recv()).await {
-                Ok(Some(asked)) => asked,
-                Ok(None) => return,
-                Err(_) => {
-                    reader.forget();
-                    continue;
-                }
-            };
-            while orders.try_join_next().is_some() {}
-            let found = match Inquiry::decode(&asked.payload) {
+    let (reads, queued) = mpsc::channel(READS_QUEUED_MAX);
+    let (mut orders, mut copy_requests) = (JoinSet::new(), JoinSet::new());
+    // This loop never waits for the reader, because the reader may be waiting for a request about a copy.
+    let dispatching = async {
+        while let Some(asked) = inquiries.recv().await {
+            while orders
+                .try_join_next()
+                .or_else(|| copy_requests.try_join_next())
+                .is_some()
+            {}
+            let shared = Arc::clone(&shared);
+            match Inquiry::decode(&asked.payload) {
                 Ok(Inquiry::Archive(entities)) if orders.len() < ORDERS_MAX => {
-                    let shared = Arc::clone(&shared);
                     orders.spawn(async move {
                         let staying = eviction::archive(&shared, entities, Duration::ZERO).await;
                         send_response(asked, staying.map(Finding::Staying));
                     });
-                    continue;
+                }
+                Ok(Inquiry::Copy(request)) if copy_requests.len() < COPY_REQUESTS_MAX => {
+                    copy_requests.spawn(async move {
+                        send_response(asked, copies::serve(&shared, request).await)
+                    });
                 }
                 // Leave the request to another node, which may have capacity or run a newer build that can decode it.
-                Ok(Inquiry::Archive(_)) | Err(_) => continue,
-                _ if asked.is_given_up() => continue,
-                Ok(Inquiry::Ask(pack, query)) => reader.query(pack, &query).await,
-                Ok(Inquiry::Try(pack, command)) => reader.try_out(pack, &command).await,
-                Ok(Inquiry::List(listing)) => reader.list(&listing).await,
-                Ok(Inquiry::Holdings {
-                    person,
-                    kind,
-                    limit,
-                }) => reader.holdings(person, kind, limit).await,
-                Ok(Inquiry::Sales(listing)) => reader.sales(listing).await,
-                Ok(Inquiry::FindLots(asked)) => reader.find_lots(&asked.0).await,
-                Ok(Inquiry::KeepPicture(picture)) => pictures::keep(&shared, &picture).await,
-                Ok(Inquiry::Picture(id, size)) => pictures::read(&shared, id, size).await,
-            };
-            send_response(asked, found);
+                Ok(Inquiry::Archive(_) | Inquiry::Copy(_)) | Err(_) => {}
+                Ok(inquiry) => drop(reads.try_send((asked, inquiry))),
+            }
         }
     };
-    shared.until_stopped(answering).await;
+    let both = async {
+        tokio::join!(dispatching, Box::pin(serve_reads(&shared, queued)));
+    };
+    shared.until_stopped(both).await;
+}
+
+async fn serve_reads(shared: &Arc<Shared>, mut queued: mpsc::Receiver<(grid::Inquiry, Inquiry)>) {
+    let mut reader = Reader::new(Arc::clone(shared));
+    loop {
+        let (asked, inquiry) = match tokio::time::timeout(READER_IDLE_MAX, queued.recv()).await {
+            Ok(Some(next)) => next,
+            Ok(None) => return,
+            Err(_) => {
+                reader.forget();
+                continue;
+            }
+        };
+        let found = match inquiry {
+            _ if asked.is_given_up() => continue,
+            Inquiry::Archive(_) | Inquiry::Copy(_) => continue,
+            Inquiry::Ask(pack, query) => reader.query(pack, &query).await,
+            Inquiry::Try(pack, command) => reader.try_out(pack, &command).await,
+            Inquiry::List(listing) => reader.list(&listing).await,
+            Inquiry::Holdings {
+                person,
+                kind,
+                limit,
+            } => reader.holdings(person, kind, limit).await,
+            Inquiry::Sales(listing) => reader.sales(listing).await,
+            Inquiry::FindLots(asked) => reader.find_lots(&asked.0).await,
+            Inquiry::KeepPicture(picture) => pictures::keep(shared, &picture).await,
+            Inquiry::Picture(id, size) => pictures::read(shared, id, size).await,
+        };
+        send_response(asked, found);
+    }
 }
 
 fn send_response(asked: grid::Inquiry, found: Result<Finding, PackError>) {

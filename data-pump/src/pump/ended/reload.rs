@@ -12,6 +12,7 @@ use processing_unit::archive::inquiry::Listed;
 use super::super::partition_writer::wall_clock_ms;
 use super::super::shared::Shared;
 use super::commands::order;
+use super::copies::request_repair;
 use super::encryption::{self, Part};
 use super::error::PackError;
 use super::pack_export::query_grid;
@@ -26,7 +27,12 @@ const EXPIRED_AT_A_TIME_MAX: usize = 64;
 /// Reads and decrypts a pack, and verifies its digest.
 pub(super) async fn fetch(shared: &Arc<Shared>, pack: Away) -> Result<Vec<u8>, PackError> {
     let lost = || PackError::Lost(pack.entity);
-    let sealed = tables::whole(shared, pack).await?.ok_or_else(lost)?;
+    let mut sealed = tables::whole(shared, pack).await?;
+    if sealed.is_none() {
+        request_repair(shared, pack).await?;
+        sealed = tables::whole(shared, pack).await?;
+    }
+    let sealed = sealed.ok_or_else(lost)?;
     let bytes = encryption::open(&shared.seal, (pack, Part::Whole), &sealed);
     let bytes = bytes.filter(|bytes| Digest::of(bytes) == pack.digest);
     bytes.ok_or_else(lost)
@@ -34,7 +40,11 @@ pub(super) async fn fetch(shared: &Arc<Shared>, pack: Away) -> Result<Vec<u8>, P
 
 /// Reads and decrypts a pack's summary.
 pub(super) async fn fetch_summary(shared: &Arc<Shared>, pack: Away) -> Result<Listed, PackError> {
-    let sealed = tables::summary(shared, pack).await?;
+    let mut sealed = tables::summary(shared, pack).await?;
+    if sealed.is_none() {
+        request_repair(shared, pack).await?;
+        sealed = tables::summary(shared, pack).await?;
+    }
     let bytes =
         sealed.and_then(|sealed| encryption::open(&shared.seal, (pack, Part::Listed), &sealed));
     bytes

@@ -101,6 +101,36 @@ pub(super) async fn dead_lettered(
     with_connection(shared, async |connection| query.fetch_all(connection).await).await
 }
 
+/// A text that changes with a failover, a restart or a restored table. `None` unless this grid writes to the database.
+pub(super) async fn instance(shared: &Arc<Shared>) -> Result<Option<String>, WriterFailure> {
+    let query = sqlx::query_scalar(
+        "SELECT concat_ws(' ', pg_postmaster_start_time(), pg_relation_filepath('packs'))
+         FROM pump_checkpoint WHERE grid_id = $1 LIMIT 1",
+    );
+    let query = query.bind(shared.grid_id);
+    with_connection(shared, async |connection| {
+        query.fetch_optional(connection).await
+    })
+    .await
+}
+
+/// The entities of the given packs that the database lacks.
+pub(super) async fn missing(
+    shared: &Arc<Shared>,
+    packs: &[Away],
+) -> Result<Vec<Uuid>, WriterFailure> {
+    let (entities, digests): (Vec<_>, Vec<_>) = packs
+        .iter()
+        .map(|pack| (pack.entity, pack.digest.0.to_vec()))
+        .unzip();
+    let query = sqlx::query_scalar(
+        "SELECT entity FROM unnest($1::uuid[], $2::bytea[]) AS wanted (entity, digest) LEFT JOIN packs USING (entity, digest)
+         WHERE written_at IS NULL",
+    );
+    let query = query.bind(entities).bind(digests);
+    with_connection(shared, async |connection| query.fetch_all(connection).await).await
+}
+
 /// Stores packs durably; an existing pack is only marked as used again.
 /// Returns the entities whose packs have been stored for at least `age`.
 pub(super) async fn write(

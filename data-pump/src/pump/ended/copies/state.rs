@@ -1,0 +1,67 @@
+//! The store of copies as a node's tasks share it, and the intervals at which they use it.
+
+use std::collections::BTreeSet;
+use std::io;
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::time::Duration;
+
+use grid::NodeId;
+use processing_unit::archive::inquiry::CopyId;
+use tokio::sync::{Mutex, watch};
+
+use super::store::Store;
+
+/// How often a node with copies looks for a failover and for new replicas, and the delay after a failure.
+pub(super) const POLL_INTERVAL: Duration = Duration::from_secs(2);
+pub(super) const RETRY_INTERVAL: Duration = Duration::from_secs(15);
+/// How often each copy is compared with the database and the replicas although neither has changed.
+pub(super) const RECHECK_INTERVAL: Duration = Duration::from_secs(3_600);
+
+/// A node's copies.
+#[derive(Debug)]
+pub(in crate::pump) struct Copies {
+    store: Arc<Mutex<Store>>,
+    /// Signals a write to the store.
+    pub(super) written: watch::Sender<()>,
+    /// The copies that other nodes have confirmed, by node and incarnation. It is cleared every [`RECHECK_INTERVAL`].
+    pub(super) confirmed: Mutex<BTreeSet<(CopyId, NodeId, u64)>>,
+    /// Allows one repair at a time, since a repair decodes packs.
+    pub(super) repairing: Mutex<()>,
+}
+
+impl Copies {
+    pub(in crate::pump) fn new(directory: PathBuf, bytes_max: u64) -> Self {
+        Self {
+            store: Arc::new(Mutex::new(Store::new(directory, bytes_max))),
+            written: watch::Sender::new(()),
+            confirmed: Mutex::default(),
+            repairing: Mutex::default(),
+        }
+    }
+
+    pub(super) async fn with_store<T: Send + 'static>(
+        &self,
+        work: impl FnOnce(&mut Store) -> io::Result<T> + Send + 'static,
+    ) -> io::Result<T> {
+        let mut store = Arc::clone(&self.store).lock_owned().await;
+        tokio::task::spawn_blocking(move || store.load().and_then(|()| work(&mut store))).await?
+    }
+
+    /// Lists the copies, and waits while there are none.
+    pub(super) async fn wait_for_any(&self) -> Vec<CopyId> {
+        loop {
+            let mut written = self.written.subscribe();
+            match self.with_store(Store::list).await {
+                Ok(copies) if copies.is_empty() => {
+                    _ = tokio::time::timeout(RECHECK_INTERVAL, written.changed()).await
+                }
+                Ok(copies) => return copies,
+                Err(error) => {
+                    tracing::error!(%error, "cannot list the copies of archived entities");
+                    tokio::time::sleep(RETRY_INTERVAL).await;
+                }
+            }
+        }
+    }
+}
