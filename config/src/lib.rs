@@ -17,6 +17,7 @@ mod mail;
 mod objectives;
 mod passes;
 mod payments;
+mod pump;
 mod quotas;
 mod secret;
 mod settings;
@@ -38,11 +39,12 @@ pub use mail::MailSettings;
 pub use objectives::{ObjectiveSettings, Percent};
 pub use passes::{ApplePassSettings, GooglePassSettings, PassSettings};
 pub use payments::{PaymentSettings, ReceiptSettings, StripeSettings, YooKassaSettings};
+pub use pump::PumpSettings;
 pub use quotas::{QuotaLimits, QuotaSettings};
 pub use secret::SharedSecret;
 pub use settings::{
-    ClusterSettings, GatewaySettings, NodeSettings, PARTITIONS_MAX, PumpSettings, Settings,
-    WalSync, is_gateway_url,
+    ClusterSettings, GatewaySettings, NodeSettings, PARTITIONS_MAX, Settings, WalSync,
+    is_gateway_url,
 };
 pub use tracing::TracingSettings;
 pub use video::{VideoOrigins, VideoSettings};
