@@ -93,6 +93,7 @@ impl Backups {
             Output { json: true },
             &self.key_dir,
             &directory,
+            backup::Check::Checksums,
         ))
         .await;
         *self.latest.lock() = Some(match created {
@@ -104,8 +105,6 @@ impl Backups {
             Err(error) => {
                 let error = format!("{error:#}");
                 tracing::warn!(error, "a backup has failed");
-                // An incomplete backup is useless, and may be the reason for a full disk.
-                let _ = std::fs::remove_dir_all(&directory);
                 Latest::Failed { error }
             }
         });

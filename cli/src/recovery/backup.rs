@@ -1,7 +1,7 @@
 //! Backups: a snapshot of every partition, and a manifest with their checksums.
 //!
 //! ```text
-//!   DIR/manifest.json    the grid, its partitions, and each file's size, checksum, index and state hash
+//!   DIR/manifest.json    the grid, its placement policy, and each file's size, checksum, index and state hash
 //!   DIR/pN.snap          a consistent snapshot of partition N, at the index in the manifest
 //!   DIR/*.key            the grid's secret keys, if this machine has them
 //! ```
@@ -10,12 +10,11 @@
 //! is written last, so a directory without one is an incomplete backup. The database is not copied: it has its own tools.
 
 use std::fs::{self, File};
-use std::io::Write;
 use std::path::{Path, PathBuf};
-use std::time::{Duration, Instant};
 
 use anyhow::Context as _;
-use grid::backup::check_snapshot;
+use grid::backup::{check_snapshot, scan_snapshot};
+use grid::elastic::Policy;
 use grid_core::PartitionId;
 use processing_unit::Unit;
 use serde::{Deserialize, Serialize};
@@ -25,24 +24,16 @@ use crate::api::Api;
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::output::Output;
+use crate::recovery::backup_download::{CopiedFile, copy_all, file_name};
 use crate::recovery::new_grid::NewGrid;
 use crate::recovery::outbox_hold::RESTORE_NOTICE;
-use crate::recovery::restore_keys::{self, RestoreKey, TICKET_KEY, private_file, write_synced};
+use crate::recovery::restore_keys::{self, RestoreKey, TICKET_KEY, write_synced};
 use crate::recovery::salvage::Losses;
-use crate::status::cluster::{self, ClusterStatus};
+use crate::status::cluster::ClusterStatus;
 
 /// The newest format that this build reads.
 const FORMAT: u32 = 1;
 const MANIFEST: &str = "manifest.json";
-/// The download timeout. It is long because a node writes its partitions' snapshots one at a time.
-const TRANSFER_WAIT: Duration = Duration::from_secs(3_600);
-/// How far in the future the common snapshot time is set. Every partition must receive the request before then.
-const MOMENT_AHEAD_MS: u64 = 2_000;
-/// How long a partition may be without a leader before the backup fails.
-const LEADER_WAIT: Duration = Duration::from_secs(60);
-const LEADER_PAUSE: Duration = Duration::from_millis(500);
-/// The maximum number of attempts to copy all partitions.
-const COPY_ATTEMPTS_MAX: u32 = 5;
 
 /// The content of `manifest.json`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -58,6 +49,9 @@ pub(crate) struct Manifest {
     pub(crate) files: Vec<BackupFile>,
     /// Whether the backup includes `ticket.key`.
     pub(crate) ticket_key: bool,
+    /// Leader preferences, dedicated sales and scaling settings. Absent in older backups, and if the grid had none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) policy: Option<Policy>,
     /// The possible data loss, if the backup was salvaged from surviving nodes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) salvage: Option<Losses>,
@@ -99,6 +93,10 @@ pub(crate) struct RestoredBackup {
     pub(crate) nodes: u32,
     pub(crate) partitions: u32,
     pub(crate) data_dir: PathBuf,
+    /// The placement policy that the new grid starts with.
+    pub(crate) policy: Option<Policy>,
+    /// Nodes of `--never-lead` that are not restored, because the new grid lacks them or has no others.
+    pub(crate) dropped_never_lead: Vec<u64>,
     /// The step that remains before the grid takes payments.
     pub(crate) notice: &'static str,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -109,12 +107,22 @@ fn unusable(directory: &Path, why: &str) -> anyhow::Error {
     Failure::BadInput(format!("the backup in {} {why}", directory.display())).into()
 }
 
-/// Creates `directory` and backs up every partition into it, with the keys that `key_dir` has.
+/// How a new backup's files are checked.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Check {
+    /// Loads one partition at a time, and checks its invariants.
+    State,
+    /// For a backup inside a node, whose memory has no room for another partition. The sender has decoded each file already.
+    Checksums,
+}
+
+/// Creates `directory` and backs up every partition into it, with the keys that `key_dir` has. A failure removes the directory.
 pub(crate) async fn create(
     api: &Api,
     output: Output,
     key_dir: &Path,
     directory: &Path,
+    depth: Check,
 ) -> anyhow::Result<Manifest> {
     let cluster = ClusterStatus::fetch(api).await?;
     let grid_id = cluster
@@ -127,13 +135,60 @@ pub(crate) async fn create(
         let text = format!("{} cannot be made: {error}", directory.display());
         Failure::Usage(text)
     })?;
-    let copies = copy_all(output, api, directory).await?;
-    let mut files = Vec::with_capacity(copies.len());
-    for copied in copies {
-        files.push(check(copied, grid_id, directory).await?);
+    let filling = async {
+        // Read first, while the grid is known to answer, and within seconds of the backup's moment.
+        let policy = read_policy(api)
+            .await
+            .context("the placement policy cannot be read")?;
+        let copies = copy_all(output, api, directory).await?;
+        let bar = output.bar(copies.len() as u64, "partitions checked");
+        let mut files = Vec::with_capacity(copies.len());
+        for copied in copies {
+            files.push(check(copied, grid_id, directory, depth).await?);
+            bar.inc(1);
+        }
+        let keys = restore_keys::read_all(key_dir)?;
+        finish(directory, grid_id, files, &keys, policy, None)
+    };
+    // An incomplete backup is useless, and may be the reason for a full disk.
+    filling.await.inspect_err(|_| {
+        if let Err(error) = fs::remove_dir_all(directory) {
+            tracing::warn!(%error, path = %directory.display(), "remove this by hand");
+        }
+    })
+}
+
+async fn read_policy(api: &Api) -> anyhow::Result<Option<Policy>> {
+    #[derive(Deserialize)]
+    struct Scale {
+        policy: Policy,
     }
-    let keys = restore_keys::read_all(key_dir)?;
-    finish(directory, grid_id, files, &keys, None)
+    match api.get::<Scale>("/admin/v1/scale").await {
+        Ok(Scale { policy }) => Ok((policy.serial > 0).then_some(policy)),
+        Err(error) => match error.downcast_ref() {
+            // The grid's feature level or build predates policies.
+            Some(Failure::Refused { code, .. })
+                if ["membership_refused", "not_found"].contains(&code.as_str()) =>
+            {
+                Ok(None)
+            }
+            _ => Err(error),
+        },
+    }
+}
+
+/// The parts of a policy that apply to another grid. The rest describes the old nodes, their load and their logs.
+fn portable(mut policy: Policy) -> Policy {
+    for reservation in &mut policy.reservations {
+        reservation.pin = None;
+    }
+    Policy {
+        serial: policy.serial,
+        leaders: policy.leaders,
+        reservations: policy.reservations,
+        scaling: policy.scaling,
+        ..Policy::default()
+    }
 }
 
 /// Completes a backup whose snapshots are written: adds the keys, then the manifest.
@@ -142,6 +197,7 @@ pub(crate) fn finish(
     grid_id: Uuid,
     files: Vec<BackupFile>,
     keys: &[RestoreKey],
+    policy: Option<Policy>,
     salvage: Option<Losses>,
 ) -> anyhow::Result<Manifest> {
     restore_keys::write_all(directory, keys)?;
@@ -153,6 +209,7 @@ pub(crate) fn finish(
         version: env!("CARGO_PKG_VERSION").to_owned(),
         files,
         ticket_key: keys.iter().any(|(name, _)| *name == TICKET_KEY),
+        policy: policy.map(portable),
         salvage,
     };
     write_synced(
@@ -163,182 +220,28 @@ pub(crate) fn finish(
     Ok(manifest)
 }
 
-/// The partitions' leaders, and the grid's time.
-struct BackupSources {
-    /// Each partition with the URL of its leader's gateway.
-    gateways: Vec<(u32, String)>,
-    clock_ms: u64,
-}
-
-/// Waits until every partition has a leader, so that a recent node restart does not fail the backup.
-async fn sources(api: &Api) -> anyhow::Result<BackupSources> {
-    let began = Instant::now();
-    loop {
-        let cluster = ClusterStatus::fetch(api).await?;
-        let partitions = cluster.health.partitions.iter();
-        let gateways = partitions.map(|health| {
-            let leader = health.leader;
-            let status = leader
-                .and_then(|leader| cluster.statuses().find(|status| status.node_id == leader));
-            let url = status.and_then(cluster::gateway_url);
-            url.map(|url| (health.partition.0, url))
-                .ok_or(health.partition.0)
-        });
-        match gateways.collect::<Result<Vec<_>, u32>>() {
-            Ok(mut gateways) => {
-                name_hosts(api, &cluster, &mut gateways).await?;
-                let clocks = cluster.statuses().map(|status| status.clock_ms);
-                let clock_ms = clocks.max().unwrap_or_default();
-                return Ok(BackupSources { gateways, clock_ms });
-            }
-            Err(partition) if began.elapsed() > LEADER_WAIT => {
-                let seconds = LEADER_WAIT.as_secs();
-                let text = format!(
-                    "partition {partition} has had no leader for {seconds} seconds; see `grid doctor`"
-                );
-                return Err(Failure::Unreachable(text).into());
-            }
-            Err(_) => tokio::time::sleep(LEADER_PAUSE).await,
-        }
-    }
-}
-
-/// A gateway that listens on all addresses reports no usable host. Its node's peer address names the machine.
-async fn name_hosts(
-    api: &Api,
-    cluster: &ClusterStatus,
-    gateways: &mut [(u32, String)],
-) -> anyhow::Result<()> {
-    if gateways
-        .iter()
-        .all(|(_, url)| at_host_of(url, ":").is_none())
-    {
-        return Ok(());
-    }
-    let members: serde_json::Value = api.get("/admin/v1/members").await?;
-    for ((_, url), health) in gateways.iter_mut().zip(&cluster.health.partitions) {
-        let mut nodes = members["nodes"].as_array().into_iter().flatten();
-        let leader = nodes.find(|node| node["node_id"].as_u64() == health.leader);
-        if let Some(named) = leader.and_then(|node| at_host_of(url, node["peer_address"].as_str()?))
-        {
-            *url = named;
-        }
-    }
-    Ok(())
-}
-
-/// The URL with the host of `peer_address`; `None` if the URL names a host already.
-fn at_host_of(url: &str, peer_address: &str) -> Option<String> {
-    let port = ["http://0.0.0.0:", "http://[::]:"]
-        .iter()
-        .find_map(|any| url.strip_prefix(any))?;
-    Some(format!(
-        "http://{}:{port}",
-        peer_address.rsplit_once(':')?.0
-    ))
-}
-
-/// Copies all partitions as of one moment. If a leader fails meanwhile, starts over with a later moment.
-async fn copy_all(output: Output, api: &Api, directory: &Path) -> anyhow::Result<Vec<CopiedFile>> {
-    let mut attempt = 1;
-    loop {
-        let BackupSources { gateways, clock_ms } = sources(api).await?;
-        let moment = clock_ms + MOMENT_AHEAD_MS;
-        let bar = output.bar(gateways.len() as u64, "partitions");
-        let mut copies = Vec::new();
-        for (partition, url) in &gateways {
-            let copying = copy(api, url, (*partition, moment), directory);
-            copies.push(futures_util::FutureExt::inspect(copying, |_| bar.inc(1)));
-        }
-        // Concurrently, because every partition must receive its request before the moment passes.
-        let copies = futures_util::future::try_join_all(copies).await;
-        bar.finish_and_clear();
-        match copies {
-            Err(error) if attempt < COPY_ATTEMPTS_MAX && is_the_grids(&error) => {
-                tracing::info!(attempt, "copying begins anew: {error:#}");
-                for (partition, _) in &gateways {
-                    remove_if_there(&directory.join(file_name(*partition)))?;
-                }
-                attempt += 1;
-            }
-            copies => return copies,
-        }
-    }
-}
-
-/// Whether the error came from a request to a node, rather than from the local disk.
-fn is_the_grids(error: &anyhow::Error) -> bool {
-    error
-        .chain()
-        .any(|cause| cause.downcast_ref::<reqwest::Error>().is_some())
-}
-
-pub(crate) fn file_name(partition: u32) -> String {
-    format!("p{partition}.snap")
-}
-
-fn remove_if_there(path: &Path) -> anyhow::Result<()> {
-    match fs::remove_file(path) {
-        Err(error) if error.kind() != std::io::ErrorKind::NotFound => {
-            Err(error).with_context(|| format!("cannot remove {}", path.display()))
-        }
-        _ => Ok(()),
-    }
-}
-
-/// A downloaded snapshot.
-struct CopiedFile {
-    partition: u32,
-    name: String,
-    bytes: u64,
-    blake3: String,
-}
-
-/// Downloads a partition's snapshot as of `moment` from its leader's gateway.
-async fn copy(
-    api: &Api,
-    url: &str,
-    (partition, moment): (u32, u64),
+async fn check(
+    copied: CopiedFile,
+    grid_id: Uuid,
     directory: &Path,
-) -> anyhow::Result<CopiedFile> {
-    let name = file_name(partition);
-    let path = directory.join(&name);
-    let address = format!("/admin/v1/partitions/{partition}/snapshot?at={moment}");
-    let mut response = api
-        .fetch(url, &address, TRANSFER_WAIT)
-        .await
-        .with_context(|| format!("partition {partition} cannot be read from {url}"))?;
-    let mut file = private_file(&path)?;
-    let mut hasher = blake3::Hasher::new();
-    let mut bytes = 0;
-    while let Some(chunk) = response.chunk().await? {
-        file.write_all(&chunk)?;
-        hasher.update(&chunk);
-        bytes += chunk.len() as u64;
-    }
-    file.sync_all()?;
-    Ok(CopiedFile {
-        partition,
-        name,
-        bytes,
-        blake3: hasher.finalize().to_hex().to_string(),
-    })
-}
-
-async fn check(copied: CopiedFile, grid_id: Uuid, directory: &Path) -> anyhow::Result<BackupFile> {
+    depth: Check,
+) -> anyhow::Result<BackupFile> {
     let path = directory.join(&copied.name);
     let partition = PartitionId(copied.partition);
-    let checked = tokio::task::spawn_blocking(move || {
-        check_snapshot::<Unit>(&path, grid_id.as_u128(), partition)
+    let checking = tokio::task::spawn_blocking(move || match depth {
+        Check::State => check_snapshot::<Unit>(&path, grid_id.as_u128(), partition)
+            .map(|found| (found.index, found.state_hash)),
+        Check::Checksums => scan_snapshot(&path, grid_id.as_u128(), partition)
+            .map(|found| (found.index, found.state_hash.to_string())),
     });
-    let checked = checked.await??;
+    let (index, state_hash) = checking.await??;
     Ok(BackupFile {
         partition: copied.partition,
         file: copied.name,
-        index: checked.index,
+        index,
         bytes: copied.bytes,
         blake3: copied.blake3,
-        state_hash: checked.state_hash,
+        state_hash,
     })
 }
 
@@ -387,6 +290,16 @@ fn read_manifest(directory: &Path) -> anyhow::Result<Manifest> {
         .iter()
         .map(|file| file.partition)
         .eq(0..manifest.partitions);
+    if let Some(mistake) = manifest
+        .policy
+        .as_ref()
+        .and_then(|policy| policy.scaling.mistake())
+    {
+        return Err(unusable(
+            directory,
+            &format!("has a damaged manifest: {mistake}"),
+        ));
+    }
     if !is_whole {
         return Err(unusable(directory, "does not have one file a partition"));
     }
@@ -394,9 +307,10 @@ fn read_manifest(directory: &Path) -> anyhow::Result<Manifest> {
 }
 
 /// Checks every snapshot of a backup against the manifest.
-pub(crate) fn verify(directory: &Path) -> anyhow::Result<Manifest> {
+pub(crate) fn verify(directory: &Path, output: Output) -> anyhow::Result<Manifest> {
     let manifest = read_manifest(directory)?;
-    for file in &manifest.files {
+    let bar = output.bar(manifest.partitions.into(), "partitions checked");
+    for file in bar.wrap_iter(manifest.files.iter()) {
         let path = directory.join(&file.file);
         let mut hasher = blake3::Hasher::new();
         let mut input = File::open(&path)
@@ -423,16 +337,24 @@ pub(crate) fn restore(
     context: &mut Context,
     order: &BackupRestoreOptions,
 ) -> anyhow::Result<RestoredBackup> {
-    let manifest = verify(&order.directory)?;
+    let manifest = verify(&order.directory, context.output)?;
     let new = NewGrid::begin(
         context,
         manifest.partitions,
         order.nodes,
         order.config.as_deref(),
     )?;
-    for file in &manifest.files {
+    let bar = context
+        .output
+        .bar(manifest.partitions.into(), "partitions restored");
+    for file in bar.wrap_iter(manifest.files.iter()) {
         let source = order.directory.join(&file.file);
         new.plant_snapshot(PartitionId(file.partition), manifest.grid_id, &source)?;
+    }
+    let (mut policy, mut dropped_never_lead) = (None, Vec::new());
+    if let Some(old) = &manifest.policy {
+        let planted = policy.insert(new.plant_policy(old)?);
+        dropped_never_lead.extend(old.leaders.never.difference(&planted.leaders.never));
     }
     let keys = restore_keys::read_all(&order.directory)?;
     if manifest.ticket_key && !keys.iter().any(|(name, _)| *name == TICKET_KEY) {
@@ -447,21 +369,9 @@ pub(crate) fn restore(
         nodes: order.nodes,
         partitions: manifest.partitions,
         data_dir: path,
+        policy,
+        dropped_never_lead,
         notice: RESTORE_NOTICE,
         salvage: manifest.salvage,
     })
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_gateway_on_all_addresses_is_reached_at_its_nodes_host() {
-        let named = at_host_of("http://0.0.0.0:7700", "node-1.grid:7800");
-        assert_eq!(named.as_deref(), Some("http://node-1.grid:7700"));
-        let named = at_host_of("http://[::]:7700", "[fd00::1]:7800");
-        assert_eq!(named.as_deref(), Some("http://[fd00::1]:7700"));
-        assert_eq!(at_host_of("http://10.0.0.0:7700", "other:7800"), None);
-    }
 }

@@ -1,6 +1,7 @@
 //! Disaster recovery: backups, salvage from surviving nodes, and restoring a grid from the database.
 
 pub(crate) mod backup;
+mod backup_download;
 pub(crate) mod new_grid;
 pub(crate) mod outbox_hold;
 pub(crate) mod restore;

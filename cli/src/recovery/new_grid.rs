@@ -5,7 +5,11 @@
 
 use std::path::{Path, PathBuf};
 
-use grid::backup::{Planting, founding_holders, plant_snapshot, plant_state};
+use anyhow::Context as _;
+use grid::backup::{
+    Planting, founding_holders, plant_policy, plant_snapshot, plant_state, remove_planted,
+};
+use grid::elastic::Policy;
 use grid_core::{PartitionId, PartitionState};
 use processing_unit::Unit;
 use uuid::Uuid;
@@ -21,7 +25,7 @@ use crate::supervise::free_ports;
 pub(crate) struct NewGrid {
     /// A new ID, because the grid's history will diverge from the original's.
     pub(crate) grid_id: Uuid,
-    partitions: u32,
+    pub(crate) partitions: u32,
     nodes: Vec<NodeEntry>,
     replicas: u32,
     data_dir: DataDir,
@@ -112,8 +116,8 @@ impl NewGrid {
         Ok(())
     }
 
-    /// Installs a state on every node that will hold its partition. Blocking.
-    pub(crate) fn plant_state(&self, state: &PartitionState<Unit>) -> anyhow::Result<()> {
+    /// Installs a state on every node that will hold its partition, and returns one of the files. Blocking.
+    pub(crate) fn plant_state(&self, state: &PartitionState<Unit>) -> anyhow::Result<PathBuf> {
         let partition = state.partition();
         let holders = self.holders(partition);
         let planting = self.planting(partition, self.grid_id, &holders);
@@ -126,7 +130,29 @@ impl NewGrid {
             };
             planted.map_err(|error| Failure::DataDirectory(error.to_string()))?;
         }
+        first.context("no node holds the partition")
+    }
+
+    /// Removes an installed partition from all its nodes. Blocking.
+    pub(crate) fn remove_partition(&self, partition: PartitionId) -> anyhow::Result<()> {
+        for node in self.holders(partition) {
+            remove_planted(&self.data_dir.node(node), partition)?;
+        }
         Ok(())
+    }
+
+    /// Installs the part of another grid's policy that applies to these nodes, and returns that part. Blocking.
+    pub(crate) fn plant_policy(&self, old: &Policy) -> anyhow::Result<Policy> {
+        let mut policy = old.clone();
+        let never = &mut policy.leaders.never;
+        never.retain(|id| self.nodes.iter().any(|node| node.id == *id));
+        if never.len() == self.nodes.len() {
+            never.clear();
+        }
+        for node in &self.nodes {
+            plant_policy(&policy, &self.data_dir.node(node.id))?;
+        }
+        Ok(policy)
     }
 
     fn planting<'a>(

@@ -10,13 +10,16 @@ use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
 use grid::backup::read_snapshot;
+use grid::elastic::Policy;
 use grid::salvage::{SalvageError, Survivor, empty_partition, write_snapshot};
 use grid_core::{Partition, PartitionId, Space};
 use processing_unit::Unit;
 use uuid::Uuid;
 
 use crate::failure::Failure;
+use crate::output::Output;
 use crate::recovery::backup::{self, BackupFile, Manifest};
+use crate::recovery::backup_download::file_name;
 use crate::recovery::restore_keys::{RestoreKey, TICKET_KEY, private_file};
 
 pub(crate) use losses::Losses;
@@ -31,6 +34,7 @@ pub(crate) struct SalvageOptions {
     /// An earlier backup of the same grid, for partitions that no survivor has.
     pub(crate) fallback: Option<PathBuf>,
     pub(crate) keys: Vec<RestoreKey>,
+    pub(crate) output: Output,
 }
 
 /// A backup without its manifest. Dropping it removes its directory.
@@ -40,6 +44,7 @@ pub(crate) struct Draft {
     grid_id: Uuid,
     files: Vec<BackupFile>,
     keys: Vec<RestoreKey>,
+    policy: Option<Policy>,
     pub(crate) losses: Losses,
     is_finished: bool,
 }
@@ -62,6 +67,7 @@ impl Draft {
             node_dirs,
             fallback,
             keys,
+            output,
         } = order;
         fs::create_dir(&directory).map_err(|error| {
             Failure::Usage(format!("{} cannot be made: {error}", directory.display()))
@@ -73,17 +79,20 @@ impl Draft {
             files: Vec::new(),
             losses: Losses::default(),
             keys,
+            policy: None,
             is_finished: false,
         };
         let survivors = open_all(&node_dirs, &scratch)?;
         let record = survivors.first().context("no --node-dir")?.record();
         draft.grid_id = Uuid::from_u128(record.grid_id);
         let fallback = fallback
-            .map(|path| Fallback::open(path, draft.grid_id))
+            .map(|path| Fallback::open(path, draft.grid_id, output))
             .transpose()?;
         draft.note_inputs(&survivors);
+        draft.find_policy(&survivors, fallback.as_ref());
         let mut exchanges = Exchanges::new(record.map.partitions);
-        for partition in (0..record.map.partitions).map(PartitionId) {
+        let bar = output.bar(record.map.partitions.into(), "partitions");
+        for partition in bar.wrap_iter(0..record.map.partitions).map(PartitionId) {
             let (state, source) = draft.best_state(partition, &survivors, fallback.as_ref())?;
             exchanges.note(&*state);
             draft.losses.partitions.push(Origin::of(&*state, source));
@@ -109,6 +118,21 @@ impl Draft {
             let note = "No ticket.key was found (see --keys). Without it, sold tickets are rejected at the doors.";
             self.losses.notes.push(note.to_owned());
         }
+    }
+
+    /// Takes the newest placement policy of any survivor or the fallback backup.
+    fn find_policy(&mut self, survivors: &[Survivor], fallback: Option<&Fallback>) {
+        let mut found = Vec::from_iter(fallback.and_then(|backup| backup.manifest.policy.clone()));
+        for survivor in survivors {
+            match survivor.policy() {
+                Ok(policy) => found.extend(policy),
+                Err(error) => self.losses.notes.push(format!(
+                    "The placement policy on node {} is unusable: {error}",
+                    survivor.record().node_id
+                )),
+            }
+        }
+        self.policy = found.into_iter().max_by_key(|policy| policy.serial);
     }
 
     /// The most complete usable replica; failing that, the fallback backup; failing that, an empty partition.
@@ -150,7 +174,7 @@ impl Draft {
 
     fn write(&mut self, state: Box<dyn Partition>) -> anyhow::Result<()> {
         let partition = state.partition().0;
-        let path = self.directory.join(backup::file_name(partition));
+        let path = self.directory.join(file_name(partition));
         write_snapshot(&*state, self.grid_id.as_u128(), private_file(&path)?)
             .with_context(|| format!("cannot write {}", path.display()))?;
         // Reading the file back builds the state a second time.
@@ -171,6 +195,7 @@ impl Draft {
             self.grid_id,
             files,
             &self.keys,
+            self.policy.take(),
             Some(losses),
         )?;
         self.is_finished = true;
@@ -213,8 +238,8 @@ struct Fallback {
 }
 
 impl Fallback {
-    fn open(directory: PathBuf, grid_id: Uuid) -> anyhow::Result<Self> {
-        let manifest = backup::verify(&directory)?;
+    fn open(directory: PathBuf, grid_id: Uuid, output: Output) -> anyhow::Result<Self> {
+        let manifest = backup::verify(&directory, output)?;
         if manifest.grid_id != grid_id {
             let text = format!(
                 "the backup in {} is of another grid than the survivors",

@@ -12,16 +12,21 @@ use std::any::Any;
 use std::io::{self, BufWriter, Read, Write};
 use std::path::{Path, PathBuf};
 
-use grid_core::snapshot::{SnapshotSummary, summary};
+use grid_core::snapshot::{SnapshotSummary, is_end, summary};
 use grid_core::{PartitionId, PartitionState, Space, SpaceKind};
 use parking_lot::Mutex;
 
+use crate::cluster::elastic::policy::Policy;
 use crate::cluster::first_holders;
 use crate::node::identity::NodeDirectory;
 use crate::node_id::NodeId;
 use crate::platform::fs::{self, File};
 use crate::raft::SnapshotPosition;
 use crate::snapshot::{self, Header};
+use crate::storage::files;
+
+/// The placement policy of a restored grid, in a node's directory. It is ignored once the meta group has a policy.
+const POLICY_FILE: &str = "restored-policy.json";
 
 /// Serializes writes of the marker file. Two concurrent writers would share one temporary file.
 static MARKING: Mutex<()> = Mutex::new(());
@@ -51,7 +56,7 @@ pub enum BackupError {
         /// A description of the violation.
         what: String,
     },
-    /// The node already has a snapshot directory for the partition. Choose an empty node directory.
+    /// The node already has a snapshot of the partition. Choose an empty node directory.
     #[error("{} exists already", .0.display())]
     Exists(PathBuf),
 }
@@ -116,6 +121,25 @@ pub fn summarize_snapshot(
     let head = snapshot::read_frame(&mut input, path)?
         .ok_or_else(|| snapshot::damaged(path, "it has no sections"))?;
     Ok(summary(&head).map_err(|error| snapshot::damaged(path, error))?)
+}
+
+/// Like [`summarize_snapshot`], and also verifies that the file is complete and has valid checksums. Unlike [`check_snapshot`],
+/// it holds only one section in memory.
+///
+/// # Errors
+/// See [`BackupError`].
+pub fn scan_snapshot(
+    path: &Path,
+    grid_id: u128,
+    partition: PartitionId,
+) -> Result<SnapshotSummary, BackupError> {
+    let (_, mut input) = snapshot::open(path, grid_id, partition)?;
+    while let Some(section) = snapshot::read_frame(&mut input, path)? {
+        if is_end(&section) {
+            return summarize_snapshot(path, grid_id, partition);
+        }
+    }
+    Err(snapshot::damaged(path, "its end is missing").into())
 }
 
 /// Restores a state from a snapshot in any reader. `name` identifies the snapshot in error messages.
@@ -184,6 +208,41 @@ pub fn plant_state<S: Space>(
     })
 }
 
+/// Removes a planted snapshot, so that another one can be planted.
+///
+/// # Errors
+/// See [`BackupError`].
+pub fn remove_planted(node_dir: &Path, partition: PartitionId) -> Result<(), BackupError> {
+    files::remove_all(&snapshot::directory(node_dir, partition))?;
+    Ok(())
+}
+
+/// Writes a placement policy into the directory of a node that has never run. The new grid's meta leader commits it.
+///
+/// # Errors
+/// See [`BackupError`].
+pub fn plant_policy(policy: &Policy, node_dir: &Path) -> Result<(), BackupError> {
+    let json = serde_json::to_vec_pretty(policy).map_err(io::Error::other)?;
+    fs::create_dir_all(node_dir)?;
+    Ok(files::replace(&node_dir.join(POLICY_FILE), &json)?)
+}
+
+/// The policy that [`plant_policy`] wrote, if any, as the first policy of its grid.
+pub(crate) fn planted_policy(node_dir: &Path) -> Option<Policy> {
+    let path = node_dir.join(POLICY_FILE);
+    let json = files::read(&path).transpose()?;
+    match json.and_then(|json| Ok(serde_json::from_slice(&json)?)) {
+        Ok(policy) => Some(Policy {
+            serial: 0,
+            ..policy
+        }),
+        Err(error) => {
+            tracing::error!(%error, file = %path.display(), "the restored placement policy is unreadable; set it again");
+            None
+        }
+    }
+}
+
 /// Writes the snapshot atomically: the file gets its final name only when it is complete.
 fn plant(
     node_dir: &Path,
@@ -193,7 +252,7 @@ fn plant(
 ) -> Result<PathBuf, BackupError> {
     let partition = planting.partition;
     let directory = snapshot::directory(node_dir, partition);
-    if directory.exists() {
+    if !files::list(&directory)?.is_empty() {
         return Err(BackupError::Exists(directory));
     }
     fs::create_dir_all(&directory)?;

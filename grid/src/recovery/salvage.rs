@@ -7,13 +7,17 @@
 //! A survivor's directory may be the last copy, so it is never written to. Opening a log repairs it in place, which is why
 //! the log is read from a scratch copy.
 
+use std::any::Any;
 use std::fs::{self, File};
 use std::io::{self, BufWriter, Write};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use grid_core::{Partition, PartitionId, SpaceKind};
+use grid_core::{Partition, PartitionId, PartitionState, Space, SpaceKind};
 
+use crate::cluster::META;
+use crate::cluster::elastic::Policy;
+use crate::cluster::elastic::coordinator::MapSpace;
 use crate::error::StartError;
 use crate::node::identity::NodeRecord;
 use crate::node_id::NodeId;
@@ -139,25 +143,48 @@ impl Survivor {
         Err(first_error.unwrap_or_else(nothing))
     }
 
+    /// The placement policy; `None` if the grid had none, or this node has no replica of the meta group. Blocking.
+    ///
+    /// # Errors
+    /// As for [`Self::rebuild`].
+    pub fn policy(&self) -> Result<Option<Policy>, SalvageError> {
+        if self.position(META).is_none() {
+            return Ok(None);
+        }
+        let state: Box<dyn Any> = self.rebuild(META)?.state;
+        let state = state.downcast_ref::<PartitionState<MapSpace>>();
+        let stored = state
+            .map(|state| state.space().policy())
+            .filter(|stored| stored.serial > 0);
+        let policy = stored
+            .map(|stored| serde_json::from_str(&stored.json))
+            .transpose();
+        policy.map_err(|error| SalvageError::Replica(error.to_string()))
+    }
+
     fn rebuild_from(
         &self,
         partition: PartitionId,
         base: Option<&Path>,
     ) -> Result<Salvaged, SalvageError> {
+        let kind = if partition == META {
+            MapSpace::kind()
+        } else {
+            self.kind
+        };
         let (mut state, first) = match base {
             Some(path) => {
-                let (state, at) =
-                    snapshot::restore(self.kind, path, self.record.grid_id, partition)?;
+                let (state, at) = snapshot::restore(kind, path, self.record.grid_id, partition)?;
                 (state, at.index() + 1)
             }
-            None => (self.kind.begin(partition), 0),
+            None => (kind.begin(partition), 0),
         };
         let (mut unconfirmed_entries, mut was_catching_up) = (0, false);
         if let Some(log) = self.log_of(partition) {
             let halts = HaltFile::open(&snapshot::directory(&self.directory, partition))?;
             let log = log.with_skips(Arc::new(halts));
             let committed = log.committed_index().max(state.applied_index());
-            replay(self.kind, &log, first, &mut *state)?;
+            replay(kind, &log, first, &mut *state)?;
             unconfirmed_entries = state.applied_index().saturating_sub(committed);
             was_catching_up = log.is_below_floor();
         }

@@ -76,6 +76,7 @@ pub(crate) async fn run(mut context: Context, command: BackupCommand) -> anyhow:
                 context.output,
                 context.data_dir.path(),
                 &args.directory,
+                backup::Check::State,
             )
             .await?;
             let place = args.directory.display().to_string();
@@ -85,8 +86,8 @@ pub(crate) async fn run(mut context: Context, command: BackupCommand) -> anyhow:
         }
         BackupCommand::Salvage(args) => salvage(&context, args).await,
         BackupCommand::Verify(args) => {
-            let directory = args.directory;
-            let checking = tokio::task::spawn_blocking(move || backup::verify(&directory));
+            let (directory, output) = (args.directory, context.output);
+            let checking = tokio::task::spawn_blocking(move || backup::verify(&directory, output));
             let manifest = checking.await??;
             context.output.result(&manifest, || {
                 let losses = losses_text(manifest.salvage.as_ref());
@@ -106,13 +107,14 @@ pub(crate) async fn run(mut context: Context, command: BackupCommand) -> anyhow:
             context.output.result(&restored, || {
                 format!(
                     "{}grid {} with {} nodes and {} partitions was made in {}; start it with \
-                     `grid --data-dir {} up`\n\n{}",
+                     `grid --data-dir {} up`\n{}\n\n{}",
                     losses_text(restored.salvage.as_ref()),
                     restored.grid_id,
                     restored.nodes,
                     restored.partitions,
                     restored.data_dir.display(),
                     restored.data_dir.display(),
+                    policy_text(&restored),
                     restored.notice
                 )
             })
@@ -135,6 +137,7 @@ async fn salvage(context: &Context, args: SalvageArgs) -> anyhow::Result<()> {
         node_dirs: args.node_dir,
         fallback: args.fallback,
         keys,
+        output: context.output,
     };
     let draft = tokio::task::spawn_blocking(move || Draft::make(order)).await??;
     let output = context.output;
@@ -163,6 +166,24 @@ async fn salvage(context: &Context, args: SalvageArgs) -> anyhow::Result<()> {
         format!("{report}no backup was made; {remedy}"),
     );
     Err(Failure::Refused { code, message }.into())
+}
+
+fn policy_text(restored: &backup::RestoredBackup) -> String {
+    let Some(policy) = &restored.policy else {
+        return "The backup has no placement or scaling settings, so the defaults apply".to_owned();
+    };
+    let mut text = format!(
+        "Placement and scaling settings are restored. Autoscaler: {}. Dedicated sales: {}",
+        if policy.scaling.enabled { "on" } else { "off" },
+        policy.active().count()
+    );
+    if !policy.leaders.zones.is_empty() {
+        text.push_str("\nThe preferred leader zones apply once the new nodes have their zones");
+    }
+    for node in &restored.dropped_never_lead {
+        text.push_str(&format!("\n--never-lead {node} is dropped: the new grid lacks that node, or needs it as a leader"));
+    }
+    text
 }
 
 fn losses_text(losses: Option<&Losses>) -> String {

@@ -7,22 +7,7 @@ use serde_json::{Value, json};
 use crate::storage::restores::pay_in;
 use crate::support::{Grid, grid as grid_alone, person, text};
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_backup_becomes_a_grid_with_the_same_sales() {
-    let folder = tempfile::tempdir().expect("temporary directory");
-    let place = |name: &str| folder.path().join(name).to_str().expect("plain").to_owned();
-    let grid = Grid::up(&folder.path().join("first"));
-    let event = grid.import_venue();
-    let event_id = text(&event["event_id"]).to_owned();
-    let holds = format!("/v1/events/{event_id}/holds");
-    let hold = json!({"quantity": 4, "best_available": true});
-    let hold = grid.post(&holds, person(1), hold).await;
-    let confirm = format!("{holds}/{}/confirm", text(&hold["hold_id"]));
-    let bought = grid
-        .post(&confirm, person(1), json!({"payment_reference": "p"}))
-        .await;
-    let key = grid.get("/v1/ticket-key", person(1)).await;
-
+async fn has_metrics(grid: &Grid) {
     let metrics = reqwest::get(format!("{}/metrics", grid.gateway(0))).await;
     let metrics = metrics.expect("a response").text().await.expect("text");
     for name in [
@@ -41,14 +26,69 @@ async fn a_backup_becomes_a_grid_with_the_same_sales() {
     ] {
         assert!(metrics.contains(name), "{name} is missing:\n{metrics}");
     }
+}
 
+/// Sets each part of the placement policy that a backup keeps.
+fn set_policy(grid: &Grid) {
+    grid.run(&["scale", "set", "--nodes-max", "12"]).done();
+    grid.run(&["placement", "set", "--never-lead", "3"]).done();
+    let event = json!({
+        "name": "Final", "currency": "EUR", "dedicated": true, "max_seats_per_buyer": 4,
+        "on_sale_at": "2090-01-01T00:00:00Z", "starts_at": "2090-02-01T00:00:00Z",
+        "sections": [{"name": "A", "price": "20.00", "rows": [{"name": "1", "seats": 5}]}],
+    });
+    grid.run(&["call", "create_event", "--with", &event.to_string()])
+        .done();
+}
+
+fn policy(grid: &Grid) -> [Value; 3] {
+    let placement = grid.run(&["placement"]).done();
+    ["/leaders", "/scaling", "/reservations/0"]
+        .map(|part| placement["policy"].pointer(part).expect(part).clone())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_backup_becomes_a_grid_with_the_same_sales() {
+    let folder = tempfile::tempdir().expect("temporary directory");
+    let place = |name: &str| folder.path().join(name).to_str().expect("plain").to_owned();
+    let grid = Grid::up(&folder.path().join("first"));
+    let event = grid.import_venue();
+    let event_id = text(&event["event_id"]).to_owned();
+    let holds = format!("/v1/events/{event_id}/holds");
+    let hold = json!({"quantity": 4, "best_available": true});
+    let hold = grid.post(&holds, person(1), hold).await;
+    let confirm = format!("{holds}/{}/confirm", text(&hold["hold_id"]));
+    let bought = grid
+        .post(&confirm, person(1), json!({"payment_reference": "p"}))
+        .await;
+    let key = grid.get("/v1/ticket-key", person(1)).await;
+
+    set_policy(&grid);
+    let old_policy = policy(&grid);
     let made = grid.run(&["backup", "create", &place("backup")]).done();
     assert_eq!(made["files"].as_array().map(Vec::len), Some(4), "{made}");
+    // Every leader has committed an entry by now.
+    has_metrics(&grid).await;
     let again = grid.run(&["backup", "create", &place("backup")]);
     assert_eq!(again.code, 2, "nothing is overwritten: {again:?}");
     grid.stop().await;
     let verified = grid_alone(&["backup", "verify", &place("backup")]).done();
     assert_eq!(verified, made);
+    let (to, node) = (place("salvaged"), place("first/node-1"));
+    let salvage = [
+        "backup",
+        "salvage",
+        &to,
+        "--node-dir",
+        &node,
+        "--keys",
+        &place("first"),
+        "--accept-data-loss",
+    ];
+    assert_eq!(
+        grid_alone(&salvage).done()["policy"]["scaling"],
+        old_policy[1]
+    );
 
     let restore = |to: &str| {
         let (to, from) = (place(to), place("backup"));
@@ -66,6 +106,7 @@ async fn a_backup_becomes_a_grid_with_the_same_sales() {
     assert_ne!(restored["grid_id"], made["grid_id"], "it is another grid");
     assert_eq!(restore("second").code, 6, "a directory in use is refused");
     let (grid, _sandbox) = Grid::up_with_sandbox(&folder.path().join("second"), &[]).await;
+    assert_eq!(policy(&grid), old_policy);
     let mine = grid.get("/v1/me/tickets", person(1)).await;
     let ids = |tickets: &Value| -> BTreeSet<String> {
         let tickets = tickets.as_array().expect("a list").iter();

@@ -17,6 +17,9 @@ use crate::cluster::space::MapCommand;
 use crate::node::components::Components;
 use crate::node_id::NodeId;
 use crate::platform::{self, monotonic_now, whole_ms};
+use crate::recovery::backup::planted_policy;
+
+pub(crate) use crate::cluster::space::MapSpace;
 
 const PERIOD: Duration = Duration::from_secs(1);
 const COMMIT_WAIT: Duration = Duration::from_secs(3);
@@ -46,6 +49,14 @@ pub(super) async fn read_as_leader(components: &Components) -> Option<(ClusterMa
         .filter(|meta| meta.leadership.borrow().is_local)?;
     meta.group.await_linearizable().await.ok()?;
     learn_policy(components, &meta);
+    // Every change of the policy begins here, so none can get ahead of the policy that a restore has brought.
+    if components.present_policy().serial == 0
+        && components.is_elastic()
+        && let Some(restored) = planted_policy(components.storage.directory.path())
+        && !commit(components, restored).await
+    {
+        return None;
+    }
     Some((present(&meta)?, components.present_policy()))
 }
 
