@@ -135,7 +135,7 @@ impl StoredHistory {
                  UNION SELECT partition FROM events WHERE event_id = $1
                  UNION SELECT partition FROM records WHERE kind = 'sale' AND entity = $1
                  UNION SELECT partition FROM dead_letter WHERE entity = $1
-                 UNION SELECT partition FROM dead_letter_dropped WHERE entity = $1
+                 UNION SELECT partition FROM dead_letter_dropped WHERE entity = $1 AND reason <> 'left_out'
                  LIMIT 1)",
         )
         .bind(entity)
@@ -195,7 +195,7 @@ impl StoredHistory {
             "SELECT grid_id, partition, applied_index FROM pump_checkpoint WHERE partition = (
                  SELECT partition FROM changes WHERE entity = $1 {OF_UNITS}
                  UNION ALL SELECT partition FROM dead_letter WHERE entity = $1
-                 UNION ALL SELECT partition FROM dead_letter_dropped WHERE entity = $1
+                 UNION ALL SELECT partition FROM dead_letter_dropped WHERE entity = $1 AND reason <> 'left_out'
                  LIMIT 1)"
         )))
         .bind(entity)
@@ -233,7 +233,7 @@ impl StoredHistory {
                  UNION ALL SELECT log_index, seq, at, payload FROM dead_letter
                  WHERE entity = $1 AND partition = $2 AND reason <> 'seat_sold_twice'
                  UNION ALL SELECT log_index, seq, at, payload FROM dead_letter_dropped
-                 WHERE entity = $1 AND partition = $2 AND reason <> 'seat_sold_twice'
+                 WHERE entity = $1 AND partition = $2 AND reason NOT IN ('seat_sold_twice', 'left_out')
              ) AS of_entity ORDER BY log_index, seq",
         )))
         .bind(self.entity)

@@ -6,4 +6,6 @@ pub(crate) mod new_grid;
 pub(crate) mod outbox_hold;
 pub(crate) mod restore;
 pub(crate) mod restore_keys;
+pub(crate) mod restore_partitions;
 pub(crate) mod salvage;
+pub(crate) mod torn_messages;

@@ -2,7 +2,8 @@
 //!
 //! ```text
 //!   check the archive's extent ─► per partition, several at a time: newest snapshot ─► replay later blocks
-//!   ─► install on the partition's nodes ─► transfer the database to the new grid ─► grid.json
+//!   ─► install on the partition's nodes ─► find the consistent cut, and redo the partitions that exceed it
+//!   ─► transfer the database to the new grid ─► grid.json
 //! ```
 //!
 //! One transaction fences the old grid out of the database and checks that its pump has not written meanwhile. A crash before
@@ -19,14 +20,11 @@ use std::time::Instant;
 
 use anyhow::Context as _;
 use data_pump::archive::{
-    ArchiveError, ArchiveKey, ArchiveReach, ArchiveReader, PartitionReach, PartitionReadiness,
-    RestoreRecord, TakeOver, Target, rebuild,
+    ArchiveError, ArchiveKey, ArchiveReach, ArchiveReader, Cut, MessageHistory, PartitionReach,
+    PartitionReadiness, RestoreRecord, TakeOver, Target,
 };
 use grid_core::{PartitionId, Timestamp};
-use indicatif::ProgressBar;
 use serde::Serialize;
-use tokio::sync::{OwnedSemaphorePermit, Semaphore};
-use tokio::task::JoinSet;
 use uuid::Uuid;
 
 use crate::common::cause::Cause;
@@ -34,11 +32,8 @@ use crate::context::Context;
 use crate::failure::Failure;
 use crate::recovery::new_grid::NewGrid;
 use crate::recovery::restore_keys::{RestoreKeys, write_all};
-
-/// The lower bound of partitions restored concurrently, regardless of the number of cores.
-const AT_A_TIME_MIN: usize = 2;
-/// The upper bound: each restore holds a state in memory and a database connection.
-const AT_A_TIME_MAX: usize = 8;
+use crate::recovery::restore_partitions::{Job, RestoredPartition, Restorer, millis};
+use crate::recovery::torn_messages::TornMessages;
 
 /// The inputs of a restore from the database.
 #[derive(Clone, Debug)]
@@ -52,6 +47,8 @@ pub(crate) struct DatabaseRestoreOptions {
     pub(crate) until: Option<jiff::Timestamp>,
     /// Whether to proceed even if the database may lack accepted commands.
     pub(crate) accept_data_loss: bool,
+    /// Whether to keep every archived entry, even if that tears messages.
+    pub(crate) keep_all: bool,
     /// The old grid's secret keys.
     pub(crate) keys: RestoreKeys,
     /// Identifies the operator who runs the restore.
@@ -78,26 +75,8 @@ pub(crate) struct RestoredGrid {
     pub(crate) keys: Vec<&'static str>,
     pub(crate) took_ms: u64,
     pub(crate) partitions: Vec<RestoredPartition>,
-}
-
-#[derive(Clone, Debug, Serialize)]
-pub(crate) struct RestoredPartition {
-    pub(crate) partition: u32,
-    /// The index of the last restored entry.
-    pub(crate) index: u64,
-    /// The time of that entry.
-    pub(crate) at: jiff::Timestamp,
-    /// The running state hash after that entry.
-    pub(crate) state_hash: String,
-    /// The last index at which the state hash was verified against the old grid's.
-    pub(crate) proven_index: u64,
-    /// The index of the archived snapshot that the replay started from; 0 for the start of the log.
-    pub(crate) base_index: u64,
-    /// The number of entries replayed.
-    pub(crate) entries: u64,
-    /// The size of the replayed entries in the database.
-    pub(crate) block_bytes: u64,
-    pub(crate) took_ms: u64,
+    /// `None` if the restored state is consistent.
+    pub(crate) torn: Option<TornMessages>,
 }
 
 /// The data that may be missing from the database, according to its own records.
@@ -212,7 +191,8 @@ impl MissingData {
             message: format!(
                 "the database may be behind what the grid accepted: {} partitions were not stopped in \
                  good order; {known}{since}{paused}. If a node's data directory is left, start that \
-                 instead; otherwise add --accept-data-loss",
+                 instead; otherwise add --accept-data-loss. Entries that depend on lost ones are then left out \
+                 too, unless you add --keep-all",
                 self.partitions
             ),
         })
@@ -255,7 +235,8 @@ pub(crate) async fn restore(
     let started = Instant::now();
     let keys = order.keys.read()?;
     let archive_keys = order.keys.archive_keys()?;
-    let mut reader = connect(&order.database_url, &archive_keys).await?;
+    let connecting = ArchiveReader::connect(&order.database_url, archive_keys.clone());
+    let mut reader = connecting.await.map_err(Cause::failure)?;
     let reach = reader.reach().await.map_err(Cause::failure)?;
     let lack = match order.until {
         Some(until) => {
@@ -272,6 +253,7 @@ pub(crate) async fn restore(
             error => error.failure(),
         })?;
     }
+    reader.close().await;
     let config = order.config.as_deref();
     let new = Arc::new(NewGrid::begin(
         context,
@@ -279,7 +261,14 @@ pub(crate) async fn restore(
         order.nodes,
         config,
     )?);
-    let partitions = restore_partitions(context, order, &reach, &new, &archive_keys).await?;
+    let restorer = Restorer {
+        database_url: order.database_url.clone(),
+        archive_keys,
+        new,
+        output: context.output,
+    };
+    let (partitions, cut) = restore_partitions(order, &reach, &restorer).await?;
+    let torn = TornMessages::list(&restorer, &cut).await?;
     let take_over = match order.until {
         Some(_) => TakeOver::Leave,
         None => TakeOver::Continue,
@@ -287,19 +276,27 @@ pub(crate) async fn restore(
     let record = RestoreRecord {
         by: order.by.clone(),
         from_grid: reach.grid_id,
-        to_grid: new.grid_id,
+        to_grid: restorer.new.grid_id,
         until: order.until.map(timestamp),
         accepted_data_loss: !lack.is_nothing(),
         missing_entries: lack.known_entries,
-        indexes: indexes(&partitions),
+        indexes: partitions
+            .iter()
+            .map(|one| (PartitionId(one.partition), one.end_index()))
+            .collect(),
+        left_out: partitions
+            .iter()
+            .filter_map(RestoredPartition::removal)
+            .collect(),
     };
+    let (mut reader, _bar) = restorer.begin_step("updating the database").await?;
     reader
         .record_restore(&record, take_over)
         .await
         .map_err(Cause::failure)?;
     reader.close().await;
     write_all(context.data_dir.path(), &keys)?;
-    let new = Arc::into_inner(new).context("a restore of a partition goes on")?;
+    let new = Arc::into_inner(restorer.new).context("a restore of a partition goes on")?;
     let (grid_id, data_dir) = (new.grid_id, new.path());
     new.finish()?;
     Ok(RestoredGrid {
@@ -314,27 +311,12 @@ pub(crate) async fn restore(
         keys: keys.into_iter().map(|(name, _)| name).collect(),
         took_ms: millis(started),
         partitions,
+        torn,
     })
-}
-
-fn millis(since: Instant) -> u64 {
-    u64::try_from(since.elapsed().as_millis()).unwrap_or(u64::MAX)
 }
 
 fn timestamp(at: jiff::Timestamp) -> Timestamp {
     Timestamp::from_millis(u64::try_from(at.as_millisecond()).unwrap_or(0))
-}
-
-fn indexes(partitions: &[RestoredPartition]) -> BTreeMap<PartitionId, u64> {
-    let partitions = partitions.iter();
-    partitions
-        .map(|restored| (PartitionId(restored.partition), restored.index))
-        .collect()
-}
-
-async fn connect(url: &str, keys: &[ArchiveKey]) -> Result<ArchiveReader, Failure> {
-    let connecting = ArchiveReader::connect(url, keys.to_vec());
-    connecting.await.map_err(Cause::failure)
 }
 
 /// How far a partition is to be restored.
@@ -345,110 +327,50 @@ fn target(order: &DatabaseRestoreOptions, found: &PartitionReach) -> Target {
     }
 }
 
-/// Restores all partitions, with concurrency based on the number of cores.
+/// Restores all partitions up to their targets. Unless all entries are kept, then redoes those that exceed the consistent cut.
 async fn restore_partitions(
-    context: &Context,
     order: &DatabaseRestoreOptions,
     reach: &ArchiveReach,
-    new: &Arc<NewGrid>,
-    archive_keys: &[ArchiveKey],
-) -> anyhow::Result<Vec<RestoredPartition>> {
-    let begun: u64 = reach.reach.iter().map(to_apply).sum();
-    let bar = context.output.bar(begun, "log entries");
-    let cores = std::thread::available_parallelism().map_or(1, usize::from);
-    let at_a_time = cores.clamp(AT_A_TIME_MIN, AT_A_TIME_MAX);
-    let turns = Arc::new(Semaphore::new(at_a_time));
-    let mut restores = JoinSet::new();
-    for found in &reach.reach {
-        let one = PartitionRestore {
-            partition: found.partition,
-            target: target(order, found),
-            database_url: order.database_url.clone(),
-            archive_keys: archive_keys.to_vec(),
-            new: Arc::clone(new),
-            bar: bar.clone(),
-        };
-        let turns = Arc::clone(&turns);
-        restores.spawn(async move { one.restore(turns.acquire_owned().await?).await });
+    restorer: &Restorer,
+) -> anyhow::Result<(Vec<RestoredPartition>, Cut)> {
+    let jobs = reach.reach.iter().map(|found| Job {
+        partition: found.partition,
+        target: target(order, found),
+        first_pass: None,
+    });
+    let mut histories = vec![MessageHistory::empty(reach.partitions); reach.partitions as usize];
+    let mut restored = BTreeMap::new();
+    for (one, history) in restorer.run(jobs.collect(), "bytes replayed").await? {
+        let slot = histories.get_mut(one.partition as usize);
+        *slot.context("the database has a checkpoint of a partition that the grid lacks")? =
+            history;
+        restored.insert(PartitionId(one.partition), one);
     }
-    let mut restored = Vec::new();
-    while let Some(ended) = restores.join_next().await {
-        match ended? {
-            Ok(one) => restored.extend(one),
-            Err(error) => {
-                // Cancel the other restores, then wait for writes in progress, whose files would otherwise survive the cleanup.
-                restores.shutdown().await;
-                let _all = turns.acquire_many(u32::try_from(at_a_time)?).await;
-                return Err(error);
-            }
-        }
-    }
-    bar.finish_and_clear();
-    restored.sort_by_key(|one: &RestoredPartition| one.partition);
-    Ok(restored)
-}
-
-/// Estimates the number of entries that a partition's restore replays.
-fn to_apply(found: &PartitionReach) -> u64 {
-    let base = found.newest_base_index.unwrap_or(0);
-    found.applied_index.saturating_sub(base)
-}
-
-struct PartitionRestore {
-    partition: PartitionId,
-    target: Target,
-    database_url: String,
-    archive_keys: Vec<ArchiveKey>,
-    new: Arc<NewGrid>,
-    bar: ProgressBar,
-}
-
-impl PartitionRestore {
-    /// Returns `None` for a partition with an empty log. The permit is held until all writes finish, even if the task is cancelled.
-    async fn restore(
-        self,
-        turn: OwnedSemaphorePermit,
-    ) -> anyhow::Result<Option<RestoredPartition>> {
-        let started = Instant::now();
-        let mut reader = connect(&self.database_url, &self.archive_keys).await?;
-        let mut told = 0;
-        let rebuilding = rebuild(&mut reader, self.partition, self.target, |progress| {
-            self.bar.inc(progress.entries - told);
-            told = progress.entries;
-        });
-        let rebuilt = rebuilding.await.map_err(Cause::failure)?;
+    let mut cut = Cut::new(histories);
+    if !order.keep_all {
+        let (mut reader, _bar) = restorer.begin_step("finding a consistent state").await?;
+        reader.make_consistent(&mut cut).await.map_err(|error| {
+            Failure::Database(format!(
+                "no consistent state was found: {error}; --keep-all restores without one"
+            ))
+        })?;
         reader.close().await;
-        if rebuilt.state.applied_index() == 0 {
-            return Ok(None);
-        }
-        let restored = RestoredPartition {
-            partition: self.partition.0,
-            index: rebuilt.state.applied_index(),
-            at: at(rebuilt.state.clock()),
-            state_hash: rebuilt.state.hash().to_string(),
-            proven_index: rebuilt.proven_index,
-            base_index: rebuilt.base_index,
-            entries: rebuilt.progress.entries,
-            block_bytes: rebuilt.progress.block_bytes,
-            took_ms: 0,
-        };
-        let new = Arc::clone(&self.new);
-        let planting = tokio::task::spawn_blocking(move || {
-            let planted = new.plant_state(&rebuilt.state);
-            drop((new, turn));
-            planted
-        });
-        planting.await??;
-        Ok(Some(RestoredPartition {
-            took_ms: millis(started),
-            ..restored
-        }))
     }
-}
-
-fn at(clock: Timestamp) -> jiff::Timestamp {
-    let ms = i64::try_from(clock.as_millis()).unwrap_or(i64::MAX);
-    jiff::Timestamp::from_millisecond(ms).unwrap_or(jiff::Timestamp::MAX)
+    let beyond = restored
+        .iter()
+        .filter(|(partition, one)| cut.index(**partition) < one.index);
+    let jobs = beyond.map(|(partition, one)| Job {
+        partition: *partition,
+        target: Target::entry(cut.index(*partition)),
+        first_pass: Some(one.clone()),
+    });
+    for (one, _) in restorer
+        .run(jobs.collect(), "bytes replayed up to the consistent state")
+        .await?
+    {
+        restored.insert(PartitionId(one.partition), one);
+    }
+    Ok((restored.into_values().collect(), cut))
 }
 
 #[cfg(test)]

@@ -9,12 +9,16 @@ use grid_core::{PartitionId, Timestamp};
 use sqlx::{Connection, PgConnection};
 use uuid::Uuid;
 
+use super::chunks::CHUNK_BYTES_MAX;
 use crate::columns::{index_of, log_index, partition_number};
 
-/// Maximum number of rows that one transaction deletes from each table.
-const PRUNED_ROWS_MAX: i64 = 1_000;
+/// Maximum number of rows that one transaction deletes from each table. A row may have 1 MiB.
+const PRUNED_ROWS_MAX: i64 = 128;
 
 /// Thresholds for the log archived since the last snapshot. A new snapshot is due when any of them is reached.
+///
+/// Both sizes grow in proportion once a snapshot is larger than `entry_bytes_max`, so that the cost of snapshots follows the log
+/// and not the state.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct BasePolicy {
     /// Uncompressed size of the entries, in bytes.
@@ -45,6 +49,7 @@ read_by_name! {
         base_index: Option<i64>,
         base_entry_bytes: Option<i64>,
         base_blocks: Option<i64>,
+        base_chunks: Option<i32>,
         /// Timestamp of the last snapshot or, without one, of the first entry, in milliseconds since the Unix epoch.
         since_ms: Option<i64>,
     }
@@ -61,8 +66,13 @@ impl Extent {
             return Some(first - 1);
         }
         let since = |total: i64, base: Option<i64>| index_of(total - base.unwrap_or(0));
-        let is_long = since(self.entry_bytes, self.base_entry_bytes) >= policy.entry_bytes_max
-            || since(self.blocks, self.base_blocks) >= policy.blocks_max;
+        // The last chunk is not full.
+        let base_bytes =
+            index_of(i64::from(self.base_chunks.unwrap_or(0)) - 1) * CHUNK_BYTES_MAX as u64;
+        let factor = base_bytes.div_ceil(policy.entry_bytes_max.max(1)).max(1);
+        let is_long = since(self.entry_bytes, self.base_entry_bytes)
+            >= policy.entry_bytes_max.max(base_bytes)
+            || since(self.blocks, self.base_blocks) >= policy.blocks_max.saturating_mul(factor);
         let since_ms = self.since_ms.and_then(|ms| u64::try_from(ms).ok());
         let is_old = since(self.blocks, self.base_blocks) > 0
             && since_ms.is_some_and(|ms| Timestamp::from_millis(ms) < policy.older_than);
@@ -78,7 +88,7 @@ pub(crate) async fn due(
 ) -> Result<Option<u64>, sqlx::Error> {
     let extent: Option<Extent> = sqlx::query_as(
         "SELECT a.first_index, a.entry_bytes, a.blocks, s.log_index AS base_index,
-                s.entry_bytes AS base_entry_bytes, s.blocks AS base_blocks,
+                s.entry_bytes AS base_entry_bytes, s.blocks AS base_blocks, s.chunks AS base_chunks,
                 (extract(epoch FROM coalesce(s.at, (
                      SELECT e.first_at FROM log_entries e
                      WHERE e.partition = a.partition AND e.first_at IS NOT NULL
@@ -110,20 +120,22 @@ pub(crate) async fn is_open(
     .await
 }
 
-/// Deletes the chunks of unfinished snapshots.
+/// Deletes one batch of the chunks of unfinished snapshots. Returns their number; call again until it is 0.
 pub(crate) async fn clear_unfinished(
     connection: &mut PgConnection,
     partition: PartitionId,
-) -> Result<(), sqlx::Error> {
-    sqlx::query(
-        "DELETE FROM log_snapshot_chunks c WHERE c.partition = $1 AND NOT EXISTS (
-             SELECT FROM log_snapshots s
-             WHERE s.partition = c.partition AND s.log_index = c.log_index)",
+) -> Result<u64, sqlx::Error> {
+    let deleted = sqlx::query(
+        "DELETE FROM log_snapshot_chunks WHERE partition = $1 AND (log_index, number) IN (
+             SELECT log_index, number FROM log_snapshot_chunks c WHERE c.partition = $1 AND NOT EXISTS (
+                 SELECT FROM log_snapshots s WHERE s.partition = c.partition AND s.log_index = c.log_index)
+             LIMIT $2)",
     )
     .bind(partition_number(partition.0))
+    .bind(PRUNED_ROWS_MAX)
     .execute(connection)
     .await?;
-    Ok(())
+    Ok(deleted.rows_affected())
 }
 
 /// Encodes a chunk's position, which encryption authenticates as associated data.
@@ -279,6 +291,17 @@ mod tests {
                 ..with_base(extent(Some(41), 502, blocks), 40, 501, 6)
             };
             assert_eq!(aged.due(policy), due, "{blocks} blocks, since {since_ms}");
+        }
+        for (entry_bytes, due) in [((600 << 20) - 1, None), (600 << 20, Some(41))] {
+            let large = Extent {
+                base_chunks: Some(601),
+                ..with_base(extent(Some(41), entry_bytes, 50), 40, 0, 0)
+            };
+            assert_eq!(
+                large.due(policy),
+                due,
+                "a large state waits for as much log"
+            );
         }
         let before_a_gap = with_base(extent(Some(41), 10, 1), 39, 0, 0);
         assert_eq!(before_a_gap.due(policy), Some(40));

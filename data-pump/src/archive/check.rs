@@ -114,17 +114,8 @@ impl ArchiveReader {
         .fetch_all(&mut self.connection)
         .await?;
         for (index, number) in chunks {
-            let chunk: Option<Vec<u8>> = sqlx::query_scalar(
-                "SELECT bytes FROM log_snapshot_chunks
-                 WHERE partition = $1 AND log_index = $2 AND number = $3",
-            )
-            .bind(partition_number(partition.0))
-            .bind(index)
-            .bind(number)
-            .fetch_optional(&mut self.connection)
-            .await?;
             let index = index_of(index);
-            let refused = match chunk {
+            let refused = match self.chunk(partition, index, number).await? {
                 None => Some(BlockError::Damaged("it is gone")),
                 // Unencrypted chunks from earlier builds have no authentication tag. A restore verifies the whole snapshot.
                 Some(chunk) if chunk.first() != Some(&SEALED) => None,

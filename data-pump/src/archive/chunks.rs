@@ -11,7 +11,7 @@ use super::bases::chunk_place;
 use super::seal::{KeyRing, SEALED, Seal};
 
 /// Maximum uncompressed size of a chunk. Stored chunks have this size, so it must never shrink.
-const CHUNK_BYTES_MAX: usize = 1 << 20;
+pub(super) const CHUNK_BYTES_MAX: usize = 1 << 20;
 /// zstd's lowest level.
 const LEVEL: i32 = 1;
 
@@ -36,26 +36,26 @@ pub(crate) fn next_chunk(
 }
 
 /// Reads a snapshot's chunks as one byte stream, decrypting and decompressing one chunk at a time.
-pub(super) struct Chunks {
+pub(super) struct Chunks<I> {
     place: (PartitionId, u64),
-    left: std::iter::Zip<std::vec::IntoIter<Vec<u8>>, std::ops::RangeFrom<u32>>,
+    left: std::iter::Zip<I, std::ops::RangeFrom<u32>>,
     present: io::Cursor<Vec<u8>>,
     keys: Arc<KeyRing>,
 }
 
-impl Chunks {
+impl<I: Iterator<Item = Vec<u8>>> Chunks<I> {
     /// `place` is the snapshot's partition and log index.
-    pub(super) fn new(place: (PartitionId, u64), chunks: Vec<Vec<u8>>, keys: Arc<KeyRing>) -> Self {
+    pub(super) fn new(place: (PartitionId, u64), chunks: I, keys: Arc<KeyRing>) -> Self {
         Self {
             place,
-            left: chunks.into_iter().zip(0..),
+            left: chunks.zip(0..),
             present: io::Cursor::default(),
             keys,
         }
     }
 }
 
-impl Read for Chunks {
+impl<I: Iterator<Item = Vec<u8>>> Read for Chunks<I> {
     fn read(&mut self, out: &mut [u8]) -> io::Result<usize> {
         loop {
             let read = self.present.read(out)?;
@@ -93,7 +93,7 @@ mod tests {
             next_chunk(&mut snapshot, &seal, &place).expect("in memory")
         });
         let keys = Arc::new(KeyRing::new(vec![key], vec![grid_id]));
-        let mut chunks = Chunks::new((PartitionId(3), 40), chunks.collect(), keys);
+        let mut chunks = Chunks::new((PartitionId(3), 40), chunks, keys);
         assert_eq!(io::copy(&mut chunks, &mut io::sink()).ok(), Some(length));
     }
 }

@@ -96,6 +96,29 @@ pub enum ArchiveError {
         /// Why applying the entry failed.
         source: grid_core::ApplyError,
     },
+    /// This build panics on an entry that the grid applied.
+    #[error(
+        "partition {partition}: applying entry {index} panicked in the step {step:?}: {message}. Restore with the build that \
+         wrote the entry or a fixed one, or to an earlier time with --until"
+    )]
+    Panicked {
+        /// The affected partition.
+        partition: PartitionId,
+        /// The entry's log index.
+        index: u64,
+        /// The part of the entry that was running.
+        step: grid_core::directives::Step,
+        /// The panic's message.
+        message: String,
+    },
+    /// Blocks must be rewritten, and cannot be encrypted.
+    #[error(
+        "leaving entries out needs the ticket key, to encrypt the archive; name it with --keys, or add --keep-all"
+    )]
+    CannotSeal,
+    /// The tables cannot be migrated, which is necessary before rows are reverted.
+    #[error(transparent)]
+    Schema(#[from] crate::schema::SchemaError),
     /// The rebuilt state violates a domain invariant.
     #[error("partition {partition}: the state breaks a rule: {what}")]
     Broken {

@@ -5,12 +5,13 @@
 //!   archiver ─► periodic snapshots, in the background; then expired data is deleted (bases)
 //!   reader ───► the last snapshot up to an index, and the blocks after it ─► rebuild ─► the state at that index
 //!           └─► check: verifies that the archive is complete and intact
+//!   restore ──► rebuild all partitions ─► the greatest consistent cut (cut, consistency) ─► takeover (left_out)
 //! ```
 //!
 //! Invariants:
 //! - A partition's blocks reach exactly as far as its rows, because they commit together.
-//! - Entries are archived unchanged, so a replay gives the same state and the same running hash. Every block is checked against
-//!   that hash.
+//! - Only applied entries are archived, byte for byte and with their directives, so a replay gives the same state and the same
+//!   running hash. Every block is checked against that hash.
 //! - A gap in the blocks, left by an older build or a manually moved checkpoint, is never skipped. A later snapshot is archived
 //!   soon, and a read across the gap fails.
 //!
@@ -21,8 +22,11 @@ pub(crate) mod bases;
 mod block;
 mod check;
 pub(crate) mod chunks;
+mod consistency;
+mod cut;
 mod drain_mark;
 mod error;
+mod left_out;
 mod passage;
 mod reader;
 mod rebuild;
@@ -35,8 +39,11 @@ mod tests;
 
 pub use block::BlockError;
 pub use check::ArchiveLook;
+pub use consistency::TornMessage;
+pub use cut::{Cut, MessageHistory, Tear, TearKind};
 pub(crate) use drain_mark::{DrainedPlaces, unmark_drained};
 pub use error::ArchiveError;
+pub use left_out::LeftOut;
 pub(crate) use passage::Passage;
 pub use reader::{
     ArchiveReach, ArchiveReader, ArchivedBase, ArchivedBlock, PartitionReach, PartitionReadiness,

@@ -103,7 +103,7 @@ impl<'a> Passage<'a> {
 }
 
 /// The first and last timestamps of the entries, in milliseconds since the Unix epoch.
-fn stamps(entries: &[LoggedEntry]) -> (Option<i64>, Option<i64>) {
+pub(super) fn stamps(entries: &[LoggedEntry]) -> (Option<i64>, Option<i64>) {
     let stamp = |entry: &LoggedEntry| {
         let stamp: Timestamp = Entry::stamp(entry.payload.as_ref()?).ok()?;
         i64::try_from(stamp.as_millis()).ok()

@@ -3,6 +3,7 @@
 //! Reading needs no running grid and writes nothing, so it is safe while pumps are running.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use async_recursion::async_recursion as boxed;
 use grid::LoggedEntry;
@@ -19,18 +20,22 @@ use super::error::ArchiveError;
 use super::seal::{ArchiveKey, KeyRing};
 use super::target::{Target, key_ring, keys_used};
 use crate::columns::{index_of, log_index, partition_number};
-use crate::database::Address;
+use crate::database::{Address, within};
 
 /// Maximum number of blocks per page. `PAGE_BYTES` ends a page of large blocks earlier.
 const PAGE_BLOCKS_MAX: i64 = 4_096;
 /// A page ends with the block that brings its size to this many bytes.
 const PAGE_BYTES: i64 = 8 << 20;
+/// The timeout for one page or chunk. A whole snapshot or log may take any time.
+const READ_WAIT: Duration = Duration::from_secs(300);
+/// The most chunks, of 1 MiB each, that wait to be decoded. Reading pauses while this many do.
+const CHUNKS_AHEAD_MAX: usize = 4;
 
 /// A connection to a database with an archive.
-#[derive(Debug)]
 pub struct ArchiveReader {
     pub(super) connection: PgConnection,
     pub(super) keys: Arc<KeyRing>,
+    on_read: Box<dyn Fn(u64) + Send + Sync>,
 }
 
 /// The archive's owner, and its extent for each partition.
@@ -246,7 +251,64 @@ impl ArchiveReader {
         Ok(Self {
             connection,
             keys: Arc::new(keys),
+            on_read: Box::new(|_| {}),
         })
+    }
+
+    /// Passes the stored size of each page and chunk that is read to `on_read`, in bytes.
+    #[must_use]
+    pub fn with_progress(mut self, on_read: impl Fn(u64) + Send + Sync + 'static) -> Self {
+        self.on_read = Box::new(on_read);
+        self
+    }
+
+    /// The stored bytes that a rebuild up to `target` reads; without a target, those of the partition's whole archive.
+    ///
+    /// # Errors
+    /// [`ArchiveError::Database`].
+    #[boxed]
+    pub async fn stored_bytes(
+        &mut self,
+        partition: PartitionId,
+        target: Option<Target>,
+    ) -> Result<u64, ArchiveError> {
+        let base = match target {
+            Some(target) => Some(
+                self.base_before(partition, target)
+                    .await?
+                    .map_or(0, |base| base.index),
+            ),
+            None => None,
+        };
+        let until = target.and_then(|target| target.until);
+        let bytes = sqlx::query_scalar(
+            "SELECT coalesce(sum(bytes), 0)::bigint FROM (
+                 SELECT bytes FROM log_snapshots WHERE partition = $1 AND log_index = coalesce($2, log_index)
+                 UNION ALL SELECT octet_length(entries) FROM log_entries
+                 WHERE partition = $1 AND last_index > coalesce($2, 0)
+                       AND (first_at > 'epoch'::timestamptz + $3::bigint * interval '1 millisecond') IS NOT TRUE
+             ) AS parts",
+        )
+        .bind(partition_number(partition.0))
+        .bind(base.map(log_index))
+        .bind(until.map(|until| log_index(until.as_millis())));
+        Ok(index_of(bytes.fetch_one(&mut self.connection).await?))
+    }
+
+    /// Reads one chunk of the snapshot at `index`, as it is stored.
+    pub(super) async fn chunk(
+        &mut self,
+        partition: PartitionId,
+        index: u64,
+        number: i32,
+    ) -> Result<Option<Vec<u8>>, sqlx::Error> {
+        let query = sqlx::query_scalar("SELECT bytes FROM log_snapshot_chunks WHERE partition = $1 AND log_index = $2 AND number = $3")
+            .bind(partition_number(partition.0))
+            .bind(log_index(index))
+            .bind(number);
+        let chunk: Option<Vec<u8>> =
+            within(READ_WAIT, query.fetch_optional(&mut self.connection)).await?;
+        Ok(chunk.inspect(|chunk| (self.on_read)(chunk.len() as u64)))
     }
 
     /// Checks that the reader has the key for every part that a rebuild up to `target` would read.
@@ -347,21 +409,23 @@ impl ArchiveReader {
         partition: PartitionId,
         base: ArchivedBase,
     ) -> Result<PartitionState<Unit>, ArchiveError> {
-        let chunks: Vec<Vec<u8>> = sqlx::query_scalar(
-            "SELECT bytes FROM log_snapshot_chunks
-             WHERE partition = $1 AND log_index = $2 ORDER BY number",
-        )
-        .bind(partition_number(partition.0))
-        .bind(log_index(base.index))
-        .fetch_all(&mut self.connection)
-        .await?;
+        let (sender, mut receiver) = tokio::sync::mpsc::channel(CHUNKS_AHEAD_MAX);
         let keys = Arc::clone(&self.keys);
         let reading = tokio::task::spawn_blocking(move || {
             let grid_id = base.grid_id.as_u128();
             let name = format!("state at {}", base.index);
+            let chunks = std::iter::from_fn(|| receiver.blocking_recv());
             let chunks = Chunks::new((partition, base.index), chunks, keys);
             read_snapshot::<Unit>(chunks, &name, grid_id, partition)
         });
+        // The decoder reports a missing chunk as a truncated snapshot, and closes the channel when it fails.
+        let mut number = 0;
+        while let Some(chunk) = self.chunk(partition, base.index, number).await?
+            && sender.send(chunk).await.is_ok()
+        {
+            number += 1;
+        }
+        drop(sender);
         let unusable = |what: String| ArchiveError::Base {
             partition,
             index: base.index,
@@ -388,38 +452,9 @@ impl ArchiveReader {
         partition: PartitionId,
         after_index: u64,
     ) -> Result<Vec<ArchivedBlock>, ArchiveError> {
-        type Row = (i64, i64, Option<i64>, Option<i64>, Option<Vec<u8>>, Vec<u8>);
-        let rows: Vec<Row> = sqlx::query_as(
-            "SELECT first_index, last_index, (extract(epoch FROM first_at) * 1000)::bigint,
-                    hash_index, state_hash, entries
-             FROM (SELECT *, sum(octet_length(entries)) OVER (ORDER BY last_index)
-                             - octet_length(entries) AS bytes_before
-                   FROM log_entries WHERE partition = $1 AND last_index > $2
-                   ORDER BY last_index LIMIT $3) page
-             WHERE bytes_before < $4 ORDER BY last_index",
-        )
-        .bind(partition_number(partition.0))
-        .bind(log_index(after_index))
-        .bind(PAGE_BLOCKS_MAX)
-        .bind(PAGE_BYTES)
-        .fetch_all(&mut self.connection)
-        .await?;
-        let blocks = rows
-            .into_iter()
-            .map(
-                |(first, last, first_ms, hash_index, hash, bytes)| ArchivedBlock {
-                    partition,
-                    first_index: index_of(first),
-                    last_index: index_of(last),
-                    first_at: first_ms.map(|ms| Timestamp::from_millis(index_of(ms))),
-                    state_hash: hash_index
-                        .zip(hash.as_deref().and_then(hash_of))
-                        .map(|(index, hash)| (index_of(index), hash)),
-                    bytes,
-                    keys: Arc::clone(&self.keys),
-                },
-            );
-        Ok(blocks.collect())
+        let page = read_blocks(&mut self.connection, &self.keys, partition, after_index).await?;
+        (self.on_read)(page.iter().map(|block| block.stored_bytes() as u64).sum());
+        Ok(page)
     }
 
     /// Returns the state that a rebuild starts from: the newest snapshot at or before `target`, or else the empty state if the
@@ -462,4 +497,43 @@ impl ArchiveReader {
             }),
         })
     }
+}
+
+/// See [`ArchiveReader::blocks`].
+pub(super) async fn read_blocks(
+    connection: &mut PgConnection,
+    keys: &Arc<KeyRing>,
+    partition: PartitionId,
+    after_index: u64,
+) -> Result<Vec<ArchivedBlock>, sqlx::Error> {
+    type Row = (i64, i64, Option<i64>, Option<i64>, Option<Vec<u8>>, Vec<u8>);
+    let query = sqlx::query_as(
+        "SELECT first_index, last_index, (extract(epoch FROM first_at) * 1000)::bigint,
+                hash_index, state_hash, entries
+         FROM (SELECT *, sum(octet_length(entries)) OVER (ORDER BY last_index)
+                         - octet_length(entries) AS bytes_before
+               FROM log_entries WHERE partition = $1 AND last_index > $2
+               ORDER BY last_index LIMIT $3) page
+         WHERE bytes_before < $4 ORDER BY last_index",
+    )
+    .bind(partition_number(partition.0))
+    .bind(log_index(after_index))
+    .bind(PAGE_BLOCKS_MAX)
+    .bind(PAGE_BYTES);
+    let rows: Vec<Row> = within(READ_WAIT, query.fetch_all(connection)).await?;
+    let blocks =
+        rows.into_iter().map(
+            |(first, last, first_ms, hash_index, hash, bytes)| ArchivedBlock {
+                partition,
+                first_index: index_of(first),
+                last_index: index_of(last),
+                first_at: first_ms.map(|ms| Timestamp::from_millis(index_of(ms))),
+                state_hash: hash_index
+                    .zip(hash.as_deref().and_then(hash_of))
+                    .map(|(index, hash)| (index_of(index), hash)),
+                bytes,
+                keys: Arc::clone(keys),
+            },
+        );
+    Ok(blocks.collect())
 }

@@ -4,7 +4,10 @@
 //! compared with the archived hash in every block that has one.
 
 use std::any::Any;
+use std::panic::{AssertUnwindSafe, catch_unwind};
 
+use bytes::Bytes;
+use grid_core::relay::messages::MessageQueues;
 use grid_core::{Entry, Partition, PartitionId, PartitionState, Space, StateHash};
 use processing_unit::Unit;
 
@@ -38,7 +41,18 @@ pub struct RebuiltPartition {
     pub progress: Progress,
 }
 
-struct Replay {
+/// Follows the messages of a replay, on its blocking thread.
+pub(super) trait Observer: Send + 'static {
+    /// Called after each entry. Also called without an entry before each page, so that it sees the initial state.
+    fn applied(&mut self, index: u64, entry: Option<&Bytes>, queues: &MessageQueues);
+}
+
+impl Observer for () {
+    fn applied(&mut self, _: u64, _: Option<&Bytes>, _: &MessageQueues) {}
+}
+
+struct Replay<O> {
+    observer: O,
     state: Box<dyn Partition>,
     target: Target,
     /// No entry has been applied yet. The applied index cannot show this, because the log's first entry has index 0.
@@ -56,11 +70,23 @@ pub async fn rebuild(
     reader: &mut ArchiveReader,
     partition: PartitionId,
     target: Target,
-    mut on_progress: impl FnMut(Progress),
+    on_progress: impl FnMut(Progress),
 ) -> Result<RebuiltPartition, ArchiveError> {
     let state = reader.begin(partition, target).await?;
-    let base_index = state.applied_index();
+    Ok(replay(reader, state, target, (), on_progress).await?.0)
+}
+
+/// Applies the archived entries after `state`, up to `target`.
+pub(super) async fn replay<O: Observer>(
+    reader: &mut ArchiveReader,
+    state: PartitionState<Unit>,
+    target: Target,
+    observer: O,
+    mut on_progress: impl FnMut(Progress),
+) -> Result<(RebuiltPartition, O), ArchiveError> {
+    let (partition, base_index) = (state.partition(), state.applied_index());
     let mut replay = Replay {
+        observer,
         is_new: base_index == 0,
         is_done: base_index > 0 && base_index >= target.upto_index,
         proven_index: base_index,
@@ -103,12 +129,13 @@ pub async fn rebuild(
         .state
         .check_invariants()
         .map_err(|what| ArchiveError::Broken { partition, what })?;
-    Ok(RebuiltPartition {
+    let rebuilt = RebuiltPartition {
         state: unerase(replay.state),
         base_index,
         proven_index: replay.proven_index,
         progress: replay.progress,
-    })
+    };
+    Ok((rebuilt, replay.observer))
 }
 
 /// Moves `state` into a box whose vtable `processing-unit` has made. A plain cast to `dyn Partition`, or a direct call of
@@ -124,8 +151,34 @@ fn unerase(state: Box<dyn Partition>) -> PartitionState<Unit> {
     *(state as Box<dyn Any>).downcast().expect(OF_UNIT)
 }
 
-impl Replay {
+impl<O: Observer> Replay<O> {
+    fn observe(&mut self, entry: Option<&Bytes>) {
+        let queues = self.state.post().messages();
+        self.observer
+            .applied(self.state.applied_index(), entry, queues);
+    }
+
+    fn apply_entry(&mut self, index: u64, bytes: &[u8]) -> Result<(), ArchiveError> {
+        let partition = self.state.partition();
+        match catch_unwind(AssertUnwindSafe(|| self.state.apply(index, bytes))) {
+            Ok(applied) => applied
+                .map(drop)
+                .map_err(|source| ArchiveError::Apply { partition, source }),
+            Err(panic) => {
+                let formatted = panic.downcast_ref::<String>().map(String::as_str);
+                let message = formatted.or(panic.downcast_ref::<&str>().copied());
+                Err(ArchiveError::Panicked {
+                    partition,
+                    index,
+                    step: self.state.last_step(),
+                    message: message.unwrap_or("no message").to_owned(),
+                })
+            }
+        }
+    }
+
     fn apply_page(&mut self, page: &[ArchivedBlock]) -> Result<(), ArchiveError> {
+        self.observe(None);
         for block in page {
             if self.is_done {
                 break;
@@ -174,10 +227,11 @@ impl Replay {
                             return Ok(());
                         }
                     }
-                    self.state.apply(entry.index, bytes).map_err(failed)?;
+                    self.apply_entry(entry.index, bytes)?;
                 }
                 None => self.state.apply_blank(entry.index).map_err(failed)?,
             }
+            self.observe(entry.payload.as_ref());
             self.is_new = false;
             self.progress.entries += 1;
             self.prove(entry.index, block.state_hash)?;

@@ -177,6 +177,11 @@ impl KeyRing {
         Self { keys, grids }
     }
 
+    /// Encrypts for `grid_id` with the last key, which a restored grid inherits.
+    pub(super) fn newest_seal(&self, grid_id: Uuid) -> Option<Seal> {
+        Some(Seal::new(self.keys.last()?.clone(), grid_id))
+    }
+
     pub(super) fn has(&self, id: KeyId) -> bool {
         self.keys.iter().any(|key| key.id == id)
     }

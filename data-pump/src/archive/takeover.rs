@@ -8,10 +8,11 @@ use std::collections::BTreeMap;
 
 use async_recursion::async_recursion as boxed;
 use grid_core::{PartitionId, Timestamp};
-use sqlx::Connection;
+use sqlx::{Connection, PgConnection};
 use uuid::Uuid;
 
 use super::error::ArchiveError;
+use super::left_out::LeftOut;
 use super::reader::ArchiveReader;
 use crate::columns::{index_of, log_index, partition_number};
 
@@ -30,8 +31,10 @@ pub struct RestoreRecord {
     pub accepted_data_loss: bool,
     /// Number of entries that the old grid's pump knew of but had not written.
     pub missing_entries: u64,
-    /// The log index to which each partition was restored.
+    /// The log index to which each partition was restored, including entries that are left out.
     pub indexes: BTreeMap<PartitionId, u64>,
+    /// The entries that a takeover removes from the tables and the archive.
+    pub left_out: Vec<LeftOut>,
 }
 
 /// Which grid owns the database after a restore.
@@ -54,6 +57,9 @@ impl ArchiveReader {
         record: &RestoreRecord,
         take_over: TakeOver,
     ) -> Result<(), ArchiveError> {
+        if take_over == TakeOver::Continue && !record.left_out.is_empty() {
+            crate::schema::migrate(&mut self.connection).await?;
+        }
         let mut transaction = self.connection.begin().await?;
         if take_over == TakeOver::Continue {
             // An older schema has no `audit_grid` column. The migration that adds it fills it from the record inserted below.
@@ -93,6 +99,20 @@ impl ArchiveReader {
             if index_of(others) > 0 {
                 return Err(ArchiveError::TwoGrids(record.from_grid, record.to_grid));
             }
+            // A role's default timeouts do not fit work that grows with the data.
+            sqlx::raw_sql("SET LOCAL statement_timeout = 0; SET LOCAL idle_in_transaction_session_timeout = 0")
+                .execute(&mut *transaction)
+                .await?;
+            for (partition, index) in &record.indexes {
+                let left_out = record.left_out.iter().find(|it| it.partition == *partition);
+                let kept_index = left_out.map_or(*index, |it| it.kept_index);
+                forget_snapshots_after(&mut transaction, *partition, kept_index).await?;
+                if let Some(left_out) = left_out {
+                    left_out
+                        .remove(&mut transaction, &self.keys, (&record.by, record.to_grid))
+                        .await?;
+                }
+            }
         }
         let indexes: BTreeMap<String, u64> = record
             .indexes
@@ -118,4 +138,21 @@ impl ArchiveReader {
         transaction.commit().await?;
         Ok(())
     }
+}
+
+/// A snapshot may be ahead of the checkpoint. It then has entries that the new grid lacks, and no later restore may start from it.
+async fn forget_snapshots_after(
+    connection: &mut PgConnection,
+    partition: PartitionId,
+    index: u64,
+) -> Result<(), sqlx::Error> {
+    sqlx::query(
+        "WITH chunks AS (DELETE FROM log_snapshot_chunks WHERE partition = $1 AND log_index > $2)
+         DELETE FROM log_snapshots WHERE partition = $1 AND log_index > $2",
+    )
+    .bind(partition_number(partition.0))
+    .bind(log_index(index))
+    .execute(connection)
+    .await?;
+    Ok(())
 }

@@ -28,6 +28,15 @@ impl fmt::Display for Target {
 }
 
 impl Target {
+    /// Stops after the entry `upto_index`.
+    #[must_use]
+    pub fn entry(upto_index: u64) -> Self {
+        Self {
+            upto_index,
+            until: None,
+        }
+    }
+
     /// The end of the archive.
     pub(crate) const END: Self = Self {
         upto_index: u64::MAX,

@@ -1,6 +1,7 @@
 //! Tests the archive against a real database with a synthetic log. Written data must round-trip, and missing, altered or moved
 //! data must be reported.
 
+mod cuts;
 mod sealed;
 
 use bytes::Bytes;
@@ -466,6 +467,7 @@ async fn a_database_changes_hands_once_and_only_where_it_stood() {
         to_grid: Uuid::from_u128(78),
         until: None,
         accepted_data_loss: true,
+        left_out: Vec::new(),
         missing_entries: 4,
         indexes: [(PARTITION, 29)].into(),
     };

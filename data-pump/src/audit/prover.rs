@@ -195,7 +195,7 @@ read_by_name! {
     }
 }
 
-/// Reads the change at `place` from `changes` or the dead-letter tables.
+/// Reads the change at `place` from `changes` or the dead-letter tables. A change that a restore has undone gets no proof.
 async fn read_change(
     connection: &mut PgConnection,
     place: ChangePlace,
@@ -209,7 +209,7 @@ async fn read_change(
          UNION ALL SELECT at, kind, entity, payload FROM dead_letter
          WHERE partition = $1 AND log_index = $2 AND seq = $3
          UNION ALL SELECT at, kind, entity, payload FROM dead_letter_dropped
-         WHERE partition = $1 AND log_index = $2 AND seq = $3
+         WHERE partition = $1 AND log_index = $2 AND seq = $3 AND reason <> 'left_out'
          LIMIT 1",
     )
     .bind(partition)

@@ -460,6 +460,7 @@ async fn a_restored_grid_goes_on_with_the_chain_and_signs_the_seam() {
             to_grid,
             until: None,
             accepted_data_loss: false,
+            left_out: Vec::new(),
             missing_entries: 0,
             indexes: [(grid_core::PartitionId(0), applied.unsigned_abs())].into(),
         };

@@ -42,7 +42,7 @@ const PAGE: &str = "SELECT log_index, seq, (extract(epoch FROM at) * 1000)::bigi
          UNION ALL SELECT log_index, seq, at, payload FROM dead_letter
          WHERE partition = $1 AND (log_index, seq) > ($2, $3) AND log_index <= $4 AND reason <> 'seat_sold_twice'
          UNION ALL SELECT log_index, seq, at, payload FROM dead_letter_dropped
-         WHERE partition = $1 AND (log_index, seq) > ($2, $3) AND log_index <= $4 AND reason <> 'seat_sold_twice'
+         WHERE partition = $1 AND (log_index, seq) > ($2, $3) AND log_index <= $4 AND reason NOT IN ('seat_sold_twice', 'left_out')
      ) AS page ORDER BY log_index, seq LIMIT $6";
 
 /// The lowest index of all restores between the grid `$1` and the grid `$2`, which owns the database now.

@@ -18,6 +18,7 @@ pub(crate) mod statements;
 #[cfg(test)]
 mod tests;
 mod ticketing;
+pub(crate) mod undo;
 mod values;
 
 pub use values::stored_json;

@@ -194,11 +194,20 @@ async fn archive_state(shared: &Shared, owner: Owner, index_min: u64) -> Result<
         return Ok(());
     };
     let (mut file, summary) = opened?;
-    let mut lease = acquire(shared).await?;
-    within(WRITE_WAIT, bases::clear_unfinished(&mut lease, partition)).await?;
-    lease.release().await;
+    loop {
+        let mut lease = acquire(shared).await?;
+        let cleared = within(WRITE_WAIT, bases::clear_unfinished(&mut lease, partition)).await?;
+        lease.release().await;
+        if cleared == 0 {
+            break;
+        }
+    }
     let mut chunks = 0;
     loop {
+        // A deposed leader could not commit the snapshot, and its chunks would collide with those of its successor.
+        if self::owner(shared, partition) != Some(owner) {
+            return Ok(());
+        }
         let started = Instant::now();
         let (seal, place) = (shared.seal.clone(), chunk_place(partition, index, chunks));
         let reading = tokio::task::spawn_blocking(move || {

@@ -53,7 +53,12 @@ pub(super) async fn run(context: &Context, args: VerifyArgs) -> anyhow::Result<(
     let shown = bar.clone();
     let report = verify(&url, options, move |progress| match progress {
         Progress::Total(facts) => shown.set_length(facts),
-        Progress::Facts(facts) => shown.inc(facts),
+        Progress::Facts(read) | Progress::ArchiveBytes(read) => shown.inc(read),
+        Progress::ArchiveTotal(bytes) => {
+            shown.reset();
+            shown.set_length(bytes);
+            shown.set_message("bytes of the log archive");
+        }
     })
     .await
     .map_err(Cause::failure)?;
@@ -171,6 +176,12 @@ fn notes(partition: &PartitionReport) -> String {
         text.push_str(&format!(
             "partition {number}: written by grid {} up to its root {}, from there on by grid {}, restored from it{signed}\n",
             seam.from_grid, seam.after_root, seam.to_grid
+        ));
+    }
+    if partition.left_out_facts > 0 {
+        text.push_str(&format!(
+            "partition {number}: {} facts are marked as left out by a restore; they are in dead_letter_dropped\n",
+            grouped(partition.left_out_facts)
         ));
     }
     for gap in &partition.gaps {

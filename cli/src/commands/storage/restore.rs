@@ -31,6 +31,10 @@ pub(crate) struct RestoreArgs {
     /// Restore even if the old grid may have accepted commands that never reached the database
     #[arg(long)]
     accept_data_loss: bool,
+    /// Keep every archived entry, even if a transfer between partitions is then half applied, and list each such message.
+    /// Without this flag, the restore leaves out the fewest entries that make the state consistent
+    #[arg(long)]
+    keep_all: bool,
     /// Directory with the old grid's ticket.key, identity.key and audit.key. The ticket key decrypts the log archive in the
     /// database and keeps tickets valid; the other two keep users logged in and continue the audit trail under the same key
     #[arg(long, value_name = "DIR")]
@@ -51,6 +55,7 @@ pub(crate) async fn run(mut context: Context, args: RestoreArgs) -> anyhow::Resu
         config: args.config,
         until: args.until,
         accept_data_loss: args.accept_data_loss,
+        keep_all: args.keep_all,
         keys: RestoreKeys {
             directory: args.keys,
             ticket_key: args.ticket_key,
@@ -109,10 +114,37 @@ fn text(restored: &RestoredGrid) -> String {
         _ => format!("\nIt has the old grid's {}", restored.keys.join(", ")),
     };
     format!(
-        "{rows}\n\ngrid {} with {} nodes was made from grid {} in {:.1} s{lost}\n{next}{keys}\n{RESTORE_NOTICE}",
+        "{rows}\n\n{}\ngrid {} with {} nodes was made from grid {} in {:.1} s{lost}\n{next}{keys}\n{RESTORE_NOTICE}",
+        consistency_text(restored),
         restored.grid_id,
         restored.nodes,
         restored.from_grid,
         restored.took_ms as f64 / 1_000.0
     )
+}
+
+fn consistency_text(restored: &RestoredGrid) -> String {
+    let mut text = String::new();
+    for one in &restored.partitions {
+        if let Some(entries) = one.left_out {
+            text.push_str(&format!(
+                "partition {}: entries {} to {} are left out, accepted between {} and {}\n",
+                one.partition, entries.first_index, entries.last_index, one.at, entries.last_at
+            ));
+        }
+    }
+    if !text.is_empty() {
+        text.push_str(
+            "Each range begins with a message or a receipt whose cause is lost or left out\n",
+        );
+        if restored.continued {
+            text.push_str(
+                "Their changes: SELECT * FROM dead_letter_dropped WHERE reason = 'left_out'\n",
+            );
+        }
+    }
+    match &restored.torn {
+        Some(torn) => text + &torn.text(),
+        None => text + "The state is consistent: no message between partitions is half applied\n",
+    }
 }

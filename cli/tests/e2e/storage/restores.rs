@@ -1,5 +1,7 @@
 //! `grid restore`: a grid is lost with all its disks, and is rebuilt from the database alone.
 
+mod consistency;
+
 use std::path::Path;
 
 use data_pump::database::{Database, DatabaseChoice, DatabaseError, DatabaseOptions, provide};

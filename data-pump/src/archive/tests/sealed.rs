@@ -157,6 +157,7 @@ async fn a_part_from_another_grids_database_is_refused() {
         to_grid: copy,
         until: None,
         accepted_data_loss: false,
+        left_out: Vec::new(),
         missing_entries: 0,
         indexes: [(PARTITION, 20)].into(),
     };

@@ -146,6 +146,8 @@ pub struct PartitionReport {
     /// How many of `facts` the database rejected. They are dead-lettered, or were dropped from the dead-letter queue.
     #[serde(rename = "parked_facts")]
     pub dead_lettered_facts: u64,
+    /// How many of `facts` a restore has left out. They are in `dead_letter_dropped`.
+    pub left_out_facts: u64,
     /// Retention has dropped the changes up to this log index; 0 if it has dropped none.
     pub dropped_index: i64,
     /// Number of dropped changes that blocks still list.
@@ -218,7 +220,7 @@ pub async fn verify(
         partitions,
         keys,
         options,
-        progress: Box::new(move |facts| progress(Progress::Facts(facts))),
+        progress: Box::new(progress),
     });
     let mut workers = JoinSet::new();
     for _ in 0..WORKERS_MAX.min(shared.partitions.len()) {
@@ -231,7 +233,7 @@ pub async fn verify(
     let mut partitions = std::mem::take(&mut *shared.reports());
     partitions.sort_by_key(|report| report.partition);
     if !shared.options.archive_keys.is_empty() {
-        look_through_archive(database_url, &shared.options, &mut partitions).await?;
+        look_through_archive(database_url, Arc::clone(&shared), &mut partitions).await?;
     }
     let is_met = |hash: &Hash| {
         let mut met = partitions.iter().flat_map(|report| &report.met_hashes);
@@ -257,10 +259,20 @@ pub async fn verify(
 /// Checks the log archive, and adds any damage to the reports as findings.
 async fn look_through_archive(
     database_url: &str,
-    options: &VerifyOptions,
+    work: Arc<Work>,
     reports: &mut [PartitionReport],
 ) -> Result<(), ArchiveError> {
-    let mut reader = ArchiveReader::connect(database_url, options.archive_keys.clone()).await?;
+    let mut reader =
+        ArchiveReader::connect(database_url, work.options.archive_keys.clone()).await?;
+    let mut total = 0;
+    for partition in &work.partitions {
+        total += reader
+            .stored_bytes(PartitionId(partition.unsigned_abs()), None)
+            .await?;
+    }
+    (work.progress)(Progress::ArchiveTotal(total));
+    let mut reader =
+        reader.with_progress(move |bytes| (work.progress)(Progress::ArchiveBytes(bytes)));
     for report in reports {
         let partition = PartitionId(report.partition.unsigned_abs());
         let look = reader.look_through(partition).await?;
@@ -284,6 +296,10 @@ pub enum Progress {
     Total(u64),
     /// The number of changes read since the previous update.
     Facts(u64),
+    /// All changes are verified. The log archive follows, with this many bytes.
+    ArchiveTotal(u64),
+    /// The bytes of the log archive read since the previous update.
+    ArchiveBytes(u64),
 }
 
 /// State shared by the worker tasks.
@@ -294,7 +310,7 @@ struct Work {
     keys: Vec<AuditPublicKey>,
     options: VerifyOptions,
     reports: Mutex<Vec<PartitionReport>>,
-    progress: Box<dyn Fn(u64) + Send + Sync>,
+    progress: Box<dyn Fn(Progress) + Send + Sync>,
 }
 
 impl Work {
@@ -319,14 +335,11 @@ impl Work {
                 None => self.address.connect(APPLICATION).await?,
             };
             let open = connection.insert(open);
-            let report = partition::verify_partition(
-                open,
-                partition,
-                &self.keys,
-                &self.options,
-                &*self.progress,
-            )
-            .await?;
+            let report =
+                partition::verify_partition(open, partition, &self.keys, &self.options, &|facts| {
+                    (self.progress)(Progress::Facts(facts))
+                })
+                .await?;
             self.reports().push(report);
         }
         if let Some(connection) = connection {

@@ -325,13 +325,22 @@ impl<'a> Walk<'a> {
         let findings_in_all = self.findings.in_all;
         let mut findings = self.findings.sorted();
         name_missing(connection, self.partition, &mut findings).await?;
+        let left_out: i64 = sqlx::query_scalar(
+            "SELECT count(*) FROM dead_letter_dropped WHERE partition = $1 AND log_index > $2 AND reason = 'left_out'",
+        )
+        .bind(self.partition)
+        .bind(self.from_index)
+        .fetch_one(connection)
+        .await?;
+        let left_out_facts = left_out.unsigned_abs();
         let unsigned = self.head.leaves.saturating_sub(self.roots.signed_leaves);
         Ok(PartitionReport {
             partition: self.partition,
             from_index: self.from_index,
             to_index: self.last_index,
             facts: compared.facts,
-            dead_lettered_facts: compared.dead_lettered,
+            dead_lettered_facts: compared.dead_lettered.saturating_sub(left_out_facts),
+            left_out_facts,
             dropped_index: self.dropped_index,
             expired_facts: compared.expired,
             met_hashes: self.roots.met_hashes,

@@ -1,0 +1,343 @@
+//! Undoes a partition's changes after a log index, for a restore that leaves them out. Runs in the caller's transaction.
+//!
+//! Only rows that those changes touched are rewritten, and only their keys are held in memory. Records come from the restored
+//! state. Events and auctions are replayed from `changes`, which has times that the state lacks. If that history is incomplete,
+//! the new grid's pump is asked for a refill.
+
+use std::collections::BTreeSet;
+
+use grid_core::{SLOT_COUNT, Slot, Timestamp};
+use processing_unit::domains::RecordKey;
+use processing_unit::{Change, Unit};
+use sqlx::PgConnection;
+use uuid::Uuid;
+
+use super::planner::{PlacedChange, entity, plan_record, project};
+use super::rows::{HostedTable, RowSets, UNIT_RECORD_KINDS};
+use super::statements::{self, Route};
+use crate::columns::index_of;
+
+/// The most changes that are read, or records that are written, at once.
+const PAGE_ROWS_MAX: usize = 500;
+
+/// Deletes all rows of the events and auctions `$1`.
+const DELETIONS: [&str; 7] = [
+    "DELETE FROM ended_tickets WHERE event_id = ANY($1)",
+    "DELETE FROM tickets WHERE event_id = ANY($1)",
+    "DELETE FROM holds WHERE event_id = ANY($1)",
+    "DELETE FROM seats WHERE event_id = ANY($1)",
+    "DELETE FROM events WHERE event_id = ANY($1)",
+    "DELETE FROM bids WHERE auction_id = ANY($1)",
+    "DELETE FROM auctions WHERE auction_id = ANY($1)",
+];
+
+/// Moves the changes after the index `kept` to `dead_letter_dropped`, where the audit trail still finds them.
+pub(crate) async fn drop_changes(
+    connection: &mut PgConnection,
+    partition: i32,
+    kept: i64,
+    (by, why): (&str, &str),
+) -> Result<(), sqlx::Error> {
+    // A `seat_sold_twice` dead letter is only a note: its change is also in `changes`.
+    sqlx::query(
+        "WITH written AS (DELETE FROM changes WHERE partition = $1 AND log_index > $2 RETURNING *),
+              waiting AS (DELETE FROM dead_letter WHERE partition = $1 AND log_index > $2 RETURNING *)
+         INSERT INTO dead_letter_dropped (log_index, seq, at, kind, entity, payload,
+                                          partition, reason, error, attempts, parked_at, dropped_by, drop_reason)
+         SELECT *, $1, 'left_out', '', 0, now(), $3, $4
+         FROM (SELECT log_index, seq, at, kind, entity, payload::text FROM written
+               UNION ALL SELECT log_index, seq, at, kind, entity, payload FROM waiting) AS moved
+         ON CONFLICT DO NOTHING",
+    )
+    .bind(partition)
+    .bind(kept)
+    .bind(by)
+    .bind(why)
+    .execute(&mut *connection)
+    .await?;
+    for statement in [
+        "UPDATE dead_letter_dropped SET reason = 'left_out' WHERE partition = $1 AND log_index > $2 AND reason <> 'left_out'",
+        "DELETE FROM postings WHERE partition = $1 AND log_index > $2",
+        "UPDATE pump_checkpoint SET parked = (SELECT count(*) FROM dead_letter WHERE partition = $1 AND log_index <= $2)
+         WHERE partition = $1",
+    ] {
+        sqlx::query(statement).bind(partition).bind(kept).execute(&mut *connection).await?;
+    }
+    Ok(())
+}
+
+/// The rows that must be written again.
+#[derive(Default)]
+struct Touched {
+    /// Events and auctions that existed before the dropped changes.
+    sales: BTreeSet<Uuid>,
+    /// Those that did not.
+    created: BTreeSet<Uuid>,
+    records: BTreeSet<RecordKey>,
+    needs_refill: bool,
+}
+
+/// Reverts the rows of the changes that [`drop_changes`] has moved. `state` is the partition at the index `kept`.
+pub(crate) async fn revert_rows(
+    connection: &mut PgConnection,
+    partition: i32,
+    kept: i64,
+    state: &Unit,
+) -> Result<(), sqlx::Error> {
+    let mut touched = delete_touched(connection, partition, kept).await?;
+    let mut rows = RowSets::default();
+    for slot in (0..SLOT_COUNT).filter_map(Slot::new) {
+        for record in state.domains().records(slot) {
+            if touched.records.remove(&record.key()) {
+                plan_record(&mut rows, &record, kept);
+            }
+            if rows.records.len() >= PAGE_ROWS_MAX {
+                statements::apply(
+                    connection,
+                    partition,
+                    &std::mem::take(&mut rows),
+                    Route::Tolerant,
+                )
+                .await?;
+            }
+        }
+    }
+    statements::apply(connection, partition, &rows, Route::Tolerant).await?;
+    // The remaining records are new, or belong to an entity that was archived at `kept`. Units are never archived.
+    touched
+        .records
+        .retain(|key| !UNIT_RECORD_KINDS.contains(&key.kind));
+
+    let complete: Vec<Uuid> = sqlx::query_scalar(
+        "SELECT DISTINCT c.entity FROM changes c JOIN pump_checkpoint p USING (partition)
+         WHERE c.entity = ANY($1) AND c.kind IN ('event_created', 'auction_created') AND c.log_index > p.filled_index",
+    )
+    .bind(Vec::from_iter(touched.sales.iter().copied()))
+    .fetch_all(&mut *connection)
+    .await?;
+    touched.needs_refill |= complete.len() < touched.sales.len();
+    touched.sales = complete.into_iter().collect();
+    let deleted: Vec<Uuid> = touched.sales.union(&touched.created).copied().collect();
+    for statement in DELETIONS {
+        sqlx::query(statement)
+            .bind(&deleted)
+            .execute(&mut *connection)
+            .await?;
+    }
+    replay_history(connection, partition, &touched).await?;
+    // Rows that were filled after `kept` may have the effects of changes that never reached the database.
+    sqlx::query(
+        "UPDATE pump_checkpoint SET refill_asked_at = now(), refill_done = 0, refill_total = 0
+         WHERE partition = $1 AND ($2 OR filled_index > $3)",
+    )
+    .bind(partition)
+    .bind(touched.needs_refill)
+    .bind(kept)
+    .execute(connection)
+    .await?;
+    Ok(())
+}
+
+/// Reads the dropped changes, and deletes the records and other single rows that they wrote.
+async fn delete_touched(
+    connection: &mut PgConnection,
+    partition: i32,
+    kept: i64,
+) -> Result<Touched, sqlx::Error> {
+    sqlx::query(
+        "DECLARE undone NO SCROLL CURSOR FOR
+         SELECT log_index, seq, (extract(epoch FROM at) * 1000)::bigint, payload FROM dead_letter_dropped
+         WHERE partition = $1 AND log_index > $2 ORDER BY log_index, seq",
+    )
+    .bind(partition)
+    .bind(kept)
+    .execute(&mut *connection)
+    .await?;
+    let mut touched = Touched::default();
+    while let Some(mut rows) = plan_page(connection, |rows, placed| {
+        match placed.change {
+            Change::Auction(change) => touched.sales.extend(change.auction_id().map(|id| id.0)),
+            Change::BoxOffice(change) => touched.sales.extend([change.event_id().0]),
+            Change::WaitingRoom(_) | Change::Domain(_) => {}
+        }
+        project(rows, placed);
+    })
+    .await?
+    {
+        touched
+            .created
+            .extend(rows.events.iter().map(|row| row.event_id));
+        touched
+            .created
+            .extend(rows.auctions.iter().map(|row| row.auction_id));
+        touched.needs_refill |= !rows.host_updates.is_empty();
+        delete_additions(connection, &rows).await?;
+        for (key, row) in &mut rows.records {
+            (row.data, row.version) = (None, i64::MAX);
+            touched.records.insert(key.clone());
+        }
+        let deletions = RowSets {
+            records: rows.records,
+            ..RowSets::default()
+        };
+        statements::apply(connection, partition, &deletions, Route::Tolerant).await?;
+    }
+    touched.sales.retain(|id| !touched.created.contains(id));
+    Ok(touched)
+}
+
+/// Removes the parts of `rows` that a refill would not remove.
+async fn delete_additions(
+    connection: &mut PgConnection,
+    rows: &RowSets,
+) -> Result<(), sqlx::Error> {
+    let items: Vec<_> = rows.items.iter().map(|row| row.item_id).collect();
+    let ended = rows
+        .auction_updates
+        .iter()
+        .filter(|(_, row)| row.ended_at.is_some());
+    let ended: Vec<_> = ended.map(|(id, _)| *id).collect();
+    let holds: (Vec<_>, Vec<_>) = rows.holds.keys().copied().unzip();
+    let seats: (Vec<_>, Vec<_>) = rows.edited_seats.keys().copied().unzip();
+    let brief = rows
+        .brief_tickets
+        .iter()
+        .map(|(row, _)| (row.event_id, row.ticket_id));
+    let tickets: (Vec<_>, Vec<_>) = brief.chain(rows.ticket_ends.keys().copied()).unzip();
+    sqlx::query(
+        "WITH i AS (DELETE FROM items WHERE item_id = ANY($1)),
+              a AS (UPDATE auctions SET ended_at = NULL WHERE auction_id = ANY($2)),
+              h AS (DELETE FROM holds WHERE (event_id, hold_id) IN (SELECT * FROM unnest($3::uuid[], $4::uuid[]))),
+              s AS (DELETE FROM seats WHERE (event_id, seat_index) IN (SELECT * FROM unnest($5::uuid[], $6::integer[])))
+         DELETE FROM ended_tickets WHERE (event_id, ticket_id) IN (SELECT * FROM unnest($7::uuid[], $8::uuid[]))",
+    )
+    .bind(items)
+    .bind(ended)
+    .bind(holds.0)
+    .bind(holds.1)
+    .bind(seats.0)
+    .bind(seats.1)
+    .bind(tickets.0)
+    .bind(tickets.1)
+    .execute(connection)
+    .await?;
+    Ok(())
+}
+
+/// Writes the touched rows from the remaining changes, in one scan of the partition's history.
+async fn replay_history(
+    connection: &mut PgConnection,
+    partition: i32,
+    touched: &Touched,
+) -> Result<(), sqlx::Error> {
+    let mut entities = touched.sales.clone();
+    entities.extend(touched.records.iter().map(|key| key.entity));
+    if entities.is_empty() {
+        return Ok(());
+    }
+    sqlx::query(
+        "DECLARE undone NO SCROLL CURSOR FOR
+         SELECT log_index, seq, (extract(epoch FROM at) * 1000)::bigint, payload::text FROM changes
+         WHERE partition = $1 AND entity = ANY($2) ORDER BY log_index, seq",
+    )
+    .bind(partition)
+    .bind(Vec::from_iter(entities))
+    .execute(&mut *connection)
+    .await?;
+    while let Some(mut rows) = plan_page(connection, |rows, placed| {
+        if matches!(placed.change, Change::Domain(_))
+            || touched.sales.contains(&entity(placed.change))
+        {
+            project(rows, placed);
+        }
+    })
+    .await?
+    {
+        rows.postings.clear();
+        rows.records.retain(|key, _| touched.records.contains(key));
+        rows.host_updates
+            .retain(|(table, id), _| *table != HostedTable::Items && touched.sales.contains(id));
+        statements::apply(connection, partition, &rows, Route::Tolerant).await?;
+    }
+    Ok(())
+}
+
+/// Plans the next changes of the cursor `undone`. At its end, closes it and returns `None`.
+async fn plan_page(
+    connection: &mut PgConnection,
+    mut plan: impl FnMut(&mut RowSets, &PlacedChange<'_>),
+) -> Result<Option<RowSets>, sqlx::Error> {
+    let fetch = sqlx::AssertSqlSafe(format!("FETCH {PAGE_ROWS_MAX} FROM undone"));
+    let page: Vec<(i64, i32, i64, String)> =
+        sqlx::query_as(fetch).fetch_all(&mut *connection).await?;
+    if page.is_empty() {
+        sqlx::query("CLOSE undone").execute(connection).await?;
+        return Ok(None);
+    }
+    let mut rows = RowSets::default();
+    for (index, seq, at_ms, payload) in page {
+        let change = serde_json::from_str(&payload).map_err(|error| {
+            sqlx::Error::Decode(
+                format!("change {seq} of entry {index} is unreadable: {error}").into(),
+            )
+        })?;
+        let placed = PlacedChange {
+            log_index: index_of(index),
+            seq: seq.unsigned_abs(),
+            at: Timestamp::from_millis(index_of(at_ms)),
+            change: &change,
+        };
+        plan(&mut rows, &placed);
+    }
+    Ok(Some(rows))
+}
+
+#[cfg(test)]
+mod tests {
+    use sqlx::Connection;
+
+    use super::*;
+    use crate::pump::tests::fixtures::{TestDatabase, contents, number, open, sale, write};
+
+    async fn undo(connection: &mut PgConnection, kept: i64) {
+        drop_changes(connection, 0, kept, ("a test", "why"))
+            .await
+            .expect("dropped");
+        revert_rows(connection, 0, kept, &Unit::default())
+            .await
+            .expect("reverted");
+    }
+
+    #[tokio::test]
+    async fn undoing_changes_gives_the_tables_from_before_them() {
+        const REFILLS: &str = "SELECT count(refill_asked_at) FROM pump_checkpoint";
+        let Some(database) = TestDatabase::start().await else {
+            return;
+        };
+        let mut connection = database.migrated().await;
+        let mut position = open(&mut connection, 1).await.expect("opened");
+        let mut earlier = Vec::new();
+        for entry in sale() {
+            earlier.push((entry.index as i64 - 1, contents(&mut connection).await));
+            write(&mut position, &mut connection, &[entry])
+                .await
+                .expect("written");
+        }
+        for (kept, expected) in earlier {
+            let mut transaction = connection.begin().await.expect("begun");
+            undo(&mut transaction, kept).await;
+            assert_eq!(contents(&mut transaction).await, expected, "up to {kept}");
+            assert_eq!(number(&mut transaction, REFILLS).await, 0);
+        }
+        // Without the event's creation, only a refill can correct its seats.
+        let mut transaction = connection.begin().await.expect("begun");
+        let expire = sqlx::query("DELETE FROM changes WHERE log_index = 1");
+        expire.execute(&mut *transaction).await.expect("deleted");
+        undo(&mut transaction, 2).await;
+        assert_eq!(number(&mut transaction, REFILLS).await, 1);
+        assert_eq!(
+            number(&mut transaction, "SELECT count(*) FROM holds").await,
+            3
+        );
+    }
+}
