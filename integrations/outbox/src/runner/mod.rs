@@ -5,6 +5,7 @@ mod mail_jobs;
 mod ownership;
 pub(crate) mod progress;
 pub(crate) mod schedule;
+mod webhook_jobs;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -17,9 +18,10 @@ use grid_core::relay::outbox::{JobUpdate, OutboxJob};
 use grid_core::{PartitionId, Timestamp};
 use parking_lot::Mutex;
 use processing_unit::accounts::person::{self, MailKind, MailOutcome};
-use processing_unit::desk::webhook::{Webhook, WebhookOutcome};
+use processing_unit::desk::webhook::Webhook;
 use processing_unit::domains::{self, JobKind, Task, read_task};
 use processing_unit::payments::payment::{self, TaskResult};
+use processing_unit::units::UnitWebhook;
 use processing_unit::{LEVEL_MONEY, Unit, UserId};
 use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
@@ -128,7 +130,8 @@ impl Queue {
     /// Starts due jobs, up to the concurrency limit.
     fn begin(&mut self, client: &GridClient<Unit>, outside: &Arc<Outside>, batch: &BatchedResults) {
         while self.attempts.len() < self.at_a_time {
-            let due = self.schedule.lock().take(Instant::now());
+            let free = self.at_a_time - self.attempts.len();
+            let due = self.schedule.lock().take(Instant::now(), free);
             let Some((place, course)) = due else { return };
             let Some(job) = client.job(place.0, place.1) else {
                 self.schedule.lock().end(place);
@@ -204,7 +207,12 @@ impl Queues {
         {
             return;
         }
-        let queue = match read_task(&job.body) {
+        let task = read_task(&job.body);
+        let receiver = match &task {
+            Some(Task::UnitWebhook(job)) => Some(job.webhook.receiver),
+            _ => None,
+        };
+        let queue = match task {
             Some(Task::Mail(_)) => &mut self.mails,
             Some(Task::Push(_)) => &mut self.pushes,
             Some(Task::Signal(_) | Task::UnitWebhook(_)) => &mut self.signals,
@@ -221,7 +229,7 @@ impl Queues {
             Some(Task::Passes(_)) | None => &mut self.refunds,
         };
         let kind = JobKind::of(&job.body);
-        queue.schedule.lock().add(place, kind, now);
+        queue.schedule.lock().add(place, kind, receiver, now);
     }
 
     /// Waits for an attempt to end, and reschedules or removes its job.
@@ -267,6 +275,7 @@ pub async fn run(
     // The highest job number of each partition that is already queued.
     let mut seen: BTreeMap<PartitionId, u64> = BTreeMap::new();
     let mut hold = RestoreHold::default();
+    let mut urls = webhook_jobs::AssignedUrls::default();
     let mut look_at = Instant::now();
     loop {
         // Subscribe before scanning, so that no job added meanwhile is missed.
@@ -278,6 +287,9 @@ pub async fn run(
         if look_at <= now {
             look_at = now + LOOK_PERIOD;
             seen.clear();
+            for (partition, receiver) in urls.refresh(&client) {
+                progress.signals.lock().restart(partition, receiver, now);
+            }
             outside.providers.share_among(client.gateways().len());
         }
         look(&client, &mut queues, &mut seen, &mut hold).await;
@@ -405,7 +417,9 @@ async fn attempt(
             after_writing(unless_stale(attempt, push.says.kind.is_passing(), age))
         }
         Some(Task::Signal(signal)) => deliver_webhook(outside, when, &signal).await,
-        Some(Task::UnitWebhook(job)) => deliver_webhook(outside, when, &job.webhook).await,
+        Some(Task::UnitWebhook(job)) => {
+            deliver_unit_webhook((client, partition), outside, when, &job).await
+        }
         Some(Task::Passes(event_id)) => match &outside.phones {
             None => Step::Done(Vec::new()),
             Some(phones) => match phones.notify(event_id).await {
@@ -561,21 +575,24 @@ fn after_writing(attempt: Attempt<MailOutcome>) -> Step {
     }
 }
 
-/// Delivers an outgoing webhook.
+async fn deliver_unit_webhook(
+    (client, partition): (&GridClient<Unit>, PartitionId),
+    outside: &Outside,
+    when: (JobAttempt, Timestamp),
+    job: &UnitWebhook,
+) -> Step {
+    match webhook_jobs::with_current_url(client, partition, job) {
+        Some(webhook) => deliver_webhook(outside, when, &webhook).await,
+        None => Step::Busy,
+    }
+}
+
 async fn deliver_webhook(
     outside: &Outside,
-    (this, since): (JobAttempt, Timestamp),
-    signal: &Webhook,
+    when: (JobAttempt, Timestamp),
+    webhook: &Webhook,
 ) -> Step {
-    let Some(signals) = &outside.signals else {
-        let reason = "nobody here tells other systems anything".to_owned();
-        let status = None;
-        return Step::Done(domains::write_result(&WebhookOutcome::Refused {
-            status,
-            reason,
-        }));
-    };
-    match signals.attempt(this, since, signal).await {
+    match webhook_jobs::deliver(outside.signals.as_ref(), when, webhook).await {
         DeliveryOutcome::Over(outcome) => Step::Done(domains::write_result(&outcome)),
         DeliveryOutcome::Again(pause, reason) => Step::Away(Some(pause), reason),
     }

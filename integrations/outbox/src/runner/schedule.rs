@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 
 use grid_core::PartitionId;
 use processing_unit::domains::JobKind;
+use uuid::Uuid;
 
 /// The pause after the first failure; each one after it is twice as long, up to ...
 const RETRY_MS: u64 = 500;
@@ -82,6 +83,10 @@ pub(crate) struct NextAttempt {
 #[derive(Clone, Debug)]
 struct ScheduledJob {
     kind: JobKind,
+    /// Set for the jobs of which one receiver can have many at a time.
+    receiver: Option<Uuid>,
+    /// Whether the running attempt uses settings that have changed since.
+    is_outdated: bool,
     course: JobState,
     /// `None` while it is being tried.
     at: Option<Instant>,
@@ -106,21 +111,38 @@ pub struct JobAttempts {
     pub next_in: Option<Duration>,
 }
 
+/// A receiver with running attempts.
+#[derive(Debug, Default)]
+struct BusyReceiver {
+    running: usize,
+    /// Due jobs that wait for one of those attempts to end.
+    held: BTreeSet<(Instant, JobId)>,
+}
+
 /// See the module.
 #[derive(Debug, Default)]
 pub(crate) struct Schedule {
     known: BTreeMap<JobId, ScheduledJob>,
     due: BTreeSet<(Instant, JobId)>,
+    busy: BTreeMap<Uuid, BusyReceiver>,
     /// The most recent error text, shared because one outage blocks thousands of jobs.
     last_word: Option<Arc<str>>,
 }
 
 impl Schedule {
     /// Adds a job, unless it is known.
-    pub(crate) fn add(&mut self, place: JobId, kind: JobKind, now: Instant) {
+    pub(crate) fn add(
+        &mut self,
+        place: JobId,
+        kind: JobKind,
+        receiver: Option<Uuid>,
+        now: Instant,
+    ) {
         if let std::collections::btree_map::Entry::Vacant(free) = self.known.entry(place) {
             free.insert(ScheduledJob {
                 kind,
+                receiver,
+                is_outdated: false,
                 course: JobState::default(),
                 at: Some(now),
                 tries: 0,
@@ -134,14 +156,51 @@ impl Schedule {
         self.known.contains_key(&place)
     }
 
-    /// The next job that is due.
-    pub(crate) fn take(&mut self, now: Instant) -> Option<(JobId, JobState)> {
-        let (at, place) = *self.due.first().filter(|(at, _)| *at <= now)?;
-        self.due.remove(&(at, place));
-        let known = self.known.get_mut(&place)?;
-        known.at = None;
-        known.tries = known.tries.saturating_add(1);
-        Some((place, known.course))
+    /// The next job that is due. A receiver gets no more attempts than the queue has `free` places, so one that hangs leaves
+    /// room for the others.
+    pub(crate) fn take(&mut self, now: Instant, free: usize) -> Option<(JobId, JobState)> {
+        loop {
+            let (at, place) = *self.due.first().filter(|(at, _)| *at <= now)?;
+            self.due.remove(&(at, place));
+            let known = self.known.get_mut(&place)?;
+            if let Some(receiver) = known.receiver {
+                let busy = self.busy.entry(receiver).or_default();
+                if busy.running >= free {
+                    busy.held.insert((at, place));
+                    continue;
+                }
+                busy.running += 1;
+            }
+            known.at = None;
+            known.tries = known.tries.saturating_add(1);
+            return Some((place, known.course));
+        }
+    }
+
+    fn finish_attempt(&mut self, receiver: Option<Uuid>) {
+        let Some((receiver, mut busy)) = receiver.and_then(|id| self.busy.remove_entry(&id)) else {
+            return;
+        };
+        busy.running -= 1;
+        if busy.running == 0 {
+            return self.due.extend(busy.held);
+        }
+        // Two for one, so that the receiver's concurrency grows back when the queue has room.
+        self.due
+            .extend(std::iter::from_fn(|| busy.held.pop_first()).take(2));
+        self.busy.insert(receiver, busy);
+    }
+
+    /// Ends the backoff of a receiver's jobs in a partition, because its settings have changed.
+    pub(crate) fn restart(&mut self, partition: PartitionId, receiver: Uuid, now: Instant) {
+        let jobs = self.known.range_mut((partition, 0)..=(partition, u64::MAX));
+        for (place, job) in jobs.filter(|(_, job)| job.receiver == Some(receiver)) {
+            (job.course, job.is_outdated) = (JobState::default(), job.at.is_none());
+            if job.at.is_some_and(|at| self.due.remove(&(at, *place))) {
+                job.at = Some(now);
+                self.due.insert((now, *place));
+            }
+        }
     }
 
     /// When the next one's time comes.
@@ -154,9 +213,12 @@ impl Schedule {
         let Some(known) = self.known.get_mut(&place) else {
             return;
         };
-        let at = now + next.pause;
-        known.at = Some(at);
-        known.course = next.course;
+        let (at, course) = match std::mem::take(&mut known.is_outdated) {
+            true => (now, JobState::default()),
+            false => (now + next.pause, next.course),
+        };
+        (known.at, known.course) = (Some(at), course);
+        let receiver = known.receiver;
         match next.word {
             ErrorUpdate::None => {}
             ErrorUpdate::Well => known.kept = None,
@@ -169,6 +231,7 @@ impl Schedule {
             }
         }
         self.due.insert((at, place));
+        self.finish_attempt(receiver);
     }
 
     /// How many are in it.
@@ -196,8 +259,15 @@ impl Schedule {
 
     /// Removes a finished job.
     pub(crate) fn end(&mut self, place: JobId) {
-        if let Some(ScheduledJob { at: Some(at), .. }) = self.known.remove(&place) {
-            self.due.remove(&(at, place));
+        let Some(ScheduledJob { at, receiver, .. }) = self.known.remove(&place) else {
+            return;
+        };
+        let Some(at) = at else {
+            return self.finish_attempt(receiver);
+        };
+        self.due.remove(&(at, place));
+        if let Some(busy) = receiver.and_then(|id| self.busy.get_mut(&id)) {
+            busy.held.remove(&(at, place));
         }
     }
 
@@ -266,20 +336,29 @@ mod tests {
         let later = now + second;
         let place = |number| (PartitionId(1), number);
         let mut schedule = Schedule::default();
-        schedule.add(place(2), KIND, now);
-        schedule.add(place(1), KIND, now);
-        let (first, _) = schedule.take(now).expect("due");
+        schedule.add(place(2), KIND, None, now);
+        schedule.add(place(1), KIND, None, now);
+        let (first, _) = schedule.take(now, 1).expect("due");
         assert_eq!(first, place(1));
-        schedule.add(place(1), KIND, now);
-        assert_eq!(schedule.take(now).map(|(place, _)| place), Some(place(2)));
-        assert_eq!(schedule.take(later), None, "both are being tried");
+        schedule.add(place(1), KIND, None, now);
+        assert_eq!(
+            schedule.take(now, 1).map(|(place, _)| place),
+            Some(place(2))
+        );
+        assert_eq!(schedule.take(later, 1), None, "both are being tried");
         schedule.go_on(first, next(second, ErrorUpdate::Well), now);
-        assert_eq!((schedule.take(now), schedule.next()), (None, Some(later)));
+        assert_eq!(
+            (schedule.take(now, 1), schedule.next()),
+            (None, Some(later))
+        );
         schedule.retain(&BTreeSet::new());
         assert_eq!(schedule.next(), None);
         schedule.end(place(2));
-        schedule.add(place(2), KIND, now);
-        assert_eq!(schedule.take(now).map(|(place, _)| place), Some(place(2)));
+        schedule.add(place(2), KIND, None, now);
+        assert_eq!(
+            schedule.take(now, 1).map(|(place, _)| place),
+            Some(place(2))
+        );
     }
 
     #[test]
@@ -288,9 +367,9 @@ mod tests {
         let at = |s| start + Duration::from_secs(s);
         let place = (PartitionId(1), 1);
         let mut schedule = Schedule::default();
-        schedule.add(place, KIND, start);
+        schedule.add(place, KIND, None, start);
         let mut goes_on = |s, word| {
-            schedule.take(at(s)).expect("due");
+            schedule.take(at(s), 1).expect("due");
             assert_eq!(schedule.tried(place, at(s)).expect("there").next_in, None);
             schedule.go_on(place, next(Duration::from_secs(5), word), at(s));
             let tried = schedule.tried(place, at(s + 1)).expect("there");
@@ -312,5 +391,35 @@ mod tests {
         assert_eq!(goes_on(20, ErrorUpdate::None), (3, true, vec![KIND]));
         assert_eq!(goes_on(30, ErrorUpdate::Well), (4, false, vec![]));
         assert_eq!(goes_on(40, away()), (5, true, vec![]), "anew");
+    }
+
+    #[test]
+    fn a_hanging_receiver_leaves_room_for_others_and_a_new_url_ends_its_backoff() {
+        let (now, partition) = (Instant::now(), PartitionId(0));
+        let [hanging, healthy] = [1, 2].map(Uuid::from_u128);
+        let mut schedule = Schedule::default();
+        for (number, receiver) in (1..).zip([hanging, hanging, hanging, healthy]) {
+            schedule.add((partition, number), KIND, Some(receiver), now);
+        }
+        let take = |schedule: &mut Schedule, free| schedule.take(now, free).map(|(job, _)| job.1);
+        let started = [4, 3, 2, 1].map(|free| take(&mut schedule, free));
+        assert_eq!(started, [Some(1), Some(2), Some(4), None]);
+
+        let backoff = NextAttempt {
+            course: JobState { failures: 9 },
+            pause: Duration::from_secs(3_600),
+            word: ErrorUpdate::None,
+        };
+        schedule.go_on((partition, 1), backoff.clone(), now);
+        assert_eq!(
+            [9, 9].map(|free| take(&mut schedule, free)),
+            [Some(3), None]
+        );
+        schedule.restart(partition, hanging, now);
+        schedule.go_on((partition, 2), backoff, now);
+        assert_eq!(
+            [9, 9].map(|free| take(&mut schedule, free)),
+            [Some(1), Some(2)]
+        );
     }
 }

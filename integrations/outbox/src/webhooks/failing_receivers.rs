@@ -30,13 +30,15 @@ impl FailingReceivers {
                 host: host.to_owned(),
                 troubles: Arc::default(),
             });
+            // The URL may have been corrected since the last attempt.
+            host.clone_into(&mut one.host);
             one.troubles
                 .note(host, WEBHOOK_RECEIVER, took, RequestOutcome::Wrong(why));
         }
     }
 
     /// Removes a finished job.
-    pub(super) fn end(&self, job_key: Uuid) {
+    pub(crate) fn end(&self, job_key: Uuid) {
         self.0.lock().remove(&job_key);
     }
 
