@@ -364,11 +364,14 @@ impl Session {
 
     /// Applies a refreshed token.
     fn renewed(&mut self, caller: Caller) {
+        let has_lost_roles = caller.roles.and(self.caller.roles) != caller.roles;
         self.caller = caller;
         self.end = end_of(&caller, Instant::now());
         self.shared.connections.renew(self.number, caller);
         if self.shared.identity.is_revoked(&caller) {
             self.outlet.end(EndReason::Revoked);
+        } else if has_lost_roles && self.outlet.has_restricted_topics() {
+            self.outlet.end(EndReason::Resync);
         }
         // A past deadline fires the timer immediately, even if the loop's cached time is old.
         self.wake_at(self.opened);

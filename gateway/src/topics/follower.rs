@@ -29,7 +29,10 @@ impl Hub {
             self.tasks.spawn_until_stop(async move {
                 loop {
                     hub.partition(partition).keys.until_needed().await;
-                    hub.follow(partition).await;
+                    tokio::select! {
+                        () = hub.follow(partition) => {}
+                        () = hub.readmit_watchers(partition) => {}
+                    }
                 }
             });
         }

@@ -27,6 +27,7 @@ mod messages;
 mod outlet;
 mod past;
 mod price;
+mod readmission;
 mod registry;
 mod replay;
 mod ring;

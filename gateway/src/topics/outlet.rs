@@ -39,7 +39,7 @@ pub(crate) enum EndReason {
     Draining,
     /// The client reads its events too slowly.
     SlowConsumer,
-    /// The node's own feed has a gap; the client resumes from its cursor.
+    /// The node's own feed has a gap, or a subscription must be authorised again; the client resumes from its cursor.
     Resync,
     /// The session was revoked.
     Revoked,
@@ -232,6 +232,12 @@ impl Outlet {
 
     pub(crate) fn contains(&self, topic: Topic) -> bool {
         self.state.lock().subscriptions.contains(topic)
+    }
+
+    /// Whether a subscription may depend on the caller's roles.
+    pub(crate) fn has_restricted_topics(&self) -> bool {
+        let mut topics = self.cursors().into_iter();
+        topics.any(|(topic, _)| matches!(topic, Topic::Declared(..)) && !topic.is_own())
     }
 
     /// Every subscription with its resume cursor. The cursors are `None` if queued events will not be sent, because only the

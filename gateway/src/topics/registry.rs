@@ -26,7 +26,7 @@ use super::seats::EventTopic;
 use super::stream::{self, Snapshot, Stream};
 use super::subscribers::{Audience, SubscriberKey, Subscribers};
 use super::subscription::Delivery;
-use super::units::changes_watchers;
+use super::units::{Check, Watchers, unit_change};
 use crate::protocol::pace::Pace;
 use crate::protocol::topic::Topic;
 
@@ -147,6 +147,9 @@ impl Registry {
             Topic::Event(id) => self.events.get_mut(&id).map(|event| &mut event.subscribers),
             _ => self.streams.get_mut(&topic).map(|stream| {
                 stream.by_login.remove(&key);
+                if let Some(watchers) = &mut stream.watchers {
+                    watchers.callers.remove(&key);
+                }
                 &mut stream.subscribers
             }),
         };
@@ -237,14 +240,83 @@ impl Registry {
                     index: batch.index,
                     seq,
                 };
+                if let Some(change) = unit_change(change) {
+                    self.note_unit_change(change, cursor);
+                }
                 match change {
                     Change::BoxOffice(change) => self.dispatch_box_office(change, cursor),
-                    _ if changes_watchers(change) => self.end_unit_subscriptions(),
                     _ => self.dispatch_each(change, cursor, batch.at.as_millis()),
                 }
             }
         }
         self.advance(batch.index);
+    }
+
+    /// A write or a new version may change whom a watch handler admits.
+    fn note_unit_change(&mut self, change: &units::Change, cursor: Cursor) {
+        let topic = |key| Topic::Declared(units::TOPIC, key);
+        let affected = match change {
+            units::Change::Activated(activation) if activation.changes_watchers => {
+                return self.end_unit_subscriptions();
+            }
+            units::Change::Activated(_) => topic(Uuid::nil())..=topic(Uuid::max()),
+            units::Change::Stored(row) => topic(row.of.key)..=topic(row.of.key),
+            units::Change::Event(_) | units::Change::Deployed(_) => return,
+        };
+        for (_, stream) in self.streams.range_mut(affected) {
+            stream.changed = cursor;
+        }
+    }
+
+    /// Records that a watch handler has admitted a registered subscriber at this position.
+    pub(super) fn add_watcher(
+        &mut self,
+        topic: Topic,
+        key: SubscriberKey,
+        call: &units::Call,
+        position: Cursor,
+    ) {
+        if let Some(stream) = self.streams.get_mut(&topic)
+            && stream.subscribers.contains(&key)
+        {
+            let new = || Box::new(Watchers::new(call, position));
+            stream
+                .watchers
+                .get_or_insert_with(new)
+                .add(key, call, position);
+        }
+    }
+
+    /// Starts the due rounds of checks among the topics that `is_wanted` accepts.
+    pub(super) fn due_checks(
+        &mut self,
+        is_wanted: impl Fn(&Topic) -> bool,
+    ) -> Vec<(Topic, Vec<Check>)> {
+        let [first, last] =
+            [Uuid::nil(), Uuid::max()].map(|key| Topic::Declared(units::TOPIC, key));
+        let streams = self
+            .streams
+            .range_mut(first..=last)
+            .filter(|(topic, _)| is_wanted(topic));
+        streams
+            .filter_map(|(topic, stream)| {
+                Some((
+                    *topic,
+                    stream.watchers.as_mut()?.due_checks(stream.changed)?,
+                ))
+            })
+            .collect()
+    }
+
+    pub(super) fn disconnect(&mut self, topic: Topic, keys: &BTreeSet<SubscriberKey>) {
+        if let Some(stream) = self.streams.get_mut(&topic) {
+            for outlet in stream
+                .subscribers
+                .take_out_others(|key| !keys.contains(key))
+            {
+                outlet.end(EndReason::Resync);
+            }
+        }
     }
 
     /// Disconnects all subscribers of unit topics. Their clients resume, and so are authorised again.

@@ -14,7 +14,7 @@ use super::price::Price;
 use super::ring::{Ring, RingEvent};
 use super::subscribers::{SubscriberKey, Subscribers};
 use super::subscription::{Delivery, IfSlow};
-use super::units::event_message;
+use super::units::{Watchers, event_message};
 use crate::api::auctions;
 use crate::calls::Untagged;
 use crate::protocol::message;
@@ -30,13 +30,15 @@ pub(super) struct Stream {
     pub(super) subscribers: Subscribers,
     /// Subscribers whose own role grants access, regardless of the entity's staff list.
     pub(super) by_login: BTreeSet<SubscriberKey>,
+    /// For an entity of a deployed unit.
+    pub(super) watchers: Option<Box<Watchers>>,
     pub(super) ring: Ring,
     /// The merged price since the last unmergeable event, and the cursor of its last change.
     pub(super) price: Option<(Price, Cursor)>,
     /// A cached snapshot with its cursor, for topics whose snapshot is the same for all subscribers.
     snapshot: Option<(Snapshot, Cursor)>,
     /// The cursor of the last change that this gateway has seen.
-    changed: Cursor,
+    pub(super) changed: Cursor,
 }
 
 impl Stream {
@@ -46,6 +48,7 @@ impl Stream {
             currency,
             subscribers: Subscribers::default(),
             by_login: BTreeSet::new(),
+            watchers: None,
             ring: Ring::new(position),
             price: None,
             snapshot: None,

@@ -29,6 +29,7 @@ use super::stream;
 use super::subscribers::SubscriberKey;
 use crate::api::auctions;
 use crate::api::ticketing;
+use crate::api::units::output_of;
 use crate::calls::{self, Who};
 use crate::convert::now;
 use crate::failure::Failure;
@@ -172,7 +173,10 @@ impl Hub {
             Arc::clone(&subscriber.outlet),
         );
         // A resuming client is admitted again, too.
-        let (data, position) = super::units::snapshot(&self.grid, watch, registered).await?;
+        let (called, position) = super::units::run_watch(&self.grid, watch, registered).await?;
+        let data = output_of(called, &watch.to, watch.roles)?;
+        self.registry_of(topic.id())
+            .add_watcher(topic, subscriber.key, watch, position);
         let head = self.head(subscriber, topic, Pace::AsItComes);
         let missed = |seen| self.missed((topic, None), seen, registered, subscriber);
         let mut messages = match self.resume(head, past, missed).await? {

@@ -57,6 +57,12 @@ impl Subscribers {
         }
     }
 
+    pub(super) fn contains(&self, key: &SubscriberKey) -> bool {
+        self.groups
+            .iter()
+            .any(|group| group.outlets.contains_key(key))
+    }
+
     pub(super) fn idle_since(&self) -> Option<Instant> {
         self.idle_since
     }

@@ -1,26 +1,90 @@
 //! Subscriptions to the entities of deployed units. The entity's watch handler admits each subscriber and makes the snapshot.
 
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::{Duration, Instant};
+
 use bytes::Bytes;
 use grid::Read;
 use grid_core::Cursor;
 use processing_unit::domains::DomainChange;
-use processing_unit::units::{self, Event, Json, Kind};
+use processing_unit::units::{self, Called, Event, Json, Kind, Roles};
 use processing_unit::{Change, Named};
 use serde::Serialize;
+use uuid::Uuid;
 
-use crate::api::units::{output_of, query};
+use super::subscribers::SubscriberKey;
+use crate::api::units::query;
 use crate::convert::now;
 use crate::failure::Failure;
 use crate::grid::Grid;
 use crate::protocol::message;
 use crate::protocol::topic::Topic;
 
-/// Runs the watch handler on a state that includes `registered`, and returns the snapshot with its position.
-pub(super) async fn snapshot(
+/// The subscribers of an unchanged entity are checked this often, because a right may also end with time.
+const CHECK_PERIOD: Duration = Duration::from_secs(20);
+
+/// The admitted subscribers of one entity.
+#[derive(Debug)]
+pub(super) struct Watchers {
+    /// The first subscriber's call. The others differ only in their callers.
+    call: units::Call,
+    pub(super) callers: BTreeMap<SubscriberKey, (Option<Uuid>, Roles)>,
+    /// All of them were admitted on a state that includes this position.
+    checked: Cursor,
+    checked_at: Instant,
+}
+
+/// One run of the watch handler, which decides for all of a caller's connections.
+pub(super) struct Check {
+    pub(super) call: units::Call,
+    pub(super) subscribers: BTreeSet<SubscriberKey>,
+}
+
+impl Watchers {
+    pub(super) fn new(call: &units::Call, checked: Cursor) -> Self {
+        Self {
+            call: call.clone(),
+            callers: BTreeMap::new(),
+            checked,
+            checked_at: Instant::now(),
+        }
+    }
+
+    pub(super) fn add(&mut self, key: SubscriberKey, call: &units::Call, admitted: Cursor) {
+        self.callers.insert(key, (call.caller, call.roles));
+        self.checked = self.checked.min(admitted);
+    }
+
+    /// Starts a round of checks if one is due. `changed` is the position of the entity's last change.
+    pub(super) fn due_checks(&mut self, changed: Cursor) -> Option<Vec<Check>> {
+        if changed <= self.checked && self.checked_at.elapsed() < CHECK_PERIOD {
+            return None;
+        }
+        (self.checked, self.checked_at) = (changed, Instant::now());
+        let mut by_caller: BTreeMap<_, BTreeSet<_>> = BTreeMap::new();
+        for (key, caller) in &self.callers {
+            by_caller.entry(*caller).or_default().insert(*key);
+        }
+        let checks = by_caller
+            .into_iter()
+            .map(|((caller, roles), subscribers)| Check {
+                call: units::Call {
+                    caller,
+                    roles,
+                    ..self.call.clone()
+                },
+                subscribers,
+            });
+        Some(checks.collect())
+    }
+}
+
+/// Runs the watch handler on a state that includes `registered`, and returns the result with its position.
+pub(super) async fn run_watch(
     grid: &Grid,
     call: &units::Call,
     registered: Cursor,
-) -> Result<(Json, Cursor), Failure> {
+) -> Result<(Called, Cursor), Failure> {
     let watch = units::Query::Call {
         call: call.clone(),
         kind: Kind::Watch,
@@ -33,9 +97,7 @@ pub(super) async fn snapshot(
         result = query(grid, watch, Read::Linearizable).await?;
     }
     match result {
-        (units::Answer::Call(called), position) => {
-            Ok((output_of(called, &call.to, call.roles)?, position))
-        }
+        (units::Answer::Call(called), position) => Ok((called, position)),
         _ => Err(Failure::unexpected("a unit's snapshot was expected")),
     }
 }
@@ -62,10 +124,11 @@ pub(super) fn event_message(event: &Event, topic: Topic, cursor: Cursor, at_ms: 
     )
 }
 
-/// Whether a deployment has changed the roles that may watch, so that the partition's subscribers of units must be admitted again.
-pub(super) fn changes_watchers(change: &Change) -> bool {
-    let Change::Domain(Named(change)) = change else {
-        return false;
-    };
-    matches!(&**change, DomainChange::Units(units::Change::Activated(activation)) if activation.changes_watchers)
+pub(super) fn unit_change(change: &Change) -> Option<&units::Change> {
+    match change {
+        Change::Domain(Named(change)) if let DomainChange::Units(change) = &**change => {
+            Some(change)
+        }
+        _ => None,
+    }
 }

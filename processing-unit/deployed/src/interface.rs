@@ -52,7 +52,7 @@ impl Role {
 }
 
 /// A caller's set of roles.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Roles(u16);
 
 impl Roles {
