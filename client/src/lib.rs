@@ -61,9 +61,12 @@ mod backoff;
 mod client;
 mod code;
 mod error;
+#[path = "../../sdk/src/finite.rs"]
+mod finite;
 mod gateways;
 mod identity;
 mod message;
+mod numbers;
 mod socket;
 mod subscription;
 mod tls;

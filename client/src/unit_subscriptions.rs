@@ -5,12 +5,14 @@
 use std::collections::VecDeque;
 
 use serde::Deserialize;
+use serde_json::value::RawValue;
 use serde_json::{Value, json};
 use uuid::Uuid;
 
+use crate::numbers::exact_value;
 use crate::subscription::UPDATES_MAX;
 
-/// An update of a deployed unit's entity.
+/// An update of a deployed unit's entity. An integer beyond 64 bits, which a [`Value`] would round, is a string of its digits.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum UnitUpdate {
@@ -69,14 +71,14 @@ struct Message {
     cursor: Option<String>,
     epoch: Option<String>,
     #[serde(default)]
-    data: Value,
+    data: Box<RawValue>,
 }
 
 #[derive(Deserialize)]
 struct Event {
     name: String,
     #[serde(default)]
-    data: Value,
+    data: Box<RawValue>,
 }
 
 #[derive(Debug, Default)]
@@ -143,10 +145,11 @@ impl UnitSubscriptions {
         let update = match message.kind.as_str() {
             "snapshot" => UnitUpdate::Snapshot {
                 entity,
-                state: message.data,
+                state: exact_value(&message.data).ok()?,
             },
             "unit_event" => {
-                let Event { name, data } = serde_json::from_value(message.data).ok()?;
+                let Event { name, data } = serde_json::from_str(message.data.get()).ok()?;
+                let data = exact_value(&data).ok()?;
                 UnitUpdate::Event { entity, name, data }
             }
             _ => return message.id,

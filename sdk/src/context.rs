@@ -131,7 +131,7 @@ impl<'a> Context<'a> {
         }
     }
 
-    /// Deletes the entity's state and rows when the handler returns. Its timers still fire, on the default state.
+    /// Deletes the entity's state, rows and timers when the handler returns.
     pub fn delete_entity(&mut self) {
         self.is_deleted = true;
     }
@@ -152,7 +152,8 @@ impl<'a> Context<'a> {
         self.host.cancel_timer(T::NAME, key);
     }
 
-    /// Sends a message to an entity of this unit. It is delivered exactly once, after this entity's earlier messages to it.
+    /// Sends a message to an entity of this unit. It is delivered exactly once, after this entity's earlier messages to it. If its
+    /// handler fails or returns `Err`, the grid keeps it for a retry, and later messages go ahead.
     pub fn send<M: Message>(&mut self, id: &str, message: &M) {
         self.host.send(M::ENTITY, id, M::NAME, &to_json(message));
     }
@@ -184,5 +185,5 @@ pub(crate) fn from_stored<T: DeserializeOwned>(key: &str, json: &[u8]) -> T {
 }
 
 pub(crate) fn to_json<T: Serialize>(value: &T) -> Vec<u8> {
-    serde_json::to_vec(value).unwrap_or_else(|error| panic!("cannot write JSON: {error}"))
+    crate::finite::to_vec(value).unwrap_or_else(|error| panic!("cannot write JSON: {error}"))
 }

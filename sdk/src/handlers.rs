@@ -44,7 +44,9 @@ where
     let json = to_json(&state);
     let is_changed = match stored {
         Some(stored) => stored != json,
-        None => context.has_written || json != to_json(&S::default()),
+        None => {
+            context.has_written || crate::finite::to_vec(&S::default()).ok().as_ref() != Some(&json)
+        }
     };
     if is_changed {
         context.host.put(STATE, &json);

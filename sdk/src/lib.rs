@@ -37,6 +37,7 @@
 mod context;
 mod declare;
 mod error;
+mod finite;
 mod handlers;
 mod host;
 mod manifest;

@@ -1,7 +1,8 @@
 //! A test harness that runs a unit natively, with a clock that the test controls.
 //!
 //! It checks roles, discards the effects of rejected calls, delivers messages and fires timers as the grid does. It does not count
-//! fuel or bytes, and a panic in the unit fails the test.
+//! fuel or bytes, and a panic in the unit fails the test. A [`Value`] rounds integers beyond 64 bits, so compare those with
+//! [`TestGrid::stored_as`].
 
 mod call;
 
@@ -9,6 +10,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
 use serde::Serialize;
+use serde::de::DeserializeOwned;
 pub use serde_json::{Value, json};
 
 use crate::context::{Context, from_stored, to_json};
@@ -20,7 +22,7 @@ use call::{Call, Entity, Outputs, Task, TimerId};
 /// The grid's limit for timers and messages that one call causes without a pause.
 const CHAIN_MAX: usize = 4_096;
 
-/// An event or a webhook that a unit has produced.
+/// An event, webhook, timer or message that a unit has produced.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Emitted {
     /// The entity, as `type/id`.
@@ -39,6 +41,7 @@ pub struct TestGrid {
     roles: Vec<Role>,
     entities: BTreeMap<String, Entity>,
     messages: VecDeque<Task>,
+    failed_messages: Vec<Task>,
     outputs: Outputs,
     calls: u64,
 }
@@ -54,6 +57,7 @@ impl TestGrid {
             roles: vec![Role::Anyone, Role::User],
             entities: BTreeMap::new(),
             messages: VecDeque::new(),
+            failed_messages: Vec::new(),
             outputs: Outputs::default(),
             calls: 0,
         }
@@ -112,6 +116,12 @@ impl TestGrid {
     /// The stored value of an entity: its state for the key `""`, or a row for `collection/key`.
     #[must_use]
     pub fn stored(&self, entity: &str, key: &str) -> Option<Value> {
+        self.stored_as(entity, key)
+    }
+
+    /// Like [`Self::stored`], as the unit's own type.
+    #[must_use]
+    pub fn stored_as<T: DeserializeOwned>(&self, entity: &str, key: &str) -> Option<T> {
         Some(from_stored(key, self.entities.get(entity)?.map.get(key)?))
     }
 
@@ -144,6 +154,38 @@ impl TestGrid {
     /// Takes the log lines likewise. They include the rejections of timers and messages.
     pub fn take_logs(&mut self) -> Vec<String> {
         std::mem::take(&mut self.outputs.logs)
+    }
+
+    /// The messages and timers whose handlers have returned `Err`, each with the entity that handles it.
+    #[must_use]
+    pub fn failed(&self) -> Vec<Emitted> {
+        let messages = self
+            .failed_messages
+            .iter()
+            .map(|task| (&task.entity, &task.name, &task.input));
+        let timers = self.entities.iter().flat_map(|(name, entity)| {
+            let failed = entity.timers.iter().filter(|(_, (at, _))| at.is_none());
+            failed.map(move |(id, (_, input))| (name, &id.0, input))
+        });
+        let all = messages.chain(timers).map(|(entity, name, input)| Emitted {
+            entity: entity.clone(),
+            name: name.clone(),
+            data: from_stored(name, input),
+        });
+        all.collect()
+    }
+
+    /// Runs them again, as `grid unit retry` does.
+    pub fn retry_failed(&mut self) {
+        self.messages.extend(self.failed_messages.drain(..));
+        for (at, _) in self
+            .entities
+            .values_mut()
+            .flat_map(|entity| entity.timers.values_mut())
+        {
+            at.get_or_insert(self.now);
+        }
+        self.settle();
     }
 
     fn find(
@@ -211,31 +253,36 @@ impl TestGrid {
     fn next_timer(&self) -> Option<(Time, (String, TimerId))> {
         let timers = self.entities.iter().flat_map(|(name, entity)| {
             let timers = entity.timers.iter();
-            timers.map(|(id, (at, _))| (*at, (name.clone(), id.clone())))
+            timers.filter_map(|(id, (at, _))| Some(((*at)?, (name.clone(), id.clone()))))
         });
         timers.min()
     }
 
-    fn next_task(&mut self) -> Option<(&'static str, Task)> {
+    fn next_task(&mut self) -> Option<(Option<TimerId>, Task)> {
         if let Some(message) = self.messages.pop_front() {
-            return Some(("message", message));
+            return Some((None, message));
         }
         let (_, (entity, id)) = self.next_timer().filter(|(at, _)| *at <= self.now)?;
         let (_, input) = self.entities.get_mut(&entity)?.timers.remove(&id)?;
-        Some(("timer", Task::new(&entity, &id.0, &input)))
+        Some((Some(id.clone()), Task::new(&entity, &id.0, &input)))
     }
 
     fn settle(&mut self) {
         for _ in 0..=CHAIN_MAX {
-            let Some((kind, task)) = self.next_task() else {
+            let Some((timer, task)) = self.next_task() else {
                 return;
             };
+            let kind = if timer.is_some() { "timer" } else { "message" };
             let label = format!("{} {}", task.entity, task.name);
             let is_wanted = |item: &Item| item.kind.name == kind && item.name == task.name;
             let found = self.find(&task.entity, is_wanted);
-            let done = found.and_then(|(entity, item)| self.run(entity, item, task, false));
+            let done = found.and_then(|(entity, item)| self.run(entity, item, task.clone(), false));
             if let Err(error) = done {
                 self.outputs.logs.push(format!("{label}: {error}"));
+                match timer.zip(self.entities.get_mut(&task.entity)) {
+                    Some((id, entity)) => drop(entity.timers.insert(id, (None, task.input))),
+                    None => self.failed_messages.push(task),
+                }
             }
         }
         panic!("more than {CHAIN_MAX} timers and messages ran without a pause: they form a loop");

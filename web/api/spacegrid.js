@@ -222,10 +222,43 @@ export function newKey() {
   return Array.from(bytes, (byte) => byte.toString(16).padStart(2, "0")).join("");
 }
 
+/** Matches each string and each number of a JSON text. */
+const JSON_TOKEN = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
+
+/** Like `JSON.parse`, but an integer from 2^53 to 39 digits becomes a bigint. @param {string} text @returns {any} */
+function parseExact(text) {
+  if (!/[^\w".]\d{16}|^\d{16}/.test(text)) {
+    return JSON.parse(text);
+  }
+  // The mark is random, so that no string of the text can pass for a number.
+  const mark = newKey();
+  const marked = text.replace(JSON_TOKEN, (token) => (/^-?\d{16,39}$/.test(token) && !Number.isSafeInteger(Number(token)) ? `"${mark}${token}"` : token));
+  return JSON.parse(marked, (_, value) => (typeof value === "string" && value.startsWith(mark) ? BigInt(value.slice(mark.length)) : value));
+}
+
+/** Like `JSON.stringify`, but writes a bigint as a number. @param {unknown} document */
+function stringifyExact(document) {
+  let mark = "";
+  const text = JSON.stringify(document, (_, value) => (typeof value === "bigint" ? `${(mark ||= newKey())}${value}` : value));
+  return mark ? text.replace(new RegExp(`"${mark}(-?\\d+)"`, "g"), "$1") : text;
+}
+
+/** Throws if a unit's input has a number that JSON cannot hold, or an integer that JavaScript may have rounded. @param {unknown} input */
+function checkNumbers(input) {
+  JSON.stringify(input, (name, value) => {
+    const size = typeof value === "number" ? Math.abs(value) : 0;
+    const mayBeRounded = size > Number.MAX_SAFE_INTEGER && size < 2 ** 128 && Number(size.toPrecision(15)) !== size;
+    if (mayBeRounded || !Number.isFinite(size)) {
+      throw errorOf("bad_request", `\`${name || "input"}\` is ${value}, which ${mayBeRounded ? "may be rounded: pass a bigint" : "JSON cannot hold"}`);
+    }
+    return typeof value === "bigint" ? 0 : value;
+  });
+}
+
 /** @param {Response} response */
 async function readJson(response) {
   try {
-    return await response.json();
+    return parseExact(await response.text());
   } catch {
     return null;
   }
@@ -592,6 +625,9 @@ export class Spacegrid {
   _request(message, { deadlineMs = this.deadlineMs, signal } = {}) {
     return new Promise((resolve, reject) => {
       const { key } = message;
+      if (message.type.startsWith("unit_")) {
+        checkNumbers(message);
+      }
       if (this._isClosed || signal?.aborted) {
         reject(errorOf("aborted", "the client was closed or the request given up", { key }));
         return;
@@ -641,7 +677,7 @@ export class Spacegrid {
   /** Sends where there is a connection; otherwise the next one sends it. @param {Request} message */
   _send(message) {
     if (this._status === "open") {
-      this._socket?.send(JSON.stringify(message));
+      this._socket?.send(stringifyExact(message));
     }
   }
 
@@ -916,7 +952,7 @@ export class Spacegrid {
     /** @type {Told} */
     let message;
     try {
-      message = JSON.parse(text);
+      message = parseExact(text);
     } catch {
       this._emit("error", errorOf("internal", "the server sent something that is no JSON"));
       return;
@@ -1000,6 +1036,9 @@ export class Spacegrid {
    * @param {CommandOptions} options
    */
   async _http(method, path, body, { key, deadlineMs = this.deadlineMs, signal } = {}) {
+    if (path.startsWith("/v1/unit")) {
+      checkNumbers(body);
+    }
     const until = performance.now() + deadlineMs;
     for (let attempt = 0; ; attempt += 1) {
       /** @type {SpacegridError} */
@@ -1047,7 +1086,7 @@ export class Spacegrid {
       const response = await this._fetch(this.url + path, {
         method,
         headers,
-        body: body === undefined ? undefined : JSON.stringify(body),
+        body: body === undefined ? undefined : stringifyExact(body),
         signal: control.signal,
       });
       const date = Date.parse(response.headers.get("Date") ?? "");

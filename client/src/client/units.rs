@@ -5,7 +5,9 @@ use serde::de::DeserializeOwned;
 use serde_json::json;
 
 use super::Client;
+use crate::code::Code;
 use crate::error::Error;
+use crate::finite;
 use crate::message::Request;
 use crate::unit_subscriptions::UnitUpdate;
 use crate::update::Update;
@@ -27,6 +29,18 @@ struct UnitCall<'a, I> {
     input: &'a I,
 }
 
+/// Rejects NaN and the infinities, which the unit would receive as `null`.
+fn check_input(input: &impl Serialize) -> Result<(), Error> {
+    finite::to_vec(input)
+        .map(drop)
+        .map_err(|error| Error::Refused {
+            code: Code::BadRequest,
+            message: format!("the input cannot be sent: {error}"),
+            detail: json!(null),
+            retry_after: None,
+        })
+}
+
 impl Client {
     /// Runs a command on an entity, such as `counter/counter/visits`, and returns its output. For a command without input,
     /// pass `&()`. [`Error::unit_rejection`] returns the unit's own error code.
@@ -36,6 +50,7 @@ impl Client {
         name: &str,
         input: &impl Serialize,
     ) -> Result<T, Error> {
+        check_input(input)?;
         let call = UnitCall {
             entity,
             name,
@@ -51,6 +66,7 @@ impl Client {
         name: &str,
         input: &impl Serialize,
     ) -> Result<T, Error> {
+        check_input(input)?;
         let call = UnitCall {
             entity,
             name,

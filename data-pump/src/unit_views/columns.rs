@@ -76,8 +76,9 @@ impl ColumnType {
             Self::Numeric => if_is("number", &number),
             Self::Boolean => if_is("boolean", &format!("({json})::boolean")),
             Self::Text => if_is("string", &format!("({json}) #>> '{{}}'")),
+            // An interval is multiplied in floating point, which is exact for whole seconds only.
             Self::Time => format!(
-                "'epoch'::timestamptz + {} * interval '1 millisecond'",
+                "'epoch'::timestamptz + {0} / 1000 * interval '1 second' + {0} % 1000 * interval '1 millisecond'",
                 integer(TIME_RANGE)
             ),
             Self::Json => format!("nullif({json}, 'null'::jsonb)"),

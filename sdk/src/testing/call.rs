@@ -18,7 +18,8 @@ pub(super) type TimerId = (String, String);
 #[derive(Clone, Default)]
 pub(super) struct Entity {
     pub(super) map: BTreeMap<String, Vec<u8>>,
-    pub(super) timers: BTreeMap<TimerId, (Time, Vec<u8>)>,
+    /// A failed timer has no time.
+    pub(super) timers: BTreeMap<TimerId, (Option<Time>, Vec<u8>)>,
 }
 
 #[derive(Default)]
@@ -29,10 +30,11 @@ pub(super) struct Outputs {
 }
 
 /// A handler's name and input, and its entity as `type/id`.
+#[derive(Clone)]
 pub(super) struct Task {
     pub(super) entity: String,
     pub(super) name: String,
-    input: Vec<u8>,
+    pub(super) input: Vec<u8>,
     sender: Option<String>,
 }
 
@@ -131,6 +133,10 @@ impl Host for Call<'_> {
 
     fn delete(&mut self, key: &str) {
         self.entity.map.remove(key);
+        // Deleting an entity removes its state last.
+        if key.is_empty() {
+            self.entity.timers.clear();
+        }
     }
 
     fn emit(&mut self, name: &str, data: &[u8]) {
@@ -141,7 +147,7 @@ impl Host for Call<'_> {
     fn set_timer(&mut self, name: &str, key: &str, at: Time, input: &[u8]) {
         self.check_declared("timer", name);
         let id = (name.to_owned(), key.to_owned());
-        self.entity.timers.insert(id, (at, input.to_vec()));
+        self.entity.timers.insert(id, (Some(at), input.to_vec()));
     }
 
     fn cancel_timer(&mut self, name: &str, key: &str) {

@@ -2,11 +2,14 @@
 //!
 //! Output shows standard names and paths. Requests use the released path, which older gateways also serve.
 
+use std::collections::BTreeMap;
 use std::io::Read as _;
 
 use clap::Args;
+use data_pump::audit::indented_json;
 use gateway::calls::{self, CALLS, Call, Who};
 use serde::de::DeserializeOwned;
+use serde_json::value::RawValue;
 use serde_json::{Value, json};
 
 use super::call_unit::{self, UnitCall};
@@ -67,17 +70,24 @@ pub(crate) async fn run(context: &Context, args: CallArgs) -> anyhow::Result<()>
             .result(&schema, || description(call, &schema));
     }
     let api = context.api()?;
-    let mut sent: Value = input(&args)?;
+    let mut sent: Fields = input(&args)?;
     let path = address(call, &mut sent)?;
-    let answer: Value = match call.is_command() {
+    let answer: Box<RawValue> = match call.is_command() {
         true => {
             api.command(call.method.clone(), &path, &sent, args.key.as_deref())
                 .await?
         }
         false => api.get(&format!("{path}{}", query(&sent))).await?,
     };
-    let text = || serde_json::to_string_pretty(&answer).unwrap_or_default();
+    let text = || indented_json(answer.get());
     context.output.result(&answer, text)
+}
+
+/// A request's fields stay JSON text, so that their numbers are not rounded.
+type Fields = BTreeMap<String, Box<RawValue>>;
+
+fn as_text(value: &RawValue) -> Option<String> {
+    serde_json::from_str(value.get()).ok()
 }
 
 /// The JSON of `--with`.
@@ -93,26 +103,24 @@ fn input<T: DeserializeOwned>(args: &CallArgs) -> anyhow::Result<T> {
 }
 
 /// Builds the released path, moving its parameters out of the request body.
-fn address(call: &Call, sent: &mut Value) -> Result<String, Failure> {
+fn address(call: &Call, sent: &mut Fields) -> Result<String, Failure> {
     let mut fields = call.address.iter();
     let parts = call.path.split('/').map(|part| {
         let Some(field) = part.starts_with('{').then(|| fields.next()).flatten() else {
             return Ok(part.to_owned());
         };
-        let given = sent.as_object_mut().and_then(|sent| sent.remove(field));
-        let given = given.as_ref().and_then(Value::as_str).map(escape);
+        let given = sent.remove(field).as_deref().and_then(as_text);
+        let given = given.as_deref().map(escape);
         given.ok_or_else(|| Failure::Usage(format!("--with lacks `{field}`, a text")))
     });
     Ok(parts.collect::<Result<Vec<_>, _>>()?.join("/"))
 }
 
 /// Encodes a query's fields as a URL query string.
-fn query(sent: &Value) -> String {
+fn query(sent: &Fields) -> String {
     let mut query = form_urlencoded::Serializer::new(String::new());
-    for (name, value) in sent.as_object().into_iter().flatten() {
-        let text = value
-            .as_str()
-            .map_or_else(|| value.to_string(), str::to_owned);
+    for (name, value) in sent {
+        let text = as_text(value).unwrap_or_else(|| value.get().to_owned());
         query.append_pair(name, &text);
     }
     match query.finish() {

@@ -1,5 +1,6 @@
 //! `grid call UNIT/TYPE/ID NAME`: calls a deployed unit, or lists an entity's handlers.
 
+use data_pump::audit::indented_json;
 use processing_unit::units::manifest::{EntityManifest, Manifest};
 use processing_unit::units::{Address, Json, Kind};
 use serde::{Deserialize, Serialize};
@@ -62,7 +63,7 @@ pub(super) async fn run(context: &Context, call: UnitCall<'_>) -> anyhow::Result
         return context.output.result(&schemas, || pretty(&schemas));
     };
     let entity = call.entity;
-    let output: Value = match handler.item.kind {
+    let output: Box<RawValue> = match handler.item.kind {
         Kind::Command => {
             api.post(
                 "/v1/unit-commands",
@@ -83,7 +84,9 @@ pub(super) async fn run(context: &Context, call: UnitCall<'_>) -> anyhow::Result
             api.get(&format!("/v1/unit-queries?{fields}")).await?
         }
     };
-    context.output.result(&output, || pretty(&output))
+    context
+        .output
+        .result(&output, || indented_json(output.get()))
 }
 
 fn list(context: &Context, entity: &EntityManifest) -> anyhow::Result<()> {

@@ -16,9 +16,9 @@ macro_rules! files {
     };
 }
 
-const SDK: [(&str, &str); 12] = files!("sdk":
-    "Cargo.toml", "src/context.rs", "src/declare.rs", "src/error.rs", "src/handlers.rs", "src/host.rs", "src/lib.rs",
-    "src/manifest.rs", "src/module.rs", "src/testing.rs", "src/testing/call.rs", "src/types.rs"
+const SDK: [(&str, &str); 13] = files!("sdk":
+    "Cargo.toml", "src/context.rs", "src/declare.rs", "src/error.rs", "src/finite.rs", "src/handlers.rs", "src/host.rs",
+    "src/lib.rs", "src/manifest.rs", "src/module.rs", "src/testing.rs", "src/testing/call.rs", "src/types.rs"
 );
 const PROJECT: [(&str, &str); 5] = files!("examples/counter":
     ".cargo/config.toml", "Cargo.lock", "Cargo.toml", "src/lib.rs", "src/tests.rs"

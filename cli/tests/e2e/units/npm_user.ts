@@ -70,6 +70,12 @@ await large.command("add", { amount: 9e18 });
 await assert.rejects(large.command("add", { amount: 9e18 }), { code: "unit_rejected", detail: { reason: "overflow" } });
 await assert.rejects(grid.entity("missing/counter/visits").query("get", {}), NotFound);
 
+const exact = grid.entity("counter/counter/exact");
+assert.deepEqual(await exact.command("add", { amount: 2n ** 53n + 1n }), { value: 9007199254740993n });
+assert.deepEqual(await grid.post("/v1/units/counter/counter/exact/add", { amount: 2n }), { value: 9007199254740995n });
+await assert.rejects(exact.command("add", { amount: 2 ** 53 + 1 }), /pass a bigint/);
+await assert.rejects(exact.command("add", { amount: NaN }), /JSON cannot hold/);
+
 const stranger = new Spacegrid({ url, deadlineMs: 60_000, identity: bearer("wrong") });
 await assert.rejects(stranger.entity("counter/counter/visits").query("get", {}), Unauthenticated);
 

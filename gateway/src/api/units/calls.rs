@@ -250,6 +250,17 @@ fn finish(
     Ok(Output { json, ignored })
 }
 
+/// The input with its fields in a fixed order. `parsed` may have rounded long numbers, so those are appended from the text.
+fn fingerprint(parsed: &Value, text: &str) -> String {
+    let canonical = parsed.to_string();
+    let numbers = text.split(|c: char| !c.is_ascii_digit() && c != '.');
+    let mut rounded: Vec<_> = numbers
+        .filter(|digits| digits.len() > f64::DIGITS as usize && !canonical.contains(digits))
+        .collect();
+    rounded.sort_unstable();
+    canonical + &rounded.join(" ")
+}
+
 async fn command(context: CallContext<'_>, (): (), sent: UnitCall) -> Result<Output, Failure> {
     let (shared, grid) = (context.shared, context.grid());
     let admitted = admit(shared, &context.by.caller, Kind::Command, sent).await?;
@@ -275,7 +286,13 @@ async fn command(context: CallContext<'_>, (): (), sent: UnitCall) -> Result<Out
     // Anonymous callers share one user ID, so that their keys survive a reconnection.
     let user = UserId(call.caller.unwrap_or_default());
     let key = grid.command_key(user, context.by.key)?;
-    let operation = Operation::create(grid, key, COMMAND, call.to.key, &input.to_string());
+    let operation = Operation::create(
+        grid,
+        key,
+        COMMAND,
+        call.to.key,
+        &fingerprint(input, &call.input),
+    );
     let command = units::Command::Call(call.clone()).into();
     let command = Command::Domain(Named(domains::Issued {
         by: on_own_behalf(user),

@@ -1,5 +1,6 @@
 //! The routes under `/v1/units`: each handler at a path of its own, and each unit's manifest and API documents.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -15,7 +16,7 @@ use processing_unit::LEVEL_UNITS;
 use processing_unit::units::{self, Address, Json, Kind, Query};
 use serde::Serialize;
 use serde_json::value::{RawValue, to_raw_value};
-use serde_json::{Map, Value, json};
+use serde_json::{Value, json};
 
 use super::calls::{COMMAND, QUERY, UnitCall};
 use super::catalog::{KnownUnit, query};
@@ -80,12 +81,12 @@ pub(crate) async fn request_of(
     serde_json::to_string(&call).map_err(|error| Failure::bad_request(shape::reason(&error)))
 }
 
-/// Reads a query string: a value is text if its field takes text, and otherwise JSON.
+/// Reads a query string: a value is text if its field takes text, and otherwise JSON, whose numbers keep all their digits.
 async fn typed_fields(
     shared: &Shared,
     (to, name): (&Address, &str),
     fields: &str,
-) -> Result<Map<String, Value>, Failure> {
+) -> Result<BTreeMap<String, Box<RawValue>>, Failure> {
     let is_usable = |unit: &Arc<KnownUnit>| {
         unit.checked_at.lock().elapsed() < MANIFEST_AGE_MAX
             && unit.handler(to, Kind::Query, name).is_ok()
@@ -101,10 +102,11 @@ async fn typed_fields(
         }
     };
     let properties = &unit.handler(to, Kind::Query, name)?.input["properties"];
-    let mut input = Map::new();
+    let mut input = BTreeMap::new();
     for (field, text) in form_urlencoded::parse(fields.as_bytes()) {
         let parsed = (!takes_text(&properties[&*field])).then(|| serde_json::from_str(&text).ok());
-        let value = parsed.flatten().unwrap_or_else(|| text.into());
+        let value = parsed.flatten().map_or_else(|| to_raw_value(&text), Ok);
+        let value = value.map_err(|error| Failure::bad_request(shape::reason(&error)))?;
         if input.insert(field.into_owned(), value).is_some() {
             return Err(Failure::bad_request(
                 "a field is given twice: write a list as JSON, such as ids=[1,2]",

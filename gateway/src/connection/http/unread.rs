@@ -1,10 +1,12 @@
 //! Lists a request's ignored fields in its response: `"ignored":["colour"]`.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use axum::body::{Body, to_bytes};
 use axum::response::Response;
 use parking_lot::Mutex;
+use serde_json::value::{RawValue, to_raw_value};
 
 /// The maximum size of a command's response. A hold of many tickets takes a few kilobytes.
 const ANSWER_BYTES_MAX: usize = 1 << 20;
@@ -31,11 +33,15 @@ impl Unread {
             tracing::error!("an answer is longer than any should be");
             return Response::from_parts(head, Body::empty());
         };
-        let Ok(serde_json::Value::Object(mut answer)) = serde_json::from_slice(&bytes) else {
-            return Response::from_parts(head, Body::from(bytes));
-        };
-        answer.insert("ignored".to_owned(), fields.into());
-        let body = serde_json::Value::Object(answer).to_string();
-        Response::from_parts(head, Body::from(body))
+        let body = with_ignored(&bytes, &fields).map_or_else(|_| bytes.into(), Body::from);
+        Response::from_parts(head, body)
     }
+}
+
+/// Keeps the values as text, so that a unit's numbers are not rounded. A unit's own field `ignored` stays.
+fn with_ignored(object: &[u8], fields: &[String]) -> serde_json::Result<Vec<u8>> {
+    let ignored = to_raw_value(fields)?;
+    let mut answer: BTreeMap<String, &RawValue> = serde_json::from_slice(object)?;
+    answer.entry("ignored".to_owned()).or_insert(&ignored);
+    serde_json::to_vec(&answer)
 }
