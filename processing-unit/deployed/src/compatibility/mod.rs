@@ -6,17 +6,13 @@ use serde_json::Value;
 
 use crate::interface::{Audience, Item, Kind, Role};
 use crate::manifest::{EntityManifest, ItemManifest, Manifest};
+pub use schema::check_value;
 use schema::{Extra, accepts};
 
 /// The reasons why `new` cannot replace `old` safely; empty if it can.
 #[must_use]
 pub fn deployment_breaks(old: &Manifest, new: &Manifest) -> Vec<String> {
-    let mut breaks = Vec::new();
-    for before in &old.entities {
-        let Some(after) = new.entity(&before.name) else {
-            breaks.push(format!("the entity type `{}` is removed", before.name));
-            continue;
-        };
+    entity_breaks(old, new, |before, after| {
         let mut found = state_breaks(before, after);
         found.extend(
             before
@@ -24,33 +20,43 @@ pub fn deployment_breaks(old: &Manifest, new: &Manifest) -> Vec<String> {
                 .iter()
                 .filter_map(|item| item_break(item, after)),
         );
+        found
+    })
+}
+
+fn entity_breaks(
+    old: &Manifest,
+    new: &Manifest,
+    check: fn(&EntityManifest, &EntityManifest) -> Vec<String>,
+) -> Vec<String> {
+    let mut breaks = Vec::new();
+    for before in &old.entities {
+        let Some(after) = new.entity(&before.name) else {
+            breaks.push(format!("the entity type `{}` is removed", before.name));
+            continue;
+        };
+        let found = check(before, after);
         breaks.extend(found.iter().map(|one| format!("{}: {one}", before.name)));
     }
     breaks
 }
 
-/// The reasons why `target` may be unable to read the state that `active` has written. Callers are not considered, because
-/// a rollback is meant to take new features away. The state machine checks the reverse migrations.
+/// The reasons why `target` may lose, or be unable to read, the state, timers and messages that `active` has written. Callers are
+/// not considered, because a rollback is meant to take new features away. The state machine checks the reverse migrations.
 #[must_use]
 pub fn rollback_breaks(active: &Manifest, target: &Manifest) -> Vec<String> {
-    let mut breaks = Vec::new();
-    for written in &active.entities {
-        let reader = target.entity(&written.name);
-        let Some(reader) = reader.filter(|one| one.state_version == written.state_version) else {
-            continue;
+    entity_breaks(active, target, |written, reader| {
+        let mut found = match written.state_version == reader.state_version {
+            true => state_breaks(written, reader),
+            false => Vec::new(),
         };
-        for (view, _, schema) in written.views() {
-            let mut views = reader.views();
-            if let Some((_, _, read)) = views.find(|(other, _, _)| *other == view)
-                && let Err(reason) = accepts(read, schema, Extra::Ignored)
-            {
-                breaks.push(format!(
-                    "{view}: the earlier version cannot read the state: {reason}"
-                ));
-            }
-        }
-    }
-    breaks
+        let tasks = written
+            .items
+            .iter()
+            .filter(|one| matches!(one.item.kind, Kind::Timer | Kind::Message));
+        found.extend(tasks.filter_map(|item| item_break(item, reader)));
+        found
+    })
 }
 
 fn state_breaks(old: &EntityManifest, new: &EntityManifest) -> Vec<String> {

@@ -1,10 +1,16 @@
-//! Decides whether a reader's JSON Schema accepts every value that a writer's schema allows. In doubt the answer is no.
+//! Decides whether a reader's JSON Schema accepts every value that a writer's schema allows. In doubt the answer is no. Also
+//! checks a single value against a schema.
 
-use serde_json::{Map, Value};
+use serde_json::{Map, Number, Value};
+
+use crate::json::Json;
 
 /// Nested alternatives can take exponential time, so the check gives up after this many comparisons.
 const STEPS_MAX: u32 = 100_000;
 const DEPTH_MAX: usize = 64;
+/// The significant bits of floating-point numbers.
+const SINGLE_BITS: u32 = 24;
+const DOUBLE_BITS: u32 = 53;
 const TYPES: [&str; 6] = ["null", "boolean", "number", "string", "array", "object"];
 static ANY: Value = Value::Bool(true);
 
@@ -27,6 +33,21 @@ pub(super) fn accepts(reader: &Value, writer: &Value, extra: Extra) -> Result<()
         open: Vec::new(),
     };
     check.schemas(reader, writer, "")
+}
+
+/// Checks the types, ranges and field names of a value that an operator has written. Formats of strings are not checked.
+///
+/// # Errors
+/// The first part that does not fit.
+pub fn check_value(schema: &Value, json: &Json) -> Result<(), String> {
+    let value = serde_json::from_str(json.as_str()).map_err(|error| error.to_string())?;
+    let mut check = Check {
+        roots: (schema, &ANY),
+        extra: Extra::Lost,
+        steps: 0,
+        open: Vec::new(),
+    };
+    check.value(schema, &value, "")
 }
 
 /// A schema with a single `type`, and without references or alternatives at its top.
@@ -66,6 +87,65 @@ impl Check<'_> {
         let result = writers.iter().try_for_each(|w| self.any(&readers, w, path));
         self.open.pop();
         result
+    }
+
+    fn value(&mut self, schema: &Value, value: &Value, path: &str) -> Result<(), String> {
+        if *schema == ANY {
+            return Ok(());
+        }
+        let integer = value.as_number().and_then(integer_of);
+        let found = integer.map_or(type_of_value(value), |_| "integer");
+        let mut reason = at(path, &format!("cannot be of type {found}"));
+        for option in self.alternatives(self.roots.0, schema, &Simple::new(), 0)? {
+            let (low, high) = range(&option);
+            let checked = match type_of(&option) {
+                "number" if value.is_number() => Ok(()),
+                other if other != found => continue,
+                _ if option.get("const").is_some_and(|only| only != value) => {
+                    Err(at(path, "is none of the allowed values"))
+                }
+                _ if integer.is_some_and(|number| !(low..=high).contains(&number)) => {
+                    Err(at(path, "is out of range"))
+                }
+                _ => self.parts(&option, value, path),
+            };
+            match checked {
+                Ok(()) => return Ok(()),
+                Err(found) => reason = found,
+            }
+        }
+        Err(reason)
+    }
+
+    fn parts(&mut self, schema: &Simple, value: &Value, path: &str) -> Result<(), String> {
+        for (index, item) in value.as_array().into_iter().flatten().enumerate() {
+            let declared = list(schema, "prefixItems")
+                .get(index)
+                .or(schema.get("items"));
+            self.value(declared.unwrap_or(&ANY), item, &format!("{path}[{index}]"))?;
+        }
+        let Some(fields) = value.as_object() else {
+            return Ok(());
+        };
+        for (name, field) in fields
+            .iter()
+            .filter(|_| !schema.contains_key("patternProperties"))
+        {
+            let (path, known) = (format!("{path}.{name}"), schema.get("properties"));
+            match known
+                .and_then(|all| all.get(name))
+                .or(schema.get("additionalProperties"))
+            {
+                None if known.is_none() => {}
+                None | Some(Value::Bool(false)) => return Err(at(&path, "is unknown to the unit")),
+                Some(declared) => self.value(declared, field, &path)?,
+            }
+        }
+        let mut required = list(schema, "required").iter().filter_map(Value::as_str);
+        match required.find(|name| !fields.contains_key(*name)) {
+            Some(name) => Err(at(&format!("{path}.{name}"), "is missing")),
+            None => Ok(()),
+        }
     }
 
     fn any(&mut self, readers: &[Simple], writer: &Simple, path: &str) -> Result<(), String> {
@@ -141,6 +221,7 @@ impl Check<'_> {
         }
         match type_of(writer) {
             "null" | "boolean" => Ok(()),
+            "integer" | "number" if may_round(reader, writer) => Err(at(path, "may be rounded")),
             "integer" | "number" => {
                 let ((low, high), (from, to)) = (range(reader), range(writer));
                 let fits = low <= from && to <= high;
@@ -263,6 +344,33 @@ fn restrictions(
         Some(keyword) => Err(at(path, &format!("has a different `{keyword}`"))),
         None => Ok(()),
     }
+}
+
+/// A whole number beyond 64 bits is parsed with a positive exponent. It saturates, so that only a 128-bit field accepts it.
+fn integer_of(number: &Number) -> Option<i128> {
+    number.as_i128().or_else(|| {
+        let text = number.to_string();
+        let limit = if text.starts_with('-') {
+            i128::MIN
+        } else {
+            i128::MAX
+        };
+        (text.contains('e') && !text.contains("e-")).then_some(limit)
+    })
+}
+
+/// Whether a floating-point reader has fewer digits than the writer.
+fn may_round(reader: &Simple, writer: &Simple) -> bool {
+    let bits = |schema: &Simple| match schema.get("format").and_then(Value::as_str) {
+        Some("float") => Some(SINGLE_BITS),
+        Some("double") => Some(DOUBLE_BITS),
+        _ => None,
+    };
+    let (low, high) = range(writer);
+    bits(reader).is_some_and(|kept| match type_of(writer) {
+        "integer" => low.unsigned_abs().max(high.unsigned_abs()) > 1 << kept,
+        _ => bits(writer).unwrap_or(DOUBLE_BITS) > kept,
+    })
 }
 
 /// The bounds of a number, from its format and its whole-number limits.

@@ -1,7 +1,7 @@
 //! The check of a new version against the active one.
 
 use deployed_units::Json;
-use deployed_units::compatibility::{deployment_breaks, rollback_breaks};
+use deployed_units::compatibility::{check_value, deployment_breaks, rollback_breaks};
 use deployed_units::manifest::Manifest;
 use deployed_units::module::prepare;
 use serde_json::{Value, json};
@@ -48,6 +48,10 @@ fn a_schema_may_widen_for_its_reader_and_not_narrow() {
     let variant = |name: &str| json!({"type": "object", "properties": {name: text}, "required": [name], "additionalProperties": false});
     let narrow_and_wide = [
         (small.clone(), large.clone()),
+        (
+            json!({"type": "number", "format": "float"}),
+            json!({"type": "number", "format": "double"}),
+        ),
         (large.clone(), json!({"type": "number"})),
         (text.clone(), json!({"type": ["string", "null"]})),
         (
@@ -172,4 +176,56 @@ fn an_exported_event_cannot_contain_personal_data() {
     };
     assert!(event("exported").unwrap_err().contains("personal data"));
     assert!(event("watchers").is_ok());
+}
+
+#[test]
+fn a_rollback_may_drop_a_command_but_no_stored_data() {
+    let manifest = |fields, items| parse(&with(&object(&fields, &[]), &items)).unwrap();
+    let breaks =
+        |fields, items| rollback_breaks(&manifest(fields, items), &manifest(json!({}), json!([])));
+    assert!(breaks(json!({"savings": true}), json!([]))[0].contains("`savings` is unknown"));
+    for kind in ["collection", "timer", "message"] {
+        assert!(breaks(json!({}), json!([{"kind": kind, "name": "a"}]))[0].contains("removed"));
+    }
+    assert!(
+        breaks(
+            json!({}),
+            json!([{"kind": "command", "name": "a", "roles": ["user"]}])
+        )
+        .is_empty()
+    );
+    let [first, second] = [PARKING_1, PARKING_2].map(|file| prepare(file).unwrap().1);
+    assert_eq!(rollback_breaks(&second, &first), [""; 0]);
+}
+
+#[test]
+fn a_repaired_value_must_fit_its_schema() {
+    let count = json!({"type": ["integer", "null"], "format": "uint64"});
+    let schema = object(
+        &json!({"counts": {"type": "array", "items": count}, "state": {"enum": ["open"]}}),
+        &["counts"],
+    );
+    let check = |text: &str| check_value(&schema, &Json::parse(text.as_bytes(), 99).unwrap());
+    assert_eq!(
+        check(r#"{"counts":[null,18446744073709551615],"state":"open"}"#),
+        Ok(())
+    );
+    for (text, reason) in [
+        ("{}", "`counts` is missing"),
+        (r#"{"count":[]}"#, "`count` is unknown to the unit"),
+        (
+            r#"{"counts":["1"]}"#,
+            "`counts[0]` cannot be of type string",
+        ),
+        (
+            r#"{"counts":[18446744073709551616]}"#,
+            "`counts[0]` is out of range",
+        ),
+        (
+            r#"{"counts":[],"state":"shut"}"#,
+            "`state` is none of the allowed values",
+        ),
+    ] {
+        assert_eq!(check(text).unwrap_err(), reason);
+    }
 }
