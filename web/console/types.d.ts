@@ -43,6 +43,10 @@ export interface Unit {
   status: { unit: string; version: number | null; entities: number; bytes: number; calls: number; failures: number; fuel: number; failed: number };
   pending: { action: string; activated: number; partitions: number } | null;
 }
+export interface Page<T> { items: T[]; next: string | null; unreachable: number[] }
+export interface FailedTask { entity: string; key: string; task: string; kind: string; name: string; sender: string | null; input: string; error: string; failed_at: number | null }
+export interface UnitEntity { entity: string; state_version: number; bytes: number; values: number; timers: number }
+export interface UnitEntityDetails { values: Record<string, string>; timers: { name: string; key: string; at: number | null; input: string }[] }
 export interface UnitDetails {
   history: { at: number; action: string; version: number; digest: string }[];
   lines: [number, { at: number; version: number; entity: string; handler: string; is_error: boolean; text: string }][];

@@ -1,9 +1,10 @@
-/** The view of deployed units: their cost, versions and logs. */
+/** The view of deployed units: their cost, data, versions and logs. */
 /** @import { Unit, UnitDetails } from "./types.js" */
 import { badge, button, card, h, hint, render, table } from "./dom.js";
 import { bytes, clock, count, counted, moment } from "./format.js";
 import { get } from "./session.js";
 import { Source } from "./source.js";
+import { dataCards } from "./unitdata.js";
 
 const LINES_MAX = 200;
 
@@ -23,7 +24,7 @@ function unitRow({ status, pending }) {
   const { unit, version, entities, calls, failures, fuel, failed } = status;
   const change = pending && badge("warn", `${pending.action}: ${pending.activated} of ${pending.partitions} partitions`);
   const figures = [count(entities), bytes(status.bytes), count(calls), count(failures), calls > 0 ? count(fuel / calls) : "–", count(failed)];
-  return [button(unit, "choose-unit", unit, `${unit}: show versions and log`), [`${version ?? "none"} `, change], ...figures];
+  return [button(unit, "choose-unit", unit, `${unit}: show its data, versions and log`), [`${version ?? "none"} `, change], ...figures];
 }
 
 /** @param {NonNullable<typeof chosen>} unit */
@@ -34,6 +35,7 @@ function detailCards({ name, source }) {
     clock(line.at), [line.is_error && badge("bad", "error"), line.text], line.handler, line.entity, String(line.version),
   ]);
   return [
+    ...dataCards(name),
     card(`Versions of ${name}`, source.status(), versions && table("Versions", [["Version"], ["Change"], ["Completed"], ["Digest"]], versions, "No change has completed yet.")),
     card(`Log of ${name}`, lines && table("Log", [["Time"], ["Line", "prose"], ["Handler"], ["Entity"], ["Version"]], lines, "The unit has logged nothing.")),
   ];

@@ -1,4 +1,4 @@
-//! Findings about deployed units: failed timers and messages, changes and migrations that make no progress, and size.
+//! Findings about deployed units: failed tasks, blocked receivers, changes and migrations that make no progress, and size.
 
 use processing_unit::units::limits::UNIT_BYTES_MAX;
 
@@ -19,6 +19,7 @@ pub(super) fn check(observed: &Observations, findings: &mut Vec<Finding>) {
     let earlier = earlier.filter(|earlier| earlier.unreachable == listing.unreachable);
     for unit in &listing.units {
         findings.extend(failed_tasks(unit));
+        findings.extend(blocked_receivers(unit));
         findings.extend(near_limit(unit));
         let mut before = earlier.clone().flat_map(|earlier| &earlier.units);
         if let Some(before) = before.find(|before| before.status.unit == unit.status.unit) {
@@ -35,12 +36,26 @@ fn failed_tasks(ListedUnit { status, .. }: &ListedUnit) -> Option<Finding> {
         severity: Severity::Warning,
         subject: format!("unit {name}"),
         cause: format!(
-            "{} of its timers and messages failed in their handlers, and will wait for a deployment or an operator",
+            "{} of its timers, messages and webhooks have failed, and wait for a deployment or an operator",
             grouped(status.failed)
         ),
         evidence: Vec::new(),
         action: format!(
-            "`grid unit logs {name}` has the errors; deploy a fix, or run `grid unit retry {name}` or `grid unit discard {name}`"
+            "`grid unit failed {name}` lists them; deploy a fix, or repair the entity and run `grid unit retry {name}` or `grid unit discard {name}`"
+        ),
+    })
+}
+
+fn blocked_receivers(ListedUnit { status, .. }: &ListedUnit) -> Option<Finding> {
+    let name = &status.unit;
+    (!status.blocked.is_empty()).then(|| Finding {
+        code: "unit_receiver_blocked",
+        severity: Severity::Warning,
+        subject: format!("unit {name}"),
+        cause: "some receivers have too much failed or waiting work, so commands that send to them get `overloaded`".to_owned(),
+        evidence: status.blocked.iter().cloned().collect(),
+        action: format!(
+            "see `grid unit failed {name}` and `grid outbox list`; repair the entity or correct the webhook's URL, then run `grid unit retry {name}`"
         ),
     })
 }
@@ -73,7 +88,7 @@ fn near_limit(unit: &ListedUnit) -> Option<Finding> {
             grouped(bytes),
             grouped(UNIT_BYTES_MAX)
         )],
-        action: "have the unit delete rows that it no longer needs, for example with a timer"
+        action: "have the unit delete rows that it no longer needs, for example with a timer, or use `grid unit delete`"
             .to_owned(),
     })
 }
@@ -184,10 +199,19 @@ mod tests {
         let observed = with_unit(|unit| unit.status.failed = 2);
         let finding = by_code(&observed, "unit_tasks_failed");
         assert_eq!(finding.subject, "unit parking");
-        for command in ["logs", "retry", "discard"] {
+        for command in ["failed", "retry", "discard"] {
             let command = format!("`grid unit {command} parking`");
             assert!(finding.action.contains(&command), "{finding:?}");
         }
+    }
+
+    #[test]
+    fn a_blocked_receiver_is_named() {
+        let observed = with_unit(|unit| unit.status.blocked = ["garage/north".to_owned()].into());
+        assert_eq!(
+            by_code(&observed, "unit_receiver_blocked").evidence,
+            ["garage/north"]
+        );
     }
 
     #[test]

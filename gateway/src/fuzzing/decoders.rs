@@ -15,7 +15,7 @@ use crate::admin::elastic::{PlacementBody, ScaleBody};
 use crate::admin::ended::Archive;
 use crate::admin::members::{MemberBody, ReplicasBody};
 use crate::admin::operate::Target;
-use crate::admin::units::changes;
+use crate::admin::units::{changes, repairs};
 use crate::api::auctions;
 use crate::api::ticketing;
 use crate::api::ticketing::documents::phones::{Device, Logs};
@@ -42,7 +42,7 @@ fn act<T: DeserializeOwned + JsonSchema>(bytes: &[u8]) -> Result<T, Failure> {
 type Decoder = fn(&[u8]) -> Result<(), Failure>;
 
 /// The decoders, each with the name of its corpus folder.
-pub(crate) const BODIES: [(&str, Decoder); 32] = [
+pub(crate) const BODIES: [(&str, Decoder); 34] = [
     ("item", |bytes| {
         let body = read::<ItemBody>(bytes, Purpose::Create)?;
         drop(auctions::new_item(Uuid::nil(), body));
@@ -107,6 +107,12 @@ pub(crate) const BODIES: [(&str, Decoder); 32] = [
     ("replicas", |bytes| act::<ReplicasBody>(bytes).map(drop)),
     ("scale", |bytes| act::<ScaleBody>(bytes).map(drop)),
     ("placement", |bytes| act::<PlacementBody>(bytes).map(drop)),
+    ("unit_edit", |bytes| {
+        act::<repairs::EditRequest>(bytes).map(drop)
+    }),
+    ("unit_resolve", |bytes| {
+        act::<repairs::ResolveRequest>(bytes).map(drop)
+    }),
     ("unit_change", |bytes| {
         act::<changes::Options>(bytes).map(drop)
     }),

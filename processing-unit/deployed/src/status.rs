@@ -149,6 +149,17 @@ pub struct LogLine {
     pub text: String,
 }
 
+/// One page of a listing over all partitions.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Page<T> {
+    /// At most [`PAGE_ITEMS_MAX`](crate::limits::PAGE_ITEMS_MAX).
+    pub items: Vec<T>,
+    /// The cursor of the next page, if there may be one.
+    pub next: Option<String>,
+    /// The partitions that did not answer.
+    pub unreachable: Vec<u32>,
+}
+
 /// An entity in a listing.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct EntitySummary {

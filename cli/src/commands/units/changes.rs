@@ -1,4 +1,4 @@
-//! `grid unit deploy`, `rollback`, `remove`, `retry` and `discard`.
+//! `grid unit deploy`, `rollback` and `remove`.
 
 use std::fs::{self, File};
 use std::io::Read as _;
@@ -8,7 +8,7 @@ use std::time::{Duration, Instant, SystemTime};
 use processing_unit::units::limits::FILE_BYTES_MAX;
 use processing_unit::units::{Description, Progress};
 use serde::Deserialize;
-use serde_json::{Value, json};
+use serde_json::json;
 
 use super::new::TARGET;
 use super::{DeployArgs, Destructive};
@@ -120,7 +120,11 @@ pub(super) async fn roll_back(context: &Context, unit: &str, force: bool) -> any
     finish(context, &api, started, "rolled back").await
 }
 
-async fn confirm(context: &Context, is_confirmed: bool, effect: &str) -> anyhow::Result<()> {
+pub(super) async fn confirm(
+    context: &Context,
+    is_confirmed: bool,
+    effect: &str,
+) -> anyhow::Result<()> {
     match is_confirmed
         || (is_interactive(context.output) && prompt(&format!("This {effect}. Continue?")).await?)
     {
@@ -228,35 +232,4 @@ async fn finish(context: &Context, api: &Api, started: Started, verb: &str) -> a
         }
         text
     })
-}
-
-async fn resolve_failed(
-    context: &Context,
-    unit: &str,
-    (action, verb): (&str, &str),
-) -> anyhow::Result<()> {
-    let path = format!("/admin/v1/units/{unit}/{action}");
-    let result: Value = context.api()?.post(&path, &json!({}), None).await?;
-    let text = || {
-        format!(
-            "{verb} {} failed timers and messages; see `grid unit list`",
-            result["found"]
-        )
-    };
-    context.output.result(&result, text)
-}
-
-pub(super) async fn retry(context: &Context, unit: &str) -> anyhow::Result<()> {
-    resolve_failed(context, unit, ("retry", "retrying")).await
-}
-
-pub(super) async fn discard(context: &Context, args: Destructive) -> anyhow::Result<()> {
-    let unit = &args.unit.name;
-    confirm(
-        context,
-        args.yes,
-        &format!("drops the failed timers and messages of `{unit}`"),
-    )
-    .await?;
-    resolve_failed(context, unit, ("discard", "discarding")).await
 }

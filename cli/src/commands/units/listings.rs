@@ -71,7 +71,7 @@ fn list_text(list: &List) -> String {
         if status.failed > 0 {
             let failed = grouped(status.failed);
             notes += &format!(
-                "\n{unit}: {failed} timers and messages have failed: see `grid unit logs {unit}`"
+                "\n{unit}: {failed} timers, messages and webhooks have failed: see `grid unit failed {unit}`"
             );
         }
     }

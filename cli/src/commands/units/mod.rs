@@ -1,14 +1,16 @@
 //! `grid unit`: creates, deploys and inspects processing units.
 
 mod changes;
+mod entities;
 mod listings;
 mod logs;
 mod new;
+mod tasks;
 
 use std::path::PathBuf;
 
 use clap::{Args, Subcommand};
-use processing_unit::units::check_name;
+use processing_unit::units::{Address, check_name};
 
 use crate::context::Context;
 
@@ -33,16 +35,49 @@ pub(crate) enum UnitCommand {
     Rollback {
         #[command(flatten)]
         unit: Named,
-        /// Roll back even if the earlier version may be unable to read the state
+        /// Roll back even if the earlier version may lose stored data, or be unable to read it
         #[arg(long)]
         force: bool,
     },
     /// Delete a unit with all its entities, timers and messages. Its history stays in the database
     Remove(Destructive),
-    /// Run a unit's failed timers, messages and migrations again
-    Retry(Named),
-    /// Drop a unit's failed timers and messages
-    Discard(Destructive),
+    /// List a unit's entities
+    Entities {
+        #[command(flatten)]
+        unit: Named,
+        /// Continue after the page that printed this cursor
+        #[arg(long, value_name = "CURSOR")]
+        after: Option<String>,
+    },
+    /// Show an entity's stored state, rows and timers
+    Show {
+        /// The entity, as UNIT/TYPE/ID
+        #[arg(value_parser = Address::parse)]
+        entity: Address,
+    },
+    /// Replace an entity's state or one of its rows, without running a handler
+    Repair(entities::RepairArgs),
+    /// Delete an entity with its timers, or one of its rows
+    Delete(entities::DeleteArgs),
+    /// List failed timers, messages and webhooks with their inputs and errors
+    Failed {
+        /// A unit, or one entity as UNIT/TYPE/ID
+        #[arg(value_name = "NAME", value_parser = tasks::Scope::parse)]
+        scope: tasks::Scope,
+        /// Continue after the page that printed this cursor
+        #[arg(long, value_name = "CURSOR")]
+        after: Option<String>,
+    },
+    /// Run failed timers, messages and webhooks again; for a whole unit, also its failed migrations
+    Retry(tasks::RetryArgs),
+    /// Show failed timers, messages and webhooks, then drop them. The database keeps their content
+    Discard {
+        #[command(flatten)]
+        selection: tasks::Selection,
+        /// Do not ask for confirmation
+        #[arg(long)]
+        yes: bool,
+    },
 }
 
 #[derive(Debug, Args)]
@@ -93,7 +128,16 @@ pub(crate) async fn run(context: &Context, command: UnitCommand) -> anyhow::Resu
             changes::roll_back(context, &unit.name, force).await
         }
         UnitCommand::Remove(args) => changes::remove(context, args).await,
-        UnitCommand::Retry(unit) => changes::retry(context, &unit.name).await,
-        UnitCommand::Discard(args) => changes::discard(context, args).await,
+        UnitCommand::Entities { unit, after } => {
+            entities::list(context, &unit.name, after.as_deref()).await
+        }
+        UnitCommand::Show { entity } => entities::show(context, &entity).await,
+        UnitCommand::Repair(args) => entities::repair(context, args).await,
+        UnitCommand::Delete(args) => entities::delete(context, args).await,
+        UnitCommand::Failed { scope, after } => {
+            tasks::list(context, &scope, after.as_deref()).await
+        }
+        UnitCommand::Retry(args) => tasks::retry(context, args).await,
+        UnitCommand::Discard { selection, yes } => tasks::discard(context, &selection, yes).await,
     }
 }

@@ -58,7 +58,7 @@ async fn curl(
 }
 
 #[track_caller]
-fn assert_refused(outcome: &Outcome, words: &str) {
+pub(super) fn assert_refused(outcome: &Outcome, words: &str) {
     let message = outcome.json["error"]["message"]
         .as_str()
         .unwrap_or_default();

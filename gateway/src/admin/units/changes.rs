@@ -31,11 +31,14 @@ const URL_BYTES_MAX: usize = 2_000;
 /// The limit on breaking changes that a rejection lists.
 const BREAKS_LISTED_MAX: usize = 20;
 
-fn refused(reason: impl Into<String>) -> Failure {
+pub(super) fn refused(reason: impl Into<String>) -> Failure {
     Failure::refused(DEPLOYMENT_REFUSED, reason.into())
 }
 
-fn check_operator(shared: &Shared, operator: &AuthenticatedCaller) -> Result<(), Failure> {
+pub(super) fn check_operator(
+    shared: &Shared,
+    operator: &AuthenticatedCaller,
+) -> Result<(), Failure> {
     operator.must_manage("only a manager changes units")?;
     match shared.grid.client.feature_level() >= LEVEL_UNITS {
         true => Ok(()),
@@ -82,7 +85,7 @@ async fn compare(
     off_thread(move || check(&old, &new)).await
 }
 
-fn manifest_of(version: &VersionInfo) -> Result<Manifest, Failure> {
+pub(super) fn manifest_of(version: &VersionInfo) -> Result<Manifest, Failure> {
     Manifest::parse(&version.manifest)
         .map_err(|_| Failure::unexpected("a stored manifest is invalid"))
 }
@@ -94,7 +97,7 @@ async fn off_thread<T: Send + 'static>(
     done.map_err(|_| Failure::new(ErrorCode::Internal, "the module could not be checked"))
 }
 
-async fn execute(
+pub(super) async fn execute(
     shared: &Shared,
     operator: &AuthenticatedCaller,
     (key, fingerprint): (CommandKey, &str),

@@ -1,6 +1,8 @@
-//! The operators' routes for deployed units: their status and logs here, and changes in [`changes`].
+//! The operators' routes for deployed units: their status and logs here, and the rest in the submodules.
 
 pub(crate) mod changes;
+mod inspection;
+pub(crate) mod repairs;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -32,6 +34,11 @@ pub(super) fn routes() -> Router<Arc<Shared>> {
         .route("/units", get(list).post(changes::deploy))
         .route("/units/{unit}", get(describe))
         .route("/units/{unit}/logs", get(logs))
+        .route("/units/{unit}/entities", get(inspection::entities))
+        .route("/units/{unit}/entity", get(inspection::entity))
+        .route("/units/{unit}/failed", get(inspection::failed))
+        .route("/units/{unit}/entities/{action}", post(repairs::edit))
+        .route("/units/{unit}/failed/{action}", post(repairs::resolve))
         .route("/units/{unit}/{action}", post(changes::change))
 }
 

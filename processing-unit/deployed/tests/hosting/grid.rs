@@ -6,8 +6,8 @@ use std::sync::Arc;
 
 use deployed_units::{
     Action, Address, Answer, Call, Called, Cause, Change, ChangeRequest, Command, Description,
-    Entry, Kind, LogLine, Notice, Outcome, Program, Query, Reply, Role, Roles, UnitStatus, Units,
-    Webhook, WebhookResult, homes, module,
+    Entry, FailedTask, Kind, LogLine, Notice, Outcome, Program, Query, Reply, Role, Roles, TaskId,
+    UnitStatus, Units, Webhook, WebhookResult, homes, module,
 };
 use grid_core::{SlotLayout, Timestamp};
 use serde_json::Value;
@@ -97,9 +97,9 @@ fn encoded(units: &Units) -> Vec<Vec<u8>> {
 
 pub(crate) fn release(file: &[u8]) -> Action {
     let (mut release, _) = module::prepare(file).unwrap();
-    release
-        .webhooks
-        .insert("full".to_owned(), "https://example.com/".to_owned());
+    release.webhooks = ["full", "other"]
+        .map(|name| (name.to_owned(), "https://example.com/".to_owned()))
+        .into();
     Action::Deploy(Arc::new(release))
 }
 
@@ -163,7 +163,7 @@ impl Grid {
             .unwrap()
     }
 
-    fn apply<T: PartialEq + std::fmt::Debug>(
+    pub(crate) fn apply<T: PartialEq + std::fmt::Debug>(
         &mut self,
         key: Uuid,
         step: impl Fn(&mut Units, &mut dyn Entry) -> T,
@@ -277,7 +277,7 @@ impl Grid {
         self.change(&deployed.interface.name, action).unwrap();
     }
 
-    fn send(&mut self, command: &Command) -> Reply {
+    pub(crate) fn send(&mut self, command: &Command) -> Reply {
         self.apply(command.key(), |units, entry| {
             units.apply(entry, command.clone())
         })
@@ -359,6 +359,23 @@ impl Grid {
             all.iter().for_each(|one| total.add(one));
         }
         total
+    }
+
+    /// The first page of each partition, as the restored twins list it.
+    pub(crate) fn failed(&self, unit: &str) -> Vec<FailedTask> {
+        let query = Query::Failed {
+            home: Uuid::nil(),
+            unit: unit.to_owned(),
+            first: (Uuid::nil(), TaskId::Number(0)),
+        };
+        let pages = self
+            .partitions
+            .iter()
+            .flat_map(|[_, twin]| match twin.query(&query) {
+                Answer::Failed(tasks) => tasks,
+                other => panic!("{other:?}"),
+            });
+        pages.collect()
     }
 
     pub(crate) fn errors(&self, unit: &str) -> Vec<String> {

@@ -4,6 +4,7 @@
 
 mod background;
 mod compatibility;
+mod containment;
 mod deployment;
 mod grid;
 mod json;

@@ -4,13 +4,15 @@ use std::fmt::Write as _;
 
 use serde_json::{Value, json};
 
-const IMPORTS: [(&str, usize, &str); 12] = [
+const IMPORTS: [(&str, usize, &str); 14] = [
     ("read", 1, ""),
     ("get", 2, "(result i32)"),
     ("next_key", 2, "(result i32)"),
     ("random", 0, "(result i32)"),
     ("now", 0, "(result i64)"),
     ("put", 4, ""),
+    ("delete", 2, ""),
+    ("reject", 4, ""),
     ("emit", 4, ""),
     ("set_timer", 6, "(param i64)"),
     ("send", 8, ""),

@@ -2,6 +2,7 @@
 
 mod degraded;
 mod showcase;
+mod units;
 
 use serde_json::json;
 

@@ -1,0 +1,283 @@
+//! Repairs and deletes single entities, and retries and discards single failed tasks. A new value is checked against the unit's
+//! schema first, so that a typo does not make an entity unreadable.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use axum::extract::{Path, State};
+use axum::response::Response;
+use futures_util::future::try_join_all;
+use grid::Read;
+use processing_unit::units::compatibility::check_value;
+use processing_unit::units::limits::{
+    KEY_BYTES_MAX, PAGE_ITEMS_MAX, PAYLOAD_BYTES_MAX, TASK_BYTES_MAX, VALUE_BYTES_MAX,
+};
+use processing_unit::units::manifest::EntityManifest;
+use processing_unit::units::{
+    Address, Answer, Command, Edit, Json, Kind, Query, Reply, Resolution, TaskId,
+};
+use schemars::JsonSchema;
+use serde::Deserialize;
+use serde_json::json;
+
+use super::changes::{check_operator, execute, manifest_of, refused};
+use super::existing;
+use super::inspection::{address, check_level, stored};
+use crate::api::units::query;
+use crate::connection::http::{AuthenticatedCaller, Body, Problem, ok};
+use crate::failure::Failure;
+use crate::shared::Shared;
+
+/// Values are JSON in strings, as in the listings.
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct EditRequest {
+    /// `type/id`.
+    entity: String,
+    /// `collection/key`. Without it a repair replaces the state, and a deletion takes the whole entity.
+    row: Option<String>,
+    value: Option<String>,
+    /// The value that the operator has read.
+    expected: Option<String>,
+    #[serde(default)]
+    force: bool,
+}
+
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct ResolveRequest {
+    tasks: Vec<TaskName>,
+    /// The corrected input of a single task.
+    input: Option<String>,
+    #[serde(default)]
+    force: bool,
+}
+
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+struct TaskName {
+    entity: String,
+    #[schemars(with = "String")]
+    task: TaskId,
+}
+
+fn parse(label: &str, text: &str, bytes_max: usize) -> Result<Json, Failure> {
+    Json::parse(text.as_bytes(), bytes_max)
+        .map_err(|reason| Failure::bad_request(format!("the {label} {reason}")))
+}
+
+fn needs_force(reason: &str) -> Failure {
+    Failure::bad_request(format!(
+        "{reason}: correct it, or use --force on the command line"
+    ))
+}
+
+async fn declaration(shared: &Shared, of: &Address) -> Result<EntityManifest, Failure> {
+    let active = existing(shared, &of.unit).await?.active;
+    let mut manifest =
+        manifest_of(&active.ok_or_else(|| refused("the unit has no active version"))?)?;
+    let (index, _) = manifest
+        .interface()
+        .entity(&of.entity)
+        .map_err(Failure::not_found)?;
+    Ok(manifest.entities.swap_remove(index))
+}
+
+async fn check_repair(
+    shared: &Shared,
+    to: &Address,
+    key: &str,
+    value: &Json,
+) -> Result<(), Failure> {
+    let declared = declaration(shared, to).await?;
+    let entity = stored(shared, to)
+        .await?
+        .ok_or_else(|| needs_force(&format!("{to} does not exist")))?;
+    // The schema of an earlier state version is not at hand. The migration that follows the repair reads the value.
+    if entity.summary.state_version != declared.state_version {
+        return Ok(());
+    }
+    let collection = key.split('/').next().filter(|_| !key.is_empty());
+    let view = declared
+        .views()
+        .find(|(_, name, _)| *name == collection && (key.is_empty() || key.contains('/')));
+    let (_, _, schema) =
+        view.ok_or_else(|| needs_force("the row is not COLLECTION/KEY of a declared collection"))?;
+    check_value(schema, value).map_err(|reason| needs_force(&reason))
+}
+
+/// Returns the number of entities or tasks that the command has found.
+async fn run(
+    shared: &Shared,
+    operator: &AuthenticatedCaller,
+    command: Command,
+) -> Result<u64, Failure> {
+    let (key, fingerprint) = (
+        operator.requester().key(&shared.grid)?,
+        format!("{command:?}"),
+    );
+    match execute(shared, operator, (key, &fingerprint), command).await? {
+        Reply::Found(count) => Ok(count),
+        Reply::Refused(reason) => Err(refused(reason)),
+        Reply::Called(_) | Reply::Started { .. } => {
+            Err(Failure::unexpected("a count was expected"))
+        }
+    }
+}
+
+pub(super) async fn edit(
+    State(shared): State<Arc<Shared>>,
+    Path((unit, action)): Path<(String, String)>,
+    operator: AuthenticatedCaller,
+    body: Body,
+) -> Result<Response, Problem> {
+    check_operator(&shared, &operator)?;
+    check_level(&shared)?;
+    let EditRequest {
+        entity,
+        row,
+        value,
+        expected,
+        force,
+    } = body.json().await?;
+    let to = address(&unit, &entity)?;
+    if row.as_ref().is_some_and(|row| {
+        !(1..=KEY_BYTES_MAX).contains(&row.len()) || row.contains(char::is_control)
+    }) {
+        return Err(Failure::bad_request(format!(
+            "a row's name has 1 to {KEY_BYTES_MAX} bytes and no control characters"
+        ))
+        .into());
+    }
+    let value = value
+        .map(|text| parse("value", &text, VALUE_BYTES_MAX))
+        .transpose()?;
+    let expected = expected
+        .map(|text| parse("expected value", &text, VALUE_BYTES_MAX))
+        .transpose()?;
+    let edit = match (action.as_str(), row, &value) {
+        ("repair", row, Some(new)) => {
+            let key = row.unwrap_or_default();
+            if !force {
+                check_repair(&shared, &to, &key, new).await?;
+            }
+            Edit::Write {
+                key,
+                value,
+                expected,
+            }
+        }
+        ("delete", Some(key), None) => Edit::Write {
+            key,
+            value,
+            expected,
+        },
+        ("delete", None, None) if expected.is_none() => Edit::Delete,
+        _ => {
+            return Err(Failure::bad_request(
+                "the actions are `repair` with a value, and `delete` without one",
+            )
+            .into());
+        }
+    };
+    let by = operator.caller.user.0;
+    run(&shared, &operator, Command::Edit { to, edit, by }).await?;
+    ok(&json!({"unit": unit, "entity": entity}))
+}
+
+async fn checked_input(
+    shared: &Shared,
+    of: &Address,
+    task: &TaskId,
+    (text, force): (&str, bool),
+) -> Result<Json, Failure> {
+    let request = Query::Failed {
+        home: of.key,
+        unit: of.unit.clone(),
+        first: (of.key, task.clone()),
+    };
+    let Answer::Failed(tasks) = query(&shared.grid, request, Read::Linearizable).await?.0 else {
+        return Err(Failure::unexpected("a unit's failed tasks were expected"));
+    };
+    let failed = tasks
+        .first()
+        .filter(|first| first.key == of.key && first.task == *task);
+    let is_webhook = failed.is_some_and(|failed| failed.kind == Kind::Webhook);
+    let input = parse(
+        "input",
+        text,
+        if is_webhook {
+            PAYLOAD_BYTES_MAX
+        } else {
+            TASK_BYTES_MAX
+        },
+    )?;
+    // A repeated request finds no task here, and gets its first reply from the partition.
+    if let Some(failed) = failed.filter(|_| !force) {
+        let items = declaration(shared, of).await?.items;
+        let declared = items
+            .iter()
+            .find(|one| one.item.kind == failed.kind && one.item.name == failed.name);
+        declared
+            .map_or(Ok(()), |one| check_value(&one.data, &input))
+            .map_err(|reason| needs_force(&reason))?;
+    }
+    Ok(input)
+}
+
+pub(super) async fn resolve(
+    State(shared): State<Arc<Shared>>,
+    Path((unit, action)): Path<(String, String)>,
+    operator: AuthenticatedCaller,
+    body: Body,
+) -> Result<Response, Problem> {
+    check_operator(&shared, &operator)?;
+    check_level(&shared)?;
+    let ResolveRequest {
+        tasks,
+        input,
+        force,
+    } = body.json().await?;
+    if tasks.len() > PAGE_ITEMS_MAX {
+        return Err(Failure::bad_request(format!(
+            "send at most {PAGE_ITEMS_MAX} tasks in one request"
+        ))
+        .into());
+    }
+    let resolution =
+        match (action.as_str(), input, &tasks[..]) {
+            ("discard", None, _) => Resolution::Discard,
+            ("retry", None, _) => Resolution::Retry(None),
+            ("retry", Some(text), [only]) => {
+                let of = address(&unit, &only.entity)?;
+                Resolution::Retry(Some(
+                    checked_input(&shared, &of, &only.task, (&text, force)).await?,
+                ))
+            }
+            _ => return Err(Failure::bad_request(
+                "the actions are `retry` and `discard`; only the retry of one task takes an input",
+            )
+            .into()),
+        };
+    let mut by_home: BTreeMap<_, Vec<_>> = BTreeMap::new();
+    for TaskName { entity, task } in tasks {
+        let key = address(&unit, &entity)?.key;
+        let home = shared.units.homes[shared.grid.layout.partition_of(key).0 as usize];
+        by_home.entry(home).or_default().push((key, task));
+    }
+    let commands = by_home.into_iter().map(|(home, tasks)| {
+        let (unit, resolution) = (unit.clone(), resolution.clone());
+        run(
+            &shared,
+            &operator,
+            Command::Resolve {
+                home,
+                unit,
+                tasks,
+                resolution,
+            },
+        )
+    });
+    let found: u64 = try_join_all(commands).await?.into_iter().sum();
+    ok(&json!({"unit": unit, "found": found}))
+}
