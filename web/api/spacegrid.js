@@ -130,6 +130,7 @@ export class Overloaded extends SpacegridError {}
 export class Unavailable extends SpacegridError {}
 export class MessageTooLarge extends SpacegridError {}
 export class Internal extends SpacegridError {}
+export class MemoryFull extends SpacegridError {}
 export class Refused extends SpacegridError {}
 /** No answer before the deadline: what was asked may have happened. Ask again with the same `key`. */
 export class DeadlineExceeded extends SpacegridError {}
@@ -164,6 +165,7 @@ const CLASSES = {
   unavailable: Unavailable,
   message_too_large: MessageTooLarge,
   internal: Internal,
+  memory_full: MemoryFull,
   refused: Refused,
   deadline_exceeded: DeadlineExceeded,
   aborted: Aborted,

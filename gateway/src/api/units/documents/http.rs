@@ -12,7 +12,7 @@ use super::{
 };
 
 /// The status, the name in `components.responses`, and the description of the errors of all calls.
-const ERRORS: [[&str; 3]; 7] = [
+const ERRORS: [[&str; 3]; 8] = [
     ["400", "BadRequest", "The input is invalid."],
     ["401", "Unauthenticated", "The token is missing or invalid."],
     ["403", "Forbidden", "The caller may not make this call."],
@@ -30,6 +30,11 @@ const ERRORS: [[&str; 3]; 7] = [
         "503",
         "Unavailable",
         "The unit or the grid is overloaded or unavailable. Retry with the same idempotency key.",
+    ],
+    [
+        "507",
+        "MemoryFull",
+        "The command would add data while the grid's memory is full. Nothing has changed.",
     ],
     ["default", "Problem", "Another error. `code` is stable."],
 ];
