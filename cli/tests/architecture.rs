@@ -204,6 +204,7 @@ fn no_domain_knows_the_list_of_them() {
         "lib",
         "domains",
         "unit",
+        "unit/admission",
         "unit/feed_key",
         "unit/messages",
         "unit/preparation",
