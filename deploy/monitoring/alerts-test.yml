@@ -99,6 +99,35 @@ tests:
     promql_expr_test:
       - {expr: *firing, eval_time: 5m, exp_samples: [{labels: '{alertname="ReplicaStopped"}', value: 1}]}
 
+  - name: a halted replica
+    interval: 1m
+    input_series:
+      - {series: 'grid_replica_halted{partition="0",entry="7",step="a deadline"}', values: '1x10'}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 8m, exp_samples: [{labels: '{alertname="ReplicaHalted"}', value: 1}]}
+
+  - name: little memory
+    interval: 1m
+    input_series:
+      - {series: 'grid_memory_warning', values: '1x10'}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 8m, exp_samples: [{labels: '{alertname="MemoryLow"}', value: 1}]}
+
+  - name: full memory
+    interval: 1m
+    input_series:
+      - {series: 'grid_memory_warning', values: '1x10'}
+      - {series: 'grid_memory_full', values: '1x10'}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 8m, exp_samples: [{labels: '{alertname="MemoryFull"}', value: 1}]}
+
+  - name: a replica that does not fit
+    interval: 1m
+    input_series:
+      - {series: 'grid_replica_unloaded{partition="0"}', values: '1x10'}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 8m, exp_samples: [{labels: '{alertname="ReplicaUnloaded"}', value: 1}]}
+
   - name: a replica that has stopped
     interval: 1m
     input_series:

@@ -45,6 +45,36 @@ groups:
           summary: "Clients are told to come again later: {{ $labels.reason }}."
           description: "`queue`, `bytes` and `delay` are too many requests; `disk`, `backlog` and `clock` are findings of `grid doctor`. See operating/operations.md, Doctor's findings."
 
+      - alert: ReplicaHalted
+        expr: count by (partition, entry, step) (grid_replica_halted > 0)
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $value }} replicas of partition {{ $labels.partition }} have halted at entry {{ $labels.entry }}: {{ $labels.step }}."
+          description: "`grid doctor` gives the command that skips or retries the entry. See operating/faulty-commands.md."
+
+      - alert: MemoryLow
+        expr: grid_memory_warning > 0 unless grid_memory_full > 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "The memory of {{ $labels.instance }} will soon be full."
+          description: "Archive or delete data, add nodes, or raise the limit. See operating/memory.md."
+
+      - alert: MemoryFull
+        expr: grid_memory_full > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "The memory of {{ $labels.instance }} is full, so its partitions reject commands that add data."
+          description: "Archive or delete data, add nodes, or raise the limit. See operating/memory.md."
+
+      - alert: ReplicaUnloaded
+        expr: grid_replica_unloaded > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} cannot load its replica of partition {{ $labels.partition }}."
+          description: "`grid doctor` gives the reason, usually a lack of memory. See operating/memory.md."
+
       - alert: ReplicaStopped
         expr: max by (partition, instance) (grid_replica_diverged + grid_replica_stopped) > 0
         for: 1m

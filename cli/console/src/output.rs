@@ -65,6 +65,14 @@ impl Output {
         }
     }
 
+    /// Shows the elapsed time of work whose length is unknown, until the result is dropped.
+    #[must_use]
+    pub fn spinner(self, what: &str) -> ProgressBar {
+        let style = ProgressStyle::with_template("{spinner} {msg} ({elapsed})");
+        self.bar(0, what)
+            .with_style(style.unwrap_or_else(|_| ProgressStyle::default_spinner()))
+    }
+
     /// Creates a progress bar, which is hidden with `--json` or without a terminal.
     #[must_use]
     pub fn bar(self, total: u64, what: &str) -> ProgressBar {

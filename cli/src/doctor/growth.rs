@@ -1,4 +1,6 @@
-//! Findings about growth: entities near their byte budgets, and snapshots that fail, so that the log grows.
+//! Findings about growth: nodes short of memory, entities near their byte budgets, and snapshots that fail, so that the log grows.
+
+use grid::{MemoryLevel, NodeStatus};
 
 use super::finding::{Finding, Severity};
 use super::observations::{Observations, node_list};
@@ -11,7 +13,55 @@ pub(super) fn check(observed: &Observations, findings: &mut Vec<Finding>) {
         .iter()
         .filter(|listed| listed.size.percent() >= WARNING_PERCENT);
     findings.extend(near.map(near_budget));
+    findings.extend(
+        observed
+            .statuses()
+            .filter_map(|(_, status)| short_of_memory(status)),
+    );
     findings.extend(failed_snapshots(observed));
+}
+
+fn short_of_memory(status: &NodeStatus) -> Option<Finding> {
+    let memory = status.memory.as_ref()?;
+    let (code, severity, cause) = match memory.level {
+        MemoryLevel::Ok => return None,
+        MemoryLevel::Warning => (
+            "memory_low",
+            Severity::Warning,
+            "its memory will soon be full",
+        ),
+        MemoryLevel::Full if status.rules_followed < processing_unit::LEVEL_CONTAINMENT => (
+            "memory_full",
+            Severity::Critical,
+            "its memory is full, and nothing stops further growth before `grid upgrade finish`",
+        ),
+        MemoryLevel::Full => (
+            "memory_full",
+            Severity::Critical,
+            "its memory is full, so its partitions reject commands that add data",
+        ),
+    };
+    let [used, limit, full] = [memory.used_bytes, memory.limit_bytes, memory.full_bytes()]
+        .map(|bytes| grouped(bytes >> 20));
+    let mut evidence = vec![format!(
+        "{used} of {limit} MiB ({}) are allocated; the node is full at {full} MiB at the latest",
+        memory.limit_source
+    )];
+    let largest = memory.replica_bytes.iter().max_by_key(|(_, bytes)| bytes);
+    evidence.extend(largest.map(|(partition, bytes)| {
+        format!(
+            "partition {partition} is the largest, with about {} MiB",
+            grouped(bytes >> 20)
+        )
+    }));
+    Some(Finding {
+code,
+severity,
+subject: format!("node {}", status.node_id),
+cause: cause.to_owned(),
+evidence,
+action: "archive ended events and sales, delete units' data, add nodes, or raise the limit (docs/operating/memory.md)".to_owned(),
+})
 }
 
 fn near_budget(PartitionEntity { partition, size }: &PartitionEntity) -> Finding {

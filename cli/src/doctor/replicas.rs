@@ -1,7 +1,8 @@
-//! Findings about diverged, stopped or lagging replicas, and about partitions without a quorum.
+//! Findings about diverged, halted, stopped or lagging replicas, and about partitions without a quorum.
 
 use grid::health::{LAG_ENTRIES_MAX, PartitionHealth};
 use grid::{Divergence, NodeStatus, ReplicaStatus};
+use grid_core::directives::Step;
 
 use super::finding::{Finding, Severity};
 use super::observations::{Observations, node_list};
@@ -16,6 +17,13 @@ pub(super) fn check(observed: &Observations, findings: &mut Vec<Finding>) {
             findings.extend(stopped(id, replica));
         }
     }
+    findings.extend(
+        observed
+            .health
+            .partitions
+            .iter()
+            .filter_map(|health| halted(observed, health)),
+    );
     without_leader(observed, findings);
     findings.extend(lagging(observed));
 }
@@ -56,9 +64,75 @@ fn hashes(found: &Divergence) -> Vec<String> {
     ]
 }
 
+fn replicas_of<'a>(
+    observed: &'a Observations,
+    health: &PartitionHealth,
+) -> Vec<(u64, &'a ReplicaStatus)> {
+    observed
+        .statuses()
+        .filter_map(|(id, status)| Some((id, status.replica(health.partition)?)))
+        .collect()
+}
+
+fn halted(observed: &Observations, health: &PartitionHealth) -> Option<Finding> {
+    let replicas = replicas_of(observed, health);
+    let halts: Vec<_> = replicas
+        .iter()
+        .filter_map(|(id, replica)| Some((id, replica.halt.as_ref()?)))
+        .collect();
+    let (_, halt) = halts.iter().max_by_key(|(_, halt)| halt.index)?;
+    let (partition, entry) = (health.partition, halt.index);
+    let retry = format!(
+        "install a fixed build on all nodes and run `grid partition retry {partition} --entry {entry}`"
+    );
+    let (code, severity, action) = if replicas
+        .iter()
+        .any(|(_, replica)| replica.applied_index >= entry)
+    {
+        (
+            "replica_halted",
+            Severity::Warning,
+            "wait: another replica has applied the entry, and the halted ones are rebuilt from it"
+                .to_owned(),
+        )
+    } else if halt.step == Step::Other {
+        ("partition_halted", Severity::Critical, retry)
+    } else {
+        (
+            "partition_halted",
+            Severity::Critical,
+            format!("`grid partition skip {partition} --entry {entry}`, or {retry}"),
+        )
+    };
+    Some(Finding {
+        code,
+        severity,
+        subject: format!("partition {partition}"),
+        cause: format!(
+            "entry {entry} fails in {}; until that is resolved, the nodes' logs only grow",
+            halt.description
+        ),
+        evidence: halts
+            .iter()
+            .map(|(id, halt)| format!("node {id}, entry {}: {}", halt.index, halt.error))
+            .collect(),
+        action,
+    })
+}
+
 fn stopped(id: u64, replica: &ReplicaStatus) -> Option<Finding> {
-    let fault = replica.fault.as_ref()?;
+    let fault = replica.fault.as_ref().filter(|_| replica.halt.is_none())?;
     let partition = replica.partition;
+    if replica.is_unloaded {
+        return Some(Finding {
+code: "replica_unloaded",
+severity: Severity::Warning,
+subject: format!("partition {partition} on node {id}"),
+cause: "the replica votes and stores the log, but has no state in memory and serves no requests".to_owned(),
+evidence: vec![fault.clone()],
+action: "wait while it loads; if it does not fit, give the node more memory, add nodes, or delete data".to_owned(),
+});
+    }
     Some(Finding {
         code: "stopped_replica",
         severity: Severity::Critical,
@@ -73,12 +147,17 @@ fn stopped(id: u64, replica: &ReplicaStatus) -> Option<Finding> {
 }
 
 fn without_leader(observed: &Observations, findings: &mut Vec<Finding>) {
-    let (electing, lost): (Vec<_>, Vec<_>) = observed
+    let (mut electing, lost): (Vec<_>, Vec<_>) = observed
         .health
         .partitions
         .iter()
         .filter(|partition| partition.leader.is_none())
         .partition(|partition| observed.has_majority(&partition.voters));
+    // An election cannot help a partition without a replica in service, and another finding has the cause.
+    electing.retain(|health| {
+        let replicas = replicas_of(observed, health);
+        replicas.is_empty() || replicas.iter().any(|(_, replica)| replica.fault.is_none())
+    });
     let answering: Vec<u64> = observed.statuses().map(|(id, _)| id).collect();
     let evidence = |partitions: &[&PartitionHealth]| {
         let ids: Vec<String> = partitions

@@ -18,6 +18,8 @@ pub(crate) struct LocalReplicas {
     /// The groups that a node holds, each with its followers while the node leads it.
     groups: BTreeMap<u32, BTreeSet<NodeId>>,
     units: LedUnits,
+    /// The labels of the current halts.
+    halts: Vec<String>,
 }
 
 impl LocalReplicas {
@@ -28,10 +30,21 @@ impl LocalReplicas {
         });
         let map = holds_map.then(|| (META.0, BTreeSet::new()));
         let groups = partitions.chain(map).collect();
-        Self { groups, units }
+        let halts = status.replicas.iter().filter_map(|replica| {
+            let (partition, halt) = (replica.partition, replica.halt.as_ref()?);
+            Some(format!(
+                "partition=\"{partition}\",entry=\"{}\"",
+                halt.index
+            ))
+        });
+        Self {
+            groups,
+            units,
+            halts: halts.collect(),
+        }
     }
 
-    /// Prometheus text without the series of other partitions, former followers and former units.
+    /// Prometheus text without the series of other partitions, former followers, former units and resolved halts.
     pub(super) fn retain_current(&self, text: &str) -> String {
         let lines = text.split_inclusive('\n');
         lines.filter(|line| self.is_current(line)).collect()
@@ -41,6 +54,9 @@ impl LocalReplicas {
         let Some((name, labels)) = line.split_once('{').filter(|_| !line.starts_with('#')) else {
             return true;
         };
+        if name == "grid_replica_halted" {
+            return self.halts.iter().any(|halt| labels.starts_with(halt));
+        }
         let Some(partition) = label(labels, "partition").filter(|_| name != OF_ALL_PARTITIONS)
         else {
             return true;
@@ -70,6 +86,7 @@ mod tests {
     #[test]
     fn only_series_of_local_replicas_and_current_followers_and_units_stay() {
         let local = LocalReplicas {
+            halts: Vec::new(),
             groups: [(1, [2].into()), (3, [].into())].into(),
             units: [(1, ["parking".to_owned()].into())].into(),
         };

@@ -1,11 +1,11 @@
-//! Admin routes for the autoscaler and the placement policy.
+//! Admin routes for the autoscaler and the placement policy, which also holds the decisions about halted partitions.
 
 use std::sync::Arc;
 
 use axum::extract::{Path, State};
 use axum::response::Response;
 use grid::elastic::{LeaderPreferences, ScalingSettings};
-use grid::{GridError, NodeId, Rejection};
+use grid::{GridError, NodeId, Rejection, Remedy};
 use serde::Deserialize;
 use serde_json::{Map, Value, json};
 
@@ -130,4 +130,36 @@ pub(super) async fn release(
         )
         .into()),
     }
+}
+
+/// The whole decision is in the path, which the audit log records.
+pub(super) async fn resolve_halt(
+    State(shared): State<Arc<Shared>>,
+    Path((partition, index, action)): Path<(String, String, String)>,
+) -> Result<Response, Problem> {
+    let partition = http::partition(&partition)?;
+    let index = index.parse().map_err(|_| {
+        Failure::bad_request("the entry must be a log index, as `grid doctor` shows it")
+    })?;
+    let remedy = match action.as_str() {
+        "retry" => Remedy::Retry,
+        "skip" => Remedy::Skip {
+            accept_data_loss: false,
+        },
+        "skip-accepting-data-loss" => Remedy::Skip {
+            accept_data_loss: true,
+        },
+        _ => {
+            return Err(Failure::not_found(
+                "the actions are retry, skip and skip-accepting-data-loss",
+            )
+            .into());
+        }
+    };
+    ok(&decided(
+        shared
+            .node()?
+            .resolve_halt(partition, index, remedy, shared.grid.deadline())
+            .await,
+    )?)
 }

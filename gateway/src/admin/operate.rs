@@ -17,8 +17,8 @@ use crate::failure::Failure;
 use crate::protocol::code::ErrorCode;
 use crate::shared::Shared;
 
-/// How long a request waits for the outcome of an operation.
-const OPERATION_TIMEOUT_MS: u64 = 120_000;
+/// How long a request waits for the outcome of an operation. The operation itself ends sooner if it makes no progress.
+const OPERATION_TIMEOUT_MS: u64 = 6 * 3_600_000;
 /// The chunk size of a snapshot download.
 const SNAPSHOT_CHUNK_BYTES: usize = 256 << 10;
 

@@ -23,6 +23,10 @@ pub(crate) fn routes() -> Router<Arc<Shared>> {
         .route("/node", get(operate::node))
         .route("/partitions/{partition}/rebuild", post(operate::rebuild))
         .route(
+            "/partitions/{partition}/entries/{index}/{action}",
+            post(elastic::resolve_halt),
+        )
+        .route(
             "/partitions/{partition}/snapshot",
             post(operate::take_snapshot).get(operate::fetch_snapshot),
         )

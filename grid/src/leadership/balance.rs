@@ -37,7 +37,7 @@ pub struct Led {
     pub partition: PartitionId,
     /// The current leader.
     pub leader: NodeId,
-    /// Followers that are caught up, on nodes that are not draining and have no disk problem.
+    /// Followers that are caught up and in service, on nodes that are not draining and have no disk problem.
     pub candidates: BTreeSet<NodeId>,
 }
 
@@ -93,7 +93,7 @@ impl View {
                     let text =
                         format!("node {node} is {lag} entries behind in partition {partition}");
                     view.obstacles.push(text);
-                } else if !takes_none {
+                } else if !takes_none && crate::health::serves(replica) {
                     candidates.insert(*node);
                 }
             }

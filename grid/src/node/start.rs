@@ -54,6 +54,8 @@ pub(super) async fn start(
         // The disk may be full. The next start tries again.
         tracing::warn!(%error, "the loss of the log's manifest would not be noticed");
     }
+    // Otherwise the buffers of the log's recovery would still be resident while the state is loaded.
+    crate::platform::release_memory();
     let log_ms = whole_ms(since(began));
 
     let services = Arc::new(Services::default());

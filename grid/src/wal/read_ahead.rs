@@ -17,6 +17,8 @@ use super::scan::{Buffers, ScannedSegment, scan};
 
 /// More threads would only wait for the disk or for recovery.
 const READERS_MAX: usize = 4;
+/// The log's cache is sized by the node's memory limit, so a node with a small cache has room for few readers.
+const CACHE_BYTES_PER_READER: usize = 16 << 20;
 
 struct Reader {
     read: Receiver<Result<ScannedSegment, WalError>>,
@@ -35,9 +37,12 @@ impl ReadAhead {
     ///
     /// # Errors
     /// A thread cannot be spawned.
-    pub(super) fn start(files: &[PathBuf]) -> std::io::Result<Self> {
+    pub(super) fn start(files: &[PathBuf], cache_bytes: usize) -> std::io::Result<Self> {
         let cores = available_parallelism().map_or(1, usize::from);
-        let count = cores.min(READERS_MAX).min(files.len());
+        let count = cores
+            .min(cache_bytes / CACHE_BYTES_PER_READER)
+            .clamp(1, READERS_MAX)
+            .min(files.len());
         let reader = |place: usize| {
             // A rendezvous channel: a reader holds its scanned segment until recovery takes it.
             let (sender, read) = sync_channel(0);

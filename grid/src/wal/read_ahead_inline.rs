@@ -13,7 +13,7 @@ pub(super) struct ReadAhead {
 }
 
 impl ReadAhead {
-    pub(super) fn start(files: &[PathBuf]) -> std::io::Result<Self> {
+    pub(super) fn start(files: &[PathBuf], _cache_bytes: usize) -> std::io::Result<Self> {
         Ok(Self {
             files: Vec::from(files).into_iter(),
             used: Buffers::default(),

@@ -54,7 +54,8 @@ pub(super) fn recover(options: &WalOptions) -> Result<Recovery, WalError> {
     let last = files.keys().next_back().copied();
     let mut expected = files.keys().next().copied();
     let paths: Vec<_> = files.values().cloned().collect();
-    let mut ahead = ReadAhead::start(&paths).map_err(io_error("read", &options.directory))?;
+    let mut ahead = ReadAhead::start(&paths, options.cache_bytes_max)
+        .map_err(io_error("read", &options.directory))?;
     let mut torn = None;
     let mut unborn = None;
     for (number, path) in files {

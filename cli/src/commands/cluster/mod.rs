@@ -1,6 +1,7 @@
 //! Commands that show or change the cluster: membership, partitions, leaders, restarts and upgrades.
 
 pub(crate) mod clock;
+mod halt;
 pub(crate) mod join;
 pub(crate) mod join_file;
 pub(crate) mod leaders;

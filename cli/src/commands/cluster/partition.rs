@@ -7,6 +7,7 @@ use grid::health::PartitionHealth;
 use grid::{Rebuilt, ReplicaStatus};
 use serde::{Deserialize, Serialize};
 
+use super::halt::{self, HaltCommand};
 use super::suspended::{self, SuspendedCommand};
 use crate::commands::operations::status::state_cell;
 use crate::context::Context;
@@ -36,6 +37,8 @@ pub(crate) enum PartitionCommand {
     },
     /// Resume cross-partition messages between partitions that were restored to different points in time
     Settle,
+    #[command(flatten)]
+    Halt(HaltCommand),
     #[command(flatten)]
     Suspended(SuspendedCommand),
 }
@@ -105,6 +108,7 @@ pub(crate) async fn run(context: &Context, command: PartitionCommand) -> anyhow:
                 .output
                 .result(&moved, || format!("node {to} leads partition {partition}"))
         }
+        PartitionCommand::Halt(command) => halt::run(context, command).await,
         PartitionCommand::Settle => settle(context).await,
         PartitionCommand::Suspended(command) => suspended::run(context, command).await,
     }
@@ -141,7 +145,11 @@ async fn show(context: &Context, partition: u32) -> anyhow::Result<()> {
 async fn rebuild(context: &Context, args: &RebuildArgs) -> anyhow::Result<()> {
     let path = format!("/admin/v1/partitions/{}/rebuild", args.partition);
     let body = serde_json::json!({"node": args.node});
+    let waiting = context
+        .output
+        .spinner("the node copies and loads the leader's snapshot");
     let rebuilt: Rebuilt = context.api()?.operate(&path, &body).await?;
+    drop(waiting);
     context.output.result(&rebuilt, || {
         format!(
             "partition {} on node {} was rebuilt from node {} (snapshot at {}) and serves at {}",

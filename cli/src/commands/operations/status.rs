@@ -196,6 +196,7 @@ fn text(document: &Document) -> String {
         "version",
         "up",
         "leads",
+        "memory",
         "log",
         "disk free",
         "slowest sync",
@@ -253,6 +254,9 @@ fn node_row(report: &NodeReport, health: &NodeHealth) -> Vec<Cell> {
         Cell::new(&status.version),
         Cell::new(duration(status.uptime_ms)),
         Cell::new(health.leads),
+        Cell::new(dash(status.memory.as_ref().map(|memory| {
+            format!("{} %", memory.used_bytes * 100 / memory.limit_bytes.max(1))
+        }))),
         Cell::new(mebibytes(wal.bytes)),
         Cell::new(dash(wal.disk_free_bytes.map(mebibytes))),
         Cell::new(format!("{:.1} ms", wal.slowest_sync_us as f64 / 1_000.0)),

@@ -6,6 +6,7 @@ pub(crate) mod exactly_once;
 pub(crate) mod failed_starts;
 pub(crate) mod faults;
 pub(crate) mod gateways;
+mod halts;
 pub(crate) mod lost_partition;
 pub(crate) mod members;
 pub(crate) mod moves;

@@ -113,6 +113,8 @@ async fn everything_that_the_manual_names_is_exported_from_the_first_reading_on_
     let mut described = described();
     // These need a deployed unit: see `unit_health`.
     described.retain(|name, _| !name.starts_with("grid_unit_"));
+    // This one needs a halt: see `cluster::halts`.
+    described.remove("grid_replica_halted");
     let names: BTreeSet<_> = described.keys().cloned().collect();
     let (mut exported, mut held, mut sold, mut price) = (BTreeSet::new(), 0.0, 0.0, 0.0);
     for node in 0..3 {

@@ -6,6 +6,7 @@ pub(crate) mod backups;
 pub(crate) mod budgets;
 pub(crate) mod disk;
 pub(crate) mod every_command;
+mod memory;
 pub(crate) mod restored_grid;
 pub(crate) mod restores;
 pub(crate) mod snapshots;

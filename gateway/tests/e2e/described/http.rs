@@ -295,6 +295,10 @@ impl Walk<'_> {
         self.post(step, &["0", "0", "release"], nobody()).await;
         let settle = "/admin/v1/letters/{partition}/{with}/settle";
         self.post(settle, &["0", "1"], nobody()).await;
+        self.suspended_work().await;
+    }
+
+    async fn suspended_work(&mut self) {
         self.get("/admin/v1/suspended", &[]).await;
         let id = person(1).to_string();
         self.post("/admin/v1/suspended/{entity}/resume", &[&id], manager())
@@ -531,6 +535,9 @@ impl Walk<'_> {
         };
         self.post(snapshot, &["0"], node()).await;
         self.get(snapshot, &["0"]).await;
+        let decide = "/admin/v1/partitions/{partition}/entries/{index}/{action}";
+        self.request(Method::POST, decide, &["0", "7", "skip"], nobody(), 400)
+            .await;
         let rebuild = "/admin/v1/partitions/{partition}/rebuild";
         self.request(Method::POST, rebuild, &["0"], node(), 400)
             .await;
