@@ -15,7 +15,8 @@ use crate::admin_token::AdminToken;
 use crate::failure::Failure;
 
 const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(20);
-/// Timeout of an admin operation, slightly longer than the gateway's own.
+/// For operations whose time grows with the state. The node ends them sooner if they make no progress.
+const LONG_OPERATION_TIMEOUT: Duration = Duration::from_secs(6 * 3_600);
 const OPERATION_TIMEOUT: Duration = Duration::from_secs(130);
 /// How long a request is retried while the grid answers with retryable errors.
 const PATIENCE: Duration = Duration::from_secs(30);
@@ -313,13 +314,35 @@ impl Api {
         path: &str,
         body: &impl Serialize,
     ) -> anyhow::Result<T> {
+        self.operate_within(path, body, OPERATION_TIMEOUT).await
+    }
+
+    /// Like [`Self::operate`], for writing or copying a whole partition.
+    ///
+    /// # Errors
+    /// As [`Self::get`].
+    pub async fn operate_long<T: DeserializeOwned>(
+        &self,
+        path: &str,
+        body: &impl Serialize,
+    ) -> anyhow::Result<T> {
+        self.operate_within(path, body, LONG_OPERATION_TIMEOUT)
+            .await
+    }
+
+    async fn operate_within<T: DeserializeOwned>(
+        &self,
+        path: &str,
+        body: &impl Serialize,
+        timeout: Duration,
+    ) -> anyhow::Result<T> {
         let body = serde_json::to_vec(body)?;
         let order = Request {
             method: Method::POST,
             path,
             body: Some((JSON, &body)),
             key: None,
-            timeout: OPERATION_TIMEOUT,
+            timeout,
         };
         self.request(order).await
     }

@@ -3,19 +3,20 @@
 use grid_core::directives::Step;
 use uuid::Uuid;
 
-/// `TEST_PANIC_FILE` names a file of IDs, which a test may change at any time. A command that contains one of them panics, and
-/// so does a deadline of such an entity.
+/// `TEST_PANIC_FILE` names a file of IDs, which a test may change at any time. A command that contains the first ID panics, and
+/// so does a deadline of the entity with the second.
 pub(crate) fn plant_if_asked() {
     let Some(path) = std::env::var_os("TEST_PANIC_FILE") else {
         return;
     };
     grid_core::planted_panic::plant(move |step, body| {
         let text = std::fs::read_to_string(&path).unwrap_or_default();
-        text.lines()
-            .filter_map(|line| line.parse::<Uuid>().ok())
-            .any(|id| match step {
-                Step::Command(_) => body.windows(16).any(|bytes| bytes == id.as_bytes()),
-                _ => step == Step::Deadline(id),
-            })
+        let id = |line| text.lines().nth(line)?.parse::<Uuid>().ok();
+        match step {
+            Step::Command(_) => {
+                id(0).is_some_and(|id| body.windows(16).any(|bytes| bytes == id.as_bytes()))
+            }
+            _ => id(1).map(Step::Deadline) == Some(step),
+        }
     });
 }

@@ -21,7 +21,7 @@ pub enum Remedy {
     Retry,
     /// Apply the entry without the step that failed.
     Skip {
-        /// Skip even if a voter does not answer. That voter may have acknowledged the command.
+        /// Skip even if the command may have been acknowledged: a voter does not answer, or has failed only in a replay.
         accept_data_loss: bool,
     },
 }
@@ -112,6 +112,13 @@ pub(super) fn decide(
                     ));
                 }
             }
+        }
+        if !accept_data_loss
+            && replicas().any(|replica| replica.halt.as_ref().is_some_and(|halt| halt.is_replay))
+        {
+            return Err(format!(
+                "entry {index} failed in a replay, so an earlier build may have acknowledged it; go back to that build and retry the entry, or pass --accept-data-loss"
+            ));
         }
         if let Some(node) = absent.first().filter(|_| !accept_data_loss) {
             return Err(format!(

@@ -73,6 +73,8 @@ impl StateMachine {
     /// # Errors
     /// When the log cannot be read or an entry cannot be applied.
     pub(crate) fn replay(&mut self, log: &LogStore) -> io::Result<u64> {
+        self.replica
+            .note_log_at_start(log.last()?.map_or(0, |last| last.index));
         let Some(committed) = log.committed() else {
             return Ok(0);
         };

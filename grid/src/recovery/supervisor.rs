@@ -203,6 +203,7 @@ fn halt_at_missed_skip(member: &Member, decisions: &[&Decision], progress: &mut 
                 description: decision.description.clone(),
                 error,
                 after_decision: 0,
+                is_replay: true,
             });
         }
     }

@@ -32,6 +32,8 @@ pub struct Halt {
     pub error: String,
     /// The serial of the last operator's decision that the replica had followed.
     pub after_decision: u64,
+    /// Whether the replica failed in a replay of the entry. An earlier run or build may have applied and acknowledged it.
+    pub is_replay: bool,
 }
 
 impl fmt::Display for Halt {
@@ -82,6 +84,7 @@ pub(crate) fn apply_caught(
         description,
         error,
         after_decision: 0,
+        is_replay: false,
     })))
 }
 

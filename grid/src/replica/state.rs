@@ -106,6 +106,8 @@ pub(crate) struct ReplicaState {
     state: RwLock<DeferredDrop<Box<dyn Partition>>>,
     /// Whether `state` is only an empty placeholder. It changes under the state's write lock.
     is_discarded: AtomicBool,
+    /// Earlier states of this replica may have applied the entries up to this index.
+    applied_before: AtomicU64,
     /// Begins when the state is discarded, and ends when a new state has caught up.
     outage: watch::Sender<Option<Outage>>,
     pub(crate) kind: &'static dyn SpaceKind,
@@ -148,6 +150,7 @@ impl ReplicaState {
         Self {
             partition: state.partition(),
             is_discarded: AtomicBool::new(false),
+            applied_before: AtomicU64::new(0),
             outage: watch::Sender::new(None),
             kind,
             halts: Arc::new(halts),

@@ -205,3 +205,26 @@ async fn an_absent_voter_that_applied_a_skipped_command_takes_it_back() {
     cluster.restart(3).await;
     all_serve(&cluster, 1).await;
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_acknowledged_command_that_fails_on_a_later_build_is_not_skipped_by_mistake() {
+    const FAULTY: u64 = 7_205_000;
+    let mut cluster = Cluster::start(1, 1, NodeSettings::default()).await;
+    add(&cluster, FAULTY, FAULTY).await.expect("applied");
+    cluster.stop(1).await;
+    set_panics(FAULTY, u32::MAX);
+    cluster.restart(1).await;
+    until("the replay halts", || halt_on(&cluster, 1).is_some()).await;
+    let index = halt_on(&cluster, 1).expect("halted").index;
+    assert!(
+        decide(&cluster, index, SKIP)
+            .await
+            .unwrap_err()
+            .contains("in a replay")
+    );
+    set_panics(FAULTY, 0);
+    decide(&cluster, index, Remedy::Retry)
+        .await
+        .expect("decided");
+    all_serve(&cluster, FAULTY).await;
+}

@@ -73,8 +73,8 @@ impl Panics {
         let Some((node, client)) = node.and_then(|node| Some((node, cluster.client(node)?))) else {
             return;
         };
-        // A node that is still down after the healing never returns.
-        let accept_data_loss = is_healed && up != cluster.node_ids();
+        // A planted panic never lets a replica pass, so no data is lost. But a replica that has crashed cannot know that.
+        let accept_data_loss = is_healed || up == cluster.node_ids();
         for replica in client.status().replicas {
             let Some(halt) = replica.halt else { continue };
             let remedy = match self.random.chance(RETRY_PERCENT) {

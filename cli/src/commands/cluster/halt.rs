@@ -21,7 +21,7 @@ pub(crate) enum HaltCommand {
     Skip {
         #[command(flatten)]
         at: EntryArgs,
-        /// Skip although a voter does not answer. That voter may have acknowledged the command
+        /// Skip although the command may have been acknowledged: a voter does not answer, or has failed only in a replay
         #[arg(long)]
         accept_data_loss: bool,
     },

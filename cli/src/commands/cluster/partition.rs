@@ -148,7 +148,7 @@ async fn rebuild(context: &Context, args: &RebuildArgs) -> anyhow::Result<()> {
     let waiting = context
         .output
         .spinner("the node copies and loads the leader's snapshot");
-    let rebuilt: Rebuilt = context.api()?.operate(&path, &body).await?;
+    let rebuilt: Rebuilt = context.api()?.operate_long(&path, &body).await?;
     drop(waiting);
     context.output.result(&rebuilt, || {
         format!(

@@ -1,6 +1,6 @@
 //! `grid snapshot`: takes and lists snapshots of the running grid's replicas.
 
-use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
+use std::time::{SystemTime, UNIX_EPOCH};
 
 use clap::{Args, Subcommand};
 use grid::SnapshotStatus;
@@ -10,12 +10,6 @@ use crate::context::Context;
 use crate::failure::Failure;
 use crate::output::{grouped, table};
 use crate::status::cluster::ClusterStatus;
-
-/// A request that fails later than this has timed out, and its snapshot may still be queued or being written.
-const SLOW_REQUEST: Duration = Duration::from_secs(30);
-/// How long such a snapshot is awaited while its node completes no other snapshot.
-const STALL_WAIT: Duration = Duration::from_secs(900);
-const POLL_PAUSE: Duration = Duration::from_secs(1);
 
 /// `grid snapshot …`
 #[derive(Debug, Subcommand)]
@@ -77,47 +71,8 @@ pub(crate) async fn take_one(
     node: u64,
 ) -> anyhow::Result<TakenSnapshot> {
     let path = format!("/admin/v1/partitions/{partition}/snapshot");
-    api.operate(&path, &serde_json::json!({"node": node})).await
-}
-
-/// Waits for a snapshot that includes the entries that the replica had applied at `before`. Returns `None` if it fails, or if its
-/// node stops answering or makes no progress.
-async fn await_snapshot(
-    api: &crate::api::Api,
-    before: &ClusterStatus,
-    partition: u32,
-    node_id: u64,
-) -> Option<TakenSnapshot> {
-    let of_node = |status: &&grid::NodeStatus| status.node_id == node_id;
-    let mut replicas = before.statuses().find(of_node)?.replicas.iter();
-    let index_min = replicas
-        .find(|it| it.partition.0 == partition)?
-        .applied_index;
-    let (mut newest_ms, mut progressed_at) = (None, Instant::now());
-    while progressed_at.elapsed() < STALL_WAIT {
-        let cluster = ClusterStatus::fetch(api).await.ok()?;
-        let replicas = &cluster.statuses().find(of_node)?.replicas;
-        let replica = replicas
-            .iter()
-            .find(|it| it.partition.0 == partition && it.snapshot_failure.is_none())?;
-        if let Some(snapshot) = replica.snapshots.last().filter(|it| it.index >= index_min) {
-            return Some(TakenSnapshot {
-                partition,
-                node_id,
-                index: snapshot.index,
-            });
-        }
-        let written_ms = replicas
-            .iter()
-            .flat_map(|it| &it.snapshots)
-            .map(|it| it.written_at_ms)
-            .max();
-        if written_ms > newest_ms {
-            (newest_ms, progressed_at) = (written_ms, Instant::now());
-        }
-        tokio::time::sleep(POLL_PAUSE).await;
-    }
-    None
+    api.operate_long(&path, &serde_json::json!({"node": node}))
+        .await
 }
 
 async fn take(context: &Context, args: &TakeArgs) -> anyhow::Result<()> {
@@ -142,15 +97,7 @@ async fn take(context: &Context, args: &TakeArgs) -> anyhow::Result<()> {
     let bar = context.output.bar(places.len() as u64, "snapshots");
     let mut snapshots = Vec::with_capacity(places.len());
     for (partition, node) in places {
-        let started = Instant::now();
-        snapshots.push(match take_one(&api, partition, node).await {
-            Err(error) if started.elapsed() > SLOW_REQUEST => {
-                await_snapshot(&api, &cluster, partition, node)
-                    .await
-                    .ok_or(error)?
-            }
-            taken => taken?,
-        });
+        snapshots.push(take_one(&api, partition, node).await?);
         bar.inc(1);
     }
     bar.finish_and_clear();

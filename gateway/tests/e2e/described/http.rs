@@ -299,6 +299,10 @@ impl Walk<'_> {
     }
 
     async fn suspended_work(&mut self) {
+        let manager = || TestRequest {
+            roles: "manager",
+            ..by(9)
+        };
         self.get("/admin/v1/suspended", &[]).await;
         let id = person(1).to_string();
         self.post("/admin/v1/suspended/{entity}/resume", &[&id], manager())

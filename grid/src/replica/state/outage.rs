@@ -53,12 +53,22 @@ impl ReplicaState {
         })
     }
 
+    /// Records where the log ended at the start, for [`Halt::is_replay`]. The stored commit index may lag behind what was applied.
+    pub(crate) fn note_log_at_start(&self, index: u64) {
+        let halt = self.halts.record().halt.filter(|halt| !halt.is_replay);
+        self.applied_before.fetch_max(
+            halt.map_or(index, |halt| halt.index.saturating_sub(1)),
+            Ordering::Relaxed,
+        );
+    }
+
     pub(crate) fn halt(&self, halt: Halt) {
         self.halt_locked(&mut self.state.write(), halt);
     }
 
     pub(super) fn halt_locked(&self, state: &mut Box<dyn Partition>, mut halt: Halt) {
         tracing::error!(partition = %self.partition, %halt, "the replica halts; `grid doctor` says what to do");
+        halt.is_replay |= halt.index <= self.applied_before.load(Ordering::Relaxed);
         let stored = self.halts.update(|record| {
             halt.after_decision = record.decision;
             record.halt = Some(halt.clone());
@@ -87,6 +97,8 @@ impl ReplicaState {
 
     fn discard(&self, state: &mut Box<dyn Partition>) -> Box<dyn Partition> {
         self.is_discarded.store(true, Ordering::Relaxed);
+        self.applied_before
+            .fetch_max(*self.applied.borrow(), Ordering::Relaxed);
         // Wakes the feed's readers, which then move to another replica.
         self.applied.send_modify(|_| {});
         std::mem::replace(state, self.kind.begin(self.partition))
