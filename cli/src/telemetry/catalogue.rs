@@ -107,7 +107,7 @@ pub(super) const SECTIONS: &[Section] = &[
             Gauge Count grid_unit_unmigrated_entities [each partition unit] "entities that still need a migration"
             Gauge Count grid_unit_timers [each partition unit] "pending timers"
             Gauge Count grid_unit_waiting_messages [each partition unit] "received messages that wait for their handler"
-            Gauge Count grid_unit_failed_tasks [each partition unit] "timers and messages whose handlers failed; they wait for a deployment or an operator"
+            Gauge Count grid_unit_failed_tasks [each partition unit] "failed timers, messages and webhooks; they wait for a deployment or an operator"
             Gauge Count grid_unit_waiting_webhooks [each partition unit] "undelivered webhooks"
         },
     },

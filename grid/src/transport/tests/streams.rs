@@ -131,3 +131,31 @@ async fn an_overflow_resets_that_stream_only() {
     assert_eq!(receiver.recv().await, Some(Ok(payload.clone())));
     assert_eq!(one.call(2, ECHO, &payload).await, Ok(payload));
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn slow_work_keeps_a_snapshot_transfer_alive() {
+    use crate::snapshot::transfer::{keep_alive, next};
+
+    let (one, mut two) = pair().await;
+    let (_sender, mut receiver) = one
+        .transport
+        .open_stream(2, Lane::Bulk, PARK, Bytes::new())
+        .expect("connected");
+    let (_, far_sender, _far_receiver) = two.streams.recv().await.expect("it arrives");
+    let (short, long) = (Duration::from_millis(1), Duration::from_secs(60));
+    next(&mut receiver, short)
+        .await
+        .expect_err("an idle peer times out");
+    // The work ends only after the waiting side has had several signs of life.
+    let work = async {
+        for _ in 0..3 {
+            assert!(
+                next(&mut receiver, long)
+                    .await
+                    .expect("a sign of life")
+                    .is_empty()
+            );
+        }
+    };
+    keep_alive(&far_sender, short, work).await;
+}
