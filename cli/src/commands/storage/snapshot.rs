@@ -1,5 +1,6 @@
 //! `grid snapshot`: takes and lists snapshots of the running grid's replicas.
 
+use std::collections::BTreeSet;
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use clap::{Args, Subcommand};
@@ -95,11 +96,25 @@ async fn take(context: &Context, args: &TakeArgs) -> anyhow::Result<()> {
         return Err(Failure::Usage(text.to_owned()).into());
     }
     let bar = context.output.bar(places.len() as u64, "snapshots");
-    let mut snapshots = Vec::with_capacity(places.len());
-    for (partition, node) in places {
-        snapshots.push(take_one(&api, partition, node).await?);
-        bar.inc(1);
-    }
+    let nodes: BTreeSet<u64> = places.iter().map(|(_, node)| *node).collect();
+    let of_each_node = nodes.iter().enumerate().map(async |(rank, node)| {
+        let mut own: Vec<_> = places.iter().filter(|(_, other)| other == node).collect();
+        // The nodes work at the same time, but on different partitions.
+        let first = rank * own.len() / nodes.len();
+        own.rotate_left(first);
+        let mut taken = Vec::new();
+        for (partition, node) in own {
+            taken.push(take_one(&api, *partition, *node).await?);
+            bar.inc(1);
+        }
+        anyhow::Ok(taken)
+    });
+    let mut snapshots: Vec<_> = futures_util::future::try_join_all(of_each_node)
+        .await?
+        .into_iter()
+        .flatten()
+        .collect();
+    snapshots.sort_by_key(|taken| (taken.partition, taken.node_id));
     bar.finish_and_clear();
     let list = TakenList { snapshots };
     context.output.result(&list, || {

@@ -134,6 +134,7 @@ fn parking_has_its_calls_roles_and_webhook() {
     assert_eq!(find["parameters"][1], id);
 
     let sent = Webhook {
+        at: grid_core::Timestamp::ZERO,
         from: Address::parse("parking/garage/north").expect("an address"),
         epoch: 1,
         name: "full".to_owned(),
