@@ -84,12 +84,16 @@ async fn replicas_agree_and_a_stopped_leader_loses_nothing() {
         .query(P0, (), Read::AtLeast(position), soon())
         .await;
     assert_eq!(behind.expect("caught up").answer, 201);
-    let digests = client.digests(P0, soon()).await.expect("known partition");
-    let digests: Vec<_> = digests
-        .into_iter()
-        .filter_map(|(_, digest)| digest)
-        .collect();
-    assert_eq!(digests.len(), 3);
+    // The restarted node has reached the leader, but perhaps not yet the other follower.
+    let (mut digests, deadline) = (Vec::new(), soon());
+    while digests.len() < 3 {
+        assert!(Instant::now() < deadline, "a replica gives no digest");
+        let replies = client.digests(P0, deadline).await.expect("known partition");
+        digests = replies
+            .into_iter()
+            .filter_map(|(_, digest)| digest)
+            .collect();
+    }
     for digest in &digests {
         if digest.applied_index == digests[0].applied_index {
             assert_eq!(digest.digest, digests[0].digest);

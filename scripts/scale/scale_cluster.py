@@ -97,11 +97,6 @@ class Cluster:
         self._grid_id = json.loads((self.data / "grid.json").read_text())["grid_id"]
         self.start(*FOUNDERS)
 
-        def has_all(node: int) -> bool:
-            return len((self._status(node) or {}).get("replicas", [])) == self.partitions
-
-        self.wait("the nodes to load their replicas", lambda: all(map(has_all, FOUNDERS)))
-
     def run(self, *words: str) -> None:
         """Runs a `grid` command, which must succeed."""
         options = [f"--data-dir={self.data}"]

@@ -241,12 +241,20 @@ impl Router {
     }
 
     /// Whether requests for a partition can be routed. With a local replica, the leader must be known. A node without a replica
-    /// is always ready, because it finds the leader on demand. Any other process must reach a node that has a replica.
+    /// is ready, because it finds the leader on demand. Any other process must reach a node that has a replica.
     #[must_use]
     pub fn is_ready_for(&self, partition: PartitionId) -> bool {
         let leads = self.grid_view.leader(partition).is_some();
         match &self.components {
-            Some(components) => leads || components.held.get(partition).is_none(),
+            Some(components) if components.held.get(partition).is_some() => leads,
+            // The founders of a restored grid still load their replicas when the gateway starts.
+            Some(components) => {
+                components.local_state.has_applied_map()
+                    || !self
+                        .grid_view
+                        .holders(partition)
+                        .contains(&self.grid_view.node)
+            }
             None => self
                 .nearest(partition, &[])
                 .is_ok_and(|node| node.is_some()),

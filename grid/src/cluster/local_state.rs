@@ -46,6 +46,11 @@ impl LocalState {
         }
     }
 
+    /// Whether this node has opened all replicas that some map gave it.
+    pub(crate) fn has_applied_map(&self) -> bool {
+        self.adopted_epoch.load(Ordering::Relaxed) > 0
+    }
+
     pub(crate) fn begin_draining(&self) {
         self.draining.store(true, Ordering::SeqCst);
     }

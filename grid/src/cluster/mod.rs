@@ -80,6 +80,6 @@ pub(crate) use plan::first_holders;
 pub(crate) use plan::found;
 pub(crate) use reconciler::reconcile;
 pub(crate) use server::{serve, serve_visit};
-#[cfg(test)]
+#[cfg(any(test, not(feature = "sim")))]
 pub(crate) use space::MapSpace;
 pub(crate) use step::GroupView;

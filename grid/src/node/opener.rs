@@ -277,8 +277,8 @@ impl Opener {
             let mut leaderless_since: Option<Instant> = None;
             let leaderless_seconds = metrics::histogram!("grid_leaderless_seconds");
             let mut publish = |mut present: Leadership, role, is_loaded: bool| {
-// Without its state, a leader must do none of a leader's work.
-present.is_local &= is_loaded;
+                // Without its state, a leader must do none of a leader's work.
+                present.is_local &= is_loaded;
                 let has_vote = !matches!(role, ReplicaRole::Learner | ReplicaRole::Stopped);
                 serving.fetch_or(has_vote, Ordering::Relaxed);
                 // A new replica that no leader has contacted yet must not overwrite the leader known from gossip.
@@ -300,14 +300,24 @@ present.is_local &= is_loaded;
                         metrics::counter!("grid_leader_changes_total").increment(1);
                     }
                     *known = present;
-                    changed }); };
+                    changed
+                });
+            };
+            let mut cached = leadership.subscribe();
             let watching = async {
                 loop {
                     let is_loaded = outage.borrow_and_update().is_none();
+                    let seen = |present, role| publish(present, role, is_loaded);
+                    // Until the node has registered this replica, a routing hint can overwrite the
+                    // leader that it published. Raft reports changes only, so it publishes again.
+                    let overwritten = async {
+                        while cached.changed().await.is_ok() && !serving.load(Ordering::Relaxed) {}
+                    };
                     tokio::select! {
                         biased;
                         Ok(()) = outage.changed() => {}
-                        () = group.watch_leadership(|present, role| publish(present, role, is_loaded)) => return,
+                        () = group.watch_leadership(seen) => return,
+                        () = overwritten => {}
                     }
                 }
             };

@@ -16,8 +16,8 @@ use std::sync::Arc;
 use grid_core::{Partition, PartitionId, PartitionState, Space, SpaceKind};
 
 use crate::cluster::META;
+use crate::cluster::MapSpace;
 use crate::cluster::elastic::Policy;
-use crate::cluster::elastic::coordinator::MapSpace;
 use crate::error::StartError;
 use crate::node::identity::NodeRecord;
 use crate::node_id::NodeId;

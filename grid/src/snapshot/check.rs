@@ -88,6 +88,7 @@ mod tests {
 
     use grid_core::Space;
 
+    use super::SnapshotCheck;
     use crate::cluster::{META, MapSpace};
     use crate::raft::SnapshotPosition;
     use crate::snapshot::SnapshotStore;

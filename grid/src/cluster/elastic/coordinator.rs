@@ -19,8 +19,6 @@ use crate::node_id::NodeId;
 use crate::platform::{self, monotonic_now, whole_ms};
 use crate::recovery::backup::planted_policy;
 
-pub(crate) use crate::cluster::space::MapSpace;
-
 const PERIOD: Duration = Duration::from_secs(1);
 const COMMIT_WAIT: Duration = Duration::from_secs(3);
 
