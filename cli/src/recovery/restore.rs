@@ -237,6 +237,9 @@ pub(crate) async fn restore(
     let archive_keys = order.keys.archive_keys()?;
     let connecting = ArchiveReader::connect(&order.database_url, archive_keys.clone());
     let mut reader = connecting.await.map_err(Cause::failure)?;
+    if order.until.is_none() {
+        reader.wait_for_pumps().await.map_err(Cause::failure)?;
+    }
     let reach = reader.reach().await.map_err(Cause::failure)?;
     let lack = match order.until {
         Some(until) => {

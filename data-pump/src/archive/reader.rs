@@ -336,6 +336,18 @@ impl ArchiveReader {
         }
     }
 
+    /// Waits for the pumps' open transactions, which lock their checkpoints. The commit of a node that was just killed can still
+    /// succeed, and would move a checkpoint after it was read.
+    ///
+    /// # Errors
+    /// [`ArchiveError::Database`].
+    #[boxed]
+    pub async fn wait_for_pumps(&mut self) -> Result<(), ArchiveError> {
+        let query = sqlx::query("SELECT FROM pump_checkpoint ORDER BY partition FOR SHARE");
+        within(READ_WAIT, query.execute(&mut self.connection)).await?;
+        Ok(())
+    }
+
     /// Reads the extent of every partition's archive.
     ///
     /// # Errors
