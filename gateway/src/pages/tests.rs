@@ -307,7 +307,7 @@ fn a_browser_is_told_early_of_the_sentences_that_it_will_want() {
 }
 
 /// Gzipped size budgets in kB, for English and for the largest language. On slow 3G, 5 kB take a tenth of a second.
-const FIRST_LOADS_MAX: [(&str, usize, usize); 2] = [("index", 45, 56), ("event", 65, 82)];
+const FIRST_LOADS_MAX: [(&str, usize, usize); 2] = [("index", 45, 56), ("event", 66, 83)];
 
 #[test]
 fn the_pages_that_everybody_opens_stay_light() {

@@ -42,6 +42,7 @@ const REFUSED_HERE: &[&str] = &[
     "passNow",
     "passLog",
     "rebuild",
+    "resolveHalt",
     "loginTokens",
     "wsTicket",
     "logout",

@@ -50,6 +50,45 @@ async fn deploy(grid: &Grid, module: &'static [u8], options: &str) -> Value {
 }
 
 impl Walk<'_> {
+    async fn unit_repairs(&mut self) {
+        let listed = self
+            .get("/admin/v1/units/{unit}/entities", &["counter"])
+            .await;
+        assert_eq!(listed["items"][0]["entity"], "counter/a");
+        let one = TestRequest {
+            query: "?entity=counter/a",
+            ..by(1)
+        };
+        self.request(
+            Method::GET,
+            "/admin/v1/units/{unit}/entity",
+            &["counter"],
+            one,
+            200,
+        )
+        .await;
+        self.get("/admin/v1/units/{unit}/failed", &["counter"])
+            .await;
+        let operator = |body| TestRequest {
+            roles: "manager",
+            ..with(1, body)
+        };
+        let none = operator(json!({"tasks": []}));
+        self.post(
+            "/admin/v1/units/{unit}/failed/{action}",
+            &["counter", "discard"],
+            none,
+        )
+        .await;
+        let whole = operator(json!({"entity": "counter/a"}));
+        self.post(
+            "/admin/v1/units/{unit}/entities/{action}",
+            &["counter", "delete"],
+            whole,
+        )
+        .await;
+    }
+
     pub(super) async fn units(&mut self) {
         let started = deploy(self.grid, COUNTER, "").await;
         let described = &self.document.0["paths"]["/admin/v1/units"]["post"]["responses"]["200"];
@@ -100,6 +139,8 @@ impl Walk<'_> {
         ] {
             self.get(address, &["counter"]).await;
         }
+
+        self.unit_repairs().await;
 
         deploy(self.grid, PARKING_1, "?webhook=full=").await;
         let epoch = deploy(self.grid, PARKING_2, "").await["epoch"].clone();

@@ -36,6 +36,8 @@ pub(crate) async fn described(response: reqwest::Response) -> Value {
     assert_eq!(response.status(), StatusCode::OK);
     let pass = response.bytes().await.expect("a package");
     let pass = String::from_utf8_lossy(&pass);
+    // The header before the name has a checksum, which may contain a brace.
+    let (_, pass) = pass.split_once("pass.json").expect("a description");
     let start = pass.find('{').expect("JSON");
     let mut values = serde_json::Deserializer::from_str(&pass[start..]).into_iter();
     values.next().expect("JSON").expect("JSON")
