@@ -78,7 +78,7 @@ fn a_dropped_dedup_record_is_found() {
 
 #[test]
 fn a_lease_that_never_ends_is_found() {
-    is_found_by("linearizable", "endless-lease", 76);
+    is_found_by("linearizable", "endless-lease", 78);
 }
 
 #[test]

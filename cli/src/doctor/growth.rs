@@ -55,13 +55,13 @@ fn short_of_memory(status: &NodeStatus) -> Option<Finding> {
         )
     }));
     Some(Finding {
-code,
-severity,
-subject: format!("node {}", status.node_id),
-cause: cause.to_owned(),
-evidence,
-action: "archive ended events and sales, delete units' data, add nodes, or raise the limit (docs/operating/memory.md)".to_owned(),
-})
+        code,
+        severity,
+        subject: format!("node {}", status.node_id),
+        cause: cause.to_owned(),
+        evidence,
+        action: "archive ended events and sales, delete units' data, add nodes, or raise the limit (docs/operating/memory.md)".to_owned(),
+    })
 }
 
 fn near_budget(PartitionEntity { partition, size }: &PartitionEntity) -> Finding {

@@ -125,13 +125,13 @@ fn stopped(id: u64, replica: &ReplicaStatus) -> Option<Finding> {
     let partition = replica.partition;
     if replica.is_unloaded {
         return Some(Finding {
-code: "replica_unloaded",
-severity: Severity::Warning,
-subject: format!("partition {partition} on node {id}"),
-cause: "the replica votes and stores the log, but has no state in memory and serves no requests".to_owned(),
-evidence: vec![fault.clone()],
-action: "wait while it loads; if it does not fit, give the node more memory, add nodes, or delete data".to_owned(),
-});
+            code: "replica_unloaded",
+            severity: Severity::Warning,
+            subject: format!("partition {partition} on node {id}"),
+            cause: "the replica votes and stores the log, but has no state in memory and serves no requests".to_owned(),
+            evidence: vec![fault.clone()],
+            action: "wait while it loads; if it does not fit, give the node more memory, add nodes, or delete data".to_owned(),
+        });
     }
     Some(Finding {
         code: "stopped_replica",
