@@ -63,7 +63,7 @@ fn a_lost_disk_taken_for_the_old_one_is_found() {
 /// A node that once was the only voter reads that membership in the log it receives, and elects itself.
 #[test]
 fn a_vote_before_the_log_is_complete_is_found() {
-    find("early-voter", 10);
+    find("early-voter", 13);
 }
 
 #[test]
@@ -78,7 +78,7 @@ fn a_dropped_dedup_record_is_found() {
 
 #[test]
 fn a_lease_that_never_ends_is_found() {
-    is_found_by("linearizable", "endless-lease", 78);
+    is_found_by("linearizable", "endless-lease", 94);
 }
 
 #[test]

@@ -10,6 +10,8 @@ pub(crate) mod opener;
 mod options;
 pub(crate) mod replica_table;
 mod start;
+#[cfg(all(test, not(feature = "sim")))]
+mod tests;
 
 use std::marker::PhantomData;
 use std::ops::Deref;
