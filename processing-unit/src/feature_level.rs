@@ -54,6 +54,8 @@ pub const LEVEL_LEAN: u16 = 23;
 pub const LEVEL_COMPACT: u16 = 24;
 /// The memory guard, resuming skipped work, and the containment of failures within deployed units.
 pub const LEVEL_CONTAINMENT: u16 = 25;
+/// Notifications wait for room in the outbox, manual bookings can be reversed, and live sales can be repaired.
+pub const LEVEL_REPAIRS: u16 = 26;
 
 /// The newest level that this build knows.
-pub(crate) const LEVEL_NEWEST: u16 = LEVEL_CONTAINMENT;
+pub(crate) const LEVEL_NEWEST: u16 = LEVEL_REPAIRS;
