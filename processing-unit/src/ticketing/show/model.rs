@@ -303,6 +303,7 @@ pub enum ActivityKind {
     InvoiceCorrected,
     Published,
     Unpublished,
+    RefundReopened,
 }
 
 /// The type of an artist.
