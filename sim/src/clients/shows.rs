@@ -109,6 +109,7 @@ fn order(
                 order_id,
                 refund_id,
             }) if random.chance(50) => OrderCommand::SettleRefund(SettleRefund {
+                is_reversal: false,
                 event_id,
                 order_id,
                 refund_id,

@@ -26,6 +26,7 @@ const DEEDS = {
   tickets_moved: t("Seat changed"),
   tickets_sent: t("Tickets resent"),
   refund_settled: t("Refunded manually"),
+  refund_reopened: t("Manual refund reversed"),
   part_refunded: t("Partial refund"),
   invoice_corrected: t("Invoice corrected"),
   published: t("Event published"),

@@ -204,3 +204,16 @@ export function settle({ order_id }, { refund_id, money: owed }) {
     },
   });
 }
+
+/** Reverses a mistaken `settle`. @param {Order} order @param {Refund} refund */
+export function reopenRefund({ order_id }, { refund_id, money: owed }) {
+  return askFirst({
+    title: t("Reverse a refund"),
+    text: t("Use this if you marked {money} as refunded by mistake. The buyer is then owed it again.", { money: money(owed) }),
+    yes: t("Reverse a refund"),
+    deed: async () => {
+      await command("/v1/sales/settle-refund", { order_id, refund_id, is_reversal: true });
+      done(t("Manual refund reversed"));
+    },
+  });
+}

@@ -3,7 +3,7 @@
  * @import { BuyerName, DisputeState, Order, OrderTicket, Stage } from "./calls.js"
  * @import { RefundWords } from "./paying.js"
  */
-import { isOwedAtCounter, move, ownTickets, printSome, refund, refundable, refundPart, send, sendMoneyAgain, settle, ticketName } from "./boxdeeds.js";
+import { isOwedAtCounter, move, ownTickets, printSome, refund, refundable, refundPart, reopenRefund, send, sendMoneyAgain, settle, ticketName } from "./boxdeeds.js";
 import { WAYS } from "./boxfigures.js";
 import { placeName } from "./boxhall.js";
 import { lookAgain, may, redraw, shortTime, stand, trying } from "./boxstand.js";
@@ -89,6 +89,7 @@ function buttons(order, people) {
   return [
     again.length > 0 && button("retry", t("Retry refund"), () => sendMoneyAgain(order, again)),
     ...settling,
+    ...refunds.map((one) => may("refunds") && one.detail === "by_hand" && button("reopen", `${t("Reverse a refund")} · ${money(one.money)}`, () => reopenRefund(order, one))),
     looksAfter && ownTickets(order).length > 0 && button("print", t("Print"), () => printSome(order)),
     may("orders") && !counter && ownTickets(order).length > 0 && button("send", t("Resend tickets"), () => send(order, person?.mail ?? nameOf(buyer, people))),
     may("orders") && tickets.length > 0 && button("move", t("Change seat"), () => move(order)),

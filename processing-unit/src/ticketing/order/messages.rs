@@ -10,7 +10,9 @@ pub use super::queries::*;
 pub use super::rejections::*;
 use crate::common::named::is_default;
 use crate::domain::message::{self, commands};
-use crate::feature_level::{LEVEL_HALLS, LEVEL_MONEY, LEVEL_ORDERS, LEVEL_TERMS, LEVEL_TICKETS};
+use crate::feature_level::{
+    LEVEL_HALLS, LEVEL_MONEY, LEVEL_ORDERS, LEVEL_REPAIRS, LEVEL_TERMS, LEVEL_TICKETS,
+};
 use crate::ids::{EventId, HoldId, TicketId, UserId};
 use crate::moment::Moment;
 use crate::money::Money;
@@ -246,6 +248,9 @@ pub struct SettleRefund {
     pub order_id: HoldId,
     /// The ID of the refund.
     pub refund_id: Uuid,
+    /// Reverses such a record, which was made by mistake. The refund is owed again.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub is_reversal: bool,
 }
 
 /// Set the payment methods that an event accepts.
@@ -425,6 +430,7 @@ impl message::Command for OrderCommand {
             Self::RefundOrder(_) | Self::Reschedule(_) => LEVEL_TERMS,
             Self::UndoLetIn(_) | Self::SetTimeZone(_) => LEVEL_TICKETS,
             Self::Move(order) if order.time_zone.is_some() => LEVEL_TICKETS,
+            Self::SettleRefund(request) if request.is_reversal => LEVEL_REPAIRS,
             Self::Leave(_) | Self::SettleRefund(_) | Self::SetPayments(_) => LEVEL_MONEY,
             Self::Checkout(order) if order.from_wallet.is_some() => LEVEL_MONEY,
             Self::GiveBack(order) if order.to_wallet => LEVEL_MONEY,

@@ -17,7 +17,7 @@ use super::checkout::{enqueue_job, write_to_wallet};
 use super::holders::notify_of_end;
 use super::messages::{Done, Rejection, SettleRefund};
 use super::model::{Dispute, Order, Refund, RefundDetail, RefundStage};
-use super::space::{OrderSpace, follows_money};
+use super::space::{OrderSpace, follows_money, invalid};
 use crate::feature_level::LEVEL_ACCESS;
 use crate::ids::{EventId, HoldId};
 use crate::messages::Context;
@@ -242,7 +242,7 @@ impl OrderSpace {
         Ok(Done::Order(Box::new(order)))
     }
 
-    /// Records that staff paid a failed refund to the buyer by other means.
+    /// Records that staff paid a failed refund to the buyer by other means, or reverses that record.
     pub(super) fn settle_refund(
         &mut self,
         context: Context,
@@ -257,16 +257,29 @@ impl OrderSpace {
         let mut refunds = order.refunds.iter_mut();
         let refund = refunds.find(|refund| refund.refund_id == wanted.refund_id);
         let refund = refund.ok_or(Rejection::NotFound {})?;
-        if refund.detail == Some(RefundDetail::ByHand) {
-            return Ok(Done::Order(Box::new(order)));
-        }
-        if refund.stage != RefundStage::Failed {
-            return Err(Rejection::Invalid(
-                "refund_id: one that has failed".to_owned(),
-            ));
-        }
-        refund.stage = RefundStage::Sent;
-        refund.detail = Some(RefundDetail::ByHand);
+        let is_settled = refund.detail == Some(RefundDetail::ByHand);
+        (refund.stage, refund.detail) = match (wanted.is_reversal, is_settled) {
+            (false, true) => return Ok(Done::Order(Box::new(order))),
+            (false, false) if refund.stage == RefundStage::Failed => {
+                (RefundStage::Sent, Some(RefundDetail::ByHand))
+            }
+            (false, false) => return Err(invalid("refund_id: one that has failed")),
+            (true, true) if order.counter.is_some() => {
+                (RefundStage::Failed, Some(RefundDetail::AtCounter))
+            }
+            (true, true) => (
+                RefundStage::Failed,
+                order
+                    .payment_reference
+                    .is_none()
+                    .then_some(RefundDetail::ToWallet),
+            ),
+            (true, false) => {
+                return Err(invalid(
+                    "refund_id: one that was recorded as paid by other means",
+                ));
+            }
+        };
         self.keep(context, number, &order);
         Ok(Done::Order(Box::new(order)))
     }

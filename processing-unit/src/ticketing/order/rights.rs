@@ -30,6 +30,7 @@ pub(super) const fn activity_of(command: &Order) -> Option<ActivityKind> {
     match command {
         Order::GiveBack(_) => Some(ActivityKind::TicketsTakenBack),
         Order::Cancel(_) => Some(ActivityKind::Cancelled),
+        Order::SettleRefund(request) if request.is_reversal => Some(ActivityKind::RefundReopened),
         Order::SettleRefund(_) => Some(ActivityKind::RefundSettled),
         Order::MoveTicket(_) => Some(ActivityKind::TicketsMoved),
         Order::SendTickets(_) => Some(ActivityKind::TicketsSent),

@@ -371,12 +371,23 @@ fn a_refund_is_followed_until_the_buyer_has_the_money() {
         event_id,
         order_id,
         refund_id,
+        is_reversal: false,
     };
     let hers = grid.order(order.buyer, settle.into());
     assert_eq!(refused(hers), order::Rejection::Forbidden {});
     do_it(&mut grid, host(), settle);
     let by_hand = (RefundStage::Sent, Some(RefundDetail::ByHand));
     assert_eq!(refund(&mut grid, &order), by_hand);
+
+    let reversal = SettleRefund {
+        is_reversal: true,
+        ..settle
+    };
+    do_it(&mut grid, host(), reversal);
+    assert_eq!(refund(&mut grid, &order), (RefundStage::Failed, None));
+    do_it(&mut grid, host(), RetryRefunds { event_id, order_id });
+    answer(&mut grid, is_refund, &TaskResult::Paid);
+    assert_eq!(refund(&mut grid, &order), (RefundStage::Sent, None));
 }
 
 fn is_review(task: &Task) -> bool {
