@@ -20,16 +20,23 @@ from itertools import zip_longest
 from pathlib import Path
 from typing import Any
 
-from verify_proof import wrong_with
+# In the folder itself, a cache of compiled code would be an extra file.
+sys.dont_write_bytecode = True
+
+from verify_proof import wrong_with  # noqa: E402
 
 FORMAT = "spacegrid-dispute-1"
 CHECKSUMS = "SHA256SUMS"
 TEXTS = ("README.txt", "timeline.txt")
+# Folders of earlier versions lack them.
+VERIFIERS = ("verify_dispute.py", "verify_proof.py")
 EPOCH = datetime(1970, 1, 1)
 # A shorter time between two segments is no interruption.
 GAP_MIN = timedelta(seconds=1)
 # The steps of a live lot that only a clerk can cause.
 CLERK_EVENTS = ("called", "skipped", "ask_changed", "paused", "resumed", "undone", "reopened", "ended")
+# The kinds of staff entry whose number is not a lot's.
+PADDLE_ENTRIES = ("paddle_number", "early_invoice")
 
 # For each type of change: the templates of its line, with the paths of their values. `{text}` is quoted free text.
 PHRASES = {
@@ -78,6 +85,14 @@ PHRASES = {
         (", kind {}", "kind"),
         (", limit {}", "limit"),
         (", deposit {}", "deposit"),
+    ],
+    "Corrected": [
+        ("staff entry: {}", "kind"),
+        (", paddle {}", "paddle"),
+        (" in place of paddle {}", "previous_paddle"),
+        (" at {}", "amount"),
+        (", reason {text}", "reason"),
+        ("; user {}", "by"),
     ],
     "Ring": [("auctioneer's message: {text}", "notices/message/text")],
     "Recorded": [
@@ -153,7 +168,7 @@ def check_files(folder: Path) -> dict[str, str]:
     for name in sorted({*found, *listed, *TEXTS}):
         if name not in found:
             problems.append(f"{name} is missing")
-        elif name not in listed or not (name in TEXTS or name.startswith(("proofs/", "video/"))):
+        elif name not in listed or not (name in TEXTS + VERIFIERS or name.startswith(("proofs/", "video/"))):
             problems.append(f"{name} is extra")
         elif found[name] != listed[name]:
             problems.append(f"{name} was changed")
@@ -180,6 +195,7 @@ def read_proof(folder: Path, name: str, keys: list[bytes]) -> Change:
 
 def check_subject(changes: list[Change]) -> None:
     lots = {change.get(LOT_PATHS[change.type]) for change in changes if change.type in LOT_PATHS}
+    lots |= {it.get("number") for it in changes if it.type == "Corrected" and it.get("kind") not in PADDLE_ENTRIES}
     if not any(change.type == "Listed" for change in changes):
         raise InvalidError("the proof of the lot's catalogue entry is missing")
     if len(lots) > 1 or len({change.sale_id for change in changes}) > 1:
@@ -224,6 +240,7 @@ def omissions(changes: list[Change]) -> Iterator[str]:
     # An online bid and its step have the same log index.
     accepted = {change.place[:2] for change in changes if change.get("outcome") == "accepted"}
     placed = {change.place[:2] for change in changes if change.get("event") == "bid"}
+    entries = {change.place[:2] for change in changes if change.type == "Corrected"}
     bids, previous = 0, None
     for change in changes:
         named = []
@@ -243,6 +260,10 @@ def omissions(changes: list[Change]) -> Iterator[str]:
             needs_cause = change.get("now/live") and (is_live_bid or is_first_warning or event in CLERK_EVENTS)
             if needs_cause and step not in caused and change.place[:2] not in accepted:
                 yield f"the clerk's action or online bid that caused step {step} is missing"
+            is_hammer = event == "ended" and change.get("now/state") == "sold"
+            is_below_reserve = is_hammer and change.get("now/reserve_met") is False
+            if (is_below_reserve or event in ("buyer_changed", "sold_afterwards")) and change.place[:2] not in entries:
+                yield f"the staff entry for step {step} is missing"
             if change.get("now/bids") > bids + (event == "bid"):
                 yield f"a bid before step {step} is missing"
             bids, previous = change.get("now/bids"), event

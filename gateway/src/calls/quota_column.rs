@@ -46,7 +46,7 @@ const COLUMN: [(Quota, &str); 13] = [
          cancel_sale run_lot set_limit credit_invoice note_invoice write_note set_status assign refund_request \
          be_present set_desk send_again edit_lots read_lots postpone_sale offer_lot record_payment set_due_date \
          find_sale_user set_exemption set_consignors issue_statements mark_sellers_paid run_ring register_floor_bidder \
-         announce set_stream video_key",
+         announce set_stream video_key change_buyer sell_lot enter_written_bid invoice_paddle",
     ),
 ];
 

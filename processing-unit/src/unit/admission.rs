@@ -35,7 +35,7 @@ pub(super) fn growth_of(
     now: Timestamp,
 ) -> Growth {
     use domains::Command::{Desk, Handle, Mailbox, Person, Saleroom, Show, Tickets, Wallet};
-    use saleroom::Command::{Bid, BidLive, Correct, SetExemption};
+    use saleroom::Command::{Bid, BidLive, ChangeBuyer, Correct, SellLot, SetExemption};
 
     let usual = match command.adds() {
         true => Growth::Rejected,
@@ -68,10 +68,9 @@ pub(super) fn growth_of(
             Person(_) | Handle(_) | Mailbox(_) | Wallet(_) => Growth::Allowed,
             // The clerk goes on taking bids from the floor, so online bidders must be able to answer.
             Saleroom(BidLive(_)) => Growth::Allowed,
-            // Repairs of an invoice or a check-in.
-            Saleroom(Correct(_) | SetExemption(_)) | Tickets(OrderCommand::UndoLetIn(_)) => {
-                Growth::Allowed
-            }
+            // Repairs of a result, an invoice or a check-in.
+            Saleroom(Correct(_) | SetExemption(_) | ChangeBuyer(_) | SellLot(_))
+            | Tickets(OrderCommand::UndoLetIn(_)) => Growth::Allowed,
             Tickets(OrderCommand::SellAtCounter(order)) if order.dry_run => Growth::Allowed,
             Show(show::Command::EditHall(edit)) if edit.dry_run => Growth::Allowed,
             _ => usual,

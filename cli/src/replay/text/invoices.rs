@@ -25,14 +25,16 @@ impl Invoices {
                 Some(PaidWith::Provider) => "is paid at the provider",
                 Some(PaidWith::Deposit) => "is paid from the deposit",
                 Some(PaidWith::Recorded) => "is paid to the auction house",
-                Some(PaidWith::Wallet) | None => "is paid from the wallet",
+                None => "is open again: a payment was reversed",
+                Some(PaidWith::Wallet) => "is paid from the wallet",
             }
         } else if now.reminders > before.reminders {
             "is not paid: a reminder is sent"
         } else if now.is_disputed && !before.is_disputed {
             "is disputed"
         } else if now.handed_over_at != before.handed_over_at {
-            "has its lots handed over"
+            now.handed_over_at
+                .map_or("has its handover reversed", |_| "has its lots handed over")
         } else {
             return None;
         };

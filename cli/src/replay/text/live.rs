@@ -35,6 +35,7 @@ pub(super) fn clerk_action(acted: &ClerkActed, is_private: bool) -> String {
         ClerkAction::FloorBid => "entered a floor bid",
         ClerkAction::PhoneBid => "entered a phone bid",
         ClerkAction::SetAsk => "set an ask",
+        ClerkAction::SetIncrement if acted.request.amount.is_none() => "reset the increment",
         ClerkAction::SetIncrement => "set an increment",
         ClerkAction::FairWarning => "gave fair warning",
         ClerkAction::Pause => "paused the lot",
@@ -44,6 +45,7 @@ pub(super) fn clerk_action(acted: &ClerkActed, is_private: bool) -> String {
         ClerkAction::Undo => "used undo",
         ClerkAction::Reopen => "reopened the lot",
         ClerkAction::EndSale => "ended the sale",
+        ClerkAction::KeepOpen => "kept the sale open",
     };
     let mut text = format!("the clerk of ring {} {action}", acted.request.ring);
     if let Some(amount) = acted.request.amount {

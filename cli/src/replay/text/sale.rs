@@ -89,9 +89,11 @@ impl SaleText {
             Change::Settled(settled) if self.is_private => {
                 step_line(Some(settled.lot), None, shared(settled))
             }
-            Change::Corrected(correction) => {
-                step_line(correction.lot(), None, self.correction(correction)?)
-            }
+            Change::Corrected(correction) => step_line(
+                correction.lot(),
+                correction.paddle,
+                self.correction(correction)?,
+            ),
             Change::Statement(statement) if self.is_private => {
                 let Statement {
                     consignor,
@@ -208,9 +210,26 @@ impl SaleText {
             CorrectionKind::Invoice => format!("replaces invoice {number}"),
             CorrectionKind::DueDate => format!("moves the due date of invoice {number}"),
             CorrectionKind::Payment => format!("records a payment or refund for invoice {number}"),
+            CorrectionKind::Buyer => "changes its buyer".to_owned(),
+            CorrectionKind::AfterSale => "sells it after the bidding".to_owned(),
+            CorrectionKind::BelowReserve => "sells it below its reserve".to_owned(),
+            CorrectionKind::WrittenBid => "enters a written bid".to_owned(),
+            CorrectionKind::BidWithdrawal => "withdraws a bid".to_owned(),
+            CorrectionKind::PaddleNumber => "chooses the paddle's number".to_owned(),
+            CorrectionKind::EarlyInvoice => format!("issues invoice {number} early"),
+            CorrectionKind::Credit => format!("takes lots off invoice {number}"),
+            CorrectionKind::PaymentReversal => format!("reverses an entry of invoice {number}"),
+            CorrectionKind::DepositReversal => format!("takes the deposit off invoice {number}"),
+            CorrectionKind::NoteReversal => format!("removes a note from invoice {number}"),
+            CorrectionKind::Repayment => format!("records a repayment by consignor {number}"),
+            CorrectionKind::PayoutReversal => format!("reverses an entry of consignor {number}"),
         };
+        let reason = correction
+            .reason
+            .as_ref()
+            .map_or_else(String::new, |reason| format!(": {reason:?}"));
         self.is_private
-            .then(|| format!("the staff {what}  ({})", correction.by))
+            .then(|| format!("the staff {what}{reason}  ({})", correction.by))
     }
 
     fn paddle(&mut self, paddle: &Paddle) -> Option<String> {
@@ -271,6 +290,8 @@ impl SaleText {
             (LotEvent::Withdrawn, _) => "is withdrawn by the house".to_owned(),
             (LotEvent::Unpaid, _) => "was not paid for".to_owned(),
             (LotEvent::SecondOffer, _) => format!("takes the second offer, for {price}"),
+            (LotEvent::BuyerChanged, _) => format!("becomes its buyer, for {price}"),
+            (LotEvent::SoldAfterwards, _) => format!("buys it after the bidding, for {price}"),
             (LotEvent::Called, _) => "is opened by the clerk".to_owned(),
             (LotEvent::Skipped, _) => "is skipped".to_owned(),
             (LotEvent::AskChanged, _) => format!("the clerk asks for {}", now.ask?),
@@ -301,6 +322,7 @@ fn leading_bid(now: &LotNow) -> String {
         return "nobody leads".to_owned();
     };
     let why = match why {
+        PriceReason::Agreed => "as agreed",
         PriceReason::Start => "the start",
         PriceReason::Bid | PriceReason::SecondOffer => "their own bid",
         PriceReason::AboveNext => "at most a step above the next bid",

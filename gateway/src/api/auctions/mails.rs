@@ -144,13 +144,17 @@ fn add_statement(statement: &Statement, variables: &mut Value) {
 /// The page for an email about a sale or an auction. These links never log in, because invoices get forwarded.
 pub(crate) fn page_of_lots(id: Uuid, mail: &Mail) -> String {
     use MailKind::{
-        ConsignmentChanged, NothingWon, PassedLotOffer, ProceedsPaid, SalePostponed, SaleResults,
-        SecondOffer, SellerPaid,
+        ConsignmentChanged, LotResultChanged, NothingWon, PassedLotOffer, PayoutCorrected,
+        ProceedsPaid, SalePostponed, SaleResults, SecondOffer, SellerPaid,
     };
 
     match (mail.kind, mail.invoice, mail.statement, mail.lot) {
         (SecondOffer | PassedLotOffer, ..) => "/bids".to_owned(),
-        (ProceedsPaid | SaleResults | ConsignmentChanged | SellerPaid, ..) => {
+        (
+            ProceedsPaid | SaleResults | ConsignmentChanged | SellerPaid | LotResultChanged
+            | PayoutCorrected,
+            ..,
+        ) => {
             format!("/selling/{id}")
         }
         (NothingWon | SalePostponed, ..) => format!("/catalogue/{id}"),

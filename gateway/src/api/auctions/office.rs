@@ -4,11 +4,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use futures_util::{StreamExt as _, TryStreamExt as _, stream};
 use processing_unit::auctions::saleroom::{
-    self, Answer, ConsignorNumbers, ConsignorsQuery, CorrectionsQuery, EditLots, InvoicePage,
-    InvoiceQuery, InvoiceStatus, IssueStatements, LotNow, LotsEdited, MarkSellersPaid, OfferLot,
-    Paddle, PostponeSale, QueryKind, RecordPayment, SaleConsignors, SaleCorrections, SaleHead,
-    SetConsignors, SetDueDate, SetExemption, StatementPage, StatementQuery, StatementsIssued,
-    UseDeposit,
+    self, Answer, ChangeBuyer, ConsignorNumbers, ConsignorsQuery, CorrectionsQuery, EditLots,
+    EnterWrittenBid, InvoicePaddle, InvoicePage, InvoiceQuery, InvoiceStatus, IssueStatements,
+    LotBidTaken, LotNow, LotsEdited, MarkSellersPaid, OfferLot, Paddle, PostponeSale, QueryKind,
+    RecordPayment, SaleConsignors, SaleCorrections, SaleHead, SellLot, SetConsignors, SetDueDate,
+    SetExemption, StatementPage, StatementQuery, StatementsIssued, UseDeposit,
 };
 use processing_unit::domains::{self, DomainQuery};
 use processing_unit::{LEVEL_CONSIGNMENT, UserId};
@@ -38,6 +38,18 @@ pub(crate) fn calls() -> Vec<Call> {
         )),
         command::<PostponeSale, SaleHead>("postpone_sale", "/v1/saleroom/postpone", Known),
         command::<OfferLot, LotNow>("offer_lot", "/v1/saleroom/offer-lot", Known),
+        command::<ChangeBuyer, LotNow>("change_buyer", "/v1/saleroom/change-buyer", Known),
+        command::<SellLot, LotNow>("sell_lot", "/v1/saleroom/sell-lot", Known),
+        command::<EnterWrittenBid, LotBidTaken>(
+            "enter_written_bid",
+            "/v1/saleroom/enter-written-bid",
+            Known,
+        ),
+        command::<InvoicePaddle, InvoiceStatus>(
+            "invoice_paddle",
+            "/v1/invoices/invoice-paddle",
+            Known,
+        ),
         query_with(
             "sale_corrections",
             "/v1/saleroom/corrections",

@@ -358,12 +358,16 @@ mod tests {
                     }
                     MailKind::InvoiceCredited
                     | MailKind::InvoicePaid
+                    | MailKind::PaymentReversed
                     | MailKind::InvoiceCorrected => {
                         &["A piano", "378.00 EUR", "D07E-0012", "/about"]
                     }
                     MailKind::NothingWon
                     | MailKind::LotWithdrawn
                     | MailKind::LotChanged
+                    | MailKind::LotRevoked
+                    | MailKind::BidEntered
+                    | MailKind::BidCancelled
                     | MailKind::ConsignmentChanged => &["A piano", "/about"],
                     MailKind::LotEndMoved | MailKind::SalePostponed => {
                         &["A piano", "21:15", "/about"]
@@ -384,6 +388,9 @@ mod tests {
                     | MailKind::LotSoon
                     | MailKind::BidDoubled
                     | MailKind::ReserveMet
+                    | MailKind::LotAwarded
+                    | MailKind::LotResultChanged
+                    | MailKind::PayoutCorrected
                     | MailKind::SellerPaid
                     | MailKind::ProceedsPaid => &["A piano", "378.00 EUR", "/about"],
                     MailKind::TicketsReturned | MailKind::TicketsCancelled => {

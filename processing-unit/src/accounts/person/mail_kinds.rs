@@ -3,7 +3,7 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::feature_level::{LEVEL_CONSIGNMENT, LEVEL_PEOPLE, LEVEL_TERMS};
+use crate::feature_level::{LEVEL_CONSIGNMENT, LEVEL_PEOPLE, LEVEL_REPAIRS, LEVEL_TERMS};
 
 /// A notification topic. Users can mute each topic separately.
 #[derive(
@@ -170,11 +170,25 @@ pub enum MailKind {
     StatementIssued,
     /// The auction house has paid the recipient.
     SellerPaid,
+    /// The auction house has recorded the recipient as a lot's buyer.
+    LotAwarded,
+    /// A lot is no longer sold to the recipient: it was reopened, or its buyer was corrected.
+    LotRevoked,
+    /// The auction house has entered a written bid for the recipient.
+    BidEntered,
+    /// The auction house has undone or withdrawn a bid of the recipient.
+    BidCancelled,
+    /// The result of a lot that the recipient sells has changed.
+    LotResultChanged,
+    /// A payment no longer counts towards the recipient's invoice.
+    PaymentReversed,
+    /// A repayment or a reversal was booked on the recipient's account as a seller.
+    PayoutCorrected,
 }
 
 impl MailKind {
     /// Every type, in declaration order.
-    pub const ALL: [Self; 59] = [
+    pub const ALL: [Self; 66] = [
         Self::Code,
         Self::TicketsReady,
         Self::TicketCame,
@@ -234,6 +248,13 @@ impl MailKind {
         Self::ConsignmentChanged,
         Self::StatementIssued,
         Self::SellerPaid,
+        Self::LotAwarded,
+        Self::LotRevoked,
+        Self::BidEntered,
+        Self::BidCancelled,
+        Self::LotResultChanged,
+        Self::PaymentReversed,
+        Self::PayoutCorrected,
     ];
 
     /// The lowest feature level at which a cross-partition message may carry this type.
@@ -257,6 +278,13 @@ impl MailKind {
             | Self::ConsignmentChanged
             | Self::StatementIssued
             | Self::SellerPaid => LEVEL_CONSIGNMENT,
+            Self::LotAwarded
+            | Self::LotRevoked
+            | Self::BidEntered
+            | Self::BidCancelled
+            | Self::LotResultChanged
+            | Self::PaymentReversed
+            | Self::PayoutCorrected => LEVEL_REPAIRS,
             _ => LEVEL_PEOPLE,
         }
     }
@@ -306,6 +334,11 @@ impl MailKind {
                 | Self::ReserveMet
                 | Self::DueDateMoved
                 | Self::BankAccountChanged
+                | Self::LotAwarded
+                | Self::LotRevoked
+                | Self::BidEntered
+                | Self::BidCancelled
+                | Self::PaymentReversed
         )
     }
 
@@ -361,6 +394,13 @@ impl MailKind {
             | Self::BankAccountChanged
             | Self::InvoiceCorrected
             | Self::ConsignmentChanged
+            | Self::LotAwarded
+            | Self::LotRevoked
+            | Self::BidEntered
+            | Self::BidCancelled
+            | Self::LotResultChanged
+            | Self::PaymentReversed
+            | Self::PayoutCorrected
             | Self::StatementIssued => None,
             Self::Outbid | Self::LeadingAgain => Some(Subject::Outbid),
             Self::Won

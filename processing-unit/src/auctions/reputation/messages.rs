@@ -4,8 +4,9 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
+use crate::common::named::is_default;
 use crate::domain::message::{self, ChangeKind, commands, rejections};
-use crate::feature_level::{LEVEL_CONSIGNMENT, LEVEL_SALEROOM};
+use crate::feature_level::{LEVEL_CONSIGNMENT, LEVEL_REPAIRS, LEVEL_SALEROOM};
 use crate::ids::UserId;
 use crate::moment::Moment;
 
@@ -76,11 +77,18 @@ pub struct BidderActivity {
     pub sale_title: String,
     /// The invoice's number; for `withdrawn`, the lot's number.
     pub number: u32,
+    /// Whether the message removes the mark for this action. No stored mark has it.
+    #[serde(default, skip_serializing_if = "is_default")]
+    #[schemars(skip)]
+    pub is_retraction: bool,
 }
 
 impl message::Notice for BidderActivity {
     fn since(&self) -> u16 {
-        LEVEL_SALEROOM
+        match self.is_retraction {
+            true => LEVEL_REPAIRS,
+            false => LEVEL_SALEROOM,
+        }
     }
 }
 

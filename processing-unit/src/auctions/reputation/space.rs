@@ -158,6 +158,9 @@ impl ReputationSpace {
         message: &PartitionMessage,
         deed: BidderActivity,
     ) {
+        if deed.is_retraction {
+            return self.retract(context, UserId(message.to), &deed);
+        }
         let mark = Mark {
             user: UserId(message.to),
             mark_id: context.mint_id(),
@@ -167,6 +170,23 @@ impl ReputationSpace {
             objection: None,
         };
         self.keep(context, mark);
+    }
+
+    /// Lets a mark expire now. If its invoice was replaced since, the mark has an earlier number.
+    fn retract(&mut self, context: Context, user: UserId, activity: &BidderActivity) {
+        let marks = self
+            .marks
+            .of(user.0)
+            .map(|(_, mark)| mark)
+            .filter(|Mark { deed, .. }| {
+                (deed.sale_id, deed.kind) == (activity.sale_id, activity.kind)
+                    && deed.number <= activity.number
+            });
+        if let Some(mut mark) = marks.max_by_key(|mark| mark.deed.number).cloned() {
+            mark.until = context.now().into();
+            self.forget(mark.key());
+            context.emit(mark);
+        }
     }
 
     fn keep(&mut self, context: Context, mark: Mark) {

@@ -36,7 +36,7 @@ pub(super) struct KeptInvoice {
     pub(super) prepayments: Prepayments,
 }
 
-/// The money for an invoice that came neither from `pay_invoice` nor from the provider.
+/// The money for an invoice that came before the online payment that completes it, or in its place.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Prepayments {
     /// The recorded money that counts towards lines that are not credited.
@@ -48,12 +48,30 @@ pub(super) struct Prepayments {
     /// The recorded money that the staff has yet to send back.
     pub(super) refund_due: i64,
     pub(super) log: Vec<RecordedPayment>,
+    /// The online payments that had completed the invoice before a reversal opened it again.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(super) online: Vec<OnlinePayment>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct OnlinePayment {
+    pub(super) minor: i64,
+    /// The payment at the provider; `None` if the money came from the wallet.
+    pub(super) charge: Option<Uuid>,
 }
 
 impl Prepayments {
-    pub(super) const fn sum(&self) -> i64 {
-        self.recorded + self.deposit
+    pub(super) fn sum(&self) -> i64 {
+        self.recorded + self.deposit + self.online.iter().map(|it| it.minor).sum::<i64>()
     }
+}
+
+/// The sum of the refunds or repayments in a list, less their reversals.
+pub(super) fn paid_back(log: &[RecordedPayment]) -> i64 {
+    let entries = log
+        .iter()
+        .filter(|it| (it.amount.minor < 0) != it.is_reversal);
+    entries.map(|it| -it.amount.minor).sum()
 }
 
 /// A payment at the provider.

@@ -9,14 +9,15 @@ use super::checks::amount;
 use super::cost::Pricing;
 use super::messages::{
     Answer, BID_MINOR_MAX, Catalogue, CatalogueQuery, InvoicePage, InvoiceState, LotCost,
-    LotCostQuery, LotGroup, LotLine, LotPage, LotState, NewLot, OwnLot, OwnSale, PaddleLine,
-    PromoterDraws, QueryKind, ROWS_MAX, ROWS_USUAL, Rejection, SaleAccount, SaleAccountQuery,
-    SaleCorrections, SaleHead, SaleInvoices, SalePaddles, SaleTerms, Settlement, SilentBid,
-    SoldLot,
+    LotCostQuery, LotGroup, LotLine, LotNow, LotPage, LotState, NewLot, OwnLot, OwnSale,
+    PaddleLine, PromoterDraws, QueryKind, ROWS_MAX, ROWS_USUAL, Rejection, SaleAccount,
+    SaleAccountQuery, SaleCorrections, SaleHead, SaleInvoices, SalePaddles, SaleTerms, Settlement,
+    SilentBid, SoldLot,
 };
 use super::state::{Offer, Sale};
 use crate::common::weight::weigh;
 use crate::ids::{Actor, UserId};
+use crate::money::Money;
 
 /// The number of bids that a silent lot's page shows.
 const SILENT_BIDS_LISTED_MAX: usize = 20;
@@ -128,6 +129,27 @@ impl Sale {
             step: self.step,
             picture: first.and_then(|lot| lot.about.pictures.first().cloned()),
             promotion: self.promotion(),
+        }
+    }
+
+    pub(super) fn lot_now(&self, number: u32) -> LotNow {
+        let lot = self.lot(number);
+        let price = lot.lead.map(|lead| lead.price);
+        let is_met = |reserve: Money| price.is_some_and(|price| price >= reserve.minor);
+        LotNow {
+            lot: number,
+            step: lot.step,
+            state: lot.state,
+            price: price.map(|minor| self.money(minor)),
+            why: lot.lead.map(|lead| lead.why),
+            leader: lot.leader(),
+            ask: lot
+                .is_unfinished()
+                .then(|| self.money(self.minimum_bid(lot))),
+            bids: lot.bids,
+            ends_at: lot.ends_at.into(),
+            reserve_met: lot.about.reserve.map(is_met),
+            live: lot.live_status(),
         }
     }
 
@@ -354,8 +376,8 @@ impl Sale {
     }
 
     fn paddles_after(&self, after: u32) -> SalePaddles {
-        let page = (1..self.bidders.len() as u32)
-            .skip(after as usize)
+        let page = self
+            .paddles_from(after.saturating_add(1))
             .take(ROWS_MAX as usize);
         let line = |paddle| PaddleLine {
             paddle: self.paddle(paddle),
@@ -364,6 +386,7 @@ impl Sale {
             is_manager: self.bidder(paddle).is_manager,
             contact: self.bidder(paddle).contact.clone(),
             reputation: self.bidder(paddle).reputation,
+            uninvoiced: self.lots_to_invoice_early(paddle).len() as u32,
         };
         SalePaddles {
             total: self.paddles.len() as u32,
@@ -405,7 +428,12 @@ impl Sale {
             .map(|lead| lead.price)
             .sum();
         let settled = |part: fn(Settlement) -> i64| {
-            self.money(sold().filter_map(|lot| lot.settlement).map(part).sum())
+            self.money(
+                sold()
+                    .filter_map(|lot| lot.valid_settlement())
+                    .map(part)
+                    .sum(),
+            )
         };
         let page = numbers
             .iter()

@@ -58,7 +58,7 @@ impl Sale {
                 && charge.review == Review::None
                 && refunds.all(|refund| refund.stage == RefundStage::Sent)
         };
-        let mut deposits = self.bidders.iter().map(|bidder| bidder.deposit);
+        let mut deposits = self.all_bidders().map(|bidder| bidder.deposit);
         self.escrow != 0
             || deposits.any(|state| matches!(state, Asked | Paying | InWallet | OnCard | Charged))
             || !self.charges.values().all(is_final)

@@ -1,16 +1,16 @@
 //! The checks for placing and withdrawing bids that all closing rules share, and watch lists.
 
-use super::checks::{amount, invalid};
-use super::cost::step_at;
+use super::checks::{amount, invalid, require};
+use super::cost::{next_on_ladder, step_at};
 use super::messages::{
-    BID_MINOR_MAX, BidOnLot, Closing, LotBidTaken, LotEvent, LotState, Rejection, SaleStage,
-    WatchLot, WithdrawLotBid,
+    BID_MINOR_MAX, BidOnLot, Closing, CorrectionKind, EnterWrittenBid, LotBidTaken, LotEvent,
+    LotState, PaddleKind, Rejection, SaleStage, WatchLot, WithdrawLotBid,
 };
 use super::notifications::check_room;
 use super::state::{Lot, Sale};
 use crate::accounts::person::messages::MailKind;
 use crate::auctions::reputation::messages::MarkKind;
-use crate::feature_level::{LEVEL_BUDGETS, LEVEL_CONSIGNMENT};
+use crate::feature_level::{LEVEL_BUDGETS, LEVEL_CONSIGNMENT, LEVEL_REPAIRS};
 use crate::ids::{Actor, UserId};
 use crate::messages::Context;
 
@@ -29,6 +29,8 @@ const OFFER_STEPS: u64 = 8;
 /// This long before a lot's end, in ms, bidders cannot withdraw from a timed lot, and get a mark for withdrawing from a silent one.
 /// Otherwise a high bid could deter others and then be withdrawn.
 const BINDS_MS: u64 = 3_600_000;
+/// A maximum answers a bid by at most this many published increments, so that a mistyped increment cannot spend it.
+const ANSWER_INCREMENTS_MAX: i64 = 5;
 
 /// Rejects a bidder's withdrawal that would exceed the work budget.
 fn check_bidders(context: Context, bidders: usize, bidders_max: usize) -> Result<(), Rejection> {
@@ -46,14 +48,26 @@ impl Sale {
     pub(super) fn minimum_bid(&self, lot: &Lot) -> i64 {
         match (lot.live.prices.ask, lot.lead) {
             (Some(ask), _) => ask,
-            (None, Some(lead)) if !lot.is_silent() => lead.price + self.increment(lot, lead.price),
+            (None, Some(lead)) if !lot.is_silent() => self.next_ask(lot, lead.price),
             _ => lot.start(),
         }
     }
 
-    pub(super) fn increment(&self, lot: &Lot, price: i64) -> i64 {
-        let by_clerk = lot.live.prices.increment;
-        by_clerk.unwrap_or_else(|| step_at(&self.terms, price))
+    fn next_ask(&self, lot: &Lot, price: i64) -> i64 {
+        match lot.live.prices.increment {
+            Some(increment) => price + increment,
+            None if lot.live.has_repair_rules => next_on_ladder(&self.terms, price),
+            None => price + step_at(&self.terms, price),
+        }
+    }
+
+    /// The amount with which a sufficient maximum answers a bid.
+    pub(super) fn answer_to(&self, lot: &Lot, bid: i64) -> i64 {
+        let ask = self.next_ask(lot, bid);
+        match lot.live.has_repair_rules {
+            true => ask.min(bid + ANSWER_INCREMENTS_MAX * step_at(&self.terms, bid)),
+            false => ask,
+        }
     }
 
     pub(super) fn check_has_opened(&self, context: Context) -> Result<(), Rejection> {
@@ -69,11 +83,15 @@ impl Sale {
         is_open.then_some(()).ok_or(Rejection::LotNotOpen {})
     }
 
-    /// The paddle with which a user may bid on a lot.
-    pub(super) fn paddle_for(&self, user: UserId, number: u32) -> Result<u32, Rejection> {
+    pub(super) fn sells(&self, user: UserId, number: u32) -> bool {
         let lot = self.lot(number);
         let consignor = lot.consignor.and_then(|number| self.consignor(number).user);
-        if self.is_run_by(user) || self.seller(lot) == user || consignor == Some(user) {
+        self.is_run_by(user) || self.seller(lot) == user || consignor == Some(user)
+    }
+
+    /// The paddle with which a user may bid on a lot.
+    pub(super) fn paddle_for(&self, user: UserId, number: u32) -> Result<u32, Rejection> {
+        if self.sells(user, number) {
             return Err(Rejection::OwnLot {});
         }
         let paddle = self.paddles.get(&user).copied();
@@ -137,6 +155,41 @@ impl Sale {
         })
     }
 
+    pub(super) fn enter_written_bid(
+        &mut self,
+        context: Context,
+        by: UserId,
+        request: EnterWrittenBid,
+    ) -> Result<LotBidTaken, Rejection> {
+        let (number, paddle, lot) = (request.lot, request.paddle, self.named_lot(request.lot)?);
+        self.check_open(context, lot)?;
+        require(
+            !lot.is_called(),
+            "lot",
+            "the auctioneer has opened it: give the bid to the clerk",
+        )?;
+        self.check_named_paddle(number, paddle)?;
+        let bidder = self.bidder(paddle);
+        // A mistyped paddle must not overwrite a user's secret maximum.
+        let is_free = bidder.kind == PaddleKind::Desk || lot.share(paddle) == 0;
+        require(
+            is_free,
+            "paddle",
+            "its holder already has a bid that can win: withdraw that first",
+        )?;
+        check_room(context)?;
+        let bid = BidOnLot {
+            sale_id: self.sale_id,
+            lot: number,
+            amount: lot.is_silent().then_some(request.maximum),
+            maximum: (!lot.is_silent()).then_some(request.maximum),
+        };
+        let taken = self.bid(context, bidder.user, bid)?;
+        self.notify_paddle(context, paddle, MailKind::BidEntered, number);
+        self.log_for_paddle(context, by, (CorrectionKind::WrittenBid, number), paddle);
+        Ok(taken)
+    }
+
     pub(super) fn extend(&mut self, context: Context, number: u32) {
         let (lot, least_ms) = (self.lot(number), u64::from(self.terms.extension_s) * 1_000);
         let ends_at = context.now() + least_ms;
@@ -194,11 +247,23 @@ impl Sale {
                     self.mark(context, paddle, MarkKind::Withdrawn, number);
                 }
             }
-            self.withdraw_timed(number, paddle);
+            match lot.live.has_repair_rules {
+                true => self.withdraw_live_bid(number, paddle, is_own),
+                false => self.withdraw_timed(number, paddle, []),
+            }
             self.extend(context, number);
         }
         context.spend(bidders as u64 * OFFER_STEPS);
         self.step(context, number, LotEvent::BidWithdrawn, Some(paddle));
+        if !is_own && context.feature_level() >= LEVEL_REPAIRS {
+            self.notify_paddle(context, paddle, MailKind::BidCancelled, number);
+            self.log_for_paddle(
+                context,
+                by.user,
+                (CorrectionKind::BidWithdrawal, number),
+                paddle,
+            );
+        }
         // The new leader was notified earlier of being outbid, and is now bound again.
         if let Some(leader) = self.lot(number).leader().filter(|it| Some(*it) != before) {
             // A silent bid was never spent, so only a timed one is revived.

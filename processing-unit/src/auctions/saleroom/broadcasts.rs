@@ -29,7 +29,7 @@ impl Sale {
                 let paddles = self.lot(number).offers.range(first..);
                 paddles.map(|(paddle, _)| *paddle).take(BATCH + 1).collect()
             }
-            Recipients::Paddles => up_to(self.paddles.len()),
+            Recipients::Paddles => self.paddles_from(first.max(1)).take(BATCH + 1).collect(),
             Recipients::Debtors => up_to(self.invoices.len()),
             Recipients::Sellers => up_to(self.sellers.len()),
             Recipients::Consignors => up_to(self.consignors.len()),

@@ -284,6 +284,7 @@ impl Sale {
             offered_price: None,
             is_invoiced_early: false,
             live: LiveState::default(),
+            earlier_bids: VecDeque::new(),
         }));
         if self.stage == SaleStage::Open {
             self.plan_end(number, ends_at, now);
@@ -340,7 +341,7 @@ impl Sale {
         }
         self.is_cancelled = true;
         if self.stage == SaleStage::Draft {
-            self.erase_consignors();
+            self.erase_consignors(context);
             return Ok(());
         }
         self.turns

@@ -9,7 +9,7 @@ use std::sync::Arc;
 use grid_core::Timestamp;
 use uuid::Uuid;
 
-use super::accounts::{Charge, ChargeStage, Review};
+use super::accounts::{Charge, ChargeStage, OnlinePayment, Review};
 use super::deposits::NOTE;
 use super::invoices::sum;
 use super::messages::{DepositState, InvoicePayment, InvoiceState, PaidWith, Rejection};
@@ -168,10 +168,15 @@ impl Sale {
     /// Requests the second receipt, if the law requires one when a paid invoice's lots are handed over.
     pub(super) fn give_receipt(&self, context: Context, number: u32) {
         let kept = self.kept(number);
-        if let Some(payment_id) = kept.charge
-            && let Some(charge) = self.charges.get(&payment_id).filter(|it| it.receipt_due)
-        {
-            let minor = sum(&self.uncredited_lines(number)) - kept.prepayments.sum();
+        let last = OnlinePayment {
+            minor: sum(&self.uncredited_lines(number)) - kept.prepayments.sum(),
+            charge: kept.charge,
+        };
+        for &OnlinePayment { minor, charge } in kept.prepayments.online.iter().chain([&last]) {
+            let known = charge.and_then(|payment_id| self.charges.get_key_value(&payment_id));
+            let Some((&payment_id, charge)) = known.filter(|(_, it)| it.receipt_due) else {
+                continue;
+            };
             let receipt = Task::Receipt {
                 payment_id,
                 reference: charge.reference.clone().unwrap_or_default(),

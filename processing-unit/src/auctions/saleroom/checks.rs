@@ -172,7 +172,11 @@ pub(super) fn contact(contact: &Contact) -> Result<(), Rejection> {
     Ok(text("phone", contact.phone.as_ref(), CODE_BYTES_MAX)?)
 }
 
-pub(super) fn consignor(details: &ConsignorDetails, currency: Currency) -> Result<(), Rejection> {
+/// Checks a consignor's details, for a sale in this currency.
+///
+/// # Errors
+/// The first invalid field.
+pub fn consignor(details: &ConsignorDetails, currency: Currency) -> Result<(), Rejection> {
     text("name", details.name.as_ref(), LINE_BYTES_MAX)?;
     text("address", details.address.as_ref(), NOTE_BYTES_MAX / 4)?;
     text("tax_id", details.tax_id.as_ref(), CODE_BYTES_MAX)?;

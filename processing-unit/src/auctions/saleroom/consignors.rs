@@ -6,12 +6,13 @@
 //! ```
 
 use std::collections::BTreeSet;
+use std::ops::RangeInclusive;
 use std::sync::Arc;
 
 use grid_core::Timestamp;
 use uuid::Uuid;
 
-use super::accounts::{Consignor, StoredStatement};
+use super::accounts::{Consignor, StoredStatement, paid_back};
 use super::checks::{self, CODE_BYTES_MAX, amount, at_a_time, require};
 use super::cost::LotRates;
 use super::invoices::end_of_year;
@@ -23,7 +24,7 @@ use super::messages::{
 use super::notifications::check_room;
 use super::state::{Lot, Sale, Turn};
 use crate::accounts::person::messages::{Mail, MailKind};
-use crate::feature_level::LEVEL_CONSIGNMENT;
+use crate::feature_level::{LEVEL_CONSIGNMENT, LEVEL_REPAIRS};
 use crate::fold_code;
 use crate::ids::UserId;
 use crate::messages::Context;
@@ -66,6 +67,28 @@ impl Consignor {
     /// The amount to pay now. A reversal counts at once, and proceeds count once they are on a statement.
     pub(super) fn due(&self) -> i64 {
         self.balance + payable(&self.unstated).min(0)
+    }
+
+    /// The amounts that a request can book on this account, or the reason why it can book none.
+    fn bookable(&self, request: &MarkSellersPaid) -> Result<RangeInclusive<i64>, &'static str> {
+        let paid = self.payouts.iter().map(|it| it.amount.minor).sum();
+        let (most, rule) = match (request.is_repayment, request.is_reversal) {
+            (false, false) => (self.balance, "this consignor has no unpaid statement"),
+            (true, false) => (-self.due(), "this consignor has no debt"),
+            (false, true) => (paid, "this consignor has no payout to reverse"),
+            (true, true) => (
+                paid_back(&self.payouts),
+                "this consignor has no repayment to reverse",
+            ),
+        };
+        match self.payouts.len() < PAYOUTS_MAX {
+            _ if most <= 0 => Err(rule),
+            true => Ok(1..=most),
+            false if request.is_reversal => {
+                Err("this consignor has too many entries: only the whole balance can be booked")
+            }
+            false => Ok(most..=most),
+        }
     }
 }
 
@@ -329,26 +352,27 @@ impl Sale {
                 &field,
                 "each consignor only once",
             )?;
-            require(
-                account.balance > 0,
-                &field,
-                "this consignor has no unpaid statement",
-            )?;
-            let least = if account.payouts.len() < PAYOUTS_MAX {
-                1
-            } else {
-                account.balance
-            };
-            amount(
-                &field,
-                (payout.amount, self.terms.currency),
-                least..=account.balance,
-            )?;
+            let range = account
+                .bookable(request)
+                .or_else(|rule| checks::invalid(&field, rule))?;
+            amount(&field, (payout.amount, self.terms.currency), range)?;
             consignors.push(number);
         }
         check_room(context)?;
+        let (sign, from, to) = match request.is_repayment == request.is_reversal {
+            true => (1, Account::Payable, Account::Bank),
+            false => (-1, Account::Bank, Account::Payable),
+        };
+        let correction = match request.is_reversal {
+            true => Some(CorrectionKind::PayoutReversal),
+            false => request.is_repayment.then_some(CorrectionKind::Repayment),
+        };
         for (&consignor, payout) in consignors.iter().zip(&request.payouts) {
-            let (at, amount, method) = (context.now().into(), payout.amount, request.method);
+            let (at, amount, method) = (
+                context.now().into(),
+                self.money(sign * payout.amount.minor),
+                request.method,
+            );
             let number = self.change_consignor(consignor, |account| {
                 let reference = request.reference.clone();
                 account.balance -= amount.minor;
@@ -358,23 +382,28 @@ impl Sale {
                     amount,
                     method,
                     reference,
+                    is_reversal: request.is_reversal,
                 });
                 account.payouts.len() as u32
             });
             context.emit(Change::Payout(self.payout(consignor, number)));
             let booking = SaleMoney::Book {
                 movement: Movement::SellerPaid,
-                money: amount,
-                from: Account::Payable,
-                to: Account::Bank,
+                money: payout.amount,
+                from,
+                to,
                 note: format!("consignor {consignor}"),
             };
             self.send_to_wallet(context, UserId(self.sale_id), booking);
+            let kind = correction.map_or(MailKind::SellerPaid, |_| MailKind::PayoutCorrected);
             self.notify_consignor(
                 context,
                 consignor,
-                self.notification(MailKind::SellerPaid, Some(amount.minor)),
+                self.notification(kind, Some(payout.amount.minor)),
             );
+            if let Some(kind) = correction {
+                self.log(context, by, (kind, Some(consignor)), Vec::new());
+            }
         }
         Ok(ConsignorNumbers { consignors })
     }
@@ -385,6 +414,7 @@ impl Sale {
             by,
             amount,
             method,
+            is_reversal,
             ..
         } = self.consignor(consignor).payouts[number as usize - 1];
         let sale_id = self.sale_id;
@@ -396,6 +426,7 @@ impl Sale {
             by,
             amount,
             method,
+            is_reversal,
         }
     }
 
@@ -405,7 +436,8 @@ impl Sale {
     }
 
     /// Erases the consignors' details, unless an account is still open or a statement is too recent.
-    pub(super) fn forget_consignors(&mut self, now: Timestamp) {
+    pub(super) fn forget_consignors(&mut self, context: Context) {
+        let now = context.now();
         let latest = self
             .statements
             .last()
@@ -417,11 +449,32 @@ impl Sale {
             self.turns
                 .insert((end_of_year(now, 0).0, Turn::ForgetConsignors));
         } else {
-            self.erase_consignors();
+            self.erase_consignors(context);
         }
     }
 
-    pub(super) fn erase_consignors(&mut self) {
+    /// Auction houses use surnames as codes.
+    fn erase_codes(&mut self) {
+        self.consignor_codes.clear();
+        for (number, account) in (1..).zip(&mut self.consignors) {
+            if account.user.is_none() {
+                Arc::make_mut(account).code = format!("erased-{number}");
+            }
+            self.consignor_codes.insert(code_key(&account.code), number);
+        }
+        for number in 1..=self.lots.len() as u32 {
+            if let Some(consignor) = self.lot(number).consignor {
+                let code = self.consignor(consignor).code.clone();
+                Arc::make_mut(&mut self.lot_mut(number).about).consignor = Some(code);
+            }
+        }
+        self.content_bytes = self.count_content_bytes();
+    }
+
+    pub(super) fn erase_consignors(&mut self, context: Context) {
+        if context.feature_level() >= LEVEL_REPAIRS {
+            self.erase_codes();
+        }
         for number in 1..=self.consignors.len() as u32 {
             self.change_consignor(number, |account| {
                 account.details = ConsignorDetails::default();

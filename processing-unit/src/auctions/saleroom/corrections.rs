@@ -34,18 +34,48 @@ impl Sale {
         &mut self,
         context: Context,
         by: UserId,
-        (kind, number): (CorrectionKind, Option<u32>),
+        subject: (CorrectionKind, Option<u32>),
         fields: Vec<LotField>,
     ) {
-        let (sale_id, at) = (self.sale_id, context.now().into());
-        let correction = Correction {
-            sale_id,
-            at,
+        let entry = self.log_entry(context, by, subject);
+        self.append_to_log(context, Correction { fields, ..entry });
+    }
+
+    pub(super) fn log_for_paddle(
+        &mut self,
+        context: Context,
+        by: UserId,
+        (kind, number): (CorrectionKind, u32),
+        paddle: u32,
+    ) {
+        let (entry, paddle) = (
+            self.log_entry(context, by, (kind, Some(number))),
+            Some(paddle),
+        );
+        self.append_to_log(context, Correction { paddle, ..entry });
+    }
+
+    pub(super) fn log_entry(
+        &self,
+        context: Context,
+        by: UserId,
+        (kind, number): (CorrectionKind, Option<u32>),
+    ) -> Correction {
+        Correction {
+            sale_id: self.sale_id,
+            at: context.now().into(),
             by,
             kind,
             number,
-            fields,
-        };
+            fields: Vec::new(),
+            paddle: None,
+            previous_paddle: None,
+            amount: None,
+            reason: None,
+        }
+    }
+
+    pub(super) fn append_to_log(&mut self, context: Context, correction: Correction) {
         if self.corrections.len() >= CORRECTIONS_KEPT_MAX {
             self.corrections.pop_front();
         }
@@ -240,11 +270,15 @@ impl Sale {
         self.broadcast(context, MailKind::LotChanged, Recipients::LiveBids(number));
     }
 
-    fn notify_owner(&self, context: Context, number: u32, (seller, consignor): Owner) {
+    fn notify_owner(&self, context: Context, number: u32, owner: Owner) {
         let mail = Mail {
             money: None,
             ..self.lot_notification(MailKind::ConsignmentChanged, number)
         };
+        self.mail_owner(context, owner, mail);
+    }
+
+    pub(super) fn mail_owner(&self, context: Context, (seller, consignor): Owner, mail: Mail) {
         match consignor {
             Some(consignor) => self.notify_consignor(context, consignor, mail),
             None if seller != self.host => self.notify(context, seller, mail),

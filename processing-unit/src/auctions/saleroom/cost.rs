@@ -33,6 +33,17 @@ pub(super) fn step_at(terms: &SaleTerms, price: i64) -> i64 {
     [5, 2].into_iter().find(fits).unwrap_or(1) * power
 }
 
+/// The next amount of the published ladder above a price, which may lie between two of its amounts.
+pub(super) fn next_on_ladder(terms: &SaleTerms, price: i64) -> i64 {
+    let step = step_at(terms, price);
+    // A ladder such as 200, 220, 250, 280 counts from the start of each band.
+    let band = terms.steps.iter().rfind(|band| band.from.minor <= price);
+    match band.is_some_and(|band| (price - band.from.minor) % step == 0) {
+        true => price + step,
+        false => price - price % step + step,
+    }
+}
+
 /// The tax rates that apply to one lot.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct LotRates {

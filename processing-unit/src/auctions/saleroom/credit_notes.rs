@@ -13,7 +13,7 @@ use super::notifications::check_room;
 use super::state::{PROMOTER, Sale};
 use crate::accounts::person::messages::MailKind;
 use crate::auctions::reputation::messages::MarkKind;
-use crate::feature_level::{LEVEL_BUDGETS, LEVEL_CONSIGNMENT};
+use crate::feature_level::{LEVEL_BUDGETS, LEVEL_CONSIGNMENT, LEVEL_REPAIRS};
 use crate::ids::{Actor, UserId};
 use crate::messages::Context;
 use crate::payments::wallet::Account;
@@ -45,7 +45,7 @@ impl Sale {
         self.end_deposit(context, paddle);
     }
 
-    fn addressed_as(&self, number: u32) -> InvoiceRecipient {
+    pub(super) fn addressed_as(&self, number: u32) -> InvoiceRecipient {
         let kept = self.kept(number);
         InvoiceRecipient {
             paddle: kept.invoice.paddle,
@@ -106,6 +106,7 @@ impl Sale {
         );
         self.change_ended_lot(line.lot, |lot| lot.state = state);
         self.step(context, line.lot, event, None);
+        self.notify_seller_of_result(context, line.lot);
     }
 
     pub(super) fn correct(
@@ -196,6 +197,11 @@ impl Sale {
         });
         self.write_credit_note(context, number, &lines, CreditReason::Corrected);
         let new = issue(self, context, lines);
+        for payment_id in prepayments.online.iter().filter_map(|it| it.charge) {
+            if let Some(charge) = self.charge_mut(payment_id) {
+                charge.invoice = Some(new);
+            }
+        }
         self.change_invoice(new, |kept| kept.prepayments = prepayments);
         self.show_prepayments(new);
         new
@@ -209,6 +215,11 @@ impl Sale {
         });
         if self.bidder(paddle).deposit_for == Some(number) {
             self.bidder_mut(paddle).deposit_for = Some(new);
+        }
+        // An invoice whose payment was reversed can be open after its handover.
+        if let Some(at) = self.kept(number).invoice.handed_over_at {
+            self.kept_mut(new).invoice.handed_over_at = Some(at);
+            self.emit_invoice(context, new);
         }
         self.follow_lower_total(context, new);
         new
@@ -305,44 +316,55 @@ impl Sale {
         by: Actor,
         request: &CreditInvoice,
     ) -> Result<u32, Rejection> {
-        let kept = self.named_invoice(request.number)?;
-        let (paddle, is_paid) = (
-            kept.invoice.paddle,
-            kept.invoice.state == InvoiceState::Paid,
-        );
-        if !is_paid {
-            kept.check_open()?;
-        } else if !by.is_manager {
-            return Err(Rejection::Forbidden(
-                "only managers take back what is paid".to_owned(),
-            ));
-        }
-        check_room(context)?;
-        let mut lines = self.uncredited_lines(request.number);
-        if !request.lots.is_empty() {
-            let lots: BTreeSet<&u32> = request.lots.iter().collect();
-            lines.retain(|line| lots.contains(&line.lot));
-            let rule = "of this invoice, each once, and not credited yet";
-            require(lines.len() == request.lots.len(), "lots", rule)?;
-        }
-        let number =
-            self.write_credit_note(context, request.number, &lines, CreditReason::TakenBack);
-        match is_paid {
-            true => self.reverse(context, (request.number, number), &lines),
-            false => self.follow_lower_total(context, request.number),
-        }
-        for line in &lines {
+        let paddle = self.named_invoice(request.number)?.invoice.paddle;
+        let number = self.credit_lines(context, by, request.number, &request.lots)?;
+        for line in &self.uncredited_lines(number) {
             self.take_back(context, line, (LotState::Withdrawn, LotEvent::Withdrawn));
         }
         self.end_deposit(context, paddle);
+        if context.feature_level() >= LEVEL_REPAIRS {
+            self.log_for_paddle(
+                context,
+                by.user,
+                (CorrectionKind::Credit, request.number),
+                paddle,
+            );
+        }
+        Ok(number)
+    }
+
+    /// Takes the named lots, or else all, off an invoice, and refunds their payment. Returns the credit note's number.
+    pub(super) fn credit_lines(
+        &mut self,
+        context: Context,
+        by: Actor,
+        invoice: u32,
+        named: &[u32],
+    ) -> Result<u32, Rejection> {
+        let is_paid = self.kept(invoice).check_refundable(by)?;
+        check_room(context)?;
+        let mut lines = self.uncredited_lines(invoice);
+        if !named.is_empty() {
+            let lots: BTreeSet<&u32> = named.iter().collect();
+            lines.retain(|line| lots.contains(&line.lot));
+            let rule = "of this invoice, each once, and not credited yet";
+            require(lines.len() == named.len(), "lots", rule)?;
+        }
+        let number = self.write_credit_note(context, invoice, &lines, CreditReason::TakenBack);
+        match is_paid {
+            true => self.reverse(context, (invoice, number), &lines),
+            false => self.follow_lower_total(context, invoice),
+        }
         Ok(number)
     }
 
     /// Compares an unpaid invoice's prepayments with its remaining lines, which they may now cover or exceed.
     fn follow_lower_total(&mut self, context: Context, number: u32) {
         let prepayments = &self.kept(number).prepayments;
-        let paid_with = match prepayments.recorded {
-            0 => PaidWith::Deposit,
+        let paid_with = match (prepayments.recorded, prepayments.online.last()) {
+            (0, Some(online)) if online.charge.is_some() => PaidWith::Provider,
+            (0, Some(_)) => PaidWith::Wallet,
+            (0, None) => PaidWith::Deposit,
             _ => PaidWith::Recorded,
         };
         if prepayments.sum() + prepayments.refund_due > 0 {

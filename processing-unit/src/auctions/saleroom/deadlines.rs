@@ -87,7 +87,7 @@ impl Sale {
             }),
             Turn::EndSale => self.end_if_finished(context),
             Turn::ForgetBidder(paddle) => self.forget_bidder(paddle),
-            Turn::ForgetConsignors => self.forget_consignors(context.now()),
+            Turn::ForgetConsignors => self.forget_consignors(context),
             _ if check_room(context).is_err() => {
                 self.turns.insert((context.now() + AGAIN_MS, turn));
             }
@@ -139,7 +139,11 @@ impl Sale {
             let news = self.lot_notification(MailKind::LotWithdrawn, number);
             self.notify(context, self.bidder(leader).user, news);
         }
+        let was_sold = self.lot(number).state == LotState::Sold;
         self.finish(context, number, LotState::Withdrawn, LotEvent::Withdrawn);
+        if was_sold {
+            self.notify_seller_of_result(context, number);
+        }
     }
 
     pub(super) fn finish(

@@ -34,7 +34,7 @@ impl Sale {
             kind: if is_live { "live sale" } else { "closing sale" },
             starts_at: (self.stage != SaleStage::Draft).then_some(starts_at),
             busy_until: self.last_end.max(conducted_at.unwrap_or_default()),
-            users: self.bidders.len() as u64,
+            users: (self.bidders.len() + self.sparse_bidders.len()) as u64,
         }
     }
 }

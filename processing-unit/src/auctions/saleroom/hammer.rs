@@ -1,14 +1,21 @@
 //! Closes live lots, and reverts the clerk's actions.
 
+use std::collections::VecDeque;
+
+use grid_core::Timestamp;
+
 use super::checks::{invalid, require};
-use super::live_state::Ring;
-use super::messages::{LotEvent, LotState, Rejection};
-use super::state::{Lead, Sale};
+use super::messages::{CorrectionKind, LotEvent, LotState, PriceReason, Rejection, RunRing};
+use super::state::{Lead, PROMOTER, Sale, Turn};
 use crate::accounts::person::messages::MailKind;
+use crate::feature_level::LEVEL_REPAIRS;
+use crate::ids::UserId;
 use crate::messages::Context;
 
 /// How long after a hammer no invoice is written, in ms. Without it, a sale's last lot could not be reopened.
 const REOPEN_MS: u64 = 60_000;
+/// How long `keep_open` delays the sale's end, in ms. A sale that the clerk forgets is still invoiced.
+const KEEP_OPEN_MS: u64 = 12 * 3_600_000;
 
 impl Sale {
     fn check_grace(&self, number: u32) -> Result<(), Rejection> {
@@ -24,10 +31,13 @@ impl Sale {
     pub(super) fn sell(
         &mut self,
         context: Context,
+        by: UserId,
         number: u32,
-        named: Option<u32>,
+        request: &RunRing,
     ) -> Result<(), Rejection> {
-        let Some(lead) = self.winning_lead(number) else {
+        let (named, lot, winning) = (request.paddle, self.lot(number), self.winning_lead(number));
+        let was_closed_before = lot.steps.iter().any(|past| past.event == LotEvent::Ended);
+        let Some(lead) = winning.or(lot.lead.filter(|_| request.reason.is_some())) else {
             return invalid(
                 "action",
                 "no bid reaches the reserve: pass the lot, or lower its reserve",
@@ -49,6 +59,7 @@ impl Sale {
         self.check_grace(number)?;
         self.save_checkpoint(number, Some(paddle));
         if is_unidentified {
+            self.keep_earlier_bid(number, paddle);
             self.change_lot(number, |lot| {
                 let offer = lot.offers.remove(&lead.paddle);
                 lot.offers.extend(offer.map(|offer| (paddle, offer)));
@@ -57,6 +68,20 @@ impl Sale {
             self.count_offer(number, paddle);
         }
         self.close_live_lot(context, number, LotState::Sold);
+        // The holder of a mistyped paddle has no other way to notice.
+        if is_unidentified || was_closed_before || winning.is_none() {
+            self.notify_paddle(context, paddle, MailKind::LotAwarded, number);
+        }
+        if winning.is_none() {
+            self.notify_seller_of_result(context, number);
+            let entry = self.result_entry(
+                context,
+                by,
+                (CorrectionKind::BelowReserve, number),
+                request.reason.clone(),
+            );
+            self.append_to_log(context, entry);
+        }
         Ok(())
     }
 
@@ -70,13 +95,35 @@ impl Sale {
     }
 
     fn close_live_lot(&mut self, context: Context, number: u32, state: LotState) {
-        self.invoices_from = Some(context.now() + REOPEN_MS);
+        let until = Some(context.now() + REOPEN_MS);
+        if self.invoices_from < until {
+            (self.invoices_from, self.is_kept_open) = (until, false);
+        }
+        if context.feature_level() >= LEVEL_REPAIRS
+            && let Some(ring) = self.ring_at(number)
+        {
+            ring.last_closed = Some(number);
+        }
         self.lot_mut(number).ends_at = context.now();
         self.finish(context, number, state, LotEvent::Ended);
     }
 
+    /// A scheduled end finds the new time when it fires, and schedules itself again.
+    pub(super) fn keep_open(&mut self, now: Timestamp) {
+        (self.invoices_from, self.is_kept_open) = (Some(now + KEEP_OPEN_MS), true);
+        self.turns
+            .retain(|(_, turn)| *turn != Turn::InvoiceEarly(PROMOTER));
+        self.plan_early_invoices(now);
+    }
+
     fn check_reopenable(&self, number: u32) -> Result<(), Rejection> {
         let lot = self.lot(number);
+        let is_agreed = lot.lead.is_some_and(|lead| lead.why == PriceReason::Agreed);
+        require(
+            !is_agreed,
+            "lot",
+            "it was sold at the desk: correct it with change_buyer, or take it back",
+        )?;
         require(
             !lot.is_invoiced_early,
             "lot",
@@ -104,10 +151,19 @@ impl Sale {
     }
 
     fn continue_bidding(&mut self, context: Context, number: u32) {
+        let lot = self.lot(number);
+        let sold = lot.lead.filter(|_| lot.state == LotState::Sold);
         self.unfinished += 1;
         self.change_lot(number, |lot| {
             (lot.state, lot.ends_at) = (LotState::Open, context.now())
         });
+        if let Some(lead) = sold {
+            self.notify_paddle(context, lead.paddle, MailKind::LotRevoked, number);
+            // Sellers learn of other hammers only when the sale ends.
+            if lead.price < self.lot(number).reserve() {
+                self.notify_seller_of_result(context, number);
+            }
+        }
     }
 
     pub(super) fn reopen(
@@ -127,7 +183,11 @@ impl Sale {
         )?;
         self.check_reopenable(number)?;
         self.check_revived(number, self.lot(number).lead)?;
-        self.rings.insert(ring, Ring::new(number));
+        let latest = self
+            .latest_lot(ring)
+            .filter(|lot| *lot != number && context.feature_level() >= LEVEL_REPAIRS);
+        let ring = self.rings.entry(ring).or_default();
+        ring.move_to(number, ring.resume_at.or(latest));
         self.continue_bidding(context, number);
         self.step(context, number, LotEvent::Reopened, None);
         Ok(())
@@ -148,6 +208,7 @@ impl Sale {
             self.check_reopenable(number)?;
         }
         self.check_revived(number, before.lead)?;
+        let was_bid = before.bids < self.lot(number).bids;
         self.rings
             .entry(ring)
             .and_modify(|ring| drop(ring.checkpoints.pop_back()));
@@ -161,10 +222,16 @@ impl Sale {
                 lot.offers.extend(offer.map(|offer| (*paddle, offer)));
             }
         });
+        if let Some(step) = before.step {
+            self.rewind_history(number, step);
+        }
         let affected = before.offers.last().map(|(paddle, _)| *paddle);
         self.step(context, number, LotEvent::Undone, None);
         if let Some(paddle) = affected {
             self.nudge(context, paddle);
+            if was_bid {
+                self.notify_paddle(context, paddle, MailKind::BidCancelled, number);
+            }
         }
         if let Some(lead) = before.lead.filter(|lead| Some(lead.paddle) != leader) {
             let mail = self.lot_notification(MailKind::LeadingAgain, number);
@@ -181,6 +248,7 @@ impl Sale {
         for number in 1..=self.lots.len() as u32 {
             if self.lot(number).is_live() {
                 self.lot_mut(number).drop_unused_maximum();
+                self.change_earlier_bids(number, VecDeque::clear);
             }
         }
     }

@@ -1,5 +1,7 @@
 //! Checks a sale's invariants by recounting its state.
 
+use std::collections::BTreeMap;
+
 use super::accounts::RefundStage;
 use super::consignors::payable;
 use super::invoices::sum;
@@ -32,7 +34,7 @@ impl Sale {
             unfinished
         };
         holds(ends == to_end, || format!("{ends} ends for {to_end} lots"))?;
-        let mut used = vec![0; self.bidders.len()];
+        let mut used: BTreeMap<u32, i64> = self.paddles_from(PROMOTER).map(|it| (it, 0)).collect();
         for (number, lot) in (1..).zip(&self.lots) {
             holds(is_led_by_its_best(lot), || {
                 format!("lot {number} is not led by its best bid")
@@ -44,10 +46,10 @@ impl Sale {
             })?;
             let is_unnamed = lot.state == LotState::Sold && lot.leader() == self.room_paddle;
             holds(!is_unnamed, || format!("lot {number} is sold to no bidder"))?;
-            lot.each_share(|paddle, share| used[paddle as usize] += share);
+            lot.each_share(|paddle, share| *used.entry(paddle).or_default() += share);
         }
-        let counted = self.bidders.iter().map(|bidder| bidder.used);
-        holds(self.is_over() || counted.eq(used), || {
+        let counted = self.all_bidders().map(|bidder| bidder.used);
+        holds(self.is_over() || counted.eq(used.into_values()), || {
             "limits are miscounted".to_owned()
         })?;
         for (number, kept) in (1..).zip(&self.invoices) {
@@ -97,8 +99,7 @@ impl Sale {
     /// The money that the sale has received and not yet paid out.
     fn owed(&self) -> i64 {
         let charged = self
-            .bidders
-            .iter()
+            .all_bidders()
             .filter(|bidder| bidder.deposit == DepositState::Charged);
         let deposits = charged.count() as i64 * self.terms.deposit.map_or(0, |it| it.minor);
         let refunds = self
@@ -108,7 +109,7 @@ impl Sale {
         let unpaid = self
             .lots
             .iter()
-            .filter(|lot| lot.state == LotState::Sold && lot.settlement.is_none());
+            .filter(|lot| lot.state == LotState::Sold && lot.valid_settlement().is_none());
         let gifts = unpaid
             .map(|lot| lot.gift())
             .filter(|_| self.bidder(PROMOTER).is_reckoned);

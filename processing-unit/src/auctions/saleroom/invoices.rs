@@ -10,18 +10,19 @@ use super::checks::{self, LINE_BYTES_MAX, invalid};
 use super::cost::Pricing;
 use super::deadlines::AGAIN_MS;
 use super::messages::{
-    Contact, Exemption, Handover, Invoice, InvoiceLine, InvoicePayment, InvoiceSeller,
-    InvoiceState, LotState, NoteInvoice, Party, Rejection, SaleStage, TaxDebtor,
+    Contact, CorrectionKind, Exemption, Handover, Invoice, InvoiceLine, InvoicePayment,
+    InvoiceSeller, InvoiceState, LotState, NoteInvoice, Party, Rejection, SaleStage, TaxDebtor,
 };
 use super::notifications::check_room;
 use super::state::{Lot, PROMOTER, Sale, Turn};
 use crate::accounts::person::messages::{Mail, MailKind};
 use crate::auctions::reputation::messages::MarkKind;
-use crate::ids::Actor;
+use crate::feature_level::LEVEL_REPAIRS;
+use crate::ids::{Actor, UserId};
 use crate::messages::Context;
 use crate::moment::Moment;
 
-/// How long after the sale the staff can contact the best bidder of a passed lot, in ms.
+/// How long after the sale the staff can contact a bidder who may still become a buyer, in ms.
 const AFTER_SALE_MS: u64 = 30 * 86_400_000;
 /// The number of reminders before an invoice lapses: one at half its payment period, and one when it is due.
 const REMINDERS: u32 = 2;
@@ -50,13 +51,16 @@ impl InvoiceRecipient {
 impl Sale {
     /// Invoices a paddle or releases its deposit, after the sale's end.
     pub(super) fn reckon(&mut self, context: Context, paddle: u32) {
-        if (paddle as usize) + 1 < self.bidders.len() {
-            self.turns.insert((context.now(), Turn::Reckon(paddle + 1)));
-        }
+        let next = self.paddles_from(paddle + 1).next();
+        self.turns
+            .extend(next.map(|next| (context.now(), Turn::Reckon(next))));
         let to = self.recipient(paddle);
-        if self.has_consignment_rules && self.leads_a_passed_lot(paddle) {
-            let until = context.now() + AFTER_SALE_MS;
-            self.turns.insert((until, Turn::ForgetBidder(paddle)));
+        // Any paddle may turn out to be the buyer of a floor bid.
+        let was_in_room = !self.rings.is_empty()
+            && to.billing.is_some()
+            && context.feature_level() >= LEVEL_REPAIRS;
+        if was_in_room || (self.has_consignment_rules && self.leads_a_passed_lot(paddle)) {
+            self.forget_bidder_later(context.now(), paddle);
         } else {
             self.forget_bidder(paddle);
         }
@@ -74,6 +78,11 @@ impl Sale {
     fn leads_a_passed_lot(&self, paddle: u32) -> bool {
         let mut lots = self.bidder(paddle).bid_on.iter().map(|it| self.lot(*it));
         lots.any(|lot| lot.state == LotState::Passed && lot.leader() == Some(paddle))
+    }
+
+    pub(super) fn forget_bidder_later(&mut self, now: Timestamp, paddle: u32) {
+        self.turns
+            .insert((now + AFTER_SALE_MS, Turn::ForgetBidder(paddle)));
     }
 
     pub(super) fn forget_bidder(&mut self, paddle: u32) {
@@ -126,19 +135,43 @@ impl Sale {
         if paddle == PROMOTER && !(is_due && self.has_only_held_lots()) {
             return;
         }
-        if (paddle as usize) + 1 < self.bidders.len() {
-            self.turns
-                .insert((context.now(), Turn::InvoiceEarly(paddle + 1)));
+        let next = self.paddles_from(paddle + 1).next();
+        self.turns
+            .extend(next.map(|next| (context.now(), Turn::InvoiceEarly(next))));
+        self.write_early_invoice(context, paddle);
+    }
+
+    pub(super) fn lots_to_invoice_early(&self, paddle: u32) -> Vec<u32> {
+        if self.bidder(paddle).is_reckoned {
+            return Vec::new();
         }
         // The promoter pays its part when the sale ends, so a doubled bid waits for that.
         let mut won = self.uninvoiced_lots(paddle);
         won.retain(|number| self.lot(*number).gift() == 0);
+        won
+    }
+
+    fn write_early_invoice(&mut self, context: Context, paddle: u32) -> Option<u32> {
+        let won = self.lots_to_invoice_early(paddle);
         for number in &won {
             self.lot_mut(*number).is_invoiced_early = true;
         }
-        if !won.is_empty() {
-            self.write_invoice(context, self.recipient(paddle), &won, None);
-        }
+        (!won.is_empty()).then(|| self.write_invoice(context, self.recipient(paddle), &won, None))
+    }
+
+    pub(super) fn invoice_paddle(
+        &mut self,
+        context: Context,
+        by: UserId,
+        paddle: u32,
+    ) -> Result<u32, Rejection> {
+        self.named_bidder(paddle)?;
+        check_room(context)?;
+        let Some(number) = self.write_early_invoice(context, paddle) else {
+            return invalid("paddle", "it has no won lot that can be invoiced now");
+        };
+        self.log_for_paddle(context, by, (CorrectionKind::EarlyInvoice, number), paddle);
+        Ok(number)
     }
 
     fn half_ms(&self) -> u64 {
@@ -327,8 +360,10 @@ impl Sale {
             // Even after the grid was down for days, an invoice does not lapse right after its reminder.
             let planned = due_at.0 + u64::from(reminders) * self.half_ms();
             planned.max(now + self.half_ms() / 2)
-        } else if kept.prepayments.recorded > 0 {
-            // Only the staff can return a recorded payment, so the staff decides.
+        } else if kept.prepayments.sum() > kept.prepayments.deposit
+            || kept.invoice.handed_over_at.is_some()
+        {
+            // The buyer has paid a part, or has the lots, so the staff decides.
             return;
         } else {
             return self.lapse(context, number);
@@ -382,6 +417,17 @@ impl Sale {
 }
 
 impl KeptInvoice {
+    /// Checks that the caller may send the invoice's money back to its buyer, and returns whether it is paid.
+    pub(super) fn check_refundable(&self, by: Actor) -> Result<bool, Rejection> {
+        match self.invoice.state {
+            InvoiceState::Paid if by.is_manager => Ok(true),
+            InvoiceState::Paid => Err(Rejection::Forbidden(
+                "only managers take back what is paid".to_owned(),
+            )),
+            _ => self.check_open().map(|()| false),
+        }
+    }
+
     /// Checks that the invoice can currently be paid or changed.
     pub(super) fn check_open(&self) -> Result<(), Rejection> {
         match self.invoice.state {

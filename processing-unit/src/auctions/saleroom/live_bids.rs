@@ -83,8 +83,12 @@ impl Sale {
         let is_closed = matches!(lot.state, LotState::Sold | LotState::Passed)
             && !self.is_over()
             && !self.is_cancelled;
-        lot.ring()
-            .filter(|ring| is_closed && self.latest_lot(*ring) == Some(number))
+        let is_latest = |ring: &u32| {
+            self.rings
+                .get(ring)
+                .is_some_and(|ring| ring.last_closed.unwrap_or(ring.lot) == number)
+        };
+        lot.ring().filter(|ring| is_closed && is_latest(ring))
     }
 
     /// Enters a bid for the clerk, who may take any amount above the price.

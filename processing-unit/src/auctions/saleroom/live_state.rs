@@ -12,12 +12,18 @@ use crate::common::named::is_default;
 /// The number of actions on one lot that the clerk can undo.
 const CHECKPOINTS_MAX: usize = 20;
 
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(super) struct Ring {
     /// The lot that was opened last.
     pub(super) lot: u32,
     /// That lot's states before its latest actions, oldest first. They contain absentee maximums.
     pub(super) checkpoints: VecDeque<Checkpoint>,
+    /// After a reopening: the lot from which `open` continues.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) resume_at: Option<u32>,
+    /// The lot on which the hammer fell last. Since feature level 26.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) last_closed: Option<u32>,
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -27,6 +33,18 @@ pub(super) struct Checkpoint {
     pub(super) bids: u32,
     /// The bids of the paddles that the action could change. A lot can have too many bids to copy them all.
     pub(super) offers: Vec<(u32, Option<Offer>)>,
+    /// The step of the action. Since feature level 26.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) step: Option<u64>,
+}
+
+/// A bid that stands again if the one that replaced it is withdrawn.
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+pub(super) struct EarlierBid {
+    pub(super) paddle: u32,
+    pub(super) offer: Offer,
+    /// The step that replaced it.
+    pub(super) replaced_at: u64,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -41,6 +59,10 @@ pub(super) struct LiveState {
     /// Set by a deadline that fired on time, and not by comparing times: an outage must not use up the grace time.
     #[serde(default, skip_serializing_if = "is_default")]
     pub(super) is_grace_over: bool,
+    /// Set by the lot's first step at feature level 26. Its prices then follow the published ladder, a maximum's answer is capped,
+    /// and single bids can be withdrawn.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(super) has_repair_rules: bool,
 }
 
 /// The amounts that the clerk has set in place of the sale's.
@@ -54,9 +76,9 @@ pub(super) struct ClerkPrices {
 }
 
 impl Ring {
-    pub(super) const fn new(lot: u32) -> Self {
-        let checkpoints = VecDeque::new();
-        Self { lot, checkpoints }
+    pub(super) fn move_to(&mut self, lot: u32, resume_at: Option<u32>) {
+        (self.lot, self.resume_at) = (lot, resume_at);
+        self.checkpoints.clear();
     }
 
     pub(super) fn push(&mut self, checkpoint: Checkpoint) {
@@ -103,12 +125,13 @@ impl Lot {
     }
 
     /// The state before an action of this paddle.
-    pub(super) fn checkpoint(&self, paddle: Option<u32>) -> Checkpoint {
+    pub(super) fn checkpoint(&self, paddle: Option<u32>, step: u64) -> Checkpoint {
         let paddles = self.leader().into_iter().chain(paddle);
         Checkpoint {
             lead: self.lead,
             prices: self.live.prices,
             bids: self.bids,
+            step: self.live.has_repair_rules.then_some(step),
             offers: paddles
                 .map(|paddle| (paddle, self.offers.get(&paddle).copied()))
                 .collect(),

@@ -20,6 +20,7 @@
 mod accounts;
 mod answers;
 mod archival;
+mod bid_history;
 mod bids;
 mod broadcasts;
 mod catalogue;
@@ -49,6 +50,8 @@ mod paddles;
 mod promoter;
 mod recorded_payments;
 mod refunds;
+mod results;
+mod reversals;
 mod rings;
 mod search;
 mod second_offers;
@@ -64,7 +67,7 @@ mod words;
 
 pub use archival::ListedSale;
 pub(crate) use archival::{Indexed, Packed};
-pub use checks::lot as check_lot;
+pub use checks::{consignor as check_consignor, lot as check_lot};
 pub use messages::*;
 pub use search::Search;
 pub use space::SaleroomSpace;

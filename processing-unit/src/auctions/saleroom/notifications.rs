@@ -11,6 +11,7 @@ use super::state::{PROMOTER, Sale};
 use crate::accounts::person::messages::{self as person, Mail, MailKind};
 use crate::auctions::reputation::messages::{BidderActivity, MarkKind};
 use crate::common::hex::Hex;
+use crate::feature_level::LEVEL_REPAIRS;
 use crate::ids::UserId;
 use crate::messages::{Context, write};
 use crate::payments::wallet::Account;
@@ -59,6 +60,7 @@ impl Sale {
             why: now.why,
             leader: now.leader,
             channel: now.live.and_then(|live| live.channel),
+            is_undone: false,
         });
         let offer = paddle
             .filter(|_| lot.is_silent())
@@ -181,14 +183,35 @@ impl Sale {
         }
     }
 
-    /// Dropped if the queue of messages is full. A notification that binds is therefore sent only after [`check_room`].
+    /// Below feature level 26, it is dropped if the queue of messages is full. Since then it exceeds the queue's limit, so a command
+    /// that can notify again and again must check for room first.
     pub(super) fn notify(&self, context: Context, user: UserId, mail: Mail) {
-        if context.may_request() {
+        if context.may_request() || context.feature_level() >= LEVEL_REPAIRS {
             write(context, (self.sale_id, user.0), person::Notice::Tell(mail));
         }
     }
 
     pub(super) fn mark(&self, context: Context, paddle: u32, kind: MarkKind, number: u32) {
+        self.send_mark(context, paddle, (kind, number), false);
+    }
+
+    /// Removes the mark that an invoice gave its buyer.
+    pub(super) fn retract_mark(&self, context: Context, kind: MarkKind, number: u32) {
+        self.send_mark(
+            context,
+            self.kept(number).invoice.paddle,
+            (kind, number),
+            true,
+        );
+    }
+
+    fn send_mark(
+        &self,
+        context: Context,
+        paddle: u32,
+        (kind, number): (MarkKind, u32),
+        is_retraction: bool,
+    ) {
         if self.bidder(paddle).kind != PaddleKind::User {
             return;
         }
@@ -198,6 +221,7 @@ impl Sale {
             sale_id,
             sale_title,
             number,
+            is_retraction,
         };
         write(context, (sale_id, self.bidder(paddle).user.0), activity);
     }

@@ -32,7 +32,7 @@ impl Sale {
             if let Some(lead) = lot.lead.filter(|_| lot.state == LotState::Sold) {
                 results.sold += 1;
                 results.hammer += lead.price;
-                results.unpaid += if lot.settlement.is_none() {
+                results.unpaid += if lot.valid_settlement().is_none() {
                     lead.price
                 } else {
                     0

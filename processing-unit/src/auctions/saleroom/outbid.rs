@@ -1,9 +1,10 @@
 //! Outbid notifications. The first is sent at once. If the same paddle is outbid on the same lot again within [`QUIET_MS`], one
 //! notification with the latest price follows at the end of that time, unless the paddle leads again by then.
 
+use super::deadlines::AGAIN_MS;
 use super::state::{OutbidNotice, Sale, Turn};
 use crate::accounts::person::messages::MailKind;
-use crate::feature_level::LEVEL_COMPACT;
+use crate::feature_level::{LEVEL_COMPACT, LEVEL_REPAIRS};
 use crate::messages::Context;
 
 /// A bidder who has bid again this quickly is at the lot's page, which shows each step at once.
@@ -30,8 +31,16 @@ impl Sale {
         let Some(offer) = lot.offers.get_mut(&paddle) else {
             return false;
         };
+        // A full queue of messages rejects no bid, so the notification waits here.
+        let is_full = !context.may_request() && context.feature_level() >= LEVEL_REPAIRS;
         match offer.outbid {
-            Some(OutbidNotice::Deferred) if !is_urgent => true,
+            Some(OutbidNotice::Deferred) if is_full || !is_urgent => true,
+            _ if is_full => {
+                offer.outbid = Some(OutbidNotice::Deferred);
+                self.turns
+                    .insert((context.now() + AGAIN_MS, Turn::Outbid(number, paddle)));
+                true
+            }
             Some(OutbidNotice::Sent(at)) if !is_urgent && context.now() < at + QUIET_MS => {
                 offer.outbid = Some(OutbidNotice::Deferred);
                 self.turns

@@ -7,18 +7,20 @@ use uuid::Uuid;
 
 use super::checks::{self, amount, require};
 use super::messages::{
-    Contact, DepositState, Enrol, LIMIT_MINOR_MAX, LeastReputation, Paddle, PaddleKind, PayWith,
-    RegisterFloorBidder, Rejection, SaleStage, SetLimit,
+    Contact, CorrectionKind, DepositState, Enrol, LIMIT_MINOR_MAX, LeastReputation, Paddle,
+    PaddleKind, PayWith, RegisterFloorBidder, Rejection, SaleStage, SetLimit,
 };
 use super::notifications::check_room;
 use super::state::{Bidder, Sale};
 use crate::auctions::reputation::messages::ReputationCounts;
-use crate::feature_level::LEVEL_CONSIGNMENT;
+use crate::feature_level::{LEVEL_CONSIGNMENT, LEVEL_REPAIRS};
 use crate::ids::UserId;
 use crate::messages::Context;
 
 /// The maximum number of paddles in one sale.
 const PADDLES_MAX: usize = 100_000;
+/// The highest number that the staff can choose for a paddle.
+const CHOSEN_NUMBER_MAX: u32 = 999_999;
 
 const fn is_met(least: LeastReputation, has: ReputationCounts) -> bool {
     has.paid >= least.paid && has.unpaid + has.withdrawn + has.disputed <= least.faults
@@ -101,23 +103,46 @@ impl Sale {
     pub(super) fn register_floor_bidder(
         &mut self,
         context: Context,
+        by: UserId,
         request: RegisterFloorBidder,
     ) -> Result<Paddle, Rejection> {
         let (mail, phone) = (request.mail, request.phone);
         let contact = Contact { mail, phone };
         checks::party("billing", &request.billing)?;
         checks::contact(&contact)?;
-        if self.stage != SaleStage::Open || self.is_cancelled {
+        // An unsold lot can find its buyer after the sale.
+        let is_after_sale =
+            self.is_over() && !self.is_single && context.feature_level() >= LEVEL_REPAIRS;
+        if (self.stage != SaleStage::Open || self.is_cancelled) && !is_after_sale {
             return Err(Rejection::SaleNotOpen {});
+        }
+        if let Some(number) = request.paddle {
+            require(
+                (1..=CHOSEN_NUMBER_MAX).contains(&number),
+                "paddle",
+                &format!("from 1 to {CHOSEN_NUMBER_MAX}"),
+            )?;
+            require(
+                self.named_bidder(number).is_err(),
+                "paddle",
+                "this number is taken: choose another",
+            )?;
         }
         if self.paddles.len() >= PADDLES_MAX {
             return Err(Rejection::SaleFull {});
         }
-        let paddle = self.add_bidder_without_account(PaddleKind::Desk);
+        let paddle = self.add_bidder_without_account(PaddleKind::Desk, request.paddle);
         self.replace_billing(paddle, Some(request.billing));
         self.replace_contact(paddle, contact);
         self.bidder_mut(paddle).handover = request.handover;
         self.emit_paddle(context, paddle);
+        if is_after_sale {
+            self.bidder_mut(paddle).is_reckoned = true;
+            self.forget_bidder_later(context.now(), paddle);
+        }
+        if request.paddle.is_some() {
+            self.log_for_paddle(context, by, (CorrectionKind::PaddleNumber, paddle), paddle);
+        }
         Ok(self.paddle(paddle))
     }
 
@@ -126,30 +151,37 @@ impl Sale {
         if let Some(paddle) = self.room_paddle {
             return paddle;
         }
-        let paddle = self.add_bidder_without_account(PaddleKind::Room);
+        let paddle = self.add_bidder_without_account(PaddleKind::Room, None);
         (self.bidder_mut(paddle).limit, self.room_paddle) = (None, Some(paddle));
         self.emit_paddle(context, paddle);
         paddle
     }
 
     /// The user ID depends on the sale's secret seed, so that no user can register under it first.
-    fn add_bidder_without_account(&mut self, kind: PaddleKind) -> u32 {
+    fn add_bidder_without_account(&mut self, kind: PaddleKind, chosen: Option<u32>) -> u32 {
+        let paddle = chosen.unwrap_or(self.bidders.len() as u32);
         let hasher = Sha256::new_with_prefix("spacegrid paddle").chain_update(self.seed);
-        let hash = hasher
-            .chain_update((self.bidders.len() as u32).to_be_bytes())
-            .finalize();
+        let hash = hasher.chain_update(paddle.to_be_bytes()).finalize();
         let id = Uuid::from_bytes(std::array::from_fn(|place| hash[place]));
-        let paddle = self.add_bidder(UserId(id));
+        self.insert_bidder(paddle, UserId(id));
         self.bidder_mut(paddle).kind = kind;
         paddle
     }
 
     pub(super) fn add_bidder(&mut self, user: UserId) -> u32 {
         let paddle = self.bidders.len() as u32;
-        let limit = self.terms.limit.map(|limit| limit.minor);
-        self.bidders.push(Arc::new(Bidder::new(user, limit)));
-        self.paddles.insert(user, paddle);
+        self.insert_bidder(paddle, user);
         paddle
+    }
+
+    fn insert_bidder(&mut self, paddle: u32, user: UserId) {
+        let limit = self.terms.limit.map(|limit| limit.minor);
+        self.paddles.insert(user, paddle);
+        self.sparse_bidders
+            .insert(paddle, Arc::new(Bidder::new(user, limit)));
+        while let Some(next) = self.sparse_bidders.remove(&(self.bidders.len() as u32)) {
+            self.bidders.push(next);
+        }
     }
 
     pub(super) fn set_limit(

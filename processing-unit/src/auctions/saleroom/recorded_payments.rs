@@ -3,6 +3,7 @@
 //! A recorded payment is only the staff's word. It must never become money in a wallet, which could be withdrawn at the provider:
 //! its refunds are recorded by hand too, and its proceeds go to the payout list.
 
+use super::accounts::{KeptInvoice, OnlinePayment, paid_back};
 use super::checks::{self, CODE_BYTES_MAX, amount, require};
 use super::corrections::MOVE_MS_MAX;
 use super::invoices::sum;
@@ -12,6 +13,7 @@ use super::messages::{
 use super::notifications::check_room;
 use super::state::{Sale, Turn};
 use crate::accounts::person::messages::MailKind;
+use crate::feature_level::LEVEL_REPAIRS;
 use crate::ids::UserId;
 use crate::messages::Context;
 use crate::payments::wallet::Account;
@@ -19,6 +21,37 @@ use crate::payments::wallet::messages::Movement;
 
 /// Beyond this many recorded payments of one invoice, only the whole rest can be paid or refunded.
 const PAYMENTS_MAX: usize = 50;
+
+/// The highest amount that a request can book on an invoice.
+fn amount_max(
+    context: Context,
+    kept: &KeptInvoice,
+    request: &RecordPayment,
+) -> Result<i64, Rejection> {
+    let (paid, is_open) = (&kept.prepayments, kept.invoice.state == InvoiceState::Open);
+    if is_open || !(request.is_refund || request.is_reversal) {
+        kept.check_open()?;
+    }
+    // A mistyped amount for a refund that is due must not reopen the invoice.
+    let may_reopen = context.feature_level() >= LEVEL_REPAIRS && paid.refund_due == 0;
+    let most = match (request.is_refund, request.is_reversal) {
+        (false, false) => kept.invoice.due.minor,
+        (true, false) if !is_open && !may_reopen => paid.refund_due,
+        (true, false) | (false, true) => paid.refund_due + paid.recorded,
+        (true, true) => paid_back(&paid.log),
+    };
+    let (field, rule) = match request.is_reversal {
+        true => (
+            "is_reversal",
+            "the invoice has no such entry that can be reversed",
+        ),
+        false => (
+            "is_refund",
+            "the invoice has no recorded payment that can be refunded",
+        ),
+    };
+    require(most > 0, field, rule).map(|()| most)
+}
 
 impl Sale {
     pub(super) fn record_payment(
@@ -30,51 +63,57 @@ impl Sale {
         let (number, kept) = (request.number, self.named_invoice(request.number)?);
         checks::text("reference", request.reference.as_ref(), CODE_BYTES_MAX)?;
         let (paid, is_open) = (&kept.prepayments, kept.invoice.state == InvoiceState::Open);
-        if is_open || !request.is_refund {
-            kept.check_open()?;
-        }
-        let most = match request.is_refund {
-            true => paid.refund_due + if is_open { paid.recorded } else { 0 },
-            false => kept.invoice.due.minor,
-        };
-        require(
-            most > 0,
-            "is_refund",
-            "the invoice has no recorded payment that can be refunded",
-        )?;
+        let most = amount_max(context, kept, &request)?;
         let minor = amount("amount", (request.amount, self.terms.currency), 1..=most)?;
-        let is_last = minor == most && !(is_open && request.is_refund);
+        let (is_reversal, is_outgoing) = (
+            request.is_reversal,
+            request.is_refund != request.is_reversal,
+        );
+        let raises_due = is_outgoing && minor > paid.refund_due;
+        let is_last = minor == most && !(is_reversal || raises_due || (is_open && is_outgoing));
         let rule =
             format!("the invoice has {PAYMENTS_MAX} recorded payments: record the whole rest");
         require(is_last || paid.log.len() < PAYMENTS_MAX, "amount", &rule)?;
         check_room(context)?;
         let (paddle, note) = (kept.invoice.paddle, kept.invoice.reference.clone());
-        let signed = if request.is_refund { -minor } else { minor };
+        if raises_due && !is_open {
+            self.reopen_invoice(context, number);
+        }
+        let signed = if is_outgoing { -minor } else { minor };
         let payment = RecordedPayment {
             at: context.now().into(),
             by,
             amount: self.money(signed),
             method: request.method,
             reference: request.reference,
+            is_reversal,
         };
         self.change_invoice(number, |kept| {
             let paid = &mut kept.prepayments;
-            let repaid = (-signed).clamp(0, paid.refund_due);
+            let repaid = match is_reversal && !is_outgoing {
+                true => -minor,
+                false => (-signed).clamp(0, paid.refund_due),
+            };
             (paid.refund_due, paid.recorded) =
                 (paid.refund_due - repaid, paid.recorded + signed + repaid);
             paid.log.push(payment);
         });
         self.book(context, (Account::Bank, signed), &note);
-        self.log(
-            context,
-            by,
-            (CorrectionKind::Payment, Some(number)),
-            Vec::new(),
-        );
+        let kind = match is_reversal || (raises_due && !is_open) {
+            true => CorrectionKind::PaymentReversal,
+            false => CorrectionKind::Payment,
+        };
+        self.log(context, by, (kind, Some(number)), Vec::new());
         self.update_due(context, number, PaidWith::Recorded);
         let invoice = &self.kept(number).invoice;
         match invoice.state {
-            InvoiceState::Open if request.is_refund => self.restart_reminders(context, number),
+            InvoiceState::Open if is_outgoing => {
+                self.restart_reminders(context, number);
+                if raises_due && context.feature_level() >= LEVEL_REPAIRS {
+                    self.notify_buyer(context, number, MailKind::PaymentReversed);
+                }
+            }
+            InvoiceState::Open if is_reversal => {}
             InvoiceState::Open if invoice.due.minor <= self.usable_deposit(paddle) => {
                 self.apply_deposit(context, number)
             }
@@ -108,21 +147,38 @@ impl Sale {
         self.emit_invoice(context, number);
     }
 
-    /// Returns the prepayments that exceed an invoice's remaining lines, the deposit first. Returns their sum.
+    /// Returns the prepayments that exceed an invoice's remaining lines: online payments first, then the deposit. Returns their sum.
     pub(super) fn return_excess(&mut self, context: Context, number: u32) -> i64 {
         let (total, kept) = (sum(&self.uncredited_lines(number)), self.kept_mut(number));
         let paid = &mut kept.prepayments;
         let excess = (paid.sum() - total).max(0);
-        let of_deposit = excess.min(paid.deposit);
-        paid.deposit -= of_deposit;
-        paid.recorded -= excess - of_deposit;
-        paid.refund_due += excess - of_deposit;
-        let (buyer, note) = (kept.invoice.buyer, kept.invoice.reference.clone());
-        match paid.deposit_charge {
-            Some(payment_id) => self.send_back(context, payment_id, of_deposit),
-            None => self.pay_out(context, buyer, (Movement::SaleRefunded, of_deposit), &note),
+        let (mut rest, mut refunds) = (excess, Vec::new());
+        let online = paid.online.iter_mut().map(|it| (&mut it.minor, it.charge));
+        for (held, charge) in online.chain([(&mut paid.deposit, paid.deposit_charge)]) {
+            let minor = rest.min(*held);
+            (*held, rest) = (*held - minor, rest - minor);
+            refunds.push(OnlinePayment { minor, charge });
+        }
+        paid.online.retain(|it| it.minor > 0);
+        paid.recorded -= rest;
+        paid.refund_due += rest;
+        for refund in refunds {
+            self.refund_buyer(context, number, refund);
         }
         excess
+    }
+
+    pub(super) fn refund_buyer(
+        &mut self,
+        context: Context,
+        number: u32,
+        OnlinePayment { minor, charge }: OnlinePayment,
+    ) {
+        let (buyer, note) = (self.kept(number).invoice.buyer, self.note_of(Some(number)));
+        match charge {
+            Some(payment_id) => self.send_back(context, payment_id, minor),
+            None => self.pay_out(context, buyer, (Movement::SaleRefunded, minor), &note),
+        }
     }
 
     pub(super) fn set_due_date(
@@ -150,7 +206,7 @@ impl Sale {
         Ok(())
     }
 
-    fn restart_reminders(&mut self, context: Context, number: u32) {
+    pub(super) fn restart_reminders(&mut self, context: Context, number: u32) {
         context.spend(self.turns.len() as u64);
         self.turns
             .retain(|(_, turn)| *turn != Turn::Invoice(number));

@@ -192,7 +192,13 @@ impl Sale {
             self.turns
                 .insert((context.now() + DISPUTE_PAUSE_MS, Turn::Review(payment_id)));
         }
-        let has_paid_it = |number: &u32| self.kept(*number).charge == Some(payment_id);
+        let has_paid_it = |number: &u32| {
+            let kept = self.kept(*number);
+            let earlier = kept.prepayments.online.iter().map(|it| it.charge);
+            earlier
+                .chain([kept.charge])
+                .any(|it| it == Some(payment_id))
+        };
         if let Some(number) = invoice
             .filter(has_paid_it)
             .filter(|_| !gone.disputes.is_empty())

@@ -17,7 +17,9 @@ use super::messages::{
     BID_MINOR_MAX, Change, Channel, ClerkActed, ClerkAction, LivePhase, LotEvent, LotState,
     QueuedLot, Rejection, RingStatus, Rings, RunRing,
 };
+use super::results::check_reason;
 use super::state::Sale;
+use crate::feature_level::LEVEL_REPAIRS;
 use crate::ids::{Actor, UserId};
 use crate::messages::Context;
 
@@ -39,6 +41,8 @@ fn check_fields(request: &RunRing) -> Result<(), Rejection> {
         rule,
     )?;
     require(request.amount.is_none() || takes_amount, "amount", rule)?;
+    require(request.reason.is_none() || action == Sell, "reason", rule)?;
+    check_reason(request.reason.as_ref())?;
     require(
         request.paddle.is_none() || matches!(action, FloorBid | PhoneBid | Sell),
         "paddle",
@@ -65,15 +69,25 @@ impl Sale {
 
     /// A ring's waiting lots: first those after its latest lot, then those that were skipped.
     fn waiting_lots(&self, ring: u32) -> impl Iterator<Item = u32> {
-        let latest = self.latest_lot(ring);
-        let place = self.order.iter().position(|number| Some(*number) == latest);
-        let (before, after) = self.order.split_at(place.map_or(0, |place| place + 1));
+        let resume_at = self.rings.get(&ring).and_then(|ring| ring.resume_at);
+        let from = resume_at.or(self.latest_lot(ring));
+        let place = self.order.iter().position(|number| Some(*number) == from);
+        // A lot that was skipped to make way for a reopening is next.
+        let first = place.map_or(0, |place| place + usize::from(resume_at.is_none()));
+        let (before, after) = self.order.split_at(first);
         let numbers = after.iter().chain(before).copied();
         numbers.filter(move |number| self.lot(*number).is_waiting_in(ring))
     }
 
     fn ring_status(&self, ring: u32, is_staff: bool) -> RingStatus {
         let webcast = self.webcasts.get(&ring).cloned().unwrap_or_default();
+        let increment = self
+            .current_lot(ring)
+            .and_then(|number| self.lot(number).live.prices.increment);
+        let earliest_end = self
+            .invoices_from
+            .filter(|_| is_staff && !self.is_over())
+            .map(Into::into);
         RingStatus {
             ring,
             step: self.ring_step(ring),
@@ -83,6 +97,11 @@ impl Sale {
             pace_ms: webcast.pace_ms,
             clerk: webcast.clerk.filter(|_| is_staff),
             notices: webcast.notices,
+            increment: increment
+                .filter(|_| is_staff)
+                .map(|minor| self.money(minor)),
+            sale_ends_at: earliest_end.filter(|_| self.unfinished == 0),
+            kept_open_until: earliest_end.filter(|_| self.is_kept_open),
         }
     }
 
@@ -137,10 +156,19 @@ impl Sale {
         if self.is_over() || self.is_cancelled {
             return Err(Rejection::SaleNotOpen {});
         }
+        let has_repairs = context.feature_level() >= LEVEL_REPAIRS;
         match request.action {
+            // Only these can notify again and again. The others go on, so that a full queue does not stop the sale.
+            ClerkAction::Reopen | ClerkAction::Undo if has_repairs && !context.may_request() => {
+                Err(Rejection::Busy {})
+            }
             ClerkAction::Open => self.open_lot(context, ring, request.lot),
             ClerkAction::Reopen => self.reopen(context, ring, request.lot),
             ClerkAction::Undo => self.undo(context, ring),
+            ClerkAction::KeepOpen => {
+                self.keep_open(context.now());
+                Ok(())
+            }
             ClerkAction::EndSale => {
                 require(
                     self.unfinished == 0,
@@ -152,17 +180,27 @@ impl Sale {
             }
             _ => {
                 let number = self.current_lot(ring).ok_or(Rejection::LotNotOpen {})?;
-                self.act_on_current_lot(context, number, &request)
+                self.act_on_current_lot(context, by, number, &request)
             }
         }?;
         self.webcast_mut(ring).clerk = Some(by);
-        if self.current_lot(ring).is_some() {
+        let late_lot = self.webcast_mut(ring).notices.late_bid.map(|late| late.lot);
+        let is_answered = self
+            .current_lot(ring)
+            .is_some_and(|lot| !has_repairs || Some(lot) == late_lot);
+        if is_answered
+            || (has_repairs && matches!(request.action, ClerkAction::Sell | ClerkAction::Pass))
+        {
             self.clear_late_bid(context, ring);
         }
-        let status = self.ring_status(ring, true);
+        let mut status = self.ring_status(ring, true);
+        if !has_repairs {
+            // Replies are part of the state hash.
+            (status.increment, status.sale_ends_at) = (None, None);
+        }
         let lot = self
             .latest_lot(ring)
-            .filter(|_| request.action != ClerkAction::EndSale);
+            .filter(|_| !matches!(request.action, ClerkAction::EndSale | ClerkAction::KeepOpen));
         let step = status.step;
         context.emit(Change::Clerk(Box::new(ClerkActed {
             by,
@@ -176,6 +214,7 @@ impl Sale {
     fn act_on_current_lot(
         &mut self,
         context: Context,
+        by: UserId,
         number: u32,
         request: &RunRing,
     ) -> Result<(), Rejection> {
@@ -203,10 +242,10 @@ impl Sale {
                 self.lot_mut(number).live.prices.ask = Some(minor);
                 self.step(context, number, LotEvent::AskChanged, None);
             }
-            (SetIncrement, Some(minor)) => {
+            (SetIncrement, _) if minor.is_some() || context.feature_level() >= LEVEL_REPAIRS => {
                 self.save_checkpoint(number, None);
                 let lot = self.lot_mut(number);
-                lot.live.prices.increment = Some(minor);
+                lot.live.prices.increment = minor;
                 lot.live.prices.ask.take_if(|_| lot.lead.is_some());
                 self.step(context, number, LotEvent::AskChanged, None);
             }
@@ -225,7 +264,7 @@ impl Sale {
             (PhoneBid, _) => {
                 self.enter_bid(context, number, (request.paddle, Channel::Phone), minor)?
             }
-            (Sell, _) => self.sell(context, number, request.paddle)?,
+            (Sell, _) => self.sell(context, by, number, request)?,
             (Pass, _) => self.pass(context, number)?,
             _ => return invalid("action", "the lot is not paused"),
         }
@@ -255,7 +294,7 @@ impl Sale {
             "lot",
             "a waiting live lot of this ring",
         )?;
-        self.rings.insert(ring, Ring::new(number));
+        self.rings.entry(ring).or_default().move_to(number, None);
         self.webcast_mut(ring).count_opening(context.now());
         self.lot_mut(number).ends_at = context.now();
         self.step(context, number, LotEvent::Called, None);
@@ -263,14 +302,14 @@ impl Sale {
     }
 
     pub(super) fn save_checkpoint(&mut self, number: u32, paddle: Option<u32>) {
-        let checkpoint = self.lot(number).checkpoint(paddle);
+        let checkpoint = self.lot(number).checkpoint(paddle, self.step + 1);
         if let Some(ring) = self.ring_at(number) {
             ring.push(checkpoint);
         }
     }
 
     /// The ring whose latest lot this is.
-    fn ring_at(&mut self, number: u32) -> Option<&mut Ring> {
+    pub(super) fn ring_at(&mut self, number: u32) -> Option<&mut Ring> {
         let ring = self.lot(number).ring()?;
         self.rings.get_mut(&ring).filter(|ring| ring.lot == number)
     }
@@ -279,8 +318,8 @@ impl Sale {
     /// did not cause, because bidders need time to react to it.
     pub(super) fn follow_step(&mut self, context: Context, number: u32, event: LotEvent) {
         use LotEvent::{
-            Bid, BidWithdrawn, Called, Changed, FairWarning, HeldBack, Paused, Reopened, Resumed,
-            Skipped, Undone, Withdrawn,
+            Bid, BidWithdrawn, BuyerChanged, Called, Changed, FairWarning, HeldBack, Paused,
+            Reopened, Resumed, Skipped, SoldAfterwards, Undone, Withdrawn,
         };
 
         let (now, grace_ms) = (context.now(), u64::from(self.terms.grace_ms));
@@ -297,7 +336,7 @@ impl Sale {
         };
         if matches!(
             event,
-            BidWithdrawn | Changed | HeldBack | Skipped | Withdrawn
+            BidWithdrawn | Changed | HeldBack | Skipped | Withdrawn | BuyerChanged | SoldAfterwards
         ) && let Some(ring) = self.ring_at(number)
         {
             // An undo must not bring back a state from before a change that it does not know.
@@ -305,6 +344,7 @@ impl Sale {
         }
         self.change_end(number, now, |lot| {
             lot.live.enter(phase);
+            lot.live.has_repair_rules = context.feature_level() >= LEVEL_REPAIRS;
             lot.live.hammer_from = (event == FairWarning && grace_ms > 0).then(|| now + grace_ms);
             let is_overtaken = |ask: &mut i64| lot.lead.is_some_and(|lead| lead.price >= *ask);
             let is_used = matches!(event, Bid | BidWithdrawn) || phase == LivePhase::Waiting;

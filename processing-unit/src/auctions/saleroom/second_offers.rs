@@ -154,6 +154,7 @@ impl Sale {
             }
         });
         self.step(context, number, LotEvent::SecondOffer, Some(paddle));
+        self.notify_seller_of_result(context, number);
         let to = InvoiceRecipient {
             billing: Some(billing),
             ..self.recipient(paddle)

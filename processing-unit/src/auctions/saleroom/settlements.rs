@@ -226,6 +226,22 @@ impl Sale {
         self.end_deposit(context, paddle);
     }
 
+    /// Reverses the settlements of paid lines, and takes their money back into escrow.
+    pub(super) fn recover_proceeds(&mut self, context: Context, lines: &[InvoiceLine], note: &str) {
+        let mut proceeds = Proceeds::default();
+        for line in lines {
+            if let Some(reversed) = self.reverse_lot(context, line.lot) {
+                proceeds.add(&reversed);
+            }
+        }
+        for (&seller, &minor) in &proceeds.wallets {
+            self.escrow += minor;
+            let (money, note) = (self.money(minor), note.to_owned());
+            self.send_to_wallet(context, seller, SaleMoney::Recover { money, note });
+        }
+        self.book_proceeds(context, &proceeds, 1, note);
+    }
+
     /// Reverses the settlements of credited lines of a paid invoice, and refunds the buyer the way they paid.
     pub(super) fn reverse(
         &mut self,
@@ -233,19 +249,8 @@ impl Sale {
         (number, credit_note): (u32, u32),
         lines: &[InvoiceLine],
     ) {
-        let mut proceeds = Proceeds::default();
-        for line in lines {
-            if let Some(reversed) = self.reverse_lot(context, line.lot) {
-                proceeds.add(&reversed);
-            }
-        }
         let note = self.kept(credit_note).invoice.reference.clone();
-        for (&seller, &minor) in &proceeds.wallets {
-            self.escrow += minor;
-            let (money, note) = (self.money(minor), note.clone());
-            self.send_to_wallet(context, seller, SaleMoney::Recover { money, note });
-        }
-        self.book_proceeds(context, &proceeds, 1, &note);
+        self.recover_proceeds(context, lines, &note);
         let prepaid = self.return_excess(context, number);
         if prepaid > 0 {
             self.show_prepayments(number);
@@ -265,7 +270,7 @@ impl Sale {
 
     /// Moves the proceeds of a paid lot to its corrected seller, at that seller's commission. They stay on the payout list.
     pub(super) fn settle_again(&mut self, context: Context, lot: u32) {
-        let Some(before) = self.lot(lot).settlement.filter(|it| !it.is_reversed) else {
+        let Some(before) = self.lot(lot).valid_settlement() else {
             return;
         };
         let invoice = &self.kept(before.invoice).invoice;

@@ -18,7 +18,7 @@ pub(super) const STEP_BYTES: u64 = 48;
 /// A paddle without its billing address.
 const BIDDER_BYTES: u64 = 128;
 /// One paddle's bid for one lot.
-const OFFER_BYTES: u64 = 40;
+pub(super) const OFFER_BYTES: u64 = 40;
 const USER_BYTES: u64 = 16;
 const WATCH_BYTES: u64 = 40;
 const CHARGE_BYTES: u64 = 256;
@@ -81,7 +81,7 @@ impl KeptInvoice {
 impl Sale {
     pub(super) fn bytes(&self) -> u64 {
         self.content_bytes
-            + times(self.bidders.len(), BIDDER_BYTES)
+            + times(self.bidders.len() + self.sparse_bidders.len(), BIDDER_BYTES)
             + times(self.offers as usize, OFFER_BYTES)
             + times(self.watches.len(), WATCH_BYTES)
             + times(self.charges.len(), CHARGE_BYTES)
@@ -92,11 +92,11 @@ impl Sale {
     pub(super) fn count_content_bytes(&self) -> u64 {
         let lots = self.lots.iter().map(|lot| {
             lot_bytes(&lot.about)
+                + times(lot.earlier_bids.len(), OFFER_BYTES)
                 + times(lot.steps.len().saturating_sub(STEPS_KEPT_MAX), STEP_BYTES)
         });
         let addresses = self
-            .bidders
-            .iter()
+            .all_bidders()
             .map(|bidder| billing_bytes(bidder.billing.as_ref()) + contact_bytes(&bidder.contact));
         let invoices = self.invoices.iter().map(|kept| kept.bytes());
         let draws = self.draws.iter().map(|drawn| draw_bytes(drawn.among.len()));

@@ -46,6 +46,19 @@ fn no_sale() -> Rejection {
     Rejection::NotFound("sale".to_owned())
 }
 
+fn head(sale: &Sale) -> Done {
+    Done::Sale(Box::new(sale.head(true)))
+}
+
+fn lot(sale: &Sale, number: u32) -> Done {
+    Done::Lot(sale.lot_now(number))
+}
+
+fn invoice(sale: &Sale, number: u32) -> Done {
+    let state = sale.kept(number).invoice.state;
+    Done::Invoice(InvoiceStatus { number, state })
+}
+
 scheduled_by!(SaleroomSpace.due);
 
 impl SaleroomSpace {
@@ -306,14 +319,6 @@ impl Sale {
         if command.is_for_staff() {
             self.check_staff(by)?;
         }
-        let head = |sale: &Self| Done::Sale(Box::new(sale.head(true)));
-        let lot = |sale: &Self, number| Done::Lot(sale.lot_now(number));
-        let invoice = |sale: &Self, number| {
-            Done::Invoice(InvoiceStatus {
-                number,
-                state: sale.kept(number).invoice.state,
-            })
-        };
         match command {
             SetSale(set) => self
                 .set_terms(context, by.user, *set.terms)
@@ -352,7 +357,34 @@ impl Sale {
                 self.review(context, request.payment_id);
                 Ok(head(self))
             }
+            Note(noted) if noted.is_reversal => self
+                .reverse_note(context, by.user, &noted)
+                .map(|it| invoice(self, it)),
             Note(noted) => self.note(context, noted).map(|it| invoice(self, it)),
+            command => self.apply_in_office(context, by, command),
+        }
+    }
+
+    /// Applies the commands for corrections, bookkeeping and live lots.
+    fn apply_in_office(
+        &mut self,
+        context: Context,
+        by: Actor,
+        command: Command,
+    ) -> Result<Done, Rejection> {
+        match command {
+            Command::ChangeBuyer(request) => self
+                .change_buyer(context, by, request)
+                .map(|it| lot(self, it)),
+            Command::SellLot(request) => self
+                .sell_lot(context, by.user, request)
+                .map(|it| lot(self, it)),
+            Command::EnterWrittenBid(request) => self
+                .enter_written_bid(context, by.user, request)
+                .map(Done::Bid),
+            Command::InvoicePaddle(request) => self
+                .invoice_paddle(context, by.user, request.paddle)
+                .map(|it| invoice(self, it)),
             Command::EditLots(request) => {
                 self.edit_lots(context, by.user, &request).map(Done::Edited)
             }
@@ -367,6 +399,9 @@ impl Sale {
                 self.record_payment(context, by.user, request)
                     .map(|()| invoice(self, number))
             }
+            Command::UseDeposit(request) if request.is_reversal => self
+                .reverse_deposit(context, by, request.number)
+                .map(|()| invoice(self, request.number)),
             Command::UseDeposit(request) => self
                 .use_deposit(context, by, request.number)
                 .map(|()| invoice(self, request.number)),
@@ -397,9 +432,10 @@ impl Sale {
                 .map(Done::Recorded),
             Command::BidLive(bid) => self.bid_live(context, by.user, bid).map(Done::LiveBid),
             Command::RegisterFloorBidder(request) => self
-                .register_floor_bidder(context, request)
+                .register_floor_bidder(context, by.user, request)
                 .map(Done::Paddle),
-            Command::Create(_) | Command::InvoiceAuction(_) => invalid("sale_id", "it is in use"),
+            // Only the commands that create a sale are left.
+            _ => invalid("sale_id", "it is in use"),
         }
     }
 

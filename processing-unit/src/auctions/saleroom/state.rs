@@ -10,10 +10,10 @@ use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use super::accounts::{Charge, Consignor, KeptInvoice, StoredStatement};
-use super::live_state::{LiveState, Ring};
+use super::live_state::{EarlierBid, LiveState, Ring};
 use super::messages::{
     Channel, Closing, Contact, Correction, DepositState, DrawnAmong, Exemption, Handover,
-    LIMIT_MINOR_MAX, LotNow, LotState, NewLot, PaddleKind, Party, PastStep, PriceReason, Rejection,
+    LIMIT_MINOR_MAX, LotState, NewLot, PaddleKind, Party, PastStep, PriceReason, Rejection,
     SaleStage, SaleTerms, Settlement,
 };
 use super::webcast::Webcast;
@@ -48,8 +48,11 @@ pub(super) struct Sale {
     pub(super) last_end: Timestamp,
     /// The number of distinct pairs of a lot and a paddle that has bid on it.
     pub(super) offers: u32,
-    /// Indexed by paddle.
+    /// Indexed by paddle, up to the first free number.
     pub(super) bidders: Vec<Arc<Bidder>>,
+    /// The paddles whose chosen numbers lie beyond the first free one.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub(super) sparse_bidders: BTreeMap<u32, Arc<Bidder>>,
     pub(super) paddles: BTreeMap<UserId, u32>,
     pub(super) watches: BTreeSet<(UserId, u32)>,
     pub(super) draws: Vec<Arc<DrawnAmong>>,
@@ -94,6 +97,9 @@ pub(super) struct Sale {
     /// No invoice is written before this time, so that the clerk can reopen the lot that was closed last.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) invoices_from: Option<Timestamp>,
+    /// Whether `invoices_from` was set by the clerk's `keep_open`.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(super) is_kept_open: bool,
     /// The running logical size of lots, addresses, invoices, consignors, statements and draws. A restore recounts it.
     #[serde(skip)]
     pub(super) content_bytes: u64,
@@ -145,7 +151,7 @@ pub(super) enum Turn {
     InvoiceEarly(u32),
     /// Deletes the consignors' details at the end of their retention period.
     ForgetConsignors,
-    /// Deletes the details of a passed lot's best bidder, once the time for an offer is over.
+    /// Deletes a bidder's details, once the time for an offer or a change of buyer is over.
     ForgetBidder(u32),
     /// Ends a sale whose last live lot was not reopened.
     EndSale,
@@ -194,11 +200,14 @@ pub(super) struct Lot {
     /// The price at which a passed lot is offered.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) offered_price: Option<i64>,
-    /// Whether it was invoiced before its buyer's [`Turn::Reckon`].
+    /// Whether it was invoiced outside its buyer's [`Turn::Reckon`].
     #[serde(default, skip_serializing_if = "is_default")]
     pub(super) is_invoiced_early: bool,
     #[serde(default, skip_serializing_if = "is_default")]
     pub(super) live: LiveState,
+    /// For a live lot: the bids that later ones of the same paddle replaced, oldest first.
+    #[serde(default, skip_serializing_if = "VecDeque::is_empty")]
+    pub(super) earlier_bids: VecDeque<EarlierBid>,
 }
 
 /// A lot's leading paddle and current price.
@@ -299,6 +308,11 @@ impl Lot {
 
     pub(super) fn is_silent(&self) -> bool {
         self.about.closing == Closing::Silent
+    }
+
+    /// The settlement, while the lot is paid.
+    pub(super) fn valid_settlement(&self) -> Option<Settlement> {
+        self.settlement.filter(|it| !it.is_reversed)
     }
 
     pub(super) fn leader(&self) -> Option<u32> {
@@ -417,6 +431,7 @@ impl Sale {
             unfinished: 0,
             offers: 0,
             bidders: vec![Arc::new(Bidder::new(host, None))],
+            sparse_bidders: BTreeMap::new(),
             paddles: BTreeMap::new(),
             watches: BTreeSet::new(),
             draws: Vec::new(),
@@ -436,6 +451,7 @@ impl Sale {
             webcasts: BTreeMap::new(),
             room_paddle: None,
             invoices_from: None,
+            is_kept_open: false,
         }
     }
 
@@ -483,7 +499,10 @@ impl Sale {
     }
 
     pub(super) fn named_bidder(&self, paddle: u32) -> Result<&Bidder, Rejection> {
-        counted(&self.bidders[1..], paddle, "paddle")
+        match self.sparse_bidders.get(&paddle) {
+            Some(bidder) => Ok(bidder),
+            None => counted(&self.bidders[1..], paddle, "paddle"),
+        }
     }
 
     pub(super) fn named_statement(&self, number: u32) -> Result<&StoredStatement, Rejection> {
@@ -507,11 +526,26 @@ impl Sale {
     }
 
     pub(super) fn bidder(&self, paddle: u32) -> &Bidder {
-        &self.bidders[paddle as usize]
+        let dense = self.bidders.get(paddle as usize);
+        dense.unwrap_or_else(|| &self.sparse_bidders[&paddle])
+    }
+
+    /// The paddles' numbers from `first` on, ascending.
+    pub(super) fn paddles_from(&self, first: u32) -> impl Iterator<Item = u32> {
+        let sparse = self
+            .sparse_bidders
+            .range(first..)
+            .map(|(paddle, _)| *paddle);
+        (first..self.bidders.len() as u32).chain(sparse)
+    }
+
+    /// All bidders, starting with the promoter.
+    pub(super) fn all_bidders(&self) -> impl Iterator<Item = &Arc<Bidder>> {
+        self.bidders.iter().chain(self.sparse_bidders.values())
     }
 
     pub(super) fn bidder_mut(&mut self, paddle: u32) -> &mut Bidder {
-        Arc::make_mut(&mut self.bidders[paddle as usize])
+        bidder_in(&mut self.bidders, &mut self.sparse_bidders, paddle)
     }
 
     pub(super) fn kept(&self, number: u32) -> &KeptInvoice {
@@ -542,7 +576,7 @@ impl Sale {
     fn add_shares(&mut self, number: u32, sign: i64) {
         self.lots[number as usize - 1].each_share(|paddle, share| {
             if share != 0 {
-                Arc::make_mut(&mut self.bidders[paddle as usize]).used += sign * share;
+                bidder_in(&mut self.bidders, &mut self.sparse_bidders, paddle).used += sign * share;
             }
         });
     }
@@ -554,27 +588,17 @@ impl Sale {
             false => self.change_lot(number, change),
         }
     }
+}
 
-    pub(super) fn lot_now(&self, number: u32) -> LotNow {
-        let lot = self.lot(number);
-        let price = lot.lead.map(|lead| lead.price);
-        let is_met = |reserve: Money| price.is_some_and(|price| price >= reserve.minor);
-        LotNow {
-            lot: number,
-            step: lot.step,
-            state: lot.state,
-            price: price.map(|minor| self.money(minor)),
-            why: lot.lead.map(|lead| lead.why),
-            leader: lot.leader(),
-            ask: lot
-                .is_unfinished()
-                .then(|| self.money(self.minimum_bid(lot))),
-            bids: lot.bids,
-            ends_at: lot.ends_at.into(),
-            reserve_met: lot.about.reserve.map(is_met),
-            live: lot.live_status(),
-        }
-    }
+fn bidder_in<'a>(
+    dense: &'a mut [Arc<Bidder>],
+    sparse: &'a mut BTreeMap<u32, Arc<Bidder>>,
+    paddle: u32,
+) -> &'a mut Bidder {
+    let found = dense
+        .get_mut(paddle as usize)
+        .or_else(|| sparse.get_mut(&paddle));
+    Arc::make_mut(found.expect("paddles are validated where they enter"))
 }
 
 fn counted<'a, T>(all: &'a [Arc<T>], number: u32, what: &str) -> Result<&'a T, Rejection> {

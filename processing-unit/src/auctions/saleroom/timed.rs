@@ -32,7 +32,7 @@ impl Sale {
             None => (lot.start(), PriceReason::Start),
             Some(next) if next >= leader.reach => (leader.reach, PriceReason::Earlier),
             Some(next) => {
-                let above = next + self.increment(lot, next);
+                let above = self.answer_to(lot, next);
                 (above.min(leader.reach), PriceReason::AboveNext)
             }
         };
@@ -103,6 +103,7 @@ impl Sale {
             holder => (new, holder),
         };
         let lead = self.lead_of(lot, leader, beaten.map(|beaten| beaten.reach));
+        self.keep_earlier_bid(number, paddle);
         self.change_lot(number, |lot| {
             lot.lead = Some(lead);
             lot.replace_offer(paddle, offer);
@@ -153,14 +154,20 @@ impl Sale {
         }
     }
 
-    /// Withdraws a paddle's bids. The price is recomputed from the remaining bids, and never rises.
-    pub(super) fn withdraw_timed(&mut self, number: u32, paddle: u32) {
+    /// Withdraws a paddle's bid, and puts back the `restored` ones. The price is recomputed from the remaining bids, and never rises.
+    pub(super) fn withdraw_timed(
+        &mut self,
+        number: u32,
+        paddle: u32,
+        restored: impl IntoIterator<Item = (u32, Offer)>,
+    ) {
         // The copy below must not copy the watchers, of which there may be half a million.
         let watchers = std::mem::take(&mut self.lot_mut(number).watchers);
         let lot = self.lot(number);
         let holder = self.holder(lot).filter(|holder| holder.paddle != paddle);
         let mut left = lot.clone();
         left.offers.remove(&paddle);
+        left.offers.extend(restored);
         let leader = holder.or_else(|| {
             // Outbid paddles may have used their limits on other lots since.
             left.offers.retain(|paddle, offer| {

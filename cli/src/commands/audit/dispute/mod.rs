@@ -28,6 +28,8 @@ use clip::Clip;
 use selection::Selection;
 
 const README: &str = include_str!("readme.txt");
+const VERIFY_DISPUTE: &str = include_str!("../../../../../docs/audit/verify_dispute.py");
+const VERIFY_PROOF: &str = include_str!("../../../../../docs/audit/verify_proof.py");
 const CHECKSUMS: &str = "SHA256SUMS";
 
 /// `grid audit dispute`
@@ -99,7 +101,7 @@ pub(super) async fn run(context: &Context, args: &DisputeArgs) -> anyhow::Result
     context.output.result(&document, || {
         format!(
             "{out} has {}: {} proofs and {} video segments.\n{}\nIts fingerprint is {fingerprint}.\nRead README.txt before \
-             you pass it on. Verify it with: python3 docs/audit/verify_dispute.py {out} PUBLIC_KEY",
+             you pass it on. Verify it with: python3 {out}/verify_dispute.py {out} PUBLIC_KEY",
             selection.subject(),
             proofs.len(),
             clip.files.len(),
@@ -141,6 +143,8 @@ fn write(
     let mut texts = vec![
         ("README.txt".to_owned(), readme),
         ("timeline.txt".to_owned(), timeline::text(proofs)?),
+        ("verify_dispute.py".to_owned(), VERIFY_DISPUTE.to_owned()),
+        ("verify_proof.py".to_owned(), VERIFY_PROOF.to_owned()),
     ];
     for proof in proofs {
         let fact = &proof.fact;

@@ -1,6 +1,6 @@
 //! Selects the change events of a sale that a dispute about one lot needs.
 //!
-//! A proof reveals its whole change event. So the sale's terms, invoices, settlements and corrections are left out: they name
+//! A proof reveals its whole change event. So the sale's terms, invoices, settlements and most corrections are left out: they name
 //! commissions, buyers and other lots.
 
 use std::collections::BTreeSet;
@@ -10,7 +10,8 @@ use data_pump::history::{HistoryError, StoredHistory};
 use data_pump::pump::ChangePlace;
 use grid_core::Timestamp;
 use processing_unit::auctions::saleroom::{
-    Change, LivePhase, LotEvent, LotStep, NewLot, PaddleKind, Recording, label_key,
+    Change, CorrectionKind, LivePhase, LotEvent, LotState, LotStep, NewLot, PaddleKind, Recording,
+    label_key,
 };
 use uuid::Uuid;
 
@@ -162,13 +163,23 @@ impl Selection {
             Change::Paddle(it) => it.kind == PaddleKind::Room || paddles.contains(&it.paddle),
             Change::Ring(ring) => ring.notices.late_bid.is_none_or(|late| late.lot == lot),
             Change::Recorded(_) => true,
+            Change::Corrected(entry) => match entry.kind {
+                CorrectionKind::PaddleNumber | CorrectionKind::EarlyInvoice => true,
+                _ => entry.lot() == Some(lot) && entry.paddle.is_some(),
+            },
             _ => false,
         };
         let (mut history, latest) = read_sale(url, sale_id, is_candidate).await?;
         let spans = spans(&history, latest);
         let is_near = |ring, from, to| spans.iter().any(|span| span.is_near(ring, from, to));
         let bidders: BTreeSet<u32> = steps(&history).filter_map(|(_, it)| it.paddle).collect();
+        let sold = steps(&history).filter(|(_, it)| it.now.state == LotState::Sold);
+        let buyers: BTreeSet<u32> = sold.filter_map(|(_, it)| it.now.leader).collect();
         history.retain(|Logged { at, change, .. }| match change {
+            Change::Corrected(entry) if entry.lot().is_none() => entry.paddle.is_some_and(|it| {
+                buyers.contains(&it)
+                    || (entry.kind == CorrectionKind::PaddleNumber && bidders.contains(&it))
+            }),
             Change::Paddle(it) => paddles.contains(&it.paddle) || bidders.contains(&it.paddle),
             Change::Ring(ring) => {
                 let message = ring.notices.message.as_ref();

@@ -69,8 +69,16 @@ const SEGMENT: &[Phrase] = &[
     (" to {}", "/Recorded/ended_at"),
     (", SHA-256 {}", "/Recorded/sha256"),
 ];
-const PHRASES: [&[Phrase]; 8] = [
-    LISTED, OPENED, STEP, ONLINE_BID, CLERK, PADDLE, MESSAGE, SEGMENT,
+const CORRECTION: &[Phrase] = &[
+    ("staff entry: {}", "/Corrected/kind"),
+    (", paddle {}", "/Corrected/paddle"),
+    (" in place of paddle {}", "/Corrected/previous_paddle"),
+    (" at {}", "/Corrected/amount"),
+    (", reason {text}", "/Corrected/reason"),
+    ("; user {}", "/Corrected/by"),
+];
+const PHRASES: [&[Phrase]; 9] = [
+    CORRECTION, LISTED, OPENED, STEP, ONLINE_BID, CLERK, PADDLE, MESSAGE, SEGMENT,
 ];
 
 fn words(value: &Value) -> String {

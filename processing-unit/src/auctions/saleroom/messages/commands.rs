@@ -6,16 +6,17 @@ use uuid::Uuid;
 
 use super::consignors::{IssueStatements, MarkSellersPaid, SetConsignors};
 use super::corrections::{OfferLot, PostponeSale};
-use super::live::{ReceivedBid, RegisterFloorBidder, RunRing};
+use super::live::{ClerkAction, ReceivedBid, RegisterFloorBidder, RunRing};
 use super::lot_edits::{EditLots, LotField};
 use super::payments::{RecordPayment, SetDueDate, SetExemption, UseDeposit};
 use super::percent::FinePercent;
+use super::results::{ChangeBuyer, EnterWrittenBid, InvoicePaddle, SellLot};
 use super::terms::{Closing, Handover, NewLot, Party, PayWith, SaleTerms, usual};
 use super::webcast::{Announce, Recording, SetStream};
 use crate::auctions::reputation::messages::ReputationCounts;
 use crate::common::named::is_default;
 use crate::domain::message::{self, commands};
-use crate::feature_level::{LEVEL_CONSIGNMENT, LEVEL_LIVE, LEVEL_SALEROOM};
+use crate::feature_level::{LEVEL_CONSIGNMENT, LEVEL_LIVE, LEVEL_REPAIRS, LEVEL_SALEROOM};
 use crate::ids::{AuctionId, UserId};
 use crate::moment::Moment;
 use crate::money::Money;
@@ -159,7 +160,7 @@ pub struct BidOnLot {
     pub maximum: Option<Money>,
 }
 
-/// Withdraw a paddle's bids from a lot.
+/// Withdraw a paddle's bids from a lot. On a live lot, the staff withdraws only the paddle's latest bid.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct WithdrawLotBid {
@@ -245,6 +246,9 @@ pub struct NoteInvoice {
     /// Whether the buyer or their bank disputes the payment. A dispute counts in the buyer's reputation.
     #[serde(default, skip_serializing_if = "is_default")]
     pub is_disputed: bool,
+    /// Removes the named handover or dispute, which was recorded by mistake.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub is_reversal: bool,
 }
 
 /// Accept or decline the offer of an unpaid lot at the caller's own bid, or of a passed lot at the auction house's price.
@@ -326,10 +330,32 @@ commands! {
         Announce(Announce),
         SetStream(SetStream),
         LogRecording(Recording),
+        ChangeBuyer(ChangeBuyer),
+        SellLot(SellLot),
+        EnterWrittenBid(EnterWrittenBid),
+        InvoicePaddle(InvoicePaddle),
     }
 }
 
 impl Command {
+    fn uses_repairs(&self) -> bool {
+        match self {
+            Self::ChangeBuyer(_)
+            | Self::SellLot(_)
+            | Self::EnterWrittenBid(_)
+            | Self::InvoicePaddle(_) => true,
+            Self::RunRing(request) => {
+                request.reason.is_some() || request.action == ClerkAction::KeepOpen
+            }
+            Self::RegisterFloorBidder(request) => request.paddle.is_some(),
+            Self::RecordPayment(request) => request.is_reversal,
+            Self::UseDeposit(request) => request.is_reversal,
+            Self::Note(request) => request.is_reversal,
+            Self::MarkSellersPaid(request) => request.is_reversal || request.is_repayment,
+            _ => false,
+        }
+    }
+
     fn uses_live_lots(&self) -> bool {
         match self {
             Self::Create(Create { terms, .. }) | Self::SetSale(SetSale { terms, .. }) => {
@@ -382,6 +408,10 @@ impl Command {
                 | Self::Announce(_)
                 | Self::SetStream(_)
                 | Self::LogRecording(_)
+                | Self::ChangeBuyer(_)
+                | Self::SellLot(_)
+                | Self::EnterWrittenBid(_)
+                | Self::InvoicePaddle(_)
         )
     }
 }
@@ -419,6 +449,10 @@ impl message::Command for Command {
             | Self::Announce(Announce { sale_id, .. })
             | Self::SetStream(SetStream { sale_id, .. })
             | Self::LogRecording(Recording { sale_id, .. })
+            | Self::ChangeBuyer(ChangeBuyer { sale_id, .. })
+            | Self::SellLot(SellLot { sale_id, .. })
+            | Self::EnterWrittenBid(EnterWrittenBid { sale_id, .. })
+            | Self::InvoicePaddle(InvoicePaddle { sale_id, .. })
             | Self::AnswerOffer(AnswerSecondOffer { sale_id, .. }) => *sale_id,
             Self::Enrol(enrol) => enrol.sent.sale_id,
             Self::BidLive(bid) => bid.sent.sale_id,
@@ -427,6 +461,9 @@ impl message::Command for Command {
     }
 
     fn since(&self) -> u16 {
+        if self.uses_repairs() {
+            return LEVEL_REPAIRS;
+        }
         if self.uses_live_lots() {
             return LEVEL_LIVE;
         }
@@ -470,6 +507,9 @@ impl message::Command for Command {
             | Self::RegisterFloorBidder(_)
             | Self::SetConsignors(_)
             | Self::SetExemption(_)
+            | Self::ChangeBuyer(_)
+            | Self::SellLot(_)
+            | Self::EnterWrittenBid(_)
             | Self::Correct(_) => true,
             Self::SetSale(_)
             | Self::InvoiceAuction(_)
@@ -492,6 +532,7 @@ impl message::Command for Command {
             | Self::RunRing(_)
             | Self::Announce(_)
             | Self::SetStream(_)
+            | Self::InvoicePaddle(_)
             | Self::LogRecording(_)
             | Self::AnswerOffer(_) => false,
         }

@@ -97,7 +97,7 @@ pub struct IssueStatements {
     pub codes: Vec<String>,
 }
 
-/// Record that the auction house has paid consignors. If one payout is invalid, none is recorded.
+/// Record that the auction house has paid consignors, or that they have repaid it. If one payout is invalid, none is recorded.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct MarkSellersPaid {
@@ -111,6 +111,12 @@ pub struct MarkSellersPaid {
     /// The reference of the payment or the payment run.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reference: Option<String>,
+    /// Whether the consignors paid the auction house, each at most their debt.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub is_repayment: bool,
+    /// Books the counter-entry of payouts, or with `is_repayment` of repayments, that were recorded by mistake.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub is_reversal: bool,
 }
 
 /// An amount paid to one consignor.
@@ -119,7 +125,7 @@ pub struct MarkSellersPaid {
 pub struct NewPayout {
     /// The consignor's code.
     pub code: String,
-    /// At most the unpaid balance of the consignor's statements.
+    /// For a payout, at most the unpaid balance of the consignor's statements.
     pub amount: Money,
 }
 
@@ -269,8 +275,11 @@ pub struct SellerPayout {
     pub at: Moment,
     /// The staff member who recorded it.
     pub by: UserId,
-    /// The amount.
+    /// The amount; negative for a repayment, and for the reversal of a payout.
     pub amount: Money,
     /// How the money was paid.
     pub method: PaymentMethod,
+    /// Whether it is the counter-entry of a mistaken payout or repayment.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub is_reversal: bool,
 }

@@ -56,9 +56,35 @@ pub enum CorrectionKind {
     DueDate,
     /// A payment or a refund was recorded.
     Payment,
+    /// A sold lot was given to another buyer.
+    Buyer,
+    /// An unsold lot was sold after its bidding.
+    AfterSale,
+    /// The clerk sold a lot below its reserve.
+    BelowReserve,
+    /// A written bid on a lot was entered.
+    WrittenBid,
+    /// The staff withdrew a bid on a lot.
+    BidWithdrawal,
+    /// A paddle was registered under a chosen number.
+    PaddleNumber,
+    /// An invoice was issued on request, before the sale's end.
+    EarlyInvoice,
+    /// Lots were taken off an invoice.
+    Credit,
+    /// An invoice's recorded payment or refund was reversed.
+    PaymentReversal,
+    /// A deposit was taken off an invoice.
+    DepositReversal,
+    /// The note of an invoice's handover or dispute was removed.
+    NoteReversal,
+    /// A consignor repaid a debt.
+    Repayment,
+    /// A consignor's payout or repayment was reversed.
+    PayoutReversal,
 }
 
-/// An entry in a sale's log of corrections. It has no values, because those may be confidential.
+/// An entry in a sale's log of corrections. It has no confidential values, such as a reserve or a maximum.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Correction {
     /// The ID of the sale.
@@ -75,13 +101,32 @@ pub struct Correction {
     /// For a lot: the changed fields.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub fields: Vec<LotField>,
+    /// The paddle of the buyer or bidder.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub paddle: Option<u32>,
+    /// The paddle that lost the lot.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub previous_paddle: Option<u32>,
+    /// The hammer price, if a result was changed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub amount: Option<Money>,
+    /// The reason that the staff gave.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reason: Option<String>,
 }
 
 impl Correction {
     /// The number of the lot, if the correction is about one.
     #[must_use]
     pub fn lot(&self) -> Option<u32> {
-        let is_of_lot = matches!(self.kind, CorrectionKind::Lot | CorrectionKind::Offer);
+        use CorrectionKind::{
+            AfterSale, BelowReserve, BidWithdrawal, Buyer, Lot, Offer, WrittenBid,
+        };
+
+        let is_of_lot = matches!(
+            self.kind,
+            Lot | Offer | Buyer | AfterSale | BelowReserve | WrittenBid | BidWithdrawal
+        );
         self.number.filter(|_| is_of_lot)
     }
 }

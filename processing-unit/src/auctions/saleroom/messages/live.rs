@@ -33,7 +33,7 @@ pub enum ClerkAction {
     PhoneBid,
     /// Sets the ask for the next bid to `amount`.
     SetAsk,
-    /// Sets the increment for the rest of this lot to `amount`.
+    /// Sets the increment for the rest of this lot to `amount`. Without it, the published increments apply again.
     SetIncrement,
     /// Announces the hammer, and starts the sale's grace time.
     FairWarning,
@@ -41,7 +41,7 @@ pub enum ClerkAction {
     Pause,
     /// Continues after a pause or a fair warning.
     Resume,
-    /// Sells the lot to its leader. If that is an unidentified floor bidder, `paddle` names them.
+    /// Sells the lot to its leader. If that is an unidentified floor bidder, `paddle` names them. Below the reserve, it needs a `reason`.
     Sell,
     /// Closes a lot that has no bid at or above its reserve.
     Pass,
@@ -51,10 +51,12 @@ pub enum ClerkAction {
     Reopen,
     /// Ends a sale whose lots are all closed, without waiting for the time in which they can be reopened.
     EndSale,
+    /// Keeps the sale from ending by itself for the next 12 hours.
+    KeepOpen,
 }
 
 /// Conduct a ring of live lots. For the sale's staff.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct RunRing {
     /// The ID of the sale.
@@ -75,6 +77,9 @@ pub struct RunRing {
     /// For a bid, and for `sell`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub paddle: Option<u32>,
+    /// For `sell`: why the lot is sold below its reserve. It cannot be erased, so it should name no person.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reason: Option<String>,
 }
 
 /// Bid online on a live lot that the clerk has opened.
@@ -146,6 +151,9 @@ pub struct RegisterFloorBidder {
     /// Whether won lots are picked up or shipped.
     #[serde(default)]
     pub handover: Handover,
+    /// The number on the bidder's card, from 1 to 999,999. Defaults to the lowest free number.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub paddle: Option<u32>,
 }
 
 /// Get the rings of a sale that have live lots.
@@ -202,10 +210,19 @@ pub struct RingStatus {
     pub clerk: Option<UserId>,
     /// The auctioneer's message, an external stream, and a bid that fell with the hammer.
     pub notices: RingNotices,
+    /// For staff: the increment that the clerk has set for the current lot.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub increment: Option<Money>,
+    /// For staff, once all lots are closed: when the sale ends by itself.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub sale_ends_at: Option<Moment>,
+    /// For staff, after `keep_open`: the sale does not end by itself before this time.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub kept_open_until: Option<Moment>,
 }
 
 /// A clerk's accepted action.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct ClerkActed {
     /// The clerk.
     pub by: UserId,

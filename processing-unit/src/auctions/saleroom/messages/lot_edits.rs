@@ -85,7 +85,8 @@ macro_rules! lot_fields {
             }
 
             /// The fields in which two catalogue entries differ.
-            pub(crate) fn differences(one: &NewLot, other: &NewLot) -> Vec<Self> {
+            #[must_use]
+            pub fn differences(one: &NewLot, other: &NewLot) -> Vec<Self> {
                 let all = [
                     $((Self::$NeededField, one.$needed != other.$needed),)*
                     $((Self::$Field, one.$($place).+ != other.$($place).+),)*

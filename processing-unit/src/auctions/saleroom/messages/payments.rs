@@ -54,10 +54,13 @@ pub struct RecordPayment {
     /// The bank's reference or the receipt's number. Visible only to the buyer and the staff.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reference: Option<String>,
-    /// Whether the money went back to the buyer: the invoice's `refund_due`, or recorded payments of an open invoice. This
-    /// also corrects a payment that was recorded by mistake.
+    /// Whether the money went back to the buyer: the invoice's `refund_due`, or else its recorded payments. A paid invoice
+    /// is then open again.
     #[serde(default, skip_serializing_if = "is_default")]
     pub is_refund: bool,
+    /// Books the counter-entry of a payment, or with `is_refund` of a refund, that was recorded by mistake.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub is_reversal: bool,
 }
 
 /// A payment or payout that the staff recorded.
@@ -67,8 +70,11 @@ pub struct RecordedPayment {
     pub at: Moment,
     /// The staff member who recorded it.
     pub by: UserId,
-    /// The amount; negative for a refund.
+    /// The amount; negative for a refund or a repayment. A counter-entry has the opposite sign of its original.
     pub amount: Money,
+    /// Whether it is the counter-entry of a mistaken entry.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub is_reversal: bool,
     /// How the money was paid.
     pub method: PaymentMethod,
     /// The bank's reference or the receipt's number.
@@ -84,6 +90,9 @@ pub struct UseDeposit {
     pub sale_id: Uuid,
     /// The invoice's number in the sale.
     pub number: u32,
+    /// For staff: takes the deposit off the invoice again, and returns it to the buyer. A paid invoice needs a manager.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub is_reversal: bool,
 }
 
 /// Give the buyer more time to pay an open invoice. The reminders start again.

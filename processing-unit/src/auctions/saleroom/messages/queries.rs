@@ -252,7 +252,7 @@ pub struct PastStep {
     /// The paddle whose bid the step concerns.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub paddle: Option<u32>,
-    /// The price after the step.
+    /// The price after the step. Absent if a step that no longer counts drew it from a maximum.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub price: Option<Money>,
     /// The rule that set this price.
@@ -264,6 +264,9 @@ pub struct PastStep {
     /// For a live lot: the channel of the leading bid after the step.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub channel: Option<Channel>,
+    /// For a live lot: whether the step was undone, or its bid withdrawn.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub is_undone: bool,
 }
 
 /// A bid on a silent lot.
@@ -444,6 +447,9 @@ pub struct PaddleLine {
     /// The bidder's reputation index when they last registered, from 0 to 100.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reputation: Option<u8>,
+    /// The number of won lots that `invoice_paddle` would invoice.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub uninvoiced: u32,
 }
 
 /// Get the proceeds of a sale's lots. Staff see all lots, and sellers their own.

@@ -100,6 +100,8 @@ pub enum PriceReason {
     Doubled,
     /// The first buyer did not pay, and the leader took the lot for their own bid.
     SecondOffer,
+    /// The auction house sold the lot after its bidding, at an agreed price.
+    Agreed,
 }
 
 /// The current state of the bidding for a lot.
@@ -240,6 +242,10 @@ pub enum LotEvent {
     Undone,
     /// The clerk continued the bidding after the hammer.
     Reopened,
+    /// The auction house gave the sold lot to another paddle.
+    BuyerChanged,
+    /// The auction house sold the lot after its bidding.
+    SoldAfterwards,
 }
 
 /// The total cost of a lot at a hammer price.
@@ -396,7 +402,7 @@ pub struct Invoice {
     /// Whether the buyer or their bank disputes the payment.
     #[serde(default, skip_serializing_if = "is_default")]
     pub is_disputed: bool,
-    /// The part that recorded payments and the deposit have paid.
+    /// The part that recorded payments and the deposit have paid. After a reversal, it includes earlier online payments.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub prepaid: Option<Money>,
     /// The amount of recorded payments that the auction house has yet to send back.
@@ -448,7 +454,7 @@ pub struct Settlement {
     pub fees: Money,
     /// The tax that the auction house owes: that on `fees`, and `house_hammer_tax`.
     pub tax: Money,
-    /// Whether a credit note has reversed the whole settlement.
+    /// Whether the whole settlement was reversed, by a credit note or with its payment.
     #[serde(default, skip_serializing_if = "is_default")]
     pub is_reversed: bool,
     /// The number of the consignor on whose statement the lot appears.
