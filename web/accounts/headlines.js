@@ -61,6 +61,13 @@ const kinds = () => ({
   consignment_changed: [t("Your consignment was changed"), "/selling/"],
   statement_issued: [t("Your statement is ready"), "/selling/"],
   seller_paid: [t("Your proceeds were paid out"), "/selling/"],
+  lot_awarded: [t("Sold to you"), "/catalogue/"],
+  lot_revoked: [t("No longer sold to you"), "/catalogue/"],
+  bid_entered: [t("Your written bid was entered"), "/catalogue/"],
+  bid_cancelled: [t("Your bid was cancelled"), "/catalogue/"],
+  lot_result_changed: [t("The result of your lot has changed"), "/selling/"],
+  payment_reversed: [t("A payment was reversed"), "/bids"],
+  payout_corrected: [t("Your seller's account was updated"), "/selling/"],
 });
 
 /** @param {string} page the default path for the notification's kind @param {News} entry */

@@ -24,11 +24,13 @@ const PAID_WITH = { wallet: t("Paid from the wallet"), provider: t("Paid online"
 function balancePairs({ invoice, payments = [], from_deposit: deposit }) {
   const { lines, total: all, state, due, credited = [], prepaid, refund_due: refundDue, paid_with: paidWith } = invoice;
   const cancelled = sum(lines.filter((line) => credited.includes(line.lot)).map((line) => line.cost.total));
-  const recorded = payments.map(({ at, amount, method, reference }) => {
-    const name = [amount.amount.startsWith("-") && t("Refund to the buyer"), PAYMENT_METHODS[method], day(at), reference];
+  const recorded = payments.map(({ at, amount, method, reference, is_reversal: isReversal }) => {
+    const name = [isReversal ? t("Counter-entry") : amount.amount.startsWith("-") && t("Refund to the buyer"), PAYMENT_METHODS[method], day(at), reference];
     return pair(name.filter(Boolean).join(" · "), money(negated(amount)));
   });
-  const isItemised = Boolean(deposit) || payments.length > 0;
+  // An online payment becomes a prepayment when a reversal opens the invoice again.
+  const online = sum([prepaid, refundDue, deposit && negated(deposit), ...payments.map(({ amount }) => negated(amount))].flatMap((part) => (part ? [part] : [])));
+  const isItemised = Boolean(prepaid) || payments.length > 0;
   const rest = less(all, total([cancelled, prepaid, less(all, all)].flatMap((part) => (part ? [part] : []))));
   const isRestPaid = isItemised && state === "paid" && (paidWith === "wallet" || paidWith === "provider") && !isNothing(rest);
   const hasBalance = (state === "open" && Boolean(cancelled)) || (isItemised && (state === "open" || state === "paid"));
@@ -36,6 +38,7 @@ function balancePairs({ invoice, payments = [], from_deposit: deposit }) {
     cancelled && pair(t("Cancelled by credit note"), money(negated(cancelled))),
     deposit ? pair(t("Paid from the deposit"), money(negated(deposit))) : null,
     ...recorded,
+    online && !isNothing(online) ? pair(PAID_WITH.provider, money(negated(online))) : null,
     isRestPaid ? pair(PAID_WITH[paidWith], money(negated(rest))) : null,
     hasBalance ? pair(t("Balance due"), money(due), "cost-total") : null,
     refundDue ? pair(t("Refund due"), money(refundDue), "cost-total") : null,

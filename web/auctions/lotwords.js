@@ -15,6 +15,7 @@ const REASONS = {
   reserve: t("A maximum bid has raised the price to the reserve."),
   doubled: t("The promoter has doubled the leading bid."),
   second_offer: t("The lot was sold by an offer after the auction."),
+  agreed: t("The price was agreed after the bidding."),
 };
 
 /** @type {Record<LotEvent, (who: string) => string>} */
@@ -39,6 +40,8 @@ const EVENTS = {
   resumed: () => t("Bidding resumed"),
   undone: () => t("Last step undone"),
   reopened: () => t("Lot reopened"),
+  buyer_changed: (who) => `${t("Buyer changed")} · ${who}`,
+  sold_afterwards: (who) => `${t("Sold after the bidding")} · ${who}`,
 };
 
 /** @param {LotEvent} event @param {string} who the paddle that the step concerns */
@@ -93,7 +96,7 @@ export function standingText(now, { paddle, own, isSilent, isCurrent }) {
 }
 
 /** @param {PastStep} step @param {number | undefined} own the visitor's paddle @param {boolean} isSilent */
-export function stepRow({ at, event, paddle, price, why, leader }, own, isSilent) {
+export function stepRow({ at, event, paddle, price, why, leader, is_undone: isUndone }, own, isSilent) {
   const isOfBids = paddle !== undefined || event === "ended";
   const isAnswered = event === "bid" && leader !== paddle && !isSilent;
   const after = [
@@ -101,7 +104,7 @@ export function stepRow({ at, event, paddle, price, why, leader }, own, isSilent
     isAnswered && why !== "earlier" ? t("Outbid at once by an earlier maximum bid.") : "",
     why === "earlier" || why === "reserve" ? REASONS[why] : "",
   ];
-  const note = paddle === undefined ? "" : after.filter(Boolean).join(" ");
+  const note = isUndone ? t("This step no longer counts.") : paddle === undefined ? "" : after.filter(Boolean).join(" ");
   return make(
     "li",
     { class: paddle !== undefined && paddle === own ? "own" : "" },

@@ -63,6 +63,8 @@ let subscription = null;
 const changedLots = new Set();
 /** The sale's step at the first page that was read. A subscription that starts at another step has missed changes. @type {number | undefined} */
 let stepBeforeReading;
+/** @type {number | undefined} */
+let paddleCount;
 let drawTimer = 0;
 let needsNames = true;
 /** @type {typeof TABS[number]} */
@@ -70,12 +72,23 @@ let tab = TABS.find((name) => location.hash === `#${name}`) ?? "lots";
 
 /** @template Row @param {string} path @param {string} field of the reply @returns {PagedRows<Row>} */
 const numbered = (path, field) => new PagedRows((after) => ask(path, { sale_id: saleId, after }).then((page) => ({ rows: page[field], total: page.total })));
+/** Paddle numbers have gaps, so a page starts after the number in the row before it. @type {PagedRows<PaddleLine>} */
+const paddles = new PagedRows(async (skip) => {
+  const page = await ask("/v1/saleroom/paddles", { sale_id: saleId, after: paddles.rows[skip - 1]?.paddle.paddle ?? 0 });
+  // A new paddle can have any number, and shifts the rows after it.
+  if (paddleCount !== undefined && page.total !== paddleCount) {
+    paddles.expire(() => true);
+    void refreshSoon();
+  }
+  paddleCount = page.total;
+  return { rows: page.paddles, total: page.total };
+});
 const data = {
   lots: new PagedRows(async (skip) => {
     account = await ask("/v1/saleroom/account", { sale_id: saleId, skip });
     return { rows: account.lots, total: account.total };
   }),
-  paddles: /** @type {PagedRows<PaddleLine>} */ (numbered("/v1/saleroom/paddles", "paddles")),
+  paddles,
   invoices: /** @type {PagedRows<InvoicePage>} */ (numbered("/v1/saleroom/invoices", "invoices")),
   sellers: /** @type {PagedRows<ConsignorLine>} */ (numbered("/v1/saleroom/consignors", "consignors")),
 };
@@ -164,7 +177,8 @@ function showRings() {
   const rings = office.isStaff() && account.sale.stage === "open" ? ringsOf([...lots.values()].map(({ lot }) => lot.now)) : [];
   const name = (/** @type {number} */ number) => [t("Clerk's console"), rings.length > 1 && t("Ring {number}", { number })].filter(Boolean).join(" · ");
   refill(at("office-rings"), rings.map((ring) => make("a", { class: "button primary", href: withRole(ringAddress("clerk", saleId, ring)) }, name(ring))));
-  [at("office-rings"), at("add-floor-bidder")].forEach((part) => show(part, rings.length > 0));
+  show(at("office-rings"), rings.length > 0);
+  show(at("add-floor-bidder"), office.isStaff() && account.sale.stage !== "draft");
 }
 
 function showLots() {

@@ -23,7 +23,11 @@ const RULES = [
   [/^paddle: the bidder has no open invoice/, t("This bidder has no unpaid invoice, and a paid invoice keeps its amounts.")],
   [/^lot: its bidder has not answered/, t("The bidder has not answered the previous offer yet.")],
   [/^lot: it has an invoice/, t("This lot is already invoiced. Cancel it with a credit note.")],
-  [/^payouts\[|^is_refund:/, t("The balance has changed. Please close this dialog and check it.")],
+  [/^lot: the auctioneer has opened/, t("This lot is being sold now. Give the bid to the clerk.")],
+  [/^paddle: the number of a bidder/, t("No bidder has this paddle.")],
+  [/^paddle: it is already|^paddle: its holder already/, t("This bidder already leads or has won the lot.")],
+  [/^paddle: its deposit|^paddle: its holder sells/, t("This bidder is the lot's seller, lacks a deposit, or has left an invoice unpaid.")],
+  [/^payouts\[|^is_refund:|^is_reversal:|^paddle: it has no won lot/, t("The balance has changed. Please close this dialog and check it.")],
 ];
 
 /** The idempotency keys of requests whose outcome is unknown, so that a second try cannot record a payment twice. @type {Map<string, string>} */

@@ -5,20 +5,19 @@
  * @import { Office } from "./office.js"
  */
 import { invoiceAddress } from "./addresses.js";
-import { isNothing } from "./costs.js";
-import { INVOICE_STATES, PAYMENT_METHODS } from "./documents.js";
-import { choiceField, moneyField, textField, timeField } from "./fields.js";
+import { askBooking, reversalOf } from "./bookings.js";
+import { INVOICE_STATES } from "./documents.js";
+import { textField, timeField } from "./fields.js";
 import { Mistake } from "./forms.js";
 import { askCorrection } from "./invoicecorrection.js";
 import { t } from "./language.js";
 import { aside, Listing } from "./listing.js";
 import { badgeOf } from "./lots.js";
-import { isBelow, less, show as money, sum } from "./money.js";
+import { show as money } from "./money.js";
 import { send } from "./officecalls.js";
 import { isManager, withRole } from "./ownpage.js";
 import { grid, make } from "./page.js";
 import { askFirst } from "./question.js";
-import { CODE_LETTERS_MAX } from "./salefields.js";
 import { day } from "./times.js";
 
 /** @param {InvoicePage} page */
@@ -30,25 +29,30 @@ const sendFor = ({ invoice: { sale_id, number } }, path, fields = {}) => send(pa
 /** @param {InvoicePage} page */
 const isOverdue = ({ invoice }) => invoice.state === "open" && Date.parse(invoice.due_at ?? "") < grid.serverNow();
 
-/** The most that can be recorded as refunded, if anything. @param {InvoicePage} page */
-function refundable({ invoice: { state, prepaid, refund_due: owed }, from_deposit: deposit }) {
-  const recorded = state === "open" && prepaid ? (deposit ? less(prepaid, deposit) : prepaid) : undefined;
-  const most = sum([owed, recorded].flatMap((part) => (part ? [part] : [])));
-  return most && !isNothing(most) ? most : undefined;
+/** @param {Office} office @param {InvoicePage} page @param {"cash"} [method] */
+export function askPayment(office, page, method) {
+  const dialog = { title: nameOf(page), text: t("Record money that you have received, in full or in part."), yes: t("Record a payment"), most: page.invoice.due, method };
+  return askBooking(office, dialog, (entry) => sendFor(page, "/v1/invoices/record-payment", entry));
 }
 
-/** @param {Office} office @param {InvoicePage} page @param {Money} most @param {boolean} isRefund */
-function askPayment(office, page, most, isRefund) {
-  const amount = moneyField("amount", t("Amount in {currency}", { currency: most.currency }), isRefund ? (page.invoice.refund_due ?? most) : most, office.unit);
-  const method = choiceField("method", t("Payment method"), "bank_transfer", PAYMENT_METHODS);
-  const reference = textField("reference", t("Bank reference or receipt number"), "", { max: CODE_LETTERS_MAX });
-  const deed = async () => {
-    (isNothing(amount.needed()) || isBelow(most, amount.needed())) && amount.refuse(t("Please enter an amount of up to {money}.", { money: money(most) }));
-    await sendFor(page, "/v1/invoices/record-payment", { amount: amount.needed(), method: method.needed(), reference: reference.read(), is_refund: isRefund });
-  };
-  const payment = t("Record money that you have received, in full or in part. Once the invoice is paid in full, the payment can only be reversed by a credit note.");
-  const refund = t("Record money that you have returned to the buyer, or undo a payment that was recorded by mistake. This does not move any money.");
-  return askFirst({ title: nameOf(page), text: isRefund ? refund : payment, parts: [amount.element, method.element, reference.element], yes: isRefund ? t("Record a refund") : t("Record a payment"), deed });
+/** Refunds, and the counter-entries of all that the staff has recorded. @param {Office} office @param {InvoicePage} page @returns {Action[]} */
+function reversalsOf(office, page) {
+  const [{ invoice, payments = [] }, title] = [page, nameOf(page)];
+  const [received, refunded] = [reversalOf(payments, false), reversalOf(payments, true)];
+  const refundable = invoice.refund_due ?? (invoice.state === "open" ? received?.most : undefined);
+  /** @param {string} yes @param {{text: string, most: Money}} dialog @param {object} flags @returns {Action} */
+  const booking = (yes, dialog, flags) => [yes, () => office.run(() => askBooking(office, { title, yes, ...dialog }, (entry) => sendFor(page, "/v1/invoices/record-payment", { ...entry, ...flags })))];
+  /** @param {string} yes @param {string} path @param {object} flags @param {string} [text] @returns {Action} */
+  const removal = (yes, path, flags, text) => [yes, () => office.run(() => askFirst({ title, text, yes, deed: () => sendFor(page, path, { ...flags, is_reversal: true }) }))];
+  const mayReturnDeposit = Boolean(page.from_deposit) && (invoice.state === "open" || isManager());
+  return [
+    refundable && booking(t("Record a refund"), { text: t("Record money that you have returned to the buyer. This does not move any money."), most: refundable }, { is_refund: true }),
+    received && booking(t("Reverse a payment"), received, { is_reversal: true }),
+    refunded && booking(t("Reverse a refund"), refunded, { is_refund: true, is_reversal: true }),
+    mayReturnDeposit && removal(t("Return the deposit"), "/v1/invoices/use-deposit", {}, t("The deposit goes back to the buyer, and its amount is due again.")),
+    Boolean(invoice.handed_over_at) && removal(t("Undo collection or shipping"), "/v1/invoices/note", { is_handed_over: true }),
+    Boolean(invoice.is_disputed) && removal(t("Remove the dispute"), "/v1/invoices/note", { is_disputed: true }),
+  ];
 }
 
 /** @param {InvoicePage} page @param {Money} deposit */
@@ -69,7 +73,7 @@ function askHandover(page) {
   const tracking = textField("tracking", t("Tracking number"), page.tracking, { hint: t("Only for shipped lots. The buyer can see it.") });
   return askFirst({
     title: nameOf(page),
-    text: t("The invoice will show that its lots were collected or shipped. This cannot be undone."),
+    text: t("The invoice will show that its lots were collected or shipped."),
     parts: [tracking.element],
     yes: page.invoice.handed_over_at ? t("Save") : t("Mark as collected or shipped"),
     deed: () => sendFor(page, "/v1/invoices/note", { is_handed_over: true, tracking: tracking.read() }),
@@ -78,7 +82,7 @@ function askHandover(page) {
 
 /** @param {InvoicePage} page */
 function askDispute(page) {
-  const text = t("Use this if the buyer or their bank disputes the payment. The buyer gets a negative mark, which you cannot remove.");
+  const text = t("Use this if the buyer or their bank disputes the payment. The buyer gets a negative mark.");
   return askFirst({ title: nameOf(page), text, yes: t("Record a dispute"), deed: () => sendFor(page, "/v1/invoices/note", { is_disputed: true }) });
 }
 
@@ -126,24 +130,24 @@ function handoverOf({ invoice: { state, handover, handed_over_at: handed }, trac
 export function invoiceListing(office) {
   /** @param {InvoicePage} page @returns {Action[]} */
   function actionsOf(page) {
-    const [{ invoice, deposit }, most] = [page, refundable(page)];
+    const { invoice, deposit } = page;
     const [isOpen, isPaid] = [invoice.state === "open", invoice.state === "paid"];
     const action = (/** @type {string} */ text, /** @type {() => Promise<boolean>} */ question) => /** @type {Action} */ ([text, () => office.run(question)]);
     return [
-      isOpen && action(t("Record a payment"), () => askPayment(office, page, invoice.due, false)),
-      most && action(t("Record a refund"), () => askPayment(office, page, most, true)),
+      isOpen && action(t("Record a payment"), () => askPayment(office, page)),
       isOpen && (deposit ?? undefined) && action(t("Apply the deposit"), () => askDeposit(page, deposit ?? invoice.due)),
       isOpen && action(t("Extend the due date"), () => askDueDate(page)),
       isPaid && action(invoice.handed_over_at ? t("Tracking number") : t("Mark as collected or shipped"), () => askHandover(page)),
       (isOpen || isPaid) && action(t("Correct the invoice"), () => askCorrection(page, send)),
       isPaid && !invoice.is_disputed && action(t("Record a dispute"), () => askDispute(page)),
       (isOpen || (isPaid && isManager())) && action(t("Issue a credit note"), () => askCredit(page)),
+      ...reversalsOf(office, page),
     ];
   }
 
   return new Listing({
     id: "office-invoices",
-    none: t("Invoices are issued when the sale has ended."),
+    none: t("Invoices are issued when the sale has ended. To invoice a buyer earlier, open the list of bidders."),
     keyOf: (/** @type {InvoicePage} */ page) => page.invoice.number,
     nameOf,
     wordsOf: (page) => [nameOf(page), page.contact?.mail, page.invoice.due.amount, page.invoice.total.amount],

@@ -7,6 +7,7 @@ import { invoiceAddress, lotAddress } from "./addresses.js";
 import { t } from "./language.js";
 import { aside, Listing } from "./listing.js";
 import { lotFieldName } from "./lotfields.js";
+import { show as money } from "./money.js";
 import { sellerName } from "./officesellers.js";
 import { withRole } from "./ownpage.js";
 import { make } from "./page.js";
@@ -25,18 +26,37 @@ const KINDS = {
   invoice: t("Invoice replaced"),
   due_date: t("Due date extended"),
   payment: t("Payment or refund recorded"),
+  buyer: t("Buyer changed"),
+  after_sale: t("Sold after the bidding"),
+  below_reserve: t("Sold below the reserve"),
+  written_bid: t("Written bid entered"),
+  bid_withdrawal: t("Bid removed"),
+  paddle_number: t("Paddle number chosen"),
+  early_invoice: t("Invoiced during the sale"),
+  credit: t("Credit note"),
+  payment_reversal: t("Counter-entry"),
+  deposit_reversal: t("Deposit returned"),
+  note_reversal: t("Handover or dispute removed"),
+  repayment: t("Repayment recorded"),
+  payout_reversal: t("Counter-entry"),
 };
+
+/** @param {Correction} correction */
+function detailsOf({ fields = [], paddle, previous_paddle: previous, amount, reason }) {
+  const paddles = [previous, paddle].flatMap((number) => (number ? [t("Paddle {number}", { number })] : []));
+  return [...fields.map(lotFieldName), paddles.join(" → "), amount && money(amount), reason].filter(Boolean).join(" · ");
+}
 
 /** @param {Office} office @param {Correction} correction @returns {{text: string, href?: string}} */
 function subjectOf(office, { kind, number }) {
-  if (!number) {
+  if (!number || kind === "paddle_number") {
     return { text: "" };
   }
-  if (kind === "lot" || kind === "offer") {
+  if (["lot", "offer", "buyer", "after_sale", "below_reserve", "written_bid", "bid_withdrawal"].includes(kind)) {
     const lot = office.lot(number)?.lot;
     return { text: lot ? `${t("Lot {label}", { label: lot.label })} · ${lot.title}` : t("Lot"), href: lotAddress(office.saleId, number) };
   }
-  if (kind === "consignor") {
+  if (["consignor", "repayment", "payout_reversal"].includes(kind)) {
     const seller = office.consignors()[number - 1];
     return { text: seller ? sellerName(seller) : "" };
   }
@@ -56,9 +76,9 @@ export function correctionListing(office) {
     tools: [make("p", { class: "hint" }, t("The latest 200 entries are shown."))],
     keyOf: (/** @type {Correction & {position: number}} */ entry) => entry.position,
     nameOf: ({ kind }) => KINDS[kind],
-    wordsOf: (entry) => [KINDS[entry.kind], subjectOf(office, entry).text, userName(entry.by)],
+    wordsOf: (entry) => [KINDS[entry.kind], detailsOf(entry), subjectOf(office, entry).text, userName(entry.by)],
     columns: () => [
-      { name: t("Correction"), cell: ({ kind, fields = [] }) => [make("b", {}, KINDS[kind]), aside(fields.map(lotFieldName).join(" · "))] },
+      { name: t("Correction"), cell: (entry) => [make("b", {}, KINDS[entry.kind]), aside(detailsOf(entry))] },
       { name: t("Applies to"), cell: subjectCell },
       { name: t("Made by"), cell: ({ by }) => [make("bdi", {}, userName(by))] },
       { name: t("Date"), isNumber: true, cell: ({ at }) => [`${day(at)} ${clockTime(at)}`] },

@@ -6,18 +6,19 @@
  */
 import { lotAddress } from "./addresses.js";
 import { moneyField, wholeField } from "./fields.js";
+import { PADDLE_NUMBER_MAX } from "./floorbidder.js";
 import { t } from "./language.js";
 import { aside, Listing } from "./listing.js";
 import { askLot } from "./lotform.js";
 import { badgeOf, isUnfinished, stateBadge } from "./lots.js";
 import { show as money, sum } from "./money.js";
 import { send } from "./officecalls.js";
+import { askBuyer, askSale, askWrittenBid, lotName as nameOf } from "./officeresults.js";
 import { ask } from "./ownpage.js";
 import { codeOf, grid, make } from "./page.js";
 import { askFirst } from "./question.js";
 import { clockTime, day } from "./times.js";
 
-const PADDLES_MAX = 100_000;
 /** @type {Record<LotAct, {verb: string, text: string}>} */
 const ACTS = {
   hold_back: { verb: t("Suspend bidding"), text: t("The lot keeps its bids, takes no new ones and does not close. Unless you resume bidding, it is withdrawn a week after its closing time.") },
@@ -25,8 +26,6 @@ const ACTS = {
   withdraw: { verb: t("Withdraw lot"), text: t("The lot is not sold, and its bids are void. This cannot be undone.") },
 };
 
-/** @param {SoldLot} row */
-const nameOf = ({ lot }) => `${t("Lot {label}", { label: lot.label })} · ${lot.title}`;
 /** @param {SoldLot} row */
 const paidSettlement = ({ settlement }) => (settlement && !settlement.is_reversed ? settlement : undefined);
 
@@ -81,13 +80,14 @@ function columnsOf(office) {
 /** @param {Office} office @param {SoldLot} row */
 function askRemoveBid({ saleId }, row) {
   const { lot, leader } = row.lot.now;
-  const paddle = wholeField("paddle", t("Paddle"), leader ?? undefined, [1, PADDLES_MAX]);
+  const paddle = wholeField("paddle", t("Paddle"), leader ?? undefined, [1, PADDLE_NUMBER_MAX]);
   const deed = async () => {
     await send("/v1/saleroom/withdraw-bid", { sale_id: saleId, lot, paddle: paddle.needed() }).catch((error) => {
       throw codeOf(error) === "not_found" ? paddle.refuse(t("This paddle has no bid on the lot.")) : error;
     });
   };
-  const text = t("All bids of this paddle on the lot are removed, and the price may fall. The bidder gets no negative mark. This cannot be undone.");
+  const all = t("All bids of this paddle on the lot are removed, and the price may fall. The bidder gets no negative mark. This cannot be undone.");
+  const text = row.lot.now.live ? t("This paddle's latest bid is removed. Its earlier bids stay valid.") : all;
   return askFirst({ title: nameOf(row), text, parts: [paddle.element], yes: t("Remove a bid"), deed });
 }
 
@@ -130,6 +130,9 @@ export function lotListing(office) {
     }
     return [
       [isRunning ? t("Edit") : t("Change the seller"), () => office.run(() => edit(row))],
+      stage === "open" && now.state === "open" && [t("Enter a written bid"), () => office.run(() => askWrittenBid(office, row))],
+      now.state === "sold" && [t("Change the buyer"), () => office.run(() => askBuyer(office, row))],
+      stage !== "draft" && !isUnfinished(now) && now.state !== "sold" && [t("Sell to a bidder"), () => office.run(() => askSale(office, row))],
       isRunning && now.state === "open" && running(row, "hold_back"),
       isRunning && now.state === "held_back" && running(row, "release"),
       isUnfinished(now) && now.leader !== undefined && [t("Remove a bid"), () => office.run(() => askRemoveBid(office, row))],

@@ -10,6 +10,8 @@ import { aside, Listing } from "./listing.js";
 import { badgeOf } from "./lots.js";
 import { show as money } from "./money.js";
 import { send } from "./officecalls.js";
+import { askPayment } from "./officeinvoices.js";
+import { ask } from "./ownpage.js";
 import { make } from "./page.js";
 import { askFirst } from "./question.js";
 
@@ -60,6 +62,17 @@ function askExemption({ saleId }, line) {
   });
 }
 
+/** Invoices a bidder who is leaving, then offers to record their payment. @param {Office} office @param {PaddleLine} line */
+async function askInvoice(office, line) {
+  const { saleId: sale_id } = office;
+  let number = 0;
+  const deed = async () => ({ number } = await send("/v1/invoices/invoice-paddle", { sale_id, paddle: line.paddle.paddle }));
+  const text = t("The lots won so far are invoiced, and can no longer be reopened. Later lots get another invoice.");
+  const isIssued = await askFirst({ title: nameOf(line), text, yes: t("Invoice now"), deed });
+  isIssued && (await askPayment(office, await ask("/v1/invoice", { sale_id, number }), "cash"));
+  return isIssued;
+}
+
 /** @param {PaddleLine} line */
 function limitOf(line) {
   return needsApproval(line) ? badgeOf(["bad", t("Not approved")]) : line.paddle.limit ? money(line.paddle.limit) : t("No limit");
@@ -97,6 +110,7 @@ export function paddleListing(office) {
       { name: t("Bidding limit"), isNumber: true, cell: (line) => [limitOf(line)] },
     ],
     actionsOf: (line) => [
+      Boolean(line.uninvoiced) && [t("Invoice now"), () => office.run(() => askInvoice(office, line))],
       office.sale().stage === "open" && [needsApproval(line) ? t("Approve") : t("Change the limit"), () => office.run(() => askLimit(office, line))],
       [t("Tax exemption"), () => office.run(() => askExemption(office, line))],
     ],

@@ -1,10 +1,12 @@
 /** A sale's sellers, for its staff: their details, their statements, and the payout list. */
 /**
- * @import { ConsignorLine, StatementsIssued } from "./calls.js"
+ * @import { ConsignorLine, Money, StatementsIssued } from "./calls.js"
+ * @import { Action } from "./listing.js"
  * @import { Office } from "./office.js"
  */
+import { askBooking, ifPositive, reversalOf } from "./bookings.js";
 import { isNothing, percentText } from "./costs.js";
-import { PAYMENT_METHODS } from "./documents.js";
+import { negated, PAYMENT_METHODS } from "./documents.js";
 import { saveTable } from "./download.js";
 import { beside, choiceField, folded, moneyField, textField } from "./fields.js";
 import { Mistake } from "./forms.js";
@@ -106,11 +108,26 @@ function askPayouts(office, lines) {
   const choices = make("fieldset", { change: showTotal }, make("legend", {}, t("Sellers")), ...boxes.map(({ element }) => element), total);
   return askFirst({
     title: amount ? sellerName(lines[0]) : t("{count} sellers", { count: lines.length }),
-    text: t("Record payouts that you have made. This does not move any money, and cannot be undone. The sellers are notified."),
+    text: t("Record payouts that you have made. This does not move any money. The sellers are notified."),
     parts: [amount?.element ?? choices, method.element, reference.element],
     yes: t("Mark as paid"),
     deed,
   });
+}
+
+/** A seller's repayment, and the counter-entries on their account. @param {Office} office @param {ConsignorLine} line @returns {Action[]} */
+function reversalsOf(office, line) {
+  const [debt, paid, repaid] = [ifPositive(negated(line.due)), reversalOf(line.payouts, false), reversalOf(line.payouts, true)];
+  /** @param {string} yes @param {{text: string, most: Money}} dialog @param {object} flags @returns {Action} */
+  const booking = (yes, dialog, flags) => {
+    const book = (/** @type {{amount: Money}} */ { amount, ...entry }) => send("/v1/saleroom/mark-sellers-paid", { sale_id: office.saleId, payouts: [{ code: line.code, amount }], ...entry, ...flags });
+    return [yes, () => office.run(() => askBooking(office, { title: sellerName(line), yes, ...dialog }, book))];
+  };
+  return [
+    debt && booking(t("Record a repayment"), { text: t("Record money that you have received, in full or in part."), most: debt }, { is_repayment: true }),
+    paid && booking(t("Reverse a payout"), paid, { is_reversal: true }),
+    repaid && booking(t("Reverse a repayment"), repaid, { is_repayment: true, is_reversal: true }),
+  ];
 }
 
 /** A spreadsheet would turn `00123` into 123, and `20-00-00` into a date, so these get a leading apostrophe. @param {string | null | undefined} text */
@@ -181,6 +198,7 @@ export function sellerListing(office) {
       [t("Edit"), () => office.run(() => askSeller(office, line))],
       line.unstated > 0 && [t("Issue statements"), () => office.run(() => askStatements(office, [line], onIssued))],
       isDue(line) && [t("Mark as paid"), () => office.run(() => askPayouts(office, [line]))],
+      ...reversalsOf(office, line),
     ],
     filters: [
       [t("Statement due"), (line) => line.unstated > 0],

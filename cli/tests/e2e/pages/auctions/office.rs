@@ -25,7 +25,7 @@ async fn press(page: &mut Page, within: &str, text: &str) {
 }
 
 /// Chooses an action from the menu of the first row that has these words.
-async fn manage(page: &mut Page, list: &str, words: &str, action: &str) {
+pub(super) async fn manage(page: &mut Page, list: &str, words: &str, action: &str) {
     let button = format!(
         "[...document.querySelectorAll('#{list} tr')].find(row => row.textContent.includes({words:?}))?.querySelector('button')"
     );
@@ -44,7 +44,7 @@ async fn submit(page: &mut Page, fields: &[(&str, &str)]) {
     click(page, "#question-yes").await;
 }
 
-async fn save(page: &mut Page, fields: &[(&str, &str)]) {
+pub(super) async fn save(page: &mut Page, fields: &[(&str, &str)]) {
     submit(page, fields).await;
     page.until(NO_DIALOG).await;
 }
@@ -222,6 +222,16 @@ async fn record_the_transfer(host: &mut Page) {
         (are_all == true).then_some(())
     })
     .await;
+    // The payment is first recorded on the wrong invoice.
+    for (action, unpaid) in [
+        ("Record a payment", "€400.00"),
+        ("Reverse a payment", "€650.00"),
+    ] {
+        manage(host, "office-invoices", "Ann Lee", action).await;
+        save(host, &[]).await;
+        host.until(&says("account-unpaid", unpaid)).await;
+        host.until(&says("office-said", "Done")).await;
+    }
     manage(host, "office-invoices", "Cy Weber", "Record a payment").await;
     save(host, &[("field-reference", "BK-7731")]).await;
     host.until(&says("account-unpaid", "€350.00")).await;

@@ -1,0 +1,45 @@
+/** The dialog for money that the staff records by hand, and the amounts that its counter-entries can have. */
+/**
+ * @import { Money, RecordedPayment } from "./calls.js"
+ * @import { Office } from "./office.js"
+ */
+import { isNothing } from "./costs.js";
+import { negated, PAYMENT_METHODS } from "./documents.js";
+import { choiceField, moneyField, textField } from "./fields.js";
+import { t } from "./language.js";
+import { isBelow, show as money, sum } from "./money.js";
+import { askFirst } from "./question.js";
+import { CODE_LETTERS_MAX } from "./salefields.js";
+
+/** @param {Money} amount */
+const isNegative = ({ amount }) => amount.startsWith("-");
+/** @param {Money | null | undefined} amount */
+export const ifPositive = (amount) => (amount && !isNothing(amount) && !isNegative(amount) ? amount : undefined);
+
+/**
+ * The dialog's values for reversing the payments in a list, or the money that went back. Undefined if there is nothing to reverse.
+ * @param {RecordedPayment[]} entries @param {boolean} isPaidBack whether to reverse refunds or repayments
+ */
+export function reversalOf(entries, isPaidBack) {
+  const size = (/** @type {RecordedPayment} */ { amount }) => (isPaidBack ? negated(amount) : amount);
+  const counted = entries.filter((entry) => !isPaidBack || isNegative(entry.amount) !== Boolean(entry.is_reversal));
+  const [most, latest] = [ifPositive(sum(counted.map(size))), counted.findLast((entry) => !entry.is_reversal && ifPositive(size(entry)))];
+  const text = t("This books a counter-entry for an amount that was recorded by mistake. Both entries stay in the books, and no money moves.");
+  return most && latest && { text, most, suggested: isBelow(most, size(latest)) ? most : size(latest), method: latest.method };
+}
+
+/**
+ * @param {Office} office
+ * @param {{title: string, text: string, yes: string, most: Money, suggested?: Money, method?: RecordedPayment["method"]}} dialog
+ * @param {(entry: {amount: Money, method: string, reference?: string}) => Promise<unknown>} book
+ */
+export function askBooking(office, { most, suggested = most, method: usual = "bank_transfer", ...texts }, book) {
+  const amount = moneyField("amount", t("Amount in {currency}", { currency: most.currency }), suggested, office.unit);
+  const method = choiceField("method", t("Payment method"), usual, PAYMENT_METHODS);
+  const reference = textField("reference", t("Bank reference or receipt number"), "", { max: CODE_LETTERS_MAX });
+  const deed = async () => {
+    (isNothing(amount.needed()) || isBelow(most, amount.needed())) && amount.refuse(t("Please enter an amount of up to {money}.", { money: money(most) }));
+    await book({ amount: amount.needed(), method: method.needed(), reference: reference.read() });
+  };
+  return askFirst({ ...texts, parts: [amount.element, method.element, reference.element], deed });
+}
