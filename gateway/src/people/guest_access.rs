@@ -65,7 +65,7 @@ pub(super) async fn come_back(
     // Access codes are unavailable until the upgrade ends, so the link gives full access.
     match shared.grid.client.feature_level() >= LEVEL_TICKETS {
         true => created(&shared.identity.let_look(way.user)?),
-        false => created(&shared.identity.welcome(Some(user))?),
+        false => created(&shared.identity.welcome(user)?),
     }
 }
 
@@ -102,7 +102,7 @@ pub(super) async fn log_in(
     let shown: ShowAccessCode = body.json().await?;
     let (caller, code) = (known.caller, codes::digits(&shown.code));
     // Issue the login first, so that a failure does not consume the code.
-    let login = shared.identity.welcome(Some(caller.user))?;
+    let login = shared.identity.welcome(caller.user)?;
     let key = (known.requester().key(&shared.grid)?, "show_access_code");
     let order = Command::Person(person::Command::ShowAccessCode(ShowAccessCode { code }));
     calls::execute(&shared.grid, key, caller.actor(), order).await?;

@@ -377,21 +377,25 @@ impl Identity {
             .ok_or_else(|| Failure::new(ErrorCode::Forbidden, text))
     }
 
+    /// Draws a user ID for a new guest.
+    ///
+    /// # Errors
+    /// `forbidden` if guests may not buy.
+    pub(crate) fn new_guest_id(&self) -> Result<Uuid, Failure> {
+        Ok(self.guests()?.number(random()?))
+    }
+
     /// Issues a buyer's login for a new guest, or for a returning guest who has entered their code.
     ///
     /// # Errors
     /// `forbidden` if guests may not buy, or if the user is not a guest.
-    pub(crate) fn welcome(&self, known: Option<UserId>) -> Result<GuestLogin, Failure> {
+    pub(crate) fn welcome(&self, user: UserId) -> Result<GuestLogin, Failure> {
         let guests = self.guests()?;
-        let user = match known {
-            None => guests.number(random()?),
-            Some(user) if guests.is_guest(user.0) => user.0,
-            Some(_) => {
-                let text = "this is for people without an account: log in";
-                return Err(Failure::new(ErrorCode::Forbidden, text));
-            }
-        };
-        guests.issue(user, Role::Buyer, now_s())
+        if !guests.is_guest(user.0) {
+            let text = "this is for people without an account: log in";
+            return Err(Failure::new(ErrorCode::Forbidden, text));
+        }
+        guests.issue(user.0, Role::Buyer, now_s())
     }
 
     /// Verifies an emailed link. The caller must check that it was not revoked.

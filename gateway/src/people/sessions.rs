@@ -67,9 +67,10 @@ async fn tokens(State(shared): State<Arc<Shared>>, body: Body) -> Result<Respons
     ok(&shared.identity.redeem(&grant).await?)
 }
 
-/// Issues a login for a new guest.
+/// Issues a login for a new guest, whose user ID is in a partition that answers.
 async fn guest(State(shared): State<Arc<Shared>>) -> Result<Response, Problem> {
-    created(&shared.identity.welcome(None)?)
+    let user = shared.grid.place(|| shared.identity.new_guest_id()).await?;
+    created(&shared.identity.welcome(UserId(user))?)
 }
 
 /// A ticket with which the caller opens one WebSocket at this gateway.

@@ -46,6 +46,7 @@ pub(crate) struct NodePlace {
     pub(crate) id: u64,
     /// The peer address of each node.
     pub(crate) members: BTreeMap<u64, String>,
+    pub(crate) replicas: u32,
     pub(crate) listener: TcpListener,
     pub(crate) directory: tempfile::TempDir,
     pub(crate) settings: NodeSettings,
@@ -122,6 +123,14 @@ impl Grid {
 
     /// Three nodes of one grid, each with its gateway and a replica of everything.
     pub(crate) async fn three() -> [Self; 3] {
+        Self::three_with(3, || Mode::Trusted, |_| ()).await
+    }
+
+    pub(crate) async fn three_with(
+        replicas: u32,
+        mode: fn() -> Mode,
+        change: fn(&mut GatewaySettings),
+    ) -> [Self; 3] {
         let listeners = [free_port(), free_port(), free_port()];
         let address = |listener: &TcpListener| listener.local_addr().expect("bound").to_string();
         let members: BTreeMap<u64, String> = (1..).zip(listeners.iter().map(address)).collect();
@@ -130,11 +139,12 @@ impl Grid {
             let place = NodePlace {
                 id: ids.next().expect("endless"),
                 members: members.clone(),
+                replicas,
                 listener,
                 directory: tempfile::tempdir().expect("temporary directory"),
                 settings: NodeSettings::default(),
             };
-            Self::at(place, "", Mode::Trusted, None, |_| ())
+            Self::at(place, "", mode(), None, change)
         });
         let [one, two, three] = starting;
         let (one, two, three) = tokio::join!(one, two, three);
@@ -154,7 +164,7 @@ impl Grid {
         change: impl FnOnce(&mut GatewaySettings),
     ) -> Self {
         let peers = place.members[&place.id].clone();
-        let replicas = u32::try_from(place.members.len()).expect("a few");
+        let replicas = place.replicas;
         let node = GridNode::<Unit>::start(NodeOptions {
             grid_id: 1,
             node_id: place.id,
@@ -357,6 +367,7 @@ fn one_place(settings: NodeSettings) -> NodePlace {
     NodePlace {
         id: 1,
         members: BTreeMap::from([(1, peers)]),
+        replicas: 1,
         listener,
         directory: tempfile::tempdir().expect("temporary directory"),
         settings,

@@ -6,7 +6,7 @@ use gateway::{Gateway, GatewayOptions, Home, Mode};
 use grid::{ConnectOptions, GridConnection};
 use grid_config::{GatewaySettings, NodeSettings};
 use processing_unit::Unit;
-use reqwest::StatusCode;
+use reqwest::{Method, StatusCode};
 use serde_json::json;
 
 use crate::harness::{Grid, NodePlace, free_port, patiently, person};
@@ -107,6 +107,7 @@ async fn a_gateway_is_ready_while_a_majority_answers_through_it() {
 
     let place = NodePlace {
         id: 3,
+        replicas: 3,
         members: (1..).zip(members).collect(),
         listener: std::net::TcpListener::bind(address).expect("free again"),
         directory,
@@ -119,4 +120,33 @@ async fn a_gateway_is_ready_while_a_majority_answers_through_it() {
     connection.shutdown().await;
     one.stop().await;
     three.stop().await;
+}
+
+#[tokio::test]
+async fn new_guests_avoid_a_partition_that_is_down() {
+    let mode = || Mode::Token {
+        own_key: Some(crate::accounts::identity_provider::own_key().public()),
+    };
+    let [one, two, three] =
+        Grid::three_with(1, mode, |settings| settings.identity.guests_may_buy = true).await;
+    three.stop().await;
+    let guests = (0..24).map(|_| async {
+        let (_, login) = one.call(Method::POST, "/v1/guests", None, &[], None).await;
+        let token = format!(
+            "Bearer {}",
+            login["access_token"].as_str().expect("a token")
+        );
+        let (status, body) = one
+            .call(
+                Method::GET,
+                "/v1/person",
+                None,
+                &[("authorization", &token)],
+                None,
+            )
+            .await;
+        assert_eq!(status, StatusCode::OK, "{body}");
+    });
+    futures_util::future::join_all(guests).await;
+    tokio::join!(one.stop(), two.stop());
 }
