@@ -35,6 +35,9 @@ pub(crate) enum Purpose {
     /// A passkey challenge.
     Challenge = 4,
     Gift = 5,
+    /// A request that may contain a password, as part of its idempotency key.
+    Request = 6,
+    RecoveryCode = 7,
 }
 
 #[derive(Serialize, Deserialize)]

@@ -14,12 +14,11 @@ use super::guests;
 use super::passkeys::NewPasskey;
 use super::passwords;
 use super::second_factor;
-use super::sessions::{OwnAccount, changed, fresh_session};
+use super::sessions::{OwnAccount, change_key, changed, fresh_session};
 use super::store;
 use crate::calls::CallContext;
 use crate::failure::Failure;
-use crate::grid::Grid;
-use crate::shared::Shared;
+use crate::grid::{CommandKey, Grid};
 
 /// Change one credential of the caller's account, within ten minutes of a login. The owner is notified by
 /// email.
@@ -54,7 +53,7 @@ pub(super) async fn change(
     shared.edge.guess(&caller)?;
     let before = store::known(context.grid(), caller.user).await?;
     let session_id = fresh_session(&caller, &before)?;
-    let change = Box::pin(checked(shared, (caller.user, session_id), &before, sent)).await?;
+    let change = Box::pin(checked(context, (caller.user, session_id), &before, sent)).await?;
     let new_address = match &change {
         AccountChange::Mail(address) => Some(address.handle),
         _ => None,
@@ -70,11 +69,12 @@ pub(super) async fn change(
 }
 
 async fn checked(
-    shared: &Shared,
+    context: CallContext<'_>,
     (user, session_id): (UserId, uuid::Uuid),
     account: &Account,
     sent: ChangeAccount,
 ) -> Result<AccountChange, Failure> {
+    let (shared, key) = (context.shared, change_key(context, account)?);
     let (grid, naming) = (&shared.grid, store::naming(shared).await?);
     let texts = [
         &sent.mail,
@@ -101,7 +101,7 @@ async fn checked(
             held.text = code.to;
         }
         return Ok(AccountChange::Mail(
-            win(grid, user, held, show_code()).await?,
+            win((grid, key), user, held, show_code()).await?,
         ));
     }
     match (
@@ -116,7 +116,7 @@ async fn checked(
                 .phone(text)
                 .ok_or_else(|| Failure::bad_request(rule))?;
             return Ok(AccountChange::Phone(Some(
-                win(grid, user, held, show_code()).await?,
+                win((grid, key), user, held, show_code()).await?,
             )));
         }
         (_, Some(text)) => {
@@ -125,7 +125,7 @@ async fn checked(
                 .login(text)
                 .ok_or_else(|| Failure::bad_request(rule))?;
             return Ok(AccountChange::Login(Some(
-                win(grid, user, held, Act::Claim(user)).await?,
+                win((grid, key), user, held, Act::Claim(user)).await?,
             )));
         }
         (None, None) => {}
@@ -163,8 +163,13 @@ async fn checked(
 }
 
 /// Claims a handle for the user. Fails with `taken` if another user owns it.
-async fn win(grid: &Grid, user: UserId, held: Identifier, act: Act) -> Result<Identifier, Failure> {
-    match store::act(grid, held.handle, act).await? == Some(user) {
+async fn win(
+    (grid, key): (&Grid, CommandKey),
+    user: UserId,
+    held: Identifier,
+    act: Act,
+) -> Result<Identifier, Failure> {
+    match store::act_once(grid, key, held.handle, act).await? == Some(user) {
         true => Ok(held),
         false => Err(store::refused(Rejection::Taken {})),
     }

@@ -12,7 +12,6 @@ use crate::calls::CallContext;
 use crate::failure::Failure;
 use crate::people::{AccountKeys, Caller, Name, Purpose, profile, random};
 use crate::quotas;
-use crate::shared::Shared;
 
 /// Send a one-time code to register, log in, or verify a new email address or phone number. The response does not
 /// reveal whether an account exists.
@@ -138,7 +137,7 @@ pub(super) async fn request_code(
                 false => Uuid::from_u128(random()?),
             },
         };
-        charge.settle(Box::pin(send(shared, &caller, (name.handle(), code), &counted_as)).await)?;
+        charge.settle(Box::pin(send(context, (name.handle(), code), &counted_as)).await)?;
     } else {
         charge.refund();
     }
@@ -148,19 +147,24 @@ pub(super) async fn request_code(
 
 /// Counts a code for its recipient and sends it, in one command if the handle is also the recipient's mailbox.
 async fn send(
-    shared: &Shared,
-    caller: &Caller,
+    context: CallContext<'_>,
     (handle, code): (Uuid, Code),
     counted_as: &str,
 ) -> Result<(), Failure> {
+    let (shared, caller, key) = (
+        context.shared,
+        &context.by.caller,
+        store::request_key(context)?,
+    );
     let act = if profile::mailbox_of(shared, counted_as).await? == handle {
         shared.edge.code(caller)?;
         Act::CountAndSendCode(code)
     } else {
-        let key = shared.grid.command_key(caller.user, None)?;
         profile::count_for_recipient(shared, (caller, key), counted_as).await?;
         Act::SendCode(code)
     };
     shared.login_batching.wait().await;
-    store::act(&shared.grid, handle, act).await.map(drop)
+    store::act_once(&shared.grid, key, handle, act)
+        .await
+        .map(drop)
 }

@@ -60,6 +60,12 @@ pub(super) async fn accept(
         return Err(needed(terms));
     }
     store::check_second_factors(grid)?;
-    store::order(grid, user, AccountCommand::AcceptTerms(sent.consent)).await?;
+    store::order_once(
+        grid,
+        store::request_key(context)?,
+        user,
+        AccountCommand::AcceptTerms(sent.consent),
+    )
+    .await?;
     profile::of(grid, user).await
 }

@@ -11,12 +11,12 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
-use super::sessions::{OwnAccount, changed, end_tokens, fresh_session, token_role};
+use super::sessions::{OwnAccount, change_key, changed, end_tokens, fresh_session, token_role};
 use super::store;
 use crate::calls::CallContext;
 use crate::convert::now;
 use crate::failure::Failure;
-use crate::people::{Role, random_secret, second_factor};
+use crate::people::{Purpose, Role, random_secret, second_factor};
 use crate::protocol::code::ErrorCode;
 use crate::shared::Shared;
 
@@ -81,15 +81,6 @@ fn recovery_hash(user: UserId, code: &[u8; recovery::CODE_BYTES]) -> Uuid {
     Uuid::from_bytes(recovery::hash(user.0.as_bytes(), code))
 }
 
-fn new_recovery_codes(user: UserId) -> Result<(RecoveryCodes, Vec<Uuid>), Failure> {
-    let codes = (0..RECOVERY_CODES).map(|_| {
-        let code = random_secret()?;
-        Ok((recovery::code(&code), recovery_hash(user, &code)))
-    });
-    let (recovery_codes, hashes) = codes.collect::<Result<_, Failure>>()?;
-    Ok((RecoveryCodes { recovery_codes }, hashes))
-}
-
 /// Uses up the second factor of a login. The first factor must have been checked, or a stranger could use up the account's tries.
 pub(super) async fn check(
     shared: &Shared,
@@ -141,10 +132,35 @@ async fn own_account(context: CallContext<'_>) -> Result<(Box<Account>, Uuid), F
     Ok((account, session_id))
 }
 
-async fn change(context: CallContext<'_>, change: AccountChange) -> Result<OwnAccount, Failure> {
+/// Applies a change that stores the hashes of new recovery codes. The codes are a keyed hash of the request's idempotency key and
+/// the login's secret, so that a retry returns the codes that were stored.
+async fn with_new_codes(
+    context: CallContext<'_>,
+    change: impl FnOnce(Vec<Uuid>) -> AccountChange,
+) -> Result<RecoveryCodes, Failure> {
     let (account, session_id) = own_account(context).await?;
-    let command = AccountCommand::Change { session_id, change };
-    changed(context, &account, command).await
+    let (keys, key) = (
+        context.shared.identity.keys(),
+        change_key(context, &account)?,
+    );
+    let codes = (0..RECOVERY_CODES).map(|number| {
+        let seed = format!("{} {number}", key.key.0);
+        let secret = keys.name(Purpose::RecoveryCode, seed.as_bytes());
+        let code = std::array::from_fn(|at| secret.as_bytes()[at]);
+        (
+            recovery::code(&code),
+            recovery_hash(context.by.user(), &code),
+        )
+    });
+    let (recovery_codes, hashes) = codes.unzip();
+    let change = change(hashes);
+    changed(
+        context,
+        &account,
+        AccountCommand::Change { session_id, change },
+    )
+    .await?;
+    Ok(RecoveryCodes { recovery_codes })
 }
 
 pub(super) async fn start(
@@ -182,15 +198,16 @@ pub(super) async fn confirm(
     // Wrong codes are not counted here: the caller was given this secret.
     let step = totp::matching_step(&secret, &sent.code, now_s());
     let last_step = step.ok_or_else(|| store::refused(Rejection::WrongSecondFactor {}))?;
-    let (codes, recovery_hashes) = new_recovery_codes(user)?;
-    let app = Totp {
+    let app = |recovery_hashes| Totp {
         encrypted_secret: sent.enrolment,
         last_step,
         recovery_hashes,
         failures: None,
     };
-    change(context, AccountChange::EnableTotp(Box::new(app))).await?;
-    Ok(codes)
+    with_new_codes(context, |hashes| {
+        AccountChange::EnableTotp(Box::new(app(hashes)))
+    })
+    .await
 }
 
 pub(super) async fn renew_codes(
@@ -198,9 +215,7 @@ pub(super) async fn renew_codes(
     (): (),
     _: RenewRecoveryCodes,
 ) -> Result<RecoveryCodes, Failure> {
-    let (codes, hashes) = new_recovery_codes(context.by.user())?;
-    change(context, AccountChange::RecoveryCodes(hashes)).await?;
-    Ok(codes)
+    with_new_codes(context, AccountChange::RecoveryCodes).await
 }
 
 pub(super) async fn disable(
@@ -208,7 +223,14 @@ pub(super) async fn disable(
     (): (),
     _: DisableTotp,
 ) -> Result<OwnAccount, Failure> {
-    change(context, AccountChange::DisableTotp).await
+    let (account, session_id) = own_account(context).await?;
+    let change = AccountChange::DisableTotp;
+    changed(
+        context,
+        &account,
+        AccountCommand::Change { session_id, change },
+    )
+    .await
 }
 
 pub(super) async fn reset(
@@ -226,7 +248,13 @@ pub(super) async fn reset(
     }
     let before = store::known(grid, user).await?;
     let by = caller.user;
-    store::order(grid, user, AccountCommand::ResetSecondFactor { by }).await?;
+    store::order_once(
+        grid,
+        store::request_key(context)?,
+        user,
+        AccountCommand::ResetSecondFactor { by },
+    )
+    .await?;
     let after = store::known(grid, user).await?;
     end_tokens(shared, Some(&before), Some(&after)).await?;
     if let Some(audit) = shared.identity.audit() {

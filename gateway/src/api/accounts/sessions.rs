@@ -12,6 +12,7 @@ use super::store;
 use crate::calls::CallContext;
 use crate::convert::now;
 use crate::failure::{Detail, Failure};
+use crate::grid::CommandKey;
 use crate::people::{Caller, Purpose, Role, TOKEN_LIFE_S, ids};
 use crate::protocol::code::ErrorCode;
 use crate::shared::Shared;
@@ -341,6 +342,21 @@ pub(super) async fn end(
     changed(context, &before, command).await
 }
 
+/// The key of a change to the caller's account. It differs with each login, so a request that failed for lack of a fresh login
+/// can be repeated after one.
+pub(super) fn change_key(
+    context: CallContext<'_>,
+    account: &Account,
+) -> Result<CommandKey, Failure> {
+    let session = context
+        .by
+        .caller
+        .session
+        .and_then(|id| account.session(id, now()));
+    let secret = session.map(|session| session.secret).unwrap_or_default();
+    Ok(store::request_key(context)?.of_part(secret.as_bytes()))
+}
+
 /// Applies a command to the caller's account, and revokes the tokens of the sessions that it ended.
 pub(super) async fn changed(
     context: CallContext<'_>,
@@ -348,7 +364,13 @@ pub(super) async fn changed(
     command: AccountCommand,
 ) -> Result<OwnAccount, Failure> {
     let (shared, caller) = (context.shared, context.by.caller);
-    store::order(context.grid(), caller.user, command).await?;
+    store::order_once(
+        context.grid(),
+        change_key(context, before)?,
+        caller.user,
+        command,
+    )
+    .await?;
     let after = store::known(context.grid(), caller.user).await?;
     end_tokens(shared, Some(before), Some(&after)).await?;
     if let Some(audit) = shared.identity.audit() {

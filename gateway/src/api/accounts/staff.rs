@@ -11,6 +11,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{managers, store};
 use crate::calls::CallContext;
+use crate::convert::now;
 use crate::failure::Failure;
 use crate::grid::Grid;
 use crate::people::profile;
@@ -88,14 +89,20 @@ pub(super) async fn set_roles(
     if !ends_as_manager {
         managers::check_not_last(context, user, &before).await?;
     }
+    let key = store::request_key(context)?;
     // Add to the list first and remove from it last, so that every account with roles is listed.
     let has_roles = !sent.roles.is_empty();
     if has_roles {
-        store::act(grid, STAFF_ID, Act::List(user)).await?;
+        store::act_once(grid, key, STAFF_ID, Act::List(user)).await?;
     }
+    let is_unchanged = sent.roles == before.roles;
     let (roles, by) = (sent.roles, context.by.user());
-    store::order(grid, user, AccountCommand::SetRoles { roles, by }).await?;
-    identity.revoke_all(grid, user, 0).await?;
+    store::order_once(grid, key, user, AccountCommand::SetRoles { roles, by }).await?;
+    // A retry completes an interrupted revocation. Each one reaches a second further, so a burst of them would lock the user out.
+    let is_just_revoked = identity.issuing_at_s(user) > now().as_millis() / 1_000;
+    if !(is_unchanged && is_just_revoked) {
+        identity.revoke_all(grid, user, 0).await?;
+    }
     // Two managers may have removed each other's role at the same time. Accounts are in different partitions, so the later check
     // finds that out and undoes its own change.
     if !ends_as_manager && let Err(failure) = managers::check_not_last(context, user, &before).await
@@ -105,7 +112,7 @@ pub(super) async fn set_roles(
         return Err(failure);
     }
     if !has_roles {
-        store::act(grid, STAFF_ID, Act::Unlist(user)).await?;
+        store::act_once(grid, key, STAFF_ID, Act::Unlist(user)).await?;
     }
     member(grid, user)
         .await?

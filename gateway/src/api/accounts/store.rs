@@ -7,10 +7,10 @@ use processing_unit::domains::{self, Answer, Command, DomainQuery, Done};
 use processing_unit::{LEVEL_ACCESS, LEVEL_PEOPLE, UserId};
 use uuid::Uuid;
 
-use crate::calls;
+use crate::calls::{self, CallContext};
 use crate::failure::Failure;
-use crate::grid::Grid;
-use crate::people::{Name, Naming, random};
+use crate::grid::{CommandKey, Grid};
+use crate::people::{Name, Naming, Purpose, random};
 use crate::shared::Shared;
 
 /// Converts a rejection about a profile or an account into the client's error.
@@ -81,9 +81,20 @@ pub(crate) async fn handle(grid: &Grid, handle: Uuid) -> Result<handle::Answer, 
 
 /// Applies an action to a handle, and returns its owner afterwards.
 pub(super) async fn act(grid: &Grid, handle: Uuid, act: Act) -> Result<Option<UserId>, Failure> {
+    act_once(grid, grid.command_key(UserId(handle), None)?, handle, act).await
+}
+
+/// Like [`act`], at most once for a [`request_key`].
+pub(super) async fn act_once(
+    grid: &Grid,
+    key: CommandKey,
+    handle: Uuid,
+    act: Act,
+) -> Result<Option<UserId>, Failure> {
     check_feature_level(grid)?;
     let command = Command::Handle(handle::Command { handle, act });
-    match execute(grid, UserId(handle), command).await? {
+    let key = (key.of_part(handle.as_bytes()), "handle");
+    match calls::execute(grid, key, calls::on_own_behalf(UserId(handle)), command).await? {
         Done::Handle(owned) => Ok(owned.owner),
         _ => Err(Failure::unexpected("a handle was ordered")),
     }
@@ -134,11 +145,39 @@ pub(super) async fn order(
     user: UserId,
     command: AccountCommand,
 ) -> Result<(), Failure> {
-    let command = Command::Person(person::Command::Account(command));
-    execute(grid, user, command).await.map(drop)
+    order_once(grid, grid.command_key(user, None)?, user, command).await
 }
 
-/// Ignores the client's idempotency key, so that a repeated login does not get the first one's tokens.
+/// Like [`order`], at most once for a [`request_key`].
+pub(super) async fn order_once(
+    grid: &Grid,
+    key: CommandKey,
+    user: UserId,
+    command: AccountCommand,
+) -> Result<(), Failure> {
+    let command = Command::Person(person::Command::Account(command));
+    calls::execute(grid, (key, "account"), calls::on_own_behalf(user), command)
+        .await
+        .map(drop)
+}
+
+/// The client's idempotency key, bound to the request's content. Anonymous callers share their keys, and so cannot block each
+/// other's requests with them.
+pub(super) fn request_key(context: CallContext<'_>) -> Result<CommandKey, Failure> {
+    let user = context.by.viewer().unwrap_or(UserId(Uuid::nil()));
+    let request = format!("{} {}", context.name, context.canonical()?);
+    let digest = context
+        .shared
+        .identity
+        .keys()
+        .name(Purpose::Request, request.as_bytes());
+    Ok(context
+        .grid()
+        .command_key(user, context.by.key)?
+        .of_part(digest.as_bytes()))
+}
+
+/// Runs a step of a login. Logins take no idempotency key, so that a replayed request gets no tokens.
 pub(super) async fn execute(grid: &Grid, user: UserId, command: Command) -> Result<Done, Failure> {
     let key = (grid.command_key(user, None)?, "account");
     calls::execute(grid, key, calls::on_own_behalf(user), command).await
