@@ -8,6 +8,7 @@ mod halls;
 mod known_halls;
 mod placement;
 pub(crate) mod scatter;
+mod visibility;
 
 use std::time::{Duration, Instant};
 
@@ -27,13 +28,14 @@ use crate::failure::Failure;
 use crate::observe::CommandCounts;
 use crate::protocol::code::ErrorCode;
 
-pub(crate) use command_key::{CommandKey, CommandKeys};
+pub(crate) use command_key::{CommandKey, CommandKeys, check_key};
 pub(crate) use known_halls::Document;
 pub(crate) use placement::SaleKind;
+pub(crate) use visibility::Visibility;
 
 /// Auctions whose currency is cached.
 const AUCTIONS_CACHED_MAX: usize = 65_536;
-/// Events whose currency is cached.
+/// Events whose currency and visibility are cached.
 const EVENTS_CACHED_MAX: usize = 16_384;
 
 /// The log position and staleness of a query result.
@@ -55,6 +57,8 @@ pub(crate) struct Grid {
     request_timeout: Duration,
     currencies: Cache<AuctionId, Currency>,
     event_currencies: Cache<EventId, Currency>,
+    /// The result of the last visibility check, for events that were once published.
+    was_public: Cache<EventId, bool>,
     halls: known_halls::Halls,
 }
 
@@ -73,6 +77,7 @@ impl Grid {
             request_timeout: Duration::from_millis(request_timeout_ms),
             currencies: Cache::new(AUCTIONS_CACHED_MAX),
             event_currencies: Cache::new(EVENTS_CACHED_MAX),
+            was_public: Cache::new(EVENTS_CACHED_MAX),
             halls: known_halls::Halls::new(),
         }
     }

@@ -1080,7 +1080,7 @@ export class Spacegrid {
     signal?.addEventListener("abort", giveUp);
     try {
       /** @type {Record<string, string>} */
-      const headers = { ...(await this.identity.headers()), ...(key ? { "Idempotency-Key": key } : {}) };
+      const headers = { ...(await this.identity.headers()), ...(key ? { "Idempotency-Key": String.fromCharCode(...new TextEncoder().encode(key)) } : {}) };
       if (body !== undefined) {
         headers["Content-Type"] = "application/json";
       }

@@ -4,14 +4,15 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use axum::body::Body;
-use axum::extract::{Path, Query, State};
-use axum::http::{HeaderValue, StatusCode, header};
+use axum::extract::{Path, State};
+use axum::http::{HeaderValue, StatusCode, Uri, header};
 use axum::response::{IntoResponse, Response};
 use grid::{LeaderOrder, NodeId, NodeStatus, OperationError};
 use grid_core::{PartitionId, Timestamp};
 use serde::{Deserialize, Serialize};
 use tokio::io::AsyncReadExt;
 
+use crate::calls::Sent;
 use crate::connection::http::{self, Problem, ok};
 use crate::failure::Failure;
 use crate::protocol::code::ErrorCode;
@@ -142,8 +143,9 @@ pub(super) struct Moment {
 pub(super) async fn fetch_snapshot(
     State(shared): State<Arc<Shared>>,
     Path(id): Path<String>,
-    Query(moment): Query<Moment>,
+    uri: Uri,
 ) -> Result<Response, Problem> {
+    let moment: Moment = Sent::Query(&uri).read_described()?;
     let partition = http::partition(&id)?;
     let node = shared.node()?;
     let (index, path) = match moment.at {

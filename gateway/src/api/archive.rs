@@ -102,7 +102,13 @@ async fn events(
         _ => None,
     });
     let limit = query.limit.get();
-    Ok(Page::of(views.collect(), limit, |event| event.event_id))
+    let mut page = Page::of(views.collect(), limit, |event| event.event_id);
+    // The list does not know an event's staff, who read an archived draft by its ID.
+    if !context.by.caller.is_manager {
+        page.items
+            .retain(|event| event.show.as_ref().is_none_or(|card| !card.draft));
+    }
+    Ok(page)
 }
 
 async fn sold(

@@ -2,6 +2,7 @@
 
 use std::any::TypeId;
 use std::fmt;
+use std::sync::OnceLock;
 
 use axum::http::{Method, StatusCode};
 use futures_util::FutureExt as _;
@@ -9,6 +10,7 @@ use grid::{CommandClass, Read};
 use schemars::JsonSchema;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
+use uuid::Uuid;
 
 use super::cached;
 use super::context::{Answer, Answered, CallContext, Work};
@@ -22,10 +24,12 @@ use crate::grid::scatter::Coverage;
 use crate::people::authorisation::{Action, Who};
 use crate::people::second_factor;
 use crate::protocol::code::ErrorCode;
+use crate::protocol::misplaced::{Effective, KnownFields, Place, query_as_json};
 use crate::protocol::page::Paging;
 use crate::protocol::schema::{self, Describe};
 use crate::protocol::shape::BODY_BYTES_MAX;
-use crate::protocol::unknown_fields::Purpose;
+use crate::protocol::unknown_fields::{Purpose, schema_of};
+use crate::protocol::waiting::JOIN_QUEUE;
 use crate::quotas::{self, Quota};
 use crate::shared::Shared;
 
@@ -108,7 +112,7 @@ pub struct Call {
     /// Whether `PUT` does the same as its own method.
     pub(crate) takes_put: bool,
     /// Whether a message may have its fields beside `type`, and not in `data`.
-    pub(crate) is_flat: bool,
+    pub is_flat: bool,
     /// Whether the response names the log position that it reflects.
     pub(crate) is_positioned: bool,
     /// Whether it is a list that takes `partial`.
@@ -121,6 +125,8 @@ pub struct Call {
     summary: Option<&'static str>,
     pub(super) sent: Option<Describe>,
     pub(super) answer: Describe,
+    /// The fields of the request, and whether its type rejects all others.
+    known: OnceLock<(KnownFields, bool)>,
     begin: Box<Begin>,
 }
 
@@ -173,11 +179,17 @@ impl Call {
     {
         let takes_something = TypeId::of::<S>() != TypeId::of::<()>();
         let begin: Box<Begin> = Box::new(move |call, context, address, sent| {
-            let no_id = || Failure::bad_request("an id of what it is about is no UUID");
-            let address = I::read(address).ok_or_else(no_id)?;
-            let (sent, unread) = read(call, sent)?;
+            let ids = I::read(address).ok_or_else(|| call.invalid_id(address))?;
+            let parsed = read(call, sent);
+            // A flat message is checked with its envelope, and a query string by its route.
+            let is_all_read =
+                takes_something && parsed.as_ref().is_ok_and(|(_, unread)| unread.is_empty());
+            if !is_all_read && let Sent::Body(json) | Sent::Data(json) = sent {
+                call.check_stray(context.by, (address, sent), json)?;
+            }
+            let (sent, unread) = parsed?;
             // An `async` block that awaits it would have room for it twice.
-            Ok(serve(context, address, sent)
+            Ok(serve(context, ids, sent)
                 .map(|done| written(&done?, unread))
                 .boxed())
         });
@@ -216,6 +228,7 @@ impl Call {
             summary: None,
             sent: takes_something.then_some(schema::describe::<S>),
             answer: schema::describe::<A::Schema>,
+            known: OnceLock::new(),
             begin,
         }
     }
@@ -338,6 +351,12 @@ impl Call {
         self.is_positioned || self.price != Price::One
     }
 
+    /// Whether the call is allowed in a batch: it neither needs the connection nor has a long reply.
+    #[must_use]
+    pub fn may_be_batched(&self) -> bool {
+        self.name != JOIN_QUEUE && !self.may_answer_at_length()
+    }
+
     /// Whether the call reads a request body or query.
     pub(crate) const fn takes_something(&self) -> bool {
         self.sent.is_some()
@@ -373,6 +392,59 @@ impl Call {
     /// The route's parameters, as a message gives them.
     pub(crate) fn address_in<'a>(&self, sent: Sent<'a>) -> Result<Parts<'a>, Failure> {
         sent.address(&self.address)
+    }
+
+    fn named_parts<'a>(&'a self, address: &'a Parts<'_>) -> Vec<(&'a str, &'a str)> {
+        let parts = self.address.iter().zip(address.iter().flatten());
+        parts
+            .map(|(name, part)| (name.as_str(), part.as_str()))
+            .collect()
+    }
+
+    fn invalid_id(&self, address: &Parts<'_>) -> Failure {
+        let mut parts = self.named_parts(address).into_iter();
+        let invalid = parts.find(|(_, part)| Uuid::try_parse(part).is_err());
+        Failure::bad_request(format!(
+            "`{}` must be a UUID",
+            invalid.map_or("id", |(name, _)| name)
+        ))
+    }
+
+    /// Rejects the [misplaced](crate::protocol::misplaced) fields of the JSON object `stray`.
+    pub(crate) fn check_stray(
+        &self,
+        by: Requester<'_>,
+        (address, sent): (&Parts<'_>, Sent<'_>),
+        stray: &str,
+    ) -> Result<(), Failure> {
+        let (known, is_closed) = self.known.get_or_init(|| {
+            let schema = self.sent().unwrap_or_default();
+            (
+                KnownFields::of(&schema),
+                schema["additionalProperties"] == false,
+            )
+        });
+        let query;
+        let (place, json, path) = match sent {
+            Sent::Query(uri) => {
+                query = query_as_json(uri.query());
+                (Place::Query, query.as_str(), self.named_parts(address))
+            }
+            Sent::Body(json) => (Place::Body, json, self.named_parts(address)),
+            Sent::Data(json) => (Place::Data, json, Vec::new()),
+            Sent::Message(json) => (Place::Envelope, json, Vec::new()),
+        };
+        // Calls that take unknown fields leave the name `user` to their clients.
+        let is_personal = matches!(self.who(), Who::Known | Who::Owner)
+            && (*is_closed || !self.takes_something());
+        let effective = Effective {
+            path: &path,
+            is_command: self.is_command(),
+            key: by.key,
+            only_for: is_personal.then_some(by.user().0),
+            ..Effective::new(known, place, json)
+        };
+        effective.check(stray).map_err(Failure::bad_request)
     }
 
     /// Parses the request, and starts the call for an authorised caller.
@@ -439,7 +511,7 @@ impl Call {
             Sent::Message(_) if !self.is_strict => sent,
             _ => return sent.read_all(self.purpose, &self.address),
         };
-        Ok((sent.read()?, Vec::new()))
+        Ok((sent.read_described()?, Vec::new()))
     }
 
     /// [`Self::read`] for a command that is not flat: its fields are in a body or in a message's `data`.
@@ -460,7 +532,9 @@ impl Call {
         S: DeserializeOwned + JsonSchema,
     {
         match sent {
-            Sent::Query(uri) if self.takes_something() => Ok((query_fields(uri)?, Vec::new())),
+            Sent::Query(uri) if self.takes_something() => {
+                Ok((query_fields(uri, schema_of::<S>)?, Vec::new()))
+            }
             _ => self.read_command(sent),
         }
     }

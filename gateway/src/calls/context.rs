@@ -2,6 +2,8 @@
 
 use futures_util::future::BoxFuture;
 use grid::Read;
+use grid_core::Cursor;
+use processing_unit::EventId;
 use schemars::JsonSchema;
 use serde::Serialize;
 use uuid::Uuid;
@@ -96,9 +98,29 @@ impl<'a> CallContext<'a> {
 
     /// The request's JSON, with its fields in a fixed order.
     pub(crate) fn canonical(&self) -> Result<String, Failure> {
+        self.canonical_without(&[])
+    }
+
+    /// Like [`Self::canonical`] for a call with path parameters, which only a message has among its fields.
+    pub(crate) fn canonical_without(&self, parameters: &[&str]) -> Result<String, Failure> {
         let sent = serde_json::from_str::<serde_json::Value>(self.json);
-        sent.map(|sent| sent.to_string())
-            .map_err(|error| Failure::bad_request(shape::reason(&error)))
+        let mut sent = sent.map_err(|error| Failure::bad_request(shape::reason(&error)))?;
+        if let Some(fields) = sent.as_object_mut() {
+            fields.retain(|name, _| !parameters.contains(&name.as_str()));
+        }
+        Ok(sent.to_string())
+    }
+
+    /// Returns `not_found` unless the caller may see the event, whose data was read at `position`.
+    pub(crate) async fn check_visible(
+        &self,
+        event_id: Uuid,
+        position: Cursor,
+    ) -> Result<(), Failure> {
+        let viewer = (EventId(event_id), self.by.caller.actor());
+        Box::pin(self.grid().check_visible(viewer, position))
+            .await
+            .map(drop)
     }
 
     /// How an entity is to be read; another partition's cursor says nothing about it.

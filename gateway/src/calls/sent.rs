@@ -1,17 +1,20 @@
 //! Parses a call's request, over any transport.
 
+use std::sync::Arc;
+
 use axum::extract::Query;
 use axum::http::Uri;
 use schemars::JsonSchema;
-use serde::de::{DeserializeOwned, Deserializer as _, IgnoredAny, MapAccess, Visitor};
+use serde::de::{DeserializeOwned, Deserializer as _, Error as _, IgnoredAny, MapAccess, Visitor};
+use serde_json::{Value, json};
 use uuid::Uuid;
 
 use crate::failure::Failure;
-use crate::protocol::shape;
 use crate::protocol::text::Text;
-use crate::protocol::unknown_fields::{self, Purpose};
+use crate::protocol::type_errors;
+use crate::protocol::unknown_fields::{self, Purpose, schema_of};
 
-/// The source of a call's fields. Its JSON has a safe [`shape`].
+/// The source of a call's fields. Its JSON has a safe [shape](crate::protocol::shape).
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Sent<'a> {
     /// In an address's query.
@@ -34,11 +37,28 @@ impl<'a> Sent<'a> {
 
     /// Parses the fields of a type, and ignores the others.
     pub(crate) fn read<T: DeserializeOwned>(self) -> Result<T, Failure> {
-        match self {
-            Self::Query(uri) => query_fields(uri),
-            _ => serde_json::from_str(self.json())
-                .map_err(|error| Failure::bad_request(shape::reason(&error))),
+        self.parse(Arc::default)
+    }
+
+    /// Like [`Self::read`], with the expected form of a field in its error.
+    pub(crate) fn read_described<T: DeserializeOwned + JsonSchema>(self) -> Result<T, Failure> {
+        self.parse(schema_of::<T>)
+    }
+
+    fn parse<T: DeserializeOwned>(self, schema: fn() -> Arc<Value>) -> Result<T, Failure> {
+        if let Self::Query(uri) = self {
+            return query_fields(uri, schema);
         }
+        serde_json::from_str(self.json()).map_err(|error| {
+            let fails = |prefix: &str| {
+                serde_json::from_str::<T>(prefix).is_err_and(|error| error.is_data())
+            };
+            Failure::bad_request(type_errors::in_json(
+                &error.to_string(),
+                (self.json(), &schema()),
+                &fails,
+            ))
+        })
     }
 
     /// Also returns the ignored fields, and rejects those that look like typos. A message has the fields of `address` too.
@@ -69,7 +89,14 @@ impl<'a> Sent<'a> {
         if !fields.is_empty() {
             let read = serde_json::Deserializer::from_str(self.json())
                 .deserialize_map(Picking(fields, &mut parts));
-            read.map_err(|error| Failure::bad_request(shape::reason(&error)))?;
+            read.map_err(|error| {
+                let schema = json!({"type": "object", "additionalProperties": {"type": "string"}});
+                Failure::bad_request(type_errors::in_json(
+                    &error.to_string(),
+                    (self.json(), &schema),
+                    &|_| false,
+                ))
+            })?;
         }
         Ok(parts)
     }
@@ -85,10 +112,16 @@ impl<'a> Sent<'a> {
 }
 
 /// Parses a query string.
-pub(super) fn query_fields<T: DeserializeOwned>(uri: &Uri) -> Result<T, Failure> {
+pub(super) fn query_fields<T: DeserializeOwned>(
+    uri: &Uri,
+    schema: fn() -> Arc<Value>,
+) -> Result<T, Failure> {
     match Query::try_from_uri(uri) {
         Ok(Query(fields)) => Ok(fields),
-        Err(error) => Err(Failure::bad_request(error.body_text())),
+        Err(error) => Err(Failure::bad_request(type_errors::in_query(
+            &error.body_text(),
+            &schema(),
+        ))),
     }
 }
 
@@ -109,6 +142,11 @@ impl<'a> Visitor<'a> for Picking<'a, '_> {
         while let Some(name) = given.next_key::<Text<'_>>()? {
             let mut wanted = self.0.iter().zip(self.1.iter_mut());
             match wanted.find(|(field, _)| *field == name.as_str()) {
+                Some((_, Some(first))) => {
+                    if *first != given.next_value::<Text<'a>>()? {
+                        return Err(M::Error::custom("duplicate field with another value"));
+                    }
+                }
                 Some((_, part)) => *part = given.next_value()?,
                 None => given.next_value().map(|IgnoredAny| ())?,
             }

@@ -27,6 +27,14 @@ use crate::protocol::view::Empty;
 use crate::protocol::waiting::JOIN_QUEUE;
 use crate::topics::{ResumeRequest, Subscriber};
 
+/// A request to subscribe or unsubscribe.
+pub(super) struct TopicRequest {
+    id: Option<Box<str>>,
+    topic: Topic,
+    /// `None` to unsubscribe.
+    options: Option<(Pace, Option<Box<units::Call>>, ResumeRequest)>,
+}
+
 impl Session {
     /// Starts the request in a message, or replies to it immediately.
     pub(super) fn take_request(&mut self, text: &str) {
@@ -62,20 +70,19 @@ impl Session {
                 pace,
                 entity,
             } => {
-                let topic = topic.of(self.caller.user.0);
                 let past = ResumeRequest { from, epoch };
                 let watch = entity.map(|entity| Box::new(subscription(*entity, &self.caller)));
-                self.subscribe(envelope.id.map(Box::from), (topic, pace, watch), past);
+                self.take_topic_request(TopicRequest {
+                    id: envelope.id.map(Box::from),
+                    topic: topic.of(self.caller.user.0),
+                    options: Some((pace, watch, past)),
+                });
             }
-            Request::Unsubscribe { topic } => {
-                let topic = topic.of(self.caller.user.0);
-                if self.outlet.contains(topic) {
-                    self.unsubscribe(topic);
-                }
-                // Events that are already queued for the topic must precede the reply.
-                self.drain_queue();
-                self.reply(RequestKind::Unsubscribe, envelope.id, &Empty {});
-            }
+            Request::Unsubscribe { topic } => self.take_topic_request(TopicRequest {
+                id: envelope.id.map(Box::from),
+                topic: topic.of(self.caller.user.0),
+                options: None,
+            }),
             Request::Call(called) => {
                 let permit = match self.shared.admission.admit(called.call.class, text.len()) {
                     Ok(permit) => permit,
@@ -108,6 +115,13 @@ impl Session {
     fn admit_request(&self, request: &Request<'_>) -> Result<(), Failure> {
         let (action, called) = match request {
             Request::Call(called) => (called.call.action, Some(called)),
+            Request::Subscribe { topic, .. }
+                if topic.is_own() && !topic.id().is_nil() && topic.id() != self.caller.user.0 =>
+            {
+                return Err(Failure::bad_request(
+                    "`topic_id` names another user: the topic `own` is always the caller's",
+                ));
+            }
             Request::Subscribe {
                 topic: Topic::Declared(kind, _),
                 ..
@@ -157,20 +171,33 @@ impl Session {
         }
     }
 
-    fn subscribe(
-        &mut self,
-        id: Option<Box<str>>,
-        (topic, pace, watch): (Topic, Pace, Option<Box<units::Call>>),
-        past: ResumeRequest,
-    ) {
-        let Some(generation) = self.outlet.begin(topic) else {
+    /// Continues with the requests that have waited for a subscription to open.
+    pub(super) fn resume_topic_requests(&mut self) {
+        for request in std::mem::take(&mut self.deferred) {
+            self.take_topic_request(request);
+        }
+    }
+
+    /// A topic's requests run one after another, so that each gets its own answer and the last one decides.
+    fn take_topic_request(&mut self, request: TopicRequest) {
+        if self.outlet.is_opening(request.topic) {
+            return self.deferred.push(request);
+        }
+        let TopicRequest { id, topic, options } = request;
+        let Some((pace, watch, past)) = options else {
+            if self.outlet.contains(topic) {
+                self.unsubscribe(topic);
+            }
+            // Events that are already queued for the topic must precede the reply.
+            self.drain_queue();
+            return self.reply(RequestKind::Unsubscribe, id.as_deref(), &Empty {});
+        };
+        if !self.outlet.begin(topic) {
             let failure = Failure::bad_request("too many subscriptions on one connection");
             return self.refuse(RequestKind::Subscribe, id.as_deref(), failure);
-        };
+        }
         let subscriber = Subscriber {
             key: (self.caller.user, self.number),
-            is_manager: self.caller.is_manager,
-            lacks_second_factor: self.caller.actor().lacks_second_factor,
             address: self.caller.address,
             outlet: Arc::clone(&self.outlet),
             request_id: id,
@@ -178,7 +205,7 @@ impl Session {
             watch,
         };
         let shared = Arc::clone(&self.shared);
-        let work = work::subscribe(shared, subscriber, topic, past, generation);
+        let work = work::subscribe(shared, subscriber, topic, past);
         self.in_flight.push(Box::pin(work));
     }
 

@@ -24,6 +24,7 @@ mod in_flight;
 mod readiness;
 mod session;
 mod socket;
+mod strays;
 pub(crate) mod tls;
 mod transport;
 mod upgrade;

@@ -15,6 +15,7 @@ use std::time::Duration;
 use tokio::time::{Instant, Sleep};
 use tokio_tungstenite::tungstenite::Message;
 
+use super::dispatch::TopicRequest;
 use super::fast_read::SHORT_FRAME_BYTES_MAX;
 use super::goodbye::{self, Ending};
 use super::in_flight::InFlight;
@@ -56,6 +57,8 @@ pub(super) struct Session {
     pub(super) number: u64,
     pub(super) outlet: Arc<Outlet>,
     pub(super) in_flight: InFlight,
+    /// Requests whose topic is being opened. They count as in flight.
+    pub(super) deferred: Vec<TopicRequest>,
     /// The total size of the long messages read since the last time that no request was in flight.
     long_bytes: usize,
     /// Whether the last poll postponed its write. No write is postponed twice.
@@ -105,6 +108,7 @@ pub(super) async fn run(
     (caller, quota): (Caller, Quota),
 ) {
     let (outlet, stream) = open(&shared, transport);
+    outlet.set_viewer(caller.actor());
     // A message is received before its call is known, so only a role can justify a longer one.
     let message_bytes_max = match has_staff_role(&shared, caller) {
         true => shared.settings.message_bytes_max,
@@ -130,6 +134,7 @@ pub(super) async fn run(
         number,
         outlet,
         in_flight: InFlight::default(),
+        deferred: Vec::new(),
         long_bytes: 0,
         has_yielded: false,
         queues: Queues::default(),
@@ -295,7 +300,7 @@ impl Session {
     fn can_take_request(&mut self) -> bool {
         let room = self.shared.settings.requests_in_flight_max;
         self.socket.blocked.is_none()
-            && self.in_flight.len() < room
+            && self.in_flight.len() + self.deferred.len() < room
             && self.socket.waiting() < room
             && self.has_room_for_long_messages()
     }
@@ -366,6 +371,7 @@ impl Session {
     fn renewed(&mut self, caller: Caller) {
         let has_lost_roles = caller.roles.and(self.caller.roles) != caller.roles;
         self.caller = caller;
+        self.outlet.set_viewer(caller.actor());
         self.end = end_of(&caller, Instant::now());
         self.shared.connections.renew(self.number, caller);
         if self.shared.identity.is_revoked(&caller) {
@@ -378,7 +384,7 @@ impl Session {
     }
 
     fn finish(&mut self, done: WorkOutcome) {
-        let (topic, generation, result) = match done {
+        let (topic, result) = match done {
             WorkOutcome::Reply(reply) => return self.socket.push(reply.into_wire()),
             WorkOutcome::Renewed { caller, reply } => {
                 if let Some(caller) = caller {
@@ -386,35 +392,26 @@ impl Session {
                 }
                 return self.socket.say(&reply);
             }
-            WorkOutcome::Opened {
-                topic,
-                generation,
-                result,
-            } => (topic, generation, result),
+            WorkOutcome::Opened { topic, result } => (topic, result),
         };
         match result {
             Ok(opening) => {
                 // Flush the events that the hub queued earlier, so that they precede the new subscription's events.
                 self.drain_queue();
-                let due = self.outlet.opened(topic, generation, opening.live_after);
-                if let Some(due) = due {
-                    for message in &opening.messages {
-                        self.socket.say(message);
-                    }
-                    for event in &due {
-                        self.socket.push(event.frame.wire().clone());
-                    }
-                    return;
+                let due = self.outlet.opened(topic, opening.live_after);
+                for message in &opening.messages {
+                    self.socket.say(message);
+                }
+                for event in due.iter().flatten() {
+                    self.socket.push(event.frame.wire().clone());
                 }
             }
             Err(reply) => {
-                self.outlet.failed(topic, generation);
+                self.unsubscribe(topic);
                 self.socket.say(&reply);
             }
         }
-        if !self.outlet.contains(topic) {
-            self.unsubscribe(topic);
-        }
+        self.resume_topic_requests();
     }
 
     /// Moves queued events to the socket, unless writes are blocked.

@@ -8,6 +8,7 @@ use tokio::time::Instant;
 use tracing::Instrument;
 
 use super::admission::WorkPermit;
+use super::strays;
 use crate::body_budget::SMALL_BYTES_MAX;
 use crate::calls::{Answered, LargeRequest, Requester, Sent, Work};
 use crate::failure::Failure;
@@ -34,7 +35,6 @@ pub(crate) enum WorkOutcome {
     /// A subscription is open, or failed to open.
     Opened {
         topic: Topic,
-        generation: u64,
         result: Result<Opening, Bytes>,
     },
     /// A token refresh finished. `caller` is `None` if it failed.
@@ -112,7 +112,10 @@ pub(crate) async fn batch(
 fn start<'a>(shared: &'a Arc<Shared>, caller: &Caller, call: &'a OwnedCall) -> Work<'a> {
     let message = call.message();
     let span = tracing::debug_span!(target: REQUEST_LOG, "request", id = call.id(), kind = message.call.name);
-    let begun = span.in_scope(|| begin(shared, (caller, call.key()), message));
+    let begun = match call.strays.is_empty() {
+        true => span.in_scope(|| begin(shared, (caller, call.key()), message)),
+        false => Ok(begin_with_strays(shared, *caller, call)),
+    };
     match traced(shared, message.call.name, call.traceparent(), begun) {
         Ok(work) if span.is_disabled() => work,
         Ok(work) => Box::pin(work.instrument(span)),
@@ -164,6 +167,17 @@ fn traced<'a>(
         );
         result
     })))
+}
+
+fn begin_with_strays<'a>(shared: &'a Arc<Shared>, caller: Caller, call: &'a OwnedCall) -> Work<'a> {
+    Box::pin(async move {
+        let (message, key) = (call.message(), call.key());
+        for stray in &call.strays {
+            let request = (message.call, &[None, None], message.sent());
+            strays::check((shared, Requester { caller, key }), request, stray).await?;
+        }
+        begin(shared, (&caller, key), message)?.await
+    })
 }
 
 fn begin<'a>(
@@ -218,7 +232,6 @@ pub(crate) async fn subscribe(
     subscriber: Subscriber,
     topic: Topic,
     past: ResumeRequest,
-    generation: u64,
 ) -> WorkOutcome {
     let started = Instant::now();
     let result = shared.hub.open(&subscriber, topic, &past).await;
@@ -227,7 +240,6 @@ pub(crate) async fn subscribe(
         .finished(RequestKind::Subscribe, &result, started.elapsed());
     WorkOutcome::Opened {
         topic,
-        generation,
         result: result
             .map_err(|failure| message::error(subscriber.request_id.as_deref(), &failure)),
     }

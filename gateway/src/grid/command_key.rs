@@ -18,6 +18,16 @@ const KEY_BYTES_MAX: usize = 256;
 /// Room for the fingerprinted parts of a usual request.
 const FINGERPRINT_INPUT_BYTES: usize = 256;
 
+/// Rejects a client's key that is empty or too long.
+pub(crate) fn check_key(key: &str) -> Result<(), Failure> {
+    match key.len() {
+        1..=KEY_BYTES_MAX => Ok(()),
+        _ => Err(Failure::bad_request(
+            "an idempotency key has 1 to 256 bytes",
+        )),
+    }
+}
+
 /// A command's idempotency key, with the caller that it is bound to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct CommandKey {
@@ -78,16 +88,12 @@ impl CommandKeys {
         user: UserId,
         key: Option<&str>,
     ) -> Result<CommandKey, Failure> {
+        key.map_or(Ok(()), check_key)?;
         let is_bound = rules >= LEVEL_2026;
         let key = match key {
             None => {
                 let number = self.counter.fetch_add(1, Ordering::Relaxed);
                 self.of_process.bind(user.0, &number.to_le_bytes())
-            }
-            Some(key) if !(1..=KEY_BYTES_MAX).contains(&key.len()) => {
-                return Err(Failure::bad_request(
-                    "an idempotency key has 1 to 256 bytes",
-                ));
             }
             Some(key) if is_bound => self.of_grid.bind(user.0, key.as_bytes()),
             Some(key) => IdempotencyKey::derive(user.0, key.as_bytes()),

@@ -6,8 +6,10 @@
 pub(crate) mod amount;
 pub(crate) mod body;
 pub(crate) mod code;
+mod envelope_fields;
 pub(crate) mod frame;
 pub(crate) mod message;
+pub(crate) mod misplaced;
 pub(crate) mod owned_call;
 pub(crate) mod pace;
 pub(crate) mod page;
@@ -16,6 +18,7 @@ pub(crate) mod schema;
 pub(crate) mod shape;
 pub(crate) mod text;
 pub(crate) mod topic;
+pub(crate) mod type_errors;
 pub(crate) mod unknown_fields;
 pub(crate) mod view;
 pub(crate) mod waiting;

@@ -1,6 +1,7 @@
 //! A call that outlives the buffer from which its message was read. One allocation holds all of its strings.
 
 use std::ops::Range;
+use std::sync::Arc;
 
 use super::request::{CallMessage, Envelope};
 use super::text::Text;
@@ -11,6 +12,8 @@ pub(crate) struct OwnedCall {
     /// The places in `text` of the JSON, the request ID, the idempotency key and the trace context.
     parts: [Option<Range<u32>>; 4],
     without_json: CallMessage<'static>,
+    /// See [`Envelope::strays`].
+    pub(crate) strays: Vec<Arc<str>>,
 }
 
 impl OwnedCall {
@@ -31,6 +34,7 @@ impl OwnedCall {
             text: text.into(),
             parts,
             without_json,
+            strays: envelope.strays.clone(),
         }
     }
 

@@ -1,24 +1,42 @@
 //! Parses the WebSocket messages from client to server.
 
+use std::sync::Arc;
+
+use processing_unit::desk;
 use processing_unit::units::{self, Address};
 use serde::Deserialize;
 use serde_json::value::RawValue;
 use uuid::Uuid;
 use uuid::fmt::Hyphenated;
+use xxhash_rust::xxh3::xxh3_128;
 
+use super::envelope_fields::Fields;
+use super::misplaced::{self, Effective, KnownFields, Place};
 use super::pace::{Pace, UpdatesPerS};
-use super::shape;
 use super::text::Text;
 use super::topic::Topic;
-use super::waiting::JOIN_QUEUE;
 use crate::calls::{self, Call, Sent};
 use crate::failure::Failure;
+use crate::grid::check_key;
 
 /// The maximum length of a request ID, as JSON.
 const ID_BYTES_MAX: usize = 128;
 
 /// The maximum number of commands in a batch.
 const BATCH_CALLS_MAX: usize = 256;
+
+/// The fields of an envelope that are never a call's own.
+const ENVELOPE_FIELDS: [&str; 6] = ["type", "id", "key", "traceparent", "data", "calls"];
+const SUBSCRIPTION_FIELDS: [&str; 8] = [
+    "auction_id",
+    "event_id",
+    "topic",
+    "topic_id",
+    "entity",
+    "from",
+    "epoch",
+    "updates_per_s",
+];
 
 /// The operation that a message requests.
 #[derive(Debug, PartialEq, Eq)]
@@ -107,6 +125,8 @@ pub(crate) struct Envelope<'a> {
     /// The W3C trace context of the caller.
     pub(crate) traceparent: Option<&'a str>,
     pub(crate) request: Request<'a>,
+    /// JSON objects with the fields that were sent for a call, but not where it reads them. Usually there are none.
+    pub(crate) strays: Vec<Arc<str>>,
 }
 
 /// A malformed message.
@@ -118,38 +138,6 @@ pub(crate) struct BadMessage<'a> {
 }
 
 #[derive(Deserialize)]
-struct Fields<'a> {
-    #[serde(rename = "type", borrow)]
-    kind: Text<'a>,
-    #[serde(borrow)]
-    id: Option<&'a RawValue>,
-    #[serde(borrow)]
-    key: Option<Text<'a>>,
-    /// Raw, because an invalid one must not fail the request.
-    #[serde(borrow)]
-    traceparent: Option<&'a RawValue>,
-    auction_id: Option<Uuid>,
-    event_id: Option<Uuid>,
-    #[serde(borrow)]
-    from: Option<Text<'a>>,
-    #[serde(borrow)]
-    epoch: Option<Text<'a>>,
-    updates_per_s: Option<UpdatesPerS>,
-    #[serde(borrow)]
-    token: Option<Text<'a>>,
-    #[serde(borrow)]
-    topic: Option<Text<'a>>,
-    topic_id: Option<Uuid>,
-    /// Raw, because other messages may have a field of this name with any value.
-    #[serde(borrow)]
-    entity: Option<&'a RawValue>,
-    #[serde(borrow)]
-    data: Option<&'a RawValue>,
-    #[serde(borrow)]
-    calls: Option<Vec<&'a RawValue>>,
-}
-
-#[derive(Deserialize)]
 struct OnlyId<'a> {
     #[serde(borrow)]
     id: Option<&'a RawValue>,
@@ -158,19 +146,13 @@ struct OnlyId<'a> {
 impl<'a> Envelope<'a> {
     /// Parses a text message. The error includes the request ID whenever the JSON itself is well-formed.
     pub(crate) fn read(text: &'a str) -> Result<Self, BadMessage<'a>> {
-        shape::check(text.as_bytes()).map_err(|error| BadMessage {
-            id: None,
-            reason: error.to_string(),
-        })?;
-        let fields: Fields<'_> = serde_json::from_str(text).map_err(|error| {
+        let mut fields = Fields::default();
+        fields.read(text).map_err(|reason| {
             let id = serde_json::from_str::<OnlyId<'_>>(text)
                 .ok()
                 .and_then(|only| only.id)
                 .and_then(|raw| echoable(raw).ok().flatten());
-            BadMessage {
-                id,
-                reason: shape::reason(&error),
-            }
+            BadMessage { id, reason }
         })?;
         let id = match fields.id.map(echoable) {
             None => None,
@@ -182,16 +164,20 @@ impl<'a> Envelope<'a> {
                 });
             }
         };
-        let traceparent = fields.traceparent.map(|raw| raw.get().trim_matches('"'));
-        match fields.request(text) {
-            Ok((key, request)) => Ok(Self {
-                id,
-                key,
-                traceparent,
-                request,
-            }),
-            Err(reason) => Err(BadMessage { id, reason }),
-        }
+        let request = fields
+            .request(text)
+            .map_err(|reason| BadMessage { id, reason })?;
+        let strays = match &request {
+            Request::Call(called) => fields.strays(text, called.is_flat),
+            _ => Vec::new(),
+        };
+        Ok(Self {
+            id,
+            traceparent: fields.traceparent(),
+            key: fields.key,
+            request,
+            strays,
+        })
     }
 }
 
@@ -215,25 +201,26 @@ fn echoable(raw: &RawValue) -> Result<Option<&str>, &'static str> {
 }
 
 impl<'a> Fields<'a> {
-    fn request(self, message: &'a str) -> Result<(Option<Text<'a>>, Request<'a>), String> {
-        let request = match self.kind.as_str() {
+    fn request(&mut self, message: &'a str) -> Result<Request<'a>, String> {
+        Ok(match required(self.kind.take(), "type")?.as_str() {
             "subscribe" => Request::Subscribe {
-                topic: self.topic()?,
+                topic: self.checked_topic(message)?,
                 entity: self.entity()?.map(Box::new),
-                from: self.from.map(Text::into_string),
-                epoch: self.epoch.map(Text::into_string),
+                from: self.from.take().map(Text::into_string),
+                epoch: self.epoch.take().map(Text::into_string),
                 pace: self
                     .updates_per_s
+                    .take()
                     .map_or(Ok(Pace::default()), UpdatesPerS::pace)?,
             },
             "unsubscribe" => Request::Unsubscribe {
-                topic: self.topic()?,
+                topic: self.checked_topic(message)?,
             },
             "ping" => Request::Ping,
             "authenticate" => Request::Authenticate {
-                token: Token(required(self.token, "token")?.into_string()),
+                token: Token(required(self.token.take(), "token")?.into_string()),
             },
-            "batch" => Request::Batch(batch(&required(self.calls, "calls")?)?),
+            "batch" => Request::Batch(self.batch(message)?),
             name => {
                 let call = calls::named(name).ok_or("unknown `type`")?;
                 let names_its_own = self.auction_id.or(self.event_id).is_some();
@@ -254,8 +241,82 @@ impl<'a> Fields<'a> {
                     entity,
                 })
             }
-        };
-        Ok((self.key, request))
+        })
+    }
+
+    fn traceparent(&self) -> Option<&'a str> {
+        self.traceparent.map(|raw| raw.get().trim_matches('"'))
+    }
+
+    /// The fields beside `type`, unless the call reads them there, and a `data` that no call reads.
+    fn strays(&self, message: &str, is_flat: bool) -> Vec<Arc<str>> {
+        let raw = [self.id, self.traceparent, self.data]
+            .into_iter()
+            .flatten()
+            .count();
+        let expected =
+            1 + raw + usize::from(self.key.is_some()) + usize::from(self.calls.is_some());
+        let mut strays = Vec::new();
+        if self.dry_run.is_some() || (!is_flat && self.count > expected) {
+            strays.push(misplaced::without(message, &ENVELOPE_FIELDS).into());
+        }
+        if let Some(data) = self.data.filter(|_| is_flat || self.calls.is_some()) {
+            strays.push(data.get().into());
+        }
+        strays
+    }
+
+    /// The calls of a batch. One without a key gets a key from the batch's and its own position, because a retry may have new
+    /// request IDs. The first gets the batch's key itself, so that a batch of one is the same request as its call alone.
+    fn batch(&self, message: &str) -> Result<Vec<Result<Envelope<'a>, BadMessage<'a>>>, String> {
+        let mut calls = batch(required(self.calls.as_deref(), "calls")?)?;
+        let strays = self.strays(message, false);
+        let is_key_taken = calls.iter().flatten().any(|call| call.key == self.key);
+        for (position, call) in calls.iter_mut().enumerate() {
+            let Ok(call) = call else { continue };
+            call.strays.extend_from_slice(&strays);
+            call.traceparent = call.traceparent.or(self.traceparent());
+            if let (None, Some(key)) = (&call.key, &self.key) {
+                check_key(key.as_str()).map_err(|failure| failure.message)?;
+                call.key = Some(match position {
+                    0 if !is_key_taken => key.clone(),
+                    _ => Text(
+                        format!(
+                            "batch {:032x} {position}",
+                            xxh3_128(key.as_str().as_bytes())
+                        )
+                        .into(),
+                    ),
+                });
+            }
+        }
+        Ok(calls)
+    }
+
+    /// The topic of a subscription, unless another field of the message would change the subscription.
+    fn checked_topic(&self, message: &str) -> Result<Topic, String> {
+        if let Some(data) = self.data {
+            let known = KnownFields::named(&SUBSCRIPTION_FIELDS);
+            Effective::new(&known, Place::Envelope, message).check(data.get())?;
+        }
+        let topic = self.topic()?;
+        let is_named_twice = self.topic.is_none() || self.entity.is_some();
+        if is_named_twice && self.topic_id.is_some_and(|id| id != topic.id()) {
+            return Err(
+                "`topic_id` names another entity than the rest of the message: leave it out"
+                    .to_owned(),
+            );
+        }
+        // Calls name a desk by `desk_id`, and a subscription without `topic_id` is to the main desk.
+        if let Topic::Declared(desk::TOPIC, id) = topic
+            && let Ok(Some(named)) = Sent::Message(message).field("desk_id")
+            && Uuid::try_parse(named.as_str()) != Ok(id)
+        {
+            return Err(
+                "`desk_id` is in the wrong place: send the desk's ID as `topic_id`".to_owned(),
+            );
+        }
+        Ok(topic)
     }
 
     fn entity(&self) -> Result<Option<Address>, String> {
@@ -289,7 +350,7 @@ fn required<T>(value: Option<T>, field: &str) -> Result<T, String> {
     value.ok_or_else(|| format!("`{field}` is missing"))
 }
 
-/// Parses the commands of a batch. Requests that need the connection, or that may have a long reply, are not allowed in one.
+/// Parses the commands of a batch.
 fn batch<'a>(calls: &[&'a RawValue]) -> Result<Vec<Result<Envelope<'a>, BadMessage<'a>>>, String> {
     if calls.is_empty() || calls.len() > BATCH_CALLS_MAX {
         return Err(format!(
@@ -299,11 +360,7 @@ fn batch<'a>(calls: &[&'a RawValue]) -> Result<Vec<Result<Envelope<'a>, BadMessa
     let read = |call: &&'a RawValue| {
         let envelope = Envelope::read(call.get())?;
         match &envelope.request {
-            Request::Call(called)
-                if called.call.name != JOIN_QUEUE && !called.call.may_answer_at_length() =>
-            {
-                Ok(envelope)
-            }
+            Request::Call(called) if called.call.may_be_batched() => Ok(envelope),
             _ => Err(BadMessage {
                 id: envelope.id,
                 reason: "that cannot be in a batch".to_owned(),

@@ -83,7 +83,12 @@ fn skip_string(bytes: &mut std::slice::Iter<'_, u8>) {
 
 /// A parser's error message, truncated to [`REASON_BYTES_MAX`].
 pub(crate) fn reason(error: &serde_json::Error) -> String {
-    let mut text = error.to_string();
+    shortened(&error.to_string())
+}
+
+/// A message that may quote the input, truncated to [`REASON_BYTES_MAX`].
+pub(crate) fn shortened(message: &str) -> String {
+    let mut text = message.to_owned();
     if text.len() > REASON_BYTES_MAX {
         text.truncate(text.floor_char_boundary(REASON_BYTES_MAX));
         text.push('…');

@@ -17,7 +17,7 @@ use serde_json::{Map, Value};
 
 use super::body::{AuctionBody, BidBody, EventBody, HoldBody};
 use super::waiting::RoomBody;
-use super::{schema, shape};
+use super::{schema, shape, type_errors};
 
 /// The maximum number of ignored fields that a response lists. A request may have any number.
 const NAMED_MAX: usize = 32;
@@ -52,14 +52,20 @@ pub(crate) fn read<T: DeserializeOwned + JsonSchema>(
     purpose: Purpose,
     is_expected: &dyn Fn(&str) -> bool,
 ) -> Result<(T, Vec<String>), String> {
-    let mut has_unread = false;
-    let mut deserializer = serde_json::Deserializer::from_str(json);
-    let mut note = |path: Path<'_>| {
-        has_unread |= !matches!(&path, Path::Map { parent: Path::Root, key } if is_expected(key));
+    let parse = |json: &str| -> serde_json::Result<(T, bool)> {
+        let mut has_unread = false;
+        let mut deserializer = serde_json::Deserializer::from_str(json);
+        let mut note = |path: Path<'_>| {
+            has_unread |=
+                !matches!(&path, Path::Map { parent: Path::Root, key } if is_expected(key));
+        };
+        let value = serde_ignored::deserialize(&mut deserializer, &mut note)?;
+        deserializer.end().map(|()| (value, has_unread))
     };
-    let value = serde_ignored::deserialize(&mut deserializer, &mut note)
-        .and_then(|value| deserializer.end().map(|()| value))
-        .map_err(|error| shape::reason(&error))?;
+    let (value, has_unread) = parse(json).map_err(|error| {
+        let fails = |prefix: &str| parse(prefix).is_err_and(|error| error.is_data());
+        type_errors::in_json(&error.to_string(), (json, &schema_of::<T>()), &fails)
+    })?;
     let mut unread = BTreeSet::new();
     if has_unread {
         let mut given: Map<String, Value> =
@@ -71,7 +77,7 @@ pub(crate) fn read<T: DeserializeOwned + JsonSchema>(
 }
 
 /// Cached per type, because some clients send an extra field with every request.
-fn schema_of<T: JsonSchema>() -> Arc<Value> {
+pub(crate) fn schema_of<T: JsonSchema>() -> Arc<Value> {
     static MADE: Mutex<BTreeMap<Cow<'static, str>, Arc<Value>>> = Mutex::new(BTreeMap::new());
     let make = || Arc::new(schema::whole(schema::describe::<T>));
     Arc::clone(MADE.lock().entry(T::schema_id()).or_insert_with(make))

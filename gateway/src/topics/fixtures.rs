@@ -90,9 +90,9 @@ pub(super) fn taken(outlet: &Outlet) -> Vec<Value> {
 pub(super) fn outlet() -> Arc<Outlet> {
     let outlet = Arc::new(Outlet::detached(16));
     for topic in [Topic::Auction(ID), Topic::Event(ID)] {
-        let generation = outlet.begin(topic).expect("room");
+        assert!(outlet.begin(topic));
         let start = Cursor::after_entry(PartitionId(0), 0);
-        outlet.opened(topic, generation, start).expect("current");
+        outlet.opened(topic, start).expect("current");
     }
     assert!(outlet.rest_pen());
     outlet

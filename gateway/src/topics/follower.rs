@@ -106,6 +106,7 @@ impl Hub {
         for batch in &slice.batches {
             self.changes_received
                 .increment(batch.batch.changes.len() as u64);
+            self.recheck_drafts(partition, batch).await;
             let dispatches = {
                 let mut registry = self.registry(partition);
                 registry.dispatch(batch);

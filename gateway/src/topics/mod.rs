@@ -17,6 +17,7 @@
 
 mod board;
 mod delivery;
+mod drafts;
 mod expired_holds;
 #[cfg(test)]
 mod fixtures;

@@ -24,6 +24,7 @@ use futures_util::task::AtomicWaker;
 use grid_core::Cursor;
 use metrics::Gauge;
 use parking_lot::Mutex;
+use processing_unit::auctions::auction::Actor;
 use tokio::net::TcpStream;
 
 use super::subscription::{Delivery, IfSlow, Subscriptions, Verdict};
@@ -54,6 +55,8 @@ struct State {
     /// Whether the connection's task has write ownership: it has data to write, or is writing.
     task_writes: bool,
     ended: Option<EndReason>,
+    /// The connection's user, with the rights of their current token.
+    viewer: Actor,
 }
 
 #[derive(Debug)]
@@ -99,6 +102,7 @@ impl Outlet {
                 rest: Bytes::new(),
                 task_writes: true,
                 ended: None,
+                viewer: Actor::NOBODY,
             }),
             waker: AtomicWaker::new(),
             queue_max,
@@ -204,26 +208,28 @@ impl Outlet {
     }
 
     /// Begins to open a subscription; `None` when there are too many.
-    pub(crate) fn begin(&self, topic: Topic) -> Option<u64> {
+    pub(crate) fn begin(&self, topic: Topic) -> bool {
         self.state.lock().subscriptions.begin(topic)
     }
 
     /// See [`Subscriptions::opened`]. The task must write the returned events before any others of the topic.
-    pub(crate) fn opened(
-        &self,
-        topic: Topic,
-        generation: u64,
-        live_after: Cursor,
-    ) -> Option<Vec<Arc<Delivery>>> {
+    pub(crate) fn opened(&self, topic: Topic, live_after: Cursor) -> Option<Vec<Arc<Delivery>>> {
         let mut state = self.state.lock();
-        let due = state.subscriptions.opened(topic, generation, live_after)?;
+        let due = state.subscriptions.opened(topic, live_after)?;
         state.task_writes = true;
         Some(due)
     }
 
-    /// See [`Subscriptions::failed`].
-    pub(crate) fn failed(&self, topic: Topic, generation: u64) {
-        self.state.lock().subscriptions.failed(topic, generation);
+    pub(crate) fn is_opening(&self, topic: Topic) -> bool {
+        self.state.lock().subscriptions.is_opening(topic)
+    }
+
+    pub(super) fn viewer(&self) -> Actor {
+        self.state.lock().viewer
+    }
+
+    pub(crate) fn set_viewer(&self, viewer: Actor) {
+        self.state.lock().viewer = viewer;
     }
 
     pub(crate) fn remove(&self, topic: Topic) {
@@ -361,8 +367,8 @@ mod tests {
     }
 
     fn subscribe(outlet: &Outlet) {
-        let generation = outlet.begin(TOPIC).expect("room");
-        outlet.opened(TOPIC, generation, at(0)).expect("current");
+        assert!(outlet.begin(TOPIC));
+        outlet.opened(TOPIC, at(0)).expect("current");
     }
 
     async fn pair() -> (TcpStream, TcpStream) {

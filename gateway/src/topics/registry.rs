@@ -21,7 +21,7 @@ use processing_unit::{Change, Currency, UserId, units};
 use uuid::Uuid;
 
 use super::outlet::{EndReason, Outlet};
-use super::ring::{RingEvent, as_delivered};
+use super::ring::{Ring, RingEvent, as_delivered};
 use super::seats::EventTopic;
 use super::stream::{self, Snapshot, Stream};
 use super::subscribers::{Audience, SubscriberKey, Subscribers};
@@ -57,6 +57,10 @@ pub(crate) struct Registry {
     keys: Arc<FeedKeys>,
     /// One for each entry of `streams` and `events`.
     leases: BTreeMap<Topic, KeyLease>,
+    /// The topics among those whose event is known to be published.
+    public: BTreeSet<Topic>,
+    /// The index of the last entry that edited a draft. It may not be dispatched yet.
+    draft_edited_at: u64,
     untold: PendingUpdates,
     /// Messages that the follower has not yet taken for delivery.
     dispatches: Vec<Dispatch>,
@@ -72,6 +76,8 @@ impl Registry {
             events: BTreeMap::new(),
             keys: Arc::default(),
             leases: BTreeMap::new(),
+            public: BTreeSet::new(),
+            draft_edited_at: 0,
             untold: Default::default(),
             dispatches: Vec::new(),
         }
@@ -90,6 +96,7 @@ impl Registry {
 
     fn remove(&mut self, topic: Topic) {
         self.leases.remove(&topic);
+        self.public.remove(&topic);
         match topic {
             Topic::Event(id) => drop(self.events.remove(&id)),
             _ => drop(self.streams.remove(&topic)),
@@ -116,6 +123,8 @@ impl Registry {
             outlet.end(EndReason::Resync);
         }
         self.leases.clear();
+        self.public.clear();
+        self.draft_edited_at = 0;
         self.untold = Default::default();
         self.dispatches.clear();
         self.position = index;
@@ -228,6 +237,39 @@ impl Registry {
     pub(super) fn snapshot(&self, topic: Topic) -> Option<(Snapshot, Cursor)> {
         let (snapshot, position) = self.streams.get(&topic)?.snapshot()?;
         Some((snapshot, position.max(self.cursor())))
+    }
+
+    /// The position that a new subscriber's visibility check must include; `None` if the topic is public.
+    pub(super) fn visibility_check_due(&self, topic: Topic) -> Option<Cursor> {
+        let index = self.position.max(self.draft_edited_at);
+        (!self.public.contains(&topic)).then(|| Cursor::after_entry(self.partition, index))
+    }
+
+    /// Caches the result of a check at `position`, unless the event may have been unpublished meanwhile.
+    pub(super) fn mark_public(&mut self, topic: Topic, position: Cursor) {
+        if self.draft_edited_at <= position.index && self.leases.contains_key(&topic) {
+            self.public.insert(topic);
+        }
+    }
+
+    /// Records that these topics belong to a draft at `position`, and returns their subscribers.
+    pub(super) fn mark_draft(&mut self, topics: &[Topic], position: Cursor) -> Vec<Arc<Outlet>> {
+        self.draft_edited_at = position.index;
+        let mut outlets = Vec::new();
+        for topic in topics {
+            self.public.remove(topic);
+            let subscribers = match topic {
+                Topic::Event(id) => self.events.get(id).map(|event| &event.subscribers),
+                _ => self.streams.get(topic).map(|stream| &stream.subscribers),
+            };
+            outlets.extend(
+                subscribers
+                    .into_iter()
+                    .flat_map(Subscribers::outlets)
+                    .cloned(),
+            );
+        }
+        outlets
     }
 
     /// Dispatches a batch. Mergeable changes are published later (see [`Self::untold`]).
@@ -353,7 +395,9 @@ impl Registry {
         let merges = delivered.price.is_some();
         let waiting = topic.price_before(of, &delivered, &mut self.untold);
         self.dispatches.extend(waiting);
-        if !of.is_own() {
+        if stream::ends_replay(change) {
+            topic.ring = Ring::new(cursor);
+        } else if !of.is_own() {
             topic.push(delivered.clone());
         }
         if topic.subscribers.idle_since().is_some() {

@@ -5,8 +5,10 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use grid_core::Cursor;
+use processing_unit::auctions::saleroom::{self, LotEvent};
 use processing_unit::domains::{Audience, DomainChange};
-use processing_unit::{Change, Currency, Named, units};
+use processing_unit::ticketing::show;
+use processing_unit::{Change, Currency, EventId, Named, units};
 
 use super::messages::auction_message;
 use super::outlet::EndReason;
@@ -112,6 +114,32 @@ pub(super) fn topic_of(change: &Change) -> Option<Topic> {
                 Some(Topic::Declared(topic, entity))
             }
         },
+    }
+}
+
+/// The event that a change leaves as a draft.
+pub(super) fn edited_draft(change: &Change) -> Option<EventId> {
+    match change {
+        Change::Domain(Named(change))
+            if let DomainChange::Show(show::Change::Changed(show)) = &**change =>
+        {
+            show.draft.then_some(show.event_id)
+        }
+        _ => None,
+    }
+}
+
+/// Whether a client that resumes from before this change gets a snapshot instead. A replay would show the state of a draft, or
+/// an amount that a cancelled live bid drew from a secret maximum.
+pub(super) fn ends_replay(change: &Change) -> bool {
+    match change {
+        Change::Domain(Named(change))
+            if let DomainChange::Saleroom(saleroom::Change::Step(step)) = &**change =>
+        {
+            step.now.live.is_some()
+                && matches!(step.event, LotEvent::Undone | LotEvent::BidWithdrawn)
+        }
+        _ => edited_draft(change).is_some(),
     }
 }
 
@@ -238,16 +266,14 @@ mod tests {
     /// Subscribes a user to the desk.
     fn watcher(registry: &mut Registry, user: UserId, is_manager: bool) -> Arc<Outlet> {
         let outlet = Arc::new(Outlet::detached(16));
-        let generation = outlet.begin(DESK).expect("room");
+        assert!(outlet.begin(DESK));
         let live_after = registry.register(
             (DESK, None),
             ((user, 1), Pace::AsItComes),
             is_manager,
             Arc::clone(&outlet),
         );
-        outlet
-            .opened(DESK, generation, live_after)
-            .expect("current");
+        outlet.opened(DESK, live_after).expect("current");
         assert!(outlet.rest_pen());
         outlet
     }

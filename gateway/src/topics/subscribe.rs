@@ -11,7 +11,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use grid::Read;
 use grid_core::Cursor;
-use processing_unit::auctions::auction::{Actor, AuctionView};
+use processing_unit::auctions::auction::AuctionView;
 use processing_unit::ticketing::box_office::{self, Answer};
 use processing_unit::{AuctionId, Change, Currency, EventId, UserId, units};
 use uuid::Uuid;
@@ -60,9 +60,6 @@ pub(crate) struct Opening {
 #[derive(Clone, Debug)]
 pub(crate) struct Subscriber {
     pub(crate) key: SubscriberKey,
-    pub(crate) is_manager: bool,
-    /// See [`Actor::lacks_second_factor`].
-    pub(crate) lacks_second_factor: bool,
     pub(crate) address: IpAddr,
     pub(crate) outlet: Arc<Outlet>,
     pub(crate) request_id: Option<Box<str>>,
@@ -95,12 +92,15 @@ impl Hub {
     ) -> Result<Opening, Failure> {
         let past = past.read(&self.grid, topic)?;
         let _lease = self.follow_topic(topic).await?;
-        match topic {
+        let opening = match topic {
             Topic::Auction(id) => self.open_auction(subscriber, id, past).await,
             Topic::Event(id) => self.open_event(subscriber, id, past).await,
             Topic::Declared(units::TOPIC, _) => self.open_unit(subscriber, topic, past).await,
             Topic::Declared(kind, _) => self.open_declared(subscriber, (topic, kind), past).await,
-        }
+        }?;
+        self.check_visible(topic, subscriber.outlet.viewer())
+            .await?;
+        Ok(opening)
     }
 
     /// The header of the first message. If the subscriber requested merged updates, it includes their actual rate at `pace`.
@@ -127,14 +127,13 @@ impl Hub {
         past: Past,
     ) -> Result<Opening, Failure> {
         let watched = calls::watched(kind).ok_or_else(|| Failure::not_found("no such topic"))?;
+        let by = subscriber.outlet.viewer();
         let registered = self.registry_of(topic.id()).register(
             (topic, None),
             (subscriber.key, Pace::AsItComes),
-            subscriber.is_manager,
+            by.is_manager,
             Arc::clone(&subscriber.outlet),
         );
-        let mut by = Actor::new(subscriber.user(), subscriber.is_manager);
-        by.lacks_second_factor = subscriber.lacks_second_factor;
         // This also authorises a resuming client, which may have lost access while it was disconnected.
         let stands = calls::current_state(&self.grid, by, (watched, topic.id()), registered);
         let (data, position) = match watched.who {
@@ -289,6 +288,9 @@ impl Hub {
                 reach,
                 |cursor, batch, change| {
                     if stream::topic_of(change) == Some(topic) {
+                        if stream::ends_replay(change) {
+                            return false;
+                        }
                         let at_ms = batch.at.as_millis();
                         events.extend(stream::ring_event((topic, currency), change, cursor, at_ms));
                     }

@@ -115,6 +115,10 @@ impl Subscribers {
         Arc::clone(audience)
     }
 
+    pub(super) fn outlets(&self) -> impl Iterator<Item = &Arc<Outlet>> {
+        self.groups.iter().flat_map(|group| group.outlets.values())
+    }
+
     pub(super) fn into_outlets(self) -> impl Iterator<Item = Arc<Outlet>> {
         let groups = self.groups.into_iter();
         groups.flat_map(|group| group.outlets.into_values())

@@ -63,7 +63,6 @@ enum Stage {
 #[derive(Debug)]
 struct Entry {
     topic: Topic,
-    generation: u64,
     stage: Stage,
 }
 
@@ -83,7 +82,6 @@ pub(crate) enum Verdict {
 #[derive(Debug)]
 pub(crate) struct Subscriptions {
     entries: Vec<Entry>,
-    next_generation: u64,
     subscriptions_max: usize,
     held_max: usize,
 }
@@ -92,18 +90,15 @@ impl Subscriptions {
     pub(crate) fn new(subscriptions_max: usize, held_max: usize) -> Self {
         Self {
             entries: Vec::new(),
-            next_generation: 0,
             subscriptions_max,
             held_max,
         }
     }
 
-    /// Starts opening or reopening a subscription, and returns its generation. `None` if there are too many subscriptions.
-    pub(crate) fn begin(&mut self, topic: Topic) -> Option<u64> {
-        self.next_generation += 1;
+    /// Starts opening or reopening a subscription. Returns false if there are too many subscriptions.
+    pub(crate) fn begin(&mut self, topic: Topic) -> bool {
         let entry = Entry {
             topic,
-            generation: self.next_generation,
             stage: Stage::Opening { held: Vec::new() },
         };
         match self.position(topic) {
@@ -113,24 +108,19 @@ impl Subscriptions {
                 self.entries.reserve_exact(1);
                 self.entries.push(entry);
             }
-            None => return None,
+            None => return false,
         }
-        Some(self.next_generation)
+        true
     }
 
-    /// Completes the opening, and returns the buffered events after the cursor. `None` if the subscription was removed or
-    /// reopened meanwhile.
+    /// Completes the opening, and returns the buffered events after the cursor. `None` if the subscription is not opening.
     pub(crate) fn opened(
         &mut self,
         topic: Topic,
-        generation: u64,
         live_after: Cursor,
     ) -> Option<Vec<Arc<Delivery>>> {
         let place = self.position(topic)?;
         let entry = &mut self.entries[place];
-        if entry.generation != generation {
-            return None;
-        }
         let Stage::Opening { held } = &mut entry.stage else {
             return None;
         };
@@ -155,10 +145,9 @@ impl Subscriptions {
         Some(due)
     }
 
-    /// Removes a subscription whose opening failed, unless it was reopened meanwhile.
-    pub(crate) fn failed(&mut self, topic: Topic, generation: u64) {
-        self.entries
-            .retain(|entry| entry.topic != topic || entry.generation != generation);
+    pub(crate) fn is_opening(&self, topic: Topic) -> bool {
+        self.position(topic)
+            .is_some_and(|place| matches!(self.entries[place].stage, Stage::Opening { .. }))
     }
 
     pub(crate) fn remove(&mut self, topic: Topic) {
@@ -287,7 +276,7 @@ mod tests {
     #[test]
     fn held_events_follow_the_snapshot_without_gap_or_double() {
         let mut subscriptions = Subscriptions::new(8, 8);
-        let generation = subscriptions.begin(TOPIC).expect("room");
+        assert!(subscriptions.begin(TOPIC));
         for event in [
             delivery(4, 0),
             delivery(5, 0),
@@ -297,7 +286,7 @@ mod tests {
             assert_eq!(subscriptions.judge(&event, true), Verdict::Nothing);
         }
         let due = subscriptions
-            .opened(TOPIC, generation, Cursor::after_entry(PartitionId(0), 5))
+            .opened(TOPIC, Cursor::after_entry(PartitionId(0), 5))
             .expect("current");
         let cursors: Vec<_> = due.iter().map(|event| event.cursor).collect();
         assert_eq!(cursors, [at(6, 0)]);
@@ -307,23 +296,11 @@ mod tests {
     }
 
     #[test]
-    fn an_opening_that_was_given_up_changes_nothing() {
-        let mut subscriptions = Subscriptions::new(1, 8);
-        let first = subscriptions.begin(TOPIC).expect("room");
-        subscriptions.remove(TOPIC);
-        assert!(subscriptions.opened(TOPIC, first, at(1, 0)).is_none());
-        let second = subscriptions.begin(TOPIC).expect("room");
-        subscriptions.failed(TOPIC, first);
-        assert!(subscriptions.opened(TOPIC, first, at(1, 0)).is_none());
-        assert!(subscriptions.opened(TOPIC, second, at(1, 0)).is_some());
-    }
-
-    #[test]
     fn subscriptions_and_what_they_hold_are_bounded() {
         let mut subscriptions = Subscriptions::new(1, 2);
-        subscriptions.begin(TOPIC).expect("room");
-        assert_eq!(subscriptions.begin(Topic::Event(Uuid::nil())), None);
-        assert!(subscriptions.begin(TOPIC).is_some(), "anew");
+        assert!(subscriptions.begin(TOPIC));
+        assert!(!subscriptions.begin(Topic::Event(Uuid::nil())));
+        assert!(subscriptions.begin(TOPIC), "anew");
         subscriptions.judge(&delivery(1, 0), true);
         subscriptions.judge(&delivery(2, 0), true);
         assert_eq!(subscriptions.judge(&delivery(3, 0), true), Verdict::TooSlow);
@@ -332,8 +309,8 @@ mod tests {
     #[test]
     fn a_slow_client_falls_behind_with_seat_updates_and_with_nothing_else() {
         let mut subscriptions = Subscriptions::new(1, 8);
-        let generation = subscriptions.begin(TOPIC).expect("room");
-        subscriptions.opened(TOPIC, generation, Cursor::after_entry(PartitionId(0), 5));
+        assert!(subscriptions.begin(TOPIC));
+        subscriptions.opened(TOPIC, Cursor::after_entry(PartitionId(0), 5));
         assert_eq!(subscriptions.judge(&update(6), true), Verdict::Send);
         assert_eq!(subscriptions.judge(&update(7), false), Verdict::Behind);
         assert_eq!(subscriptions.judge(&delivery(8, 0), false), Verdict::Send);

@@ -3,20 +3,22 @@
 
 use std::sync::Arc;
 
-use axum::extract::rejection::QueryRejection;
-use axum::extract::{Path, Query, State};
-use axum::http::{HeaderMap, HeaderValue, header};
+use axum::extract::{Extension, Path, State};
+use axum::http::{HeaderMap, HeaderValue, Uri, header};
 use axum::response::{IntoResponse, Response};
 use processing_unit::EventId;
+use processing_unit::auctions::auction::Actor;
 use processing_unit::ticketing::box_office::NewEvent;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use super::hall;
+use crate::calls::Sent;
 use crate::connection::http::{self, Problem};
 use crate::failure::Failure;
 use crate::grid::Document;
 use crate::pages::file::{pack, takes_gzip};
+use crate::people::{Caller, Identified};
 use crate::shared::Shared;
 
 /// The oldest version of the hall that the caller accepts.
@@ -48,13 +50,16 @@ fn document(event: &NewEvent, version: u32) -> Option<Document> {
 pub(crate) async fn show(
     State(shared): State<Arc<Shared>>,
     Path(id): Path<String>,
-    wanted: Result<Query<LayoutQuery>, QueryRejection>,
+    Extension(Identified(caller)): Extension<Identified>,
+    uri: Uri,
     request: HeaderMap,
 ) -> Result<Response, Problem> {
     let event_id = EventId(http::id(&id)?);
-    let wanted = wanted.map_err(|_| {
+    let wanted: LayoutQuery = Sent::Query(&uri).read().map_err(|_| {
         Failure::bad_request("`version` is a whole number: the event's `hall_version`")
     })?;
+    let by = caller.map_or(Actor::NOBODY, Caller::actor);
+    shared.grid.check_cached_visible((event_id, by)).await?;
     let document = shared.grid.hall(event_id, wanted.version, document).await?;
     let packed = document.packed.as_ref().filter(|_| takes_gzip(&request));
     let mut response = packed.unwrap_or(&document.json).clone().into_response();

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use grid::Read;
 use processing_unit::domains::{self, Answer, Command, DomainQuery};
 use processing_unit::ticketing::order::{
     self, Admission, CancelEvent, CheckIn, Checkout, EventOrders, LeaveSeats, MoveEvent, Order,
@@ -23,7 +24,7 @@ use crate::calls::builders::{
 };
 use crate::calls::call::Call;
 use crate::calls::context::CallContext;
-use crate::calls::domains::refused;
+use crate::calls::domains::{answer, plain, refused};
 use crate::calls::queries::query_entity;
 use crate::failure::Failure;
 use crate::people::Role;
@@ -61,7 +62,7 @@ pub(crate) fn calls() -> Vec<Call> {
         )
         .alias("undo_check_in", "/v1/tickets/undo-check-in")
         .draining(),
-        query::<RulesQuery, SaleRules>("sale_rules", "/v1/sales/rules", Who::Anybody),
+        query_with("sale_rules", "/v1/sales/rules", Who::Watcher, sale_rules),
         command::<SetReturns, SaleRules>("set_returns", "/v1/sales/returns", Who::Known),
         command::<CancelEvent, SaleRules>("cancel_event", "/v1/sales/cancel", Who::Known),
         command_with("move_event", "/v1/sales/move", Who::Known, move_event),
@@ -76,6 +77,18 @@ pub(crate) fn calls() -> Vec<Call> {
             set_time_zone,
         ),
     ]
+}
+
+async fn sale_rules(
+    context: CallContext<'_>,
+    (): (),
+    query: RulesQuery,
+) -> DomainResult<SaleRules> {
+    let event_id = query.event_id.0;
+    let (rules, position) =
+        answer(context.grid(), event_id, query.into(), Read::Linearizable).await?;
+    context.check_visible(event_id, position).await?;
+    Ok(plain(&rules).into())
 }
 
 impl OwnQuery for OwnOrders {

@@ -13,14 +13,12 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 use uuid::Uuid;
 
-use super::ownership::office;
 use super::{event_details, schedule, views};
 use crate::api::ticketing::waiting_room;
 use crate::calls::{Call, CallContext, Positioned, Price, Who};
 use crate::failure::Failure;
 use crate::grid::scatter::Partial;
 use crate::grid::{Reflected, no_event, scatter};
-use crate::protocol::code::ErrorCode;
 use crate::protocol::page::{After, FirstOnes, Limit, PAGE_LIMIT_MAX, Page, Paging};
 use crate::protocol::view::{
     EventView, HoldView, OverviewView, OwnTicketView, SeatsView, TicketRowView,
@@ -122,14 +120,18 @@ async fn list(
     Ok(page)
 }
 
+/// Queries an event that the caller may see.
 async fn query_event(
     context: CallContext<'_>,
     id: Uuid,
     query: Query,
 ) -> Result<(Answer, Reflected), Failure> {
     let (grid, read) = (context.grid(), context.read_of(id)?);
-    grid.query_box_office(grid.layout.partition_of(id), query, read)
-        .await
+    let (answer, reflected) = grid
+        .query_box_office(grid.layout.partition_of(id), query, read)
+        .await?;
+    context.check_visible(id, reflected.position).await?;
+    Ok((answer, reflected))
 }
 
 async fn show(
@@ -148,13 +150,6 @@ async fn show(
         Some(waiting_room::has_room(context.shared, event_id, reflected.position).await?);
     let read = (Read::AtLeast(reflected.position), context.grid().deadline());
     event_details::add_details(context.shared, std::slice::from_mut(&mut view), read).await;
-    if view.show.as_ref().is_some_and(|card| card.draft) {
-        let rights = office(context, event_id, None).await;
-        rights.map_err(|failure| match failure.code {
-            ErrorCode::Forbidden => no_event(),
-            _ => failure,
-        })?;
-    }
     Ok(Positioned(view, reflected))
 }
 

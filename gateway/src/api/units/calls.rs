@@ -17,12 +17,13 @@ use uuid::Uuid;
 use super::catalog::{KnownUnit, query};
 use super::outcomes::{busy, denied, output_of};
 use crate::calls::context::Answer;
-use crate::calls::{Call, CallContext, Operation, Sent, Who, on_own_behalf};
+use crate::calls::{Call, CallContext, Operation, Requester, Sent, Who, on_own_behalf};
 use crate::convert::now;
 use crate::failure::Failure;
 use crate::people::Caller;
 use crate::people::roles::Role;
-use crate::protocol::shape;
+use crate::protocol::misplaced::{Effective, KnownFields, Place};
+use crate::protocol::{shape, type_errors};
 use crate::shared::Shared;
 
 pub(super) const COMMAND: &str = "unit_command";
@@ -70,7 +71,7 @@ fn read(_: &Call, sent: Sent<'_>) -> Result<(UnitCall, Vec<String>), Failure> {
     }
 
     if !matches!(sent, Sent::Query(_)) {
-        return Ok((sent.read()?, Vec::new()));
+        return Ok((sent.read_described()?, Vec::new()));
     }
     let InUrl {
         entity,
@@ -179,6 +180,32 @@ fn check(
     Ok(unknown.take(IGNORED_FIELDS_MAX).cloned().collect())
 }
 
+impl Admitted {
+    fn input_schema(&self, kind: Kind) -> Result<&Value, Failure> {
+        Ok(&self
+            .unit
+            .handler(&self.call.to, kind, &self.call.name)?
+            .input)
+    }
+}
+
+/// Rejects a field of the handler's input that was sent outside the input. Accepts all calls that are not a unit's.
+pub(crate) async fn check_stray(
+    (shared, by): (&Shared, Requester<'_>),
+    (call, sent): (&Call, Sent<'_>),
+    stray: &str,
+) -> Result<(), Failure> {
+    let kind = match call.name {
+        COMMAND => Kind::Command,
+        QUERY => Kind::Query,
+        _ => return Ok(()),
+    };
+    let admitted = admit(shared, &by.caller, kind, read(call, sent)?.0).await?;
+    let known = KnownFields::of(admitted.input_schema(kind)?);
+    let input = Effective::new(&known, Place::Input, &admitted.call.input);
+    input.check(stray).map_err(Failure::bad_request)
+}
+
 async fn admit(
     shared: &Shared,
     caller: &Caller,
@@ -228,8 +255,16 @@ fn finish(
     shared: &Shared,
     admitted: Admitted,
     kind: Kind,
-    called: Called,
+    mut called: Called,
 ) -> Result<Output, Failure> {
+    // The SDK reports an unreadable input with the parser's message.
+    if let Outcome::Rejected { code, message } = &mut called.outcome
+        && code == "bad_request"
+        && type_errors::is_parsers(message)
+    {
+        let input = (admitted.call.input.as_str(), admitted.input_schema(kind)?);
+        *message = type_errors::in_json(message, input, &|_| false);
+    }
     let Admitted {
         call,
         unit,
@@ -267,6 +302,15 @@ async fn command(context: CallContext<'_>, (): (), sent: UnitCall) -> Result<Out
     let Admitted {
         call, unit, input, ..
     } = &admitted;
+    if !admitted.ignored.is_empty() {
+        let known = KnownFields::of(admitted.input_schema(Kind::Command)?);
+        let effective = Effective {
+            is_command: true,
+            key: context.by.key,
+            ..Effective::new(&known, Place::Input, &call.input)
+        };
+        effective.check(&call.input).map_err(Failure::bad_request)?;
+    }
     let partition = grid.layout.partition_of(call.to.key);
     if let Some(wait_ms) = unit.throttled_ms(partition) {
         let outcome = Outcome::Busy(String::new());

@@ -6,7 +6,7 @@ mod documents;
 mod outcomes;
 pub(crate) mod routes;
 
-pub(crate) use calls::{calls, subscription};
+pub(crate) use calls::{calls, check_stray, subscription};
 pub(crate) use catalog::{Catalog, query};
 #[cfg(test)]
 pub(crate) use outcomes::CODES;

@@ -14,10 +14,12 @@ use uuid::Uuid;
 use super::answer::answered;
 use super::extract::{Body, fresh, idempotency_key, identified};
 use super::problem::{Problem, no_method};
-use crate::api::units::routes as units;
+use crate::api::units::{check_stray, routes as units};
 use crate::calls::{CALLS, Call, LargeRequest, Parts, Price, Requester, Sent};
+use crate::connection::strays;
 use crate::failure::Failure;
 use crate::people::{Caller, PeerAddress};
+use crate::protocol::misplaced::query_as_json;
 use crate::protocol::shape::harmless;
 use crate::protocol::text::Text;
 use crate::shared::Shared;
@@ -101,15 +103,23 @@ async fn serve_unit(
     let uri = parts.uri.clone();
     let Ok(body) = Body::from_request(Request::from_parts(parts, body), &shared).await;
     let unread = body.unread();
-    let body = match call.is_command() {
-        true => Some(harmless(body.bytes(PAYLOAD_BYTES_MAX).await?)?),
-        false => None,
+    let (body, stray) = match call.is_command() {
+        true => (Some(harmless(body.bytes(PAYLOAD_BYTES_MAX).await?)?), None),
+        false => (None, body.stray().await?),
     };
     let json = units::request_of(&shared, &path, &uri, body).await?;
     let by = Requester {
         caller,
         key: key.as_deref(),
     };
+    if let Some(stray) = stray {
+        Box::pin(check_stray(
+            (&shared, by),
+            (call, Sent::Data(&json)),
+            &stray,
+        ))
+        .await?;
+    }
     let sent = (&Parts::default(), Sent::Data(&json));
     let done = call.begin((&shared, by), sent, Read::Linearizable)?.await?;
     unread.note(done.unread);
@@ -139,6 +149,7 @@ async fn serve(
         key: key.as_deref(),
     };
     let begin = |sent| call.begin((&shared, by), (&address, sent), read);
+    let query = uri.query().map(|query| query_as_json(Some(query)));
     let json;
     let done = if call.is_command() && call.takes_something() {
         let reader = body.start_reading(call.bytes_max).await?;
@@ -146,12 +157,25 @@ async fn serve(
             let admitted = LargeRequest::admit((&shared, by), (call, &address), start);
             let request = Box::pin(admitted).await?;
             let body = reader.finish().await?;
+            if let Some(query) = &query {
+                let sent = Sent::Body(str::from_utf8(&body).unwrap_or_default());
+                strays::check((&shared, by), (call, &address, sent), query).await?;
+            }
             Box::pin(request.run(body, |json| Sent::Body(json))).await?
         } else {
             json = harmless(reader.finish().await?)?;
+            if let Some(query) = &query {
+                strays::check((&shared, by), (call, &address, Sent::Body(&json)), query).await?;
+            }
             begin(Sent::Body(&json))?.await?
         }
     } else {
+        if let Some(query) = &query {
+            call.check_stray(by, (&address, Sent::Query(&uri)), query)?;
+        }
+        if let Some(stray) = body.stray().await? {
+            strays::check((&shared, by), (call, &address, Sent::Query(&uri)), &stray).await?;
+        }
         begin(Sent::Query(&uri))?.await?
     };
     unread.note(done.unread);

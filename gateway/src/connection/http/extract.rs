@@ -4,6 +4,7 @@ use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
 
+use axum::body::HttpBody as _;
 use axum::extract::{FromRequest, FromRequestParts, Request};
 use axum::http::request::Parts;
 use axum::http::{HeaderMap, Uri};
@@ -16,11 +17,12 @@ use uuid::Uuid;
 use super::problem::Problem;
 use super::reader::BodyReader;
 use super::unread::Unread;
-use crate::body_budget::{Lane, parsing_bytes};
+use crate::body_budget::{Lane, SMALL_BYTES_MAX, parsing_bytes};
 use crate::calls::{Requester, Sent};
 use crate::failure::Failure;
 use crate::people::{Caller, Identified};
 use crate::protocol::code::ErrorCode;
+use crate::protocol::misplaced::body_as_json;
 use crate::protocol::page::Paging;
 use crate::protocol::shape::{BODY_BYTES_MAX, harmless};
 use crate::protocol::unknown_fields::{self, Purpose};
@@ -70,16 +72,21 @@ pub(super) fn identified(parts: &Parts) -> Option<Caller> {
     found.and_then(|found| found.0)
 }
 
+/// HTTP gives headers no encoding: `curl` sends UTF-8, while browsers and Python send Latin-1.
 pub(super) fn idempotency_key(headers: &HeaderMap) -> Result<Option<String>, Failure> {
-    headers
-        .get(KEY_HEADER)
-        .map(|value| {
-            value
-                .to_str()
-                .map(str::to_owned)
-                .map_err(|_| Failure::bad_request("Idempotency-Key is not plain text"))
-        })
-        .transpose()
+    let mut values = headers.get_all(KEY_HEADER).iter();
+    let Some(key) = values.next() else {
+        return Ok(None);
+    };
+    if values.any(|other| other != key) {
+        return Err(Failure::bad_request(
+            "Idempotency-Key has two different values: send it once",
+        ));
+    }
+    let latin_1 = |_| key.as_bytes().iter().copied().map(char::from).collect();
+    Ok(Some(
+        str::from_utf8(key.as_bytes()).map_or_else(latin_1, str::to_owned),
+    ))
 }
 
 /// The pagination parameters of the query string.
@@ -90,7 +97,7 @@ impl<S: Sync> FromRequestParts<S> for Listing {
     type Rejection = Problem;
 
     async fn from_request_parts(parts: &mut Parts, _: &S) -> Result<Self, Problem> {
-        Ok(Self(Sent::Query(&parts.uri).read()?))
+        Ok(Self(Sent::Query(&parts.uri).read_described()?))
     }
 }
 
@@ -117,7 +124,7 @@ pub(super) fn fresh(uri: &Uri) -> Result<Read, Failure> {
 
 /// Parses an ID from a path or a query parameter.
 pub(crate) fn id(text: &str) -> Result<Uuid, Failure> {
-    Uuid::try_parse(text).map_err(|_| Failure::bad_request("an id in the address is no UUID"))
+    Uuid::try_parse(text).map_err(|_| Failure::bad_request("the ID in the URL must be a UUID"))
 }
 
 /// Parses a partition number from a path.
@@ -185,6 +192,14 @@ impl Body {
     /// Reads a file. The caller must limit the number of concurrent reads.
     pub(crate) async fn bytes(self, limit: usize) -> Result<Vec<u8>, Failure> {
         self.start_reading(limit).await?.finish().await
+    }
+
+    /// The fields in the body of a request that takes none, as a JSON object.
+    pub(super) async fn stray(self) -> Result<Option<String>, Failure> {
+        if self.body.is_end_stream() {
+            return Ok(None);
+        }
+        Ok(Some(body_as_json(&self.bytes(SMALL_BYTES_MAX).await?)))
     }
 
     /// Reads a JSON body as text.

@@ -1,6 +1,7 @@
 //! The HTTP interface: the router, and helpers that handlers share. Most routes come from the call table ([`calls`]).
 //! Routes that return no JSON or are not for clients have handlers in their own modules.
 
+mod admin_fields;
 mod answer;
 mod calls;
 mod discard;

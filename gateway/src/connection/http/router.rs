@@ -9,6 +9,7 @@ use axum::middleware::from_fn_with_state;
 use axum::response::{IntoResponse, Response};
 use axum::routing::{any, get};
 
+use super::admin_fields::{self, AdminFields};
 use super::problem::{Problem, no_method};
 use super::{calls, identify, limit, observe, probes, route};
 use crate::api::payments::webhooks;
@@ -41,9 +42,14 @@ pub(crate) fn router(shared: Arc<Shared>) -> Router {
             }
         }
     };
+    let documented = Arc::new(AdminFields::read(shared.web_files.text("openapi.json")));
+    let check_fields = from_fn_with_state((Arc::clone(&shared), documented), admin_fields::check);
     let observed = Router::new()
         .merge(probes::routes())
-        .nest(admin::routes::PREFIX, admin::routes::routes())
+        .nest(
+            admin::routes::PREFIX,
+            admin::routes::routes().route_layer(check_fields),
+        )
         .route("/v1/route", get(route::route))
         .merge(sessions::routes())
         .merge(downloads::routes())

@@ -1,6 +1,7 @@
 //! Events, halls, holds, orders and waiting rooms.
 
 pub(crate) mod counter;
+pub(crate) mod drafts;
 pub(crate) mod halls;
 pub(crate) mod holds;
 pub(crate) mod orders;

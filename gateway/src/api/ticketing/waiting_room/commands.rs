@@ -127,7 +127,7 @@ async fn create(
     };
     let operation = context
         .on("create_room", event_id)?
-        .text(&context.canonical()?);
+        .text(&context.canonical_without(&["event_id"])?);
     let command = waiting_room::Command::Create {
         by: context.by.caller.actor(),
         room: Box::new(room),

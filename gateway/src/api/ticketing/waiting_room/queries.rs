@@ -73,6 +73,7 @@ async fn room(
     (): (),
 ) -> Result<Positioned<RoomStateView>, Failure> {
     let (marker, reflected) = marker_of(context.grid(), id, context.read_of(id)?).await?;
+    context.check_visible(id, reflected.position).await?;
     Ok(Positioned(views::room(&marker.room), reflected))
 }
 
@@ -92,11 +93,9 @@ async fn order(
     else {
         return Err(Failure::unexpected("an order was asked for"));
     };
-    let views = rows
-        .ok_or_else(no_room)?
-        .iter()
-        .map(views::order_row)
-        .collect();
+    let rows = rows.ok_or_else(no_room)?;
+    context.check_visible(id, reflected.position).await?;
+    let views = rows.iter().map(views::order_row).collect();
     Ok(Positioned(
         Page::of(views, limit, |row| row.number),
         reflected,

@@ -1,0 +1,16 @@
+//! Checks the parts of a request that its call does not read, over either transport.
+
+use crate::api::units;
+use crate::calls::{Call, Parts, Requester, Sent};
+use crate::failure::Failure;
+use crate::shared::Shared;
+
+/// Rejects the [misplaced](crate::protocol::misplaced) fields of the JSON object `stray`.
+pub(super) async fn check(
+    (shared, by): (&Shared, Requester<'_>),
+    (call, address, sent): (&Call, &Parts<'_>, Sent<'_>),
+    stray: &str,
+) -> Result<(), Failure> {
+    call.check_stray(by, (address, sent), stray)?;
+    Box::pin(units::check_stray((shared, by), (call, sent), stray)).await
+}
