@@ -1,6 +1,7 @@
 //! `/openapi.json`.
 
 use gateway::TakesPayments;
+use gateway::calls::CALLS;
 use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
 use uuid::Uuid;
@@ -8,7 +9,7 @@ use uuid::Uuid;
 use super::routes::pages;
 use super::walk::{TestRequest, Walk, by, filled, nobody, served, with};
 use super::{desk, saleroom, shows};
-use crate::accounts::post::{Post, code_in};
+use crate::accounts::post::{Post, code_in, once};
 use crate::accounts::profiles::{link_to_stop, mail_code};
 use crate::accounts::second_factor::confirmation;
 use crate::harness::{ADMIN_TOKEN, Grid, auction_body, event_body, person, text};
@@ -29,7 +30,6 @@ const REFUSED_HERE: &[&str] = &[
     "archivedSales",
     "archivedOwnSales",
     "archivedRequests",
-    "openWaitingRoom",
     "ticketApplePass",
     "ticketGooglePass",
     "guest",
@@ -47,8 +47,6 @@ const REFUSED_HERE: &[&str] = &[
     "wsTicket",
     "logout",
     "revokeSessions",
-    "settleRefund",
-    "sendAgain",
 ];
 const METHODS: [Method; 5] = [
     Method::GET,
@@ -229,6 +227,24 @@ impl Walk<'_> {
             .await;
         self.get(room, &[&id]).await;
         self.get("/v1/events/{id}/waiting-room/order", &[&id]).await;
+
+        // SHA-256 of "spacegrid room commitment" and 32 bytes of 07.
+        let commitment = "ecb62211ea0051aede9a8201264a92bb60fb6b038335b297d36ea55179ba9591";
+        let (id, withheld) = (
+            self.grid.event(60).await,
+            json!({"rate_per_minute": 60, "commitment": commitment}),
+        );
+        self.create(room, &[&id], with(99, withheld)).await;
+        once("the room is sealed", async || {
+            (self.grid.get(&filled(room, &[&id])).await.1["phase"] == "sealed").then_some(())
+        })
+        .await;
+        self.post(
+            &step("open"),
+            &[&id],
+            with(99, json!({"secret": "07".repeat(32)})),
+        )
+        .await;
     }
 
     async fn wallets(&mut self) {
@@ -601,7 +617,9 @@ async fn every_described_address_answers_as_described() {
     walk.waiting_room().await;
     walk.wallets().await;
     walk.tickets().await;
+    walk.failed_refund().await;
     walk.desk().await;
+    walk.failed_webhook().await;
     walk.accounts().await;
     walk.units().await;
     walk.probes_and_pages().await;
@@ -617,6 +635,13 @@ async fn every_described_address_answers_as_described() {
         .filter(|name| !walk.done.contains(name) && !REFUSED_HERE.contains(&name.as_str()))
         .collect();
     assert!(missed.is_empty(), "never done here: {missed:?}");
+    for call in CALLS.iter().filter(|call| call.is_command()) {
+        let is_elsewhere = saleroom::has_address(call.path) || shows::has_address(call.path);
+        assert!(
+            is_elsewhere || walk.varied.contains(call.name),
+            "{call:?} never succeeded"
+        );
+    }
     grid.stop().await;
 }
 

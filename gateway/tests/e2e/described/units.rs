@@ -89,6 +89,42 @@ impl Walk<'_> {
         .await;
     }
 
+    async fn misplaced_unit_input(&self) {
+        let (add, own_path) = (
+            json!({"entity": ENTITY, "name": "add", "input": {"amount": 1}}),
+            "/v1/units/counter/counter/a/add",
+        );
+        for (path, body, expected) in [
+            (
+                "/v1/unit-commands?amount=5",
+                add.clone(),
+                "`amount` has two different values",
+            ),
+            (
+                own_path,
+                json!({"amount": 1, "key": "k"}),
+                "`key` is in the wrong place",
+            ),
+            (
+                own_path,
+                json!({"amount": "1"}),
+                "`amount` must be a whole number",
+            ),
+        ] {
+            let (_, problem) = self.grid.post(path, person(1), body).await;
+            assert!(
+                problem["detail"].to_string().contains(expected),
+                "{problem}"
+            );
+        }
+        let message = json!({"type": "unit_command", "amount": 5, "data": add});
+        self.grid
+            .connect(person(1))
+            .await
+            .refused(message, "bad_request")
+            .await;
+    }
+
     pub(super) async fn units(&mut self) {
         let started = deploy(self.grid, COUNTER, "").await;
         let described = &self.document.0["paths"]["/admin/v1/units"]["post"]["responses"]["200"];
@@ -98,6 +134,7 @@ impl Walk<'_> {
             &started,
         );
         self.done.insert("deploy_unit".to_owned());
+        self.misplaced_unit_input().await;
 
         let (handler, input) = (
             "/v1/units/{unit}/{entity}/{entity_id}/{name}",

@@ -2,11 +2,13 @@
 
 use std::collections::BTreeSet;
 
+use gateway::calls::{CALLS, Call};
 use reqwest::{Method, StatusCode};
 use serde_json::Value;
 use uuid::Uuid;
 
 use super::document::Document;
+use super::variants::Variants;
 use crate::harness::{ADMIN_TOKEN, Grid, patiently, person, text};
 
 /// One request, in the document's terms.
@@ -50,6 +52,23 @@ pub(super) struct Walk<'a> {
     pub(super) done: BTreeSet<String>,
     /// The token of the calling account, if any.
     pub(super) token: Option<String>,
+    /// The commands whose [`Variants`] were sent.
+    pub(super) varied: BTreeSet<&'static str>,
+    faults: Faults,
+}
+
+/// Reports the faults of all commands together.
+#[derive(Default)]
+struct Faults(Vec<String>);
+
+impl Drop for Faults {
+    fn drop(&mut self) {
+        assert!(
+            self.0.is_empty() || std::thread::panicking(),
+            "{}",
+            self.0.join("\n")
+        );
+    }
 }
 
 impl<'a> Walk<'a> {
@@ -59,6 +78,8 @@ impl<'a> Walk<'a> {
             document: served(grid).await,
             done: BTreeSet::new(),
             token: None,
+            varied: BTreeSet::new(),
+            faults: Faults::default(),
         }
     }
 
@@ -81,6 +102,15 @@ impl<'a> Walk<'a> {
             let schema = &operation["requestBody"]["content"]["application/json"]["schema"];
             self.document.check(&what, schema, body);
         }
+        let is_dry_run = asked
+            .body
+            .as_ref()
+            .is_some_and(|body| body["dry_run"] == true);
+        let is_this =
+            |call: &&Call| call.is_command() && call.method == method && call.path == address;
+        let command = CALLS.iter().find(is_this);
+        let command =
+            command.filter(|call| expected < 300 && !is_dry_run && self.varied.insert(call.name));
         let mut path = filled(address, ids);
         path.push_str(asked.query);
         let mut request = self.grid.http.request(method, self.grid.url(&path));
@@ -92,6 +122,8 @@ impl<'a> Walk<'a> {
         }
         if !asked.key.is_empty() {
             request = request.header("idempotency-key", asked.key);
+        } else if let Some(call) = command {
+            request = request.header("idempotency-key", format!("ключ {}", call.name));
         }
         if address.starts_with("/admin/") {
             request = request.bearer_auth(ADMIN_TOKEN);
@@ -102,7 +134,14 @@ impl<'a> Walk<'a> {
         if let Some(body) = asked.body {
             request = request.json(&body);
         }
-        let response = patiently("a response", request.send())
+        let (request, mut variants) = (request.build().expect("a request"), None);
+        if let Some(call) = command {
+            let made = variants.insert(Box::new(
+                Box::pin(Variants::of(self.grid, (call, ids), &request)).await,
+            ));
+            Box::pin(made.misplace_each_field()).await;
+        }
+        let response = patiently("a response", self.grid.http.execute(request))
             .await
             .expect("a response");
         let status = response.status();
@@ -137,6 +176,10 @@ impl<'a> Walk<'a> {
         }
         let value: Value = serde_json::from_slice(&bytes).expect("JSON");
         self.document.check(&what, &content["schema"], &value);
+        if let Some(mut variants) = variants {
+            Box::pin(variants.repeat(&value)).await;
+            self.faults.0.append(&mut variants.faults);
+        }
         value
     }
 
