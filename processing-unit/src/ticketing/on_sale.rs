@@ -3,6 +3,7 @@
 use grid_core::Timestamp;
 use uuid::Uuid;
 
+use crate::feature_level::LEVEL_REPAIRS;
 use crate::ids::{EventId, HoldId, TicketId, UserId};
 use crate::messages::Context;
 use crate::ticketing::box_office::{
@@ -50,7 +51,19 @@ impl Sales {
             }
             _ => None,
         };
+        let draft = match &command {
+            Command::CreateDraft { host, event } => Some((event.event_id, *host)),
+            _ => None,
+        };
         let reply = self.box_office.apply(context, command)?;
+        if let Some((event_id, by)) = draft
+            && context.feature_level() >= LEVEL_REPAIRS
+            && let Some(file) = self.box_office.file_mut(event_id)
+        {
+            file.has_initial_record = true;
+            let terms = file.terms(event_id);
+            context.emit(Change::Edited(Box::new(ShowEdited { by, terms })));
+        }
         if let Some((event_id, buyer)) = bought
             && !matches!(reply, Reply::AlreadyConfirmed(_))
         {

@@ -117,10 +117,11 @@ impl BoxOfficeSpace {
             .collect()
     }
 
-    /// The edited terms of a slot's events. Events that were never edited are skipped.
+    /// The terms of those events of a slot that have a record.
     pub(crate) fn terms_in(&self, slot: Slot) -> impl Iterator<Item = ShowTerms> {
         let events = self.slots.get(slot).into_iter().flatten();
-        let edited = events.filter(|(_, event)| event.file().version > 0);
+        let edited =
+            events.filter(|(_, event)| event.file().version > 0 || event.file().has_initial_record);
         edited.map(|(event_id, event)| event.file().terms(*event_id))
     }
 

@@ -56,6 +56,9 @@ pub(crate) struct ShowFile {
     pub(crate) deeds: VecDeque<ActivityEntry>,
     #[serde(default, skip_serializing_if = "is_default")]
     pub(crate) is_draft: bool,
+    /// Whether the event got its record before any edit: a draft does since feature level 26, so that SQL knows its status.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(crate) has_initial_record: bool,
     #[serde(default, skip_serializing_if = "is_default")]
     pub(crate) opening: Opening,
     /// When the on-sale was closed by hand. It stays closed until it is opened or gets a new end.
