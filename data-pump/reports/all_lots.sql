@@ -7,7 +7,8 @@ JOIN sales_with_lots s USING (sale_id)
 WHERE s.stage <> 'draft' AND NOT s.is_single
 UNION ALL
 SELECT NULL, NULL, a.title, a.category,
-       CASE WHEN a.outcome = 'sold' THEN 'sold'
+       -- The invoice of a single auction is a sale with its ID. It can lapse or be cancelled.
+       CASE WHEN a.outcome = 'sold' THEN coalesce((SELECT state FROM lots WHERE sale_id = a.auction_id LIMIT 1), 'sold')
             WHEN a.status = 'ended' THEN 'passed'
             WHEN a.status = 'cancelled' THEN 'withdrawn'
             ELSE 'open' END,

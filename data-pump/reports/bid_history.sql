@@ -19,7 +19,7 @@ JOIN auctions a USING (auction_id)
 ORDER BY a.title, b.auction_id, b.log_index, b.seq;
 
 COMMENT ON VIEW report_bid_history IS
-    'Every accepted bid in the order in which it was accepted, by auction.';
+    'Every accepted bid of single auctions, in the order in which it was accepted. report_lot_bids has those of sales with lots.';
 COMMENT ON COLUMN report_bid_history.title IS 'the lot''s title';
 COMMENT ON COLUMN report_bid_history.number IS 'position of the bid in its auction, from 1';
 COMMENT ON COLUMN report_bid_history.at IS 'when the bid was accepted, to the millisecond';

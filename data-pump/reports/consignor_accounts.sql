@@ -31,13 +31,13 @@ ORDER BY s.first_end DESC, sale_id, a.consignor;
 COMMENT ON VIEW report_consignor_accounts IS 'Proceeds and payouts of every consignor, by sale; latest sale first.';
 COMMENT ON COLUMN report_consignor_accounts.sale IS 'the sale''s title';
 COMMENT ON COLUMN report_consignor_accounts.consignor IS 'the consignor''s number in the sale';
-COMMENT ON COLUMN report_consignor_accounts.lots IS 'number of lots; of a seller with an account, only the paid ones';
+COMMENT ON COLUMN report_consignor_accounts.lots IS 'number of lots; of a seller with an account, only those that were ever paid';
 COMMENT ON COLUMN report_consignor_accounts.sold IS 'lots sold';
 COMMENT ON COLUMN report_consignor_accounts.hammer IS 'sum of the hammer prices, including promotions';
 COMMENT ON COLUMN report_consignor_accounts.commission IS 'the auction house''s commission on the paid lots';
 COMMENT ON COLUMN report_consignor_accounts.commission_tax IS 'the tax on that';
 COMMENT ON COLUMN report_consignor_accounts.proceeds IS 'the consignor''s part of the paid lots';
-COMMENT ON COLUMN report_consignor_accounts.paid_out IS 'payouts that the staff recorded';
+COMMENT ON COLUMN report_consignor_accounts.paid_out IS 'payouts that the staff recorded, less repayments and reversals';
 COMMENT ON COLUMN report_consignor_accounts.payable IS
     'proceeds that are neither paid out nor in a wallet; negative if the consignor owes money';
 COMMENT ON COLUMN report_consignor_accounts.currency IS 'ISO 4217 code of the amounts, which are in its major unit';

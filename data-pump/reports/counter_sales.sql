@@ -1,5 +1,5 @@
 CREATE OR REPLACE VIEW report_counter_sales AS
-SELECT date_trunc('day', o.ordered_at AT TIME ZONE 'UTC')::date AS day,
+SELECT (o.ordered_at AT TIME ZONE (SELECT name FROM reporting_zone))::date AS day,
        o.cashier,
        e.name                                                   AS event,
        o.way,
@@ -18,7 +18,7 @@ ORDER BY day DESC, o.cashier, e.name, event_id, o.way;
 
 COMMENT ON VIEW report_counter_sales IS
     'Counter sales by day, cashier, event and payment method; latest first.';
-COMMENT ON COLUMN report_counter_sales.day IS 'the day of the sale, UTC';
+COMMENT ON COLUMN report_counter_sales.day IS 'the day of the sale, in UTC or in the zone set as spacegrid.time_zone';
 COMMENT ON COLUMN report_counter_sales.cashier IS 'user ID of the cashier';
 COMMENT ON COLUMN report_counter_sales.event IS 'the event''s name';
 COMMENT ON COLUMN report_counter_sales.way IS 'payment method: cash or terminal';

@@ -1,5 +1,5 @@
 CREATE OR REPLACE VIEW report_desk_by_day AS
-SELECT (filed_at AT TIME ZONE 'UTC')::date                     AS day,
+SELECT (filed_at AT TIME ZONE (SELECT name FROM reporting_zone))::date AS day,
        count(*)                                                AS filed,
        count(*) FILTER (WHERE status = 'new')                  AS new,
        count(*) FILTER (WHERE status = 'open')                 AS open,
@@ -18,7 +18,7 @@ ORDER BY day DESC, desk_id;
 
 COMMENT ON VIEW report_desk_by_day IS
     'Status of support requests to the operator''s desks, by the day on which they were filed; latest first.';
-COMMENT ON COLUMN report_desk_by_day.day IS 'the day, UTC';
+COMMENT ON COLUMN report_desk_by_day.day IS 'the day, in UTC or in the zone set as spacegrid.time_zone';
 COMMENT ON COLUMN report_desk_by_day.filed IS 'requests filed on that day';
 COMMENT ON COLUMN report_desk_by_day.new IS 'requests not yet answered';
 COMMENT ON COLUMN report_desk_by_day.open IS 'requests in progress';

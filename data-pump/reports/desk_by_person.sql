@@ -1,5 +1,5 @@
 CREATE OR REPLACE VIEW report_desk_by_person AS
-SELECT (filed_at AT TIME ZONE 'UTC')::date                                 AS day,
+SELECT (filed_at AT TIME ZONE (SELECT name FROM reporting_zone))::date AS day,
        assigned_to                                                         AS person,
        count(*)                                                            AS requests,
        count(*) FILTER (WHERE status IN ('new', 'open', 'waiting'))        AS open,
@@ -15,7 +15,7 @@ ORDER BY day DESC, requests DESC, person;
 
 COMMENT ON VIEW report_desk_by_person IS
     'Support requests to the operator''s desks, by assignee and by the day on which they were filed; latest first.';
-COMMENT ON COLUMN report_desk_by_person.day IS 'the day, UTC';
+COMMENT ON COLUMN report_desk_by_person.day IS 'the day, in UTC or in the zone set as spacegrid.time_zone';
 COMMENT ON COLUMN report_desk_by_person.person IS 'user ID of the current or last assignee';
 COMMENT ON COLUMN report_desk_by_person.requests IS 'number of assigned requests';
 COMMENT ON COLUMN report_desk_by_person.open IS 'requests that are new, open or waiting';

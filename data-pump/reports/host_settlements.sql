@@ -1,5 +1,5 @@
 -- The sums and the rounding match the figures that the grid shows to an event's host: the orders of each version of the
--- terms are settled by themselves. Replaced versions have a record `order_terms`; the current one is the event's own.
+-- terms are settled by themselves.
 CREATE OR REPLACE VIEW report_host_settlements AS
 SELECT e.name                                                         AS event,
        e.host,
@@ -14,8 +14,7 @@ SELECT e.name                                                         AS event,
        round(o.at_counter, e.minor_digits)                            AS at_counter,
        e.currency,
        e.event_id
-FROM events e
-LEFT JOIN shows s USING (event_id),
+FROM events e,
 LATERAL (SELECT coalesce(sum(paid), 0)                                AS paid,
                 coalesce(sum(paid - rest), 0)                         AS gone_back,
                 coalesce(sum(rest), 0)                                AS rest,
@@ -24,30 +23,20 @@ LATERAL (SELECT coalesce(sum(paid), 0)                                AS paid,
                 coalesce(sum(fees), 0)                                AS fees,
                 coalesce(sum(round(rest * tax_percent / (100 + tax_percent), e.minor_digits)), 0) AS tax,
                 coalesce(sum(round((rest - fees) * commission_percent * 0.01, e.minor_digits)), 0) AS commission
-         FROM (SELECT rates.tax_percent,
-                      rates.commission_percent,
-                      sum(m.total)                                    AS paid,
-                      sum(m.total - m.refunded)                       AS rest,
-                      sum(m.total - m.refunded) FILTER (WHERE r.data -> 'counter' IS NOT NULL) AS at_counter,
+         FROM (SELECT tax_percent,
+                      commission_percent,
+                      sum(total)                                      AS paid,
+                      sum(total - refunded)                           AS rest,
+                      sum(total - refunded) FILTER (WHERE data ? 'counter') AS at_counter,
                       sum(t.prices)                                   AS prices,
-                      least(sum(t.fees), sum(m.total - m.refunded))   AS fees
-               FROM records r
-               LEFT JOIN records past
-                      ON past.kind = 'order_terms' AND past.entity = r.entity AND past.part = coalesce(r.data ->> 'terms_version', '0'),
-               LATERAL (SELECT coalesce(CASE WHEN past.data IS NULL THEN s.tax_percent ELSE (past.data ->> 'tax')::numeric END, 0) AS tax_percent,
-                               coalesce(CASE WHEN past.data IS NULL THEN s.fee ELSE (past.data #>> '{share,fee,amount}')::numeric END, 0) AS fee,
-                               coalesce(CASE WHEN past.data IS NULL THEN s.commission_percent
-                                             ELSE (past.data #>> '{share,commission}')::numeric END, 0) AS commission_percent) AS rates,
-               LATERAL (SELECT (r.data #>> '{total,amount}')::numeric AS total,
-                               coalesce(sum((refund #>> '{money,amount}')::numeric), 0) AS refunded
-                        FROM jsonb_array_elements(coalesce(r.data -> 'refunds', '[]')) AS refund
-                        WHERE refund ->> 'payment_reference' IS NULL) AS m,
+                      least(sum(t.fees), sum(total - refunded))       AS fees
+               FROM paid_orders p,
                LATERAL (SELECT coalesce(sum((ticket #>> '{price,amount}')::numeric), 0) AS prices,
                                coalesce(sum(least((ticket #>> '{price,amount}')::numeric
-                                                  - coalesce((ticket #>> '{refunded,amount}')::numeric, 0), rates.fee)), 0) AS fees
-                        FROM jsonb_array_elements(coalesce(r.data -> 'tickets', '[]')) AS ticket) AS t
-               WHERE r.kind = 'order' AND r.entity = e.event_id AND r.data ->> 'stage' = 'paid'
-               GROUP BY r.data ->> 'terms_version', rates.tax_percent, rates.commission_percent) AS versions) AS o,
+                                                  - coalesce((ticket #>> '{refunded,amount}')::numeric, 0), p.fee)), 0) AS fees
+                        FROM jsonb_array_elements(p.data -> 'tickets') AS ticket) AS t
+               WHERE p.event_id = e.event_id
+               GROUP BY data ->> 'terms_version', tax_percent, commission_percent) AS versions) AS o,
 LATERAL (SELECT coalesce(sum(price), 0)::bigint AS takings FROM tickets WHERE event_id = e.event_id) AS k
 ORDER BY e.starts_at, e.name, e.event_id;
 

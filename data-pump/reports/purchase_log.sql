@@ -1,5 +1,5 @@
 CREATE OR REPLACE VIEW report_purchase_log AS
-SELECT coalesce(m.first_sold_at, t.sold_at) AS sold_at,
+SELECT t.sold_at,
        e.name                               AS event,
        s.section,
        s.row_name                           AS "row",
@@ -9,16 +9,17 @@ SELECT coalesce(m.first_sold_at, t.sold_at) AS sold_at,
        t.buyer,
        t.payment_reference,
        t.ticket_id,
-       coalesce(m.first_hold_id, t.hold_id) AS hold_id,
-       t.event_id
-FROM tickets t
+       t.hold_id,
+       t.event_id,
+       t.holder,
+       major_units(t.refunded, e.minor_digits) AS refunded
+FROM ticket_purchases t
 JOIN events e USING (event_id)
 LEFT JOIN seats s USING (event_id, seat_index)
-LEFT JOIN moved_holds m ON m.event_id = t.event_id AND m.hold_id = t.hold_id
 ORDER BY 1 DESC, t.event_id, t.log_index DESC, t.seq DESC, t.seat_index;
 
 COMMENT ON VIEW report_purchase_log IS
-    'One row per ticket, with its buyer, time, price and payment; latest first.';
+    'One row per valid ticket, with the buyer, time, price and payment of its original purchase; latest first.';
 COMMENT ON COLUMN report_purchase_log.sold_at IS 'when the payment was confirmed';
 COMMENT ON COLUMN report_purchase_log.event IS 'the event''s name';
 COMMENT ON COLUMN report_purchase_log.section IS 'the section';
@@ -33,3 +34,5 @@ COMMENT ON COLUMN report_purchase_log.payment_reference IS
 COMMENT ON COLUMN report_purchase_log.ticket_id IS 'ticket ID';
 COMMENT ON COLUMN report_purchase_log.hold_id IS 'hold ID, shared by tickets that were bought together';
 COMMENT ON COLUMN report_purchase_log.event_id IS 'event ID';
+COMMENT ON COLUMN report_purchase_log.holder IS 'user ID of the current holder, who differs from the buyer after a transfer';
+COMMENT ON COLUMN report_purchase_log.refunded IS 'part of price that was refunded or charged back while the ticket stayed valid';

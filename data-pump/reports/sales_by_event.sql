@@ -1,37 +1,40 @@
 CREATE OR REPLACE VIEW report_sales_by_event AS
-WITH state AS (
-    SELECT event_id,
-           count(*) FILTER (WHERE state = 'sold')      AS sold,
-           count(*) FILTER (WHERE state = 'held' AND kept IS NULL) AS held,
-           count(*) FILTER (WHERE state = 'available') AS available,
-           count(*) FILTER (WHERE kept = 'held_back')  AS held_back,
-           count(*) FILTER (WHERE kept = 'taken_out')  AS taken_out,
-           count(kept)::integer                        AS kept
-    FROM seats
-    GROUP BY event_id
-), revenue AS (
-    SELECT event_id, sum(price)::bigint AS amount, count(DISTINCT buyer) AS buyers
-    FROM tickets
-    GROUP BY event_id
-)
 SELECT e.name,
        e.artist,
        e.venue,
        date_trunc('minute', e.starts_at)                         AS starts_at,
-       e.seats - coalesce(s.kept, 0)                             AS seats,
-       coalesce(s.sold, 0)                                       AS sold,
-       coalesce(s.held, 0)                                       AS held,
-       coalesce(s.available, 0)                                  AS available,
-       round(100.0 * coalesce(s.sold, 0) / nullif(e.seats - s.kept, 0), 1) AS sold_percent,
-       coalesce(r.buyers, 0)                                     AS buyers,
-       major_units(coalesce(r.amount, 0), e.minor_digits)        AS revenue,
+       (s.sold + s.held + s.available)::integer                  AS seats,
+       s.sold,
+       s.held,
+       s.available,
+       round(100.0 * s.sold / nullif(s.sold + s.held + s.available, 0), 1) AS sold_percent,
+       t.holders                                                 AS buyers,
+       major_units(t.amount, e.minor_digits)                     AS revenue,
        e.currency,
        e.event_id,
-       coalesce(s.held_back, 0)                                  AS held_back,
-       coalesce(s.taken_out, 0)                                  AS taken_out
+       s.held_back,
+       s.taken_out,
+       v.status,
+       s.free - s.available                                      AS not_for_sale,
+       t.original_buyers,
+       major_units(t.refunded, e.minor_digits)                   AS refunded,
+       major_units(t.amount - t.refunded, e.minor_digits)        AS revenue_after_refunds,
+       (SELECT round(coalesce(sum(greatest(total - refunded - worth, 0)), 0), e.minor_digits)
+        FROM paid_orders
+        WHERE event_id = e.event_id
+          AND coalesce(jsonb_array_length(data -> 'tickets'), 0) < jsonb_array_length(data -> 'seats')) AS retained
 FROM events e
-LEFT JOIN state s USING (event_id)
-LEFT JOIN revenue r USING (event_id)
+JOIN event_statuses v USING (event_id),
+LATERAL (SELECT count(*) FILTER (WHERE state = 'sold')                  AS sold,
+                count(*) FILTER (WHERE state = 'held' AND kept IS NULL) AS held,
+                count(*) FILTER (WHERE state = 'available')             AS free,
+                count(*) FILTER (WHERE state = 'available' AND v.status = 'published') AS available,
+                count(*) FILTER (WHERE kept = 'held_back')              AS held_back,
+                count(*) FILTER (WHERE kept = 'taken_out')              AS taken_out
+         FROM seats WHERE event_id = e.event_id) AS s,
+LATERAL (SELECT coalesce(sum(price), 0)::bigint AS amount, coalesce(sum(refunded), 0)::bigint AS refunded,
+                count(DISTINCT holder) AS holders, count(DISTINCT buyer) AS original_buyers
+         FROM ticket_purchases WHERE event_id = e.event_id) AS t
 ORDER BY e.starts_at, e.name, e.event_id;
 
 COMMENT ON VIEW report_sales_by_event IS
@@ -40,7 +43,7 @@ COMMENT ON COLUMN report_sales_by_event.name IS 'the event''s name';
 COMMENT ON COLUMN report_sales_by_event.artist IS 'the performer';
 COMMENT ON COLUMN report_sales_by_event.venue IS 'the venue';
 COMMENT ON COLUMN report_sales_by_event.starts_at IS 'when the event starts';
-COMMENT ON COLUMN report_sales_by_event.seats IS 'number of seats, without those held back or taken out';
+COMMENT ON COLUMN report_sales_by_event.seats IS 'number of seats for sale: sold, held and available';
 COMMENT ON COLUMN report_sales_by_event.sold IS 'seats with a ticket';
 COMMENT ON COLUMN report_sales_by_event.held IS 'seats in a buyer''s basket';
 COMMENT ON COLUMN report_sales_by_event.available IS 'seats that can be held';
@@ -52,3 +55,11 @@ COMMENT ON COLUMN report_sales_by_event.currency IS
 COMMENT ON COLUMN report_sales_by_event.event_id IS 'event ID';
 COMMENT ON COLUMN report_sales_by_event.held_back IS 'unsold seats that only the counter may sell';
 COMMENT ON COLUMN report_sales_by_event.taken_out IS 'seats removed from the event';
+COMMENT ON COLUMN report_sales_by_event.status IS 'the event''s status: draft, published or cancelled';
+COMMENT ON COLUMN report_sales_by_event.not_for_sale IS 'free seats of a draft or a cancelled event';
+COMMENT ON COLUMN report_sales_by_event.original_buyers IS 'people who bought the valid tickets; a transfer does not change it';
+COMMENT ON COLUMN report_sales_by_event.refunded IS
+    'part of revenue that was refunded or charged back while the tickets stayed valid';
+COMMENT ON COLUMN report_sales_by_event.revenue_after_refunds IS 'revenue less refunded';
+COMMENT ON COLUMN report_sales_by_event.retained IS
+    'money kept from returned tickets, such as cancellation fees; not part of revenue';

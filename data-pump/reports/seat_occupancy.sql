@@ -6,10 +6,11 @@ SELECT e.name                                                            AS even
        string_agg(CASE coalesce(s.kept, s.state) WHEN 'sold' THEN '#' WHEN 'held' THEN '+'
                   WHEN 'held_back' THEN 'o' WHEN 'taken_out' THEN 'x' ELSE '.' END, ''
                   ORDER BY s.seat_index)                                 AS seat_map,
-       count(*) FILTER (WHERE s.state = 'available')                     AS available,
+       count(*) FILTER (WHERE s.state = 'available' AND v.status = 'published') AS available,
        e.event_id
 FROM seats s
 JOIN events e USING (event_id)
+JOIN event_statuses v USING (event_id)
 GROUP BY e.event_id, e.name, s.section, s.row_name
 ORDER BY e.name, e.event_id, min(s.seat_index);
 

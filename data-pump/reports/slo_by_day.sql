@@ -1,6 +1,6 @@
 CREATE OR REPLACE VIEW report_slo_by_day AS
 WITH hours AS (
-    SELECT (hour AT TIME ZONE 'UTC')::date AS day, s.* FROM served_requests s
+    SELECT (hour AT TIME ZONE (SELECT name FROM reporting_zone))::date AS day, s.* FROM served_requests s
 ), days AS (
     -- If the objective changed during a day, the stricter one applies.
     SELECT day,
@@ -68,7 +68,7 @@ ORDER BY day DESC, kind;
 
 COMMENT ON VIEW report_slo_by_day IS
     'Availability and latency of the gateways, by day and kind of request, against the service level objectives (gateway.objectives). The data lags by a minute.';
-COMMENT ON COLUMN report_slo_by_day.day IS 'the day, in UTC';
+COMMENT ON COLUMN report_slo_by_day.day IS 'the day, in UTC or in the zone set as spacegrid.time_zone';
 COMMENT ON COLUMN report_slo_by_day.kind IS
     'the kind of request: a message''s type, or http_read and http_write for everything over HTTP';
 COMMENT ON COLUMN report_slo_by_day.requests IS 'how many there were';

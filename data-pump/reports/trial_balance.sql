@@ -15,8 +15,8 @@ WITH booked AS (
 SELECT a.account,
        major_units(a.balance, a.minor_digits) AS balance,
        CASE a.account
-           WHEN 'available' THEN major_units(a.balance, a.minor_digits) - p.available
-           WHEN 'held' THEN major_units(a.balance, a.minor_digits) - p.held
+           WHEN 'available' THEN major_units(a.balance, a.minor_digits) - coalesce(p.available, 0)
+           WHEN 'held' THEN major_units(a.balance, a.minor_digits) - coalesce(p.held, 0)
        END                                    AS off_wallets,
        a.currency
 FROM accounts a

@@ -11,12 +11,13 @@ SELECT e.name                               AS event,
        s.event_id
 FROM seats s
 JOIN events e USING (event_id)
+JOIN event_statuses v USING (event_id)
 LEFT JOIN holds h ON s.state = 'held' AND h.event_id = s.event_id AND h.hold_id = s.hold_id
-WHERE s.state <> 'sold' AND s.kept IS NULL
+WHERE s.state <> 'sold' AND s.kept IS NULL AND v.status = 'published'
 ORDER BY e.name, s.event_id, s.seat_index;
 
 COMMENT ON VIEW report_unsold_seats IS
-    'Every seat that is for sale and has no ticket, in the order of the layout.';
+    'Every seat that is for sale and has no ticket, in the order of the layout. Drafts and cancelled events have none.';
 COMMENT ON COLUMN report_unsold_seats.event IS 'the event''s name';
 COMMENT ON COLUMN report_unsold_seats.section IS 'the section';
 COMMENT ON COLUMN report_unsold_seats."row" IS 'the row';

@@ -2,7 +2,7 @@
 //!
 //! Concurrent first starts are safe: one node holds an advisory lock and migrates, while the others wait and then find no work
 //! left (see `turn`). A view is left unchanged if a query is reading it or another view depends on it, so reports never block the
-//! pump's start.
+//! pump's start. The running pump installs it later.
 
 mod migrations;
 #[cfg(test)]
@@ -10,20 +10,12 @@ mod tests;
 mod turn;
 
 use async_recursion::async_recursion as boxed;
-use sqlx::{AssertSqlSafe, Connection, PgConnection};
+use sqlx::{Connection, PgConnection};
 
 use crate::database::{DatabaseError, SERVER_MAJOR_MIN, Verdict, explain, judge};
-use crate::reports::{REPORTS, Report, RoleState, ensure_role, grant_views};
+use crate::reports::{LOCK_VIEWS, RoleState, ensure_role, grant_views, install_views};
 use migrations::MIGRATOR;
 
-/// Key of the advisory lock for the report views. The value is arbitrary, but must be unique.
-const VIEWS_LOCK: i64 = 0x5370_6163_6567_7269;
-/// SQLSTATE returned when `CREATE OR REPLACE VIEW` changes the view's columns.
-const INVALID_TABLE_DEFINITION: &str = "42P16";
-/// SQLSTATEs that leave a view unchanged: other objects depend on it, or a reader holds its lock for too long.
-const VIEW_STAYS: [&str; 2] = ["2BP01", "55P03"];
-/// How long replacing a view waits for its readers.
-const VIEW_LOCK_TIMEOUT: &str = "SET LOCAL lock_timeout = '1s'";
 /// A migration may run for any length of time. Its wait for a lock is limited, because other sessions queue behind it.
 const UNHURRIED: &str = "SET statement_timeout = 0; SET lock_timeout = '60s'";
 /// Makes the server abort a running migration whose node has disconnected. Needs PostgreSQL 14, and has no effect before.
@@ -152,55 +144,13 @@ async fn make_tables(connection: &mut PgConnection) -> Result<(), SchemaError> {
 }
 
 async fn create_views(connection: &mut PgConnection) -> Result<RoleState, sqlx::Error> {
+    let has_role = ensure_role(connection).await?;
+    install_views(connection).await?;
     let mut transaction = connection.begin().await?;
-    sqlx::query("SELECT pg_advisory_xact_lock($1)")
-        .bind(VIEWS_LOCK)
-        .execute(&mut *transaction)
-        .await?;
-    sqlx::raw_sql(VIEW_LOCK_TIMEOUT)
-        .execute(&mut *transaction)
-        .await?;
-    for report in REPORTS {
-        match create_view(&mut transaction, report).await {
-            Err(sqlx::Error::Database(error)) if has_code(&*error, &VIEW_STAYS) => {
-                tracing::warn!(
-                    view = report.view(),
-                    %error,
-                    "a report stays as the last build made it; the next start tries again"
-                );
-            }
-            other => other?,
-        }
-    }
-    let is_there = ensure_role(&mut transaction).await?;
-    let state = grant_views(&mut transaction, is_there).await?;
+    sqlx::raw_sql(LOCK_VIEWS).execute(&mut *transaction).await?;
+    let state = grant_views(&mut transaction, has_role).await?;
     transaction.commit().await?;
     Ok(state)
-}
-
-/// Atomically creates or replaces a view, with its comments.
-async fn create_view(connection: &mut PgConnection, report: &Report) -> Result<(), sqlx::Error> {
-    let mut attempt = connection.begin().await?;
-    match sqlx::raw_sql(report.sql).execute(&mut *attempt).await {
-        Err(sqlx::Error::Database(error)) if has_code(&*error, &[INVALID_TABLE_DEFINITION]) => {
-            attempt.rollback().await?;
-            attempt = connection.begin().await?;
-            let sql = format!("DROP VIEW {};\n{}", report.view(), report.sql);
-            sqlx::raw_sql(AssertSqlSafe(sql))
-                .execute(&mut *attempt)
-                .await?;
-        }
-        other => {
-            other?;
-        }
-    }
-    attempt.commit().await
-}
-
-fn has_code(error: &dyn sqlx::error::DatabaseError, codes: &[&str]) -> bool {
-    error
-        .code()
-        .is_some_and(|code| codes.contains(&code.as_ref()))
 }
 
 /// Migrates up to `version`, as an older build would. Creates no report views.

@@ -101,9 +101,11 @@ pub(super) fn timeline(
     let bar_of = |minute: i64| minute.div_euclid(bar_minutes) * bar_minutes;
 
     let mut by_id: BTreeMap<&str, usize> = BTreeMap::new();
+    // In a report of bids, the rows of a sale have no auction ID.
+    let sales = column(table, "sale_id").unwrap_or_default();
     let mut all: Vec<(String, BTreeMap<i64, f64>)> = Vec::new();
     for (row, (&minute, &count)) in minutes.iter().zip(&counts).enumerate() {
-        let id = ids[row].unwrap_or_default();
+        let id = ids[row].or_else(|| *sales.get(row)?).unwrap_or_default();
         let place = *by_id.entry(id).or_insert_with(|| {
             all.push((shortened(names[row].unwrap_or(id)), BTreeMap::new()));
             all.len() - 1

@@ -12,6 +12,8 @@ use crate::failure::Failure;
 pub(crate) enum Moment {
     /// A timestamp or a date.
     At(Timestamp),
+    /// A date or time without a time zone.
+    Local(civil::DateTime),
     /// An age, relative to now.
     Ago(Span),
 }
@@ -23,10 +25,8 @@ impl FromStr for Moment {
         if let Ok(at) = text.parse::<Timestamp>() {
             return Ok(Self::At(at));
         }
-        if let Ok(local) = text.parse::<civil::DateTime>()
-            && let Ok(zoned) = local.to_zoned(TimeZone::UTC)
-        {
-            return Ok(Self::At(zoned.timestamp()));
+        if let Ok(local) = text.parse() {
+            return Ok(Self::Local(local));
         }
         match text.parse::<Span>() {
             Ok(span) if !span.is_negative() => Ok(Self::Ago(span)),
@@ -40,7 +40,20 @@ impl FromStr for Moment {
 impl Moment {
     /// Resolves the moment against `now`. `option` names the flag in error messages.
     pub(crate) fn timestamp(self, option: &str, now: Timestamp) -> anyhow::Result<Timestamp> {
+        self.timestamp_in(option, now, &TimeZone::UTC)
+    }
+
+    /// Like [`Self::timestamp`], with another default time zone than UTC.
+    pub(crate) fn timestamp_in(
+        self,
+        option: &str,
+        now: Timestamp,
+        zone: &TimeZone,
+    ) -> anyhow::Result<Timestamp> {
         match self {
+            Self::Local(local) => zone
+                .to_timestamp(local)
+                .map_err(|error| Failure::Usage(format!("{option}: {error}")).into()),
             Self::At(at) => Ok(at),
             Self::Ago(span) => {
                 let relative = SpanRelativeTo::days_are_24_hours();
@@ -81,6 +94,9 @@ mod tests {
         for text in ["yesterday", "", "7", "-3h", "2026-13-01"] {
             assert!(Moment::from_str(text).is_err(), "{text}");
         }
+        let day = Moment::from_str("2026-03-01").expect("a day");
+        let at = day.timestamp_in("--since", now, &TimeZone::fixed(jiff::tz::offset(-5)));
+        assert_eq!(at.expect("a time").to_string(), "2026-03-01T05:00:00Z");
         let months = Moment::from_str("1mo").expect("a span");
         assert!(
             months.timestamp("--since", now).is_err(),

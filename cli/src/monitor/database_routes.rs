@@ -44,7 +44,7 @@ fn selection(name: &str, filters: Filters) -> Result<Selection, AdminError> {
         auction_id: filter.auction,
         sale_id: filter.sale,
         since_ms: filter.since_ms,
-        limit: None,
+        ..Selection::default()
     };
     selection.check(name).map_err(report_error)?;
     Ok(selection)

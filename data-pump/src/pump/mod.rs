@@ -172,6 +172,7 @@ impl Pump {
             audit_key: options.audit_key,
             stop: stopped,
             active_writers: AtomicUsize::new(0),
+            reports_may_wait: AtomicBool::new(false),
             units_changed: Notify::new(),
         });
         let mut writers = JoinSet::new();

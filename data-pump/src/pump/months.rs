@@ -19,6 +19,7 @@ use sqlx::{AssertSqlSafe, Connection, PgConnection};
 use super::shared::{Shared, acquire};
 use crate::audit::AuditKey;
 use crate::audit::cut::{CutError, cut_before};
+use crate::reports::YIELD_TO_READERS;
 
 /// The interval between maintenance runs.
 const LOOK_INTERVAL: Duration = Duration::from_secs(3_600);
@@ -30,7 +31,7 @@ const LOOK_WAIT: Duration = Duration::from_secs(600);
 const MONTHS_LOCK: i64 = 0x5370_6163_654d_6f6e;
 /// The number of future months that have tables.
 const MONTHS_AHEAD: i32 = 2;
-/// The lock timeout is short, so that other sessions do not queue for long behind a pending lock. A running autovacuum yields
+/// The lock timeout is short, so that writers do not queue for long behind a pending lock. A running autovacuum yields
 /// after one second.
 const SESSION: &str = "SET LOCAL lock_timeout = '3s'; SET LOCAL statement_timeout = '600s'; \
      SET LOCAL enable_seqscan = on; SET LOCAL enable_hashjoin = on";
@@ -132,18 +133,36 @@ pub(super) async fn make_first_months(connection: &mut PgConnection) -> Result<(
     Ok(())
 }
 
+/// Waits for the tables' writers and for autovacuum, with a lock that admits readers. Later locks yield to readers.
+async fn lock_out_writers(transaction: &mut PgConnection, tables: &str) -> Result<(), sqlx::Error> {
+    let sql = format!("LOCK TABLE {tables} IN EXCLUSIVE MODE; {YIELD_TO_READERS}");
+    sqlx::raw_sql(AssertSqlSafe(sql))
+        .execute(transaction)
+        .await
+        .map(drop)
+}
+
 /// Creates the tables for the current and upcoming months, unless another node holds the lock. Returns the number created.
 async fn make_months(connection: &mut PgConnection) -> Result<u64, sqlx::Error> {
     let mut transaction = connection.begin().await?;
     sqlx::raw_sql(SESSION).execute(&mut *transaction).await?;
-    let made: i64 = sqlx::query_scalar(
-        "SELECT count(*) FILTER (WHERE make_changes_month(
-             (date_trunc('month', now() AT TIME ZONE 'UTC') + ahead * interval '1 month')::date))
-         FROM generate_series(0, $1) AS ahead
-         WHERE pg_try_advisory_xact_lock($2)",
+    let missing: Vec<String> = sqlx::query_scalar(
+        "SELECT to_char(month, 'YYYY-MM-DD')
+         FROM generate_series(0, $1) AS ahead,
+              date_trunc('month', now() AT TIME ZONE 'UTC' + ahead * interval '1 month') AS month
+         WHERE to_regclass('changes_' || to_char(month, 'YYYY_MM')) IS NULL AND pg_try_advisory_xact_lock($2)",
     )
     .bind(MONTHS_AHEAD)
     .bind(MONTHS_LOCK)
+    .fetch_all(&mut *transaction)
+    .await?;
+    if !missing.is_empty() {
+        lock_out_writers(&mut transaction, "changes_default").await?;
+    }
+    let made: i64 = sqlx::query_scalar(
+        "SELECT count(*) FILTER (WHERE make_changes_month(month::date)) FROM unnest($1::text[]) AS month",
+    )
+    .bind(missing)
     .fetch_one(&mut *transaction)
     .await?;
     transaction.commit().await?;
@@ -179,13 +198,13 @@ pub(super) async fn look_once(
         return Ok(kept);
     };
     cut_before(&mut transaction, *dropped_before_ms, key).await?;
-    for (name, _) in &old {
-        // Safe to interpolate: the name comes from the database's catalog.
-        let sql = format!("DROP TABLE \"{}\"", name.replace('"', "\"\""));
-        sqlx::query(AssertSqlSafe(sql))
-            .execute(&mut *transaction)
-            .await?;
-    }
+    // Safe to interpolate: the names come from the database's catalog.
+    let quoted = |(name, _): &(String, i64)| format!("\"{}\"", name.replace('"', "\"\""));
+    let tables = old.iter().map(quoted).collect::<Vec<_>>().join(", ");
+    lock_out_writers(&mut transaction, &format!("ONLY changes, {tables}")).await?;
+    sqlx::query(AssertSqlSafe(format!("DROP TABLE {tables}")))
+        .execute(&mut *transaction)
+        .await?;
     transaction.commit().await?;
     kept.dropped = old.into_iter().map(|(name, _)| name).collect();
     Ok(kept)

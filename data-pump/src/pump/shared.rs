@@ -45,7 +45,9 @@ pub(super) struct Shared {
     pub(super) stop: watch::Receiver<bool>,
     /// The number of writers whose partition this node leads.
     pub(super) active_writers: AtomicUsize,
-    /// Wakes the task that updates the views of deployed units.
+    /// Whether the last schema check may have left a report view outdated, because it was in use.
+    pub(super) reports_may_wait: AtomicBool,
+    /// Wakes the task that updates the views of reports and deployed units.
     pub(super) units_changed: Notify,
 }
 
@@ -95,6 +97,8 @@ impl Shared {
             }
         }
         *is_schema_ready = true;
+        self.reports_may_wait.store(true, Ordering::Relaxed);
+        self.units_changed.notify_one();
         Ok(())
     }
 

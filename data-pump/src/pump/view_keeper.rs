@@ -3,6 +3,9 @@
 //! It runs when the first partition's writer starts a session or has written a deployment. It also runs periodically, for
 //! changes that bypass that writer: a retried dead letter, a dropped view, or a report role that was created later. It takes a
 //! connection for one step at a time, so writers wait for one short lock timeout at most.
+//!
+//! It also installs the report views that were in use when the node started. It then leaves them alone, so that nodes of two builds
+//! do not keep replacing each other's.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -15,6 +18,7 @@ use processing_unit::{Change, Named, units};
 use super::connections::WRITE_WAIT;
 use super::shared::Shared;
 use crate::database::within;
+use crate::reports::install_views;
 use crate::unit_views::{self, StepError};
 
 /// The interval between periodic runs, and the longest pause before a retry.
@@ -37,14 +41,16 @@ pub(super) async fn run(shared: Arc<Shared>) {
             if woken.is_ok() {
                 retry_pause = FIRST_RETRY_PAUSE;
             }
-            if shared.active_writers.load(Ordering::Relaxed) == 0 {
+            if shared.active_writers.load(Ordering::Relaxed) == 0
+                && !shared.reports_may_wait.load(Ordering::Relaxed)
+            {
                 pause = CHECK_INTERVAL;
                 continue;
             }
             let is_done = shared.has_schema()
                 && reconcile(&shared, &mut logged)
                     .await
-                    .inspect_err(|error| tracing::debug!(%error, "the views of units wait"))
+                    .inspect_err(|error| tracing::debug!(%error, "the SQL views wait"))
                     .unwrap_or(false);
             (pause, retry_pause) = match is_done {
                 true => (CHECK_INTERVAL, FIRST_RETRY_PAUSE),
@@ -62,8 +68,21 @@ async fn reconcile(
 ) -> Result<bool, sqlx::Error> {
     let mut lease = shared.connections.acquire().await?;
     let steps = within(WRITE_WAIT, unit_views::plan(&mut lease)).await?;
-    lease.release().await;
     let mut failures = BTreeSet::new();
+    if shared.reports_may_wait.load(Ordering::Relaxed) {
+        failures.extend(within(WRITE_WAIT, install_views(&mut lease)).await?);
+        shared
+            .reports_may_wait
+            .store(!failures.is_empty(), Ordering::Relaxed);
+        for (view, error) in failures.difference(logged) {
+            tracing::warn!(
+                view,
+                error,
+                "a report view is outdated while a transaction or another view uses it; the pump keeps trying"
+            );
+        }
+    }
+    lease.release().await;
     for step in steps {
         let mut lease = shared.connections.acquire().await?;
         match within(WRITE_WAIT, step.apply(&mut lease)).await {

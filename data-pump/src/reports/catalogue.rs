@@ -164,6 +164,12 @@ pub const REPORTS: &[Report] = &[
         ..plain!("host_settlements")
     },
     Report {
+        description: "tax on ticket orders less refunds, by month, event and rate",
+        by_event: true,
+        time_column: Some("month"),
+        ..plain!("ticket_tax")
+    },
+    Report {
         description: "every try to hold, buy, give back or pass on, refused ones too, with its network address",
         by_event: true,
         time_column: Some("at"),
@@ -176,19 +182,27 @@ pub const REPORTS: &[Report] = &[
         ..plain!("auction_results")
     },
     Report {
-        description: "ended auctions against their estimates",
+        description: "ended auctions and lots against their estimates",
+        by_sale: true,
         by_auction: true,
         time_column: Some("ended_at"),
         ..plain!("hammer_against_estimate")
     },
     Report {
-        description: "every bid in its order, by auction",
+        description: "every bid of single auctions, in order",
         by_auction: true,
         time_column: Some("at"),
         ..plain!("bid_history")
     },
     Report {
-        description: "bids of every auction, minute by minute",
+        description: "every bid on the lots of sales, in order",
+        by_sale: true,
+        time_column: Some("at"),
+        ..plain!("lot_bids")
+    },
+    Report {
+        description: "bids of every auction and sale, minute by minute",
+        by_sale: true,
         by_auction: true,
         time_column: Some("minute"),
         chart: Some(Chart::Timeline {
@@ -239,7 +253,7 @@ pub const REPORTS: &[Report] = &[
         ..plain!("sale_books")
     },
     Report {
-        description: "tax on invoices and commission by month, sale, rule and rate",
+        description: "tax on invoices and commission by month, sale, rule and rate, split by who owes it",
         by_sale: true,
         time_column: Some("month"),
         ..plain!("tax_by_rate")

@@ -1,17 +1,18 @@
 //! The SQL reports: views named `report_…`, for users and their tools.
 //!
 //! ```text
-//!   reports/NAME.sql ──► Report (this catalogue) ──► created at every start by crate::schema
+//!   reports/NAME.sql ──► Report (this catalogue) ──► installed at a start if it has changed (install)
 //!                            │                        └► granted to `grid_report` (role)
 //!                            └► query: rows as text, or CSV that is safe from formula injection
 //! ```
 //!
 //! A view's file also has the comments on the view and its columns, which `psql` shows. Columns named `event_id`, `auction_id` and
-//! `sale_id` have the same meaning in every view.
+//! `sale_id` have the same meaning in every view. Logic that several reports share is in the views of `reports/base/`.
 //!
 //! Reports are not cached or precomputed. Each is a plain view, and so as fresh as the tables.
 
 mod catalogue;
+mod install;
 mod person;
 mod plain_csv;
 mod query;
@@ -20,6 +21,7 @@ mod role;
 pub(crate) mod tests;
 
 pub use catalogue::{Chart, REPORTS, Report};
+pub(crate) use install::{LOCK_VIEWS, YIELD_TO_READERS, install_views};
 pub use person::of_person;
 pub use query::{
     ColumnKind, REPORT_ROWS_MAX, ReportColumn, ReportError, ReportTable, Selection, run, write_csv,

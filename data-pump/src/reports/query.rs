@@ -15,6 +15,7 @@ use sqlx::{
 use uuid::Uuid;
 
 use super::catalogue::{REPORTS, Report};
+use super::install::is_current;
 use super::plain_csv::PlainCsv;
 use crate::database::{Address, explain};
 
@@ -27,7 +28,7 @@ const UNDEFINED_TABLE: &str = "42P01";
 const INSUFFICIENT_PRIVILEGE: &str = "42501";
 
 /// Filters for a report. The default selects all rows.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Selection {
     /// Rows of this event only.
     pub event_id: Option<Uuid>,
@@ -35,8 +36,10 @@ pub struct Selection {
     pub auction_id: Option<Uuid>,
     /// Rows of this sale with lots only.
     pub sale_id: Option<Uuid>,
-    /// Rows from this time on, in milliseconds since the Unix epoch.
+    /// Rows from this time on, in milliseconds since the Unix epoch. The minute, day or month that contains it is included whole.
     pub since_ms: Option<i64>,
+    /// The time zone of times, days and months, such as `Europe/Berlin`. The default is UTC.
+    pub time_zone: Option<String>,
     /// The maximum number of rows.
     pub limit: Option<u32>,
 }
@@ -184,9 +187,14 @@ fn statement(
     }
     if let Some(since_ms) = selection.since_ms {
         let column = report.time_column.ok_or_else(|| refused("a time"))?;
-        conditions.push(format!(
-            "{column} >= 'epoch'::timestamptz + {since_ms}::bigint * interval '1 millisecond'"
-        ));
+        let since = format!("'epoch'::timestamptz + {since_ms}::bigint * interval '1 millisecond'");
+        // The views round these columns down, so the bound is rounded in the same way.
+        conditions.push(match column {
+            "month" | "day" => format!("{column} >= date_trunc('{column}', {since})::date"),
+            "minute" | "starts_at" => format!("{column} >= date_trunc('minute', {since})"),
+            "ends_at" => format!("{column} >= date_trunc('second', {since})"),
+            _ => format!("{column} >= {since}"),
+        });
     }
     let mut sql = format!("SELECT * FROM {}", report.view());
     for (place, condition) in conditions.iter().enumerate() {
@@ -204,6 +212,29 @@ pub(super) async fn connect(database_url: &str) -> Result<PgConnection, sqlx::Er
     let address = Address::parse(database_url)?;
     let mut connection = address.connect("spacegrid-report").await?;
     connection.execute(SESSION).await?;
+    Ok(connection)
+}
+
+/// Connects in the selection's time zone.
+async fn connect_for(
+    database_url: &str,
+    report: &Report,
+    selection: &Selection,
+) -> Result<PgConnection, sqlx::Error> {
+    let mut connection = connect(database_url).await?;
+    sqlx::query(
+        "SELECT set_config('TimeZone', $1, false), set_config('spacegrid.time_zone', $1, false)",
+    )
+    .bind(selection.time_zone.as_deref().unwrap_or("UTC"))
+    .execute(&mut connection)
+    .await?;
+    let view = report.view();
+    if is_current(&mut connection, &view, report.sql).await? == Some(false) {
+        tracing::warn!(
+            "{view} was not installed by this build, so it may lack columns and ignore the time zone; a node of this \
+             build replaces it once no transaction uses it"
+        );
+    }
     Ok(connection)
 }
 
@@ -235,7 +266,7 @@ pub async fn run(
         .min(REPORT_ROWS_MAX);
     // Fetch one extra row to detect truncation.
     let (report, sql) = statement(name, selection, Some(limit + 1))?;
-    let mut connection = connect(database_url).await?;
+    let mut connection = connect_for(database_url, report, selection).await?;
     let table = read(&mut connection, sql, limit)
         .await
         .map_err(|error| unreadable(report, error))?;
@@ -299,7 +330,7 @@ pub async fn write_csv(
     out: &mut (dyn io::Write + Send),
 ) -> Result<(), ReportError> {
     let (report, sql) = statement(name, selection, selection.limit)?;
-    let mut connection = connect(database_url).await?;
+    let mut connection = connect_for(database_url, report, selection).await?;
     let copy = format!("COPY ({sql}) TO STDOUT (FORMAT csv, HEADER)");
     let mut chunks = connection
         .copy_out_raw(&copy)

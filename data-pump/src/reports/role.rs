@@ -11,7 +11,7 @@ use super::catalogue::REPORTS;
 pub const REPORT_ROLE: &str = "grid_report";
 
 const INSUFFICIENT_PRIVILEGE: &str = "42501";
-/// SQLSTATEs returned when the first start on another database has created the role concurrently.
+/// SQLSTATEs returned when another start has created the role concurrently.
 const MADE_MEANWHILE: [&str; 2] = ["42710", "23505"];
 
 /// Status of the report role after a start.
@@ -39,7 +39,7 @@ pub(crate) async fn ensure_role(connection: &mut PgConnection) -> Result<bool, s
     }
     let mut attempt = connection.begin().await?;
     let create = format!(
-        "{}; ALTER ROLE {REPORT_ROLE} SET default_transaction_read_only = on;
+        "{}; ALTER ROLE {REPORT_ROLE} SET default_transaction_read_only = on; ALTER ROLE {REPORT_ROLE} SET jit = off;
          COMMENT ON ROLE {REPORT_ROLE} IS 'may read the views report_… and those of deployed units, and nothing else'",
         create_statement()
     );
@@ -88,6 +88,13 @@ pub(crate) async fn grant_views(
         });
     }
     let views: Vec<String> = REPORTS.iter().map(super::Report::view).collect();
+    // A new report may still wait for a base view.
+    let existing =
+        "SELECT name FROM unnest($1::text[]) AS name WHERE to_regclass(name) IS NOT NULL";
+    let views: Vec<String> = sqlx::query_scalar(existing)
+        .bind(views)
+        .fetch_all(&mut *connection)
+        .await?;
     // Names are resolved through the search path, as in the migrations.
     let granted = format!(
         "GRANT SELECT ON {}, deployed_units, unit_events TO {REPORT_ROLE};

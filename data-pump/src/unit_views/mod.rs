@@ -23,13 +23,11 @@ use sqlx::{AssertSqlSafe, Connection, PgConnection};
 
 use crate::audit::{sha256, to_hex};
 use crate::database::{explain, sqlstate};
-use crate::reports::REPORT_ROLE;
+use crate::reports::{REPORT_ROLE, YIELD_TO_READERS};
 use columns::{Column, columns, identifier, literal};
 
 /// The key of the advisory lock that admits one node at a time. It is arbitrary, but must be unique.
 const UNIT_VIEWS_LOCK: i64 = 0x5370_6163_6555_6e69;
-/// The wait for a view's readers is short, because new readers queue behind it and it occupies a connection of the pump.
-const LOCK_TIMEOUT: &str = "SET LOCAL lock_timeout = '200ms'";
 
 const EXISTING_VIEWS: &str = "SELECT unit, name, fingerprint, EXISTS (
          SELECT FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
@@ -205,7 +203,7 @@ impl Step {
     }
 
     async fn apply_within(&self, connection: &mut PgConnection) -> Result<(), StepError> {
-        sqlx::raw_sql(LOCK_TIMEOUT)
+        sqlx::raw_sql(YIELD_TO_READERS)
             .execute(&mut *connection)
             .await?;
         let is_locked: bool = sqlx::query_scalar("SELECT pg_try_advisory_xact_lock($1)")

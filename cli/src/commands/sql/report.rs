@@ -11,6 +11,7 @@ use data_pump::reports::{
     self, ColumnKind, REPORT_ROWS_MAX, REPORTS, Report, ReportError, ReportTable, Selection,
 };
 use jiff::Timestamp;
+use jiff::tz::TimeZone;
 use serde_json::{Map, Value, json};
 use uuid::Uuid;
 
@@ -42,9 +43,13 @@ pub(crate) struct ReportArgs {
     /// Include only the rows of this sale with lots
     #[arg(long, value_name = "ID", requires = "name")]
     sale: Option<Uuid>,
-    /// Include only rows from this point on: a time (2026-03-01T09:00Z; UTC if it has no zone), a date, or an age (90m, 7d)
+    /// Include only rows from this point on: a time (2026-03-01T09:00Z), a date, or an age (90m, 7d). The minute, day or
+    /// month that contains it is included whole
     #[arg(long, value_name = "TIME", requires = "name", value_parser = Moment::from_str)]
     since: Option<Moment>,
+    /// Time zone of times, days and months, and of a --since without one, such as Europe/Berlin [default: UTC]
+    #[arg(long, value_name = "ZONE", requires = "name", conflicts_with = "chart", value_parser = named_zone)]
+    time_zone: Option<TimeZone>,
     /// Maximum number of rows [default: 100; unlimited with --csv and --chart]
     #[arg(long, requires = "name", conflicts_with = "chart",
         value_parser = clap::value_parser!(u32).range(1..))]
@@ -65,6 +70,13 @@ pub(crate) struct ReportArgs {
     database_url: Option<String>,
 }
 
+/// Rejects abbreviations such as CET, which PostgreSQL reads without daylight saving time.
+fn named_zone(name: &str) -> Result<TimeZone, &'static str> {
+    let is_name = name.contains('/') || name.eq_ignore_ascii_case("UTC");
+    let zone = TimeZone::get(name).ok().filter(|_| is_name);
+    zone.ok_or("expected UTC, or the name of a time zone such as Europe/Berlin")
+}
+
 /// Runs the named report, or lists all reports.
 pub(crate) async fn run(context: &Context, args: ReportArgs) -> anyhow::Result<()> {
     let Some(name) = &args.name else {
@@ -78,15 +90,17 @@ pub(crate) async fn run(context: &Context, args: ReportArgs) -> anyhow::Result<(
         Some(file) => Some((file.as_path(), drawable(name, file)?)),
         None => None,
     };
+    let zone = args.time_zone.unwrap_or(TimeZone::UTC);
     let since = args
         .since
-        .map(|since| since.timestamp("--since", Timestamp::now()))
+        .map(|since| since.timestamp_in("--since", Timestamp::now(), &zone))
         .transpose()?;
     let mut selection = Selection {
         event_id: args.event,
         auction_id: args.auction,
         sale_id: args.sale,
         since_ms: since.map(Timestamp::as_millisecond),
+        time_zone: zone.iana_name().map(str::to_owned),
         limit: args.limit,
     };
     // Reject invalid filters before connecting to the database.

@@ -334,11 +334,11 @@ async fn check_reports(connection: &mut PgConnection, settlement: &str) {
             "report_seat_occupancy LIMIT 3",
             &["xxxx", "#+#o", "#x."],
         ),
-        // Of the seven holds, none comes from a seat move, and the pair's hold is still confirmed.
+        // Of the seven holds, none comes from a seat move, and those of moved and refunded tickets are still confirmed.
         (
             "holds, confirmed, released, running, seats_sold",
             "report_hold_to_sale",
-            &["7|3|3|1|4"],
+            &["7|4|2|1|6"],
         ),
         (
             "sum(tickets), sum(purchases), extract(minute FROM max(minute))",

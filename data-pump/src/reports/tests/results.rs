@@ -132,6 +132,10 @@ pub(crate) fn expected() -> BTreeMap<&'static str, Vec<&'static str>> {
             "Zen evening|#1|19:06:00|0|0|0|0|0|0|0|0|JPY|#6",
         ],
     );
+    rows.insert(
+        "ticket_tax",
+        vec!["2025-10-01|Autumn concert|#1|0|1|45.00|0.00|45.00|0.00|EUR|#5"],
+    );
     rows.insert("slo_by_day", expected_service());
     rows
 }
@@ -145,9 +149,9 @@ fn expected_wallets() -> BTreeMap<&'static str, Vec<&'static str>> {
         (
             "wallet_turnover",
             vec![
-                "2025-10-09|received|1|1|20.00|EUR",
-                "2025-10-09|sent|2|1|25.00|EUR",
-                "2025-10-09|topped_up|1|1|50.00|EUR",
+                "2025-10-09|received|1|1|20.00|EUR|20.00|0.00|20.00",
+                "2025-10-09|sent|2|1|25.00|EUR|25.00|0.00|25.00",
+                "2025-10-09|topped_up|1|1|50.00|EUR|50.00|0.00|50.00",
             ],
         ),
         (
@@ -193,40 +197,40 @@ fn expected_sales() -> BTreeMap<&'static str, Vec<&'static str>> {
             "sales_by_event",
             vec![
                 // 4 of 7 seats; 2 x 89.50 + 2 x 45.00 by two people.
-                "Autumn concert|=Sextet|Old Hall|19:05:00|7|4|1|2|57.1|2|269.00|EUR|#5|0|0",
-                "Zen evening|=Sextet|Old Hall|19:06:00|2|0|0|2|0.0|0|0|JPY|#6|0|0",
+                "Autumn concert|=Sextet|Old Hall|19:05:00|7|4|1|2|57.1|2|269.00|EUR|#5|0|0|published|0|2|0.00|269.00|0.00",
+                "Zen evening|=Sextet|Old Hall|19:06:00|2|0|0|2|0.0|0|0|JPY|#6|0|0|published|0|0|0|0|0",
             ],
         ),
         (
             "sales_by_section",
             vec![
-                "Autumn concert|A|89.50|4|2|0|2|50.0|179.00|EUR|#5|0|0",
-                "Autumn concert|B|45.00|3|2|1|0|66.7|90.00|EUR|#5|0|0",
-                "Zen evening|Floor|3000|2|0|0|2|0.0|0|JPY|#6|0|0",
+                "Autumn concert|A|89.50|4|2|0|2|50.0|179.00|EUR|#5|0|0|published|0|0.00|179.00",
+                "Autumn concert|B|45.00|3|2|1|0|66.7|90.00|EUR|#5|0|0|published|0|0.00|90.00",
+                "Zen evening|Floor|3000|2|0|0|2|0.0|0|JPY|#6|0|0|published|0|0|0",
             ],
         ),
         (
             "sales_by_minute",
             vec![
-                "Autumn concert|09:00:00|2|1|179.00|2|179.00|EUR|#5",
-                "Autumn concert|09:01:00|1|1|45.00|3|224.00|EUR|#5",
-                "Autumn concert|09:07:00|1|1|45.00|4|269.00|EUR|#5",
+                "Autumn concert|09:00:00|2|1|179.00|2|179.00|EUR|#5|0.00|179.00",
+                "Autumn concert|09:01:00|1|1|45.00|3|224.00|EUR|#5|0.00|45.00",
+                "Autumn concert|09:07:00|1|1|45.00|4|269.00|EUR|#5|0.00|45.00",
             ],
         ),
         (
             "revenue_by_price",
             vec![
                 // 179 and 90 of 269.
-                "Autumn concert|A|89.50|2|1|179.00|66.5|EUR|#5",
-                "Autumn concert|B|45.00|2|2|90.00|33.5|EUR|#5",
+                "Autumn concert|A|89.50|2|1|179.00|66.5|EUR|#5|0.00|179.00",
+                "Autumn concert|B|45.00|2|2|90.00|33.5|EUR|#5|0.00|90.00",
             ],
         ),
         (
             "hold_to_sale",
             vec![
                 // 3 of the 5 that ended; 2 + 1 + 2 + 1 + 1 + 1 seats; 30, 60 and 10 seconds.
-                "Autumn concert|6|3|1|1|1|60.0|8|4|30.0|60.0|#5",
-                "Zen evening|0|0|0|0|0||0|0|||#6",
+                "Autumn concert|6|3|1|1|1|60.0|8|4|30.0|60.0|#5|0|0|0",
+                "Zen evening|0|0|0|0|0||0|0|||#6|0|0|0",
             ],
         ),
         (
@@ -260,10 +264,10 @@ fn expected_sales() -> BTreeMap<&'static str, Vec<&'static str>> {
         (
             "purchase_log",
             vec![
-                "09:07:10|Autumn concert|B|X|B-X-2|45.00|EUR|#901|pay-3|#2401|#24|#5",
-                "09:01:12|Autumn concert|B|X|B-X-1|45.00|EUR|#902|pay-2|#2101|#21|#5",
-                "09:00:40|Autumn concert|A|1|A-1-1|89.50|EUR|#901|pay-1|#2001|#20|#5",
-                "09:00:40|Autumn concert|A|1|A-1-2|89.50|EUR|#901|pay-1|#2002|#20|#5",
+                "09:07:10|Autumn concert|B|X|B-X-2|45.00|EUR|#901|pay-3|#2401|#24|#5|#901|0.00",
+                "09:01:12|Autumn concert|B|X|B-X-1|45.00|EUR|#902|pay-2|#2101|#21|#5|#902|0.00",
+                "09:00:40|Autumn concert|A|1|A-1-1|89.50|EUR|#901|pay-1|#2001|#20|#5|#901|0.00",
+                "09:00:40|Autumn concert|A|1|A-1-2|89.50|EUR|#901|pay-1|#2002|#20|#5|#901|0.00",
             ],
         ),
         (
@@ -293,10 +297,10 @@ fn expected_auctions() -> BTreeMap<&'static str, Vec<&'static str>> {
             "hammer_against_estimate",
             vec![
                 // 180 of 195; 160 of 160; 140 of 105.
-                "Lot 5|things|10.00|20.00||EUR|not sold||no_bids|10:28:20|#35",
-                "Lot 3|things|150.00|170.00|160.00|EUR|within|100.0|sold|09:51:10|#33",
-                "Lot 2|things|190.00|200.00|180.00|EUR|below|92.3|sold|09:35:20|#32",
-                "Lot 1|things|90.00|120.00|140.00|EUR|above|133.3|sold|09:21:40|#31",
+                "Lot 5|things|10.00|20.00||EUR|not sold||no_bids|10:28:20|#35||",
+                "Lot 3|things|150.00|170.00|160.00|EUR|within|100.0|sold|09:51:10|#33||",
+                "Lot 2|things|190.00|200.00|180.00|EUR|below|92.3|sold|09:35:20|#32||",
+                "Lot 1|things|90.00|120.00|140.00|EUR|above|133.3|sold|09:21:40|#31||",
             ],
         ),
         (
@@ -332,28 +336,28 @@ fn expected_auctions() -> BTreeMap<&'static str, Vec<&'static str>> {
         (
             "bids_by_minute",
             vec![
-                "Lot 1|09:16:00|2|2|0|110.00|EUR|2|#31",
-                "Lot 1|09:17:00|2|2|0|130.00|EUR|4|#31",
-                "Lot 1|09:18:00|1|1|0|140.00|EUR|5|#31",
-                "Lot 2|09:33:00|2|2|0|150.00|EUR|2|#32",
-                "Lot 2|09:34:00|1|1|0|160.00|EUR|3|#32",
-                "Lot 2|09:35:00|3|3|0|180.00|EUR|6|#32",
-                "Lot 3|09:50:00|7|2|0|155.00|EUR|7|#33",
-                "Lot 3|09:51:00|1|1|0|160.00|EUR|8|#33",
-                "Lot 4|10:06:00|2|2|0|120.00|EUR|2|#34",
-                "Lot 4|10:07:00|1|1|1|150.00|EUR|3|#34",
-                "Lot 5|10:23:00|2|2|2|10.00|EUR|2|#35",
-                "Lot 6|10:40:00|1|1|0|50.00|EUR|1|#36",
+                "Lot 1|09:16:00|2|2|0|110.00|EUR|2|#31|",
+                "Lot 1|09:17:00|2|2|0|130.00|EUR|4|#31|",
+                "Lot 1|09:18:00|1|1|0|140.00|EUR|5|#31|",
+                "Lot 2|09:33:00|2|2|0|150.00|EUR|2|#32|",
+                "Lot 2|09:34:00|1|1|0|160.00|EUR|3|#32|",
+                "Lot 2|09:35:00|3|3|0|180.00|EUR|6|#32|",
+                "Lot 3|09:50:00|7|2|0|155.00|EUR|7|#33|",
+                "Lot 3|09:51:00|1|1|0|160.00|EUR|8|#33|",
+                "Lot 4|10:06:00|2|2|0|120.00|EUR|2|#34|",
+                "Lot 4|10:07:00|1|1|1|150.00|EUR|3|#34|",
+                "Lot 5|10:23:00|2|2|2|10.00|EUR|2|#35|",
+                "Lot 6|10:40:00|1|1|0|50.00|EUR|1|#36|",
             ],
         ),
         (
             "bidder_activity",
             vec![
                 // Last minutes begin at 09:20:40, 09:34:20, 09:50:10, 10:10:40, 10:27:20 and 11:29:00.
-                "#102|EUR|4|2|10|0|6|0|3|175.00|0.00|09:16:50|10:06:50",
-                "#101|EUR|3|2|6|1|1|1|1|170.00|140.00|09:16:40|10:07:00",
-                "#104|EUR|3|2|6|1|4|1|0|160.00|160.00|09:50:41|10:40:00",
-                "#103|EUR|3|2|3|1|1|1|0|180.00|180.00|09:35:15|10:23:40",
+                "#102|EUR|4|2|10|0|6|0|3|175.00|0.00|09:16:50|10:06:50|0",
+                "#101|EUR|3|2|6|1|1|1|1|170.00|140.00|09:16:40|10:07:00|0",
+                "#104|EUR|3|2|6|1|4|1|0|160.00|160.00|09:50:41|10:40:00|0",
+                "#103|EUR|3|2|3|1|1|1|0|180.00|180.00|09:35:15|10:23:40|0",
             ],
         ),
         (
@@ -417,7 +421,7 @@ async fn narrowed(database: &TestDatabase, expected: &BTreeMap<&str, Vec<&str>>)
         ..Selection::default()
     };
     let never = Selection {
-        since_ms: Some(i64::try_from(NINE_MS).expect("this millennium") + 86_400_000),
+        since_ms: Some(i64::try_from(NINE_MS).expect("this millennium") + 31 * 86_400_000),
         ..Selection::default()
     };
     for report in REPORTS {
@@ -441,7 +445,7 @@ async fn narrowed(database: &TestDatabase, expected: &BTreeMap<&str, Vec<&str>>)
             assert!(none.is_empty(), "{}: {none:?}", report.name);
         }
     }
-    // The time filter is inclusive. Running totals still include earlier minutes.
+    // The time filter includes the period that contains it. Running totals still include earlier minutes.
     let since = |seconds: i64| Selection {
         since_ms: Some(i64::try_from(NINE_MS).expect("this millennium") + seconds * 1_000),
         ..Selection::default()
@@ -449,7 +453,22 @@ async fn narrowed(database: &TestDatabase, expected: &BTreeMap<&str, Vec<&str>>)
     let late = rows(database, "purchase_log", &since(72)).await;
     assert_eq!(late, expected["purchase_log"][..2]);
     let late = rows(database, "sales_by_minute", &since(61)).await;
-    assert_eq!(late, expected["sales_by_minute"][2..]);
+    assert_eq!(late, expected["sales_by_minute"][1..]);
+    for name in ["ticket_tax", "counter_sales", "wallet_turnover"] {
+        assert_eq!(rows(database, name, &since(61)).await, expected[name]);
+    }
+    // In Honolulu, the next day starts an hour after nine o'clock UTC.
+    let in_honolulu = |seconds| Selection {
+        time_zone: Some("Pacific/Honolulu".to_owned()),
+        ..since(seconds)
+    };
+    let evening = rows(database, "counter_sales", &in_honolulu(3_599)).await;
+    assert!(evening[0].starts_with("2025-10-08|"), "{evening:?}");
+    assert!(
+        rows(database, "counter_sales", &in_honolulu(3_600))
+            .await
+            .is_empty()
+    );
 
     let cut = Selection {
         limit: Some(3),
@@ -477,8 +496,8 @@ async fn as_csv(database: &TestDatabase) {
     assert_eq!(
         String::from_utf8(csv).expect("UTF-8"),
         "event,holds,confirmed,released,expired,running,confirmed_percent,seats_held,seats_sold,\
-         median_seconds_to_sale,longest_seconds_to_sale,event_id\n\
-         Zen evening,0,0,0,0,0,,0,0,,,00000000-0000-0000-0000-000000000006\n"
+         median_seconds_to_sale,longest_seconds_to_sale,event_id,merged,at_counter,seats_returned\n\
+         Zen evening,0,0,0,0,0,,0,0,,,00000000-0000-0000-0000-000000000006,0,0,0\n"
     );
     let mut csv = Vec::new();
     let written = write_csv(

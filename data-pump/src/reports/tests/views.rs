@@ -244,3 +244,46 @@ async fn a_view_in_use_stays_and_an_older_one_is_replaced() {
     reader.execute("COMMIT").await.expect("done");
     assert!(columns_now(&mut connection).await.contains("seconds_ago"));
 }
+
+#[tokio::test]
+async fn a_start_touches_only_outdated_views_and_one_in_use_holds_up_no_other() {
+    let Some(database) = TestDatabase::start_for_several().await else {
+        return;
+    };
+    let mut connection = database.migrated().await;
+    // A node of an older build replaces two views, and their columns stay the same.
+    let older = "CREATE OR REPLACE VIEW reporting_zone AS SELECT 'Asia/Tokyo'::text AS name;
+                 CREATE OR REPLACE VIEW report_wallet_balances AS SELECT person, available, held, currency FROM wallets WHERE false";
+    connection.execute(older).await.expect("replaced");
+    let mut reader = database.connect().await;
+    reader.execute("BEGIN").await.expect("begun");
+    for report in REPORTS
+        .iter()
+        .filter(|report| report.name != "wallet_balances")
+    {
+        let read = format!("SELECT FROM {} LIMIT 0", report.view());
+        reader.execute(AssertSqlSafe(read)).await.expect("read");
+    }
+    let waiting = reports::install_views(&mut connection)
+        .await
+        .expect("tried");
+    assert!(
+        matches!(&waiting[..], [(view, _)] if view == "reporting_zone"),
+        "{waiting:?}"
+    );
+
+    reader
+        .execute("COMMIT; BEGIN; TABLE report_wallet_balances")
+        .await
+        .expect("read");
+    assert_eq!(
+        reports::install_views(&mut connection)
+            .await
+            .expect("tried"),
+        []
+    );
+    let zone = sqlx::query_scalar::<_, String>("TABLE reporting_zone")
+        .fetch_one(&mut connection)
+        .await;
+    assert_eq!(zone.expect("read"), "UTC");
+}

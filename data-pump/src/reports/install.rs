@@ -1,0 +1,144 @@
+//! Installs the report views and the base views that they read, without holding up readers.
+//!
+//! Replacing a view needs its exclusive lock, and new readers queue behind a session that waits for one. So only an outdated view
+//! is replaced, each in a transaction of its own, and a view that is in use is left for a later attempt.
+//!
+//! The comment on a view's rewrite rule holds the hashes of its file and of its stored definition. The second hash reveals a view
+//! that a node of an older build has replaced.
+
+use sqlx::{AssertSqlSafe, PgConnection};
+
+use super::catalogue::REPORTS;
+use super::role::{REPORT_ROLE, role_exists};
+use crate::database::sqlstate;
+
+/// Precedes each statement whose wait for a lock would make new readers queue behind it.
+pub(crate) const YIELD_TO_READERS: &str = "SET LOCAL lock_timeout = '20ms'";
+/// Takes the advisory lock that admits one node at a time to the views and their grants. Nodes of all builds use this key.
+pub(crate) const LOCK_VIEWS: &str = "SELECT pg_advisory_xact_lock(x'5370616365677269'::bigint)";
+/// SQLSTATE returned when `CREATE OR REPLACE VIEW` changes the view's columns.
+const INVALID_TABLE_DEFINITION: &str = "42P16";
+/// SQLSTATEs that leave a view unchanged: other objects depend on it, or it is in use.
+const VIEW_STAYS: [&str; 2] = ["2BP01", "55P03"];
+
+macro_rules! base_views {
+    ($($name:literal),+ $(,)?) => {
+        &[$(($name, include_str!(concat!("../../reports/base/", $name, ".sql")))),+]
+    };
+}
+
+/// Each view's name and SQL, after the views that it reads. The report role cannot read them. Reports depend on them, so their
+/// columns can only be appended to.
+const BASE_VIEWS: &[(&str, &str)] = base_views![
+    "reporting_zone",
+    "event_statuses",
+    "hold_origins",
+    "paid_orders",
+    "ticket_purchases",
+    "lot_bids",
+    "sale_tax_entries",
+    "sale_corrections",
+    "seller_payouts",
+];
+
+/// Whether a view was installed from this SQL; `None` if it does not exist. Takes no lock on the view.
+pub(super) async fn is_current(
+    connection: &mut PgConnection,
+    view: &str,
+    sql: &str,
+) -> Result<Option<bool>, sqlx::Error> {
+    sqlx::query_scalar(
+        "SELECT obj_description(oid, 'pg_rewrite') IS NOT DISTINCT FROM $2 || hashtextextended(ev_action::text, 0)
+         FROM pg_rewrite WHERE ev_class = to_regclass($1) AND rulename = '_RETURN'",
+    )
+    .bind(view)
+    .bind(fingerprint(sql))
+    .fetch_optional(connection)
+    .await
+}
+
+fn fingerprint(sql: &str) -> String {
+    format!("{:08x} ", crc32c::crc32c(sql.as_bytes()))
+}
+
+/// Installs the missing and outdated views. Returns those that must wait for another attempt, each with the reason.
+///
+/// Close the connection after an error or a cancellation: it may be in a transaction.
+pub(crate) async fn install_views(
+    connection: &mut PgConnection,
+) -> Result<Vec<(String, String)>, sqlx::Error> {
+    let has_role = role_exists(connection).await?;
+    let mut views = Vec::new();
+    for (name, sql) in BASE_VIEWS {
+        views.push(((*name).to_owned(), *sql, false));
+    }
+    views.extend(
+        REPORTS
+            .iter()
+            .map(|report| (report.view(), report.sql, has_role)),
+    );
+    let mut waiting = Vec::new();
+    for (view, sql, is_granted) in views {
+        if is_current(connection, &view, sql).await? == Some(true) {
+            continue;
+        }
+        let mut installed = install(connection, (&view, sql), is_granted, "").await;
+        if installed.as_ref().err().and_then(sqlstate).as_deref() == Some(INVALID_TABLE_DEFINITION)
+        {
+            let drop = format!("DROP VIEW {view}");
+            installed = install(connection, (&view, sql), is_granted, &drop).await;
+        }
+        if let Err(error) = installed {
+            // A view may also need a new column of an earlier one that waits.
+            let may_wait =
+                |code: String| VIEW_STAYS.contains(&code.as_str()) || !waiting.is_empty();
+            if !sqlstate(&error).is_some_and(may_wait) {
+                return Err(error);
+            }
+            waiting.push((view, error.to_string()));
+        }
+    }
+    Ok(waiting)
+}
+
+/// Installs one view in a transaction, after the statement `first`.
+async fn install(
+    connection: &mut PgConnection,
+    (view, sql): (&str, &str),
+    is_granted: bool,
+    first: &str,
+) -> Result<(), sqlx::Error> {
+    let attempt = async {
+        execute(connection, format!("BEGIN; {LOCK_VIEWS}")).await?;
+        let timeout = match is_current(connection, view, sql).await? {
+            Some(true) => return execute(connection, "COMMIT".to_owned()).await,
+            Some(false) => YIELD_TO_READERS,
+            None => "",
+        };
+        let grant = match is_granted {
+            true => format!("GRANT SELECT ON {view} TO {REPORT_ROLE}"),
+            false => String::new(),
+        };
+        // One message takes the lock and releases it, so neither a stalled node nor a slow disk or standby can prolong it.
+        let fingerprint = fingerprint(sql);
+        let statements = format!(
+            "SET LOCAL synchronous_commit = off; {timeout}; {first}; {sql}; {grant};
+             DO $$ BEGIN EXECUTE (
+                 SELECT format('COMMENT ON RULE %I ON {view} IS %L', rulename, '{fingerprint}' || hashtextextended(ev_action::text, 0))
+                 FROM pg_rewrite WHERE ev_class = '{view}'::regclass AND rulename = '_RETURN');
+             END $$;
+             COMMIT"
+        );
+        execute(connection, statements).await
+    };
+    let installed = attempt.await;
+    if installed.is_err() {
+        execute(connection, "ROLLBACK".to_owned()).await?;
+    }
+    installed
+}
+
+async fn execute(connection: &mut PgConnection, sql: String) -> Result<(), sqlx::Error> {
+    let done = sqlx::raw_sql(AssertSqlSafe(sql)).execute(connection).await;
+    done.map(drop)
+}
