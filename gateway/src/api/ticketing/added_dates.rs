@@ -202,7 +202,11 @@ pub(super) async fn add_date(
         ..terms.about
     };
     let mut new_about = about.clone();
-    new_about.follow_start(old.starts_at, sent.starts_at.0);
+    let zone = &schedule::zone_of(context, rules.time_zone.as_deref());
+    let [from, to] = [Moment(old.starts_at), sent.starts_at].map(|at| Start { at, zone });
+    for at in new_about.doors_and_end_mut() {
+        *at = calendar::follow_start(*at, from, to);
+    }
     let mut edit = EditEvent {
         about: Some(new_about),
         phases: Some(terms.phases),

@@ -62,7 +62,26 @@ pub(super) fn shift(deadlines: &BTreeSet<Moment>, from: Start<'_>, to: Start<'_>
     DateShift {
         from: from.at,
         deadlines: shifted,
+        doors_and_end: None,
     }
+}
+
+/// The new time of the doors' opening or the event's end: it keeps its distance from the start on the venue's clocks, also
+/// beyond midnight. It keeps the elapsed time instead if a clock change would carry it past the start.
+pub(super) fn follow_start(old: Moment, from: Start<'_>, to: Start<'_>) -> Moment {
+    let by_elapsed_time = old.shifted(from.at.0, to.at.0);
+    let local = |at, zone| zoned(at, zone).map(|at| at.datetime());
+    let by_clocks = || {
+        let distance = local(old, from.zone)?.duration_since(local(from.at, from.zone)?);
+        let new = local(to.at, to.zone)?.checked_add(distance).ok()?;
+        // In a repeated hour, this selects the occurrence that also keeps the elapsed time.
+        match local(by_elapsed_time, to.zone)? == new {
+            true => Some(by_elapsed_time),
+            false => moment(new, to.zone),
+        }
+    };
+    let is_in_order = |new: &Moment| new.cmp(&to.at) == old.cmp(&from.at);
+    by_clocks().filter(is_in_order).unwrap_or(by_elapsed_time)
 }
 
 /// Whether `earlier` is at least this many days before an event, by the venue's clocks.
@@ -178,6 +197,43 @@ mod tests {
             moved(start, "2030-06-01T20:00[UTC]", &["1970-01-02T00:00"]),
             ["1970-01-01T00:00"]
         );
+    }
+
+    #[test]
+    fn the_doors_and_the_end_keep_their_distance_on_the_venue_s_clocks() {
+        // In 2036 Berlin's clocks skip 02:00 to 03:00 on 30 March, and repeat that hour on 26 October.
+        let berlin = |text: &str| read(&format!("2036-{text}[Europe/Berlin]"));
+        for [from, old, to, new] in [
+            ["10-18T22:00", "10-19T05:00", "10-25T22:00", "10-26T05:00"],
+            ["10-25T22:00", "10-26T05:00", "11-01T22:00", "11-02T05:00"],
+            ["03-22T22:00", "03-23T05:00", "03-29T23:00", "03-30T06:00"],
+            ["03-23T04:00", "03-22T23:00", "03-30T04:00", "03-29T23:00"],
+            // A late show becomes a matinee.
+            ["06-01T22:00", "06-02T01:00", "06-08T15:00", "06-08T18:00"],
+            // The end falls into the skipped hour.
+            ["03-22T22:00", "03-23T02:30", "03-29T22:00", "03-30T03:30"],
+            // The skipped hour would open the doors after the start.
+            ["03-23T03:15", "03-23T02:45", "03-30T03:15", "03-30T01:45"],
+            [
+                "06-01T20:00",
+                "06-01T19:45",
+                "10-26T02:30+01",
+                "10-26T02:15+01",
+            ],
+            [
+                "06-01T20:00",
+                "06-01T20:00",
+                "10-26T02:30+01",
+                "10-26T02:30+01",
+            ],
+        ] {
+            let (old, zone) = berlin(old);
+            let [from, to] = [from, to].map(|text| Start {
+                at: berlin(text).0,
+                zone: &zone,
+            });
+            assert_eq!(follow_start(old, from, to), berlin(new).0, "{new}");
+        }
     }
 
     #[test]

@@ -7,7 +7,7 @@ use processing_unit::ticketing::order::MoveEvent;
 use processing_unit::ticketing::show::{
     self, DateShift, EditEvent, Opening, QueryKind, SaleStep, Schedule,
 };
-use processing_unit::{EventId, LEVEL_TERMS, Moment};
+use processing_unit::{EventId, LEVEL_REPAIRS, LEVEL_TERMS, Moment};
 
 use super::calendar::{self, Start};
 use crate::calls::context::CallContext;
@@ -62,7 +62,11 @@ pub(super) async fn shift_for_move(
         at: moved.starts_at,
         zone: &new_zone,
     };
-    let shift = calendar::shift(&schedule.deadlines, from, to);
+    let mut shift = calendar::shift(&schedule.deadlines, from, to);
+    if context.grid().client.feature_level() >= LEVEL_REPAIRS {
+        let follow = |at: &Moment| (*at, calendar::follow_start(*at, from, to));
+        shift.doors_and_end = Some(schedule.doors_and_end.iter().map(follow).collect());
+    }
     if let Some(lead) = Lead::required(context) {
         lead.check_move(&schedule, &shift, (from, to))?;
     }
@@ -199,6 +203,7 @@ mod tests {
             opening: Opening::Scheduled,
             off_sale_at: None,
             deadlines: [day(100)].into(),
+            doors_and_end: [].into(),
             room_opens_at: None,
             time_zone: None,
             is_draft: false,

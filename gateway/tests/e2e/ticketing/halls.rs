@@ -381,6 +381,25 @@ async fn nobody_pays_another_price_than_they_were_shown() {
 }
 
 #[tokio::test]
+async fn an_added_or_moved_date_keeps_the_local_time_of_its_end() {
+    let grid = Grid::start().await;
+    // In 2036 Berlin's summer time lasts from 30 March to 26 October.
+    let fields = json!({
+        "time_zone": "Europe/Berlin", "starts_at": "2036-10-18T22:00:00+02:00",
+        "about": {"ends_at": "2036-10-19T05:00:00+02:00"},
+    });
+    let night = Night::with(&grid, fields).await;
+    let date = json!({"starts_at": "2036-10-25T22:00:00+02:00"});
+    let added = night.done("add_date", date).await;
+    assert_eq!(added["about"]["ends_at"], "2036-10-26T04:00:00.000Z");
+    let date = json!({"starts_at": "2036-03-29T22:00:00+01:00"});
+    night.done("move_event", date).await;
+    let moved = night.done("show", json!({})).await;
+    assert_eq!(moved["about"]["ends_at"], "2036-03-30T03:00:00.000Z");
+    grid.stop().await;
+}
+
+#[tokio::test]
 async fn staff_do_what_they_were_given_and_no_more() {
     let grid = Grid::start().await;
     let row = json!({"name": "1", "seats": 4, "held_back": true});

@@ -427,6 +427,7 @@ impl message::Command for OrderCommand {
             | Self::SellAtCounter(_)
             | Self::MoveTicket(_)
             | Self::SendTickets(_) => LEVEL_HALLS,
+            Self::Reschedule(request) if request.shift.doors_and_end.is_some() => LEVEL_REPAIRS,
             Self::RefundOrder(_) | Self::Reschedule(_) => LEVEL_TERMS,
             Self::UndoLetIn(_) | Self::SetTimeZone(_) => LEVEL_TICKETS,
             Self::Move(order) if order.time_zone.is_some() => LEVEL_TICKETS,

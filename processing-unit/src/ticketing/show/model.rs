@@ -48,9 +48,14 @@ pub struct AboutEvent {
 }
 
 impl AboutEvent {
-    /// Keeps the doors' opening and the end at their distance from a start that moves.
-    pub fn follow_start(&mut self, from: Timestamp, to: Timestamp) {
-        for at in self.doors_at.iter_mut().chain(&mut self.ends_at) {
+    /// The times that follow the event's start: the doors' opening and the end, if they are set.
+    pub fn doors_and_end_mut(&mut self) -> impl Iterator<Item = &mut Moment> {
+        self.doors_at.iter_mut().chain(&mut self.ends_at)
+    }
+
+    /// Keeps the elapsed time between a start that moves and the doors' opening and the end, regardless of clock changes.
+    pub(crate) fn follow_start(&mut self, from: Timestamp, to: Timestamp) {
+        for at in self.doors_and_end_mut() {
             *at = at.shifted(from, to);
         }
     }

@@ -34,6 +34,7 @@ impl Sales {
             opening: file.opening,
             off_sale_at: file.off_sale_at,
             deadlines,
+            doors_and_end: file.about.doors_and_end_mut().map(|at| *at).collect(),
             room_opens_at: self.waiting_rooms.admits_from(event_id).map(Moment),
             time_zone: None,
             is_draft: file.is_draft,
@@ -80,7 +81,7 @@ impl Sales {
             ..terms
         };
         file.deadlines_mut().for_each(|at| *at = shift.of(*at));
-        file.about.follow_start(from, to);
+        shift.move_doors_and_end(&mut file.about, to);
         file.version += 1;
         self.box_office.move_event(context, event_id, to, venue)?;
         self.box_office.set_file(context, terms, file)

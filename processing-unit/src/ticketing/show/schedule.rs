@@ -8,6 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use grid_core::Timestamp;
 use serde::{Deserialize, Serialize};
 
+use super::model::AboutEvent;
 use crate::common::validation::{InvalidField, require};
 use crate::moment::Moment;
 use crate::ticketing::box_office::messages::LATECOMERS_MS;
@@ -46,6 +47,9 @@ pub struct Schedule {
     pub off_sale_at: Option<Moment>,
     /// The on-sale's start and end, and the ends of all phases and codes.
     pub deadlines: BTreeSet<Moment>,
+    /// The doors' opening and the event's end. Nodes below feature level 26 do not send them.
+    #[serde(default)]
+    pub doors_and_end: BTreeSet<Moment>,
     /// When the waiting room opens, unless the event has none or it is paused.
     pub room_opens_at: Option<Moment>,
     /// The event's own time zone.
@@ -61,6 +65,10 @@ pub struct DateShift {
     pub from: Moment,
     /// New times by old time.
     pub deadlines: BTreeMap<Moment, Moment>,
+    /// New times of the doors' opening and the event's end, by old time. `None` keeps their elapsed time from the start, and is
+    /// the only value below feature level 26.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub doors_and_end: Option<BTreeMap<Moment, Moment>>,
 }
 
 impl DateShift {
@@ -78,12 +86,25 @@ impl DateShift {
         Self {
             from,
             deadlines: deadlines.map(|at| (*at, at.shifted(from.0, to))).collect(),
+            doors_and_end: None,
+        }
+    }
+
+    pub(super) fn move_doors_and_end(&self, about: &mut AboutEvent, to: Timestamp) {
+        for at in about.doors_and_end_mut() {
+            let computed = self.doors_and_end.as_ref().and_then(|times| times.get(at));
+            *at = computed.map_or_else(|| at.shifted(self.from.0, to), |new| *new);
         }
     }
 
     fn is_for(&self, schedule: &Schedule) -> bool {
-        let mut deadlines = schedule.deadlines.iter();
-        self.from == schedule.starts_at && deadlines.all(|at| self.deadlines.contains_key(at))
+        let covers = |new: &BTreeMap<Moment, Moment>, old: &BTreeSet<Moment>| {
+            old.iter().all(|at| new.contains_key(at))
+        };
+        let doors_and_end = self.doors_and_end.as_ref();
+        self.from == schedule.starts_at
+            && covers(&self.deadlines, &schedule.deadlines)
+            && doors_and_end.is_none_or(|new| covers(new, &schedule.doors_and_end))
     }
 }
 

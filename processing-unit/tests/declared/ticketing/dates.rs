@@ -7,7 +7,7 @@ use processing_unit::ticketing::order::{MoveEvent, Reschedule};
 use processing_unit::ticketing::show::{
     self, DateShift, EditEvent, OfficeQuery, QueryKind, Schedule, ShowQuery, ShowsQuery,
 };
-use processing_unit::{LEVEL_TERMS, LEVEL_UNITS, Moment};
+use processing_unit::{LEVEL_REPAIRS, LEVEL_TERMS, LEVEL_UNITS, Moment};
 use serde_json::{Value, json};
 
 use crate::test_grid::{TestGrid, user};
@@ -87,6 +87,7 @@ fn every_deadline_takes_the_time_that_the_gateway_computed() {
     let shift = DateShift {
         from: hour(100),
         deadlines: new.map(|(old, new)| (hour(old), hour(new))).into(),
+        doors_and_end: None,
     };
     let moved: MoveEvent =
         serde_json::from_value(json!({"event_id": EVENT, "starts_at": hour(300)})).expect("a move");
@@ -107,6 +108,35 @@ fn every_deadline_takes_the_time_that_the_gateway_computed() {
     hall.0.order(host(), command(&shift)).expect("moved");
     hall.restart();
     assert_eq!(hall.deadlines(), json!([209, 290, 229, 250].map(hour)));
+}
+
+#[test]
+fn the_doors_and_the_end_take_the_times_that_the_gateway_computed() {
+    let complete = [(99, 299), (107, 308)];
+    for (level, computed, expected) in [
+        (LEVEL_REPAIRS, Some(&complete[..]), Some([299, 308])),
+        // The end was set after the gateway had read the schedule.
+        (LEVEL_REPAIRS, Some(&complete[..1]), None),
+        (LEVEL_REPAIRS, None, Some([299, 307])),
+        (LEVEL_TERMS, None, Some([299, 307])),
+    ] {
+        let mut hall = hall_at_level(level);
+        hall.edit(json!({"about": {"doors_at": hour(99), "ends_at": hour(107)}}));
+        let schedule = hall.schedule();
+        assert_eq!(schedule.doors_and_end, [99, 107].map(hour).into());
+        let in_hours = |&(old, new): &(u64, u64)| (hour(old), hour(new));
+        let shift = DateShift {
+            doors_and_end: computed.map(|times| times.iter().map(in_hours).collect()),
+            ..DateShift::by_distance(&schedule, hour(300).0)
+        };
+        let moved = json!({"event_id": EVENT, "starts_at": hour(300)});
+        let moved = serde_json::from_value(moved).expect("a move");
+        let outcome = hall.0.order(host(), Reschedule { moved, shift }.into());
+        assert_eq!(outcome.is_ok(), expected.is_some(), "{outcome:?}");
+        hall.restart();
+        let times = expected.unwrap_or([99, 107]).map(hour);
+        assert_eq!(hall.schedule().doors_and_end, times.into());
+    }
 }
 
 #[test]
