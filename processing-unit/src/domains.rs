@@ -221,6 +221,7 @@ macro_rules! states {
                     DomainQuery::Rates => Answer::Rates(self.rates.rates().cloned()),
                     DomainQuery::Own { user } => Answer::Own(self.own(*user)),
                     DomainQuery::Unread => Answer::Unread(self.unread.by_sender()),
+                    DomainQuery::Backlog => Answer::Backlog(self.people.backlog()),
                     DomainQuery::Records { first } => {
                         let (records, next) = self.record_page(*first, RecordPage::new(0, u64::MAX));
                         Answer::Records { records, next: next.map(|(slot, _)| slot) }

@@ -7,6 +7,7 @@
 use std::fmt::Debug;
 use std::ops::Deref;
 
+use grid_core::relay::outbox::JOBS_OPEN_MAX;
 use grid_core::{ApplyContext, PartitionMessage};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize, Serializer};
@@ -27,6 +28,7 @@ use crate::desk::messages as desk;
 use crate::desk::webhook;
 use crate::domain::message::{self, JobKind};
 use crate::domain::table::domains;
+use crate::feature_level::LEVEL_REPAIRS;
 use crate::host::messages as host;
 use crate::ids::{Actor, EventId, UserId};
 use crate::moment::Moment;
@@ -134,6 +136,8 @@ macro_rules! messages {
             },
             /// The cross-partition messages that cannot be decoded yet.
             Unread,
+            /// The notifications that wait for the outbox. Since feature level 26.
+            Backlog,
         }
 
         /// The response to a [`DomainQuery`].
@@ -154,6 +158,7 @@ macro_rules! messages {
                 next: Option<(u16, u64)>,
             },
             Unread(Vec<UnreadMessages>),
+            Backlog(person::BacklogStatus),
         }
 
         /// The body of an outbox job. The variant selects the domain that gets the result.
@@ -194,7 +199,7 @@ macro_rules! messages {
                     $($(Self::$Name(request) => <$Query as message::Query>::entity(request, by),)?)*
                     Self::Rates => rates::RATES_ID,
                     Self::Own { user } => user.0,
-                    Self::Records { .. } | Self::RecordPage { .. } | Self::Unread => by.0,
+                    Self::Records { .. } | Self::RecordPage { .. } | Self::Unread | Self::Backlog => by.0,
                 }
             }
 
@@ -203,7 +208,7 @@ macro_rules! messages {
             pub fn with_caller(mut self, by: Actor) -> Self {
                 match &mut self {
                     $($(Self::$Name(request) => <$Query as message::Query>::set_caller(request, by),)?)*
-                    Self::Rates | Self::Own { .. } | Self::Records { .. } | Self::RecordPage { .. } | Self::Unread => {}
+                    Self::Rates | Self::Own { .. } | Self::Records { .. } | Self::RecordPage { .. } | Self::Unread | Self::Backlog => {}
                 }
                 self
             }
@@ -376,8 +381,35 @@ pub fn write_result(result: &impl Serialize) -> Vec<u8> {
 ///
 /// A value that cannot be encoded is a bug of its type. It is sent all the same, as text that no reader accepts: the job
 /// then fails and the message stays unread, and `grid doctor` reports both.
-fn body_of(value: &(impl Serialize + Debug)) -> Vec<u8> {
+pub(crate) fn body_of(value: &(impl Serialize + Debug)) -> Vec<u8> {
     to_bytes(value).unwrap_or_else(|error| format!("{error}: {value:?}").into_bytes())
+}
+
+/// The jobs that must leave room in the outbox for payments. Each class also leaves room for the classes before it.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum JobClass {
+    /// Login codes, gift offers and webhooks.
+    Optional,
+    Notification,
+    BulkNotification,
+}
+
+impl JobClass {
+    pub(crate) fn has_room(self, context: &ApplyContext<'_, Change>) -> bool {
+        let eighths_left_free = match self {
+            _ if context.feature_level() < LEVEL_REPAIRS => 4,
+            Self::Optional => 2,
+            Self::Notification => 3,
+            Self::BulkNotification => 4,
+        };
+        context.jobs_left() > JOBS_OPEN_MAX / 8 * eighths_left_free
+    }
+}
+
+/// Whether to send a message with a notification. Since feature level 26 it may exceed the limit of the queue, so a command that can
+/// notify again and again must check for room first.
+pub(crate) fn may_notify(context: Context) -> bool {
+    context.may_request() || context.feature_level() >= LEVEL_REPAIRS
 }
 
 /// Opens an outbox job on behalf of an entity.

@@ -369,6 +369,7 @@ impl Space for Unit {
 
     fn finish_errand(&mut self, context: Context, job: &OutboxJob, result: Option<&[u8]>) {
         self.domains.finish_job(context, job, result);
+        self.domains.people.release_notifications(context);
     }
 
     fn follow_newer(&mut self, context: Context, before: u16) {

@@ -486,6 +486,12 @@ impl<'a, C> ApplyContext<'a, C> {
         self.sending.may_open_minor_job()
     }
 
+    /// The number of further jobs that the outbox has room for, of [`JOBS_OPEN_MAX`](crate::relay::outbox::JOBS_OPEN_MAX).
+    #[must_use]
+    pub fn jobs_left(&self) -> usize {
+        self.sending.jobs_left()
+    }
+
     /// Adds a job for `entity` to the outbox. Returns the job's idempotency key, with which the external service detects retries.
     pub fn open_job(&mut self, entity: Uuid, body: Vec<u8>) -> Uuid {
         let key = self.mint_id();

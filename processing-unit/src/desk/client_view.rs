@@ -14,7 +14,7 @@ use crate::accounts::person::messages::{self as person, Mail, MailKind};
 use crate::common::slots::remove_and_free;
 use crate::feature_level::{LEVEL_DESK, LEVEL_LEAN, LEVEL_PEOPLE};
 use crate::ids::UserId;
-use crate::messages::{Context, write};
+use crate::messages::{Context, may_notify, write};
 
 /// Maximum requests listed per user. SQL has all of them.
 const REQUESTS_LISTED_MAX: usize = 100;
@@ -43,7 +43,7 @@ impl DeskSpace {
         if person.desks.insert(own.desk_id) && is_late {
             write(context, (user.0, own.desk_id), Notice::Forget {});
         }
-        if is_answered && context.feature_level() >= LEVEL_PEOPLE && context.may_request() {
+        if is_answered && context.feature_level() >= LEVEL_PEOPLE && may_notify(context) {
             let mail = Mail {
                 about: Some(own.request_id),
                 ..Mail::of(MailKind::RequestAnswered)

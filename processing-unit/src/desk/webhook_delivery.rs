@@ -16,7 +16,7 @@ use super::request::{DeskRequest, RequestStatus};
 use super::work::{PAUSE_MS, Work};
 use crate::desk::webhook::{Webhook, WebhookOutcome};
 use crate::ids::Actor;
-use crate::messages::{Task, enqueue_job};
+use crate::messages::{JobClass, Task, enqueue_job};
 
 /// The maximum number of webhook receivers at a desk.
 pub const RECEIVERS_MAX: usize = 8;
@@ -46,8 +46,7 @@ impl Work<'_, '_> {
                 continue;
             };
             let number = next.number;
-            // It can wait: half of the room is for payments.
-            if self.context.may_open_minor_job() {
+            if JobClass::Optional.has_room(self.context) {
                 enqueue_job(self.context, self.desk_id, &Task::Signal(next));
                 Arc::make_mut(receiver).begin(number);
             } else {

@@ -18,7 +18,7 @@ use crate::domain::Domain;
 use crate::domain::records::RecordPage;
 use crate::feature_level::LEVEL_CONTAINMENT;
 use crate::ids::Actor;
-use crate::messages::{Context, Record, Rejection, Task, enqueue_job, write};
+use crate::messages::{Context, JobClass, Record, Rejection, Task, enqueue_job, write};
 use crate::moment::Moment;
 
 /// A step of the entry's work budget takes about as long as this much fuel.
@@ -64,7 +64,7 @@ impl Entry for CurrentEntry<'_, '_> {
     }
 
     fn may_enqueue(&self) -> bool {
-        self.0.may_open_minor_job()
+        JobClass::Optional.has_room(self.0)
     }
 
     fn enqueue(&mut self, sent: deployed::Webhook) {

@@ -145,6 +145,10 @@ impl PendingSends {
         self.jobs_left > 0
     }
 
+    pub(crate) fn jobs_left(&self) -> usize {
+        self.jobs_left
+    }
+
     pub(crate) fn may_open_minor_job(&self) -> bool {
         self.jobs_left > outbox::JOBS_OPEN_MAX / 2
     }

@@ -12,7 +12,7 @@ use crate::accounts::person::messages::{Addressee, Mail, MailKind, Notice};
 use crate::common::timed::{Due, Key, Timed, timed_domain};
 use crate::feature_level::LEVEL_TERMS;
 use crate::ids::{Actor, EventId, UserId};
-use crate::messages::{Context, Task, enqueue_job, write};
+use crate::messages::{Context, JobClass, Task, enqueue_job, may_notify, write};
 use crate::payments::wallet::WalletSpace;
 
 /// How long a gift is listed after its deadline, in ms. SQL has all gifts.
@@ -102,7 +102,7 @@ impl GiftSpace {
         if open().count() >= GIFTS_OPEN_MAX {
             return Err(Rejection::TooManyGifts {});
         }
-        if offer.mail.is_some() && !context.may_open_minor_job() {
+        if offer.mail.is_some() && !JobClass::Optional.has_room(context) {
             return Err(Rejection::Busy {});
         }
         let gift = Gift {
@@ -288,8 +288,7 @@ impl GiftSpace {
             GiftState::Declined | GiftState::Lapsed => Some(MailKind::GiftReturned),
             _ => None,
         };
-        // If the message queue is full, the sender sees the status only on their page.
-        if let Some(kind) = news.filter(|_| context.may_request()) {
+        if let Some(kind) = news.filter(|_| may_notify(context)) {
             let notice = Notice::Tell(mail_about(&gift, kind));
             write(context, (from.0, from.0), notice);
         }

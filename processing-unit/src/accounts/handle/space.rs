@@ -14,7 +14,7 @@ use crate::accounts::mailbox::{CountCode, MailboxSpace};
 use crate::accounts::person::messages::{Addressee, CODE_TRIES, Mail, MailKind};
 use crate::common::timed::{Due, Key, Timed, timed_domain};
 use crate::ids::{Actor, UserId};
-use crate::messages::{Context, Task, enqueue_job};
+use crate::messages::{Context, JobClass, Task, enqueue_job};
 
 /// How long after the last password attempt the count is reset, in ms.
 const TRIES_KEPT_MS: u64 = 3_600_000;
@@ -81,8 +81,8 @@ impl Handle {
     }
 
     fn send_code(&mut self, context: Context, id: Uuid, code: Code) -> Result<(), Rejection> {
-        // Low priority, so that requests for codes leave outbox capacity for payments.
-        if !context.may_open_minor_job() {
+        // Any visitor can request a code, so codes must leave room for payments.
+        if !JobClass::Optional.has_room(context) {
             return Err(Rejection::Busy {});
         }
         let kind = match code.is_for_phone {
@@ -197,7 +197,7 @@ impl HandleSpace {
     ) -> Result<Owned, Rejection> {
         let (id, now) = (command.handle, context.now());
         // A code that the full outbox rejects is not counted.
-        if matches!(command.act, Act::CountAndSendCode(_)) && context.may_open_minor_job() {
+        if matches!(command.act, Act::CountAndSendCode(_)) && JobClass::Optional.has_room(context) {
             let counted = mailboxes.count(context, by, CountCode { mailbox: id });
             counted.map_err(|_| Rejection::TooManyCodes {})?;
         }

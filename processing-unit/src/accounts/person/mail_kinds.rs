@@ -46,6 +46,18 @@ impl Subject {
     }
 }
 
+/// The order in which waiting notifications are sent, first to last. Stored by position.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub enum Priority {
+    /// Codes that a user is waiting for, and warnings about their account.
+    Urgent,
+    /// Notifications about one user's purchase, bid or request.
+    #[default]
+    Personal,
+    /// Notifications that an event or a sale sends to all of its buyers or bidders.
+    Bulk,
+}
+
 /// The type of an email or notification.
 #[derive(
     Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
@@ -349,6 +361,25 @@ impl MailKind {
             self,
             Self::Code | Self::AccessCode | Self::LoginCode | Self::PhoneCode
         )
+    }
+
+    /// A refund counts as bulk, so that it does not overtake the cancellation that caused it.
+    #[must_use]
+    pub const fn priority(self) -> Priority {
+        match self {
+            _ if self.has_code() => Priority::Urgent,
+            Self::AccountChanged => Priority::Urgent,
+            Self::EventMoved
+            | Self::EventCancelled
+            | Self::MoneyBack
+            | Self::MoneyArrived
+            | Self::MoneyCameBack
+            | Self::MoneyInWallet
+            | Self::SalePostponed
+            | Self::SaleResults
+            | Self::NothingWon => Priority::Bulk,
+            _ => Priority::Personal,
+        }
     }
 
     /// Whether the notification is transient: useful for only a few minutes, and likely to be followed by similar ones.

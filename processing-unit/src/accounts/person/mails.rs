@@ -4,7 +4,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
-pub use super::mail_kinds::{MailKind, Subject};
+pub use super::mail_kinds::{MailKind, Priority, Subject};
 use crate::common::named::is_default;
 use crate::domain::message::{self, JobKind};
 use crate::ids::{EventId, HoldId};
@@ -90,6 +90,29 @@ pub enum MailOutcome {
     Nowhere,
     /// The mail server reported that the address does not exist.
     Unknown,
+    /// The email was never queued, because too many others were waiting.
+    Dropped,
+}
+
+/// The notifications of a partition that wait for room in its outbox.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct BacklogStatus {
+    /// The number of emails and pushes.
+    pub waiting: u64,
+    /// Their memory, of at most [`BACKLOG_BYTES_MAX`](super::BACKLOG_BYTES_MAX).
+    pub bytes: u64,
+    /// The notifications that ever found the backlog full.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub dropped: Option<DroppedNotifications>,
+}
+
+/// See [`BacklogStatus::dropped`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct DroppedNotifications {
+    /// The number of emails and pushes.
+    pub count: u64,
+    /// When the latest was dropped.
+    pub last_at: Moment,
 }
 
 /// The recipient of an email.

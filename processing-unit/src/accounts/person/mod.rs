@@ -21,6 +21,7 @@
 
 mod account;
 mod address;
+mod backlog;
 mod consent;
 mod lifecycle;
 mod mail_kinds;
@@ -33,5 +34,6 @@ mod state;
 mod totp;
 
 pub use address::{read_address, without_invisible};
+pub use backlog::{BACKLOG_BYTES_MAX, USER_BACKLOG_MAX};
 pub use messages::*;
 pub use space::{PersonSpace, check};

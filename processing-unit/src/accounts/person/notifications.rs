@@ -7,11 +7,11 @@ use super::messages::{
     Addressee, BuyerName, Change, Mail, MailKind, MailOutcome, Mailed, Notification,
     NotificationAdded, PersonSaved, Push, SetPush, Subscription, TicketName, UNPROVEN_MAILS_MAX,
 };
-use super::space::{PersonSpace, reaches_buyers, send};
+use super::space::{PersonSpace, reaches_buyers};
 use super::state::{Browser, StoredUser};
-use crate::feature_level::{LEVEL_CONSIGNMENT, LEVEL_LEAN, LEVEL_PEOPLE};
+use crate::feature_level::{LEVEL_CONSIGNMENT, LEVEL_LEAN, LEVEL_PEOPLE, LEVEL_REPAIRS};
 use crate::ids::{EventId, UserId};
-use crate::messages::{Context, Task, enqueue_job};
+use crate::messages::{Context, Task, body_of, enqueue_job};
 use crate::moment::Moment;
 
 /// Event changes remembered per user, so that a buyer with two orders is notified once.
@@ -32,6 +32,21 @@ const TICKET_NAMES_MAX: usize = 100;
 
 fn binds(context: Context, mail: &Mail) -> bool {
     mail.kind.binds() && context.feature_level() >= LEVEL_CONSIGNMENT
+}
+
+/// Below feature level 26, a notification that finds no room in the outbox is dropped without a record.
+fn has_backlog(context: Context) -> bool {
+    context.feature_level() >= LEVEL_REPAIRS
+}
+
+fn record_outcome(context: Context, user: UserId, mail: &Mail, outcome: MailOutcome) {
+    context.emit(Change::Mailed(Mailed {
+        user,
+        kind: mail.kind,
+        event_id: mail.event_id,
+        order_id: mail.order_id,
+        outcome,
+    }));
 }
 
 impl PersonSpace {
@@ -61,9 +76,40 @@ impl PersonSpace {
             {
                 return;
             }
-            kept.push(context, user, &mail);
+            for browser in kept.browsers_for(&mail) {
+                if has_backlog(context) || context.may_open_minor_job() {
+                    let says = mail.clone();
+                    self.enqueue(
+                        context,
+                        user,
+                        mail.kind,
+                        &Task::Push(Push { browser, says }),
+                    );
+                }
+            }
         }
         self.write_to(context, user, mail);
+    }
+
+    /// Returns `false` if the outbox and the backlog are both full.
+    fn enqueue(&mut self, context: Context, user: UserId, kind: MailKind, task: &Task) -> bool {
+        if !has_backlog(context) {
+            enqueue_job(context, user.0, task);
+            return true;
+        }
+        self.backlog
+            .send(context, user, kind.priority(), body_of(task))
+    }
+
+    fn enqueue_mail(&mut self, context: Context, user: UserId, mail: &Mail) {
+        if !self.enqueue(context, user, mail.kind, &Task::Mail(mail.clone())) {
+            record_outcome(context, user, mail, MailOutcome::Dropped);
+        }
+    }
+
+    /// Called whenever an outbox job has ended.
+    pub(crate) fn release_notifications(&mut self, context: Context) {
+        self.backlog.release(context);
     }
 
     /// Emails a user, if they have an address and have not muted the topic.
@@ -76,15 +122,15 @@ impl PersonSpace {
         }
         let binds = binds(context, &mail);
         let may_send = match mail.kind {
+            _ if has_backlog(context) => true,
             _ if binds => context.may_open_job(),
             MailKind::AccountChanged => context.may_open_job(),
             _ => context.may_open_minor_job(),
         };
         let (may_reach, is_unknown) = (reaches_buyers(context), kept.mail_unknown);
         if kept.mail.is_some() {
-            // Drop an email that cannot be sent now: the user can see the same information in the app.
             if may_send && !is_unknown {
-                send(context, user, mail);
+                self.enqueue_mail(context, user, &mail);
             }
             return;
         }
@@ -100,6 +146,9 @@ impl PersonSpace {
             && (binds || mail.kind.follows_purchase())
             && new.sent.len() < UNPROVEN_MAILS_MAX;
         if !goes_at_once && new.waiting.len() >= WAITING_MAX {
+            if has_backlog(context) {
+                record_outcome(context, user, &mail, MailOutcome::Dropped);
+            }
             return;
         }
         let Some(new) = &mut self.person_mut(user).new_mail else {
@@ -111,7 +160,7 @@ impl PersonSpace {
         }
         new.sent.push(mail.clone());
         if !is_unknown {
-            send(context, user, mail);
+            self.enqueue_mail(context, user, &mail);
         }
     }
 
@@ -186,14 +235,7 @@ impl PersonSpace {
         if outcome == MailOutcome::Unknown && self.person(user).is_some_and(is_of_address) {
             self.person_mut(user).mail_unknown = true;
         }
-        let mailed = Mailed {
-            user,
-            kind: mail.kind,
-            event_id: mail.event_id,
-            order_id: mail.order_id,
-            outcome,
-        };
-        context.emit(Change::Mailed(mailed));
+        record_outcome(context, user, mail, outcome);
     }
 
     pub(super) fn addressee(
@@ -354,12 +396,8 @@ impl StoredUser {
         is_first
     }
 
-    fn push(&self, context: Context, user: UserId, mail: &Mail) {
-        for browser in self.browsers.iter().filter(|_| self.wants_push(mail)) {
-            if context.may_open_minor_job() {
-                let (browser, says) = (browser.id, mail.clone());
-                enqueue_job(context, user.0, &Task::Push(Push { browser, says }));
-            }
-        }
+    fn browsers_for(&self, mail: &Mail) -> Vec<Uuid> {
+        let browsers = self.browsers.iter().filter(|_| self.wants_push(mail));
+        browsers.map(|browser| browser.id).collect()
     }
 }

@@ -6,11 +6,12 @@ use grid_core::{ApplyContext, CodecError, PartitionMessage, Slot, SlotMap};
 use uuid::Uuid;
 
 use super::address::read_address;
+use super::backlog::{Backlog, BacklogSlot};
 use super::messages::{
-    AccountPart, Addressee, Answer, CODE_MS, CODE_TRIES, CONSENTS_MAX, Change, Command, Consent,
-    Consented, EndLinks, GiveConsent, LANGUAGE_BYTES_MAX, Mail, MailKind, NAME_BYTES_MAX, Notice,
-    OwnNotifications, PURPOSE_BYTES_MAX, Person, PersonChanged, PersonForgotten, PersonSaved,
-    Query, Rejection, SetPerson,
+    AccountPart, Addressee, Answer, BacklogStatus, CODE_MS, CODE_TRIES, CONSENTS_MAX, Change,
+    Command, Consent, Consented, EndLinks, GiveConsent, LANGUAGE_BYTES_MAX, Mail, MailKind,
+    NAME_BYTES_MAX, Notice, OwnNotifications, PURPOSE_BYTES_MAX, Person, PersonChanged,
+    PersonForgotten, PersonSaved, Query, Rejection, SetPerson,
 };
 use super::state::{AccessCode, NewMail, StoredUser};
 use crate::accounts::gift::GiftSpace;
@@ -27,6 +28,33 @@ use crate::messages::{Context, Task, enqueue_job};
 #[derive(Debug, Default)]
 pub struct PersonSpace {
     slots: SlotMap<Entities<UserId, Named<StoredUser>>>,
+    pub(super) backlog: Backlog,
+}
+
+/// A slot's part is its users, followed by its backlog if it has one.
+#[derive(Debug)]
+struct PeopleView {
+    users: SlotMap<Entities<UserId, Named<StoredUser>>>,
+    backlog: SlotMap<BacklogSlot>,
+}
+
+impl SlotsView for PeopleView {
+    fn slots(&self) -> Vec<Slot> {
+        // A slot with a backlog has had users, and so stays in their map.
+        self.users.slots()
+    }
+
+    fn has(&self, slot: Slot) -> bool {
+        self.users.has(slot)
+    }
+
+    fn encode_slot(&self, slot: Slot, out: &mut Vec<u8>) -> Result<(), CodecError> {
+        self.users.encode_slot(slot, out)?;
+        match self.backlog.has(slot) {
+            true => self.backlog.encode_slot(slot, out),
+            false => Ok(()),
+        }
+    }
 }
 
 /// Whether the feature level supports purchase emails to unconfirmed addresses, and link revocation.
@@ -457,6 +485,7 @@ impl PersonSpace {
     }
 
     fn erase(&mut self, context: Context, user: UserId, by: UserId) {
+        self.backlog.erase(user);
         let leaves_trace = reaches_buyers(context);
         let kept = self.person(user);
         if let Some(kept) = kept.filter(|kept| !leaves_trace || !kept.is_forgotten()) {
@@ -523,6 +552,12 @@ impl PersonSpace {
         self.person(user).map(StoredUser::shown).unwrap_or_default()
     }
 
+    /// The notifications that wait for room in the outbox.
+    #[must_use]
+    pub fn backlog(&self) -> BacklogStatus {
+        self.backlog.status()
+    }
+
     fn payer(&self, user: UserId) -> Option<Addressee> {
         let kept = self.person(user)?;
         Some(Addressee {
@@ -537,11 +572,17 @@ impl PersonSpace {
 
 impl Domain for PersonSpace {
     fn view(&self) -> Box<dyn SlotsView> {
-        Box::new(self.slots.clone())
+        Box::new(PeopleView {
+            users: self.slots.clone(),
+            backlog: self.backlog.slots.clone(),
+        })
     }
 
     fn restore_slot<'a>(&mut self, slot: Slot, bytes: &'a [u8]) -> Result<&'a [u8], CodecError> {
-        restore_slot(&mut self.slots, slot, bytes)
+        match restore_slot(&mut self.slots, slot, bytes)? {
+            [] => Ok(&[]),
+            rest => self.backlog.restore_slot(slot, rest),
+        }
     }
 
     fn bytes_of(&self, slot: Slot, entity: Uuid) -> u64 {
@@ -562,7 +603,7 @@ fn digits(code: &str) -> String {
     code.chars().filter(|c| !c.is_whitespace()).collect()
 }
 
-/// Enqueues an outbox job that renders and sends an email.
+/// Enqueues an email that bypasses the backlog. The caller has checked that the outbox has room.
 pub(super) fn send(context: Context, user: UserId, mail: Mail) {
     enqueue_job(context, user.0, &Task::Mail(mail));
 }

@@ -7,7 +7,7 @@ use super::model::EventMoved;
 use super::space::{OrderSpace, check_text, invalid, keeps_terms};
 use super::spelling::is_same_venue;
 use super::terms::TermsBefore;
-use crate::feature_level::{LEVEL_HALLS, LEVEL_TICKETS};
+use crate::feature_level::{LEVEL_HALLS, LEVEL_REPAIRS, LEVEL_TICKETS};
 use crate::ids::{EventId, UserId};
 use crate::messages::{Context, Task, enqueue_job};
 use crate::moment::Moment;
@@ -23,7 +23,9 @@ const DELAY_MS_MAX: u64 = 6 * 3_600_000;
 
 /// Updates the event's passes in phone wallets.
 pub(super) fn update_passes(context: Context, event_id: EventId) {
-    if context.feature_level() >= LEVEL_TICKETS && context.may_open_minor_job() {
+    // A saved pass must never keep the old date, so this job may exceed the outbox's limit.
+    let may_open = context.feature_level() >= LEVEL_REPAIRS || context.may_open_minor_job();
+    if context.feature_level() >= LEVEL_TICKETS && may_open {
         enqueue_job(context, event_id.0, &Task::Passes(event_id));
     }
 }

@@ -1,6 +1,7 @@
 //! Tests of logins, profiles, notifications and gifts.
 
 mod addresses;
+mod backlog;
 pub(crate) mod gifts;
 pub(crate) mod logins;
 mod notifications;
