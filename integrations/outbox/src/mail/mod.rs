@@ -15,6 +15,7 @@ mod templates;
 mod texts;
 
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::{Duration, Instant};
 
 use futures_util::future::BoxFuture;
@@ -42,6 +43,8 @@ use texts::{RenderedMail, Texts};
 
 /// Connections to the mail server. The pool keeps as many as are used at a time, so that a wave of emails opens none again.
 pub(crate) const CONNECTIONS_MAX: u32 = 8;
+/// After this many emails in a row have failed for a reason of the server, the server counts as down.
+const SERVER_FAILURES_MAX: u32 = 8;
 /// The timeout of one SMTP command.
 const SMTP_TIMEOUT: Duration = Duration::from_secs(15);
 /// The timeout of a whole email with its attachments. It also covers a server that never sends its greeting.
@@ -91,6 +94,8 @@ pub struct Mailer {
     texts: Arc<Texts>,
     facts: TemplateSource,
     troubles: Arc<Outages>,
+    /// The emails in a row that have failed for a reason of the server.
+    server_failures: Arc<AtomicU32>,
     /// The timeout for sending one email.
     patience: Duration,
     /// Without it, no web push is sent.
@@ -138,6 +143,7 @@ impl Mailer {
             texts: Arc::new(Texts::read(settings.texts_dir.as_deref())?),
             facts,
             troubles: Arc::default(),
+            server_failures: Arc::default(),
             patience: MAIL_TIMEOUT,
             pushes: None,
         })
@@ -219,12 +225,20 @@ impl Mailer {
             Attempt::Failed(why) if is_of_server => RequestOutcome::Wrong(why),
             _ => RequestOutcome::Well,
         };
+        match went {
+            RequestOutcome::Wrong(_) => _ = self.server_failures.fetch_add(1, Ordering::Relaxed),
+            _ => self.server_failures.store(0, Ordering::Relaxed),
+        }
         let took = began.elapsed().min(self.patience);
         self.troubles.note(MAIL, "mail", took, went);
         if let Attempt::Tomorrow(why) = &attempt {
             self.troubles.note_postponed(why);
         }
         attempt
+    }
+
+    pub(crate) fn is_server_down(&self) -> bool {
+        self.server_failures.load(Ordering::Relaxed) >= SERVER_FAILURES_MAX
     }
 
     /// The mail server, for health reports; `None` if none is configured.

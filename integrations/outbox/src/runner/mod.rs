@@ -4,6 +4,7 @@ mod batched_results;
 mod mail_jobs;
 mod ownership;
 pub(crate) mod progress;
+mod queues;
 pub(crate) mod schedule;
 mod webhook_jobs;
 
@@ -16,17 +17,16 @@ use futures_util::stream::FuturesUnordered;
 use grid::{GridClient, OpenJobs};
 use grid_core::relay::outbox::{JobUpdate, OutboxJob};
 use grid_core::{PartitionId, Timestamp};
-use parking_lot::Mutex;
 use processing_unit::accounts::person::{self, MailKind, MailOutcome};
 use processing_unit::desk::webhook::Webhook;
-use processing_unit::domains::{self, JobKind, Task, read_task};
+use processing_unit::domains::{self, Task, read_task};
 use processing_unit::payments::payment::{self, TaskResult};
 use processing_unit::units::UnitWebhook;
 use processing_unit::{LEVEL_MONEY, Unit, UserId};
 use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
 
-use crate::mail::{CONNECTIONS_MAX, Mailer, unless_stale};
+use crate::mail::{Mailer, unless_stale};
 use crate::net::service::Retry;
 use crate::outages::OutsideServices;
 use crate::payments::providers::{Attempt, JobAttempt, PaymentDomain, Providers};
@@ -37,21 +37,9 @@ use crate::webhooks::{DeliveryOutcome, WebhookSender};
 use batched_results::{BatchedResults, RECHECK_AFTER};
 use ownership::RestoreHold;
 use progress::Progress;
-use schedule::{BANKS, ErrorUpdate, JobId, JobState, NextAttempt, PEOPLE, Schedule};
+use queues::Queues;
+use schedule::{BANKS, ErrorUpdate, JobId, JobState, NextAttempt, PEOPLE};
 
-/// Concurrent jobs of buyers who wait for a checkout page, or have returned from one. This and the next two limits only bound
-/// memory; the providers' budgets limit the request rate.
-const PAGES_AT_A_TIME: usize = 1_024;
-/// Payments that are watched concurrently.
-const WATCHES_AT_A_TIME: usize = 16_384;
-/// Concurrent refunds and releases of holds. They have their own queue, so that they delay no buyer.
-const REFUNDS_AT_A_TIME: usize = 256;
-/// Concurrent emails, each of which occupies a connection. A slow mail server delays no payment.
-const MAILS_AT_A_TIME: usize = CONNECTIONS_MAX as usize;
-/// Concurrent webhooks. Each occupies a connection, and a thread during DNS lookup. Receivers that hang are retried with backoff.
-const WEBHOOKS_AT_A_TIME: usize = 128;
-/// Concurrent pushes. They have their own queue, so that they do not wait for the mail server.
-const PUSHES_AT_A_TIME: usize = 64;
 /// Attempts after which a rejected job or an undeliverable email is left to an operator. With backoff they take an hour.
 const FAILURES_MAX: u32 = 64;
 /// The interval of full scans of the outbox, which pick up leader changes and jobs that an operator has retried.
@@ -110,149 +98,6 @@ impl Outside {
     }
 }
 
-/// A class of jobs with its own concurrency limit.
-#[derive(Debug)]
-struct Queue {
-    at_a_time: usize,
-    schedule: Arc<Mutex<Schedule>>,
-    attempts: JoinSet<(JobId, Option<NextAttempt>)>,
-}
-
-impl Queue {
-    fn new(at_a_time: usize, schedule: &Arc<Mutex<Schedule>>) -> Self {
-        Self {
-            at_a_time,
-            schedule: Arc::clone(schedule),
-            attempts: JoinSet::new(),
-        }
-    }
-
-    /// Starts due jobs, up to the concurrency limit.
-    fn begin(&mut self, client: &GridClient<Unit>, outside: &Arc<Outside>, batch: &BatchedResults) {
-        while self.attempts.len() < self.at_a_time {
-            let free = self.at_a_time - self.attempts.len();
-            let due = self.schedule.lock().take(Instant::now(), free);
-            let Some((place, course)) = due else { return };
-            let Some(job) = client.job(place.0, place.1) else {
-                self.schedule.lock().end(place);
-                continue;
-            };
-            let (client, outside, batch) = (client.clone(), Arc::clone(outside), batch.clone());
-            self.attempts.spawn(async move {
-                let went_on = attempt(&client, &outside, &batch, place, &job, course).await;
-                (place, went_on)
-            });
-        }
-    }
-
-    /// Waits for an attempt to end, and reschedules or removes its job.
-    async fn settle(&mut self) {
-        match self.attempts.join_next().await {
-            None => std::future::pending().await,
-            Some(Ok((place, Some(next)))) => {
-                self.schedule.lock().go_on(place, next, Instant::now());
-            }
-            Some(Ok((place, None))) => self.schedule.lock().end(place),
-            // The next scan finds the job again.
-            Some(Err(_)) => {}
-        }
-    }
-
-    /// When the next job is due; `None` if there is none, or the queue is at its limit.
-    fn next(&self) -> Option<Instant> {
-        let has_room = self.attempts.len() < self.at_a_time;
-        self.schedule.lock().next().filter(|_| has_room)
-    }
-}
-
-#[derive(Debug)]
-struct Queues {
-    pages: Queue,
-    watches: Queue,
-    refunds: Queue,
-    mails: Queue,
-    signals: Queue,
-    pushes: Queue,
-}
-
-impl Queues {
-    fn new(progress: &Progress) -> Self {
-        Self {
-            pages: Queue::new(PAGES_AT_A_TIME, &progress.pages),
-            watches: Queue::new(WATCHES_AT_A_TIME, &progress.watches),
-            refunds: Queue::new(REFUNDS_AT_A_TIME, &progress.refunds),
-            mails: Queue::new(MAILS_AT_A_TIME, &progress.mails),
-            signals: Queue::new(WEBHOOKS_AT_A_TIME, &progress.signals),
-            pushes: Queue::new(PUSHES_AT_A_TIME, &progress.pushes),
-        }
-    }
-
-    fn all(&mut self) -> [&mut Queue; 6] {
-        let Self {
-            pages,
-            watches,
-            refunds,
-            mails,
-            signals,
-            pushes,
-        } = self;
-        [pages, watches, refunds, mails, signals, pushes]
-    }
-
-    fn add(&mut self, place: JobId, job: &OutboxJob, now: Instant) {
-        if self
-            .all()
-            .iter()
-            .any(|queue| queue.schedule.lock().knows(place))
-        {
-            return;
-        }
-        let task = read_task(&job.body);
-        let receiver = match &task {
-            Some(Task::UnitWebhook(job)) => Some(job.webhook.receiver),
-            _ => None,
-        };
-        let queue = match task {
-            Some(Task::Mail(_)) => &mut self.mails,
-            Some(Task::Push(_)) => &mut self.pushes,
-            Some(Task::Signal(_) | Task::UnitWebhook(_)) => &mut self.signals,
-            Some(Task::Wallet(task) | Task::Order(task) | Task::Saleroom(task)) => match task {
-                payment::Task::Watch { .. } => &mut self.watches,
-                payment::Task::Refund { .. }
-                | payment::Task::Follow { .. }
-                | payment::Task::Review { .. }
-                | payment::Task::Capture { .. }
-                | payment::Task::Release { .. }
-                | payment::Task::Receipt { .. } => &mut self.refunds,
-                _ => &mut self.pages,
-            },
-            Some(Task::Passes(_)) | None => &mut self.refunds,
-        };
-        let kind = JobKind::of(&job.body);
-        queue.schedule.lock().add(place, kind, receiver, now);
-    }
-
-    /// Waits for an attempt to end, and reschedules or removes its job.
-    async fn settle(&mut self) {
-        let Self {
-            pages,
-            watches,
-            refunds,
-            mails,
-            signals,
-            pushes,
-        } = self;
-        tokio::select! {
-            () = pages.settle() => {}
-            () = watches.settle() => {}
-            () = refunds.settle() => {}
-            () = mails.settle() => {}
-            () = signals.settle() => {}
-            () = pushes.settle() => {}
-        }
-    }
-}
-
 /// Runs jobs until stopped, and reports their status in `progress`.
 pub async fn run(
     client: GridClient<Unit>,
@@ -293,9 +138,13 @@ pub async fn run(
             outside.providers.share_among(client.gateways().len());
         }
         look(&client, &mut queues, &mut seen, &mut hold).await;
-        for queue in queues.all() {
-            queue.begin(&client, &outside, &batch);
-        }
+        let is_mail_down = outside.mailer.as_ref().is_some_and(Mailer::is_server_down);
+        queues.set_mail_down(is_mail_down, Instant::now());
+        queues.begin(|place, course| {
+            let job = client.job(place.0, place.1)?;
+            let (client, outside, batch) = (client.clone(), Arc::clone(&outside), batch.clone());
+            Some(async move { attempt(&client, &outside, &batch, place, &job, course).await })
+        });
         let wakeups = opened.iter_mut().map(|opened| async {
             // A replica that was removed adds no more jobs.
             if opened.changed().await.is_err() {
@@ -303,8 +152,7 @@ pub async fn run(
             }
         });
         let mut wakeups: FuturesUnordered<_> = wakeups.collect();
-        let due = queues.all().into_iter().filter_map(|queue| queue.next());
-        let wake = due.fold(look_at, Instant::min);
+        let wake = queues.next().map_or(look_at, |next| next.min(look_at));
         tokio::select! {
             () = stop.cancelled() => return,
             () = queues.settle() => {}
@@ -351,9 +199,7 @@ async fn look(
         }
     }
     if is_whole {
-        for queue in queues.all() {
-            queue.schedule.lock().retain(&there);
-        }
+        queues.retain(&there);
     }
 }
 
@@ -607,6 +453,3 @@ async fn commit_update(
     let told = client.update_job(partition, update, deadline).await;
     told.is_ok()
 }
-
-#[cfg(test)]
-mod tests;

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use grid_core::PartitionId;
+use processing_unit::accounts::person::Priority;
 use processing_unit::domains::JobKind;
 use uuid::Uuid;
 
@@ -80,11 +81,18 @@ pub(crate) struct NextAttempt {
     pub(crate) word: ErrorUpdate,
 }
 
+/// The properties of a job that decide its turn.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct JobProfile {
+    pub(crate) kind: JobKind,
+    pub(crate) priority: Priority,
+    /// Set for the jobs of which one receiver can have many at a time.
+    pub(crate) receiver: Option<Uuid>,
+}
+
 #[derive(Clone, Debug)]
 struct ScheduledJob {
-    kind: JobKind,
-    /// Set for the jobs of which one receiver can have many at a time.
-    receiver: Option<Uuid>,
+    profile: JobProfile,
     /// Whether the running attempt uses settings that have changed since.
     is_outdated: bool,
     course: JobState,
@@ -92,6 +100,18 @@ struct ScheduledJob {
     at: Option<Instant>,
     tries: u32,
     kept: Option<Blocker>,
+}
+
+impl ScheduledJob {
+    fn bring_forward(&mut self, place: JobId, due: &mut Turns, now: Instant) {
+        let priority = self.profile.priority;
+        if let Some(at) = self.at.filter(|at| *at > now)
+            && due.remove(&(priority, at, place))
+        {
+            self.at = Some(now);
+            due.insert((priority, now, place));
+        }
+    }
 }
 
 #[derive(Clone, Debug)]
@@ -116,14 +136,41 @@ pub struct JobAttempts {
 struct BusyReceiver {
     running: usize,
     /// Due jobs that wait for one of those attempts to end.
-    held: BTreeSet<(Instant, JobId)>,
+    held: BTreeSet<Turn>,
+}
+
+/// A job's next attempt. Among the jobs that are due, the first in this order runs next.
+type Turn = (Priority, Instant, JobId);
+
+#[derive(Debug, Default)]
+struct Turns(BTreeMap<Priority, BTreeSet<Turn>>);
+
+impl Turns {
+    fn insert(&mut self, turn: Turn) {
+        self.0.entry(turn.0).or_default().insert(turn);
+    }
+
+    fn extend(&mut self, turns: impl IntoIterator<Item = Turn>) {
+        turns.into_iter().for_each(|turn| self.insert(turn));
+    }
+
+    fn remove(&mut self, turn: &Turn) -> bool {
+        self.0
+            .get_mut(&turn.0)
+            .is_some_and(|turns| turns.remove(turn))
+    }
+
+    /// The earliest turn of each priority, highest priority first.
+    fn first_turns(&self) -> impl Iterator<Item = Turn> {
+        self.0.values().filter_map(BTreeSet::first).copied()
+    }
 }
 
 /// See the module.
 #[derive(Debug, Default)]
 pub(crate) struct Schedule {
     known: BTreeMap<JobId, ScheduledJob>,
-    due: BTreeSet<(Instant, JobId)>,
+    due: Turns,
     busy: BTreeMap<Uuid, BusyReceiver>,
     /// The most recent error text, shared because one outage blocks thousands of jobs.
     last_word: Option<Arc<str>>,
@@ -131,24 +178,17 @@ pub(crate) struct Schedule {
 
 impl Schedule {
     /// Adds a job, unless it is known.
-    pub(crate) fn add(
-        &mut self,
-        place: JobId,
-        kind: JobKind,
-        receiver: Option<Uuid>,
-        now: Instant,
-    ) {
+    pub(crate) fn add(&mut self, place: JobId, profile: JobProfile, now: Instant) {
         if let std::collections::btree_map::Entry::Vacant(free) = self.known.entry(place) {
             free.insert(ScheduledJob {
-                kind,
-                receiver,
+                profile,
                 is_outdated: false,
                 course: JobState::default(),
                 at: Some(now),
                 tries: 0,
                 kept: None,
             });
-            self.due.insert((now, place));
+            self.due.insert((profile.priority, now, place));
         }
     }
 
@@ -160,13 +200,14 @@ impl Schedule {
     /// room for the others.
     pub(crate) fn take(&mut self, now: Instant, free: usize) -> Option<(JobId, JobState)> {
         loop {
-            let (at, place) = *self.due.first().filter(|(at, _)| *at <= now)?;
-            self.due.remove(&(at, place));
+            let turn = self.due.first_turns().find(|(_, at, _)| *at <= now)?;
+            self.due.remove(&turn);
+            let (.., place) = turn;
             let known = self.known.get_mut(&place)?;
-            if let Some(receiver) = known.receiver {
+            if let Some(receiver) = known.profile.receiver {
                 let busy = self.busy.entry(receiver).or_default();
                 if busy.running >= free {
-                    busy.held.insert((at, place));
+                    busy.held.insert(turn);
                     continue;
                 }
                 busy.running += 1;
@@ -194,18 +235,23 @@ impl Schedule {
     /// Ends the backoff of a receiver's jobs in a partition, because its settings have changed.
     pub(crate) fn restart(&mut self, partition: PartitionId, receiver: Uuid, now: Instant) {
         let jobs = self.known.range_mut((partition, 0)..=(partition, u64::MAX));
-        for (place, job) in jobs.filter(|(_, job)| job.receiver == Some(receiver)) {
+        for (place, job) in jobs.filter(|(_, job)| job.profile.receiver == Some(receiver)) {
             (job.course, job.is_outdated) = (JobState::default(), job.at.is_none());
-            if job.at.is_some_and(|at| self.due.remove(&(at, *place))) {
-                job.at = Some(now);
-                self.due.insert((now, *place));
-            }
+            job.bring_forward(*place, &mut self.due, now);
         }
     }
 
-    /// When the next one's time comes.
+    /// Ends the backoff of all jobs that have failed, because their service is back.
+    pub(crate) fn end_backoffs(&mut self, now: Instant) {
+        let jobs = self.known.iter_mut();
+        for (place, job) in jobs.filter(|(_, job)| job.course.failures > 0) {
+            job.bring_forward(*place, &mut self.due, now);
+        }
+    }
+
+    /// The time of the next attempt.
     pub(crate) fn next(&self) -> Option<Instant> {
-        self.due.first().map(|(at, _)| *at)
+        self.due.first_turns().map(|(_, at, _)| at).min()
     }
 
     /// Reschedules a job after an attempt.
@@ -218,7 +264,7 @@ impl Schedule {
             false => (now + next.pause, next.course),
         };
         (known.at, known.course) = (Some(at), course);
-        let receiver = known.receiver;
+        let profile = known.profile;
         match next.word {
             ErrorUpdate::None => {}
             ErrorUpdate::Well => known.kept = None,
@@ -230,8 +276,8 @@ impl Schedule {
                 known.kept = Some(Blocker { since, by });
             }
         }
-        self.due.insert((at, place));
-        self.finish_attempt(receiver);
+        self.due.insert((profile.priority, at, place));
+        self.finish_attempt(profile.receiver);
     }
 
     /// How many are in it.
@@ -254,20 +300,21 @@ impl Schedule {
             let kept = known.kept.as_ref();
             kept.is_some_and(|kept| kept.since <= time)
         });
-        kept.map(|known| known.kind)
+        kept.map(|known| known.profile.kind)
     }
 
     /// Removes a finished job.
     pub(crate) fn end(&mut self, place: JobId) {
-        let Some(ScheduledJob { at, receiver, .. }) = self.known.remove(&place) else {
+        let Some(ScheduledJob { at, profile, .. }) = self.known.remove(&place) else {
             return;
         };
         let Some(at) = at else {
-            return self.finish_attempt(receiver);
+            return self.finish_attempt(profile.receiver);
         };
-        self.due.remove(&(at, place));
-        if let Some(busy) = receiver.and_then(|id| self.busy.get_mut(&id)) {
-            busy.held.remove(&(at, place));
+        let turn = (profile.priority, at, place);
+        self.due.remove(&turn);
+        if let Some(busy) = profile.receiver.and_then(|id| self.busy.get_mut(&id)) {
+            busy.held.remove(&turn);
         }
     }
 
@@ -319,6 +366,11 @@ mod tests {
     }
 
     const KIND: JobKind = JobKind::Refund;
+    const PLAIN: JobProfile = JobProfile {
+        kind: KIND,
+        priority: Priority::Personal,
+        receiver: None,
+    };
 
     fn next(pause: Duration, word: ErrorUpdate) -> NextAttempt {
         let course = JobState::default();
@@ -336,11 +388,11 @@ mod tests {
         let later = now + second;
         let place = |number| (PartitionId(1), number);
         let mut schedule = Schedule::default();
-        schedule.add(place(2), KIND, None, now);
-        schedule.add(place(1), KIND, None, now);
+        schedule.add(place(2), PLAIN, now);
+        schedule.add(place(1), PLAIN, now);
         let (first, _) = schedule.take(now, 1).expect("due");
         assert_eq!(first, place(1));
-        schedule.add(place(1), KIND, None, now);
+        schedule.add(place(1), PLAIN, now);
         assert_eq!(
             schedule.take(now, 1).map(|(place, _)| place),
             Some(place(2))
@@ -354,7 +406,7 @@ mod tests {
         schedule.retain(&BTreeSet::new());
         assert_eq!(schedule.next(), None);
         schedule.end(place(2));
-        schedule.add(place(2), KIND, None, now);
+        schedule.add(place(2), PLAIN, now);
         assert_eq!(
             schedule.take(now, 1).map(|(place, _)| place),
             Some(place(2))
@@ -367,7 +419,7 @@ mod tests {
         let at = |s| start + Duration::from_secs(s);
         let place = (PartitionId(1), 1);
         let mut schedule = Schedule::default();
-        schedule.add(place, KIND, None, start);
+        schedule.add(place, PLAIN, start);
         let mut goes_on = |s, word| {
             schedule.take(at(s), 1).expect("due");
             assert_eq!(schedule.tried(place, at(s)).expect("there").next_in, None);
@@ -399,7 +451,14 @@ mod tests {
         let [hanging, healthy] = [1, 2].map(Uuid::from_u128);
         let mut schedule = Schedule::default();
         for (number, receiver) in (1..).zip([hanging, hanging, hanging, healthy]) {
-            schedule.add((partition, number), KIND, Some(receiver), now);
+            schedule.add(
+                (partition, number),
+                JobProfile {
+                    receiver: Some(receiver),
+                    ..PLAIN
+                },
+                now,
+            );
         }
         let take = |schedule: &mut Schedule, free| schedule.take(now, free).map(|(job, _)| job.1);
         let started = [4, 3, 2, 1].map(|free| take(&mut schedule, free));
@@ -421,5 +480,42 @@ mod tests {
             [9, 9].map(|free| take(&mut schedule, free)),
             [Some(1), Some(2)]
         );
+    }
+
+    #[test]
+    fn a_higher_priority_goes_first_unless_it_is_backing_off() {
+        let (start, partition) = (Instant::now(), PartitionId(0));
+        let at = |ms| start + Duration::from_millis(ms);
+        let mut schedule = Schedule::default();
+        let priorities = [
+            Priority::Bulk,
+            Priority::Bulk,
+            Priority::Personal,
+            Priority::Urgent,
+        ];
+        for (number, priority) in (1..).zip(priorities) {
+            schedule.add(
+                (partition, number),
+                JobProfile { priority, ..PLAIN },
+                at(number),
+            );
+        }
+        assert_eq!(schedule.next(), Some(at(1)));
+        let take = |schedule: &mut Schedule| schedule.take(at(10), 9).map(|(job, _)| job.1);
+        assert_eq!(take(&mut schedule), Some(4));
+
+        let backoff = NextAttempt {
+            course: JobState { failures: 9 },
+            ..next(Duration::from_secs(60), ErrorUpdate::None)
+        };
+        schedule.go_on((partition, 4), backoff, at(10));
+        assert_eq!(take(&mut schedule), Some(3));
+        let tomorrow = next(Duration::from_secs(86_400), ErrorUpdate::None);
+        schedule.go_on((partition, 3), tomorrow, at(10));
+        assert_eq!(take(&mut schedule), Some(1));
+
+        schedule.end_backoffs(at(10));
+        let rest = [(); 3].map(|()| take(&mut schedule));
+        assert_eq!(rest, [Some(4), Some(2), None], "a daily quota still holds");
     }
 }

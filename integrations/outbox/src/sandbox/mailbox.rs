@@ -1,6 +1,6 @@
 //! A mail server that stores and displays emails, and delivers none.
 
-mod smtp;
+pub(super) mod smtp;
 
 use std::collections::VecDeque;
 use std::io;

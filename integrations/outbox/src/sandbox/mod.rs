@@ -41,6 +41,7 @@ use crate::payments::plain::{DisputeResponse, PaymentRequest, RefundResponse, St
 pub use behaviour::{Answers, Banks, Behaviour, Disputes, Elsewhere, Refunds};
 use behaviour::{Choice, PlannedOutcome};
 use book::{Book, ScheduledState, StoredPayment, now_ms};
+pub use mailbox::smtp::serve as serve_smtp;
 pub(crate) use page::paragraphs;
 use refunds::AtTheDesk;
 pub use webhooks::WebhookEndpoint;

@@ -13,11 +13,8 @@ const MAIL_BYTES_MAX: usize = 20 << 20;
 /// The idle timeout of a connection.
 const SILENCE_MAX: Duration = Duration::from_secs(60);
 
-/// Takes mails until the program ends.
-pub(super) async fn serve(
-    listener: TcpListener,
-    keep: impl Fn(Vec<u8>) + Clone + Send + Sync + 'static,
-) {
+/// An SMTP server for tests, which hands each email to `keep` until the program ends.
+pub async fn serve(listener: TcpListener, keep: impl Fn(Vec<u8>) + Clone + Send + Sync + 'static) {
     while let Ok((stream, _)) = listener.accept().await {
         let keep = keep.clone();
         tokio::spawn(async move {
