@@ -1,6 +1,8 @@
 //! Answers MediaMTX's authentication requests, which it sends for each stream, playlist, segment and clip.
 
 use std::collections::BTreeMap;
+use std::str::FromStr;
+use std::time::Duration;
 
 use axum::extract::State;
 use axum::http::StatusCode;
@@ -8,12 +10,13 @@ use axum::routing::post;
 use axum::{Json, Router};
 use futures_util::{StreamExt, stream};
 use jiff::Timestamp;
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 use serde_json::json;
 use tokio::net::TcpListener;
 use tokio::sync::{Mutex, Semaphore, mpsc, oneshot};
 
 use super::ring_of;
+use super::streams::Streams;
 use crate::api::Api;
 use crate::failure::Failure;
 
@@ -22,7 +25,7 @@ const CLIP_S_MAX: f64 = 900.0;
 const KEY_BYTES_MAX: usize = 256;
 /// The most viewers' keys that are cached. A ring has one a day. A full cache is emptied.
 const CACHED_KEYS_MAX: usize = 10_000;
-/// The most checks in flight at the gateways, separately for viewers and for publishers. Further clients are rejected.
+/// The most checks in flight at the gateways, separately for viewers, publishers and clips. Further clients are rejected.
 const CHECKS_MAX: usize = 64;
 
 /// The fields of MediaMTX's request that matter here.
@@ -32,6 +35,10 @@ struct Attempt {
     action: String,
     path: String,
     query: String,
+    protocol: String,
+    password: String,
+    /// The session or connection.
+    id: Option<String>,
 }
 
 impl Attempt {
@@ -42,20 +49,56 @@ impl Attempt {
             .map(|(_, value)| value.into_owned())
     }
 
+    /// `None` if the parameter is missing, or repeated: MediaMTX might then use another value than the checked one.
+    fn only<T: FromStr>(&self, name: &str) -> Option<T> {
+        let mut values = self.parameters(name);
+        let value = values.next()?.parse().ok();
+        value.filter(|_| values.next().is_none())
+    }
+
+    fn clip(&self) -> Option<Clip> {
+        let seconds = self.only("duration");
+        let seconds: f64 = seconds.filter(|seconds| (0.0..=CLIP_S_MAX).contains(seconds))?;
+        let start: Timestamp = self.only("start")?;
+        let end = start.checked_add(Duration::from_secs_f64(seconds)).ok()?;
+        let whole_ms = |at: Timestamp| Timestamp::from_millisecond(at.as_millisecond()).ok();
+        Some(Clip {
+            from: whole_ms(start)?,
+            to: whole_ms(end)?,
+            lot: self.only("lot"),
+        })
+    }
+
     /// `None` for an action that no key allows.
-    fn is_publishing(&self) -> Option<bool> {
-        let is_short = |seconds: String| {
-            seconds
-                .parse()
-                .is_ok_and(|seconds: f64| seconds <= CLIP_S_MAX)
-        };
+    fn purpose(&self) -> Option<Purpose> {
         match self.action.as_str() {
-            "publish" => Some(true),
-            "read" => Some(false),
-            "playback" => self.parameters("duration").all(is_short).then_some(false),
+            "publish" => Some(Purpose::Publish),
+            "read" => Some(Purpose::Watch),
+            // Without a duration, MediaMTX only lists the times that it has recorded.
+            "playback" if self.parameters("duration").next().is_none() => Some(Purpose::Watch),
+            "playback" => self.clip().map(Purpose::Replay),
             _ => None,
         }
     }
+
+    /// Requests for a player's page or for ICE servers have no ID.
+    fn needs_viewer_place(&self) -> bool {
+        self.action == "read" && self.protocol != "hls" && self.id.is_some()
+    }
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+struct Clip {
+    from: Timestamp,
+    to: Timestamp,
+    lot: Option<u32>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Purpose {
+    Publish,
+    Watch,
+    Replay(Clip),
 }
 
 #[derive(Deserialize)]
@@ -65,31 +108,54 @@ struct Checked {
 
 struct Access<'a> {
     api: &'a Api,
+    streams: &'a Streams,
     /// The expiry of viewers' keys, by stream and key. With it, viewers cost the gateways nothing, and outlast their failure.
     cache: Mutex<BTreeMap<(String, String), Timestamp>>,
     viewer_checks: Semaphore,
     publisher_checks: Semaphore,
+    clip_checks: Semaphore,
 }
 
 impl Access<'_> {
-    async fn allow(&self, attempt: Attempt) -> Option<()> {
+    async fn allows(&self, attempt: &Attempt) -> bool {
+        if attempt.action == "api" {
+            return self.streams.is_own_password(&attempt.password);
+        }
+        if self.check_key(attempt).await.is_none() {
+            return false;
+        }
+        let path = &attempt.path;
+        if attempt.action == "publish" && self.streams.is_delivering(path) {
+            tracing::info!(path, "a publisher is rejected, because another is on air");
+            return false;
+        }
+        !attempt.needs_viewer_place() || self.streams.admit_viewer(path)
+    }
+
+    async fn check_key(&self, attempt: &Attempt) -> Option<()> {
         let (sale_id, ring) = ring_of(&attempt.path)?;
-        let publish = attempt.is_publishing()?;
+        let purpose = attempt.purpose()?;
+        let is_cached = purpose == Purpose::Watch;
         let key = attempt
             .parameters("key")
             .next()
             .filter(|key| key.len() <= KEY_BYTES_MAX)?;
-        let entry = (attempt.path, key);
-        if !publish && let Some(expires_at) = self.cache.lock().await.get(&entry) {
+        let entry = (attempt.path.clone(), key);
+        if is_cached && let Some(expires_at) = self.cache.lock().await.get(&entry) {
             return (Timestamp::now() < *expires_at).then_some(());
         }
-        let checks = if publish {
-            &self.publisher_checks
-        } else {
-            &self.viewer_checks
+        let checks = match purpose {
+            Purpose::Publish => &self.publisher_checks,
+            Purpose::Watch => &self.viewer_checks,
+            Purpose::Replay(_) => &self.clip_checks,
         };
         let _permit = checks.try_acquire().ok()?;
-        let body = json!({"sale_id": sale_id, "ring": ring, "key": entry.1, "publish": publish});
+        let publish = purpose == Purpose::Publish;
+        let mut body =
+            json!({"sale_id": sale_id, "ring": ring, "key": entry.1, "publish": publish});
+        if let Purpose::Replay(clip) = purpose {
+            body["clip"] = json!(clip);
+        }
         let checked = self
             .api
             .post::<Checked>("/v1/saleroom/check-video-key", &body, None)
@@ -101,7 +167,7 @@ impl Access<'_> {
             _ => tracing::warn!(%sale_id, "a video key cannot be checked: {error:#}"),
         });
         let expires_at = checked.ok()?.expires_at;
-        if !publish {
+        if is_cached {
             let mut cache = self.cache.lock().await;
             if cache.len() >= CACHED_KEYS_MAX {
                 cache.clear();
@@ -127,12 +193,14 @@ async fn answer(
 }
 
 /// Returns only if the listener fails.
-pub(super) async fn serve(listener: TcpListener, api: &Api) -> anyhow::Error {
+pub(super) async fn serve(listener: TcpListener, api: &Api, streams: &Streams) -> anyhow::Error {
     let access = &Access {
         api,
+        streams,
         cache: Mutex::default(),
         viewer_checks: Semaphore::new(CHECKS_MAX),
         publisher_checks: Semaphore::new(CHECKS_MAX),
+        clip_checks: Semaphore::new(CHECKS_MAX),
     };
     // The futures of `Api` are not `Send`, so the handlers pass their requests to this task.
     let (sender, mut questions) = mpsc::channel::<Question>(CHECKS_MAX);
@@ -140,7 +208,7 @@ pub(super) async fn serve(listener: TcpListener, api: &Api) -> anyhow::Error {
         None,
         |(attempt, reply)| async move {
             // MediaMTX may have given up meanwhile.
-            reply.send(access.allow(attempt).await.is_some()).ok();
+            reply.send(access.allows(&attempt).await).ok();
         },
     );
     let router = Router::new().route("/", post(answer)).with_state(sender);
@@ -156,24 +224,33 @@ mod tests {
 
     #[test]
     fn a_key_allows_no_long_clip_and_no_other_action() {
-        let is_publishing = |action: &str, query: &str| {
+        let purpose = |action: &str, query: &str| {
             let attempt = Attempt {
                 action: action.to_owned(),
-                query: query.to_owned(),
+                query: format!("start=2030-01-01T12:00:00Z&{query}"),
                 ..Attempt::default()
             };
-            attempt.is_publishing()
+            attempt.purpose()
         };
-        assert_eq!(is_publishing("playback", "duration=900"), Some(false));
-        for long in [
+        let clip = Clip {
+            from: "2030-01-01T12:00:00Z".parse().expect("a time"),
+            to: "2030-01-01T12:15:00Z".parse().expect("a time"),
+            lot: Some(7),
+        };
+        let longest = purpose("playback", "duration=900&lot=7");
+        assert_eq!(longest, Some(Purpose::Replay(clip)));
+        assert_eq!(purpose("playback", ""), Some(Purpose::Watch));
+        for wrong in [
             "duration=900.5",
             "duration=24h",
             "duration=NaN",
+            "duration=-1",
             "duration=1&duration=9000",
+            "duration=1&start=2030-01-01T09:00:00Z",
             "%64uration=9000",
         ] {
-            assert_eq!(is_publishing("playback", long), None, "{long}");
+            assert_eq!(purpose("playback", wrong), None, "{wrong}");
         }
-        assert_eq!(is_publishing("api", ""), None);
+        assert_eq!(purpose("metrics", ""), None);
     }
 }

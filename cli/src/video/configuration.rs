@@ -8,6 +8,10 @@ use serde_json::{Value, json};
 
 use crate::private_file;
 
+/// The settings that only some versions have. MediaMTX rejects an unknown field in its file, but ignores an unknown variable.
+/// From 1.19 on, a server for Media over QUIC would listen on all interfaces.
+pub(super) const VARIABLES: [(&str, &str); 1] = [("MTX_MOQ", "false")];
+
 #[derive(Debug)]
 pub(super) struct Configuration {
     file: PathBuf,
@@ -18,7 +22,7 @@ impl Configuration {
     pub(super) fn new(
         settings: &VideoSettings,
         folder: &Path,
-        access: SocketAddr,
+        (access, control): (SocketAddr, SocketAddr),
     ) -> anyhow::Result<Self> {
         let at = |port| SocketAddr::new(settings.listen, port).to_string();
         let host = settings
@@ -30,12 +34,14 @@ impl Configuration {
             "authMethod": "http",
             "authHTTPAddress": format!("http://{access}/"),
             "authHTTPExclude": [],
+            "api": true,
+            "apiAddress": control.to_string(),
             "rtsp": false,
             "srt": false,
             "rtmpAddress": at(settings.rtmp_port),
             "rtmpsAddress": at(settings.rtmp_port),
             "hlsAddress": at(settings.hls_port),
-            // The HLS muxer counts as a reader, and must have its place before the WebRTC viewers take them all.
+            // The first viewer, and the console that checks the stream, need not wait for segments.
             "hlsAlwaysRemux": true,
             // Apple's players accept low-latency HLS only over HTTPS.
             "hlsVariant": if settings.tls_key_file.is_some() { "lowLatency" } else { "fmp4" },
@@ -47,7 +53,8 @@ impl Configuration {
             "playback": true,
             "playbackAddress": at(settings.playback_port),
             "pathDefaults": {
-                "maxReaders": settings.webrtc_viewers_max.saturating_add(1),
+                // The access check admits a second publisher only if the first has stalled.
+                "overridePublisher": true,
                 // Seconds since 1970, because local time repeats an hour in autumn.
                 "recordPath": "./%path/%s-%f",
                 "recordFormat": "fmp4",

@@ -3,7 +3,8 @@
 //! ```text
 //!   clerk ─WHIP, RTMP─► MediaMTX ─WHEP, HLS, clips─► viewers
 //!                        │    └─► recordings ─► [`recordings`] hashes them ─► a gateway ─► the audit trail
-//!                        └─► [`access`] checks each key ─────────────────────► a gateway
+//!                        ├─► [`access`] checks each key and clip ────────────► a gateway
+//!                        └─► [`streams`] counts viewers, and stops a stream after its sale
 //! ```
 //!
 //! The grid does not depend on any of this: if the media server fails, only the video stops.
@@ -12,8 +13,11 @@ mod access;
 mod configuration;
 mod process;
 mod recordings;
+mod streams;
+mod version;
 
 use std::convert::Infallible;
+use std::net::{Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -24,12 +28,15 @@ use uuid::Uuid;
 use crate::api::Api;
 use crate::data_dir::DataDir;
 use crate::failure::Failure;
+use crate::supervise::free_ports;
 use configuration::Configuration;
 use recordings::Recordings;
 pub(crate) use recordings::hash_file;
+use streams::Streams;
+use version::Version;
 
 const PROGRAM: &str = "mediamtx";
-/// The pause between two checks of the free space and of the finished recordings.
+/// The pause between two checks of the streams, the free space and the finished recordings.
 const CHECK_PAUSE: Duration = Duration::from_secs(1);
 
 /// The folder of the recordings, which has a subfolder for each ring.
@@ -65,6 +72,7 @@ fn find_program(named: Option<&Path>) -> Result<PathBuf, Failure> {
 #[derive(Debug)]
 pub(crate) struct MediaServer {
     program: PathBuf,
+    version: Version,
     folder: PathBuf,
     /// Holds the configuration, which must stay writable when a separate disk for the recordings is full.
     state_folder: PathBuf,
@@ -83,6 +91,7 @@ impl MediaServer {
                 .with_context(|| format!("cannot create {}", folder.display()))?;
         }
         Ok(Self {
+            version: Version::of(&program),
             program,
             folder,
             state_folder,
@@ -92,6 +101,15 @@ impl MediaServer {
 
     pub(crate) const fn settings(&self) -> &VideoSettings {
         &self.settings
+    }
+
+    pub(crate) const fn version(&self) -> Version {
+        self.version
+    }
+
+    /// `None` if the installed version is a tested one.
+    pub(crate) fn version_warning(&self) -> Option<String> {
+        self.version.warning(&self.settings)
     }
 
     /// The file with the process ID of MediaMTX.
@@ -105,16 +123,35 @@ impl MediaServer {
     /// If it cannot be set up.
     pub(crate) async fn run(&self, api: Api) -> anyhow::Result<Infallible> {
         let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await?;
-        let configuration =
-            Configuration::new(&self.settings, &self.state_folder, listener.local_addr()?)?;
+        let control = SocketAddr::from((Ipv4Addr::LOCALHOST, self.control_port()?));
+        let streams = Streams::new(control, self.settings.webrtc_viewers_max)?;
+        let addresses = (listener.local_addr()?, control);
+        let configuration = Configuration::new(&self.settings, &self.state_folder, addresses)?;
         let is_recording = self.has_space(true);
         configuration.write(is_recording)?;
         tokio::select! {
-            error = access::serve(listener, &api) => Err(error),
+            error = access::serve(listener, &api, &streams) => Err(error),
+            never = streams.keep_polling() => Ok(never),
+            never = streams.keep_stopping_ended(&api) => Ok(never),
             never = process::keep_running(self, configuration.file()) => Ok(never),
             never = self.guard_disk(&configuration, is_recording) => Ok(never),
             never = Recordings::new(&self.folder).keep_logging(&api) => Ok(never),
         }
+    }
+
+    /// A free port for MediaMTX's control API. Its other ports are still free too, so they are excluded.
+    fn control_port(&self) -> anyhow::Result<u16> {
+        let settings = &self.settings;
+        let taken = [
+            settings.webrtc_port,
+            settings.media_port,
+            settings.hls_port,
+            settings.playback_port,
+            settings.rtmp_port,
+        ];
+        let mut free = free_ports(taken.len() + 1)?.into_iter();
+        free.find(|port| !taken.contains(port))
+            .context("there is no free port")
     }
 
     /// Recording resumes only with a margin, so that it does not stop and start every second.

@@ -9,6 +9,7 @@ use std::time::{Duration, Instant};
 use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
 use tokio::process::Command;
 
+use super::configuration::VARIABLES;
 use super::{MediaServer, recordings};
 use crate::private_file;
 
@@ -48,6 +49,7 @@ async fn run_once(server: &MediaServer, configuration: &Path) -> io::Result<(Exi
         // This process's variables hold tokens, and those that begin with MTX_ would override the configuration.
         .env_clear()
         .envs(std::env::var_os("PATH").map(|path| ("PATH", path)))
+        .envs(VARIABLES)
         .stdin(Stdio::piped())
         .stdout(Stdio::piped())
         .process_group(0)

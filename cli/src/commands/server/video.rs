@@ -37,7 +37,11 @@ pub(crate) async fn run(context: &Context, args: VideoArgs) -> anyhow::Result<()
         api = api.with_signer(Some(signer_of(identity_key_of(path)?)));
     }
     let server = MediaServer::new(settings.video, &context.data_dir)?;
+    if let Some(warning) = server.version_warning() {
+        tracing::warn!("{warning}");
+    }
     tracing::info!(
+        version = %server.version(),
         origins.webrtc,
         origins.hls,
         origins.rtmp,

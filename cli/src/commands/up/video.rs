@@ -67,7 +67,7 @@ impl Video {
     /// Never returns: the grid continues if the media server fails.
     pub(super) async fn run(&self, context: &Context) -> std::convert::Infallible {
         if let Self::Local(server) = self {
-            let Err(error) = async { server.run(context.api()?).await }.await;
+            let Err(error) = async { Box::pin(server.run(context.api()?)).await }.await;
             tracing::error!("there is no video: {error:#}");
         }
         std::future::pending().await
@@ -77,7 +77,9 @@ impl Video {
         match self {
             Self::Off => Value::Null,
             Self::Missing(error) => json!({"state": "missing", "error": error}),
-            Self::Local(server) => json!({"state": "running", "pid_file": server.pid_file()}),
+            Self::Local(server) => json!({
+                "state": "running", "pid_file": server.pid_file(), "warning": server.version_warning(),
+            }),
         }
     }
 
@@ -86,7 +88,12 @@ impl Video {
         match self {
             Self::Off => String::new(),
             Self::Missing(error) => format!("  video       none: {error}\n"),
-            Self::Local(_) => "  video       MediaMTX; a clerk publishes from the console, or gets a key for OBS there\n".to_owned(),
+            Self::Local(server) => {
+                let usage = "a clerk publishes from the console, or gets a key for OBS there";
+                let usual = || format!("{}; {usage}", server.version());
+                let line = server.version_warning().unwrap_or_else(usual);
+                format!("  video       {line}\n")
+            }
         }
     }
 }

@@ -166,6 +166,12 @@ async fn the_showcase_guards_its_video_and_hands_its_sale_over() {
         configuration["pathDefaults"]["record"], false,
         "the disk counts as full"
     );
+    let control = format!(
+        "http://{}/v3/paths/list",
+        text(&configuration["apiAddress"])
+    );
+    assert!(control.starts_with("http://127.0.0.1:"));
+    assert_eq!(showcase.status(Method::GET, &control).await, Some(401));
     showcase.grid.stop().await;
     wait_for("the media server stops with the grid", async || {
         (!is_running(pid)).then_some(())

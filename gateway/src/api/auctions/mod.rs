@@ -1,6 +1,7 @@
 //! Calls for items, single auctions and sales with lots, and the events that an auction's subscribers get.
 
 pub(crate) mod bidders;
+mod clips;
 pub(crate) mod commands;
 mod events;
 pub(crate) mod import;

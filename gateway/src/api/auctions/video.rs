@@ -5,14 +5,18 @@ use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use grid_core::Timestamp;
 use processing_unit::auctions::auction::Actor;
-use processing_unit::auctions::saleroom::{RINGS_MAX, Recording, RingsQuery};
+use processing_unit::auctions::saleroom::{
+    Answer, CatalogueQuery, RINGS_MAX, Recording, RingsQuery, SaleStage,
+};
 use processing_unit::{Moment, UserId};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use tickets::TicketSigner;
 use uuid::Uuid;
 
+use super::clips::Clip;
 use super::live::rings_for;
+use super::office::query_sale;
 use crate::calls::builders::{command, command_with, query_with};
 use crate::calls::{Call, CallContext};
 use crate::convert;
@@ -92,6 +96,23 @@ impl SaleRing {
             )),
         }
     }
+
+    async fn is_over(self, context: CallContext<'_>) -> Result<bool, Failure> {
+        let query = CatalogueQuery {
+            sale_id: self.sale_id,
+            section: None,
+            unfinished: false,
+            skip: 0,
+            limit: Some(1),
+        };
+        let Answer::Catalogue(page) = query_sale(context, query.into()).await? else {
+            return Err(Failure::unexpected("a catalogue was asked for"));
+        };
+        Ok(matches!(
+            page.sale.stage,
+            SaleStage::Ended | SaleStage::Cancelled
+        ))
+    }
 }
 
 /// The content of a key.
@@ -163,7 +184,8 @@ struct VideoAddresses {
     player_url: String,
     /// Lists the uninterrupted spans of the recording. Append `&start=` and `&end=`, in RFC 3339.
     recordings_url: String,
-    /// Returns a part of one span. Append `&start=`, `&duration=` of at most 900 s, and `&format=mp4`.
+    /// Returns a part of one span. Append `&start=`, `&duration=` of at most 900 s, `&format=mp4`, and the number of the `&lot=`.
+    /// The part must lie within 5 s of a time in which that lot was called.
     clip_url: String,
 }
 
@@ -187,7 +209,7 @@ async fn addresses(context: CallContext<'_>, (): (), of: SaleRing) -> Result<Vid
     Ok(Video { server })
 }
 
-/// The secret addresses for publishing a ring's video. A new publisher replaces the previous one.
+/// The secret addresses for publishing a ring's video. A ring has one publisher at a time, until its sale ends.
 #[derive(Debug, Serialize, JsonSchema)]
 struct VideoKey {
     /// For WHIP.
@@ -239,6 +261,9 @@ struct CheckVideoKey {
     key: String,
     /// Whether the client wants to publish, and not to watch.
     publish: bool,
+    /// The part of the recording that the client wants to watch.
+    #[serde(default)]
+    clip: Option<Clip>,
 }
 
 /// A valid key. An invalid one gets `forbidden`.
@@ -268,6 +293,16 @@ async fn check_key(
     // A user who has left the staff cannot start a stream with an old key.
     if let Some(by) = grant.publisher {
         of.check_publisher(context, by).await?;
+        if of.is_over(context).await? {
+            let text = "the sale has ended, so its video cannot be published";
+            return Err(Failure::new(ErrorCode::Forbidden, text));
+        }
+    }
+    if let Some(clip) = sent.clip
+        && !clip.is_public(context, (of.sale_id, of.ring)).await?
+    {
+        let text = "a clip must lie within the time in which one lot was called";
+        return Err(Failure::new(ErrorCode::Forbidden, text));
     }
     Ok(VideoKeyChecked {
         expires_at: grant.expires_at.into(),
