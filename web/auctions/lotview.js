@@ -96,7 +96,9 @@ export class LotView {
       const { step, price, why, leader } = now;
       page.steps = [{ step, at: new Date(atMs).toISOString(), event, paddle, price, why, leader }, ...page.steps].slice(0, now.live ? LIVE_STEPS_MAX : STEPS_MAX);
     }
-    if (event === "added" || (isThis && (event === "changed" || page.about.closing === "silent"))) {
+    // Only a query says which earlier steps no longer count.
+    const isVoiding = now.live !== undefined && (event === "undone" || event === "bid_withdrawn");
+    if (event === "added" || (isThis && (event === "changed" || isVoiding || page.about.closing === "silent"))) {
       void this.readSoon();
     }
   }

@@ -8,6 +8,7 @@ import { at, grid, make, show, startPage } from "./page.js";
 import { asked } from "./paging.js";
 import { Ring } from "./ring.js";
 import { RingBoard, showPhoto } from "./ringboard.js";
+import { startText } from "./ringwords.js";
 
 const DEFAULT_CURRENCIES = "USD,EUR,GBP,CHF,JPY,HKD,CNY";
 const CURRENCIES_MAX = 6;
@@ -38,8 +39,8 @@ function showRing() {
   const about = board.show();
   board.showAsk();
   showPhoto(at("screen-photo"), about?.pictures?.[0], "large");
-  write(at("ring-estimate"), about ? estimateOf(about) : "");
-  const price = ring.shown?.price ?? ring.shown?.ask;
+  write(at("ring-estimate"), about ? estimateOf(about) : startText(ring));
+  const price = ring.isCalled || ring.shown?.state === "sold" ? (ring.shown?.price ?? ring.shown?.ask) : undefined;
   const rows = price ? conversions(price) : [];
   refill(at("screen-currencies"), rows);
   show(at("screen-rates"), rows.length > 0);

@@ -1,14 +1,13 @@
-/** The console's dialogs: a message, a lot by its catalogue number, and the sources of the video. */
+/** The console's dialogs: a message, the reason for a sale below the reserve, and the sources of the video. */
 /** @import { Ring } from "./ring.js" */
 import { textField } from "./fields.js";
 import { t } from "./language.js";
-import { at, grid, Said } from "./page.js";
+import { at } from "./page.js";
 import { readVideoKey } from "./publisher.js";
 import { askFirst } from "./question.js";
 import { staffCall } from "./staffcall.js";
 import { when } from "./times.js";
 
-const CATALOGUE_PAGE_MAX = 500;
 const URL_LETTERS_MAX = 1_000;
 
 /** Opens a dialog with the focus in a field, so that the clerk can type at once. @param {HTMLElement} input @param {Parameters<typeof askFirst>[0]} question */
@@ -19,27 +18,12 @@ function askAt(input, question) {
   return answer;
 }
 
-/** The lot's number in the sale. @param {Ring} ring @param {string} label the number that the catalogue prints */
-export async function findLot({ sale }, label) {
-  for (let skip = 0; ; ) {
-    const { lots, total } = await grid.call("catalogue", { sale_id: sale.id, skip, limit: CATALOGUE_PAGE_MAX });
-    const found = lots.find((line) => line.label.toLowerCase() === label.toLowerCase());
-    skip += lots.length;
-    if (found) {
-      return found.now.lot;
-    }
-    if (lots.length === 0 || skip >= total) {
-      throw new Said(t("No lot has this number."));
-    }
-  }
-}
-
-/** For catalogue numbers with letters, which the console would take for keys. Returns 0 if the clerk cancels. @param {Ring} ring */
-export async function askLotLabel(ring) {
-  const label = textField("jump", t("Lot number"), "");
-  let lot = 0;
-  await askAt(label.input, { title: t("Jump to a lot"), parts: [label.element], yes: t("Continue"), deed: async () => (lot = await findLot(ring, label.needed())) });
-  return lot;
+/** Returns the empty text if the clerk cancels. */
+export async function askReason() {
+  const field = textField("reason", t("Reason"), "", { hint: t("It stays in the log, so do not name any person.") });
+  let reason = "";
+  await askAt(field.input, { title: t("Sell below the reserve"), parts: [field.element], yes: t("Sell the lot"), deed: async () => (reason = field.needed()) });
+  return reason;
 }
 
 export const askEndSale = () => askFirst({ title: t("End the sale"), text: t("The buyers are invoiced, and no lot can be reopened."), yes: t("End the sale"), deed: async () => {} });
@@ -64,7 +48,8 @@ export function askStream({ sale, number, notices }) {
 
 /** @param {Ring} ring */
 export async function showEncoderKey(ring) {
-  const { rtmp_server: server, rtmp_key: key, expires_at: expiry } = await readVideoKey(ring);
+  const { whip_url: whip, rtmp_server: server, rtmp_key: key, expires_at: expiry } = await readVideoKey(ring);
+  at("encoder-whip").value = whip;
   at("encoder-server").value = server;
   at("encoder-key").value = key;
   at("encoder-expiry").textContent = t("Keep the key secret. It is valid until {time}.", { time: when(expiry) });

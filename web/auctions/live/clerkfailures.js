@@ -15,7 +15,7 @@ const BY_RULE = [
   [/^paddle: its deposit/, t("This paddle cannot bid: its deposit is missing, or it has an unpaid invoice.")],
   [/^paddle: its holder/, t("Staff and sellers cannot bid on their own lots.")],
   [/^amount: above/, t("The amount must be above the current bid.")],
-  [/^action: no bid reaches/, t("No bid reaches the reserve. Pass the lot, or lower its reserve.")],
+  [/^action: no bid reaches/, t("The lot has no bid. Press X to pass it.")],
   [/^action: a bid wins/, t("A bid wins this lot. Sell it, or undo the bid.")],
   [/^action: an unidentified/, t("A floor bid without a paddle leads. Undo it first.")],
   [/^action: the lot is paused/, t("The lot is paused. Press C to resume.")],

@@ -1,30 +1,49 @@
-/** The clerk's actions, each with a key and a button. Digits that were typed first give an action its paddle or amount. */
+/** The clerk's keys and buttons, and the outcome of each entry. Text that was typed first gives an action its paddle, amount or lot. */
 /**
- * @import { ClerkAction, RunRing } from "./calls.js"
+ * @import { ClerkAction } from "./calls.js"
+ * @import { ClerkBook } from "./clerkbook.js"
+ * @import { ClerkEntry } from "./clerkdesk.js"
+ * @import { Reason } from "./entryqueue.js"
  * @import { Step } from "./livesale.js"
  * @import { Ring } from "./ring.js"
  * @import { StaffBoard } from "./staffboard.js"
- * @typedef {Pick<RunRing, "action" | "lot" | "amount" | "paddle">} Request
- * @typedef {{key: string, label: string, hint?: string, isOffered?: () => boolean, run: () => unknown}} Key
+ * @typedef {object} Key
+ * @property {string} key
+ * @property {string} label
+ * @property {string} [hint]
+ * @property {() => boolean} [isOffered]
+ * @property {ClerkAction} [action]
+ * @property {ClerkEntry["takes"]} [takes]
+ * @property {boolean} [asksForLabel] without a text before it, the key takes a catalogue number after it
+ * @property {() => unknown} [run] for a key that is no action on the ring
  */
-import { askEndSale, askLotLabel, findLot } from "./clerkdialogs.js";
+import { ClerkDesk, PADDLE_TEXT } from "./clerkdesk.js";
 import { clerkFailureText } from "./clerkfailures.js";
+import { EntryQueue, REACTION_MS, WAITING_MAX } from "./entryqueue.js";
 import { t } from "./language.js";
-import { digitsOf, show as money, typed } from "./money.js";
-import { at, codeOf, grid, make, Said, say } from "./page.js";
+import { write } from "./livetext.js";
+import { beginsLabel, lotsLabelled } from "./lotlabels.js";
+import { show as money } from "./money.js";
+import { at, codeOf, grid, make, Said, say, show } from "./page.js";
 import { stepText } from "./ringwords.js";
 import { isOnlineLead } from "./staffboard.js";
-import { staffCall } from "./staffcall.js";
 
-/** The same action within this time is a bouncing key or a double click. */
-const DOUBLE_PRESS_MS = 250;
-/** A key that is pressed this soon after another person's step was meant for the state before that step. */
-const REACTION_MS = 600;
-/** An action that arrives later than this would surprise the room. */
-const DEADLINE_MS = 5_000;
-/** The actions that bind a bidder, or that revert whichever step came last. @type {ClerkAction[]} */
-const GUARDED = ["floor_bid", "phone_bid", "sell", "pass", "undo"];
+const ENTRIES_LISTED_MAX = 2 * WAITING_MAX;
 const CLERK_EVENTS = ["called", "skipped", "ask_changed", "fair_warning", "paused", "resumed", "undone", "reopened", "ended"];
+const MARKS = { waiting: "…", asking: "?", done: "✓", rejected: "✕" };
+
+/** @type {Record<Exclude<Reason, "overtaken">, string>} */
+const REASONS = {
+  double: t("A double key press was ignored."),
+  dropped: t("Not sent, because the entry before it did not go as typed."),
+  after_failure: t("Not sent, because the entry before it did not go as typed."),
+  full: t("Not sent: too many entries are waiting."),
+  halted: t("Not sent: check which lot is open, then press Escape."),
+  unconfirmed: t("Not sent, because it was not confirmed."),
+};
+
+/** @param {ClerkEntry} entry */
+const asTyped = ({ text, key }) => `${text} ${key.toUpperCase()}`.trim();
 
 /** @param {Step} step */
 function describe({ event, paddle, now }) {
@@ -36,25 +55,40 @@ function describe({ event, paddle, now }) {
 const letterOf = ({ key, code }) => (/^[a-z]$/i.test(key) ? key : /^\p{L}$/u.test(key) ? code.replace(/^Key/, "") : "").toLowerCase();
 
 export class ClerkKeys {
-  /** @param {Ring} ring @param {StaffBoard} board @param {Key[]} more keys that are no actions on the ring */
-  constructor(ring, board, more) {
+  /** @param {Ring} ring @param {StaffBoard} board @param {ClerkBook} book @param {Key[]} more keys that are no actions on the ring */
+  constructor(ring, board, book, more) {
     this.ring = ring;
     this.board = board;
-    /** The steps that arrived while an action was unanswered; null while none is. @type {Step[] | null} */
-    this.held = null;
-    /** The step that this console's latest action produced. */
-    this.ownStep = 0;
-    this.lastPress = { action: "", atMs: 0 };
+    this.book = book;
+    this.desk = new ClerkDesk(ring, book, (step) => this.takeForeignStep(step));
+    this.queue = new EntryQueue({
+      nowMs: () => performance.now(),
+      step: () => ring.now?.step ?? 0,
+      doubt: (entry) => this.desk.doubt(entry),
+      send: (entry, step) => this.desk.send(entry, step),
+      onChange: (entry) => this.showEntry(entry),
+    });
     /** The latest step that this console did not cause. @type {Step | null} */
     this.foreign = null;
-    this.guardTimer = 0;
-    this.entryLot = 0;
+    /** Whether another clerk has changed the lot since the text in the field was begun. */
+    this.isTextStale = false;
+    /** The key whose catalogue number is being typed. @type {Key | null} */
+    this.prompting = null;
+    this.readyTimer = 0;
+    /** @type {WeakMap<ClerkEntry, HTMLElement>} */
+    this.rows = new WeakMap();
     /** @type {Map<Key, HTMLButtonElement>} */
     this.buttons = new Map();
-    for (const group of [...this.groups(), more]) {
+    const [usual, others] = this.groups();
+    for (const group of [usual, [...others, ...more]]) {
       at("clerk-keys").append(make("div", { class: "clerk-group" }, ...group.map((key) => this.addButton(key))));
     }
     document.addEventListener("keydown", (event) => this.takeKey(event));
+    at("clerk-entry").addEventListener("input", () => {
+      this.isTextStale &&= at("clerk-entry").value !== "";
+      this.show();
+    });
+    at("clerk-continue").addEventListener("click", () => this.escape());
     grid.on("live", ({ isLive }) => isLive && ring.isRead && void ring.read());
   }
 
@@ -62,204 +96,191 @@ export class ClerkKeys {
   groups() {
     const { ring } = this;
     const phase = () => ring.now?.live?.phase;
-    const [isCalled, isFree] = [() => ring.isCalled, () => !ring.isCalled && ring.sale.head?.stage === "open"];
+    const isRunning = () => ring.sale.head?.stage === "open";
+    const [isCalled, isFree] = [() => ring.isCalled, () => !ring.isCalled && isRunning()];
     const isBidding = () => ring.isCalled && phase() !== "paused";
-    const [paddle, amount] = [t("Paddle"), t("Amount")];
-    const plain = (/** @type {ClerkAction} */ action) => () => this.send({ action });
-    const withPaddle = (/** @type {ClerkAction} */ action) => () => this.send({ action, paddle: this.takePaddle() });
-    const withAmount = (/** @type {ClerkAction} */ action) => () => this.send({ action, amount: this.takeAmount() });
+    const canReopen = () => isFree() && ring.now !== undefined;
+    const [paddle, amount, label] = [t("Paddle"), t("Amount"), t("Lot number")];
     return [
       [
-        { key: "f", label: t("Floor bid"), hint: t("Paddle (optional)"), isOffered: isBidding, run: withPaddle("floor_bid") },
-        { key: "w", label: t("Fair warning"), isOffered: isBidding, run: plain("fair_warning") },
-        { key: "s", label: t("Sell the lot"), hint: t("Paddle of a floor bidder"), isOffered: isBidding, run: withPaddle("sell") },
-        { key: "n", label: t("Next lot"), isOffered: () => isFree() && ring.queue.waiting > 0, run: plain("open") },
+        { key: "f", label: t("Floor bid"), hint: t("Paddle (optional)"), isOffered: isBidding, action: "floor_bid", takes: "paddle" },
+        { key: "w", label: t("Fair warning"), isOffered: isBidding, action: "fair_warning" },
+        { key: "s", label: t("Sell the lot"), hint: t("Paddle of a floor bidder"), isOffered: isBidding, action: "sell", takes: "paddle" },
+        { key: "n", label: t("Next lot"), isOffered: () => isFree() && ring.queue.waiting > 0, action: "open" },
       ],
       [
-        { key: "t", label: t("Phone bid"), hint: paddle, isOffered: isBidding, run: withPaddle("phone_bid") },
-        { key: "b", label: t("Floor bid"), hint: amount, isOffered: isBidding, run: withAmount("floor_bid") },
-        { key: "a", label: t("Set the ask"), hint: amount, isOffered: isCalled, run: withAmount("set_ask") },
-        { key: "i", label: t("Bid increment"), hint: amount, isOffered: isCalled, run: withAmount("set_increment") },
-        { key: "x", label: t("Pass the lot"), isOffered: isBidding, run: plain("pass") },
-        { key: "u", label: t("Undo"), isOffered: () => ring.shown !== undefined, run: plain("undo") },
-        { key: "p", label: t("Pause"), isOffered: isBidding, run: plain("pause") },
-        { key: "c", label: t("Resume bidding"), isOffered: () => isCalled() && phase() !== "open", run: plain("resume") },
-        { key: "k", label: t("Skip the lot"), isOffered: isCalled, run: plain("skip") },
-        { key: "j", label: t("Jump to a lot"), hint: t("Lot number"), isOffered: isFree, run: () => this.jump() },
-        { key: "r", label: t("Reopen the lot"), hint: t("Lot number (optional)"), isOffered: () => isFree() && ring.now !== undefined, run: () => this.reopen() },
-        { key: "e", label: t("End the sale"), isOffered: () => isFree() && ring.queue.waiting === 0, run: async () => (await askEndSale()) && this.send({ action: "end_sale" }) },
+        { key: "t", label: t("Phone bid"), hint: paddle, isOffered: isBidding, action: "phone_bid", takes: "paddle" },
+        { key: "b", label: t("Bid by amount"), hint: amount, isOffered: isBidding, action: "floor_bid", takes: "amount" },
+        { key: "a", label: t("Set the ask"), hint: amount, isOffered: isCalled, action: "set_ask", takes: "amount" },
+        { key: "i", label: t("Bid increment"), hint: t("Amount, or none to reset"), isOffered: isCalled, action: "set_increment", takes: "amount" },
+        { key: "x", label: t("Pass the lot"), isOffered: isBidding, action: "pass" },
+        { key: "u", label: t("Undo"), isOffered: () => ring.shown !== undefined && isRunning(), action: "undo" },
+        { key: "p", label: t("Pause"), isOffered: isBidding, action: "pause" },
+        { key: "c", label: t("Resume bidding"), isOffered: () => isCalled() && phase() !== "open", action: "resume" },
+        { key: "k", label: t("Skip the lot"), isOffered: isCalled, action: "skip" },
+        { key: "j", label: t("Jump to a lot"), hint: label, isOffered: isFree, action: "open", takes: "label", asksForLabel: true },
+        { key: "r", label: t("Reopen the lot"), hint: t("Lot number (optional)"), isOffered: canReopen, action: "reopen", takes: "label" },
+        { key: "l", label: t("Reopen another lot"), hint: label, isOffered: canReopen, action: "reopen", takes: "label", asksForLabel: true },
+        { key: "o", label: t("Keep the sale open"), isOffered: isRunning, action: "keep_open" },
+        { key: "e", label: t("End the sale"), isOffered: () => isFree() && ring.queue.waiting === 0, action: "end_sale" },
       ],
     ];
   }
 
   /** @param {Key} key */
   addButton(key) {
-    const attributes = { type: "button", "aria-keyshortcuts": key.key.toUpperCase(), click: () => void this.run(key) };
+    const attributes = { type: "button", "aria-keyshortcuts": key.key.toUpperCase(), click: () => this.press(key) };
     const words = make("span", {}, key.label, key.hint ? make("small", {}, key.hint) : null);
     const button = make("button", attributes, make("kbd", {}, key.key.toUpperCase()), words);
     this.buttons.set(key, button);
     return button;
   }
 
-  /** A key that is not offered still runs, so that the clerk gets the reason. @param {Key} key */
-  async run(key) {
-    try {
-      await key.run();
-    } catch (error) {
-      say(at("clerk-said"), "error", clerkFailureText(error));
-    }
-  }
-
   /** @param {KeyboardEvent} event */
   takeKey(event) {
-    if (event.ctrlKey || event.metaKey || event.altKey || at("ring-view").hidden || document.querySelector("dialog[open]")) {
+    const isShortcut = (event.ctrlKey || event.metaKey || event.altKey) && !event.getModifierState("AltGraph");
+    if (isShortcut || event.isComposing || at("ring-view").hidden || document.querySelector("dialog[open]")) {
       return;
     }
-    const letter = letterOf(event);
-    const key = [...this.buttons.keys()].find((one) => one.key === letter);
+    const field = at("clerk-entry");
+    const key = [...this.buttons.keys()].find((one) => one.key === letterOf(event));
     if (event.repeat && !["Backspace", "Tab"].includes(event.key)) {
       event.preventDefault();
-    } else if (letter) {
-      event.preventDefault();
-      key && void this.run(key);
-    } else if (/^[\d.,]$|^Backspace$/.test(event.key)) {
-      // The browser then types the character into the field.
-      at("clerk-entry").focus();
     } else if (event.key === "Escape") {
-      this.takeEntry();
+      this.escape();
+    } else if (event.key === "Enter" && this.prompting) {
+      event.preventDefault();
+      this.press(this.prompting);
+    } else if (key && !this.prompting && !this.continuesLabel(event.key)) {
+      event.preventDefault();
+      this.press(key);
+    } else if (/^\S$|^Backspace$/u.test(event.key) || (event.key === " " && field.value !== "")) {
+      // The browser then types the character into the field. Even a stray one goes there, because `1-50` must not become 150.
+      field.focus();
     }
   }
 
-  /** Empties the field, so that its digits cannot reach a second action. */
-  takeEntry() {
+  /** Between lots, the `A` of `12A` is part of a catalogue number, and sets no ask. @param {string} letter */
+  continuesLabel(letter) {
+    const text = at("clerk-entry").value;
+    return text !== "" && !this.queue.expectsOpenLot(this.ring.isCalled) && beginsLabel(this.book.lines, text + letter);
+  }
+
+  /** Empties the field, so that its text cannot reach a second action. */
+  takeText() {
     const text = at("clerk-entry").value.trim();
     at("clerk-entry").value = "";
+    Object.assign(this, { prompting: null, isTextStale: false });
     return text;
   }
 
-  takePaddle() {
-    const text = this.takeEntry();
-    if (!/^\d{0,9}$/.test(text)) {
-      throw new Said(t("No bidder has this paddle number."));
-    }
-    return text === "" ? undefined : Number(text);
+  escape() {
+    this.takeText();
+    this.queue.resume();
+    say(at("clerk-said"), "info", "");
+    this.show();
   }
 
-  takeAmount() {
-    const [text, ask] = [this.takeEntry(), this.ring.now?.ask];
-    if (!ask) {
-      throw new Said(t("No lot is open. Press N for the next lot."));
+  /** A key that is not offered still runs, so that the clerk gets the reason. @param {Key} key */
+  press(key) {
+    const { action, takes } = key;
+    const [isStale, text] = [this.isTextStale, this.takeText()];
+    if (!action) {
+      key.run?.();
+    } else if (key.asksForLabel && text === "") {
+      this.prompting = key;
+      at("clerk-entry").focus();
+    } else {
+      const fault = text && !takes ? t("This key takes no number.") : isStale ? this.overtakenText(0) : "";
+      /** @type {Omit<ClerkEntry, "state">} */
+      const typed = { action, key: key.key, text, takes };
+      this.queue.add(typed, fault ? new Said(fault) : undefined);
     }
-    const amount = typed(text, digitsOf(ask.amount));
-    if (amount === null) {
-      throw new Said(t("Type the amount first, then press the key."));
-    }
-    return { amount, currency: ask.currency };
+    this.show();
   }
 
-  async jump() {
-    const label = this.takeEntry();
-    const lot = label ? await findLot(this.ring, label) : await askLotLabel(this.ring);
-    lot && (await this.send({ action: "open", lot }));
-  }
-
-  async reopen() {
-    const label = this.takeEntry();
-    await this.send({ action: "reopen", lot: label ? await findLot(this.ring, label) : undefined });
-  }
-
-  /** The reason why an action must not be sent now, or the empty text. @param {Request} request */
-  obstacle({ action, paddle, amount }) {
-    if (!this.ring.isCurrent) {
-      return t("Not sent: the console is reconnecting.");
-    }
-    // The first press empties the field, so a press with a number is no repeat.
-    if (paddle === undefined && !amount && action === this.lastPress.action && performance.now() - this.lastPress.atMs < DOUBLE_PRESS_MS) {
-      return t("A double key press was ignored.");
-    }
-    if (this.held) {
-      return t("Not sent: the previous action has no answer yet.");
-    }
-    return this.guardTimer && GUARDED.includes(action) ? this.overtakenText(0) : "";
+  /** For the list of the next lots. @param {number} lot @param {string} label */
+  open(lot, label) {
+    this.takeText();
+    this.queue.add({ action: "open", key: "j", text: label, lot });
   }
 
   /** @param {number} seen the step that the action was meant for */
   overtakenText(seen) {
     const { foreign } = this;
-    return foreign && foreign.now.step > seen ? t("Not done, because this came first: {step}. Check, then press again.", { step: describe(foreign) }) : t("Not done, because the lot has changed. Check, then press again.");
+    const isNamed = foreign && foreign.now.step > Math.max(seen, this.desk.ownStep);
+    return isNamed ? t("Not done, because this came first: {step}. Check, then press again.", { step: describe(foreign) }) : t("Not done, because the lot has changed. Check, then press again.");
   }
 
-  /** Sends an action for the step on the screen. A rejected action is never sent again by itself. @param {Request} request */
-  async send(request) {
-    const { ring } = this;
-    const obstacle = this.obstacle(request);
-    say(at("clerk-said"), "error", obstacle);
-    if (obstacle) {
-      return;
+  /** @param {ClerkEntry} entry */
+  rejectionText({ reason, error, step = 0 }) {
+    if (reason === "overtaken" || codeOf(error) === "stale_step") {
+      return this.overtakenText(reason ? 0 : step);
     }
-    const step = ring.now?.step ?? 0;
-    this.lastPress = { action: request.action, atMs: performance.now() };
-    this.held = [];
-    this.show();
-    try {
-      const status = await staffCall("run_ring", { sale_id: ring.sale.id, ring: ring.number, step, ...request }, { deadlineMs: DEADLINE_MS });
-      this.ownStep = status.step;
-      ring.takeStatus(status);
-      this.release();
-    } catch (error) {
-      const isStale = codeOf(error) === "stale_step";
-      // The step that came first may still be on its way.
-      if (isStale) {
-        await ring.read();
-      }
-      this.release();
-      say(at("clerk-said"), "error", isStale ? this.overtakenText(step) : clerkFailureText(error));
-    }
+    return reason ? REASONS[reason] : clerkFailureText(error);
   }
 
-  release() {
-    const steps = this.held ?? [];
-    this.held = null;
-    steps.forEach((step) => this.takeStep(step));
+  /** @param {ClerkEntry} entry */
+  showEntry(entry) {
+    const { state } = entry;
+    const [list, row] = [at("clerk-entries"), this.rows.get(entry) ?? make("li", {})];
+    this.rows.has(entry) || list.prepend(row);
+    this.rows.set(entry, row);
+    list.children[ENTRIES_LISTED_MAX]?.remove();
+    row.dataset.state = state;
+    row.textContent = `${asTyped(entry)} ${MARKS[state]}`;
+    if (state === "rejected") {
+      row.title = this.rejectionText(entry);
+      say(at("clerk-said"), "error", `${asTyped(entry)}: ${row.title}`);
+    } else if (state === "asking") {
+      say(at("clerk-said"), "error", `${entry.doubt} ${t("Press {key} again to confirm.", { key: entry.key.toUpperCase() })}`);
+    } else if (state === "waiting") {
+      say(at("clerk-said"), "info", "");
+    }
+    at("clerk-said").classList.toggle("clerk-doubt", state === "asking");
     this.ring.listener.onChange();
   }
 
-  /** Reports the steps that this console did not cause. @param {Step} step */
-  takeStep(step) {
+  /** @param {Step} step */
+  takeForeignStep(step) {
     const { event, paddle, now } = step;
-    const isOnline = isOnlineLead(step);
-    if (this.held && !isOnline) {
-      this.held.push(step);
-      return;
-    }
-    if (now.lot !== this.ring.lot || (now.step <= this.ownStep && !isOnline)) {
-      return;
-    }
+    const wasAsking = this.queue.asking !== null;
     this.foreign = step;
-    clearTimeout(this.guardTimer);
-    this.guardTimer = setTimeout(() => {
-      this.guardTimer = 0;
-      this.show();
-    }, REACTION_MS);
+    this.queue.overtake();
+    this.isTextStale ||= (event === "called" || event === "reopened") && at("clerk-entry").value !== "";
     // A step names only the leader's channel. A beaten bid that this console did not enter is most likely an online bid.
-    const isBeaten = event === "bid" && now.leader !== paddle;
+    const [isOnline, isBeaten] = [isOnlineLead(step), event === "bid" && now.leader !== paddle];
     if (isOnline || isBeaten) {
       this.board.alert();
     }
     const isOfClerk = CLERK_EVENTS.includes(event) || (event === "bid" && !isBeaten);
-    isOnline || say(at("clerk-said"), "info", isOfClerk ? t("Another clerk acted: {step}", { step: describe(step) }) : describe(step));
+    isOnline || wasAsking || say(at("clerk-said"), "info", isOfClerk ? t("Another clerk acted: {step}", { step: describe(step) }) : describe(step));
+  }
+
+  /** The bidder or the lot that the text in the field names, so that the clerk can check it before the key. */
+  previewText() {
+    const { book } = this;
+    const text = at("clerk-entry").value.trim();
+    if (!this.prompting && this.queue.expectsOpenLot(this.ring.isCalled)) {
+      return PADDLE_TEXT.test(text) && book.nameOf(Number(text)) ? book.describe(Number(text)) : "";
+    }
+    const found = text ? lotsLabelled(book.lines, text) : [];
+    return found.length === 1 ? `${t("Lot {label}", { label: found[0].label })}: ${found[0].title}` : "";
   }
 
   show() {
-    const { ring } = this;
-    at("clerk-keys").dataset.state = ring.isCurrent && !this.held && !this.guardTimer ? "ready" : "waiting";
+    const { ring, queue, prompting } = this;
+    at("clerk-keys").dataset.state = ring.isCurrent && queue.isReady ? "ready" : "waiting";
+    clearTimeout(this.readyTimer);
+    this.readyTimer = queue.isReady ? 0 : setTimeout(() => this.show(), REACTION_MS / 4);
     for (const [key, button] of this.buttons) {
       button.ariaDisabled = String(!ring.isCurrent || key.isOffered?.() === false);
-      button.classList.toggle("primary", key.key === "r" && ring.notices.late_bid !== undefined);
+      const isAdvised = key.key === "r" ? ring.notices.late_bid !== undefined : key.key === "o" && ring.ending.sale_ends_at !== undefined && !ring.ending.kept_open_until;
+      button.classList.toggle("primary", queue.asking ? key.key === queue.asking.key : isAdvised);
     }
-    if (ring.lot !== this.entryLot) {
-      this.entryLot = ring.lot;
-      this.takeEntry();
-    }
+    write(at("clerk-entry-label"), prompting ? t("Lot number, then Enter") : t("Paddle, amount or lot"));
+    at("clerk-entry").inputMode = prompting ? "text" : "decimal";
+    write(at("clerk-preview"), this.previewText());
+    show(at("clerk-halted"), queue.isHalted);
   }
 }

@@ -110,7 +110,7 @@ function stepEntries({ steps, now }) {
   return steps.toReversed().filter(({ event }) => event !== "added").map((step) => {
     const [time, text] = [Date.parse(step.at), stepText(step, step === lastHammer && isFinal ? now.state === "sold" : undefined)];
     const cells = [make("time", { datetime: step.at }, clockTime(time)), make("span", { class: "who" }, text), make("span", { class: "amount" }, stepPrice(step))];
-    const row = make("li", { "data-event": step.event }, make("button", { type: "button", click: () => seek(time) }, ...cells));
+    const row = make("li", { "data-event": step.event, class: step.is_undone ? "ring-undone" : "" }, make("button", { type: "button", click: () => seek(time) }, ...cells));
     return { time, text, price: step.price ? money(step.price) : "", row };
   });
 }
@@ -133,7 +133,7 @@ async function loadClip({ steps, now }) {
   const periods = periodsOf(steps.toReversed(), grid.serverNow());
   const { server } = now.live && periods.length > 0 ? await grid.call("video", { sale_id: saleId, ring: now.live.ring }) : {};
   if (server) {
-    clipUrl = server.clip_url;
+    clipUrl = `${server.clip_url}&lot=${now.lot}`;
     await pause(periods[periods.length - 1].to + WRITTEN_AFTER_MS - grid.serverNow(), signal);
     const spans = await Promise.all(periods.map((period) => readSpans(server.recordings_url, period, signal)));
     parts = spans.flat().flatMap(partsOf);

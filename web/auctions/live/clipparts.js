@@ -5,7 +5,7 @@
  */
 import { fetchMedia, MediaRejection } from "./webrtc.js";
 
-/** The clip starts this long before the lot is opened, and ends this long after the hammer. */
+/** The clip starts this long before the lot is opened, and ends this long after the hammer. The gateway allows no more than 5 s. */
 const MARGIN_MS = 3_000;
 /** A part is loaded whole before it plays, and stays in memory. */
 const PART_MS_MAX = 120_000;

@@ -1,4 +1,5 @@
 /** The bidder's room: the video, the current lot, the bid button, and the visitor's own lots. */
+/** @import { LotNow } from "./calls.js" */
 /** @import { Step } from "./livesale.js" */
 import { catalogueAddress, clipAddress, invoiceAddress, lotAddress, ringAddress } from "./addresses.js";
 import { BidButton } from "./bidbutton.js";
@@ -13,6 +14,7 @@ import { at, grid, make, show, startPage, watchOwn } from "./page.js";
 import { Player } from "./player.js";
 import { Ring } from "./ring.js";
 import { RingBoard, showPhoto } from "./ringboard.js";
+import { startText } from "./ringwords.js";
 import { showTerms } from "./saleterms.js";
 
 const MINUTE_MS = 60_000;
@@ -31,9 +33,22 @@ const player = new Player(ring);
 /** The latest lot that the visitor was seen to lead. It shows "outbid" before their own bids are read again. */
 let ledLot = 0;
 let wasLeading = false;
+/** The lot on which the visitor's leading bid was undone or withdrawn. */
+let voidedLot = 0;
+/** A reply can change the lot before its step arrives, so only the previous step tells who led before an undo. @type {LotNow | undefined} */
+let previous;
 
 /** @param {Step} step */
-function takeStep({ event, now }) {
+function takeStep({ event, paddle, now }) {
+  if (now.lot === ring.lot && sale.paddle !== undefined) {
+    const hadLead = previous?.lot === now.lot ? previous.leader === sale.paddle : wasLeading;
+    if ((event === "undone" || event === "bid_withdrawn") && hadLead && now.leader !== sale.paddle) {
+      [voidedLot, ledLot] = [now.lot, 0];
+    } else if (now.leader === sale.paddle || (event === "bid" && paddle === sale.paddle)) {
+      voidedLot = 0;
+    }
+    previous = now;
+  }
   if (event === "bid" && now.lot === ring.lot && wasLeading && now.leader !== sale.paddle && navigator.userActivation?.hasBeenActive) {
     navigator.vibrate?.(OUTBID_BUZZ_MS);
   }
@@ -50,8 +65,14 @@ function standing() {
     return ["good", t("✓ Sold to you for {money}", { money: money(now.price) })];
   }
   const hasBid = now !== undefined && (now.lot === ledLot || sale.ownLots.get(now.lot)?.maximum !== undefined);
+  if (now?.state === "passed") {
+    return ["", now.price ? t("Unsold: reserve not met.") : t("Unsold: no bids.")];
+  }
   if (!ring.isCalled) {
-    return ["", hasBid && now.state === "sold" ? t("Sold to another bidder") : ""];
+    return ["", hasBid && now.state === "sold" ? t("Sold to another bidder") : startText(ring)];
+  }
+  if (now?.lot === voidedLot && !isLeading) {
+    return ["bad", t("✕ The auctioneer has taken your bid back.")];
   }
   const reserve = now?.reserve_met === false ? t("Reserve not met") : "";
   if (isLeading) {

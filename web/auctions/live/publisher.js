@@ -1,4 +1,4 @@
-/** Publishes the console's camera, or a test picture, by WHIP. It reconnects until it is stopped. */
+/** Publishes the console's camera, or a test picture, by WHIP. It reconnects until it is stopped, or the sale ends. */
 /**
  * @import { Ring } from "./ring.js"
  * @typedef {{stream: MediaStream, stop?: () => void}} Source
@@ -7,10 +7,12 @@ import { t } from "./language.js";
 import { at, failureText, grid, Said, say, show } from "./page.js";
 import { staffCall } from "./staffcall.js";
 import { startTestPicture } from "./testpicture.js";
-import { MediaSession, pause, retryMs } from "./webrtc.js";
+import { MediaRejection, MediaSession, pause, retryMs } from "./webrtc.js";
 
 const RETRY_MS_MAX = 5_000;
 const CHECK_MS = 250;
+/** The status for a second publisher, among others. */
+const REJECTED = 401;
 const CAMERA = { width: { ideal: 1_280 }, height: { ideal: 720 }, frameRate: { ideal: 25 } };
 /** Echo cancellation and noise suppression are made for calls, and would swallow the room. */
 const MICROPHONE = { echoCancellation: false, noiseSuppression: false };
@@ -57,13 +59,29 @@ async function addTracks(peer, stream) {
 }
 
 export class Publisher {
-  /** @param {Ring} ring */
-  constructor(ring) {
+  /** @param {Ring} ring @param {() => boolean} isStreamArriving whether the media server has a stream, from whichever source */
+  constructor(ring, isStreamArriving) {
     this.ring = ring;
+    this.isStreamArriving = isStreamArriving;
+    /** The session that is on air. @type {MediaSession | null} */
+    this.session = null;
     /** Null while nothing is published. @type {AbortController | null} */
     this.control = null;
     this.failures = 0;
     addEventListener("beforeunload", (event) => this.control && event.preventDefault());
+  }
+
+  get isOnAir() {
+    return this.session?.isConnected === true;
+  }
+
+  /** Switches the camera off when the sale is over. */
+  follow() {
+    const stage = this.ring.sale.head?.stage;
+    if (this.control && (stage === "ended" || stage === "cancelled")) {
+      this.stop();
+      say(at("publish-state"), "info", t("The sale has ended."));
+    }
   }
 
   /** @param {"camera" | "test"} kind */
@@ -75,6 +93,7 @@ export class Publisher {
     say(at("publish-state"), "info", t("Connecting…"));
     // `run` ends only when it is stopped, so its rejection is ignored.
     this.run(kind, this.control.signal).catch(() => {});
+    this.follow();
   }
 
   stop() {
@@ -106,8 +125,8 @@ export class Publisher {
       signal.throwIfAborted();
       at("publish-preview").srcObject = stream;
       show(at("publish-preview"), true);
-      await session.open(url, (peer) => addTracks(peer, stream), signal);
-      this.failures = 0;
+      await this.connect(session, url, stream, signal);
+      Object.assign(this, { session, failures: 0 });
       const [picture] = stream.getVideoTracks();
       while (session.isConnected) {
         if (picture.readyState === "ended") {
@@ -120,6 +139,23 @@ export class Publisher {
       session.close();
       stream.getTracks().forEach((track) => track.stop());
       stop?.();
+    }
+  }
+
+  /** Stands by for as long as another source is on air. @param {MediaSession} session @param {string} url @param {MediaStream} stream @param {AbortSignal} signal */
+  async connect(session, url, stream, signal) {
+    for (;;) {
+      try {
+        return await session.open(url, (peer) => addTracks(peer, stream), signal);
+      } catch (error) {
+        if (!(error instanceof MediaRejection && error.status === REJECTED && this.isStreamArriving())) {
+          throw error;
+        }
+      }
+      session.close();
+      const text = t("Another source is on air. This one takes over when it stops.");
+      at("publish-state").textContent === text || say(at("publish-state"), "info", text);
+      await pause(retryMs(this.failures++, RETRY_MS_MAX), signal);
     }
   }
 

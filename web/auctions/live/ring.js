@@ -1,6 +1,6 @@
 /** The state of one ring of a live sale: its latest lot, its queue and its notices. The sale's subscription keeps it current. */
 /**
- * @import { LotPage, QueuedLot, RingNotices, RingStatus } from "./calls.js"
+ * @import { LotPage, Money, QueuedLot, RingNotices, RingStatus } from "./calls.js"
  * @import { Step } from "./livesale.js"
  * @typedef {object} RingListener
  * @property {() => void} onChange
@@ -35,6 +35,10 @@ export class Ring {
     this.noticeChanges = 0;
     /** @type {Pick<RingStatus, "next" | "waiting" | "pace_ms">} */
     this.queue = { next: [], waiting: 0 };
+    /** For staff: when the sale ends by itself. @type {Pick<RingStatus, "sale_ends_at" | "kept_open_until">} */
+    this.ending = {};
+    /** For staff: the increment that a clerk has set for the current lot. @type {Money | undefined} */
+    this.increment = undefined;
     /** The visitor's waiting lots. @type {QueuedLot[]} */
     this.own = [];
     /** The numbers of the sale's rings. @type {number[]} */
@@ -121,11 +125,11 @@ export class Ring {
   }
 
   /** Returns false if a later lot is known already. @param {RingStatus} status */
-  takeStatus({ now, step, next, waiting, pace_ms }) {
+  takeStatus({ now, step, next, waiting, pace_ms, increment, sale_ends_at, kept_open_until }) {
     if (now && step < this.lotStep) {
       return false;
     }
-    this.queue = { next, waiting, pace_ms };
+    Object.assign(this, { queue: { next, waiting, pace_ms }, increment, ending: { sale_ends_at, kept_open_until } });
     if (now) {
       Object.assign(this, { lot: now.lot, lotStep: step });
       this.sale.take(now);
@@ -157,6 +161,9 @@ export class Ring {
       event === "called" && this.advanceQueue();
     }
     if (REORDERING.includes(event) && (this.isStaff || this.sale.ownLots.size > 0)) {
+      this.readSoon();
+    }
+    if (this.isStaff && now.step > this.lotStep && ["ask_changed", "undone", "ended"].includes(event)) {
       this.readSoon();
     }
     this.listener.onStep?.(step);

@@ -5,7 +5,7 @@ import { write } from "./livetext.js";
 import { show as money } from "./money.js";
 import { at, Countdown, setTitle, show } from "./page.js";
 import { photo } from "./photos.js";
-import { leaderText, phaseText } from "./ringwords.js";
+import { leaderText, phaseText, priceLabel } from "./ringwords.js";
 
 const SECOND_MS = 1_000;
 
@@ -48,8 +48,8 @@ export class RingBoard {
     const [kind, phase] = phaseText(this.ring);
     write(at("ring-phase"), phase);
     at("ring-state").className = `ring-state ${kind}`;
-    write(at("ring-price-label"), now?.state === "sold" ? t("Sold for") : now && !now.price ? t("Starting bid") : t("Current bid"));
-    const price = now?.price ?? now?.ask ?? about?.start;
+    write(at("ring-price-label"), priceLabel(now));
+    const price = now?.state === "withdrawn" ? undefined : (now?.price ?? now?.ask ?? about?.start);
     writeAmount(at("ring-price"), price ? money(price) : "–");
     write(at("ring-leader"), now ? leaderText(now) : "");
     this.grace.at = now?.live?.hammer_from ?? null;

@@ -4,6 +4,8 @@
 import { t } from "./language.js";
 import { eventText } from "./lotwords.js";
 import { show as money } from "./money.js";
+import { grid } from "./page.js";
+import { moment } from "./times.js";
 
 /** @type {Record<BidChannel, string>} */
 const CHANNELS = { absentee: t("Absentee bid"), floor: t("Floor bid"), phone: t("Phone bid"), online: t("Online bid") };
@@ -13,14 +15,42 @@ export const bidderText = (channel, paddle) => (channel === "floor" ? CHANNELS.f
 
 /** @param {LotNow} now */
 export function leaderText({ state, leader, live }) {
+  if (state === "withdrawn") {
+    return "";
+  }
   if (leader === undefined) {
     return t("No bids");
+  }
+  if (state === "passed") {
+    return t("Reserve not met");
   }
   return state === "sold" || !live?.channel ? t("Paddle {number}", { number: leader }) : bidderText(live.channel, leader);
 }
 
+/** @param {LotNow | undefined} now */
+export function priceLabel(now) {
+  if (now?.state === "sold" || now?.state === "unpaid") {
+    return t("Sold for");
+  }
+  if (!now?.price || now.state === "withdrawn") {
+    return t("Starting bid");
+  }
+  return now.state === "passed" ? t("Last bid") : t("Current bid");
+}
+
+/** When the ring's first lot is planned, or the empty text once it has begun. @param {Ring} ring */
+export function startText(ring) {
+  const [first] = ring.queue.next;
+  const planned = !ring.now && ring.sale.head?.stage === "open" && first && ring.about(first) ? ring.sale.nows.get(first)?.ends_at : undefined;
+  if (!planned) {
+    return "";
+  }
+  const nowMs = grid.serverNow();
+  return Date.parse(planned) > nowMs ? t("Planned start: {time}", { time: moment(planned, nowMs) }) : t("The start was planned for {time}. Please wait.", { time: moment(planned, nowMs) });
+}
+
 /** The ring's phase, with a style class. @param {Ring} ring @returns {[kind: string, text: string]} */
-export function phaseText({ shown, sale: { head } }) {
+export function phaseText({ now, shown, sale: { head } }) {
   if (head && head.stage !== "open") {
     return ["", head.stage === "cancelled" ? t("Cancelled") : t("The sale has ended.")];
   }
@@ -34,7 +64,7 @@ export function phaseText({ shown, sale: { head } }) {
     case "closed":
       return shown.state === "sold" ? ["good", t("Sold")] : ["", shown.state === "withdrawn" ? t("Withdrawn") : t("Unsold")];
     default:
-      return ["", t("Waiting for the next lot")];
+      return ["", now ? t("Waiting for the next lot") : t("Not started yet")];
   }
 }
 

@@ -51,15 +51,18 @@ export class StaffBoard {
     }
   }
 
-  /** The text that stays for as long as an online bid leads, or a late bid waits for a decision. */
-  alertText() {
+  /** The text that stays for as long as an online bid leads, and the one for a late bid that waits for a decision. */
+  alertLines() {
     const { now, isCalled, notices: { late_bid: late } } = this.ring;
+    const lines = isCalled && now?.price && now.live?.channel === "online" ? [t("Online bid: {money} from paddle {number}", { money: money(now.price), number: now.leader ?? "" })] : [];
     if (late) {
-      return t("Late online bid: {money} from paddle {number}, {delay} ms after the hammer.", { money: money(late.amount), number: late.paddle, delay: late.after_ms });
+      const text = t("Late online bid: {money} from paddle {number}, {delay} ms after the hammer.", { money: money(late.amount), number: late.paddle, delay: late.after_ms });
+      lines.push(`${t("Lot {label}", { label: this.ring.about(late.lot)?.label ?? "" })} · ${text}`);
     }
-    return isCalled && now?.price && now.live?.channel === "online" ? t("Online bid: {money} from paddle {number}", { money: money(now.price), number: now.leader ?? "" }) : "";
+    return lines;
   }
 
+  /** Returns the lot's catalogue entry, once it is known. */
   show() {
     const { ring, board } = this;
     const about = board.show();
@@ -67,16 +70,18 @@ export class StaffBoard {
     if (ring.all.includes(ring.number) && !ring.isStaff) {
       show(at("ring-view"), false);
       say(at("problem"), "error", t("Only the sale's staff can use this page."));
-      return;
+      return undefined;
     }
     const isMet = ring.shown?.reserve_met;
     const reserve = about?.reserve ? `${isMet ? t("Reserve met") : t("Reserve not met")} · ${money(about.reserve)}` : t("No reserve");
     write(at("ring-reserve"), about ? reserve : "");
     at("ring-reserve").classList.toggle("late", isMet === false);
     write(at("ring-estimate"), about ? estimateOf(about) : "");
-    write(at("ring-alert"), this.alertText());
+    write(at("ring-alert"), this.alertLines().join("\n"));
+    at("ring-alert").classList.toggle("ring-late", ring.notices.late_bid !== undefined);
     const lateBid = JSON.stringify(ring.notices.late_bid) ?? "";
     lateBid && lateBid !== this.lateBid && this.alert();
     this.lateBid = lateBid;
+    return about;
   }
 }

@@ -2,7 +2,7 @@
 import { ask, isStatedManager } from "./ownpage.js";
 import { grid } from "./page.js";
 
-const QUERIES = ["rings", "lot"];
+const QUERIES = ["rings", "lot", "sale_paddles"];
 
 /**
  * Uses the WebSocket, except for a manager in mode `trusted`: only HTTP carries a role that the caller merely states.
@@ -12,6 +12,6 @@ export function staffCall(name, data, options) {
   if (!isStatedManager()) {
     return grid.call(name, data, options);
   }
-  const [path, fields] = [`/v1/saleroom/${name.replaceAll("_", "-")}`, /** @type {Record<string, string | number>} */ (data)];
+  const [path, fields] = [`/v1/saleroom/${name.replace(/^sale_/, "").replaceAll("_", "-")}`, /** @type {Record<string, string | number>} */ (data)];
   return QUERIES.includes(name) ? ask(path, fields) : grid.post(path, fields, options);
 }

@@ -1,5 +1,7 @@
 //! A live sale in browsers, with MediaMTX: a clerk at the keyboard, a bidder on a phone, and the clips afterwards.
 
+use jiff::{SignedDuration, Timestamp};
+use reqwest::Method;
 use serde_json::{Value, json};
 
 use super::saleroom::{Sale, euros};
@@ -8,7 +10,7 @@ use crate::pages::ticketing::tickets::{click, fill, pay_there};
 use crate::pages::{
     Browser, DESKTOP, Grid, PHONE, Page, assert_usable, chromium, node_count, says,
 };
-use crate::support::{has_media_server, kill_at_once, text};
+use crate::support::{has_media_server, kill_at_once, person, text, wait_for};
 
 /// How far a clip's picture may be from the log's time.
 const OFFSET_MS_MAX: f64 = 500.0;
@@ -52,7 +54,7 @@ async fn act(clerk: &mut Page, keys: &str, (id, words): (&str, &str)) {
 
 /// Waits until the bidder's video shows a picture that was drawn at least `later_ms` from now.
 async fn sees_picture(bidder: &mut Page, later_ms: i64) {
-    let wanted = jiff::Timestamp::now().as_millisecond() + later_ms;
+    let wanted = Timestamp::now().as_millisecond() + later_ms;
     let is_shown = format!("{PICTURE_TIME}('player-video') >= {wanted}");
     bidder.until(&is_shown).await;
 }
@@ -120,6 +122,57 @@ async fn check_hammer_in_clip(page: &mut Page, sale: &Sale<'_>, lot: u32) {
     look(page, &format!("4-clip-{lot}")).await;
 }
 
+/// The media server's status for a request. An empty offer that passes the access check gets 406 for WHIP.
+async fn media_status(method: Method, url: &str) -> u16 {
+    let http = reqwest::Client::builder().no_proxy().build();
+    let request = http.expect("a client").request(method, url);
+    let response = request.header("content-type", "application/sdp").send();
+    response.await.expect("a response").status().as_u16()
+}
+
+async fn a_second_publisher_is_rejected(sale: &Sale<'_>) {
+    let key = sale.staff_call("video-key", json!({})).await;
+    wait_for("the first publisher keeps the ring", async || {
+        (media_status(Method::POST, text(&key["whip_url"])).await == 401).then_some(())
+    })
+    .await;
+}
+
+/// The stream stops with the sale, and the recording is public only while a lot was called.
+async fn only_the_sale_is_public(grid: &Grid, sale: &Sale<'_>) {
+    let read = async |name: &str, more: &str| {
+        let path = format!("/v1/saleroom/{name}?sale_id={}{more}", sale.id);
+        grid.get(&path, person(1)).await
+    };
+    let server = read("video", "").await["server"].take();
+    wait_for("the stream is stopped", async || {
+        (media_status(Method::POST, text(&server["whep_url"])).await == 404).then_some(())
+    })
+    .await;
+    let key = sale.staff_call("video-key", json!({})).await;
+    assert_eq!(
+        media_status(Method::POST, text(&key["whip_url"])).await,
+        401
+    );
+
+    let hammer = async |lot: u32| {
+        let page = read("lot", &format!("&lot={lot}")).await;
+        let hammer: Timestamp = text(&page["now"]["ends_at"]).parse().expect("a time");
+        hammer
+    };
+    let (first, last) = (hammer(1).await, hammer(2).await);
+    for (hammer, offset_s, query, status) in [
+        (first, -1, "duration=1", 200),
+        (first, -600, "duration=600", 401),
+        (last, 0, "duration=60", 401),
+        (last, 0, "duration=60&lot=2", 401),
+    ] {
+        let start = hammer + SignedDuration::from_secs(offset_s);
+        let url = format!("{}&start={start}&{query}", text(&server["clip_url"]));
+        assert_eq!(media_status(Method::GET, &url).await, status, "{url}");
+    }
+}
+
 fn live_lot(label: &str, title: &str, start: &str) -> Value {
     json!({"label": label, "title": title, "start": euros(start), "closing": "live"})
 }
@@ -151,8 +204,14 @@ async fn a_bidder_outbids_the_floor_pays_and_watches_the_hammer_in_the_clip() {
     let mut bidder = browser.page(&room, PHONE).await;
     register(&mut bidder).await;
     sees_picture(&mut bidder, 0).await;
+    let is_recorded = says("stream-state", "arrives and is recorded");
+    clerk.until(&is_recorded).await;
+    a_second_publisher_is_rejected(&sale).await;
     outbid_the_floor(&mut clerk, &mut bidder).await;
     sell_across_an_interruption(&grid, &mut clerk, &mut bidder).await;
+    // The console now stays connected after the sale, like an encoder that is left running.
+    let keep_sending = "void (RTCPeerConnection.prototype.close = () => {})";
+    clerk.eval(keep_sending).await;
     act(&mut clerk, "e", ("main", "no lot can be reopened")).await;
     clerk.tab_to("question-yes").await;
     clerk.press("Enter").await;
@@ -165,6 +224,7 @@ async fn a_bidder_outbids_the_floor_pays_and_watches_the_hammer_in_the_clip() {
     pay_there(&mut bidder).await;
     bidder.until(&says("invoice-state", "Paid")).await;
 
+    only_the_sale_is_public(&grid, &sale).await;
     for lot in [1, 2] {
         check_hammer_in_clip(&mut bidder, &sale, lot).await;
     }

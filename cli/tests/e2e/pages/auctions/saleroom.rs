@@ -62,7 +62,7 @@ impl<'a> Sale<'a> {
         sale
     }
 
-    async fn call(&self, name: &str, user: Uuid, mut body: Value) -> Value {
+    pub(super) async fn call(&self, name: &str, user: Uuid, mut body: Value) -> Value {
         body["sale_id"] = json!(self.id);
         let path = format!("/v1/saleroom/{name}");
         self.grid.post(&path, user, body).await
@@ -111,7 +111,7 @@ impl<'a> Sale<'a> {
 }
 
 /// A disc on grey.
-async fn picture(grid: &Grid, colour: [u8; 4]) -> Value {
+pub(super) async fn picture(grid: &Grid, colour: [u8; 4]) -> Value {
     let pixels = (0..SIDE_PIXELS * SIDE_PIXELS).flat_map(|place| {
         let [x, y] = [place % SIDE_PIXELS, place / SIDE_PIXELS].map(|it| it.abs_diff(48));
         match x * x + y * y < 1_200 {
