@@ -54,7 +54,12 @@ impl Sale {
     }
 
     fn next_ask(&self, lot: &Lot, price: i64) -> i64 {
+        let unit = 10_i64.pow(self.terms.currency.minor_digits());
         match lot.live.prices.increment {
+            // A maximum may have stopped the price at odd cents.
+            Some(increment) if lot.live.has_repair_rules && increment % unit == 0 => {
+                price - price % unit + increment
+            }
             Some(increment) => price + increment,
             None if lot.live.has_repair_rules => next_on_ladder(&self.terms, price),
             None => price + step_at(&self.terms, price),

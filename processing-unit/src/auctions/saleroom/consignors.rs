@@ -72,14 +72,14 @@ impl Consignor {
     /// The amounts that a request can book on this account, or the reason why it can book none.
     fn bookable(&self, request: &MarkSellersPaid) -> Result<RangeInclusive<i64>, &'static str> {
         let paid = self.payouts.iter().map(|it| it.amount.minor).sum();
+        let repaid = paid_back(&self.payouts);
         let (most, rule) = match (request.is_repayment, request.is_reversal) {
+            // A repayment raises the balance until its debt is on a statement, and must not be paid out again.
+            (false, false) if repaid > 0 => (self.due(), "this consignor is owed nothing"),
             (false, false) => (self.balance, "this consignor has no unpaid statement"),
             (true, false) => (-self.due(), "this consignor has no debt"),
             (false, true) => (paid, "this consignor has no payout to reverse"),
-            (true, true) => (
-                paid_back(&self.payouts),
-                "this consignor has no repayment to reverse",
-            ),
+            (true, true) => (repaid, "this consignor has no repayment to reverse"),
         };
         match self.payouts.len() < PAYOUTS_MAX {
             _ if most <= 0 => Err(rule),

@@ -36,12 +36,13 @@ pub(super) fn step_at(terms: &SaleTerms, price: i64) -> i64 {
 /// The next amount of the published ladder above a price, which may lie between two of its amounts.
 pub(super) fn next_on_ladder(terms: &SaleTerms, price: i64) -> i64 {
     let step = step_at(terms, price);
-    // A ladder such as 200, 220, 250, 280 counts from the start of each band.
+    // A ladder such as 200, 220, 250, 280 counts from the start of each band. One whose bands start at 101 and 501 does not.
+    let is_on_ladder = |from: &i64| {
+        (price - from) % step == 0 || (*from > 0 && from % step_at(terms, from - 1) == 0)
+    };
     let band = terms.steps.iter().rfind(|band| band.from.minor <= price);
-    match band.is_some_and(|band| (price - band.from.minor) % step == 0) {
-        true => price + step,
-        false => price - price % step + step,
-    }
+    let origin = band.map(|band| band.from.minor).filter(is_on_ladder);
+    price - (price - origin.unwrap_or(0)) % step + step
 }
 
 /// The tax rates that apply to one lot.

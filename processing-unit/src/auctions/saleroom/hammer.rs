@@ -5,7 +5,9 @@ use std::collections::VecDeque;
 use grid_core::Timestamp;
 
 use super::checks::{invalid, require};
-use super::messages::{CorrectionKind, LotEvent, LotState, PriceReason, Rejection, RunRing};
+use super::messages::{
+    Channel, CorrectionKind, LotEvent, LotState, PriceReason, Rejection, RunRing,
+};
 use super::state::{Lead, PROMOTER, Sale, Turn};
 use crate::accounts::person::messages::MailKind;
 use crate::feature_level::LEVEL_REPAIRS;
@@ -38,11 +40,16 @@ impl Sale {
         let (named, lot, winning) = (request.paddle, self.lot(number), self.winning_lead(number));
         let was_closed_before = lot.steps.iter().any(|past| past.event == LotEvent::Ended);
         let Some(lead) = winning.or(lot.lead.filter(|_| request.reason.is_some())) else {
-            return invalid(
-                "action",
-                "no bid reaches the reserve: pass the lot, or lower its reserve",
-            );
+            let rule = match lot.lead {
+                Some(_) if context.feature_level() >= LEVEL_REPAIRS => {
+                    "no bid reaches the reserve: pass the lot, or sell it with a reason"
+                }
+                _ => "no bid reaches the reserve: pass the lot, or lower its reserve",
+            };
+            return invalid("action", rule);
         };
+        let channel = lot.offers.get(&lead.paddle).map(|offer| offer.channel);
+        let is_paddle_typed = matches!(channel, Some(Channel::Floor | Channel::Phone));
         let is_unidentified = Some(lead.paddle) == self.room_paddle;
         let paddle = named.unwrap_or(lead.paddle);
         if is_unidentified {
@@ -69,7 +76,7 @@ impl Sale {
         }
         self.close_live_lot(context, number, LotState::Sold);
         // The holder of a mistyped paddle has no other way to notice.
-        if is_unidentified || was_closed_before || winning.is_none() {
+        if is_paddle_typed || was_closed_before || winning.is_none() {
             self.notify_paddle(context, paddle, MailKind::LotAwarded, number);
         }
         if winning.is_none() {

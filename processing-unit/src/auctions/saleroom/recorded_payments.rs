@@ -91,7 +91,8 @@ impl Sale {
         self.change_invoice(number, |kept| {
             let paid = &mut kept.prepayments;
             let repaid = match is_reversal && !is_outgoing {
-                true => -minor,
+                // The mistaken refund may have raised the amount due. Only the rest is owed to the buyer.
+                true => (kept.invoice.due.minor - minor).min(0),
                 false => (-signed).clamp(0, paid.refund_due),
             };
             (paid.refund_due, paid.recorded) =
@@ -113,7 +114,6 @@ impl Sale {
                     self.notify_buyer(context, number, MailKind::PaymentReversed);
                 }
             }
-            InvoiceState::Open if is_reversal => {}
             InvoiceState::Open if invoice.due.minor <= self.usable_deposit(paddle) => {
                 self.apply_deposit(context, number)
             }

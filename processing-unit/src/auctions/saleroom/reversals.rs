@@ -112,7 +112,11 @@ impl Sale {
             kept.invoice.is_disputed = false;
             self.retract_mark(context, MarkKind::Disputed, number);
         }
-        self.emit_invoice(context, number);
+        match self.kept(number).invoice.state {
+            // The handover may have kept the invoice from lapsing.
+            InvoiceState::Open if request.is_handed_over => self.restart_reminders(context, number),
+            _ => self.emit_invoice(context, number),
+        }
         self.log_for_paddle(context, by, (CorrectionKind::NoteReversal, number), paddle);
         Ok(number)
     }
