@@ -305,6 +305,83 @@ mod tests {
         })
     }
 
+    fn required_parts(kind: MailKind) -> &'static [&'static str] {
+        match kind {
+            MailKind::Code | MailKind::AccessCode => &["012345"],
+            MailKind::TicketsReady => &[
+                "378.00 EUR",
+                "seat 2",
+                "seat 3",
+                "20:00",
+                " CET",
+                "Arena",
+                "3f2a9c41",
+                "18:45",
+                "80",
+            ],
+            MailKind::TicketCame => &["seat 2", "20:00", "Arena"],
+            MailKind::SeatsMoved | MailKind::TicketsAgain => {
+                &["seat 2", "seat 3", "20:00", "Arena", "/orders"]
+            }
+            MailKind::SeatsTakenOut | MailKind::HoldTakenOut => &["seat 3", "/event/1"],
+            MailKind::PaymentFailed | MailKind::PaidTooLate => &["378.00 EUR"],
+            MailKind::MoneyBack => &["378.00 EUR", "seat 3"],
+            MailKind::EventMoved => &["20:00", "Arena", "/orders"],
+            MailKind::EventCancelled => &["The singer is ill."],
+            MailKind::PaymentPromised => &["378.00 EUR", "seat 3", "/orders"],
+            MailKind::MoneyArrived => &["378.00 EUR"],
+            MailKind::MoneyInWallet => &["378.00 EUR", "seat 3"],
+            MailKind::MoneyCameBack | MailKind::PaymentDisputed | MailKind::DisputeOver => {
+                &["378.00 EUR", "/orders"]
+            }
+            MailKind::LoginCode => &["012345", "/login#1"],
+            MailKind::PhoneCode => &["012345"],
+            MailKind::AccountChanged => &["/account"],
+            MailKind::GiftOffered => &["seat 2", "21:15", "/gift#1"],
+            MailKind::GiftAccepted | MailKind::GiftReturned => &["seat 2", "/about"],
+            MailKind::InvoiceIssued
+            | MailKind::InvoiceReminder
+            | MailKind::PaymentReceived
+            | MailKind::DueDateMoved
+            | MailKind::BankAccountChanged => {
+                &["A piano", "378.00 EUR", "D07E-0012", "21:15", "/about"]
+            }
+            MailKind::InvoiceCredited
+            | MailKind::InvoicePaid
+            | MailKind::PaymentReversed
+            | MailKind::InvoiceCorrected => &["A piano", "378.00 EUR", "D07E-0012", "/about"],
+            MailKind::NothingWon
+            | MailKind::LotWithdrawn
+            | MailKind::LotChanged
+            | MailKind::LotRevoked
+            | MailKind::BidEntered
+            | MailKind::BidCancelled
+            | MailKind::ConsignmentChanged => &["A piano", "/about"],
+            MailKind::LotEndMoved | MailKind::SalePostponed => &["A piano", "21:15", "/about"],
+            MailKind::SecondOffer | MailKind::PassedLotOffer => {
+                &["A piano", "378.00 EUR", "21:15", "/about"]
+            }
+            MailKind::SaleResults => &["A piano", "378.00 EUR", "12A", "A flute", "47", "/about"],
+            MailKind::StatementIssued => &["S0003", "378.00 EUR", "12A", "A flute", "47", "/about"],
+            MailKind::Outbid
+            | MailKind::LeadingAgain
+            | MailKind::Won
+            | MailKind::Lost
+            | MailKind::LotSoon
+            | MailKind::BidDoubled
+            | MailKind::ReserveMet
+            | MailKind::LotAwarded
+            | MailKind::LotResultChanged
+            | MailKind::PayoutCorrected
+            | MailKind::SellerPaid
+            | MailKind::ProceedsPaid => &["A piano", "378.00 EUR", "/about"],
+            MailKind::TicketsReturned | MailKind::TicketsCancelled => &["378.00 EUR", "seat 3"],
+            MailKind::TicketTransferred | MailKind::GiftFailed => &["seat 3"],
+            MailKind::TicketInvoiceCorrected => &["3f2a9c41", "/orders"],
+            MailKind::HoldEnding | MailKind::RequestAnswered => &["/about"],
+        }
+    }
+
     #[test]
     fn every_mail_is_written_in_every_language_with_all_that_it_names() {
         let texts = Texts::read(None).expect("built in");
@@ -316,91 +393,7 @@ mod tests {
                 let whole = format!("{subject}\n{text}").replace("378,00", "378.00");
                 assert!(!whole.contains("{{") && !whole.contains("{%"), "{whole}");
                 assert!(!subject.contains(['\r', '\n']), "{subject}");
-                let wanted: &[&str] = match kind {
-                    MailKind::Code | MailKind::AccessCode => &["012345"],
-                    MailKind::TicketsReady => &[
-                        "378.00 EUR",
-                        "seat 2",
-                        "seat 3",
-                        "20:00",
-                        " CET",
-                        "Arena",
-                        "3f2a9c41",
-                        "18:45",
-                        "80",
-                    ],
-                    MailKind::TicketCame => &["seat 2", "20:00", "Arena"],
-                    MailKind::SeatsMoved | MailKind::TicketsAgain => {
-                        &["seat 2", "seat 3", "20:00", "Arena", "/orders"]
-                    }
-                    MailKind::SeatsTakenOut | MailKind::HoldTakenOut => &["seat 3", "/event/1"],
-                    MailKind::PaymentFailed | MailKind::PaidTooLate => &["378.00 EUR"],
-                    MailKind::MoneyBack => &["378.00 EUR", "seat 3"],
-                    MailKind::EventMoved => &["20:00", "Arena", "/orders"],
-                    MailKind::EventCancelled => &["The singer is ill."],
-                    MailKind::PaymentPromised => &["378.00 EUR", "seat 3", "/orders"],
-                    MailKind::MoneyArrived => &["378.00 EUR"],
-                    MailKind::MoneyInWallet => &["378.00 EUR", "seat 3"],
-                    MailKind::MoneyCameBack | MailKind::PaymentDisputed | MailKind::DisputeOver => {
-                        &["378.00 EUR", "/orders"]
-                    }
-                    MailKind::LoginCode => &["012345", "/login#1"],
-                    MailKind::PhoneCode => &["012345"],
-                    MailKind::AccountChanged => &["/account"],
-                    MailKind::GiftOffered => &["seat 2", "21:15", "/gift#1"],
-                    MailKind::GiftAccepted | MailKind::GiftReturned => &["seat 2", "/about"],
-                    MailKind::InvoiceIssued
-                    | MailKind::InvoiceReminder
-                    | MailKind::PaymentReceived
-                    | MailKind::DueDateMoved
-                    | MailKind::BankAccountChanged => {
-                        &["A piano", "378.00 EUR", "D07E-0012", "21:15", "/about"]
-                    }
-                    MailKind::InvoiceCredited
-                    | MailKind::InvoicePaid
-                    | MailKind::PaymentReversed
-                    | MailKind::InvoiceCorrected => {
-                        &["A piano", "378.00 EUR", "D07E-0012", "/about"]
-                    }
-                    MailKind::NothingWon
-                    | MailKind::LotWithdrawn
-                    | MailKind::LotChanged
-                    | MailKind::LotRevoked
-                    | MailKind::BidEntered
-                    | MailKind::BidCancelled
-                    | MailKind::ConsignmentChanged => &["A piano", "/about"],
-                    MailKind::LotEndMoved | MailKind::SalePostponed => {
-                        &["A piano", "21:15", "/about"]
-                    }
-                    MailKind::SecondOffer | MailKind::PassedLotOffer => {
-                        &["A piano", "378.00 EUR", "21:15", "/about"]
-                    }
-                    MailKind::SaleResults => {
-                        &["A piano", "378.00 EUR", "12A", "A flute", "47", "/about"]
-                    }
-                    MailKind::StatementIssued => {
-                        &["S0003", "378.00 EUR", "12A", "A flute", "47", "/about"]
-                    }
-                    MailKind::Outbid
-                    | MailKind::LeadingAgain
-                    | MailKind::Won
-                    | MailKind::Lost
-                    | MailKind::LotSoon
-                    | MailKind::BidDoubled
-                    | MailKind::ReserveMet
-                    | MailKind::LotAwarded
-                    | MailKind::LotResultChanged
-                    | MailKind::PayoutCorrected
-                    | MailKind::SellerPaid
-                    | MailKind::ProceedsPaid => &["A piano", "378.00 EUR", "/about"],
-                    MailKind::TicketsReturned | MailKind::TicketsCancelled => {
-                        &["378.00 EUR", "seat 3"]
-                    }
-                    MailKind::TicketTransferred | MailKind::GiftFailed => &["seat 3"],
-                    MailKind::TicketInvoiceCorrected => &["3f2a9c41", "/orders"],
-                    MailKind::HoldEnding | MailKind::RequestAnswered => &["/about"],
-                };
-                for part in wanted {
+                for part in required_parts(kind) {
                     assert!(
                         whole.contains(part),
                         "{language} {kind:?} lacks {part}: {whole}"
