@@ -3,7 +3,7 @@ async (assert, { EntryQueue, isImplausible, REACTION_MS, WAITING_MAX }, { begins
   const ACTIONS = { n: "open", j: "open", r: "reopen", b: "floor_bid", f: "floor_bid", w: "fair_warning", s: "sell" };
   const UNKNOWN_PADDLE = "99";
 
-  /** A ring behind a network. An action takes effect when its reply is due. */
+  /** A ring behind a network, which delays each action and each reply. */
   function saleroom(delayOf) {
     const ring = { step: 0, lot: 0, isOpen: false, bids: [], sold: [] };
     const entries = new Set();
@@ -17,11 +17,12 @@ async (assert, { EntryQueue, isImplausible, REACTION_MS, WAITING_MAX }, { begins
       action === "sell" && ring.sold.push([ring.lot, text]);
       return { step: ring.step, isOutbid: text === "666" };
     };
+    const travel = () => new Promise((arrive) => (reply = { atMs: nowMs + delayOf(), arrive }));
     const queue = new EntryQueue({
       nowMs: () => nowMs,
       step: () => ring.step,
       doubt: async ({ text }) => (text === "5000" ? "implausible" : ""),
-      send: (entry, step) => new Promise((arrive) => (reply = { atMs: nowMs + delayOf(), arrive })).then(() => apply(entry, step)),
+      send: (entry, step) => travel().then(() => apply(entry, step)).finally(travel),
       onChange: (entry) => entries.add(entry),
     });
     const settle = async () => {
@@ -54,7 +55,7 @@ async (assert, { EntryQueue, isImplausible, REACTION_MS, WAITING_MAX }, { begins
 
   /** Each part is typed, or else it is a function of the room. The network then comes to rest. */
   async function check(outcomes, ...parts) {
-    const room = saleroom(() => 300);
+    const room = saleroom(() => 150);
     for (const part of parts) {
       await (typeof part === "string" ? room.type(part) : part(room));
     }
@@ -72,6 +73,7 @@ async (assert, { EntryQueue, isImplausible, REACTION_MS, WAITING_MAX }, { begins
   await check("done rejected done", "n", wait, "99b", wait, "7s");
   await check("rejected halted done done", "99j", wait, "n", wait, "5j 7s");
   await check("done rejected dropped", "n", wait, "w 7s", online);
+  await check("done done rejected", "n", wait, "w 7s", (room) => room.pass(100), online);
   await check("done overtaken done", "n", wait, online, "7s", wait, "7s");
   await check("done done dropped", "n 666b s");
   assert.deepEqual((await check("done done", "n 5000b", wait, "b")).bids, [[1, "5000"]]);
