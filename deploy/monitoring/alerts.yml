@@ -217,7 +217,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The mail server takes no mails."
-          description: "`grid doctor` names its host and the error. After an hour mails are given up: `grid outbox retry` sends them again. See guides/people.md, Sending."
+          description: "`grid doctor` names its host and the error. After an hour mails are given up: `grid outbox retry --all` sends them again. See guides/people.md, Sending."
 
       - alert: ReceiverAway
         expr: max(grid_outside_trouble_seconds{service="signal"}) >= 900

@@ -396,6 +396,7 @@ fn code_on_error<T>(returned: Result<T, Failure>) -> Result<T, String> {
 fn run(shared: &Arc<Shared>) {
     shared.hub.follow_all();
     crate::admin::outbox::provide_failing(shared);
+    crate::admin::outbox_retry::provide_failed(shared);
     let tasks = &shared.tasks;
     let one = Arc::clone(shared);
     tasks.spawn_until_stop(async move { one.identity.keep_keys().await });

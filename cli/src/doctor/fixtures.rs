@@ -140,6 +140,7 @@ pub(crate) fn healthy() -> Observations {
             examples: Vec::new(),
         },
         unread: Vec::new(),
+        backlogs: Vec::new(),
         suspended: super::suspended::SuspendedWork::default(),
         units: None,
         earlier_units: None,

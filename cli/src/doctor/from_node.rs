@@ -6,8 +6,8 @@ use grid::ClusterMap;
 
 use super::gather::probe_database;
 use super::observations::{
-    DatabaseObservation, GatewayAnswer, NodeObservation, Observations, UndecodedMessages,
-    UnitListing,
+    DatabaseObservation, GatewayAnswer, NodeObservation, Observations, PartitionBacklog,
+    UndecodedMessages, UnitListing,
 };
 use super::suspended::{self, SuspendedWork};
 use crate::api::Api;
@@ -20,6 +20,7 @@ const GATEWAY_WAIT: Duration = Duration::from_secs(4);
 pub(crate) struct SlowObservations {
     database: Option<DatabaseObservation>,
     unread: Vec<UndecodedMessages>,
+    backlogs: Vec<PartitionBacklog>,
     suspended: SuspendedWork,
     units: Option<UnitListing>,
 }
@@ -27,15 +28,17 @@ pub(crate) struct SlowObservations {
 impl SlowObservations {
     pub(crate) async fn gather(api: &Api, database_url: Option<String>) -> Self {
         let gateway = api.gateways().first().map_or("", String::as_str);
-        let (database, unread, suspended, units) = tokio::join!(
+        let (database, unread, backlogs, suspended, units) = tokio::join!(
             probe_database(database_url),
             api.get_once(gateway, "/admin/v1/messages/unread", GATEWAY_WAIT),
+            api.get_once(gateway, "/admin/v1/outbox/backlog", GATEWAY_WAIT),
             api.get_once(gateway, suspended::STALE_PATH, GATEWAY_WAIT),
             api.get_once(gateway, "/admin/v1/units", GATEWAY_WAIT),
         );
         Self {
             database: Some(database),
             unread: unread.unwrap_or_default(),
+            backlogs: backlogs.unwrap_or_default(),
             suspended: suspended.unwrap_or_default(),
             units: units.ok(),
         }
@@ -63,6 +66,7 @@ impl SlowObservations {
             health: cluster.health,
             database: self.database.unwrap_or(DatabaseObservation::Unknown),
             unread: self.unread,
+            backlogs: self.backlogs,
             suspended: self.suspended,
             units: self.units,
             earlier_units: None,

@@ -84,8 +84,9 @@ pub(crate) async fn gather(context: &Context) -> anyhow::Result<Observations> {
     let removed = fetch_from_any::<Members>(&api, &probes, "/admin/v1/members").await;
     let removed = removed.map_or_else(BTreeSet::new, Members::removed);
     // Gateways of older builds lack these routes.
-    let (unread, suspended, (earlier_units, units)) = tokio::join!(
+    let (unread, backlogs, suspended, (earlier_units, units)) = tokio::join!(
         fetch_from_any(&api, &probes, "/admin/v1/letters/unread"),
+        fetch_from_any(&api, &probes, "/admin/v1/outbox/backlog"),
         fetch_from_any(&api, &probes, suspended::STALE_PATH),
         list_units(&api, &probes)
     );
@@ -144,6 +145,7 @@ pub(crate) async fn gather(context: &Context) -> anyhow::Result<Observations> {
         nodes,
         database,
         unread: unread.unwrap_or_default(),
+        backlogs: backlogs.unwrap_or_default(),
         suspended: suspended.unwrap_or_default(),
         units,
         earlier_units,

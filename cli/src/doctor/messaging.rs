@@ -1,18 +1,26 @@
 //! Findings about cross-partition messages and outbox jobs.
 
 use grid::PostStatus;
+use processing_unit::accounts::person::{BACKLOG_BYTES_MAX, USER_BACKLOG_MAX};
 
 use super::finding::{Finding, Severity};
-use super::observations::{Observations, UndecodedMessages};
+use super::observations::{Observations, PartitionBacklog, UndecodedMessages};
 use crate::recovery::outbox_hold::held_partitions;
 
 /// Delivery takes milliseconds, so a message this old has no reachable receiver.
 const MESSAGE_WAIT_MS_MAX: u64 = 60_000;
+/// How long dropped notifications are reported.
+const DROPPED_REPORTED_MS: u64 = 86_400_000;
 /// Senders listed as evidence.
 const SENDERS_SHOWN_MAX: usize = 8;
 
 pub(super) fn check(observed: &Observations, findings: &mut Vec<Finding>) {
     findings.extend(observed.unread.iter().filter_map(unread));
+    let now_ms = observed.statuses().map(|(_, status)| status.clock_ms).max();
+    for backlog in &observed.backlogs {
+        findings.extend(waiting_notifications(backlog));
+        findings.extend(dropped_notifications(backlog, now_ms.unwrap_or_default()));
+    }
     for (id, status) in observed.statuses() {
         let led = status
             .replicas
@@ -91,6 +99,43 @@ fn unread(observed: &UndecodedMessages) -> Option<Finding> {
     })
 }
 
+fn waiting_notifications(observed: &PartitionBacklog) -> Option<Finding> {
+    let backlog = observed.backlog;
+    let percent = backlog.bytes * 100 / BACKLOG_BYTES_MAX;
+    (backlog.waiting > 0).then(|| Finding {
+        code: "notifications_wait",
+        severity: match percent {
+            ..80 => Severity::Warning,
+            _ => Severity::Critical,
+        },
+        subject: format!("partition {}", observed.partition),
+        cause: format!(
+            "{} emails and pushes wait for room in the outbox. Their backlog is {percent} % full, and drops further ones at 100 %",
+            backlog.waiting
+        ),
+        evidence: Vec::new(),
+        action: "they are sent as the outbox empties. If it does not, `grid outbox list` shows why; `grid outbox retry --all` \
+                 retries failed jobs"
+            .to_owned(),
+    })
+}
+
+fn dropped_notifications(observed: &PartitionBacklog, now_ms: u64) -> Option<Finding> {
+    let dropped = observed.backlog.dropped?;
+    let age_ms = now_ms.saturating_sub(dropped.last_at.0.as_millis());
+    (age_ms < DROPPED_REPORTED_MS).then(|| Finding {
+        code: "notifications_dropped",
+        severity: Severity::Warning,
+        subject: format!("partition {}", observed.partition),
+        cause: format!(
+            "{} emails and pushes were dropped, the latest at {}: the backlog was full, or had {USER_BACKLOG_MAX} for one user",
+            dropped.count, dropped.last_at
+        ),
+        evidence: Vec::new(),
+        action: "find their recipients in SQL: the rows of `changes` of the kind `mailed` with the outcome `dropped`".to_owned(),
+    })
+}
+
 fn given_up(subject: &str, post: &PostStatus) -> Option<Finding> {
     (post.errands_given_up > 0).then(|| Finding {
         code: "errands_given_up",
@@ -101,7 +146,7 @@ fn given_up(subject: &str, post: &PostStatus) -> Option<Finding> {
             post.errands_given_up
         ),
         evidence: Vec::new(),
-        action: "`grid outbox list` says why; then `grid outbox retry` or `drop`".to_owned(),
+        action: "`grid outbox list` says why; then `grid outbox retry --all`, or `retry` or `drop` for one job".to_owned(),
     })
 }
 
@@ -150,6 +195,23 @@ mod tests {
         assert_eq!(told(waits, "letters_wait"), Severity::Warning);
         let given_up = |post: &mut PostStatus| post.errands_given_up = 2;
         assert_eq!(told(given_up, "errands_given_up"), Severity::Warning);
+    }
+
+    #[test]
+    fn a_backlog_is_reported_and_its_losses_are_for_a_day() {
+        let mut observed = healthy();
+        let text = r#"[{"partition":1,"backlog":{"waiting":9,"bytes":60000000,"dropped":{"count":2,"last_at":"1970-01-01T00:00:00Z"}}}]"#;
+        observed.backlogs = serde_json::from_str(text).expect("a gateway's response");
+        assert_eq!(
+            by_code(&observed, "notifications_wait").severity,
+            Severity::Critical
+        );
+        assert!(
+            by_code(&observed, "notifications_dropped")
+                .cause
+                .starts_with("2 emails")
+        );
+        assert!(dropped_notifications(&observed.backlogs[0], DROPPED_REPORTED_MS).is_none());
     }
 
     #[test]

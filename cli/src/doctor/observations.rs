@@ -6,6 +6,7 @@ use data_pump::database::AccessError;
 use grid::NodeStatus;
 use grid::health::GridHealth;
 use grid_core::PartitionId;
+use processing_unit::accounts::person::BacklogStatus;
 use processing_unit::domains::UnreadMessages;
 use processing_unit::units::{Progress, UnitStatus};
 use serde::Deserialize;
@@ -66,6 +67,13 @@ pub(crate) struct UndecodedMessages {
     pub(crate) unread: Vec<UnreadMessages>,
 }
 
+/// An item of the response of `GET /admin/v1/outbox/backlog`.
+#[derive(Clone, Debug, Deserialize)]
+pub(crate) struct PartitionBacklog {
+    pub(crate) partition: PartitionId,
+    pub(crate) backlog: BacklogStatus,
+}
+
 /// A deployed unit in the response of `GET /admin/v1/units`.
 #[derive(Clone, Debug, Deserialize)]
 pub(crate) struct ListedUnit {
@@ -100,6 +108,7 @@ pub(crate) struct Observations {
     pub(crate) database: DatabaseObservation,
     /// Cross-partition messages of a newer feature level that wait to be read.
     pub(crate) unread: Vec<UndecodedMessages>,
+    pub(crate) backlogs: Vec<PartitionBacklog>,
     pub(crate) suspended: SuspendedWork,
     /// The deployed units; `None` if no gateway lists them, as with older builds.
     pub(crate) units: Option<UnitListing>,

@@ -37,7 +37,7 @@ fn finding(name: &str, host: String, seen: &[(u64, Outage)]) -> Option<Finding> 
             "mail_server_away",
             "mails are not sent",
             "see that the mail server runs, that the nodes reach it (firewall), and that it takes the login in [mail]; mails go \
-             out by themselves then. One that waits for over an hour is given up: `grid outbox retry` sends it again",
+             out by themselves then. One that waits for over an hour is given up: `grid outbox retry --all` sends it again",
         ),
         "signal" => (
             "receiver_away",

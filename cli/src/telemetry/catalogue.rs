@@ -93,6 +93,7 @@ pub(super) const SECTIONS: &[Section] = &[
             Gauge Count grid_errands_given_up [partition] "failed outbox jobs, no longer retried"
             Counter Count grid_mails_total [outcome: sent refused] "emails that the mail server accepted or rejected"
             Gauge Count grid_mails_waiting [] "emails queued on the node"
+            Gauge Count grid_notifications_waiting [] "emails and pushes that wait for room in the outboxes that the node leads"
             Counter Count grid_signals_total [outcome: taken refused] "outgoing webhooks that were accepted, or dropped after three days"
             Gauge Count grid_signals_waiting [] "outgoing webhooks queued on the node, at most one per receiver"
         },

@@ -91,6 +91,11 @@ impl NodeGauges {
             gauge!("grid_errands_stuck", "kind" => kind.as_str()).set(count as f64);
         }
         gauge!("grid_mails_waiting").set(self.progress.mails_waiting() as f64);
+        let partitions = self.client.local_partitions();
+        let backlog = |unit: &Unit| unit.domains().people.backlog().waiting;
+        let waiting =
+            partitions.filter_map(|partition| self.client.look_at_led(partition, backlog));
+        gauge!("grid_notifications_waiting").set(waiting.sum::<u64>() as f64);
         gauge!("grid_signals_waiting").set(self.progress.webhooks_waiting() as f64);
     }
 }

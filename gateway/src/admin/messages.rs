@@ -59,24 +59,34 @@ struct Unread {
 /// The timeout for all partitions. One that does not respond is omitted; other routes report its outage.
 const WAIT: Duration = Duration::from_secs(2);
 
-/// Lists the messages that partitions keep until they can decode them. Uses stale reads from the nearest replicas.
-pub(super) async fn unread(State(shared): State<Arc<Shared>>) -> Result<Response, Problem> {
+/// Uses stale reads from the nearest replicas.
+pub(super) async fn query_each_partition(
+    shared: &Shared,
+    query: DomainQuery,
+) -> Vec<(PartitionId, domains::Answer)> {
     let deadline = Instant::now() + WAIT;
-    let asked = shared.grid.layout.iter().map(async |partition| {
-        let query = Query::Domain(Named(DomainQuery::Unread));
-        let asked = shared
+    let answers = shared.grid.layout.iter().map(async |partition| {
+        let query = Query::Domain(Named(query.clone()));
+        let answer = shared
             .grid
             .query_once(partition, query, Read::Stale, deadline);
-        match asked.await {
-            Ok((Answer::Domain(Named(domains::Answer::Unread(unread))), _)) => {
-                Some(Unread { partition, unread })
-            }
+        match answer.await {
+            Ok((Answer::Domain(Named(answer)), _)) => Some((partition, answer)),
             _ => None,
         }
     });
-    let returned = join_all(asked).await.into_iter().flatten();
-    let returned: Vec<_> = returned
-        .filter(|returned| !returned.unread.is_empty())
-        .collect();
-    ok(&returned)
+    join_all(answers).await.into_iter().flatten().collect()
+}
+
+/// Lists the messages that partitions keep until they can decode them.
+pub(super) async fn unread(State(shared): State<Arc<Shared>>) -> Result<Response, Problem> {
+    let mut all = Vec::new();
+    for (partition, answer) in query_each_partition(&shared, DomainQuery::Unread).await {
+        if let domains::Answer::Unread(unread) = answer
+            && !unread.is_empty()
+        {
+            all.push(Unread { partition, unread });
+        }
+    }
+    ok(&all)
 }

@@ -20,6 +20,7 @@ pub(crate) mod members;
 mod messages;
 pub(crate) mod operate;
 pub(crate) mod outbox;
+pub(crate) mod outbox_retry;
 mod people;
 pub(crate) mod routes;
 mod sessions;

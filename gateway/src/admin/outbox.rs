@@ -9,19 +9,21 @@ use futures_util::future::join_all;
 use grid::{GridClient, LeaderOrder};
 use grid_core::relay::outbox::JobUpdate;
 use grid_core::{PartitionId, Timestamp};
-use processing_unit::Unit;
-use processing_unit::domains::JobKind;
+use processing_unit::accounts::person::BacklogStatus;
+use processing_unit::domains::{self, DomainQuery, JobKind};
+use processing_unit::{LEVEL_REPAIRS, Unit};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use uuid::Uuid;
 
+use super::messages::query_each_partition;
 use super::operate::refused;
 use crate::connection::http::{self, Problem, ok};
 use crate::convert;
 use crate::failure::Failure;
 use crate::shared::Shared;
 
-/// The limit on listed jobs per partition. The oldest are listed.
+/// Of each partition, this many failed jobs and this many others are listed: the oldest.
 const LISTED_MAX: usize = 1_000;
 /// The limit on failing jobs per node. Jobs that wait for an operator come first.
 const FAILING_MAX: usize = 100;
@@ -99,7 +101,13 @@ fn open_jobs(shared: &Shared, node: &GridClient<Unit>) -> Vec<OpenJob> {
             continue;
         };
         let is_held = open.grid.is_some_and(|grid| grid != node.grid_id());
-        all.extend(open.errands.iter().take(LISTED_MAX).map(|errand| {
+        let mut counts = [0; 2];
+        let listed = open.errands.iter().filter(|job| {
+            let count = &mut counts[usize::from(job.given_up.is_some())];
+            *count += 1;
+            *count <= LISTED_MAX
+        });
+        all.extend(listed.map(|errand| {
             let known = shared.job_progress.get();
             let course = known.and_then(|known| (known.0)(partition, errand.number));
             let next_in = course.as_ref().and_then(|course| course.next_in);
@@ -124,6 +132,27 @@ fn open_jobs(shared: &Shared, node: &GridClient<Unit>) -> Vec<OpenJob> {
         }));
     }
     all
+}
+
+#[derive(Serialize)]
+struct PartitionBacklog {
+    partition: PartitionId,
+    backlog: BacklogStatus,
+}
+
+/// Lists the partitions whose notifications wait for room in the outbox, or were dropped.
+pub(super) async fn backlog(State(shared): State<Arc<Shared>>) -> Result<Response, Problem> {
+    let mut all = Vec::new();
+    if shared.grid.client.feature_level() >= LEVEL_REPAIRS {
+        for (partition, answer) in query_each_partition(&shared, DomainQuery::Backlog).await {
+            if let domains::Answer::Backlog(backlog) = answer
+                && backlog != BacklogStatus::default()
+            {
+                all.push(PartitionBacklog { partition, backlog });
+            }
+        }
+    }
+    ok(&all)
 }
 
 /// Retries, suspends or drops one job, or releases all jobs that a copied grid holds in the partition.

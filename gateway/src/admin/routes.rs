@@ -6,8 +6,8 @@ use axum::Router;
 use axum::routing::{get, post};
 
 use super::{
-    clock, elastic, ended, feature_level, history, members, messages, operate, outbox, people,
-    sessions, status, suspended, units,
+    clock, elastic, ended, feature_level, history, members, messages, operate, outbox,
+    outbox_retry, people, sessions, status, suspended, units,
 };
 use crate::shared::Shared;
 
@@ -40,6 +40,8 @@ pub(crate) fn routes() -> Router<Arc<Shared>> {
         .route("/partitions/{partition}/ended", get(ended::list))
         .route("/archive", post(ended::archive))
         .route("/outbox", get(outbox::list))
+        .route("/outbox/backlog", get(outbox::backlog))
+        .route("/outbox/retry", post(outbox_retry::retry))
         .route("/messages", get(messages::list))
         .route("/messages/unread", get(messages::unread))
         .route(

@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 use clap::Subcommand;
 use grid_console::view::ClusterView;
 use outbox::webhooks::Secrets;
+use processing_unit::domains::JobKind;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use uuid::Uuid;
@@ -23,16 +24,27 @@ const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
 /// How long a command retries while a partition has no reachable leader.
 const PATIENCE: Duration = Duration::from_secs(30);
 const RETRY_PAUSE: Duration = Duration::from_millis(200);
+/// A gateway lists this many jobs of a partition.
+const LISTED_MAX: usize = 1_000;
+/// Ends `retry --all` if jobs fail again as fast as they are retried. Each request retries thousands.
+const RETRY_REQUESTS_MAX: usize = 256;
 
 /// `grid outbox …`
 #[derive(Debug, Subcommand)]
 pub(crate) enum OutboxCommand {
     /// List open outbox jobs
     List,
-    /// Retry a failed job
+    /// Retry a failed job, or all of them
     Retry {
         /// Job ID as PARTITION:NUMBER, such as 3:17
-        job: String,
+        #[arg(required_unless_present = "all")]
+        job: Option<String>,
+        /// Retry every failed or suspended job
+        #[arg(long, conflicts_with = "job")]
+        all: bool,
+        /// With --all, retry only the jobs of this kind
+        #[arg(long, conflicts_with = "job", value_parser = JobKind::ALL.map(JobKind::as_str))]
+        kind: Option<String>,
     },
     /// Stop retrying a job. It counts as failed until `retry` or `drop`
     Suspend {
@@ -97,9 +109,20 @@ pub(crate) async fn run(context: &Context, command: OutboxCommand) -> anyhow::Re
                 let untried = all.iter_mut().filter(|job| job.tries == Some(0));
                 untried.for_each(|job| job.is_held |= job.given_up.is_none());
             }
-            context.output.result(&all, || text(&all))
+            let replicas = cluster.statuses().flat_map(|status| {
+                let replicas = status.replicas.iter();
+                replicas.filter(|replica| replica.leader == Some(status.node_id))
+            });
+            let open: u64 = replicas.map(|replica| replica.post.errands_open).sum();
+            context.output.result(&all, || match all.len() {
+                listed if listed >= LISTED_MAX && open > listed as u64 => {
+                    format!("{}\nthe oldest {listed} of {open} open jobs", text(&all))
+                }
+                _ => text(&all),
+            })
         }
-        OutboxCommand::Retry { job } => step(context, &api()?, &job, "retry").await,
+        OutboxCommand::Retry { job: Some(job), .. } => step(context, &api()?, &job, "retry").await,
+        OutboxCommand::Retry { kind, .. } => retry_all(context, &api()?, kind.as_deref()).await,
         OutboxCommand::Suspend { job } => step(context, &api()?, &job, "suspend").await,
         OutboxCommand::Drop { job } => step(context, &api()?, &job, "drop").await,
         OutboxCommand::Secret {
@@ -172,6 +195,34 @@ async fn look(api: &Api) -> anyhow::Result<(Vec<(String, Job)>, Option<String>)>
         missing = Some(format!("partition {partition} has no leader just now"));
     }
     Ok((all, missing))
+}
+
+async fn retry_all(context: &Context, api: &Api, kind: Option<&str>) -> anyhow::Result<()> {
+    #[derive(Deserialize)]
+    struct Batch {
+        retried: u64,
+        has_more: bool,
+    }
+
+    let query = kind.map(|kind| format!("?kind={kind}")).unwrap_or_default();
+    let path = format!("/admin/v1/outbox/retry{query}");
+    let (mut retried, mut has_more) = (0, true);
+    for _ in 0..RETRY_REQUESTS_MAX {
+        let batch: Batch = api.operate(&path, &json!({})).await?;
+        (retried, has_more) = (retried + batch.retried, batch.has_more);
+        if !has_more {
+            break;
+        }
+    }
+    let text = || match retried {
+        0 => "no failed job to retry".to_owned(),
+        _ if has_more => {
+            format!("retried {retried} jobs, and more have failed: `grid outbox list` shows why")
+        }
+        _ => format!("retried {retried} jobs"),
+    };
+    let result = json!({"retried": retried, "has_more": has_more});
+    context.output.result(&result, text)
 }
 
 async fn step(context: &Context, api: &Api, job: &str, step: &str) -> anyhow::Result<()> {

@@ -8,6 +8,7 @@ pub(crate) mod first_session;
 pub(crate) mod first_start;
 pub(crate) mod load_program;
 pub(crate) mod loads;
+pub(crate) mod mail_backlog;
 pub(crate) mod metrics;
 pub(crate) mod operators;
 pub(crate) mod service_outages;

@@ -1,0 +1,95 @@
+//! The admin route that retries the failed outbox jobs of all nodes.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use axum::extract::{Query, State};
+use axum::response::Response;
+use futures_util::{StreamExt as _, TryStreamExt as _, stream};
+use grid::{GridClient, LeaderOrder};
+use grid_core::PartitionId;
+use grid_core::relay::outbox::JobUpdate;
+use processing_unit::domains::JobKind;
+use processing_unit::{LEVEL_ELASTIC, Unit};
+use serde::Deserialize;
+use serde_json::json;
+
+use super::operate::refused;
+use crate::connection::http::{Problem, ok};
+use crate::failure::Failure;
+use crate::protocol::code::ErrorCode;
+use crate::shared::Shared;
+
+/// The name under which a node provides its [`FailedJobs`].
+const FAILED: &str = "failed_jobs";
+/// One request retries at most this many jobs of each kind and node.
+const BATCH_MAX: usize = 2_048;
+const RETRIES_AT_A_TIME: usize = 128;
+
+type FailedJobs = BTreeMap<JobKind, Vec<(PartitionId, u64)>>;
+
+/// Lets other nodes fetch the failed jobs of the partitions that this node leads.
+pub(crate) fn provide_failed(shared: &Arc<Shared>) {
+    let Ok(node) = shared.node() else { return };
+    let shared = Arc::downgrade(shared);
+    node.provide(FAILED, move || {
+        let shared = shared.upgrade();
+        let failed = shared.and_then(|shared| Some(failed_jobs(shared.node().ok()?)));
+        serde_json::to_vec(&failed.unwrap_or_default()).unwrap_or_default()
+    });
+}
+
+fn failed_jobs(node: &GridClient<Unit>) -> FailedJobs {
+    let mut failed = FailedJobs::new();
+    for partition in node.local_partitions() {
+        let open = node.jobs_after(partition, 0).into_iter();
+        for job in open.flat_map(|open| open.errands) {
+            if job.given_up.is_some() {
+                let batch = failed.entry(JobKind::of(&job.body)).or_default();
+                batch.extend((batch.len() < BATCH_MAX).then_some((partition, job.number)));
+            }
+        }
+    }
+    failed
+}
+
+#[derive(Debug, Deserialize)]
+pub(super) struct RetryOptions {
+    kind: Option<JobKind>,
+}
+
+pub(super) async fn retry(
+    State(shared): State<Arc<Shared>>,
+    Query(options): Query<RetryOptions>,
+) -> Result<Response, Problem> {
+    let node = shared.node()?;
+    if node.feature_level() < LEVEL_ELASTIC {
+        return Err(Failure::needs_upgrade("retrying jobs in bulk").into());
+    }
+    let (mut jobs, mut has_more) = (Vec::new(), false);
+    for other in node.reachable_nodes() {
+        let failed = node.fetch(other, FAILED, shared.grid.deadline()).await;
+        let failed = failed.and_then(|bytes| serde_json::from_slice::<FailedJobs>(&bytes).ok());
+        let failed = failed.ok_or_else(|| {
+            let text = format!(
+                "node {other} did not list its failed jobs: try again, or upgrade that node"
+            );
+            Failure::new(ErrorCode::Unavailable, text)
+        })?;
+        for (kind, batch) in failed {
+            if options.kind.is_none_or(|wanted| wanted == kind) {
+                has_more |= batch.len() == BATCH_MAX;
+                jobs.extend(batch);
+            }
+        }
+    }
+    let retried = jobs.len();
+    let retries = stream::iter(jobs).map(|(partition, number)| {
+        let order = LeaderOrder::UpdateJob(JobUpdate::Retry { number });
+        node.order_leader(partition, order, shared.grid.deadline())
+    });
+    let results = retries.buffer_unordered(RETRIES_AT_A_TIME);
+    let done = results.try_for_each(async |_| Ok(())).await;
+    done.map_err(|error| refused(&error))?;
+    ok(&json!({"retried": retried, "has_more": has_more}))
+}
