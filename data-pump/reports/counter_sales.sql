@@ -1,5 +1,5 @@
 CREATE OR REPLACE VIEW report_counter_sales AS
-SELECT (o.ordered_at AT TIME ZONE (SELECT name FROM reporting_zone))::date AS day,
+SELECT (o.ordered_at AT TIME ZONE (SELECT name FROM chosen_time_zone))::date AS day,
        o.cashier,
        e.name                                                   AS event,
        o.way,

@@ -1,5 +1,5 @@
 CREATE OR REPLACE VIEW report_desk_by_day AS
-SELECT (filed_at AT TIME ZONE (SELECT name FROM reporting_zone))::date AS day,
+SELECT (filed_at AT TIME ZONE (SELECT name FROM chosen_time_zone))::date AS day,
        count(*)                                                AS filed,
        count(*) FILTER (WHERE status = 'new')                  AS new,
        count(*) FILTER (WHERE status = 'open')                 AS open,

@@ -1,5 +1,5 @@
 CREATE OR REPLACE VIEW report_desk_by_person AS
-SELECT (filed_at AT TIME ZONE (SELECT name FROM reporting_zone))::date AS day,
+SELECT (filed_at AT TIME ZONE (SELECT name FROM chosen_time_zone))::date AS day,
        assigned_to                                                         AS person,
        count(*)                                                            AS requests,
        count(*) FILTER (WHERE status IN ('new', 'open', 'waiting'))        AS open,

@@ -1,6 +1,6 @@
 CREATE OR REPLACE VIEW report_slo_by_day AS
 WITH hours AS (
-    SELECT (hour AT TIME ZONE (SELECT name FROM reporting_zone))::date AS day, s.* FROM served_requests s
+    SELECT (hour AT TIME ZONE (SELECT name FROM chosen_time_zone))::date AS day, s.* FROM served_requests s
 ), days AS (
     -- If the objective changed during a day, the stricter one applies.
     SELECT day,

@@ -4,7 +4,7 @@ SELECT t.month, t.issuer, s.title AS sale, t.tax_rule, t.tax_percent, t.lots, t.
        t.export_net, t.intra_community_net, t.exempt_net
 FROM sales_with_lots s, LATERAL (
     -- Multiplying by 0 or 1 keeps the currency's decimal places in an empty sum.
-    SELECT date_trunc('month', at AT TIME ZONE (SELECT name FROM reporting_zone))::date AS month, issuer, tax_rule, tax_percent,
+    SELECT date_trunc('month', at AT TIME ZONE (SELECT name FROM chosen_time_zone))::date AS month, issuer, tax_rule, tax_percent,
            sum(sign) FILTER (WHERE part = 'commission' OR place = 1)          AS lots,
            sum(net)                                                           AS net,
            sum(tax)                                                           AS tax,

@@ -6,7 +6,7 @@ SELECT t.month, e.name AS event, e.host, t.tax_percent, t.orders,
        round(t.paid - t.refunded - t.tax, e.minor_digits) AS net,
        t.tax, e.currency, e.event_id
 FROM events e, LATERAL (
-    SELECT date_trunc('month', entry.at AT TIME ZONE (SELECT name FROM reporting_zone))::date AS month, o.tax_percent,
+    SELECT date_trunc('month', entry.at AT TIME ZONE (SELECT name FROM chosen_time_zone))::date AS month, o.tax_percent,
            sum(entry.orders) AS orders, sum(entry.paid) AS paid, sum(entry.refunded) AS refunded,
            sum(round((entry.paid - entry.refunded) * o.tax_percent / (100 + o.tax_percent), e.minor_digits)) AS tax
     FROM (SELECT total, refunds, tax_percent,

@@ -9,7 +9,7 @@ WITH posted AS (
                             ELSE false END AS is_reverse
     FROM postings
 )
-SELECT (at AT TIME ZONE (SELECT name FROM reporting_zone))::date AS day,
+SELECT (at AT TIME ZONE (SELECT name FROM chosen_time_zone))::date AS day,
        movement,
        count(*)                                             AS movements,
        count(DISTINCT person) FILTER (WHERE person IS DISTINCT FROM other_person) AS people,

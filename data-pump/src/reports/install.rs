@@ -30,7 +30,7 @@ macro_rules! base_views {
 /// Each view's name and SQL, after the views that it reads. The report role cannot read them. Reports depend on them, so their
 /// columns can only be appended to.
 const BASE_VIEWS: &[(&str, &str)] = base_views![
-    "reporting_zone",
+    "chosen_time_zone",
     "event_statuses",
     "hold_origins",
     "paid_orders",

@@ -252,7 +252,7 @@ async fn a_start_touches_only_outdated_views_and_one_in_use_holds_up_no_other() 
     };
     let mut connection = database.migrated().await;
     // A node of an older build replaces two views, and their columns stay the same.
-    let older = "CREATE OR REPLACE VIEW reporting_zone AS SELECT 'Asia/Tokyo'::text AS name;
+    let older = "CREATE OR REPLACE VIEW chosen_time_zone AS SELECT 'Asia/Tokyo'::text AS name;
                  CREATE OR REPLACE VIEW report_wallet_balances AS SELECT person, available, held, currency FROM wallets WHERE false";
     connection.execute(older).await.expect("replaced");
     let mut reader = database.connect().await;
@@ -268,7 +268,7 @@ async fn a_start_touches_only_outdated_views_and_one_in_use_holds_up_no_other() 
         .await
         .expect("tried");
     assert!(
-        matches!(&waiting[..], [(view, _)] if view == "reporting_zone"),
+        matches!(&waiting[..], [(view, _)] if view == "chosen_time_zone"),
         "{waiting:?}"
     );
 
@@ -282,7 +282,7 @@ async fn a_start_touches_only_outdated_views_and_one_in_use_holds_up_no_other() 
             .expect("tried"),
         []
     );
-    let zone = sqlx::query_scalar::<_, String>("TABLE reporting_zone")
+    let zone = sqlx::query_scalar::<_, String>("TABLE chosen_time_zone")
         .fetch_one(&mut connection)
         .await;
     assert_eq!(zone.expect("read"), "UTC");
