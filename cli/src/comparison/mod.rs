@@ -20,7 +20,7 @@ use crate::api::{Api, Money};
 use crate::failure::Failure;
 use crate::output::Output;
 use crate::status::cluster::ClusterStatus;
-use fields::{Fields, different, in_grid, in_sql};
+use fields::{Differences, different, in_grid, in_sql};
 
 const RETRY_PAUSE: Duration = Duration::from_millis(300);
 /// The maximum number of differing fields that are listed per entity.
@@ -101,41 +101,72 @@ pub(crate) async fn await_written(
     }
 }
 
-/// Compares an event, auction or item in the database with the grid, retrying until they match or the deadline passes. Returns
-/// the differences.
+/// Compares an event, auction or item in the database with the grid, retrying until each field has matched or the deadline
+/// passes. Returns the differences.
 pub(crate) async fn compare(
     api: &Api,
     verifier: &mut Verifier,
     (kind, entity): (EntityKind, Uuid),
     deadline: Instant,
 ) -> anyhow::Result<Vec<String>> {
+    let mut earlier = None;
     loop {
         let grid = in_grid(api, kind, entity).await?;
         let sql = in_sql(verifier, kind, entity).await;
         let sql = sql.map_err(|error| database(&error))?;
-        if grid == sql {
+        let unequal = lasting(different(&grid, &sql), earlier.as_ref());
+        if unequal.is_empty() {
             return Ok(Vec::new());
         }
         if Instant::now() > deadline {
-            return Ok(differences(&format!("{kind} {entity}"), &grid, &sql));
+            return Ok(match sql.is_empty() {
+                true => vec![format!("{kind} {entity} is not in SQL")],
+                false => describe(&format!("{kind} {entity}"), unequal),
+            });
         }
+        earlier = Some(unequal);
         verifier.pause().await;
         tokio::time::sleep(RETRY_PAUSE).await;
     }
 }
 
-fn differences(entity: &str, grid: &Fields, sql: &Fields) -> Vec<String> {
-    if sql.is_empty() {
-        return vec![format!("{entity} is not in SQL")];
-    }
-    let different = different(grid, sql);
+/// Keeps the fields that also differed in all earlier rounds. The two sides are read one after the other, so an event that is
+/// selling may never match as a whole.
+fn lasting(mut now: Differences, earlier: Option<&Differences>) -> Differences {
+    now.retain(|name, _| earlier.is_none_or(|earlier| earlier.contains_key(name)));
+    now
+}
+
+fn describe(entity: &str, different: Differences) -> Vec<String> {
     let more = different.len().saturating_sub(EXAMPLES_MAX);
     let told = different.into_iter().take(EXAMPLES_MAX);
     let mut found: Vec<String> = told
         .map(|(name, (grid, sql))| format!("{entity}: {name} is {grid} in the grid, {sql} in SQL"))
         .collect();
     if more > 0 {
-        found.push(format!("{entity}: {more} more facts differ"));
+        found.push(format!("{entity}: {more} more fields differ"));
     }
     found
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_field_that_never_matched_is_a_difference() {
+        let round = |names: &[&str]| -> Differences {
+            let values = || ("sold".to_owned(), "available".to_owned());
+            let fields = names.iter().map(|name| ((*name).to_owned(), values()));
+            fields.collect()
+        };
+        let first = lasting(round(&["seat 1", "seat 2"]), None);
+        assert_eq!(first, round(&["seat 1", "seat 2"]));
+        let second = lasting(round(&["seat 2", "seat 3"]), Some(&first));
+        assert_eq!(second, round(&["seat 2"]));
+        assert_eq!(
+            lasting(round(&["seat 1", "seat 3"]), Some(&second)),
+            round(&[])
+        );
+    }
 }
