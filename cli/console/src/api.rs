@@ -282,6 +282,35 @@ impl Api {
         self.command(Method::POST, path, body, key).await
     }
 
+    /// Like [`Self::post`], but returns `false` at once if the command needs a newer feature level than the grid's.
+    ///
+    /// # Errors
+    /// As [`Self::get`].
+    pub async fn post_if_supported(
+        &self,
+        path: &str,
+        body: &impl Serialize,
+    ) -> anyhow::Result<bool> {
+        let (body, key) = (serde_json::to_vec(body)?, random_uuid()?.to_string());
+        let request = &Request {
+            method: Method::POST,
+            path,
+            body: Some((JSON, &body)),
+            key: Some(&key),
+            timeout: ATTEMPT_TIMEOUT,
+        };
+        let posted = self.at_any_gateway(|gateway| async move {
+            match self.attempt(gateway, request).await {
+                // Released gateways have no error code for this.
+                Err(Attempt::Later(problem)) if problem.detail.contains("grid upgrade finish") => {
+                    Ok(false)
+                }
+                other => other.map(|_| true),
+            }
+        });
+        Ok(posted.await?.1)
+    }
+
     /// Like [`Self::post`], with any HTTP method.
     ///
     /// # Errors

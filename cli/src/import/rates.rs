@@ -18,7 +18,7 @@ use processing_unit::Currency;
 use processing_unit::payments::rates::Worth;
 use sheets::text::decode;
 
-use super::columns::{Columns, Field};
+use super::columns::{Columns, Field, Kind};
 use super::rates_prices::{self, Price};
 use super::table::{self, Format, Row, Table, is_workbook};
 use super::{Mistake, rates_xml, unless};
@@ -40,9 +40,9 @@ const UNITS_BELOW: &str = "liczba jednostek";
 
 /// The known columns: those of a table with one row per currency, plus one column per currency.
 pub(crate) static FIELDS: LazyLock<Vec<Field>> = LazyLock::new(|| {
-    let field = |name, also| Field { name, also };
+    let field = Field::new;
     let list = [
-        field("date", &["day", "time", "datum", "data", "дата"][..]),
+        field("date", &["day", "time", "datum", "data", "дата"]).of(Kind::Time),
         field(
             "code",
             &[
@@ -58,7 +58,8 @@ pub(crate) static FIELDS: LazyLock<Vec<Field>> = LazyLock::new(|| {
         field(
             "amount",
             &["unit", "units", "nominal", "množství", "номинал", "единиц"],
-        ),
+        )
+        .of(Kind::Rate),
         field(
             "rate",
             &[
@@ -70,12 +71,13 @@ pub(crate) static FIELDS: LazyLock<Vec<Field>> = LazyLock::new(|| {
                 "kursśredni",
                 "курс",
             ],
-        ),
+        )
+        .of(Kind::Rate),
     ];
     let columns = Currency::codes().map(|code| {
         let with_unit = |unit| &*format!("{unit}{}", code.to_lowercase()).leak();
         // The leak happens once, in a short-lived process.
-        field(code, UNITS.map(with_unit).to_vec().leak())
+        field(code, UNITS.map(with_unit).to_vec().leak()).of(Kind::Rate)
     });
     list.into_iter().chain(columns).collect()
 });
@@ -183,7 +185,8 @@ fn unpacked(bytes: &[u8]) -> Result<Cow<'_, [u8]>, Mistake> {
     let names = names.filter(|name| is_text(name));
     let names: Vec<String> = names.map(Cow::into_owned).collect();
     // A workbook is an archive, too.
-    if names.iter().any(|name| name == "[Content_Types].xml") {
+    let is_of_workbook = |name: &String| ["[Content_Types].xml", "content.xml"].contains(&&**name);
+    if names.iter().any(is_of_workbook) {
         return Ok(bytes.into());
     }
     let [name] = names.as_slice() else {

@@ -12,7 +12,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use processing_unit::ticketing::box_office::SEATS_MAX;
 use sheets::amount::{self, Habit, Reading};
-use sheets::columns::{Columns, Field};
+use sheets::columns::{self, Columns, Field};
 use sheets::plain_text::whole;
 use sheets::table::{self, Table};
 use sheets::{Mistake, unless};
@@ -30,28 +30,24 @@ const NO_SEATS: &str = "says no seats: give seat, or seat_from and seat_to, or s
 
 /// The columns of a hall's table.
 pub const FIELDS: &[Field] = &[
-    field("section", &["sectionname", "block", "area"]),
-    field("row", &["rowname"]),
-    field("seat", &["seatnumber", "seatno", "seatlabel", "seatname"]),
-    field(
+    Field::new("section", &["sectionname", "block", "area"]),
+    Field::new("row", &["rowname"]),
+    Field::new("seat", &["seatnumber", "seatno", "seatlabel", "seatname"]),
+    Field::new(
         "seat_from",
         &["firstseat", "startseat", "seatstart", "from"],
     ),
-    field("seat_to", &["lastseat", "endseat", "seatend", "to"]),
-    field("by", &["step", "seatstep", "interval"]),
-    field("seats", &["seatcount", "numberofseats", "quantity"]),
-    field("price", &["ticketprice", "facevalue"]),
-    field(
+    Field::new("seat_to", &["lastseat", "endseat", "seatend", "to"]),
+    Field::new("by", &["step", "seatstep", "interval"]),
+    Field::new("seats", &["seatcount", "numberofseats", "quantity"]),
+    Field::new("price", &["ticketprice", "facevalue"]).of(columns::Kind::Amount),
+    Field::new(
         "price_code",
         &["pricelevel", "pricecategory", "pricezone", "category"],
     ),
-    field("status", &["seatstatus", "holdcode"]),
-    field("currency", &["currencycode"]),
+    Field::new("status", &["seatstatus", "holdcode"]),
+    Field::new("currency", &["currencycode"]),
 ];
-
-const fn field(name: &'static str, also: &'static [&'static str]) -> Field {
-    Field { name, also }
-}
 
 /// The column of an invalid cell, and the reason.
 type CellError = (&'static str, String);
@@ -177,7 +173,7 @@ pub(crate) fn read(
         let reason = "there are no seats on sale below it";
         mistakes.push(Mistake::of_line(table.line, reason));
     }
-    let mut draft = unless(hall.draft, mistakes)?;
+    let mut draft = unless(hall.draft, table.with_addresses(mistakes))?;
     if let left_out @ 1.. = lines.len() - wanted.len() {
         draft.note(format!(
             "left out: {left_out} lines of seats that are not on sale"

@@ -21,6 +21,38 @@ pub struct Field {
     pub name: &'static str,
     /// Other headings of the field, in lower case and without punctuation.
     pub also: &'static [&'static str],
+    /// How a workbook's cells are read for it.
+    pub kind: Kind,
+}
+
+/// The kind of a field's values.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Kind {
+    /// A name or a description. A number is read as its cell shows it.
+    Text,
+    /// A code, an account number or a percentage: the same, but shortened and shared cells are rejected.
+    Exact,
+    /// Money, with the currency of the cell's format. The format may round it to cents.
+    Amount,
+    /// An exchange rate, with all digits that the cell stores.
+    Rate,
+    /// A date or a time. Other kinds reject cells of that type.
+    Time,
+}
+
+impl Field {
+    /// A field of the kind [`Kind::Text`].
+    #[must_use]
+    pub const fn new(name: &'static str, also: &'static [&'static str]) -> Self {
+        let kind = Kind::Text;
+        Self { name, also, kind }
+    }
+
+    /// The same field with another kind.
+    #[must_use]
+    pub const fn of(self, kind: Kind) -> Self {
+        Self { kind, ..self }
+    }
 }
 
 /// The fields of a kind of table, and the column options for one file.
@@ -105,6 +137,20 @@ impl Columns {
         known.sort_unstable();
         known.dedup();
         known.len()
+    }
+
+    /// The field of each column that has one, by place.
+    pub(crate) fn fields_in(&self, layout: &Layout) -> BTreeMap<usize, &'static Field> {
+        let places = |field: &'static Field| {
+            let places = layout.places(field.name).iter();
+            places.map(move |place| (*place, field))
+        };
+        self.fields.iter().flat_map(places).collect()
+    }
+
+    /// Whether the user has named the field's column.
+    pub(crate) fn is_mapped(&self, field: &str) -> bool {
+        self.mapped.iter().any(|(name, _)| *name == field)
     }
 
     /// The field that a heading names.

@@ -9,10 +9,12 @@
 
 pub mod amount;
 pub mod catalogue;
+mod cells;
 pub mod columns;
 pub mod date;
 pub mod located;
 mod mistake;
+mod number_format;
 pub mod plain_text;
 mod row;
 pub mod table;

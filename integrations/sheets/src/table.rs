@@ -6,15 +6,18 @@ use encoding_rs::Encoding;
 use html_escape::decode_html_entities;
 
 use crate::amount::{self, DecimalSign};
+use crate::cells;
 use crate::columns::{Columns, Layout};
 use crate::mistake::{Mistake, unless};
 pub use crate::row::Row;
-use crate::row::{CELLS_MAX, trimmed};
+use crate::row::{CELLS_MAX, column_letters, trimmed};
 use crate::text::decode;
-use crate::workbook;
+use crate::workbook::{self, Sheet, Visible};
 
 /// Rows that are searched for the headings.
 const HEADING_ROWS_MAX: usize = 30;
+/// The most hidden rows or sheets that a note names.
+const HIDDEN_NAMED_MAX: usize = 10;
 const SEPARATORS: [u8; 4] = [b',', b';', b'\t', b'|'];
 /// The code fence that chats put around a table.
 pub(crate) const FENCE: &str = "```";
@@ -39,10 +42,7 @@ pub struct Format<'a> {
     pub encoding: Option<&'static Encoding>,
     /// The sheet of a workbook.
     pub sheet: Option<&'a str>,
-    /// Whether the numbers of an `.xlsx` file are read as their format shows them: as percentages, rounded, with leading zeros
-    /// and with a currency sign.
-    pub as_shown: bool,
-    /// Whether a server reads the file for a client. It then takes only small workbooks, and only `.xlsx`.
+    /// Whether a server reads the file for a client. It then takes only small workbooks, and no `.xls`.
     pub is_upload: bool,
 }
 
@@ -61,9 +61,51 @@ pub struct Table {
     pub usual_decimal: DecimalSign,
     /// Guesses and omissions, for the user.
     pub notes: Vec<String>,
+    /// In a workbook: the sheet's column of the rows' first cell, from 0.
+    first_column: Option<usize>,
 }
 
 impl Table {
+    /// Adds the address of its cell to each mistake that names a field in a workbook's row.
+    #[must_use]
+    pub fn with_addresses(&self, mistakes: Vec<Mistake>) -> Vec<Mistake> {
+        let addressed = |mistake: Mistake| match self.layout.places(&mistake.place) {
+            [place] if mistake.line > self.line => self.at_cell(*place, mistake),
+            _ => mistake,
+        };
+        mistakes.into_iter().map(addressed).collect()
+    }
+
+    fn at_cell(&self, place: usize, mut mistake: Mistake) -> Mistake {
+        if let Some(first) = self.first_column {
+            let letters = column_letters(first + place);
+            mistake.place = format!("{} (cell {letters}{})", mistake.place, mistake.line);
+        }
+        mistake
+    }
+
+    /// Rejects the cells that are spoilt or ambiguous, and the hidden columns that would be used without the user's word.
+    fn settle(&mut self, columns: &Columns, hidden_places: &[usize]) -> Result<(), Vec<Mistake>> {
+        let fields = columns.fields_in(&self.layout);
+        let mut mistakes = Vec::new();
+        for place in hidden_places {
+            let has_values = || self.rows.iter().any(|row| !row.cell(*place).is_empty());
+            if let Some(field) = fields.get(place)
+                && !columns.is_mapped(field.name)
+                && has_values()
+            {
+                let (name, heading) = (field.name, &self.layout.headings[*place]);
+                let reason = format!(
+                    "this column is hidden: unhide or delete it, or say --map {name}='{heading}' or --leave-out '{heading}'"
+                );
+                mistakes.push((*place, Mistake::at(self.line, name, reason)));
+            }
+        }
+        mistakes.extend(cells::settle(&mut self.rows, &fields));
+        let addressed = |(place, mistake)| self.at_cell(place, mistake);
+        unless((), mistakes.into_iter().map(addressed).collect())
+    }
+
     /// Whether any row has a value for a field.
     pub fn has(&self, field: &str) -> bool {
         let places = self.layout.places(field);
@@ -85,10 +127,12 @@ impl Row {
     /// Whether the row has the sums of those above: a word for it, nothing beside that, and then numbers.
     fn has_totals(&self) -> bool {
         let word = self.cell(0).trim_end_matches(':').to_lowercase();
-        let is_sum = |cell: &String| !cell.contains(char::is_alphabetic);
+        let is_sum = |(place, cell): (usize, &String)| {
+            !cell.contains(char::is_alphabetic) || self.stored.iter().any(|(at, _)| *at == place)
+        };
         TOTALS.contains(&word.as_str())
             && self.cell(1).is_empty()
-            && self.cells.iter().skip(1).all(is_sum)
+            && self.cells.iter().enumerate().skip(1).all(is_sum)
     }
 }
 
@@ -99,9 +143,12 @@ pub fn is_workbook(bytes: &[u8]) -> bool {
 
 /// Finds the table in a file, or returns its errors.
 pub fn read(bytes: &[u8], format: Format<'_>, columns: &Columns) -> Result<Table, Vec<Mistake>> {
-    let mut notes = Vec::new();
+    let (mut notes, mut first_column, mut hidden_places) = (Vec::new(), None, Vec::new());
     let (rows, usual_decimal) = if is_workbook(bytes) {
-        (sheet(bytes, format, columns)?, DecimalSign::Point)
+        let sheet = sheet(bytes, format, columns, &mut notes);
+        let sheet = sheet.map_err(|reason| vec![Mistake::of_line(1, reason)])?;
+        (first_column, hidden_places) = (Some(sheet.first_column), sheet.hidden_places);
+        (sheet.rows, DecimalSign::Point)
     } else {
         let decoded = decode(bytes, format.encoding).map_err(|mistake| vec![mistake])?;
         notes.extend(decoded.note);
@@ -166,14 +213,17 @@ pub fn read(bytes: &[u8], format: Format<'_>, columns: &Columns) -> Result<Table
     notes.extend(layout.unused_note());
     let line = heading.line;
     rows.truncate(at);
-    Ok(Table {
+    let mut table = Table {
         layout,
         rows: below,
         line,
         above: rows,
         usual_decimal,
         notes,
-    })
+        first_column,
+    };
+    table.settle(columns, &hidden_places)?;
+    Ok(table)
 }
 
 /// The row that names the most fields, and how many.
@@ -243,7 +293,11 @@ fn separated(text: &str, separator: u8, rows_max: usize) -> (Vec<Row>, Option<Mi
         }
         let cells: Vec<String> = record.iter().map(trimmed).collect();
         if cells.iter().any(|cell| !cell.is_empty() && cell != FENCE) {
-            rows.push(Row { line, cells });
+            rows.push(Row {
+                line,
+                cells,
+                ..Row::default()
+            });
         }
     }
     (rows, None)
@@ -282,31 +336,59 @@ fn behind_quotes(quoted: &str) -> Option<&str> {
     }
 }
 
-/// The rows of the workbook's sheet that has a table.
-fn sheet(bytes: &[u8], format: Format<'_>, columns: &Columns) -> Result<Vec<Row>, Vec<Mistake>> {
-    let wrong = |reason: String| vec![Mistake::of_line(1, reason)];
-    let named = format.sheet;
-    let options = workbook::Options {
-        sheet: named,
-        as_shown: format.as_shown,
-        is_upload: format.is_upload,
+/// The visible rows of the workbook's sheet that has a table. Adds what is hidden to `notes`.
+fn sheet(
+    bytes: &[u8],
+    format: Format<'_>,
+    columns: &Columns,
+    notes: &mut Vec<String>,
+) -> Result<Visible, String> {
+    let workbook = workbook::read(bytes, format.sheet, format.is_upload)?;
+    // Templates may hide the row of the headings that programs read.
+    let heading_line = |sheet: &Sheet| {
+        let best = |with_hidden| {
+            let top = sheet.top(HEADING_ROWS_MAX, with_hidden);
+            let (known, at) = heading(&top, columns);
+            (known, at.map(|at| top[at].line))
+        };
+        let (visible, any) = (best(false), best(true));
+        if any.0 > visible.0 { any.1 } else { visible.1 }
     };
-    let mut found = workbook::sheets(bytes, options).map_err(wrong)?;
-    found.retain(|(_, rows)| heading(rows, columns).1.is_some() || named.is_some());
-    match found.len() {
-        0 => Err(wrong(match named {
-            Some(name) => format!("there is no sheet {name}"),
-            None => columns.missing(),
-        })),
-        1 => Ok(found.remove(0).1),
-        _ => {
-            let names: Vec<&str> = found.iter().map(|(name, _)| name.as_str()).collect();
-            let names = names.join(", ");
-            Err(wrong(format!(
-                "there are tables on several sheets: say which with --sheet; they are {names}"
-            )))
-        }
+    let sheets = workbook.sheets.into_iter();
+    let mut found: Vec<_> = sheets.map(|sheet| (heading_line(&sheet), sheet)).collect();
+    found.retain(|(line, _)| line.is_some() || format.sheet.is_some());
+    let hidden = listed(
+        "hidden sheets, which only --sheet selects",
+        &workbook.hidden,
+    );
+    if found.len() > 1 {
+        let names: Vec<&str> = found.iter().map(|(_, it)| it.name.as_str()).collect();
+        let names = names.join(", ");
+        return Err(format!(
+            "there are tables on several sheets: say which with --sheet; they are {names}"
+        ));
     }
+    let Some((line, sheet)) = found.pop() else {
+        return Err(match (format.sheet, hidden) {
+            (Some(name), _) => format!("there is no sheet {name}"),
+            (None, Some(hidden)) => format!("{}; {hidden}", columns.missing()),
+            (None, None) => columns.missing(),
+        });
+    };
+    let visible = sheet.visible(line.unwrap_or(0), workbook.budget)?;
+    notes.extend(hidden);
+    notes.extend(listed("hidden or filtered rows", &visible.hidden_lines));
+    Ok(visible)
+}
+
+/// A note on the parts of a workbook that are left out, if there are any.
+fn listed(what: &str, parts: &[impl ToString]) -> Option<String> {
+    let named = parts.iter().take(HIDDEN_NAMED_MAX).map(ToString::to_string);
+    let mut named = named.reduce(|list, part| format!("{list}, {part}"))?;
+    if let more @ 1.. = parts.len().saturating_sub(HIDDEN_NAMED_MAX) {
+        named.push_str(&format!(" and {more} more"));
+    }
+    Some(format!("left out, {what}: {named}"))
 }
 
 /// Programs leave out empty cells at the end of a row; where more than pictures and remarks is missing, the row may as
@@ -333,187 +415,4 @@ fn check_widths(heading: &Row, rows: &[Row], layout: &Layout) -> Result<(), Vec<
 }
 
 #[cfg(test)]
-mod tests {
-    use std::io::{Cursor, Write};
-
-    use super::*;
-    use crate::columns::Field;
-
-    const FIELDS: &[Field] = &[
-        Field {
-            name: "lot",
-            also: &[],
-        },
-        Field {
-            name: "title",
-            also: &[],
-        },
-        Field {
-            name: "starting_price",
-            also: &["price"],
-        },
-    ];
-
-    /// Builds a workbook from the names of its sheets and their rows in XML.
-    fn workbook(sheets: &[(&str, &str)]) -> Vec<u8> {
-        let office = "http://schemas.openxmlformats.org";
-        let main = format!("{office}/spreadsheetml/2006/main");
-        let relations = format!("{office}/officeDocument/2006/relationships");
-        let mut listed = String::new();
-        let mut sheet_links = String::new();
-        let mut files = Vec::new();
-        for (place, (name, rows)) in sheets.iter().enumerate() {
-            listed += &format!(
-                r#"<sheet name="{name}" sheetId="{}" r:id="r{place}"/>"#,
-                place + 1
-            );
-            sheet_links += &format!(
-                r#"<Relationship Id="r{place}" Type="{relations}/worksheet" Target="worksheets/{place}.xml"/>"#
-            );
-            let sheet =
-                format!(r#"<worksheet xmlns="{main}"><sheetData>{rows}</sheetData></worksheet>"#);
-            files.push((format!("xl/worksheets/{place}.xml"), sheet));
-        }
-        let book = format!(
-            r#"<workbook xmlns="{main}" xmlns:r="{relations}"><sheets>{listed}</sheets></workbook>"#
-        );
-        let links = |links: &str| {
-            let kind = format!("{office}/package/2006/relationships");
-            format!(r#"<Relationships xmlns="{kind}">{links}</Relationships>"#)
-        };
-        let root = format!(
-            r#"<Relationship Id="r" Type="{relations}/officeDocument" Target="xl/workbook.xml"/>"#
-        );
-        files.push(("_rels/.rels".to_owned(), links(&root)));
-        files.push(("xl/workbook.xml".to_owned(), book));
-        files.push(("xl/_rels/workbook.xml.rels".to_owned(), links(&sheet_links)));
-        let codes = [
-            "0%",
-            "0.000%",
-            "000",
-            "0.00",
-            "[$€-407] #,##0",
-            "0&quot;%&quot;",
-        ];
-        let formats = (164..)
-            .zip(codes)
-            .map(|(id, code)| format!(r#"<numFmt numFmtId="{id}" formatCode="{code}"/>"#));
-        let styles = (164..170).map(|id| format!(r#"<xf numFmtId="{id}"/>"#));
-        let styles = format!(
-            r#"<styleSheet xmlns="{main}"><numFmts>{}</numFmts><cellXfs><xf numFmtId="0"/>{}</cellXfs></styleSheet>"#,
-            formats.collect::<String>(),
-            styles.collect::<String>()
-        );
-        files.push(("xl/styles.xml".to_owned(), styles));
-        let mut archive = zip::ZipWriter::new(Cursor::new(Vec::new()));
-        let stored = zip::write::SimpleFileOptions::default()
-            .compression_method(zip::CompressionMethod::Stored);
-        for (name, text) in files {
-            archive.start_file(name, stored).expect("begun");
-            archive.write_all(text.as_bytes()).expect("written");
-        }
-        archive.finish().expect("finished").into_inner()
-    }
-
-    /// A row of texts and, where they can be one, numbers.
-    fn row(cells: &[&str]) -> String {
-        let cells = cells.iter().map(|cell| match cell.parse::<f64>() {
-            Ok(number) => format!("<c><v>{number}</v></c>"),
-            Err(_) => format!(r#"<c t="inlineStr"><is><t>{cell}</t></is></c>"#),
-        });
-        format!("<row>{}</row>", cells.collect::<String>())
-    }
-
-    fn table(bytes: &[u8], sheet: Option<&str>) -> Result<Table, Vec<Mistake>> {
-        let columns = Columns::new(FIELDS, &[], &[], &[]).expect("known fields");
-        let format = Format {
-            sheet,
-            ..Format::default()
-        };
-        read(bytes, format, &columns)
-    }
-
-    #[test]
-    fn a_workbook_is_read_where_its_table_is() {
-        let heading = row(&["lot", "title", "starting_price"]);
-        let lots = format!(
-            "{}{heading}{}",
-            row(&["Spring"]),
-            row(&["1", "Café", "35.235"])
-        );
-        let notes = row(&["Call the printer"]);
-        let book = workbook(&[("Notes", &notes), ("Lots", &lots)]);
-        let found = table(&book, None).expect("a table");
-        assert_eq!((found.line, found.rows[0].line), (2, 3));
-        // A number of three decimals cannot be taken for thousands.
-        assert_eq!(found.rows[0].cells, ["1", "Café", "35.2350"]);
-
-        let two = workbook(&[("Day 1", &lots), ("Day 2", &lots)]);
-        let mistakes = table(&two, None).expect_err("two tables");
-        assert!(mistakes[0].reason.contains("Day 1, Day 2"), "{mistakes:?}");
-        assert!(table(&two, Some("Day 2")).is_ok());
-        assert!(table(&two, Some("Day 3")).is_err());
-        assert!(table(&book[..book.len() / 2], None).is_err(), "cut off");
-    }
-
-    #[test]
-    fn numbers_are_read_as_their_format_shows_them() {
-        let cases = [
-            (1, "0.2", "20%"),
-            (2, "0.08875", "8.875%"),
-            (3, "7", "007"),
-            (4, "1.1", "1.10"),
-            (4, "12.345", "12.35"),
-            (5, "1200", "€1200"),
-            (6, "19", "19%"),
-        ];
-        let rows = cases
-            .map(|(style, value, _)| format!(r#"<row><c s="{style}"><v>{value}</v></c></row>"#));
-        let book = workbook(&[("Lots", &(row(&["lot"]) + &rows.concat()))]);
-        let columns = Columns::new(FIELDS, &[], &[], &[]).expect("known fields");
-        let format = Format {
-            as_shown: true,
-            ..Format::default()
-        };
-        let found = read(&book, format, &columns).expect("a table");
-        let shown: Vec<&str> = found.rows.iter().map(|row| row.cell(0)).collect();
-        assert_eq!(shown, cases.map(|(.., shown)| shown));
-    }
-
-    #[test]
-    fn a_cell_in_the_far_corner_of_a_sheet_costs_no_memory() {
-        let corner = r#"<row r="1048576"><c r="XFD1048576"><v>1</v></c></row>"#;
-        let book = workbook(&[(
-            "Lots",
-            &(row(&["lot", "title"]) + &row(&["1", "Oak"]) + corner),
-        )]);
-        let mistakes = table(&book, None).expect_err("a stray cell");
-        assert!(mistakes[0].reason.contains("1048576"), "{mistakes:?}");
-    }
-
-    #[test]
-    fn units_below_the_headings_belong_to_them_and_totals_to_nobody() {
-        let text = "lot,title,price\n-,,€\n1,Oak,5\nTotal:,,5\n";
-        let found = table(text.as_bytes(), None).expect("a table");
-        assert_eq!(found.layout.headings, ["lot", "title", "price (€)"]);
-        assert_eq!(found.rows.len(), 1, "{found:?}");
-        assert!(found.notes.iter().any(|note| note.contains("line 4")));
-        let sold = "lot,title,price\nTotal,War,5\n";
-        assert_eq!(table(sold.as_bytes(), None).expect("a lot").rows.len(), 1);
-    }
-
-    #[test]
-    fn what_separates_cells_is_found_out() {
-        for text in [
-            "lot,title\n1,Oak\n",
-            "sep=;\nlot;title\n1;Oak\n",
-            "Sale of 3 May, 10 o'clock\n\nlot\ttitle\n1\tOak\n",
-            "```\nlot|title\n1|Oak\n```\n",
-            "lot;title\n1;&#79;ak\n",
-        ] {
-            let found = table(text.as_bytes(), None).expect(text);
-            assert_eq!(found.rows[0].cells, ["1", "Oak"], "{text}");
-            assert_eq!(found.rows.len(), 1, "{text}");
-        }
-    }
-}
+mod tests;

@@ -22,10 +22,14 @@ pub(crate) enum UploadOutcome {
     Unfit(String),
 }
 
+pub(crate) async fn has_picture(api: &Api, id: &str) -> anyhow::Result<bool> {
+    api.has(&format!("/v1/pictures/{id}/small")).await
+}
+
 /// Uploads a picture, unless the grid has it.
 pub(crate) async fn send_picture(api: &Api, file: &[u8]) -> anyhow::Result<UploadOutcome> {
     let id = pictures::written(pictures::id_of(file));
-    if api.has(&format!("/v1/pictures/{id}/small")).await? {
+    if has_picture(api, &id).await? {
         return Ok(UploadOutcome::Known(id));
     }
     let Err(error) = api.send::<Value>("/v1/pictures", file).await else {
@@ -57,7 +61,7 @@ pub(crate) async fn create(api: &Api, terms: &Value, is_dedicated: bool) -> anyh
 }
 
 /// Splits entries into batches that each fit into one command.
-fn batches<T: Serialize>(mut entries: &[T]) -> anyhow::Result<Vec<&[T]>> {
+pub(crate) fn batches<T: Serialize>(mut entries: &[T]) -> anyhow::Result<Vec<&[T]>> {
     let mut batches = Vec::new();
     while !entries.is_empty() {
         let (mut count, mut bytes) = (0, 0);

@@ -143,23 +143,19 @@ pub(super) async fn import_lots(context: &Context, args: &LotsArgs) -> anyhow::R
     };
     let columns = args.table.columns(fields, lots::REPEATED)?;
     let refuse = |mistakes: Vec<Mistake>| refuse(&args.file, &mistakes);
-    let format = table::Format {
-        as_shown: true,
-        ..args.table.format()
-    };
-    let mut table = table::read(&bytes, format, &columns).map_err(refuse)?;
+    let mut table = table::read(&bytes, args.table.format(), &columns).map_err(refuse)?;
     let mut notes = std::mem::take(&mut table.notes);
     let mut defaults = args.defaults();
-    let earlier = match is_sale {
-        true => args.sale.existing(context, args.dry_run).await?,
+    let target = match is_sale {
+        true => Some(args.sale.target(context, args.dry_run).await?),
         false => None,
     };
     defaults.currency = defaults
         .currency
-        .or(earlier.as_ref().map(sale::ExistingSale::currency));
+        .or(target.as_ref().and_then(sale::Target::currency));
     let lots = lots::read(&table, &defaults, &mut notes).map_err(refuse)?;
     table.notes = notes;
-    if is_sale {
+    if let Some(target) = target {
         let read = sale::ParsedFile {
             path: &args.file,
             table,
@@ -168,7 +164,7 @@ pub(super) async fn import_lots(context: &Context, args: &LotsArgs) -> anyhow::R
             has_times: args.start.is_some() || args.end.is_some() || args.duration.is_some(),
             pace: args.pace.or(Some(args.stagger).filter(|it| !it.is_zero())),
         };
-        return sale::import(context, &args.sale, read, earlier, args.dry_run).await;
+        return sale::import(context, &args.sale, read, target, args.dry_run).await;
     }
     let requests = lots::requests(&lots, args.hours(now)?, now).map_err(refuse)?;
     if args.dry_run {

@@ -14,6 +14,7 @@ use jiff::tz::TimeZone;
 use sheets::text;
 
 use crate::amount::DecimalSign;
+use crate::api::Api;
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::import::Mistake;
@@ -32,9 +33,9 @@ const LOTS_SHOWN_MAX: usize = 20;
 #[derive(Debug, Subcommand)]
 pub(crate) enum ImportCommand {
     /// Import a venue as a new event, from a pretix, seats.io or Seatmap.pro seating plan, Spacegrid JSON, or a table of
-    /// seats (CSV, .xlsx)
+    /// seats (CSV, .xlsx, .xls, .ods)
     Venue(Box<VenueArgs>),
-    /// Import a table of lots (CSV, .xlsx), as single auctions or as one sale with pictures
+    /// Import a table of lots (CSV, .xlsx, .xls, .ods), as single auctions or as one sale with pictures
     Lots(Box<lots::LotsArgs>),
     /// Import exchange rates from the European Central Bank's daily file or from your own table
     Rates(Box<rates::RatesArgs>),
@@ -97,6 +98,27 @@ pub(crate) async fn run(context: &Context, command: ImportCommand) -> anyhow::Re
         ImportCommand::Venue(args) => import_venue(context, &args).await,
         ImportCommand::Lots(args) => lots::import_lots(context, &args).await,
         ImportCommand::Rates(args) => rates::import_rates(context, &args).await,
+    }
+}
+
+/// Connects to the grid and runs `query`. A dry run gets `None` if there is no grid, and any other failure as the import would.
+async fn unless_unreachable<T>(
+    context: &Context,
+    is_dry_run: bool,
+    query: impl AsyncFnOnce(&Api) -> anyhow::Result<T>,
+) -> anyhow::Result<Option<(Api, T)>> {
+    let reached = async {
+        let api = context.api()?;
+        let result = query(&api).await?;
+        anyhow::Ok((api, result))
+    };
+    match reached.await {
+        Err(error)
+            if is_dry_run && matches!(error.downcast_ref(), Some(Failure::Unreachable(_))) =>
+        {
+            Ok(None)
+        }
+        other => other.map(Some),
     }
 }
 

@@ -10,7 +10,7 @@ use processing_unit::Currency;
 use processing_unit::payments::rates::{AHEAD_MS_MAX, Rates, SetRates, Worth};
 use processing_unit::payments::wallet::RATE_SCALE;
 
-use super::{TableArgs, refuse};
+use super::{TableArgs, refuse, unless_unreachable};
 use crate::amount;
 use crate::context::Context;
 use crate::failure::Failure;
@@ -92,22 +92,30 @@ pub(super) async fn import_rates(context: &Context, args: &RatesArgs) -> anyhow:
         margin: args.margin.unwrap_or_default(),
         rates: listed.rates,
     };
-    let notes = listed.notes;
-    if args.dry_run {
-        return context.output.result(&order, || text(&order, &notes));
+    let mut notes = listed.notes;
+    let reached = unless_unreachable(context, args.dry_run, async |api| {
+        match api.get::<Rates>("/v1/rates").await {
+            Ok(present) => Ok(Some(present)),
+            Err(error) if Failure::is_not_found(&error) => Ok(None),
+            Err(error) => Err(error),
+        }
+    });
+    let (api, present) = reached.await?.unzip();
+    let present = present.flatten();
+    if api.is_none() {
+        notes.push(
+            "no grid answers, so the rates were not compared with its present ones".to_owned(),
+        );
     }
-    let api = context.api()?;
-    let present = match api.get::<Rates>("/v1/rates").await {
-        Ok(present) => Some(present),
-        Err(error) if Failure::is_not_found(&error) => None,
-        Err(error) => return Err(error),
-    };
     if !args.yes {
         check(present.as_ref(), &order)?;
     }
     if args.margin.is_none() {
         order.margin = present.map_or(0, |present| present.margin);
     }
+    let Some(api) = api.filter(|_| !args.dry_run) else {
+        return context.output.result(&order, || text(&order, &notes));
+    };
     let set: Rates = api.post("/v1/rates", &order, None).await?;
     context.output.result(&set, || text(&order, &notes))
 }

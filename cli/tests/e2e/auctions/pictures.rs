@@ -144,6 +144,83 @@ async fn a_catalogue_becomes_one_sale_once(grid: &Grid, folder: &Path) {
     );
     assert_eq!(text(&after[0]["picture"]), text(&before[0]["picture"]));
     assert_eq!(text(&after[1]["picture"]), text(&before[2]["picture"]));
+
+    let lot = format!("/v1/saleroom/lot?sale_id={}&lot=1", text(&first["sale_id"]));
+    let pictures = async || grid.get(&lot, person(1)).await["about"]["pictures"].take();
+    let mut expected = pictures().await.as_array().expect("a list").clone();
+    let added = pictures::jpeg(&[90; 256], 8, 8).expect("a picture").bytes;
+    expected.push(pictures::written(pictures::id_of(&added)).into());
+    std::fs::write(folder.join("more.jpg"), added).expect("written");
+    std::fs::write(&table, "lot,image\n1,more.jpg\n").expect("written");
+    assert_eq!(
+        import(&["--sale=Spring", "--dry-run"]).done()["changes"][0]["fields"],
+        json!(["pictures"])
+    );
+    assert_eq!(import(&["--sale=Spring"]).done()["pictures_sent"], 1);
+    assert_eq!(pictures().await, json!(expected));
+    import(&["--sale=Spring", "--replace-pictures"]).done();
+    assert_eq!(pictures().await, json!([expected.last()]));
+}
+
+/// Follows [`a_catalogue_becomes_one_sale_once`], whose sale it tries to change.
+fn a_dry_run_fails_as_the_import_does_and_neither_changes_anything(grid: &Grid, folder: &Path) {
+    let table = folder.join("rejected.csv");
+    let run = |arguments: &[&str]| tokio::task::block_in_place(|| grid.run(arguments));
+    let sales = || -> Vec<Value> {
+        let own = run(&["call", "list_sales", "--with", r#"{"own":true}"#]).done();
+        let own = own["sales"].as_array().expect("a list").iter();
+        own.map(|sale| json!([sale["terms"], sale["lots"]]))
+            .collect()
+    };
+    let before = sales();
+    let new = ["--sale=Autumn", "--issuer=House", "--issuer-address=Quay 1"];
+    let past = "--end=2020-01-01T00:00Z";
+    let cases: [(&str, &str, &[&str], &str); 7] = [
+        (
+            "consignor,iban",
+            "C1,DE89370400440532013001",
+            &new,
+            "check digits",
+        ),
+        ("end_time", "2020-01-01T00:00Z", &new, "in the future"),
+        ("Owner", "Eva", &new, "may affect money"),
+        (
+            "section",
+            "A",
+            &[&new[..], &[past]].concat(),
+            "end has passed",
+        ),
+        (
+            "section",
+            "A",
+            &[&new[..], &["--commission=60"]].concat(),
+            "at most 50",
+        ),
+        (
+            "end_time",
+            "2020-01-01T00:00Z",
+            &["--sale=Spring", "--place=Quay 2"],
+            "in the future",
+        ),
+        (
+            "section",
+            "A",
+            &["--sale=Spring", "--premium=30"],
+            "keeps its rules",
+        ),
+    ];
+    for (headings, cells, options, cause) in cases {
+        let content = format!("lot,title,starting_price,{headings}\n9,Jug,5,{cells}\n");
+        std::fs::write(&table, content).expect("written");
+        let import = [&["import", "lots", table.to_str().expect("plain")], options].concat();
+        let (dry, real) = (run(&[&import[..], &["--dry-run"]].concat()), run(&import));
+        assert!(
+            text(&real.json["error"]["message"]).contains(cause),
+            "{real:?}"
+        );
+        assert_eq!((dry.code, dry.json), (real.code, real.json));
+    }
+    assert_eq!(sales(), before);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -158,6 +235,7 @@ async fn the_demo_and_an_imported_catalogue_are_sales_with_pictures() {
         the_demo_has_its_sales(&grid, &browser).await;
         what_is_unfit_is_refused_with_its_cause(&grid, &browser).await;
         a_catalogue_becomes_one_sale_once(&grid, folder.path()).await;
+        a_dry_run_fails_as_the_import_does_and_neither_changes_anything(&grid, folder.path());
     }
     grid.stop().await;
 }

@@ -185,7 +185,6 @@ impl ReadLots {
         let format = table::Format {
             encoding: None,
             sheet: self.sheet.as_deref(),
-            as_shown: true,
             is_upload: true,
         };
         let to_failure = |mistakes: Vec<_>| Failure::bad_request(listed(&mistakes).join("\n"));

@@ -12,23 +12,25 @@ use processing_unit::auctions::saleroom::label_key;
 
 use crate::amount::{self, DecimalSign, Habit, NotAnAmount, Reading};
 use crate::columns::Field;
+use crate::columns::Kind::{Amount, Exact, Time};
 use crate::plain_text::{one_line, opening, plain_text, whole};
 use crate::table::{Row, Table};
 use crate::{Mistake, date, unless};
 
 /// The fields of a table of lots, with the headings of LiveAuctioneers, HiBid and Auction Flex.
 pub const FIELDS: &[Field] = &[
-    field("lot", &["lotnum", "lotnumber", "lotno", "lotnr"]),
-    field("title", &["lottitle", "lead", "name", "itemname"]),
-    field("category", &["lotcategory", "department"]),
-    field("description", &["lotdescription", "desc"]),
-    field("condition", &["conditionreport"]),
-    field("estimate", &["estimaterange"]),
-    field(
+    Field::new("lot", &["lotnum", "lotnumber", "lotno", "lotnr"]).of(Exact),
+    Field::new("title", &["lottitle", "lead", "name", "itemname"]),
+    Field::new("category", &["lotcategory", "department"]),
+    Field::new("description", &["lotdescription", "desc"]),
+    Field::new("condition", &["conditionreport"]),
+    Field::new("estimate", &["estimaterange"]).of(Amount),
+    Field::new(
         "estimate_low",
         &["lowestimate", "lowest", "estlow", "estmin", "minestimate"],
-    ),
-    field(
+    )
+    .of(Amount),
+    Field::new(
         "estimate_high",
         &[
             "highestimate",
@@ -37,8 +39,9 @@ pub const FIELDS: &[Field] = &[
             "estmax",
             "maxestimate",
         ],
-    ),
-    field(
+    )
+    .of(Amount),
+    Field::new(
         "starting_price",
         &[
             "startprice",
@@ -47,12 +50,13 @@ pub const FIELDS: &[Field] = &[
             "openingbid",
             "minimumbid",
         ],
-    ),
-    field("reserve", &["reserveprice", "totalreserve"]),
-    field("currency", &["currencycode"]),
-    field("start_time", &["opens", "startsat", "opensat"]),
-    field("end_time", &["closes", "endsat", "closesat", "closingtime"]),
-    field(
+    )
+    .of(Amount),
+    Field::new("reserve", &["reserveprice", "totalreserve"]).of(Amount),
+    Field::new("currency", &["currencycode"]),
+    Field::new("start_time", &["opens", "startsat", "opensat"]).of(Time),
+    Field::new("end_time", &["closes", "endsat", "closesat", "closingtime"]).of(Time),
+    Field::new(
         PICTURES,
         &["images", "imagefile", "imageurl", "photo", "picture"],
     ),
@@ -78,10 +82,6 @@ const NOTHING: [&str; 10] = [
 /// The currency of files that name none.
 pub fn euro() -> Currency {
     Currency::from_code("EUR").expect("euros are known")
-}
-
-pub(super) const fn field(name: &'static str, also: &'static [&'static str]) -> Field {
-    Field { name, also }
 }
 
 /// The options for values that a file does not state.
@@ -204,7 +204,7 @@ pub fn read(
         mistakes.push(Mistake::at(table.line, "", "there are no lots below it"));
     }
     mistakes.sort_by_key(|mistake| mistake.line);
-    unless(lots, mistakes)
+    unless(lots, table.with_addresses(mistakes))
 }
 
 /// A lot's cells, from one row or more.
@@ -216,9 +216,11 @@ struct Entry {
 }
 
 impl Entry {
-    fn new(row: &Row, table: &Table) -> Self {
+    /// The row's cells, except for those at the places in `skipped`.
+    fn new(row: &Row, table: &Table, skipped: &[usize]) -> Self {
         let cells = |name| {
             let places = table.layout.places(name).iter();
+            let places = places.filter(|place| !skipped.contains(place));
             places.filter_map(|place| row.cells.get(*place).filter(|cell| !cell.is_empty()))
         };
         let single = table.layout.known().filter(|(name, _)| *name != PICTURES);
@@ -285,12 +287,22 @@ fn entries(table: &Table, mistakes: &mut Vec<Mistake>) -> Vec<Entry> {
     let mut entries: Vec<Entry> = Vec::new();
     let mut places: BTreeMap<String, usize> = BTreeMap::new();
     for row in &table.rows {
-        let entry = Entry::new(row, table);
-        let Some(number) = entry.get("lot").map(str::to_owned) else {
-            match entries.last_mut() {
-                Some(last) if entry.goes_on() => last.append(entry),
-                _ => entries.push(entry),
+        let entry = Entry::new(row, table, &[]);
+        // The further rows of a lot may share merged cells with its first.
+        if entry.get("lot").is_none() || !row.copied.is_empty() {
+            let own = Entry::new(row, table, &row.copied);
+            let is_same = |last: &&mut Entry| {
+                entry
+                    .get("lot")
+                    .is_none_or(|it| Some(it) == last.get("lot"))
+            };
+            if let Some(last) = entries.last_mut().filter(is_same).filter(|_| own.goes_on()) {
+                last.append(own);
+                continue;
             }
+        }
+        let Some(number) = entry.get("lot").map(str::to_owned) else {
+            entries.push(entry);
             continue;
         };
         match places.get(&label_key(whole(&number))) {

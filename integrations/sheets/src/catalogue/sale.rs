@@ -6,23 +6,26 @@ use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
 use jiff::Timestamp;
+use processing_unit::accounts::person::read_address;
 use processing_unit::auctions::saleroom::{
     BankAccount, Closing, ConsignorDetails, ConsignorEdit, FinePercent, LOTS_MAX, LotEdit,
-    LotField, NewLot, PremiumTier, RINGS_MAX, TaxRate, TaxRule, check_lot, label_key,
+    LotField, NewLot, PremiumTier, RINGS_MAX, TaxRate, TaxRule, check_consignor, check_lot,
+    label_key,
 };
 use processing_unit::{Moment, Money, UserId, fold, fold_code};
 use uuid::Uuid;
 
-use super::lots::{self, Lot, field, is_nothing, missing_column};
+use super::lots::{self, Lot, is_nothing, missing_column};
 use crate::columns::Field;
+use crate::columns::Kind::{Amount, Exact};
 use crate::plain_text::{one_line, plain_text};
 use crate::table::Table;
 use crate::{Mistake, amount, unless};
 
 const MORE_FIELDS: &[Field] = &[
-    field("section", &["session", "chapter"]),
-    field("seller", &[]),
-    field(
+    Field::new("section", &["session", "chapter"]),
+    Field::new("seller", &[]).of(Exact),
+    Field::new(
         "consignor",
         &[
             "consigner",
@@ -37,31 +40,33 @@ const MORE_FIELDS: &[Field] = &[
             "source",
             "einlieferer",
         ],
-    ),
-    field(
+    )
+    .of(Exact),
+    Field::new(
         "consignor_name",
         &["consignername", "sellername", "vendorname"],
     ),
-    field("consignor_address", &["selleraddress", "vendoraddress"]),
-    field(
+    Field::new("consignor_address", &["selleraddress", "vendoraddress"]),
+    Field::new(
         "consignor_mail",
         &["consignoremail", "selleremail", "vendoremail"],
     ),
-    field("consignor_iban", &["iban", "selleriban", "vendoriban"]),
-    field(
+    Field::new("consignor_iban", &["iban", "selleriban", "vendoriban"]).of(Exact),
+    Field::new(
         "commission",
         &["sellerscommission", "vendorscommission", "commissionrate"],
-    ),
-    field("premium", &["buyerspremium", "buyerpremium"]),
-    field("fee", &["lotfee", "buyersfee"]),
-    field("shipping", &["shippingcost", "shippingprice", "postage"]),
-    field("tax", &["taxrate", "vat", "vatrate"]),
-    field("tax_rule", &["taxscheme", "vatscheme"]),
-    field("hammer_tax", &["vatonhammer", "hammervat"]),
-    field("premium_tax", &["vatonpremium", "premiumvat"]),
-    field("commission_tax", &["vatoncommission", "commissionvat"]),
-    field("closing", &["biddingtype"]),
-    field(
+    )
+    .of(Exact),
+    Field::new("premium", &["buyerspremium", "buyerpremium"]).of(Exact),
+    Field::new("fee", &["lotfee", "buyersfee"]).of(Amount),
+    Field::new("shipping", &["shippingcost", "shippingprice", "postage"]).of(Amount),
+    Field::new("tax", &["taxrate", "vat", "vatrate"]).of(Exact),
+    Field::new("tax_rule", &["taxscheme", "vatscheme"]),
+    Field::new("hammer_tax", &["vatonhammer", "hammervat"]).of(Exact),
+    Field::new("premium_tax", &["vatonpremium", "premiumvat"]).of(Exact),
+    Field::new("commission_tax", &["vatoncommission", "commissionvat"]).of(Exact),
+    Field::new("closing", &["biddingtype"]),
+    Field::new(
         "ring",
         &["ringno", "ringnr", "ringnum", "ringnumber", "auctionring"],
     ),
@@ -163,7 +168,7 @@ pub fn moment(time: Timestamp) -> Moment {
 /// Reads `19`, `7,7` and `8.875 %`.
 pub fn percent(text: &str) -> Result<FinePercent, String> {
     let number = text.trim_end_matches('%').trim().replace(',', ".");
-    // A workbook's number with three decimals gets a fourth.
+    // A workbook's format may add zeros beyond the third decimal.
     let number = match number.split_once('.') {
         Some((_, decimals)) if decimals.len() > 3 => {
             number.trim_end_matches('0').trim_end_matches('.')
@@ -347,13 +352,42 @@ impl Lot {
             number,
             bank_code: None,
         };
-        ConsignorDetails {
+        let mail = self.value("consignor_mail").map(one_line);
+        let details = ConsignorDetails {
             name,
             address: self.value("consignor_address").map(plain_text),
-            mail: self.value("consignor_mail").map(one_line),
+            mail: mail.map(|mail| read_address(&mail).unwrap_or(mail)),
             bank: self.value("consignor_iban").map(one_line).map(bank),
             commission: self.flat_rate("commission", mistakes),
             ..ConsignorDetails::default()
+        };
+        self.check_details(&details, mistakes);
+        details
+    }
+
+    /// Checks each detail by itself, so that all mistakes are found, each with its column.
+    fn check_details(&self, details: &ConsignorDetails, mistakes: &mut Vec<Mistake>) {
+        type Select = fn(&mut ConsignorDetails, &ConsignorDetails);
+        let parts: [(&str, Select); 5] = [
+            ("consignor_name", |one, all| one.name.clone_from(&all.name)),
+            ("consignor_address", |one, all| {
+                one.address.clone_from(&all.address)
+            }),
+            ("consignor_mail", |one, all| one.mail.clone_from(&all.mail)),
+            // A row without a consignor has no holder, which is reported by itself.
+            ("consignor_iban", |one, all| {
+                one.bank = all.bank.clone().filter(|it| !it.holder.is_empty())
+            }),
+            ("commission", |one, all| {
+                one.commission.clone_from(&all.commission)
+            }),
+        ];
+        for (name, select) in parts {
+            let mut one = ConsignorDetails::default();
+            select(&mut one, details);
+            if let Err(rejection) = check_consignor(&one, self.currency) {
+                mistakes.push(Mistake::at(self.line, name, rejection.to_string()));
+            }
         }
     }
 }
@@ -464,15 +498,18 @@ fn check_new(table: &Table, lot: &Lot, edit: &LotEdit, mistakes: &mut Vec<Mistak
 /// The edits that bring a table into a sale, or all its mistakes. `known` has the labels of the sale's lots, in catalogue order.
 pub fn edits(table: &Table, lots: &[Lot], known: &[String]) -> Result<SaleEdits, Vec<Mistake>> {
     let mut mistakes = Vec::new();
-    if let Some(lot) = lots.get(LOTS_MAX) {
-        let reason = format!("a sale has at most {LOTS_MAX} lots: make another from here on");
-        return Err(vec![Mistake::of_line(lot.line, reason)]);
-    }
     let places: BTreeMap<String, usize> = known
         .iter()
         .map(|label| label_key(label))
         .zip(1..)
         .collect();
+    let mut new = lots
+        .iter()
+        .filter(|lot| !places.contains_key(&label_key(&lot.number)));
+    if let Some(lot) = new.nth(LOTS_MAX.saturating_sub(known.len())) {
+        let reason = format!("a sale has at most {LOTS_MAX} lots: make another from here on");
+        return Err(vec![Mistake::of_line(lot.line, reason)]);
+    }
     let (mut edits, mut above) = (Vec::with_capacity(lots.len()), None);
     for lot in lots {
         let (first, own) = (lots[0].currency, lot.currency);
@@ -498,7 +535,7 @@ pub fn edits(table: &Table, lots: &[Lot], known: &[String]) -> Result<SaleEdits,
             lots: edits,
             consignors,
         },
-        mistakes,
+        table.with_addresses(mistakes),
     )
 }
 

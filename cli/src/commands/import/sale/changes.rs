@@ -1,17 +1,13 @@
 //! Sends a file's edits to a sale, or previews them.
 
-use std::path::Path;
-
 use processing_unit::auctions::saleroom::{ConsignorEdit, LotChange, LotEdit, LotsEdited};
 use serde_json::{Value, json};
 use uuid::Uuid;
 
 use crate::api::Api;
 use crate::commands::auctions::sale_client::post_in_batches;
-use crate::commands::import::{MISTAKES_SHOWN_MAX, refuse};
+use crate::commands::import::MISTAKES_SHOWN_MAX;
 use crate::failure::Failure;
-use crate::import::Mistake;
-use crate::import::lots::Lot;
 
 /// The change to each lot of a file, in its order.
 pub(super) struct Changes(pub(super) Vec<LotChange>);
@@ -65,19 +61,8 @@ impl Changes {
         self.0.iter().filter(|change| !change.fields.is_empty())
     }
 
-    /// Rejects the whole file if a lot is invalid, or if lots with bids would change without confirmation.
-    pub(super) fn check(
-        &self,
-        (path, lots): (&Path, &[Lot]),
-        is_confirmed: bool,
-    ) -> Result<(), Failure> {
-        let errors = self.0.iter().zip(lots);
-        let errors = errors
-            .filter_map(|(change, lot)| Some(Mistake::of_line(lot.line, change.error.as_ref()?)));
-        let mistakes: Vec<_> = errors.collect();
-        if !mistakes.is_empty() {
-            return Err(refuse(path, &mistakes));
-        }
+    /// Rejects the whole file if lots with bids would change without confirmation.
+    pub(super) fn check_confirmed(&self, is_confirmed: bool) -> Result<(), Failure> {
         let bound: Vec<_> = self.changed().filter(|change| change.has_bids).collect();
         if is_confirmed || bound.is_empty() {
             return Ok(());

@@ -1,29 +1,32 @@
 //! `grid import lots --sale`: creates or updates one sale, with its lots and their pictures, from a file.
 //!
-//! Every step is idempotent, so repeating the command completes an interrupted import. A new sale is not visible until all its
-//! lots are imported.
+//! All steps are checked before the first one is taken. Every step is idempotent, so repeating the command completes an
+//! interrupted import. A new sale is not visible until all its lots are imported.
 
 mod changes;
 mod download;
+mod existing;
 mod files;
+mod plan;
+mod rehearsal;
 mod report;
 mod sources;
 mod terms;
+mod whole_lots;
 
 use std::path::{Path, PathBuf};
-use std::time::Duration;
 
 use anyhow::Context as _;
 use clap::{ArgGroup, Args};
 use jiff::SignedDuration;
 use processing_unit::Currency;
-use processing_unit::auctions::saleroom::{ROWS_MAX, SaleHead, SaleList, SaleStage, SaleTerms};
-use serde::Deserialize;
+use processing_unit::auctions::saleroom::SaleTerms;
+use serde::Deserialize as _;
 use serde_json::{Value, json};
 use sheets::catalogue::sale::{SaleEdits, edits, money_columns};
 use uuid::Uuid;
 
-use super::refuse;
+use super::{refuse, unless_unreachable};
 use crate::api::Api;
 use crate::commands::auctions::sale_client;
 use crate::context::Context;
@@ -31,12 +34,10 @@ use crate::failure::Failure;
 use crate::import::Mistake;
 use crate::import::lots::{Hours, Lot};
 use crate::import::table::Table;
-use changes::Changes;
-use sources::PictureSources;
+use existing::ExistingSale;
+use plan::Plan;
+use sources::{PictureSources, Step};
 use terms::TermsArgs;
-
-/// How long a dry run waits for the grid before it treats the sale as new.
-const DRY_RUN_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Options for importing the lots as one sale.
 #[derive(Debug, Args)]
@@ -67,21 +68,19 @@ pub(super) struct SaleArgs {
     /// Download the pictures that the table lists as http(s) URLs
     #[arg(long, requires = "one_sale")]
     fetch_pictures: bool,
+    /// Remove the other pictures of each lot that the import has pictures for [default: add to them]
+    #[arg(long, requires = "one_sale")]
+    replace_pictures: bool,
     #[command(flatten)]
     terms: TermsArgs,
 }
 
-/// A sale that exists, with the labels of its lots in catalogue order.
-#[derive(Deserialize)]
-pub(super) struct ExistingSale {
-    #[serde(rename = "sale")]
-    head: SaleHead,
-    lots: Vec<Line>,
-}
-
-#[derive(Deserialize)]
-struct Line {
-    label: String,
+/// The grid that the lots go into.
+pub(super) struct Target {
+    /// `None` in a dry run that reaches no grid.
+    api: Option<Api>,
+    has_lot_edits: bool,
+    sale: Option<ExistingSale>,
 }
 
 /// A parsed file, and the times from the command line.
@@ -95,30 +94,14 @@ pub(super) struct ParsedFile<'a> {
     pub(super) pace: Option<SignedDuration>,
 }
 
-impl ExistingSale {
-    pub(super) const fn currency(&self) -> Currency {
-        self.head.terms.currency
+impl Target {
+    /// The currency of the sale, if that exists.
+    pub(super) fn currency(&self) -> Option<Currency> {
+        self.sale.as_ref().map(ExistingSale::currency)
     }
 
-    async fn load(api: &Api, sale_id: Uuid) -> anyhow::Result<Self> {
-        let page = async |skip: usize| {
-            let path =
-                format!("/v1/saleroom/catalogue?sale_id={sale_id}&skip={skip}&limit={ROWS_MAX}");
-            api.get::<Self>(&path).await
-        };
-        let mut sale = page(0).await?;
-        for skip in (sale.lots.len()..sale.head.lots as usize).step_by(ROWS_MAX as usize) {
-            sale.lots.extend(page(skip).await?.lots);
-        }
-        Ok(sale)
-    }
-
-    /// The sale's terms with those from the command line, unless that changes nothing.
-    fn changed_terms(&self, given: &Value) -> anyhow::Result<Option<SaleTerms>> {
-        let mut terms = json!(self.head.terms);
-        terms::merge(&mut terms, given);
-        let terms = SaleTerms::deserialize(terms)?;
-        Ok(Some(terms).filter(|terms| *terms != self.head.terms))
+    fn is_published(&self) -> bool {
+        self.sale.as_ref().is_some_and(|sale| !sale.is_draft())
     }
 }
 
@@ -127,36 +110,85 @@ impl SaleArgs {
         self.sale.is_some() || self.sale_id.is_some()
     }
 
-    /// The sale that the lots go into, if it exists. A dry run also works without a grid.
-    pub(super) async fn existing(
+    /// Looks for the sale. A dry run also works without a grid.
+    pub(super) async fn target(
         &self,
         context: &Context,
         is_dry_run: bool,
-    ) -> anyhow::Result<Option<ExistingSale>> {
-        let finding = async { self.find(&context.api()?).await };
-        if !is_dry_run {
-            return finding.await;
-        }
-        let found = tokio::time::timeout(DRY_RUN_TIMEOUT, finding).await;
-        Ok(found.ok().and_then(Result::ok).flatten())
+    ) -> anyhow::Result<Target> {
+        let reached = unless_unreachable(context, is_dry_run, async |api| {
+            let sale = match (self.sale_id, &self.sale) {
+                (Some(sale_id), _) => Some(ExistingSale::load(api, sale_id).await?),
+                (None, title) => {
+                    ExistingSale::titled(api, title.as_deref().unwrap_or_default()).await?
+                }
+            };
+            Ok((existing::has_lot_edits(api).await?, sale))
+        });
+        Ok(match reached.await? {
+            Some((api, (has_lot_edits, sale))) => Target {
+                api: Some(api),
+                has_lot_edits,
+                sale,
+            },
+            None => Target {
+                api: None,
+                has_lot_edits: true,
+                sale: None,
+            },
+        })
     }
 
-    async fn find(&self, api: &Api) -> anyhow::Result<Option<ExistingSale>> {
-        if let Some(sale_id) = self.sale_id {
-            return ExistingSale::load(api, sale_id).await.map(Some);
+    /// The sale's terms after the import, and those among them that the command line gives.
+    fn terms(&self, file: &ParsedFile<'_>, target: &Target) -> anyhow::Result<(SaleTerms, Value)> {
+        let currency = file.lots.first().context("there are no lots")?.currency;
+        let sale = target.sale.as_ref();
+        let title = sale
+            .map(|sale| &sale.head.terms.title)
+            .or(self.sale.as_ref());
+        let sets_hours = sale.is_none_or(|sale| sale.is_draft() && file.has_times);
+        let hours = Some(file.hours).filter(|_| sets_hours);
+        let mut given = self.terms.terms(
+            (title.map_or("Sale", String::as_str), currency),
+            hours,
+            file.pace,
+        )?;
+        if let Some(sale) = sale {
+            return Ok((sale.terms_with(&given)?, given));
         }
-        let SaleList { mut sales } = api.get("/v1/saleroom/sales?own=true").await?;
-        sales.retain(|sale| Some(sale.terms.title.trim()) == self.sale.as_deref().map(str::trim));
-        match &sales[..] {
-            [] => Ok(None),
-            [one] => ExistingSale::load(api, one.sale_id).await.map(Some),
-            [one, other, ..] => {
-                let (one, other) = (one.sale_id, other.sale_id);
-                let text =
-                    format!("both {one} and {other} have that title: say which with --sale-id");
-                Err(Failure::Usage(text).into())
+        if !self.terms.are_given() {
+            if target.api.is_some() {
+                let text = "a new sale writes invoices: say in whose name with --issuer and --issuer-address";
+                return Err(Failure::Usage(text.to_owned()).into());
             }
+            // The sale may exist, and have an issuer.
+            given["issuer"] = json!({"name": "unknown", "address": "unknown"});
         }
+        Ok((SaleTerms::deserialize(&given)?, given))
+    }
+
+    /// Remarks on the options and columns that have no effect.
+    fn notes(&self, file: &ParsedFile<'_>, target: &Target) -> Vec<String> {
+        let notes = [
+            (
+                target.api.is_none(),
+                "no grid answers, so the file was checked for a new sale, which needs --issuer and --issuer-address",
+            ),
+            (
+                file.table.layout.heading("start_time").is_some(),
+                "not used: start_time, for the lots of a sale open together",
+            ),
+            (
+                target.is_published() && file.has_times,
+                "the sale is published, and keeps its times: `grid call postpone_sale` moves them",
+            ),
+            (
+                self.dedicated && target.sale.is_some(),
+                "not used: --dedicated, because the sale exists and stays in its partition",
+            ),
+        ];
+        let notes = notes.into_iter().filter(|(applies, _)| *applies);
+        notes.map(|(_, note)| note.to_owned()).collect()
     }
 }
 
@@ -187,101 +219,84 @@ pub(super) async fn import(
     context: &Context,
     args: &SaleArgs,
     mut file: ParsedFile<'_>,
-    existing: Option<ExistingSale>,
+    target: Target,
     is_dry_run: bool,
 ) -> anyhow::Result<()> {
-    let known = existing.iter().flat_map(|sale| &sale.lots);
+    let known = target.sale.iter().flat_map(|sale| &sale.lots);
     let known: Vec<String> = known.map(|line| line.label.clone()).collect();
-    let edits =
+    let SaleEdits { lots, consignors } =
         edits(&file.table, &file.lots, &known).map_err(|mistakes| refuse(file.path, &mistakes))?;
-    let was_draft = existing
-        .as_ref()
-        .is_none_or(|sale| sale.head.stage == SaleStage::Draft);
-    let publishes = was_draft && args.sale.is_some() && !args.draft;
-    check_columns(&mut file, is_dry_run || (was_draft && !publishes))?;
-    let notes = &mut file.table.notes;
-    if file.table.layout.heading("start_time").is_some() {
-        notes.push("not used: start_time, for the lots of a sale open together".to_owned());
-    }
-    if !was_draft && file.has_times {
-        notes.push(
-            "the sale is published, and keeps its times: `grid call postpone_sale` moves them"
-                .to_owned(),
-        );
-    }
-    if args.dedicated && existing.is_some() {
-        notes.push(
-            "not used: --dedicated, because the sale exists and stays in its partition".to_owned(),
-        );
-    }
-    let mut sources = PictureSources::find((file.path, &file.lots), args, notes)?;
-    let currency = file.lots.first().context("there are no lots")?.currency;
-    let title = existing
-        .as_ref()
-        .map(|sale| &sale.head.terms.title)
-        .or(args.sale.as_ref());
-    let hours = Some(file.hours).filter(|_| existing.is_none() || (was_draft && file.has_times));
-    let terms = args.terms.terms(
-        (title.map_or("", String::as_str), currency),
-        hours,
-        file.pace,
-    )?;
-    if is_dry_run {
-        let preview = match &existing {
-            Some(sale) => {
-                Some(Changes::preview(&context.api()?, sale.head.sale_id, &edits.lots).await?)
+    let publishes = !target.is_published() && args.sale.is_some() && !args.draft;
+    let stays_draft = !target.is_published() && !publishes;
+    check_columns(&mut file, stays_draft)?;
+    let mut notes = [&file.table.notes[..], &args.notes(&file, &target)].concat();
+    let mut sources = PictureSources::find((file.path, &file.lots), args, &mut notes)?;
+    let (terms, given) = args.terms(&file, &target)?;
+    let plan = Plan {
+        file: (file.path, &file.lots),
+        existing: target.api.as_ref().zip(target.sale.as_ref()),
+        has_lot_edits: target.has_lot_edits,
+        terms,
+        consignors: &consignors,
+        publishes,
+    };
+    // The lots' pictures are read anew for each check, because an upload may take hours.
+    let check = async |sources: &mut PictureSources| {
+        let entries = match plan.existing.filter(|_| !args.replace_pictures) {
+            Some((api, sale)) => {
+                let pictured = sources.lots();
+                let labels = lots.iter().enumerate();
+                let labels =
+                    labels.map(|(place, lot)| pictured.contains(&place).then_some(&*lot.label));
+                sale.entries(api, labels.collect()).await?
             }
-            None => None,
+            None => Vec::new(),
         };
-        return report::dry_run(context, &file.table, (&edits.lots, preview), &sources);
+        let (edits, kept) = sources.placed(&lots, &entries);
+        anyhow::Ok((plan.check(edits).await?, kept))
+    };
+    // Only in a published sale can a picture stop the import, because its lot may have bids.
+    if is_dry_run || target.is_published() {
+        sources
+            .read(Step::Inspect(target.api.as_ref()), context.output)
+            .await?;
     }
-    let api = context.api()?;
-    let sale_id = match &existing {
+    let (mut checked, mut kept) = check(&mut sources).await?;
+    let Some(api) = target.api.as_ref().filter(|_| !is_dry_run) else {
+        notes.extend(kept_note(kept));
+        if checked.changes.check_confirmed(args.confirm).is_err() {
+            notes.push("lots with bids would change, so the import needs --confirm".to_owned());
+        }
+        let preview = (checked.edits(), &checked.changes);
+        return report::dry_run(context, (&file.table, &notes), preview, &sources);
+    };
+    checked.changes.check_confirmed(args.confirm)?;
+    if sources.read(Step::Upload(api), context.output).await? {
+        (checked, kept) = check(&mut sources).await?;
+        checked.changes.check_confirmed(args.confirm)?;
+    }
+    notes.extend(kept_note(kept));
+    let sale_id = match &target.sale {
         Some(sale) => sale.head.sale_id,
-        None if args.terms.are_given() => sale_client::create(&api, &terms, args.dedicated).await?,
-        None => {
-            let text =
-                "a new sale writes invoices: say in whose name with --issuer and --issuer-address";
-            return Err(Failure::Usage(text.to_owned()).into());
-        }
+        None => sale_client::create(api, &given, args.dedicated).await?,
     };
-    let SaleEdits {
-        mut lots,
-        consignors,
-    } = edits;
+    let pictures = checked.edits().iter().flat_map(|lot| &lot.pictures);
+    let pictures = pictures.map(Vec::len).sum::<usize>() - kept;
     let again = || format!("sale {sale_id} is not as the file says yet; import again to go on");
-    let sent = sources
-        .send(&api, context.output, &mut lots)
-        .await
-        .with_context(again)?;
-    if let Some(sale) = &existing {
-        let preview = Changes::preview(&api, sale_id, &lots).await?;
-        preview.check((file.path, &file.lots), args.confirm)?;
-        if let Some(terms) = sale.changed_terms(&terms)? {
-            let body = json!({"sale_id": sale_id, "terms": terms});
-            let set = api.post::<Value>("/v1/saleroom/set", &body, None).await;
-            set.context("the options differ from the sale's terms, and nothing was imported")?;
-        }
-    }
-    let importing = async {
-        changes::set_consignors(&api, sale_id, &consignors).await?;
-        let changes = Changes::apply(&api, sale_id, &lots, args.confirm).await?;
-        if publishes {
-            sale_client::publish(&api, sale_id).await?;
-        }
-        anyhow::Ok(changes)
-    };
-    let changes = importing.await.with_context(again)?;
+    let applied = plan.apply(api, sale_id, (checked, args.confirm)).await;
     let imported = report::Imported {
         sale_id,
-        is_draft: was_draft && !publishes,
-        changes,
-        pictures: lots
-            .iter()
-            .flat_map(|lot| &lot.pictures)
-            .map(Vec::len)
-            .sum(),
-        sent,
+        is_draft: stays_draft,
+        changes: applied.with_context(again)?,
+        pictures,
+        sent: sources.sent,
     };
-    report::imported(context, notes, &imported, &sources)
+    report::imported(context, &notes, &imported, &sources)
+}
+
+fn kept_note(kept: usize) -> Option<String> {
+    let note = format!(
+        "earlier pictures that the lots keep beside these: {kept}; --replace-pictures removes them"
+    );
+    (kept > 0).then_some(note)
 }

@@ -70,21 +70,18 @@ pub(super) fn imported(
     })
 }
 
-/// Shows how a file is read. `preview` has its changes to an existing sale.
+/// Shows how a file is read. `preview` has its changes to the sale.
 pub(super) fn dry_run(
     context: &Context,
-    table: &Table,
-    (lots, preview): (&[LotEdit], Option<Changes>),
+    (table, notes): (&Table, &[String]),
+    (lots, preview): (&[LotEdit], &Changes),
     sources: &PictureSources,
 ) -> anyhow::Result<()> {
     let columns: Value = table.layout.known().collect();
     let (count, pictures) = (lots.len(), sources.count());
-    let changes = preview.iter().flat_map(|preview| &preview.0);
-    let changes: Vec<_> = changes
-        .filter(|change| !change.fields.is_empty() || change.error.is_some())
-        .collect();
+    let changes: Vec<_> = preview.changed().collect();
     let document = json!({
-        "lots": count, "dry_run": true, "columns": columns, "notes": table.notes, "requests": lots,
+        "lots": count, "dry_run": true, "columns": columns, "notes": notes, "requests": lots,
         "pictures": pictures, "pictures_left_out": sources.left_out, "changes": changes,
     });
     context.output.result(&document, || {
@@ -97,12 +94,8 @@ pub(super) fn dry_run(
             ];
             rows.add_row(cells.map(Option::unwrap_or_default));
         }
-        let described = some_lines(changes.iter().map(|change| match &change.error {
-            Some(error) => format!("lot {} would be rejected, {error}", change.label),
-            None => describe(change),
-        }));
-        let right = count - changes.iter().filter(|change| change.error.is_some()).count();
-        let (notes, left_out) = (lines(&table.notes), left_out(sources));
-        format!("{rows}\n{notes}{left_out}{described}{right} lots are right, with {pictures} pictures; nothing was imported")
+        let described = some_lines(preview.changed().map(describe));
+        let (notes, left_out) = (lines(notes), left_out(sources));
+        format!("{rows}\n{notes}{left_out}{described}{count} lots are right, with {pictures} pictures; nothing was imported")
     })
 }

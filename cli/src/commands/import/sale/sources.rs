@@ -1,11 +1,12 @@
 //! Finds and uploads the pictures of a table's lots.
 
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
 use futures_util::{StreamExt, TryStreamExt, stream};
 use pictures::{FILE_BYTES_MAX, Unfit};
-use processing_unit::auctions::saleroom::{LotEdit, PICTURES_MAX};
+use processing_unit::auctions::saleroom::{LotEdit, NewLot, PICTURES_MAX};
 use serde::Serialize;
 use sheets::catalogue::pictures::{files_in, is_address};
 
@@ -36,9 +37,46 @@ pub(super) struct SkippedPicture {
 
 /// The pictures of a table.
 pub(super) struct PictureSources {
-    /// Each picture with the index of its lot.
-    all: Vec<(usize, PictureSource)>,
+    all: Vec<Picture>,
     pub(super) left_out: Vec<SkippedPicture>,
+    /// The number of pictures that were uploaded.
+    pub(super) sent: usize,
+}
+
+struct Picture {
+    /// The index and the label of its lot.
+    lot: (usize, String),
+    source: PictureSource,
+    /// Known once the picture has been read.
+    id: Option<String>,
+    /// Whether the grid has it.
+    is_stored: bool,
+}
+
+/// What to do with the pictures that the grid lacks.
+#[derive(Clone, Copy)]
+pub(super) enum Step<'a> {
+    /// Convert them as a gateway would, to find those that it would reject. Without a grid, all are converted.
+    Inspect(Option<&'a Api>),
+    Upload(&'a Api),
+}
+
+impl Step<'_> {
+    async fn take(self, file: Vec<u8>) -> anyhow::Result<UploadOutcome> {
+        let id = pictures::written(pictures::id_of(&file));
+        match self {
+            Self::Upload(api) => return sale_client::send_picture(api, &file).await,
+            Self::Inspect(Some(api)) if sale_client::has_picture(api, &id).await? => {
+                return Ok(UploadOutcome::Known(id));
+            }
+            Self::Inspect(_) => {}
+        }
+        // Converting on this thread keeps one decoded picture in memory at a time.
+        Ok(match pictures::prepare(&file) {
+            Ok(_) => UploadOutcome::New(id),
+            Err(unfit) => UploadOutcome::Unfit(unfit.to_string()),
+        })
+    }
 }
 
 impl PictureSource {
@@ -119,7 +157,12 @@ impl PictureSources {
                 } else if source.is_too_long() {
                     leave_out(source.name(), Unfit::TooLong.to_string());
                 } else {
-                    all.push((place, source));
+                    all.push(Picture {
+                        lot: (place, lot.number.clone()),
+                        source,
+                        id: None,
+                        is_stored: false,
+                    });
                 }
             }
         }
@@ -134,58 +177,140 @@ impl PictureSources {
                 "pictures that belong to no lot: {count}, such as {one}"
             ));
         }
-        Ok(Self { all, left_out })
+        Ok(Self {
+            all,
+            left_out,
+            sent: 0,
+        })
     }
 
     pub(super) fn count(&self) -> usize {
         self.all.len()
     }
 
-    /// Uploads the pictures, and sets their IDs in the lots. Returns how many were new.
-    pub(super) async fn send(
-        &mut self,
-        api: &Api,
-        output: Output,
-        lots: &mut [LotEdit],
-    ) -> anyhow::Result<usize> {
-        let is_fetched =
-            |(_, source): &(usize, PictureSource)| matches!(source, PictureSource::Address(_));
-        let web = self
+    /// The indices of the lots that get pictures.
+    pub(super) fn lots(&self) -> BTreeSet<usize> {
+        self.all.iter().map(|picture| picture.lot.0).collect()
+    }
+
+    /// Reads the pictures that the grid may lack, learns their IDs, and leaves out the unfit ones. Returns whether there were any.
+    pub(super) async fn read(&mut self, step: Step<'_>, output: Output) -> anyhow::Result<bool> {
+        let open: Vec<&PictureSource> = self
             .all
             .iter()
-            .any(is_fetched)
-            .then(Downloader::new)
-            .transpose()?;
-        let bar = output.bar(self.all.len() as u64, "pictures");
-        let sending = self.all.iter().map(async |(_, source)| {
-            let sent = match source.read(web.as_ref()).await {
-                Ok(file) => sale_client::send_picture(api, &file).await,
+            .filter(|it| !it.is_stored)
+            .map(|it| &it.source)
+            .collect();
+        if open.is_empty() {
+            return Ok(false);
+        }
+        let is_fetched = open
+            .iter()
+            .any(|source| matches!(source, PictureSource::Address(_)));
+        let web = is_fetched.then(Downloader::new).transpose()?;
+        let bar = output.bar(open.len() as u64, "pictures");
+        let reading = open.into_iter().map(async |source| {
+            let outcome = match source.read(web.as_ref()).await {
+                Ok(file) => step.take(file).await,
                 Err(error) => Ok(UploadOutcome::Unfit(format!("{error:#}"))),
             };
             bar.inc(1);
-            sent.with_context(|| format!("{} was not sent", source.name()))
+            outcome.with_context(|| {
+                format!(
+                    "the grid cannot store {}, and nothing was imported",
+                    source.name()
+                )
+            })
         });
-        let sending = stream::iter(sending).buffered(PICTURES_IN_FLIGHT_MAX);
-        let sent: anyhow::Result<Vec<UploadOutcome>> = sending.try_collect().await;
+        let reading = stream::iter(reading).buffered(PICTURES_IN_FLIGHT_MAX);
+        let outcomes: anyhow::Result<Vec<UploadOutcome>> = reading.try_collect().await;
         bar.finish_and_clear();
-        let mut new = 0;
-        for ((place, source), sent) in self.all.iter().zip(sent?) {
-            let lot = &mut lots[*place];
-            new += usize::from(matches!(sent, UploadOutcome::New(_)));
-            match sent {
-                UploadOutcome::New(id) | UploadOutcome::Known(id) => {
-                    let pictures = lot.pictures.get_or_insert_default();
-                    if !pictures.contains(&id) {
-                        pictures.push(id);
-                    }
+        let (mut outcomes, is_upload) = (outcomes?.into_iter(), matches!(step, Step::Upload(_)));
+        self.all.retain_mut(|picture| {
+            let outcome = if picture.is_stored {
+                None
+            } else {
+                outcomes.next()
+            };
+            match outcome {
+                None => {}
+                Some(UploadOutcome::Known(id)) => {
+                    (picture.id, picture.is_stored) = (Some(id), true)
                 }
-                UploadOutcome::Unfit(reason) => self.left_out.push(SkippedPicture {
-                    lot: lot.label.clone(),
-                    picture: source.name(),
-                    reason,
-                }),
+                Some(UploadOutcome::New(id)) => {
+                    (picture.id, picture.is_stored) = (Some(id), is_upload);
+                    self.sent += usize::from(is_upload);
+                }
+                Some(UploadOutcome::Unfit(reason)) => {
+                    self.left_out.push(picture.skipped(reason));
+                    return false;
+                }
+            }
+            true
+        });
+        Ok(true)
+    }
+
+    /// The edits with the pictures that have been read, and the number of pictures that their lots keep beyond those. `entries` has
+    /// the lots whose present pictures stay.
+    pub(super) fn placed(
+        &mut self,
+        edits: &[LotEdit],
+        entries: &[Option<NewLot>],
+    ) -> (Vec<LotEdit>, usize) {
+        let present = |place: usize| {
+            let entry = entries.get(place).and_then(Option::as_ref);
+            entry.map_or(&[][..], |lot| &lot.pictures)
+        };
+        let mut edits = edits.to_vec();
+        self.all.retain(|picture| {
+            let (Some(id), place) = (&picture.id, picture.lot.0) else {
+                return true;
+            };
+            let (own, present) = (
+                edits[place].pictures.get_or_insert_default(),
+                present(place),
+            );
+            let added = own.iter().filter(|it| !present.contains(it)).count();
+            if own.contains(id) {
+                return true;
+            }
+            let has_room = present.contains(id) || present.len() + added < PICTURES_MAX;
+            match has_room {
+                true => own.push(id.clone()),
+                false => self.left_out.push(picture.skipped(format!(
+                    "a lot has at most {PICTURES_MAX}: see --replace-pictures"
+                ))),
+            }
+            has_room
+        });
+        let mut kept = 0;
+        for (place, edit) in edits.iter_mut().enumerate() {
+            if let Some(own) = &mut edit.pictures {
+                let all = joined(present(place), own);
+                kept += all.len() - own.len();
+                *own = all;
             }
         }
-        Ok(new)
+        (edits, kept)
     }
+}
+
+impl Picture {
+    fn skipped(&self, reason: String) -> SkippedPicture {
+        SkippedPicture {
+            lot: self.lot.1.clone(),
+            picture: self.source.name(),
+            reason,
+        }
+    }
+}
+
+/// A lot's pictures after an import. A file that has them all gives their order; otherwise its new ones come last.
+fn joined(present: &[String], imported: &[String]) -> Vec<String> {
+    if present.iter().all(|id| imported.contains(id)) {
+        return imported.to_vec();
+    }
+    let added = imported.iter().filter(|id| !present.contains(id));
+    present.iter().chain(added).cloned().collect()
 }
