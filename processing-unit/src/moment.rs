@@ -30,6 +30,13 @@ impl Moment {
         read(&format!("{text}T00:00:00Z"))
     }
 
+    /// The end of the calendar year, in UTC, that is `years` after this moment's. Legal retention periods end with a year.
+    pub(crate) fn end_of_year(self, years: u32) -> Self {
+        let (year, ..) = date(self.0.as_millis() / DAY_MS);
+        let first_day = days((year + u64::from(years) + 1, 1, 1));
+        Self::from_millis(first_day.map_or(u64::MAX, |day| day.saturating_mul(DAY_MS)))
+    }
+
     /// What is as far from `to` as this is from `from`.
     #[must_use]
     pub fn shifted(self, from: Timestamp, to: Timestamp) -> Self {

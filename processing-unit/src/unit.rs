@@ -27,8 +27,8 @@ use crate::common::named::Named;
 use crate::common::slots::SlotsView;
 use crate::domains::{self, Domains};
 use crate::feature_level::{
-    LEVEL_ACCESS, LEVEL_BUDGETS, LEVEL_COMPACT, LEVEL_CONTAINMENT, LEVEL_MONEY, LEVEL_NEWEST,
-    LEVEL_TERMS, LEVEL_WAITING_ROOM,
+    LEVEL_ACCESS, LEVEL_BUDGETS, LEVEL_COMPACT, LEVEL_CONTAINMENT, LEVEL_HALLS, LEVEL_MONEY,
+    LEVEL_NEWEST, LEVEL_REPAIRS, LEVEL_TERMS, LEVEL_WAITING_ROOM,
 };
 use crate::messages::{Change, Context};
 use crate::suspension;
@@ -380,6 +380,14 @@ impl Space for Unit {
         if before < LEVEL_TERMS && context.feature_level() >= LEVEL_TERMS {
             let Domains { orders, sales, .. } = &mut self.domains;
             orders.keep_refund_rights(context, &sales.box_office);
+        }
+        if before < LEVEL_REPAIRS && context.feature_level() >= LEVEL_REPAIRS {
+            let Domains { ended, sales, .. } = &mut self.domains;
+            sales.box_office.plan_all_invoice_erasures(context);
+            // Ticket invoices begin at this level.
+            if before >= LEVEL_HALLS {
+                ended.plan_invoice_erasures(context.now());
+            }
         }
     }
 

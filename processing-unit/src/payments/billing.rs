@@ -54,6 +54,15 @@ pub struct Party {
     pub tax_id: Option<String>,
 }
 
+impl Party {
+    /// Takes the place of a recipient whose name and address are not stored.
+    pub(crate) const ERASED: Self = Self {
+        name: String::new(),
+        address: String::new(),
+        tax_id: None,
+    };
+}
+
 pub(crate) const WHOLE: i128 = Percent::ALL.0 as i128;
 
 pub(crate) fn rounded(numerator: i128, denominator: i128) -> i64 {

@@ -141,33 +141,43 @@ impl Sales {
         Some(show)
     }
 
-    /// The next expiry of a hold, or deadline of a waiting room.
+    /// The next expiry of a hold, deadline of a waiting room, or end of a retention period of invoices.
     pub(crate) fn next_deadline(&self) -> Option<Timestamp> {
         let due = [
             self.box_office.next_deadline(),
             self.waiting_rooms.next_deadline(),
+            self.box_office.invoice_erasures.next_deadline(),
         ];
         due.into_iter().flatten().min()
     }
 
     pub(crate) fn next_deadline_entity(&self) -> Option<Uuid> {
-        match self.box_office.next_deadline() == self.next_deadline() {
-            true => self.box_office.next_deadline_entity(),
-            false => self.waiting_rooms.next_deadline_entity(),
+        let due = self.next_deadline();
+        if self.box_office.next_deadline() == due {
+            self.box_office.next_deadline_entity()
+        } else if self.waiting_rooms.next_deadline() == due {
+            self.waiting_rooms.next_deadline_entity()
+        } else {
+            self.box_office.invoice_erasures.next_deadline_entity()
         }
     }
 
     pub(crate) fn set_suspended(&mut self, entity: Uuid, is_suspended: bool) {
         self.box_office.set_suspended(entity, is_suspended);
         self.waiting_rooms.set_suspended(entity, is_suspended);
+        let erasures = &mut self.box_office.invoice_erasures;
+        erasures.set_suspended(entity, is_suspended);
     }
 
     /// Fires the earliest deadline. On a tie, the hold expires first.
     pub(crate) fn fire_next(&mut self, context: Context) {
-        if self.box_office.next_deadline() == self.next_deadline() {
+        let due = self.next_deadline();
+        if self.box_office.next_deadline() == due {
             self.box_office.fire_next(context);
-        } else {
+        } else if self.waiting_rooms.next_deadline() == due {
             self.waiting_rooms.fire_next(context, &self.box_office);
+        } else {
+            self.box_office.erase_due_recipients(context);
         }
     }
 }

@@ -23,6 +23,15 @@ const KEEP_FACTOR: f64 = 1.25;
 /// A pack is also unused between its write and the eviction, which takes over a day with `archive_ended_after_days`.
 const UNUSED_HOURS_MIN: f64 = 48.0;
 
+/// Events that were archived below feature level 26 lack `deletable_from`, even if they have invoices. Only an event with a record
+/// of kind `show` can have any, and only the few replaced packs need a look at their orders.
+const MARK_OLD_EVENTS: &str = "WITH replaced AS MATERIALIZED (
+         SELECT p.entity, p.digest FROM records s JOIN packs p USING (entity)
+         WHERE s.kind = 'show' AND p.deletable_from IS NULL
+               AND NOT EXISTS (SELECT FROM archived a WHERE a.entity = p.entity AND a.digest = p.digest))
+     UPDATE packs p SET deletable_from = 'epoch' FROM replaced r
+     WHERE p.entity = r.entity AND p.digest = r.digest
+           AND EXISTS (SELECT FROM orders o WHERE o.event_id = r.entity AND o.invoice IS NOT NULL)";
 /// Sets `unused_since` of unused packs, and clears it for packs in use.
 const MARK: &str = "UPDATE packs p SET unused_since = CASE WHEN unused_since IS NULL THEN now() END
      WHERE deletable_from <= now()
@@ -60,7 +69,9 @@ pub(in crate::pump) async fn purge_replaced_packs(shared: Arc<Shared>) {
 
 async fn purge(shared: &Arc<Shared>, unused_hours: f64) -> Result<(), PackError> {
     let candidates = with_connection(shared, async |connection| {
-        sqlx::query(MARK).execute(&mut *connection).await?;
+        for mark in [MARK_OLD_EVENTS, MARK] {
+            sqlx::query(mark).execute(&mut *connection).await?;
+        }
         let query = sqlx::query_scalar::<_, Uuid>(CANDIDATES)
             .bind(unused_hours)
             .bind(i64::from(ROWS_MAX));

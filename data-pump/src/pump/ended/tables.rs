@@ -200,17 +200,17 @@ pub(super) async fn write(
     .await
 }
 
-/// Sets the columns that only sales and requests have.
+/// Sets the columns of sales, and of packs with personal data that expires.
 async fn set_columns(connection: &mut PgConnection, row: &PackRow) -> Result<(), sqlx::Error> {
     let query = sqlx::query(
         "UPDATE packs SET sale_ended_at = to_timestamp($3::bigint / 1000.0), sale_staff = $4, sale_words = $5,
                           deletable_from = to_timestamp($6::bigint / 1000.0)
          WHERE entity = $1 AND digest = $2",
  );
-    // Erasure can delete a request's texts at any time, but never an invoice's address.
+    // Erasure can delete a request's texts at any time, and an edit can shorten an event's retention period. A sale's is fixed.
     let deletable_from = row.expires_at.map(|at| match row.kind {
-        Kind::Requests => Timestamp::ZERO,
-        _ => at,
+        Kind::Requests | Kind::Event => Timestamp::ZERO,
+        Kind::Sale | Kind::Auction => at,
     });
     let sale = row.sale.as_ref();
     let query = query

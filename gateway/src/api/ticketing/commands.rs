@@ -9,8 +9,8 @@ use processing_unit::ticketing::box_office::{self, SEATS_PER_REQUEST_MAX, SeatRe
 use processing_unit::ticketing::order::SetTimeZone;
 use processing_unit::ticketing::show::{EditEvent, Opening};
 use processing_unit::{
-    Command, Currency, EventId, HoldId, LEVEL_2026, LEVEL_HALLS, LEVEL_TICKETS, Moment, Money,
-    Reply,
+    Command, Currency, EventId, HoldId, LEVEL_2026, LEVEL_HALLS, LEVEL_REPAIRS, LEVEL_TICKETS,
+    Moment, Money, Reply,
 };
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -171,6 +171,10 @@ pub(crate) async fn create(
         if grid.client.feature_level() < LEVEL_HALLS {
             return Err(Failure::new(ErrorCode::Internal, "unknown")
                 .too_new("descriptions and discounts of events"));
+        }
+        let keep_years = edit.billing.as_ref().and_then(|it| it.keep_years);
+        if keep_years.is_some() && grid.client.feature_level() < LEVEL_REPAIRS {
+            return Err(Failure::needs_upgrade("`billing.keep_years`"));
         }
         // Validated first, so that a rejected edit leaves no half-made event.
         edit.check_first(&event, grid.client.feature_level())

@@ -7,6 +7,7 @@ pub(crate) mod documents;
 pub(crate) mod dry_runs;
 mod event_details;
 pub(crate) mod hall;
+mod invoices;
 pub(crate) mod large_halls;
 pub(crate) mod map;
 pub(crate) mod order_search;

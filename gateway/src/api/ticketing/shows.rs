@@ -12,9 +12,9 @@ use processing_unit::ticketing::order::{
 };
 use processing_unit::ticketing::show::{
     AboutArtist, Answer, Artist, ArtistQuery, ArtistsQuery, Displaced, EditHall, EventFigures,
-    EventFiguresQuery, EventOffice, HallEdit, HallEffect, HoldPricesQuery, InvoiceOrder,
-    KeepArtist, LINES_MAX, OfficeQuery, PaidBy, Right, SeatChange, SeatGroup, Show, ShowLine,
-    ShowQuery, ShowsQuery, TicketInvoice, TicketInvoiceQuery,
+    EventFiguresQuery, EventOffice, HallEdit, HallEffect, HoldPricesQuery, KeepArtist, LINES_MAX,
+    OfficeQuery, PaidBy, Right, SeatChange, SeatGroup, Show, ShowLine, ShowQuery, ShowsQuery,
+    TicketInvoice, TicketInvoiceQuery,
 };
 use processing_unit::{EventId, Named, UserId, fold};
 use schemars::JsonSchema;
@@ -22,6 +22,7 @@ use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use super::added_dates::add_date;
+use super::invoices::invoice_order;
 use super::order_search::{find_orders, names};
 use super::ownership::{edit_event, office};
 use super::shared_codes::{Retries, is_used_up};
@@ -97,7 +98,7 @@ pub(crate) fn calls() -> Vec<Call> {
             choose_prices,
         )
         .draining(),
-        command::<InvoiceOrder, TicketInvoice>("invoice_order", "/v1/orders/invoice", Known),
+        command_with("invoice_order", "/v1/orders/invoice", Known, invoice_order),
         query::<TicketInvoiceQuery, TicketInvoice>("ticket_invoice", "/v1/orders/invoice", Owner),
     ];
     let calls = showing.into_iter().chain(editing).chain(running);

@@ -226,7 +226,8 @@ impl Pack {
     /// The earliest deadline that deletes personal data of this pack.
     pub(crate) fn expires_at(&self) -> Option<Timestamp> {
         match self {
-            Self::Auction(_) | Self::Event { .. } => None,
+            Self::Auction(_) => None,
+            Self::Event { sale, .. } => sale.expires_at(),
             Self::Sale(sale) => sale.expires_at(),
             Self::Requests(requests) => requests.expires_at(),
         }

@@ -28,8 +28,10 @@ use crate::domain::records::RecordPage;
 use crate::feature_level::{LEVEL_BUDGETS, LEVEL_LEAN};
 use crate::ids::{Actor, EventId, ItemId};
 use crate::messages::{Context, Record};
+use crate::moment::Moment;
 use crate::ticketing::on_sale::Sales;
 use crate::ticketing::order::OrderSpace;
+use crate::ticketing::show::model::KEEP_YEARS_DEFAULT;
 
 /// A page of ended entities ends with the slot that brings it to this size.
 const ENDED_LISTED_MIN: usize = 256;
@@ -126,6 +128,22 @@ impl EndedSpace {
     pub fn expired(&self, now: Timestamp) -> impl Iterator<Item = Away> {
         let due = self.expiries.range(..=(now, Uuid::max()));
         due.filter_map(|(_, entity)| self.away(*entity))
+    }
+
+    fn add_expiry(&mut self, at: Timestamp, entity: Uuid) {
+        self.slot_mut(entity).expiries.push((at, entity));
+        self.expiries.insert((at, entity));
+    }
+
+    /// Schedules a reload of the events that were archived below feature level 26. Their tombstones do not show whether they have
+    /// invoices, so each returns when an invoice of today would expire.
+    pub(crate) fn plan_invoice_erasures(&mut self, now: Timestamp) {
+        let at = Moment(now).end_of_year(KEEP_YEARS_DEFAULT);
+        let all = self.tombstones.iter().map(|(_, remains)| remains);
+        let events = all.filter(|remains| remains.kind == Kind::Event && remains.is_away);
+        for entity in Vec::from_iter(events.map(|remains| remains.entity)) {
+            self.add_expiry(at.0, entity);
+        }
     }
 
     /// The packs that must be reloaded because input is queued for them.
@@ -267,8 +285,7 @@ impl EndedSpace {
             requests.recall_copies(context);
         }
         if let Some(at) = pack.expires_at() {
-            self.slot_mut(entity).expiries.push((at, entity));
-            self.expiries.insert((at, entity));
+            self.add_expiry(at, entity);
         }
         let remains = Remains {
             entity,
@@ -355,6 +372,8 @@ impl EndedSpace {
         let is_event = remains.kind == Kind::Event;
         if is_event {
             spaces.orders.note_returned(EventId(entity));
+            let events = &mut spaces.sales.box_office;
+            events.plan_invoice_erasure(context, EventId(entity));
         }
         let round = is_event.then_some((context.now(), Round::Returning(0)));
         self.released = self.change(entity, |unfinished| {

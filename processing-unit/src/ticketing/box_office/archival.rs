@@ -36,6 +36,10 @@ impl Packed {
         self.0.terms.starts_at
     }
 
+    pub(crate) fn expires_at(&self) -> Option<Timestamp> {
+        self.0.invoice_erasure_at()
+    }
+
     /// Whether any seat is on hold, or a removed seat is still occupied.
     pub(crate) fn has_holds(&self) -> bool {
         let is_leaving = |(seat, place): (u32, HallSeat<'_>)| {
@@ -68,6 +72,12 @@ impl BoxOfficeSpace {
 
     /// Removes an event, which must have no open holds.
     pub(crate) fn take_out(&mut self, event_id: EventId) {
+        let erasure = self
+            .event(event_id)
+            .and_then(|(it, _)| it.invoice_erasure_at());
+        if let Some(at) = erasure {
+            self.invoice_erasures.remove(&(at, event_id));
+        }
         take_entity(&mut self.slots, Slot::of(event_id.0), &event_id);
         self.indexes.remove(&event_id);
         self.listed.remove(event_id);

@@ -13,12 +13,11 @@ use super::sizes::{SEAT_STEPS, file_bytes};
 use super::space::{BoxOfficeSpace, EventWriter};
 use super::state::Event;
 use super::terms::{check_hall_bytes, check_tables, check_terms};
-use crate::common::weight::weigh;
 use crate::feature_level::LEVEL_BUDGETS;
 use crate::ids::EventId;
 use crate::messages::Context;
 use crate::ticketing::show::commands::HallEdit;
-use crate::ticketing::show::file::{IssuedInvoice, ShowFile};
+use crate::ticketing::show::file::ShowFile;
 use crate::ticketing::show::views::HallEffect;
 
 /// An edited hall that is not in force yet.
@@ -167,21 +166,6 @@ impl BoxOfficeSpace {
         index.sizes.hall = bytes;
         event.emit_terms(context, priced.into());
         event.emit_off_sale_seats(context, &kept);
-    }
-
-    /// The invoice of a number, from 1.
-    pub(crate) fn invoice(&self, event_id: EventId, number: u32) -> Option<&IssuedInvoice> {
-        let extras = self.event(event_id)?.0.head.extras.as_ref()?;
-        extras.invoices.get(number.checked_sub(1)? as usize)
-    }
-
-    /// Keeps an invoice, and returns its number.
-    pub(crate) fn add_invoice(&mut self, event_id: EventId, invoice: IssuedInvoice) -> Option<u32> {
-        let EventWriter { event, index, .. } = self.writer(event_id)?;
-        index.sizes.history += weigh(&invoice);
-        let invoices = &mut event.extras_mut().invoices;
-        invoices.push(invoice);
-        Some(invoices.len() as u32)
     }
 }
 

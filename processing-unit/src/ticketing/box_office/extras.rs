@@ -13,6 +13,7 @@ use uuid::Uuid;
 use super::messages::SeatIndex;
 use crate::common::named::{from_bytes, is_default, to_bytes};
 use crate::ids::UserId;
+use crate::moment::Moment;
 use crate::ticketing::show::file::{IssuedInvoice, ShowFile};
 
 /// An event's first field, stored as bytes: the 16 bytes of the host's ID, which is all that older events have, followed by
@@ -35,6 +36,12 @@ pub(super) struct Extras {
     /// Indexed by invoice number minus one.
     #[serde(default, skip_serializing_if = "CowVec::is_empty")]
     pub(super) invoices: CowVec<IssuedInvoice>,
+    /// How many of the oldest invoices have lost their recipients.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(super) erased_invoices: usize,
+    /// When the next ones do. Since [`crate::LEVEL_REPAIRS`].
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) erase_at: Option<Moment>,
     /// The buyers of the tickets that were transferred since [`crate::LEVEL_TERMS`], by seat. At most one entry per sold seat.
     #[serde(default, skip_serializing_if = "is_default")]
     pub(super) original_buyers: Arc<BTreeMap<SeatIndex, UserId>>,

@@ -11,6 +11,7 @@ use super::pricing::AT_COUNTER;
 use super::seat::Seat;
 use super::space::BoxOfficeSpace;
 use super::state::{EXPIRED_HOLDS_KEPT, Event};
+use crate::common::deadlines::Deadlines;
 use crate::common::signatures::SignatureFile;
 
 impl BoxOfficeSpace {
@@ -21,6 +22,7 @@ impl BoxOfficeSpace {
     pub(super) fn check(&self) -> Result<(), String> {
         let mut listed = SignatureFile::default();
         let mut expiries = Expiries::default();
+        let mut invoice_erasures = Deadlines::default();
         for (slot, state) in self.slots.iter() {
             for (event_id, event) in state {
                 let wrong = |what: String| format!("event {event_id}: {what}");
@@ -28,6 +30,7 @@ impl BoxOfficeSpace {
                     return Err(wrong(format!("is in slot {slot}, not its own")));
                 }
                 listed.add(*event_id, event.terms.marks());
+                invoice_erasures.extend(event.invoice_erasure_at().map(|at| (at, *event_id)));
                 for (_, hold) in event.holds.iter() {
                     expiries.insert((hold.expires_at, *event_id, hold.hold_id));
                 }
@@ -53,6 +56,9 @@ impl BoxOfficeSpace {
         }
         if !self.expiries.agrees_with(&expiries) {
             return Err("box-office index expiries differs from a recount".to_owned());
+        }
+        if self.invoice_erasures != invoice_erasures {
+            return Err("box-office index invoice_erasures differs from a recount".to_owned());
         }
         Ok(())
     }

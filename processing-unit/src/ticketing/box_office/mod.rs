@@ -37,6 +37,7 @@ mod hall_work;
 mod holds;
 mod index;
 mod invariants;
+mod invoices;
 mod layout;
 mod names;
 mod off_sale_seats;

@@ -27,7 +27,7 @@ const ACTIVITY_BYTES: u64 = 64;
 pub(super) struct EventSizes {
     pub(super) hall: u64,
     pub(super) file: u64,
-    /// Sales and invoices, which are only ever added.
+    /// Sales and invoices, which are never removed.
     pub(super) history: u64,
 }
 

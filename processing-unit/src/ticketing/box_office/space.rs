@@ -14,7 +14,7 @@ use super::seat::{Occupancy, Seat};
 use super::sizes::SEAT_STEPS;
 use super::state::{BoxOfficeSlot, Event, ExpiredHolds, HoldSlab, event_mut};
 use super::terms;
-use crate::common::deadlines::scheduled_by;
+use crate::common::deadlines::{Deadlines, scheduled_by};
 use crate::common::signatures::{Mark, SignatureFile};
 use crate::common::slots::{SlotState, SlotsView, ids_in};
 use crate::domain::Domain;
@@ -24,7 +24,8 @@ use crate::messages::Context;
 
 /// All events of a partition with their seats.
 ///
-/// Invariants: every event has an index, equal to a fresh one; `expiries` has every open hold.
+/// Invariants: every event has an index, equal to a fresh one; `expiries` has every open hold, and `invoice_erasures` the
+/// deadline of every event that has one.
 #[derive(Debug, Default)]
 pub struct BoxOfficeSpace {
     pub(super) slots: SlotMap<BoxOfficeSlot>,
@@ -33,6 +34,8 @@ pub struct BoxOfficeSpace {
     pub(super) listed: SignatureFile<EventId>,
     /// When each open hold expires.
     pub(super) expiries: Expiries,
+    /// When events next erase recipients of invoices.
+    pub(crate) invoice_erasures: Deadlines<EventId>,
     /// Precomputed work for the command that is being applied. It is not part of the state.
     pub(crate) work_done: Option<Box<HallWork>>,
 }
@@ -177,6 +180,8 @@ impl BoxOfficeSpace {
     pub(super) fn add_index(&mut self, event_id: EventId, event: &Event, index: EventIndex) {
         self.indexes.insert(event_id, index);
         self.listed.add(event_id, event.terms.marks());
+        self.invoice_erasures
+            .extend(event.invoice_erasure_at().map(|at| (at, event_id)));
         for (_, hold) in event.holds.iter() {
             self.expiries
                 .insert((hold.expires_at, event_id, hold.hold_id));

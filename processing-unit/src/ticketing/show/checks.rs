@@ -23,6 +23,7 @@ const CODE_LETTERS_MIN: usize = 4;
 const STAFF_MAX: usize = 200;
 const LANDMARKS_MAX: usize = 200;
 const WORKS_MAX: usize = 100;
+const KEEP_YEARS_MAX: usize = 30;
 
 fn amount(field: &str, money: Option<Money>, currency: Currency) -> Result<(), InvalidField> {
     let is_right =
@@ -132,6 +133,8 @@ pub(super) fn file(file: &ShowFile, currency: Currency) -> Result<(), InvalidFie
         .issuer
         .iter()
         .try_for_each(|issuer| party("billing.issuer", issuer))?;
+    let keep_years = file.billing.keep_years.unwrap_or_default();
+    at_most("billing.keep_years", keep_years as usize, KEEP_YEARS_MAX)?;
     amount("share.fee", file.share.fee, currency)?;
     once_each("staff.user", file.staff.iter().map(|member| member.user))?;
     for member in &file.staff {

@@ -11,7 +11,7 @@ use super::model::{
 use super::shared_codes::{CopyCodes, TransferCodeSeats};
 use crate::common::named::is_default;
 use crate::domain::message::{self, commands};
-use crate::feature_level::{LEVEL_HALLS, LEVEL_TERMS};
+use crate::feature_level::{LEVEL_HALLS, LEVEL_REPAIRS, LEVEL_TERMS};
 use crate::ids::{EventId, HoldId, UserId};
 use crate::moment::Moment;
 use crate::money::Money;
@@ -60,7 +60,7 @@ pub struct EditEvent {
     /// Replaces all discount and presale codes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub codes: Option<Vec<PriceCode>>,
-    /// The issuer and tax rate of invoices.
+    /// The issuer, tax rate and retention period of invoices.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub billing: Option<EventBilling>,
     /// The operator's fee and commission. Only managers can change them.
@@ -251,7 +251,9 @@ impl message::Command for Command {
     }
 
     fn since(&self) -> u16 {
+        let sets_retention = |billing: &EventBilling| billing.keep_years.is_some();
         match self {
+            Self::Edit(edit) if edit.billing.as_ref().is_some_and(sets_retention) => LEVEL_REPAIRS,
             Self::Edit(edit) if edit.draft.is_some() || edit.sale == Some(SaleStep::ByHand) => {
                 LEVEL_TERMS
             }

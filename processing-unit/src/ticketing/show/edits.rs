@@ -113,7 +113,11 @@ pub(super) fn edit_event(
     };
     file.version += 1;
     file.note(ActivityEntry::new(now, by.user, kind, 0));
+    let has_new_retention = file.billing.keep_years != old.billing.keep_years;
     events.set_file(context, terms, file)?;
+    if has_new_retention {
+        events.replan_invoice_erasure(context, event_id);
+    }
     sales
         .emit_edit(context, event_id, by.user)
         .ok_or_else(no_event)
@@ -161,7 +165,10 @@ fn edited(
     set(&mut file.phases, edit.phases);
     set(&mut file.groups, edit.groups);
     set(&mut file.codes, edit.codes);
+    // Clients that do not know the retention period must not reset it.
+    let keep_years = file.billing.keep_years;
     set(&mut file.billing, edit.billing);
+    file.billing.keep_years = file.billing.keep_years.or(keep_years);
     set(&mut file.share, edit.share);
     set(&mut file.staff, edit.staff);
     checks::counts(&file)?;

@@ -63,7 +63,7 @@ pub struct ReplacedInvoice {
     pub issued_at: Moment,
     /// The issuer's name and address.
     pub issuer: Party,
-    /// The recipient's name and address.
+    /// The recipient's name and address. Both are empty once the retention period has ended.
     pub to: Party,
     /// One line per ticket, and possibly an adjustment.
     pub lines: Vec<TicketInvoiceLine>,
@@ -88,7 +88,7 @@ pub struct TicketInvoice {
     pub issued_at: Moment,
     /// The issuer's name and address.
     pub issuer: Party,
-    /// The recipient's name and address.
+    /// The recipient's name and address. Both are empty once the retention period has ended.
     pub to: Party,
     /// One line per ticket, and possibly an adjustment.
     pub lines: Vec<TicketInvoiceLine>,
@@ -106,9 +106,12 @@ pub struct TicketInvoice {
     /// The order's earlier invoices, oldest first.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub replaced: Vec<ReplacedInvoice>,
+    /// When `to` is erased, by the event's `keep_years`. Absent once it is.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub kept_until: Option<Moment>,
 }
 
-/// A stored invoice. It never changes.
+/// A stored invoice. It never changes, until its recipient is erased.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct IssuedInvoice {

@@ -9,11 +9,11 @@ use super::messages::{
 };
 use crate::accounts::person::messages::{Mail, MailKind, Notice};
 use crate::common::validation::{party, require};
-use crate::feature_level::LEVEL_TERMS;
+use crate::feature_level::{LEVEL_REPAIRS, LEVEL_TERMS};
 use crate::ids::{Actor, EventId, HoldId};
 use crate::messages::{Context, write};
 use crate::money::Money;
-use crate::payments::billing::within;
+use crate::payments::billing::{Party, within};
 use crate::ticketing::box_office::BoxOfficeSpace;
 use crate::ticketing::order::{Order, OrderSpace, Stage};
 
@@ -93,7 +93,9 @@ pub(super) fn issue(
             return Err(Rejection::Busy {});
         }
         let (buyer, is_correction) = (order.buyer, replaced.is_some());
-        let number = events.add_invoice(event_id, invoice).ok_or_else(no_event)?;
+        let number = events
+            .add_invoice(context, event_id, invoice)
+            .ok_or_else(no_event)?;
         orders.note_invoice(context, which, number);
         if is_correction && by.user != buyer {
             let kind = ActivityKind::InvoiceCorrected;
@@ -111,6 +113,13 @@ pub(super) fn issue(
     let mut invoice = sheet((events, orders), which, by)?;
     // Replies go into the state hash, and older builds do not have this field.
     invoice.event = invoice.event.filter(|_| keeps_terms);
+    // The reply is stored for retries, where no erasure reaches it. The gateway adds the recipients again.
+    if context.feature_level() >= LEVEL_REPAIRS {
+        let replaced = invoice.replaced.iter_mut().map(|earlier| &mut earlier.to);
+        for recipient in replaced.chain([&mut invoice.to]) {
+            *recipient = Party::ERASED;
+        }
+    }
     Ok(invoice)
 }
 
@@ -212,5 +221,6 @@ pub(super) fn sheet(
         credit_notes: current.credit_notes,
         event: orders.terms_of(events, order).map(|terms| terms.event),
         replaced: replaced.collect(),
+        kept_until: events.invoice_kept_until(event_id, newest.0),
     })
 }

@@ -177,6 +177,9 @@ pub struct SeatPrice {
     pub code: Option<String>,
 }
 
+/// The value of [`EventBilling::keep_years`] for an event that has never set it.
+pub(crate) const KEEP_YEARS_DEFAULT: u32 = 10;
+
 /// An event's invoice settings.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
@@ -187,6 +190,10 @@ pub struct EventBilling {
     /// The tax rate that prices include.
     #[serde(default, skip_serializing_if = "is_default")]
     pub tax: Percent,
+    /// For how many years after the year of issue an invoice keeps its recipient's name and address: from 0 to 30, and 10 by
+    /// default. It also applies to earlier invoices, from the end of the current year on. An edit that omits it keeps the value.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub keep_years: Option<u32>,
 }
 
 /// The operator's share of ticket prices. Buyers pay nothing on top.

@@ -9,6 +9,7 @@ pub(crate) mod orders;
 mod packing;
 mod preparation;
 mod refunds;
+mod retention;
 mod shows;
 mod terms;
 pub(crate) mod theatre;

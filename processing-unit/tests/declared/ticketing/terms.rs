@@ -395,9 +395,10 @@ fn a_corrected_invoice_is_cancelled_by_a_credit_note_and_replaced() {
     hall.edit(json!({"billing": {"issuer": party("Hall"), "tax": "7"}}));
     let order = hall.buy(ann, &["A-1-1", "A-1-2"]);
     let to = |name: &str| json!({"order_id": order.order_id, "to": party(name)});
-    let first = hall
-        .order::<InvoiceOrder>(ann, to("Exmaple"))
+    let which = json!({"order_id": order.order_id});
+    hall.order::<InvoiceOrder>(ann, to("Exmaple"))
         .expect("issued");
+    let first = hall.query::<TicketInvoiceQuery>(ann, which.clone());
     hall.refund(host(), &order, 10).expect("refunded");
     hall.edit(json!({"name": "Gala", "billing": {"issuer": party("Hall Ltd"), "tax": "19"}}));
     let again = hall
@@ -405,9 +406,9 @@ fn a_corrected_invoice_is_cancelled_by_a_credit_note_and_replaced() {
         .expect("known");
     assert_eq!(again["number"], first["number"]);
 
-    let second = hall
-        .order::<InvoiceOrder>(host(), to("Example"))
+    hall.order::<InvoiceOrder>(host(), to("Example"))
         .expect("corrected");
+    let second = hall.query::<TicketInvoiceQuery>(ann, which.clone());
     assert_eq!(second["number"], "T00000000-2");
     assert_eq!(
         (&second["to"], &second["issuer"]),
@@ -429,8 +430,7 @@ fn a_corrected_invoice_is_cancelled_by_a_credit_note_and_replaced() {
     assert_eq!(amounts, json!([["10.00", "0.65"], ["90.00", "5.89"]]));
     assert_eq!(notes[1]["is_cancellation"], true);
     hall.restart();
-    let stored = hall.query::<TicketInvoiceQuery>(ann, json!({"order_id": order.order_id}));
-    assert_eq!(stored, second);
+    assert_eq!(hall.query::<TicketInvoiceQuery>(ann, which), second);
     hall.0.settle();
     assert_eq!(
         hall.mailed_seats(ann, MailKind::TicketInvoiceCorrected)
