@@ -18,6 +18,7 @@ use crate::desk::webhook::{Webhook, WebhookOutcome};
 use crate::domain::Domain;
 use crate::domain::message::Command as _;
 use crate::domain::records::RecordPage;
+use crate::feature_level::LEVEL_REPAIRS;
 use crate::ids::{Actor, UserId};
 use crate::messages::{Context, Record};
 use crate::ticketing::order::desk_refunds::DeskRefundUpdate;
@@ -88,6 +89,7 @@ impl DeskSpace {
             Notice::Archived { request_id } => self.drop_own(UserId(message.to), request_id),
             Notice::Returned(own) => self.restore_own(UserId(message.to), own),
             Notice::Forget {} => {
+                self.erase_staff_name(context, message.to, UserId(message.from));
                 self.erase_texts(
                     context,
                     message.to,
@@ -95,6 +97,17 @@ impl DeskSpace {
                     Timestamp::from_millis(u64::MAX),
                 );
             }
+        }
+    }
+
+    fn erase_staff_name(&mut self, context: Context, desk_id: Uuid, user: UserId) {
+        let name = self.desk(desk_id).and_then(|desk| desk.rules.name_of(user));
+        if name.is_some() && context.feature_level() >= LEVEL_REPAIRS {
+            self.work(context, desk_id, |work| {
+                if let Some(member) = work.desk.rules.staff.get_mut(&user) {
+                    member.name = None;
+                }
+            });
         }
     }
 

@@ -2,4 +2,5 @@
 
 pub(crate) mod email_templates;
 pub(crate) mod person;
+mod personal_data;
 pub(crate) mod session;

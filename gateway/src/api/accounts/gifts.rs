@@ -245,7 +245,7 @@ async fn offer(context: CallContext<'_>, (): (), sent: OfferGift) -> Result<OwnG
     Ok(own(context, (gift, to_mail)))
 }
 
-async fn of(grid: &Grid, from: UserId) -> Result<gift::Answer, Failure> {
+pub(super) async fn of(grid: &Grid, from: UserId) -> Result<gift::Answer, Failure> {
     store::check_feature_level(grid)?;
     let query = DomainQuery::Gift(gift::Query { from });
     match calls::answer(grid, from.0, query, Read::Linearizable).await? {

@@ -23,6 +23,7 @@ pub(crate) mod merge;
 pub(crate) mod notifications;
 mod passkeys;
 mod passwords;
+mod personal_data;
 pub(crate) mod profiles;
 mod second_factor;
 pub(crate) mod sessions;

@@ -8,10 +8,10 @@ use processing_unit::accounts::person::{
 use schemars::JsonSchema;
 use serde::Deserialize;
 
-use crate::api::accounts::{codes, guests, managers, sessions, store};
+use crate::api::accounts::{codes, guests, managers, personal_data, sessions, store};
 use crate::api::auctions::bidders;
 use crate::calls::builders::{
-    DomainResult, as_caller, command, command_with, fingerprint_of, query,
+    DomainResult, as_caller, command, command_with, fingerprint_of, query, query_with,
 };
 use crate::calls::call::Call;
 use crate::calls::context::CallContext;
@@ -34,6 +34,12 @@ pub(crate) fn calls() -> Vec<Call> {
             "/v1/person/forget",
             Who::Known,
             forget_person,
+        ),
+        query_with(
+            "personal_data",
+            "/v1/person/data",
+            Who::Staff,
+            personal_data::personal_data,
         ),
     ]
 }

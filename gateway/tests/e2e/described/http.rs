@@ -77,6 +77,17 @@ impl Walk<'_> {
             (&returned["name"], &returned["mail"]),
             (&json!("Ann"), &json!("ann@example.com"))
         );
+        let query = &format!("user={}", person(1));
+        let by_ann = TestRequest { query, ..by(1) };
+        self.request(Method::GET, "/v1/person/data", &[], by_ann, 403)
+            .await;
+        let by_manager = TestRequest {
+            query,
+            roles: "manager",
+            ..by(9)
+        };
+        self.request(Method::GET, "/v1/person/data", &[], by_manager, 200)
+            .await;
         self.post("/v1/person/forget", &[], with(1, json!({})))
             .await;
         let link = link_to_stop(self.grid, person(1)).await;
@@ -306,6 +317,8 @@ impl Walk<'_> {
         let records = "/admin/v1/partitions/{partition}/records";
         self.get(records, &["0"]).await;
         self.get("/admin/v1/errands", &[]).await;
+        self.get("/admin/v1/outbox/backlog", &[]).await;
+        self.post("/admin/v1/outbox/retry", &[], nobody()).await;
         self.get("/admin/v1/letters", &[]).await;
         self.get("/admin/v1/letters/unread", &[]).await;
         let step = "/admin/v1/errands/{partition}/{number}/{step}";

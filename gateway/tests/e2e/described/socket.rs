@@ -480,6 +480,7 @@ impl Talk {
                 json!({"purpose": "news", "is_given": false}),
             ),
             ("person", json!({})),
+            ("personal_data", json!({"user": person(1)})),
             ("forget_person", json!({})),
         ] {
             self.say(&mut client, call(name, &data)).await;
