@@ -1,3 +1,4 @@
-//! Single auctions. Sales with lots are in `described::saleroom`.
+//! Single auctions, and drafts of sales. The other tests of sales with lots are in `described::saleroom`.
 
 pub(crate) mod bids;
+mod drafts;
