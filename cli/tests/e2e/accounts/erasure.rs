@@ -1,5 +1,7 @@
-//! Erasing a user. After the retention period, on a clock that the test sets, no node file or table contains the user's name,
-//! addresses, login or password, and all proofs of sales still hold.
+//! Exporting and erasing a user. The export has their data from every place. After the retention periods, on a clock that the test
+//! sets, no node file or table contains the user's names, addresses, texts, login or password, and all proofs of sales still hold.
+
+mod markers;
 
 use std::path::Path;
 use std::process::Command;
@@ -13,6 +15,7 @@ use crate::cluster::clocks::{DAY_S, FaultyClocks};
 use crate::storage::restores::{buy, restore, server, verify};
 use crate::support::nodes::NODES;
 use crate::support::{Grid, person, text, wait_for};
+use markers::{Business, ERASED, RETAINED, follow_clock, found_in, plant_texts};
 
 /// The strings that must disappear: the user's name, email address and login, the end of her push endpoint, her device's label, and
 /// the prefix of every password hash.
@@ -24,6 +27,9 @@ const TRACES: [&str; 6] = [
     "Quandt's phone",
     "$argon2id$",
 ];
+const PASSWORD: &str = "three tired otters";
+/// The day by which a retention period of one year has ended, whatever the date of the test.
+const RETENTION_DAYS: i64 = 734;
 /// The real duration of one simulated day.
 const DAY: Duration = Duration::from_secs(4);
 /// The days after which no trace may remain in the nodes' files.
@@ -37,7 +43,7 @@ fn files_with_traces(folder: &Path) -> Vec<String> {
     grep.env("LC_ALL", "C")
         .args(["--recursive", "--devices=skip", "--text", "--fixed-strings"])
         .arg("--files-with-matches");
-    for trace in TRACES {
+    for trace in TRACES.into_iter().chain(ERASED).chain(RETAINED) {
         grep.arg("--regexp").arg(trace);
     }
     let found = grep.arg(folder).output().expect("grep");
@@ -102,7 +108,8 @@ async fn archived(database: &mut PgConnection) -> Vec<(i32, i64)> {
 async fn register(grid: &Grid, mails: &Mails, user: uuid::Uuid) {
     let [name, mail, login, browser, label, _] = TRACES;
     let code = mails.code(grid, mail).await;
-    let shown = json!({"who": mail, "code": code, "name": name, "label": label, "new_password": "three tired otters"});
+    let shown =
+        json!({"who": mail, "code": code, "name": name, "label": label, "new_password": PASSWORD});
     let entered = grid.post("/v1/accounts/login", user, shown).await;
     // The curve's generator point serves as a valid public key.
     let key =
@@ -117,6 +124,56 @@ async fn register(grid: &Grid, mails: &Mails, user: uuid::Uuid) {
         json!({ "login": login }),
     )
     .await;
+}
+
+/// Stores every trace and marker for a user who has a ticket for the event.
+async fn plant(
+    grid: &Grid,
+    (mails, clock): (&Mails, &FaultyClocks),
+    event_id: &str,
+    ann: uuid::Uuid,
+) {
+    let [_, _, login, ..] = TRACES;
+    register(grid, mails, ann).await;
+    let tickets = grid.get("/v1/me/tickets", ann).await;
+    let mut tickets = tickets["items"].as_array().into_iter().flatten();
+    let ticket = tickets.find(|ticket| ticket["event_id"] == event_id);
+    let ticket = json!({"event_id": event_id, "ticket_id": ticket.expect("hers")["ticket_id"]});
+    let credentials = json!({"who": login, "password": PASSWORD});
+    plant_texts(grid, ann, credentials, ticket).await;
+    let business = Business::begin(grid, ann).await;
+    clock.set(NODES[0], DAY_S);
+    business.finish(grid, ann).await;
+}
+
+/// Checks the export before the erasure, after it, and after the retention periods.
+async fn export_and_erase(grid: &Grid, clock: &FaultyClocks, ann: uuid::Uuid) {
+    let [name, _, login, ..] = TRACES;
+    let id = ann.to_string();
+    let export = || grid.run(&["person", "export", &id]).done();
+    // This waits until the database has every row.
+    verify(grid);
+    let exported = export();
+    assert_eq!(exported["person"]["name"], name, "{exported}");
+    assert_eq!(exported["account"]["login"], login, "{exported}");
+    assert_eq!(found_in(&exported), [&ERASED[..], &RETAINED].concat());
+    assert_eq!(exported["missing"], json!([]));
+    let tickets = exported["database"]["tickets"].as_array().map(Vec::len);
+    assert_eq!(tickets, Some(4));
+
+    grid.run(&["person", "erase", &id]).done();
+    assert_eq!(grid.get("/v1/person", ann).await, json!({}));
+    wait_for("only the retained data is left", async || {
+        (found_in(&export()) == RETAINED).then_some(())
+    })
+    .await;
+    clock.set(NODES[0], RETENTION_DAYS * DAY_S);
+    wait_for("the retention periods have ended", async || {
+        follow_clock(grid).await;
+        found_in(&export()).is_empty().then_some(())
+    })
+    .await;
+    verify(grid);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -140,48 +197,32 @@ async fn whoever_is_forgotten_is_found_nowhere_once_the_time_has_passed() {
     let event_id = text(&event["event_id"]).to_owned();
     let ann = person(1);
     buy(&grid, &event_id, 1, 2).await;
-    let [name, _, login, ..] = TRACES;
-    register(&grid, &mails, ann).await;
+    plant(&grid, (&mails, &clock), &event_id, ann).await;
     assert_ne!(
         files_with_traces(&data),
         [""; 0],
         "it is written down somewhere"
     );
 
-    let id = ann.to_string();
-    let exported = grid.run(&["person", "export", &id]).done();
-    assert_eq!(exported["person"]["name"], name, "{exported}");
-    assert_eq!(exported["account"]["login"], login, "{exported}");
-    wait_for("her tickets are in the database", async || {
-        let exported = grid.run(&["person", "export", &id]).done();
-        let tickets = exported["database"]["tickets"].as_array().map(Vec::len);
-        (tickets == Some(2)).then_some(())
-    })
-    .await;
-    grid.run(&["person", "erase", &id]).done();
-    assert_eq!(grid.get("/v1/person", ann).await, json!({}));
-    verify(&grid);
+    export_and_erase(&grid, &clock, ann).await;
     let mut sql = PgConnection::connect(&database.url)
         .await
         .expect("connected");
     let forgotten = archived(&mut sql).await;
-    // Later writes reach every partition, as in any grid in use.
-    for buyer in 2..40 {
-        grid.post("/v1/person/set", person(buyer), json!({"language": "de"}))
-            .await;
-    }
+    follow_clock(&grid).await;
 
     let mut days = 0;
     let mut left = vec!["not looked yet".to_owned()];
     while !left.is_empty() {
         assert!(days < DAYS_MAX, "{days} days later: {left:?}");
         days += 1;
-        clock.set(NODES[0], days * DAY_S);
+        clock.set(NODES[0], (RETENTION_DAYS + days) * DAY_S);
         tokio::time::sleep(DAY).await;
         left = files_with_traces(&data);
     }
     println!("{days} days later nothing is left in the nodes' files");
-    clock.set(NODES[0], ARCHIVED_DAYS_MAX * DAY_S);
+    clock.set(NODES[0], (RETENTION_DAYS + ARCHIVED_DAYS_MAX) * DAY_S);
+    follow_clock(&grid).await;
     // The archive is pruned once a minute, and only after a new snapshot has been archived.
     let states = "SELECT count(DISTINCT partition) FROM log_snapshots";
     wait_for("each partition has a new state", async || {
@@ -200,15 +241,27 @@ async fn whoever_is_forgotten_is_found_nowhere_once_the_time_has_passed() {
     let trail = grid.run(&["audit", "verify"]).done();
     assert_eq!(trail["ok"], true, "{trail}");
     let tickets: Value = grid.get("/v1/me/tickets", ann).await;
-    assert_eq!(tickets["items"].as_array().map(Vec::len), Some(2));
+    assert_eq!(tickets["items"].as_array().map(Vec::len), Some(4));
     grid.stop().await;
+    // The database's clock does not jump. Releases below feature level 26 wrote packs without `deletable_from`.
+    let aged = "UPDATE packs SET unused_since = '2000-01-01', deletable_from = NULL";
+    let aged = sqlx::query(aged).execute(&mut sql).await;
+    assert_eq!(aged.expect("updated").rows_affected(), 1);
     let second = folder.path().join("second");
     let key = data.join("ticket.key");
     let key = ["--ticket-key", key.to_str().expect("plain")];
     restore(&database, &second, &key).done();
-    let grid = Grid::up_with(&second, &with_database);
+    let grid = Grid::up_under(&second, &with_database, &environment);
     assert_eq!(grid.get("/v1/me/tickets", ann).await, tickets);
     assert_eq!(grid.get("/v1/person", ann).await, json!({}));
+    wait_for(
+        "the replaced pack with her invoice is deleted",
+        async || {
+            let packs = sqlx::query_scalar("SELECT count(*) FROM packs").fetch_one(&mut sql);
+            (packs.await.ok() == Some(0_i64)).then_some(())
+        },
+    )
+    .await;
     grid.stop().await;
     sql.close().await.expect("closed");
     database.stop().await.expect("stops");
