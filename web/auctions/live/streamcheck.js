@@ -53,7 +53,8 @@ export class StreamCheck {
   /** @param {{recordings_url: string, hls_url: string}} server @param {AbortSignal} signal */
   async check({ recordings_url: recordings, hls_url: playlist }, signal) {
     const [wasArriving, nowMs] = [this.isArriving, grid.serverNow()];
-    const isRecorded = (await readSpans(recordings, { from: nowMs - WRITTEN_WITHIN_MS, to: nowMs }, signal)).length > 0;
+    // MediaMTX logs an error for each query that finds no recording, so there is none without a stream.
+    const isRecorded = (wasArriving || this.isPublishing()) && (await readSpans(recordings, { from: nowMs - WRITTEN_WITHIN_MS, to: nowMs }, signal)).length > 0;
     this.isArriving = isRecorded || this.isPublishing() || (await hasPlaylist(playlist, signal));
     this.unrecordedChecks = this.isArriving && !isRecorded ? this.unrecordedChecks + 1 : 0;
     if (isRecorded) {
