@@ -3,6 +3,8 @@
 //! A request goes to the gateway that answered last, and fails over to the next if that one is unreachable. Commands carry the
 //! same idempotency key on every attempt, so retries are safe.
 
+mod pages;
+
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 
@@ -13,6 +15,7 @@ use uuid::Uuid;
 
 use crate::admin_token::AdminToken;
 use crate::failure::Failure;
+pub use pages::Pages;
 
 const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(20);
 /// For operations whose time grows with the state. The node ends them sooner if they make no progress.
@@ -25,8 +28,6 @@ const CONNECT_PATIENCE: Duration = Duration::from_secs(3);
 const RETRY_PAUSE: Duration = Duration::from_millis(100);
 /// Path prefix of the admin API.
 const ADMIN_PATHS: &str = "/admin/";
-/// Items requested per page.
-const PAGE_LIMIT: usize = 1_000;
 const JSON: &str = "application/json";
 
 /// An amount of money in the API's wire format.
@@ -53,37 +54,6 @@ impl Money {
 impl std::fmt::Display for Money {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         write!(f, "{} {}", self.amount, self.currency)
-    }
-}
-
-#[derive(Debug, Deserialize)]
-struct Page<T> {
-    items: Vec<T>,
-    next: Option<String>,
-}
-
-/// Reads a list one page at a time.
-#[derive(Debug)]
-pub struct Pages<'a> {
-    api: &'a Api,
-    first: String,
-    next: Option<String>,
-}
-
-impl Pages<'_> {
-    /// Fetches the next page, or returns `None` after the last.
-    ///
-    /// # Errors
-    /// As [`Api::get`].
-    pub async fn fetch<T: DeserializeOwned>(&mut self) -> anyhow::Result<Option<Vec<T>>> {
-        let Some(path) = &self.next else {
-            return Ok(None);
-        };
-        let page: Page<T> = self.api.get(path).await?;
-        self.next = page
-            .next
-            .map(|after| format!("{}&after={after}", self.first));
-        Ok(Some(page.items))
     }
 }
 
@@ -243,30 +213,6 @@ impl Api {
             timeout: ATTEMPT_TIMEOUT,
         })
         .await
-    }
-
-    /// Fetches all pages of a list. `path` may include a query string.
-    ///
-    /// # Errors
-    /// As [`Self::get`].
-    pub async fn list<T: DeserializeOwned>(&self, path: &str) -> anyhow::Result<Vec<T>> {
-        let (mut items, mut pages) = (Vec::new(), self.pages(path));
-        while let Some(page) = pages.fetch::<T>().await? {
-            items.extend(page);
-        }
-        Ok(items)
-    }
-
-    /// Like [`Self::list`], for a list that need not fit into memory.
-    #[must_use]
-    pub fn pages(&self, path: &str) -> Pages<'_> {
-        let separator = if path.contains('?') { '&' } else { '?' };
-        let first = format!("{path}{separator}limit={PAGE_LIMIT}");
-        Pages {
-            api: self,
-            next: Some(first.clone()),
-            first,
-        }
     }
 
     /// Sends a command by POST. If `key` is `None`, a random idempotency key is generated.
