@@ -320,7 +320,7 @@ async fn attempt(
         && matches!(update, JobUpdate::Done { .. })
         && batch.try_queue(partition, &update)
     {
-        return go_on(course, RECHECK_AFTER, ErrorUpdate::Well);
+        return go_on(JobState::default(), RECHECK_AFTER, ErrorUpdate::Well);
     }
     match commit_update(client, partition, update).await {
         true => None,
