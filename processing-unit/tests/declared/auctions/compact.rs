@@ -124,7 +124,7 @@ fn the_compact_bytes_never_change() {
     );
     assert_eq!(
         format!("{:?}", Vec::from_iter(reasons)),
-        "[Start, Bid, AboveNext, Earlier, Reserve, Doubled, SecondOffer]"
+        "[Start, Bid, AboveNext, Earlier, Reserve, Doubled, SecondOffer, Agreed]"
     );
 }
 

@@ -43,6 +43,21 @@ impl Room {
         self.clerk(action, json!({})).expect(action)
     }
 
+    /// A clerk's action with an amount.
+    #[track_caller]
+    pub(super) fn act_at(&mut self, action: &str, minor: i64) -> Value {
+        let fields = json!({"amount": money(minor)});
+        self.clerk(action, fields).expect(action)
+    }
+
+    /// Opens the next lot, and sells it to a floor bidder at the first ask.
+    #[track_caller]
+    pub(super) fn sell_next_to(&mut self, paddle: u32) {
+        self.act("open");
+        self.act("floor_bid");
+        self.clerk("sell", json!({"paddle": paddle})).expect("sold");
+    }
+
     pub(super) fn online(&mut self, who: u128, lot: u32, minor: i64) -> Value {
         let sent = json!({"sale_id": SALE, "lot": lot, "amount": money(minor), "step": 0});
         let received = json!({"sent": sent, "received_at": "1970-01-01T00:00:01Z"});
@@ -54,7 +69,7 @@ impl Room {
     }
 
     /// The price, the leader and the leader's channel.
-    fn lead(&mut self, lot: u32) -> Value {
+    pub(super) fn lead(&mut self, lot: u32) -> Value {
         let now = self.lot_now(lot);
         json!([
             now["price"]["amount"],
@@ -63,7 +78,7 @@ impl Room {
         ])
     }
 
-    fn stage(&mut self) -> Value {
+    pub(super) fn stage(&mut self) -> Value {
         self.query(1, "Head", json!({}))["stage"].take()
     }
 }

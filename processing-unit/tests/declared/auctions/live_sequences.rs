@@ -4,14 +4,14 @@ use proptest::prelude::*;
 use serde_json::{Value, json};
 
 use super::live::live_sale;
-use super::room::{HOST, Room};
+use super::room::{HOST, Room, cents};
 use crate::accounts::logins::wait;
 use crate::test_grid::money;
 
 const LIMIT: i64 = 30_000;
 const LOTS: u32 = 3;
 /// An action is listed several times to make it more frequent.
-const ACTIONS: [&str; 24] = [
+const ACTIONS: [&str; 28] = [
     "open",
     "open",
     "open",
@@ -36,12 +36,11 @@ const ACTIONS: [&str; 24] = [
     "reopen",
     "skip",
     "withdraw",
+    "written_bid",
+    "change_buyer",
+    "sell_lot",
+    "invoice",
 ];
-
-fn cents(money: &Value) -> i64 {
-    let digits = money["amount"].as_str().unwrap_or("0").replace('.', "");
-    digits.parse().expect("an amount")
-}
 
 /// The parts of a lot's state that an undo restores.
 fn restorable(now: &Value) -> Value {
@@ -70,6 +69,19 @@ fn run(room: &mut Room, (action, who, minor): (&str, u32, i64), current: u32) ->
                 .tries(HOST, "WithdrawBid", json!({"lot": current, "paddle": who}))
                 .is_ok();
         }
+        "written_bid" | "change_buyer" | "sell_lot" | "invoice" => {
+            let (command, mut fields) = match action {
+                "written_bid" => (
+                    "EnterWrittenBid",
+                    json!({"lot": lot, "maximum": money(minor)}),
+                ),
+                "change_buyer" => ("ChangeBuyer", json!({"lot": current})),
+                "sell_lot" => ("SellLot", json!({"lot": current, "price": money(minor)})),
+                _ => ("InvoicePaddle", json!({})),
+            };
+            fields["paddle"] = json!(who);
+            return room.tries(HOST, command, fields).is_ok();
+        }
         "phone_bid" => json!({"paddle": who}),
         "sell" if room.lot_now(current)["leader"] == 4 => json!({"paddle": who}),
         "set_ask" => json!({"amount": money(minor)}),
@@ -91,8 +103,10 @@ fn check_sequence(actions: &[(&str, u32, i64)]) {
         match action {
             _ if !is_accepted => assert_eq!(after, before, "{action} was rejected"),
             "undo" => assert_eq!(Some(restorable(&after)), history.pop()),
-            "open" | "reopen" | "skip" | "withdraw" => history.clear(),
-            "maximum" | "fair_warning" | "pause" | "resume" => {}
+            "open" | "reopen" | "skip" | "withdraw" | "change_buyer" | "sell_lot" => {
+                history.clear()
+            }
+            "maximum" | "written_bid" | "invoice" | "fair_warning" | "pause" | "resume" => {}
             _ => history.push(restorable(&before)),
         }
         match action {
@@ -133,7 +147,7 @@ fn check_sequence(actions: &[(&str, u32, i64)]) {
     let totals = invoices.as_array().expect("a list").iter();
     assert_eq!(
         totals
-            .map(|page| cents(&page["invoice"]["total"]))
+            .map(|page| cents(&page["invoice"]["due"]))
             .sum::<i64>(),
         hammer
     );

@@ -12,7 +12,7 @@ use crate::accounts::logins::wait;
 use crate::test_grid::money;
 
 /// An ended sale in which the user 1 has won each lot for 100.00, which comes to 129.75.
-fn won(terms: &Value, lots: u32) -> Room {
+pub(super) fn won(terms: &Value, lots: u32) -> Room {
     let mut room = Room::new(terms, &vec![json!({}); lots as usize]);
     room.with_account(1, 50_000);
     (1..=lots).for_each(|lot| room.bid(1, lot, 10_000));
@@ -20,11 +20,11 @@ fn won(terms: &Value, lots: u32) -> Room {
     room
 }
 
-fn weeks_pass(room: &mut Room) {
+pub(super) fn weeks_pass(room: &mut Room) {
     (0..8).for_each(|_| wait(&mut room.grid, 7 * DAY_MS / 2));
 }
 
-fn refund(number: u32, minor: i64) -> Value {
+pub(super) fn refund(number: u32, minor: i64) -> Value {
     json!({"number": number, "amount": money(minor), "method": "cash", "is_refund": true})
 }
 

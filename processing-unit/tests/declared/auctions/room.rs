@@ -37,6 +37,17 @@ pub(super) fn inner(value: &impl serde::Serialize) -> Value {
     value
 }
 
+/// Whether the tests run in their long form.
+pub(super) fn is_full() -> bool {
+    std::env::var_os("TEST_FULL").is_some_and(|value| value == "1")
+}
+
+/// An amount in cents, or 0 if it is absent.
+pub(super) fn cents(money: &Value) -> i64 {
+    let digits = money["amount"].as_str().unwrap_or("0").replace('.', "");
+    digits.parse().expect("an amount")
+}
+
 pub(crate) fn billing(name: &str) -> Value {
     json!({"name": name, "address": "1 High Street\nYork"})
 }
@@ -286,6 +297,21 @@ impl Room {
     /// The emails that wait to be sent to a user.
     pub(super) fn mails(&mut self, who: u128) -> Vec<MailKind> {
         kinds(&mut self.grid, user(who))
+    }
+
+    pub(super) fn last_mail(&mut self, who: u128) -> Option<MailKind> {
+        self.mails(who).pop()
+    }
+
+    /// The newest entry in the log of corrections.
+    pub(super) fn last_correction(&mut self) -> Value {
+        self.query(HOST, "Corrections", json!({}))["corrections"][0].take()
+    }
+
+    /// Registers a bidder without an account, under a chosen number.
+    pub(super) fn at_desk(&mut self, paddle: u32) {
+        let sent = json!({"billing": billing(&format!("Visitor {paddle}")), "paddle": paddle});
+        self.does(HOST, "RegisterFloorBidder", sent);
     }
 
     /// The emails that wait to be sent to consignors, with their numbers.

@@ -445,7 +445,8 @@ impl Room {
         let (lot, code) = (dice.roll(4) + 1, ["C1", "C2"][dice.roll(2) as usize]);
         let some = json!(money(1 + dice.roll(9_000) as i64));
         let payment = |amount: &Value, is_refund| json!({"number": number, "amount": amount, "method": "cash", "is_refund": is_refund});
-        let (command, fields) = match dice.roll(12) {
+        let to_paddle = json!({"lot": lot, "paddle": dice.roll(4) + 1, "billing": billing("D"), "reason": "Agreed"});
+        let (command, fields) = match dice.roll(18) {
             0 if due.is_object() => ("RecordPayment", payment(&due, false)),
             0 | 1 => ("RecordPayment", payment(&some, false)),
             2 => ("RecordPayment", payment(&some, true)),
@@ -468,12 +469,21 @@ impl Room {
                 json!({"payouts": [{"code": code, "amount": some}]}),
             ),
             10 => ("Offer", json!({"lot": lot})),
+            11 => ("ChangeBuyer", to_paddle),
+            12 => ("SellLot", to_paddle),
+            13 => ("InvoicePaddle", json!({"paddle": lot})),
+            14 | 15 => {
+                let mut fields = payment(&some, dice.roll(3) == 0);
+                fields["is_reversal"] = json!(true);
+                ("RecordPayment", fields)
+            }
+            16 => ("UseDeposit", json!({"number": number, "is_reversal": true})),
             _ => (
                 "RunLot",
                 json!({"lot": lot, "act": (["hold_back", "release"][dice.roll(2) as usize])}),
             ),
         };
-        let _ = self.tries(HOST, command, fields);
+        let _ = self.tries([HOST, MANAGER][dice.roll(2) as usize], command, fields);
     }
 
     /// Credits the invoices that wait for the staff, and sends back the recorded payments that are due.

@@ -2,6 +2,7 @@
 
 use processing_unit::UserId;
 use processing_unit::accounts::person::MailKind;
+use processing_unit::archive::ended;
 use processing_unit::auctions::reputation::CarryMarks;
 use processing_unit::auctions::saleroom::{Query, QueryKind};
 use processing_unit::payments::wallet::Account;
@@ -9,6 +10,7 @@ use serde_json::{Value, json};
 
 use super::room::{DAY_MS, HOST, MANAGER, Room, SALE, SELLER, inner};
 use crate::accounts::logins::{SESSION, enter, wait};
+use crate::archive::pack;
 use crate::test_grid::{money, user};
 
 /// An ended sale with 10 % commission and no premium, in which the user n has won lot n for 100.00.
@@ -107,7 +109,9 @@ fn a_consignor_gets_results_statements_and_payouts_and_a_reversal_is_set_off() {
         .into_iter()
         .map(|(_, kind)| kind)
         .collect();
-    use MailKind::{ConsignmentChanged, SaleResults, SellerPaid, StatementIssued};
+    use MailKind::{
+        ConsignmentChanged, LotResultChanged, SaleResults, SellerPaid, StatementIssued,
+    };
     assert_eq!(
         kinds,
         [
@@ -115,6 +119,7 @@ fn a_consignor_gets_results_statements_and_payouts_and_a_reversal_is_set_off() {
             SaleResults,
             StatementIssued,
             SellerPaid,
+            LotResultChanged,
             StatementIssued
         ]
     );
@@ -126,6 +131,70 @@ fn a_consignor_gets_results_statements_and_payouts_and_a_reversal_is_set_off() {
     wait(&mut room.grid, 400 * DAY_MS);
     assert!(!room.stores("Eva Roth") && !room.stores("eva@"));
     room.check_settled();
+}
+
+#[test]
+fn a_payout_and_a_repayment_are_reversed_and_a_repaid_debt_lets_the_sale_be_archived() {
+    let mut room = sold(&[json!({"consignor": "C1", "seller": null})]);
+    let book = |room: &mut Room, minor, flags: &[&str]| {
+        let mut fields = payout("C1", minor);
+        flags.iter().for_each(|flag| fields[*flag] = json!(true));
+        let done = room.tries(HOST, "MarkSellersPaid", fields);
+        room.post();
+        done.map(|_| due(room, 1))
+    };
+    let (reversal, repayment) = (["is_reversal"], ["is_repayment"]);
+    let reversed_repayment = ["is_repayment", "is_reversal"];
+    pay(&mut room, 1);
+    room.does(HOST, "IssueStatements", json!({"codes": ["C1"]}));
+    for flags in [&reversal[..], &repayment, &reversed_repayment] {
+        assert_eq!(book(&mut room, 1, flags), Err("bad_request"), "{flags:?}");
+    }
+    assert_eq!(book(&mut room, 8_000, &[]), Ok(json!("0.00")));
+    assert_eq!(book(&mut room, 8_001, &reversal), Err("bad_request"));
+    assert_eq!(book(&mut room, 8_000, &reversal), Ok(json!("80.00")));
+    assert_eq!(room.booked(Account::Bank), 0);
+    assert_eq!(room.last_correction()["kind"], "payout_reversal");
+    assert_eq!(
+        room.consignor_mails().pop(),
+        Some((1, MailKind::PayoutCorrected))
+    );
+
+    assert_eq!(book(&mut room, 8_000, &[]), Ok(json!("0.00")));
+    room.does(MANAGER, "Credit", json!({"number": 1}));
+    assert_eq!(book(&mut room, 8_001, &repayment), Err("bad_request"));
+    assert_eq!(book(&mut room, 8_000, &repayment), Ok(json!("0.00")));
+    assert_eq!(room.last_correction()["kind"], "repayment");
+    assert_eq!(
+        book(&mut room, 8_000, &[]),
+        Err("bad_request"),
+        "a repayment is not paid out again"
+    );
+    assert_eq!(
+        book(&mut room, 3_000, &reversed_repayment),
+        Ok(json!("-30.00"))
+    );
+    room.does(HOST, "IssueStatements", json!({"codes": ["C1"]}));
+    assert_eq!(
+        pack(&mut room.grid, SALE).err(),
+        Some(ended::Rejection::ConsignorUnpaid)
+    );
+    assert_eq!(book(&mut room, 3_000, &repayment), Ok(json!("0.00")));
+    assert_eq!(pack(&mut room.grid, SALE).err(), None);
+    assert_eq!(
+        [Account::Bank, Account::Payable].map(|it| room.booked(it)),
+        [0, 0]
+    );
+    room.check_settled();
+}
+
+#[test]
+fn a_code_is_erased_with_its_consignors_details() {
+    let mut room = sold(&[json!({"consignor": "Winterbottom", "seller": null})]);
+    room.does(HOST, "Credit", json!({"number": 1}));
+    assert!(room.stores("Winterbottom"));
+    wait(&mut room.grid, 400 * DAY_MS);
+    assert!(!room.stores("Winterbottom") && !room.stores("winterbottom"));
 }
 
 #[test]

@@ -72,6 +72,20 @@ fn the_clerk_sees_the_first_valid_bid_that_fell_with_the_hammer() {
 }
 
 #[test]
+fn a_bid_that_fell_with_the_hammer_is_shown_until_the_next_hammer() {
+    let mut room = sale_of(3);
+    let late_lot = |room: &mut Room| room.ring(1)["notices"]["late_bid"]["lot"].take();
+    room.sell_next_to(1);
+    room.act("open");
+    assert_eq!(room.online(2, 1, 11_000), "not_open");
+    room.act("fair_warning");
+    assert_eq!(late_lot(&mut room), 1);
+    room.act("pass");
+    room.online(2, 1, 11_000);
+    assert_eq!(late_lot(&mut room), Value::Null);
+}
+
+#[test]
 fn a_bidder_learns_how_far_their_lot_is_and_a_break_does_not_count_towards_the_pace() {
     let mut room = sale_of(6);
     room.maximum(2, 6, 20_000);

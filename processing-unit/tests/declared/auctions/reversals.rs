@@ -1,0 +1,194 @@
+//! Counter-entries for the staff's bookings on invoices.
+
+use processing_unit::accounts::person::MailKind;
+use processing_unit::payments::payment::TaskResult;
+use processing_unit::payments::wallet::Account;
+use serde_json::{Value, json};
+
+use super::recorded_payments::{refund, weeks_pass, won};
+use super::room::{HOST, MANAGER, Room, SELLER, billing, cents};
+use crate::test_grid::{money, user};
+
+/// The total of one lot's invoice, in cents.
+const TOTAL: i64 = 12_975;
+
+fn payment(number: u32, minor: i64) -> Value {
+    json!({"number": number, "amount": money(minor), "method": "cash"})
+}
+
+fn reversed(mut fields: Value) -> Value {
+    fields["is_reversal"] = json!(true);
+    fields
+}
+
+/// An invoice's state, amount due and refund due.
+fn status(room: &mut Room, number: u32) -> Value {
+    let invoice = room.invoice(number)["invoice"].take();
+    json!([
+        invoice["state"],
+        cents(&invoice["due"]),
+        cents(&invoice["refund_due"])
+    ])
+}
+
+fn books(room: &Room) -> [i128; 4] {
+    [Account::Bank, Account::Payable, Account::Fees, Account::Tax].map(|it| room.booked(it))
+}
+
+#[test]
+fn a_full_payment_is_reversed_by_a_counter_entry_and_the_invoice_is_open_again() {
+    let mut room = won(&json!({"deposit": null}), 1);
+    let too_much =
+        |room: &mut Room, minor| room.tries(HOST, "RecordPayment", reversed(payment(1, minor)));
+    assert_eq!(too_much(&mut room, 1), Err("bad_request"));
+    room.transfer(1, TOTAL);
+    assert_eq!(too_much(&mut room, TOTAL + 1), Err("bad_request"));
+    assert_eq!(room.reputation(1)["counts"]["paid"], 1);
+    room.does(HOST, "RecordPayment", reversed(payment(1, TOTAL)));
+    assert_eq!(status(&mut room, 1), json!(["open", TOTAL, 0]));
+    assert_eq!(books(&room), [0; 4]);
+    assert_eq!(room.lot_now(1)["state"], "sold");
+    assert_eq!(room.reputation(1)["counts"]["paid"], 0);
+    assert_eq!(room.last_mail(1), Some(MailKind::PaymentReversed));
+    assert_eq!(room.last_correction()["kind"], "payment_reversal");
+    let entries = room.invoice(1)["payments"].take();
+    assert_eq!(
+        [0, 1].map(|place| cents(&entries[place]["amount"])),
+        [TOTAL, -TOTAL]
+    );
+    assert_eq!(
+        json!([entries[1]["is_reversal"], entries[1]["by"]]),
+        json!([true, user(HOST)])
+    );
+    room.does(1, "Pay", json!({"number": 1}));
+    assert_eq!(room.has(SELLER), 8_810);
+    room.check_settled();
+}
+
+#[test]
+fn an_online_payment_still_counts_after_a_reversal_and_goes_back_the_way_it_came() {
+    let mut room = won(&json!({"deposit": null}), 1);
+    room.transfer(1, 10_000);
+    room.does(1, "Pay", json!({"number": 1, "pay_with": "provider"}));
+    room.provider_says("Watch", TaskResult::Paid);
+    room.does(HOST, "RecordPayment", reversed(payment(1, 10_000)));
+    weeks_pass(&mut room);
+    assert_eq!(
+        status(&mut room, 1),
+        json!(["open", 10_000, 0]),
+        "it does not lapse"
+    );
+    room.does(
+        HOST,
+        "Correct",
+        json!({"number": 1, "billing": billing("Ann Ltd")}),
+    );
+    assert_eq!(status(&mut room, 3), json!(["open", 10_000, 0]));
+    room.does(HOST, "Credit", json!({"number": 3}));
+    room.provider_says("Refund", TaskResult::Paid);
+    assert_eq!((room.cash, room.has(1), books(&room)), (0, 50_000, [0; 4]));
+    room.check_settled();
+}
+
+#[test]
+fn reversing_a_refund_restores_the_invoice_as_it_was() {
+    let mut room = won(&json!({"deposit": null}), 2);
+    let refund_and_reverse = |room: &mut Room, minor| {
+        let before = (status(room, 1), books(room));
+        room.does(HOST, "RecordPayment", refund(1, minor));
+        assert_ne!(status(room, 1), before.0);
+        let too_much = room.tries(HOST, "RecordPayment", reversed(refund(1, minor + 1)));
+        assert_eq!(too_much, Err("bad_request"));
+        room.does(HOST, "RecordPayment", reversed(refund(1, minor)));
+        assert_eq!((status(room, 1), books(room)), before);
+        before.0
+    };
+    room.transfer(1, TOTAL);
+    assert_eq!(
+        refund_and_reverse(&mut room, 5_000),
+        json!(["open", TOTAL, 0])
+    );
+    room.transfer(1, TOTAL);
+    assert_eq!(
+        refund_and_reverse(&mut room, 2 * TOTAL),
+        json!(["paid", 0, 0])
+    );
+    room.does(MANAGER, "Credit", json!({"number": 1, "lots": [2]}));
+    assert_eq!(
+        refund_and_reverse(&mut room, TOTAL),
+        json!(["paid", 0, TOTAL])
+    );
+    room.grid.check();
+}
+
+#[test]
+fn a_deposit_is_taken_off_an_invoice_and_returned() {
+    let mut room = won(&json!({}), 1);
+    let reversal = reversed(json!({"number": 1}));
+    assert_eq!(
+        room.tries(HOST, "UseDeposit", reversal.clone()),
+        Err("bad_request")
+    );
+    room.transfer(1, TOTAL - 5_000);
+    for who in [1, HOST] {
+        assert_eq!(
+            room.tries(who, "UseDeposit", reversal.clone()),
+            Err("forbidden")
+        );
+    }
+    room.does(MANAGER, "UseDeposit", reversal);
+    assert_eq!(status(&mut room, 1), json!(["open", 5_000, 0]));
+    assert_eq!((room.has(1), room.deposit(1)), (50_000, json!("returned")));
+    assert_eq!(room.last_mail(1), Some(MailKind::PaymentReversed));
+    assert_eq!(room.last_correction()["kind"], "deposit_reversal");
+    room.transfer(1, 5_000);
+    room.check_settled();
+}
+
+#[test]
+fn a_handover_keeps_a_reopened_invoice_from_lapsing_until_its_note_is_removed() {
+    let mut room = won(&json!({"deposit": null}), 1);
+    let note = |flag: &str| json!({"number": 1, flag: true});
+    room.transfer(1, TOTAL);
+    for fields in [
+        json!({"number": 1}),
+        note("is_disputed"),
+        note("is_handed_over"),
+    ] {
+        assert_eq!(
+            room.tries(HOST, "Note", reversed(fields)),
+            Err("bad_request")
+        );
+    }
+    room.does(HOST, "Note", note("is_disputed"));
+    assert_eq!(room.reputation(1)["counts"]["disputed"], 1);
+    room.does(HOST, "Note", reversed(note("is_disputed")));
+    assert_eq!(room.reputation(1)["counts"]["disputed"], 0);
+    assert_eq!(room.last_correction()["kind"], "note_reversal");
+
+    room.does(HOST, "Note", note("is_handed_over"));
+    room.does(HOST, "RecordPayment", reversed(payment(1, TOTAL)));
+    weeks_pass(&mut room);
+    assert_eq!(status(&mut room, 1), json!(["open", TOTAL, 0]));
+    room.does(HOST, "Note", reversed(note("is_handed_over")));
+    weeks_pass(&mut room);
+    assert_eq!(room.lot_now(1)["state"], "unpaid");
+    room.check_settled();
+}
+
+#[test]
+fn counter_entries_end_with_the_invoices_list_and_the_rest_can_still_be_paid() {
+    let mut room = won(&json!({"deposit": null}), 1);
+    for _ in 0..25 {
+        room.transfer(1, TOTAL);
+        room.does(HOST, "RecordPayment", reversed(payment(1, TOTAL)));
+    }
+    room.transfer(1, TOTAL);
+    for fields in [reversed(payment(1, TOTAL)), refund(1, TOTAL)] {
+        assert_eq!(
+            room.tries(HOST, "RecordPayment", fields),
+            Err("bad_request")
+        );
+    }
+    room.check_settled();
+}
