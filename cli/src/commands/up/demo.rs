@@ -3,12 +3,14 @@
 use std::collections::BTreeMap;
 
 use anyhow::Context as _;
+use processing_unit::{LEVEL_DOMAINS, LEVEL_HALLS, LEVEL_ORDERS, LEVEL_SALEROOM};
 use serde::Deserialize;
 use serde_json::{Value, json};
 
 use super::demo_sales::Sale;
 use super::demo_shows::{self, Show};
 use crate::api::Api;
+use crate::commands::cluster::members;
 use crate::data_dir::DataDir;
 use crate::failure::Failure;
 use crate::sample::{self, programme};
@@ -63,8 +65,9 @@ pub(crate) struct Demo {
     /// The first is the arena's.
     pub(super) shows: Vec<Show>,
     pub(super) auctions: Vec<(String, &'static str)>,
-    sale: Sale,
-    charity: Sale,
+    /// `None` below feature level 14, as is `charity`.
+    sale: Option<Sale>,
+    charity: Option<Sale>,
     pub(super) live: Option<Sale>,
     pub(super) stage: Stage,
     /// Whether the gateways require tokens.
@@ -104,6 +107,7 @@ async fn create_events(
     api: &Api,
     data_dir: &DataDir,
     is_showcase: bool,
+    level: u16,
 ) -> anyhow::Result<(CreatedEvent, Vec<Show>)> {
     let now = jiff::Zoned::now();
     let mut venue: Value = serde_json::from_str(&sample::venue()?)?;
@@ -124,14 +128,27 @@ async fn create_events(
     let returns = json!({"event_id": event.event_id, "steps": RETURNS.map(|(hours_before, percent)| {
         json!({"hours_before": hours_before, "percent": percent})
     })});
-    let _: Value = api
-        .post("/v1/sales/returns", &returns, None)
-        .await
-        .context("what comes back for tickets of the demo's sale")?;
-    // An older feature level does not support shows. The rest of the demo still works.
-    let shows = demo_shows::create(api, &now, (concert, &event.event_id)).await;
-    let shows = shows.inspect_err(|error| tracing::warn!("the demo lacks shows: {error:#}"));
-    Ok((event, shows.unwrap_or_default()))
+    let returns = api.post::<Value>("/v1/sales/returns", &returns, None);
+    optional_part("return policy", level >= LEVEL_ORDERS, returns).await?;
+    let shows = demo_shows::create(api, &now, (concert, &event.event_id));
+    let shows = optional_part("shows", level >= LEVEL_HALLS, shows).await;
+    // The grid's settings may reject a show, for example for its date. The rest of the demo still works.
+    let shows = shows.inspect_err(|error| tracing::warn!("{error:#}"));
+    Ok((event, shows.ok().flatten().unwrap_or_default()))
+}
+
+/// Creates a part of the demo if the grid's feature level has it, so that `--demo` also starts on the data of an older release.
+async fn optional_part<T>(
+    name: &str,
+    is_supported: bool,
+    create: impl Future<Output = anyhow::Result<T>>,
+) -> anyhow::Result<Option<T>> {
+    if !is_supported {
+        tracing::warn!("the demo lacks its {name} until you run `grid upgrade finish`");
+        return Ok(None);
+    }
+    let part = create.await.with_context(|| format!("the demo's {name}"))?;
+    Ok(Some(part))
 }
 
 /// Creates one of [`AUCTIONS`], starting now.
@@ -175,16 +192,15 @@ async fn create_auctions(
 /// Creates the sales, the auctions and the exchange rates.
 pub(crate) async fn create(api: &Api, data_dir: &DataDir, stage: Stage) -> anyhow::Result<Demo> {
     let login: Login = api.get("/v1/login").await?;
-    let ((event, shows), auctions, sale, charity, ()) = tokio::try_join!(
-        Box::pin(create_events(api, data_dir, stage.is_showcase)),
+    let level = members::read(api).await?.0.rules;
+    let has_lots = level >= LEVEL_SALEROOM;
+    let charity = Sale::for_charity(api, stage.sandbox_pays);
+    let ((event, shows), auctions, sale, charity, _) = tokio::try_join!(
+        Box::pin(create_events(api, data_dir, stage.is_showcase, level)),
         create_auctions(api, stage.is_showcase),
-        async { Sale::of_auction_house(api).await.context("the demo's lots") },
-        async {
-            Sale::for_charity(api, stage.sandbox_pays)
-                .await
-                .context("the demo's silent lots")
-        },
-        async { set_rates(api).await.context("the demo's exchange rates") },
+        optional_part("lots", has_lots, Box::pin(Sale::of_auction_house(api))),
+        optional_part("silent lots", has_lots, Box::pin(charity)),
+        optional_part("exchange rates", level >= LEVEL_DOMAINS, set_rates(api)),
     )?;
     let live = match stage.is_showcase {
         true => Some(Sale::live(api).await.context("the showcase's live sale")?),
@@ -211,7 +227,8 @@ impl Demo {
 
     pub(super) async fn fund(&self, api: &Api) {
         if self.stage.sandbox_pays
-            && let Err(error) = self.charity.fund(api).await
+            && let Some(charity) = &self.charity
+            && let Err(error) = charity.fund(api).await
         {
             tracing::warn!("the demo's promoter has no money: {error:#}");
         }
@@ -223,7 +240,7 @@ impl Demo {
                 tracing::warn!("a show of the demo stays without its poster: {error:#}");
             }
         }
-        for sale in [&self.charity, &self.sale] {
+        for sale in self.charity.iter().chain(&self.sale) {
             if let Err(error) = sale.illustrate(api, self.stage.pictured).await {
                 return tracing::warn!("lots of the demo stay without pictures: {error:#}");
             }
@@ -240,8 +257,8 @@ impl Demo {
             "event_id": self.event_id,
             "seats": self.seats,
             "auctions": auctions,
-            "sale_id": self.sale.id,
-            "charity_sale_id": self.charity.id,
+            "sale_id": self.sale.as_ref().map(|sale| sale.id),
+            "charity_sale_id": self.charity.as_ref().map(|sale| sale.id),
             "live_sale_id": self.live.as_ref().map(|sale| sale.id),
             "mails": self.stage.mails,
         })
@@ -258,7 +275,7 @@ impl Demo {
         for (id, title) in &self.auctions {
             text.push_str(&format!("An auction: {id}  {title}\n"));
         }
-        for Sale { id, title, samples } in [&self.sale, &self.charity] {
+        for Sale { id, title, samples } in self.sale.iter().chain(&self.charity) {
             text.push_str(&format!(
                 "A sale of {} lots: {id}  {title}\n",
                 samples.len()
