@@ -6,7 +6,7 @@ use processing_unit::payments::rates::{self, Rates, SetRates};
 use processing_unit::payments::wallet::{
     self, EndPayment, Exchange, Moved, Payment, Quoted, TopUp, Transfer, Wallets, Withdraw,
 };
-use processing_unit::{Money, UserId};
+use processing_unit::{LEVEL_MONEY, Money, UserId};
 use schemars::JsonSchema;
 use serde::Deserialize;
 
@@ -31,7 +31,7 @@ pub(crate) fn calls() -> Vec<Call> {
         command_with("quote", "/v1/wallets/quote", Who::Known, quote),
         command::<Exchange, Moved>("exchange", "/v1/wallets/exchange", Who::Known),
         own_query::<Rates>("rates", "/v1/rates", Who::Anybody),
-        command::<SetRates, Rates>("set_rates", "/v1/rates", Who::Staff),
+        command_with("set_rates", "/v1/rates", Who::Staff, set_rates),
     ]
 }
 
@@ -45,6 +45,13 @@ impl OwnQuery for Rates {
     fn for_user(_: UserId) -> DomainQuery {
         DomainQuery::Rates
     }
+}
+
+async fn set_rates(context: CallContext<'_>, (): (), mut sent: SetRates) -> DomainResult<Rates> {
+    let fingerprint = fingerprint_of(&sent.clone().into());
+    // Earlier feature levels accept a future date without confirmation, and do not know the field.
+    sent.anyway &= context.grid().client.feature_level() >= LEVEL_MONEY;
+    as_caller(context, &fingerprint, sent.into()).await
 }
 
 /// Get a quote for a currency exchange.
