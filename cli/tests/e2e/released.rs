@@ -1,4 +1,5 @@
-//! The data of every release opens whole, before and after `grid upgrade finish`, and clients of that release keep working.
+//! The data of every release opens whole, before and after `grid upgrade finish`, and the clients and commands of that
+//! release work before it.
 //!
 //! `released/BUILD.tar.zst` holds what that build stored:
 //!
@@ -7,9 +8,14 @@
 //! * `answers.json`, optional: that build's responses for data that no table has, by `PATH` or `PATH#USER`, without the
 //!   fields that change with time alone;
 //! * `expires.json`, optional: ids and other words, each with the time from which data that contains it may have changed;
-//! * `secrets.json`, optional: the inputs of [`secrets_still_work`].
+//! * `secrets.json`, optional: the inputs of [`secrets_still_work`];
+//! * `calls.json`, optional: commands about the stored data, each with `user`, `path`, `body` and fields of its `response`.
 //!
-//! To add a release: `tar -cS data tables *.json | zstd -19 --long=27 > BUILD.tar.zst`.
+//! To add a release: `tar -cS data tables *.json | zstd -19 --long=27 > BUILD.tar.zst`. Then add its new commands to
+//! [`commands`].
+
+mod clients;
+mod commands;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::Write;
@@ -17,21 +23,27 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
 use jiff::{SignedDuration, Timestamp};
-use reqwest::Method;
+use processing_unit::LEVEL_UNITS;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 use test_support::modules::COUNTER;
-use uuid::Uuid;
 
+use self::clients::{clients_keep_working, secrets_still_work, stored_calls_get_their_responses};
 use crate::free_ports::free_ports;
-use crate::support::{Client, Grid, closed_port, person, text, wait_for};
+use crate::support::{Grid, closed_port, text, wait_for};
 use crate::units::try_deploy;
 
 /// The user who made the stored responses, unless their path names another.
 const MANAGER: &str = "8723c113-5ec9-5a7c-995e-f70a06f50c8e";
 /// Data that expires within this time is not compared, since it could expire during the test.
 const TEST_TIME_MAX: SignedDuration = SignedDuration::from_hours(1);
+
+/// The release that starts with `--demo`. Its feature level lacks most of the demo, and it has no open payments for the
+/// sandbox to complete.
+const OLDEST: &str = "7b45f69.tar.zst";
+
+const RECORD_KEY: [&str; 3] = ["kind", "entity", "part"];
 
 /// A row of a table, without its NULL columns.
 type Row = BTreeMap<String, String>;
@@ -40,6 +52,7 @@ fn releases() -> Vec<PathBuf> {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/e2e/released");
     let files = std::fs::read_dir(folder).expect("releases");
     let mut files: Vec<PathBuf> = files.map(|file| file.expect("a file").path()).collect();
+    files.retain(|file| file.extension().is_some_and(|it| it == "zst"));
     files.sort();
     files
 }
@@ -72,7 +85,8 @@ impl Release {
         let mut release = Self { folder, skipped };
         let records = release.table("records").into_iter();
         let archived = records.filter(|row| row["kind"] == "archived");
-        let archived = archived.map(|row| row["entity"].clone());
+        // A pack's ID shares these characters with the ID of its event, auction, sale or desk.
+        let archived = archived.map(|row| row["entity"][9..28].to_owned());
         let expires: BTreeMap<String, Timestamp> = release.document("expires.json");
         let test_end = Timestamp::now() + TEST_TIME_MAX;
         let expired = expires.into_iter().filter(|(_, at)| *at < test_end);
@@ -301,27 +315,31 @@ fn has_all(told: &Value, stored: &Value) -> bool {
     }
 }
 
-/// Wallets, orders, lots and all other records.
-async fn records_are_there(grid: &Grid, release: &Release) {
-    let key = |kind: &str, entity: &str, part: &str| format!("{kind} {entity} {part}");
-    let rows = release.table("records");
+/// The grid's records, by kind, entity and part.
+async fn records(grid: &Grid) -> BTreeMap<[String; 3], Value> {
     let mut found = BTreeMap::new();
-    let partitions: BTreeSet<&String> = rows.iter().map(|row| &row["partition"]).collect();
-    for partition in partitions {
+    for partition in 0..grid.ready["partitions"].as_u64().expect("a count") {
         for record in list(grid, &format!("/admin/v1/partitions/{partition}/records")).await {
-            let [kind, entity, part] = ["kind", "entity", "part"].map(|name| text(&record[name]));
-            found.insert(key(kind, entity, part), record["data"].clone());
+            let key = RECORD_KEY.map(|name| text(&record[name]).to_owned());
+            found.insert(key, record["data"].clone());
         }
     }
-    for row in &rows {
-        let key = key(&row["kind"], &row["entity"], &row["part"]);
-        let record = found.remove(&key).unwrap_or_default();
-        if !release.skips(&format!("{key} {}", row["data"])) {
+    found
+}
+
+/// Wallets, orders, lots and all other records.
+async fn records_are_there(grid: &Grid, release: &Release) {
+    let mut found = records(grid).await;
+    for row in release.table("records") {
+        let key = RECORD_KEY.map(|name| row[name].clone());
+        // A cleared return policy leaves an empty row in SQL, and no record in the grid.
+        let record = found.remove(&key).unwrap_or_else(|| json!({}));
+        if !release.skips(&format!("{key:?} {}", row["data"])) {
             let stored = serde_json::from_str(&row["data"]).expect("JSON");
             assert!(has_all(&record, &stored), "{row:?} became {record}");
         }
     }
-    found.retain(|key, record| !release.skips(&format!("{key} {record}")));
+    found.retain(|key, record| !release.skips(&format!("{key:?} {record}")));
     assert!(found.is_empty(), "the release did not store {found:#?}");
 }
 
@@ -349,175 +367,14 @@ async fn everything_is_there(grid: &Grid, release: &Release) {
     responses_are_the_same(grid, release).await;
 }
 
-/// Uses stored data that no response shows: a password, a bidder's secret maximum and a price code. One set of inputs is
-/// stored in snapshots, the other in the log.
-async fn secrets_still_work(grid: &Grid, release: &Release) {
-    let euros = |amount: &str| json!({"amount": amount, "currency": "EUR"});
-    for inputs in release.document::<Vec<Value>>("secrets.json") {
-        let login = json!({"who": inputs["login"], "password": inputs["password"]});
-        let account = grid.post("/v1/accounts/login", person(5), login).await;
-        assert_eq!(account["user"], inputs["user"], "{account}");
-
-        if !release.skips(text(&inputs["sale_id"])) {
-            let rival = text(&inputs["rival"]).parse().expect("an id");
-            let bid = json!({"sale_id": inputs["sale_id"], "lot": 1, "amount": euros("500.00")});
-            let lot = grid.post("/v1/saleroom/bid", rival, bid).await["now"].take();
-            let defended = (&json!(1), &euros("510.00"));
-            assert_eq!((&lot["leader"], &lot["price"]), defended, "{lot}");
-        }
-
-        let holds = format!("/v1/events/{}/holds", text(&inputs["event_id"]));
-        let request = json!({"seats": ["Stalls-C-19"], "code": "FRIEND"});
-        let hold = grid.post(&holds, person(6), request).await;
-        assert_eq!(hold["total"], euros("18.00"), "{hold}");
-    }
-}
-
-fn has_fields(value: &Value, fields: &[&str]) {
-    for field in fields {
-        assert!(value.get(field).is_some(), "no {field}: {value}");
-    }
-}
-
-/// A bidder's session in a scheduled auction, as the first release documented it.
-async fn an_auction_goes_on(grid: &Grid, row: &Row) {
-    let id = &row["auction_id"];
-    let host: Uuid = row["host"].parse().expect("an id");
-    let started = grid
-        .post(&format!("/v1/auctions/{id}/start"), host, json!({}))
-        .await;
-    assert_eq!(started["status"], "open", "{started}");
-    let mut client: Client = grid.connect(1, person(1)).await;
-    client
-        .send(&json!({"type": "subscribe", "id": 1, "auction_id": id}))
-        .await;
-    let snapshot = client.next_of("snapshot").await;
-    has_fields(
-        &snapshot,
-        &["id", "auction_id", "cursor", "timestamp", "epoch"],
-    );
-    has_fields(
-        &snapshot["data"],
-        &[
-            "auction_id",
-            "item_id",
-            "host_id",
-            "title",
-            "category",
-            "currency",
-            "status",
-            "starting_price",
-            "current_price",
-            "minimum_next",
-            "increments",
-            "bids",
-            "leader",
-            "reserve_met",
-            "start_time",
-            "end_time",
-            "extensions",
-            "soft_close",
-            "withdrawal",
-            "outcome",
-        ],
-    );
-    let bid = |id: u32, amount: &str| json!({"type": "place_bid", "id": id, "auction_id": row["auction_id"], "amount": amount, "key": format!("k{id}")});
-    client.send(&bid(3, "150.00")).await;
-    let reply = client.next_of("reply").await;
-    assert_eq!(
-        (&reply["id"], &reply["data"]["rank"]),
-        (&json!(3), &json!(1))
-    );
-    has_fields(
-        &reply["data"],
-        &["bid_id", "amount", "minimum_next", "end_time"],
-    );
-    drop(client);
-
-    let mut client = grid.connect(2, person(2)).await;
-    client.send(&bid(4, "150.00")).await;
-    let refused = client.next_of("error").await;
-    assert_eq!(refused["code"], "bid_too_low", "{refused}");
-    has_fields(&refused["detail"], &["minimum"]);
-    let resume = json!({
-        "type": "subscribe", "id": 5, "auction_id": id, "from": snapshot["cursor"], "epoch": snapshot["epoch"],
-    });
-    client.send(&resume).await;
-    let resumed = client.next_of("resumed").await;
-    assert_eq!(resumed["data"]["mode"], "replayed", "{resumed}");
-    let placed = client.next_of("bid_placed").await;
-    has_fields(&placed, &["auction_id", "cursor", "timestamp"]);
-    has_fields(
-        &placed["data"],
-        &[
-            "bid_id",
-            "user_id",
-            "amount",
-            "current_price",
-            "minimum_next",
-            "bids",
-            "reserve_met",
-        ],
-    );
-    assert_eq!(
-        placed["data"]["amount"],
-        json!({"amount": "150.00", "currency": "EUR"})
-    );
-}
-
-/// A buyer's session at an event that is on sale. `sold` is a sold seat of that event.
-async fn a_sale_goes_on(grid: &Grid, sold: &Row) {
-    let event = &sold["event_id"];
-    let holds = format!("/v1/events/{event}/holds");
-    let (status, taken) = grid
-        .call(
-            0,
-            Method::POST,
-            &holds,
-            person(3),
-            json!({"seats": [sold["label"]]}),
-        )
-        .await;
-    assert_eq!(
-        (status, &taken["code"]),
-        (409, &json!("seat_taken")),
-        "{taken}"
-    );
-    assert_eq!(taken["data"]["seats"], json!([sold["label"]]), "{taken}");
-    let wish = json!({"section": sold["section"], "quantity": 2, "best_available": true});
-    let held = grid.post(&holds, person(3), wish).await;
-    has_fields(&held, &["hold_id", "seats", "total", "expires_at"]);
-    let confirm = format!("{holds}/{}/confirm", text(&held["hold_id"]));
-    let bought = grid
-        .post(&confirm, person(3), json!({"payment_reference": "later"}))
-        .await;
-    let tickets = bought["tickets"].as_array().expect("tickets");
-    assert_eq!(tickets.len(), 2);
-    has_fields(&tickets[0], &["ticket_id", "seat", "price", "code"]);
-    let mine = grid.get("/v1/me/tickets", person(3)).await;
-    assert_eq!(mine["items"].as_array().map(Vec::len), Some(2), "{mine}");
-    let held = grid.post(&holds, person(4), json!({"quantity": 3})).await;
-    let path = format!("{holds}/{}", text(&held["hold_id"]));
-    let released = grid
-        .call(0, Method::DELETE, &path, person(4), json!({}))
-        .await;
-    assert_eq!(released, (200, json!({"released": 3})));
-}
-
-/// Bids and buys as the clients of the release do. Returns the ids of the auction and the event that this changes.
-async fn clients_keep_working(grid: &Grid, release: &Release) -> [String; 2] {
-    let auctions = release.compared_rows("auctions", "auction_id");
-    let scheduled = auctions.iter().find(|row| row["status"] == "scheduled");
-    let scheduled = scheduled.expect("a scheduled auction");
-    an_auction_goes_on(grid, scheduled).await;
-
-    let mut sold = release.compared_rows("seats", "event_id");
-    sold.retain(|row| row["state"] == "sold");
-    let sold_of = |event: &str| sold.iter().filter(|row| row["event_id"] == event).count();
-    let seat = sold.iter().max_by_key(|row| sold_of(&row["event_id"]));
-    let seat = seat.expect("a sold seat");
-    a_sale_goes_on(grid, seat).await;
-    [scheduled["auction_id"].clone(), seat["event_id"].clone()]
+/// Runs the release's commands. Returns the words that mark the data which they added or changed.
+async fn commands_keep_working(grid: &Grid, level: u16) -> Vec<String> {
+    let before = records(grid).await;
+    commands::run(grid, level);
+    let mut changed = records(grid).await;
+    changed.retain(|key, record| before.get(key) != Some(record));
+    let words = changed.into_keys().map(|[_, entity, _]| entity);
+    words.chain(["/v1/rates".to_owned()]).collect()
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -535,24 +392,32 @@ async fn what_released_builds_stored_opens_whole_and_goes_on() {
         let mut release = Release::unpack(&path);
         let data_dir = release.folder.path().join("data");
         move_to_free_ports(&data_dir);
-        let grid = Grid::up_as_it_is(&data_dir, &["--no-database"], &settings);
+        let mut arguments = vec!["--no-database"];
+        arguments.extend(path.ends_with(OLDEST).then_some("--demo"));
+        let grid = Grid::up_as_it_is(&data_dir, &arguments, &settings);
         everything_is_there(&grid, &release).await;
         let changed = clients_keep_working(&grid, &release).await;
         release.skipped.extend(changed);
 
-        wait_for("every node has announced its feature level", async || {
-            let status = grid.run(&["upgrade", "status"]).done();
-            (status["can_finish"] == true).then_some(())
+        let level = wait_for("every node has announced its feature level", async || {
+            let mut status = grid.run(&["upgrade", "status"]).done();
+            (status["can_finish"] == true).then(|| status["followed"].take())
         })
         .await;
-        let early = try_deploy(&grid, COUNTER, &[]);
-        assert!(
-            early.json.to_string().contains("grid upgrade finish"),
-            "{early:?}"
-        );
+        let level = serde_json::from_value(level).expect("a feature level");
+        let changed = commands_keep_working(&grid, level).await;
+        release.skipped.extend(changed);
+        if level < LEVEL_UNITS {
+            let early = try_deploy(&grid, COUNTER, &[]);
+            assert!(
+                early.json.to_string().contains("grid upgrade finish"),
+                "{early:?}"
+            );
+        }
         grid.run(&["upgrade", "finish"]).done();
         everything_is_there(&grid, &release).await;
         secrets_still_work(&grid, &release).await;
+        stored_calls_get_their_responses(&grid, &release).await;
         // A deployment adds a record, so it follows the comparison.
         wait_for("units can be deployed", async || {
             (try_deploy(&grid, COUNTER, &[]).code == 0).then_some(())
