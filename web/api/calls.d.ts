@@ -699,6 +699,20 @@ export type ChangeAccount = {
   remove_passkey?: string | null;
 };
 
+/** Give a sold lot to another paddle, at its hammer price. If the lot is on an invoice, a credit note takes it off, and the new buyer is invoiced at once. A paid invoice needs a manager. */
+export type ChangeBuyer = {
+  /** The name and address for the invoice. Required if the sale no longer has the paddle's. */
+  billing?: Party | null;
+  /** The lot's number in the sale, from 1; not its catalogue label. */
+  lot: number;
+  /** The new buyer's paddle. */
+  paddle: number;
+  /** The reason, for the log. It cannot be erased, so it should name no person. */
+  reason?: string | null;
+  /** The ID of the sale. */
+  sale_id: string;
+};
+
 /** Edit an event's hall, applying `replace`, `add` and `changes` in that order. Buyers keep their seats and prices, unless a seat is removed. */
 export type ChangeHall = {
   /** New sections, and new rows and seats for existing sections. */
@@ -836,6 +850,8 @@ export type ChatStands = {
 
 /** Check a key that a client has shown to the media server. `grid video` sends it, as a manager. */
 export type CheckVideoKey = {
+  /** The part of the recording that the client wants to watch. */
+  clip?: Clip | null;
   /** The key. */
   key: string;
   /** Whether the client wants to publish, and not to watch. */
@@ -870,8 +886,18 @@ export type ChoosePrices = {
   hold_id: string;
 };
 
-/** An action of a ring's clerk. "open": Opens the named `lot`, or else the ring's next waiting lot in the catalogue. "skip": Returns the current lot to the waiting lots. Its bids stay valid. "floor_bid": Enters a bid from the room, at `amount` or else at the ask. The `paddle` can be left for `sell`. "phone_bid": Enters a `paddle`'s bid by telephone, at `amount` or else at the ask. "set_ask": Sets the ask for the next bid to `amount`. "set_increment": Sets the increment for the rest of this lot to `amount`. "fair_warning": Announces the hammer, and starts the sale's grace time. "pause": Stops the bidding on the current lot. "resume": Continues after a pause or a fair warning. "sell": Sells the lot to its leader. If that is an unidentified floor bidder, `paddle` names them. "pass": Closes a lot that has no bid at or above its reserve. "undo": Reverts the lot's latest bid, ask, increment or hammer. "reopen": Continues the bidding on a sold or passed lot that has no invoice: the named `lot`, or else the ring's latest. "end_sale": Ends a sale whose lots are all closed, without waiting for the time in which they can be reopened. */
-export type ClerkAction = "open" | "skip" | "floor_bid" | "phone_bid" | "set_ask" | "set_increment" | "fair_warning" | "pause" | "resume" | "sell" | "pass" | "undo" | "reopen" | "end_sale";
+/** An action of a ring's clerk. "open": Opens the named `lot`, or else the ring's next waiting lot in the catalogue. "skip": Returns the current lot to the waiting lots. Its bids stay valid. "floor_bid": Enters a bid from the room, at `amount` or else at the ask. The `paddle` can be left for `sell`. "phone_bid": Enters a `paddle`'s bid by telephone, at `amount` or else at the ask. "set_ask": Sets the ask for the next bid to `amount`. "set_increment": Sets the increment for the rest of this lot to `amount`. Without it, the published increments apply again. "fair_warning": Announces the hammer, and starts the sale's grace time. "pause": Stops the bidding on the current lot. "resume": Continues after a pause or a fair warning. "sell": Sells the lot to its leader. If that is an unidentified floor bidder, `paddle` names them. Below the reserve, it needs a `reason`. "pass": Closes a lot that has no bid at or above its reserve. "undo": Reverts the lot's latest bid, ask, increment or hammer. "reopen": Continues the bidding on a sold or passed lot that has no invoice: the named `lot`, or else the ring's latest. "end_sale": Ends a sale whose lots are all closed, without waiting for the time in which they can be reopened. "keep_open": Keeps the sale from ending by itself for the next 12 hours. */
+export type ClerkAction = "open" | "skip" | "floor_bid" | "phone_bid" | "set_ask" | "set_increment" | "fair_warning" | "pause" | "resume" | "sell" | "pass" | "undo" | "reopen" | "end_sale" | "keep_open";
+
+/** A part of a ring's recording. */
+export type Clip = {
+  /** The clip's start. */
+  from: string;
+  /** The number of the lot that it shows. Without it, the lot is found by the time of its hammer. */
+  lot?: number | null;
+  /** The clip's end. */
+  to: string;
+};
 
 /** The bidding and closing rule of a lot. "timed": Each bid must exceed the current price, and a late bid extends the end. "silent": Each bid must exceed the bidder's own previous bid, and the end is fixed. "live": A clerk opens and closes the lot. Until then, it accepts absentee bids as a timed lot does. */
 export type Closing = "timed" | "silent" | "live";
@@ -1026,8 +1052,10 @@ export type CorrectInvoice = {
   sale_id: string;
 };
 
-/** An entry in a sale's log of corrections. It has no values, because those may be confidential. */
+/** An entry in a sale's log of corrections. It has no confidential values, such as a reserve or a maximum. */
 export type Correction = {
+  /** The hammer price, if a result was changed. */
+  amount?: Money;
   /** When the correction was made. */
   at: string;
   /** The staff member who made it. */
@@ -1038,12 +1066,18 @@ export type Correction = {
   kind: CorrectionKind;
   /** The number of the lot, consignor, paddle or invoice. */
   number?: number;
+  /** The paddle of the buyer or bidder. */
+  paddle?: number;
+  /** The paddle that lost the lot. */
+  previous_paddle?: number;
+  /** The reason that the staff gave. */
+  reason?: string;
   /** The ID of the sale. */
   sale_id: string;
 };
 
-/** The subject of a correction. "lot": Fields of a lot were changed. "offer": A passed lot was offered to its best bidder. "postponement": The sale was postponed. "issuer": The issuer or the tax note of invoices was changed. "bank": The auction house's bank account was changed. "consignor": A consignor's commission or bank account was changed. "exemption": A bidder's tax exemption was changed. "invoice": An invoice was replaced. "due_date": An invoice's due date was moved. "payment": A payment or a refund was recorded. */
-export type CorrectionKind = "lot" | "offer" | "postponement" | "issuer" | "bank" | "consignor" | "exemption" | "invoice" | "due_date" | "payment";
+/** The subject of a correction. "lot": Fields of a lot were changed. "offer": A passed lot was offered to its best bidder. "postponement": The sale was postponed. "issuer": The issuer or the tax note of invoices was changed. "bank": The auction house's bank account was changed. "consignor": A consignor's commission or bank account was changed. "exemption": A bidder's tax exemption was changed. "invoice": An invoice was replaced. "due_date": An invoice's due date was moved. "payment": A payment or a refund was recorded. "buyer": A sold lot was given to another buyer. "after_sale": An unsold lot was sold after its bidding. "below_reserve": The clerk sold a lot below its reserve. "written_bid": A written bid on a lot was entered. "bid_withdrawal": The staff withdrew a bid on a lot. "paddle_number": A paddle was registered under a chosen number. "early_invoice": An invoice was issued on request, before the sale's end. "credit": Lots were taken off an invoice. "payment_reversal": An invoice's recorded payment or refund was reversed. "deposit_reversal": A deposit was taken off an invoice. "note_reversal": The note of an invoice's handover or dispute was removed. "repayment": A consignor repaid a debt. "payout_reversal": A consignor's payout or repayment was reversed. */
+export type CorrectionKind = "lot" | "offer" | "postponement" | "issuer" | "bank" | "consignor" | "exemption" | "invoice" | "due_date" | "payment" | "buyer" | "after_sale" | "below_reserve" | "written_bid" | "bid_withdrawal" | "paddle_number" | "early_invoice" | "credit" | "payment_reversal" | "deposit_reversal" | "note_reversal" | "repayment" | "payout_reversal";
 
 /** List a sale's latest corrections, as its staff. SQL has all of them. */
 export type CorrectionsQuery = {
@@ -1124,7 +1158,7 @@ export type Deed = {
 };
 
 /** The kind of action in an event's activity log. */
-export type DeedKind = "edited" | "prices_set" | "staff_set" | "sale_opened" | "sale_closed" | "hall_edited" | "seats_added" | "seats_repriced" | "seats_held_back" | "seats_released" | "seats_taken_out" | "moved" | "cancelled" | "tickets_taken_back" | "tickets_moved" | "tickets_sent" | "refund_settled" | "part_refunded" | "invoice_corrected" | "published" | "unpublished";
+export type DeedKind = "edited" | "prices_set" | "staff_set" | "sale_opened" | "sale_closed" | "hall_edited" | "seats_added" | "seats_repriced" | "seats_held_back" | "seats_released" | "seats_taken_out" | "moved" | "cancelled" | "tickets_taken_back" | "tickets_moved" | "tickets_sent" | "refund_settled" | "part_refunded" | "invoice_corrected" | "published" | "unpublished" | "refund_reopened";
 
 /** The status of a deposit. "not_needed": The sale requires no deposit, or none from this bidder. "asked": The deposit has been requested from the wallet. "paying": The bidder has to pay on the provider's page. "in_wallet": The deposit is held in the wallet. "on_card": The deposit is held on a card. "charged": The deposit was charged, and will be refunded. "failed": The balance was too low, the card was declined, or the bidder did not pay. "returned": The deposit was released, or is being refunded. "forfeited": The auction house keeps all or part of the deposit for an unpaid invoice. "applied": The deposit was counted towards an invoice, and any rest was returned. */
 export type DepositState = "not_needed" | "asked" | "paying" | "in_wallet" | "on_card" | "charged" | "failed" | "returned" | "forfeited" | "applied";
@@ -1294,7 +1328,7 @@ export type EditEvent = {
   about?: AboutEvent | null;
   /** The performer's name, as printed on tickets. */
   artist?: string | null;
-  /** The issuer and tax rate of invoices. */
+  /** The issuer, tax rate and retention period of invoices. */
   billing?: EventBilling | null;
   /** Replaces all discount and presale codes. */
   codes?: Array<PriceCode> | null;
@@ -1354,6 +1388,18 @@ export type EndSession = {
   others?: boolean;
   /** The session to end. */
   session_id?: string | null;
+};
+
+/** Enter a bid that a paddle's holder has left in writing. It competes like their own `bid_on_lot`. */
+export type EnterWrittenBid = {
+  /** The lot's number in the sale, from 1; not its catalogue label. */
+  lot: number;
+  /** The secret maximum. On a silent lot, the amount of the bid. */
+  maximum: Money;
+  /** The bidder's paddle. */
+  paddle: number;
+  /** The ID of the sale. */
+  sale_id: string;
 };
 
 /** The tokens of a session. */
@@ -1430,6 +1476,8 @@ export type Event = {
 export type EventBilling = {
   /** The issuer of invoices. Without an issuer, no invoices are issued. */
   issuer?: Party | null;
+  /** For how many years after the year of issue an invoice keeps its recipient's name and address: from 0 to 30, and 10 by default. It also applies to earlier invoices, from the end of the current year on. An edit that omits it keeps the value. */
+  keep_years?: number | null;
   /** The tax rate that prices include. */
   tax?: string;
 };
@@ -1911,7 +1959,7 @@ export type Invoice = {
   paid_at?: string;
   /** How the invoice was paid. */
   paid_with?: PaidWith;
-  /** The part that recorded payments and the deposit have paid. */
+  /** The part that recorded payments and the deposit have paid. After a reversal, it includes earlier online payments. */
   prepaid?: Money;
   /** For a credit note: the reason. */
   reason?: CreditReason;
@@ -1965,6 +2013,14 @@ export type InvoiceOrder = {
   order_id: string;
   /** The recipient's name and address. */
   to: Party;
+};
+
+/** Invoice the lots that a paddle has won so far, before the sale ends. Lots that it wins later get another invoice. */
+export type InvoicePaddle = {
+  /** The buyer's paddle. */
+  paddle: number;
+  /** The ID of the sale. */
+  sale_id: string;
 };
 
 /** An invoice with all details needed to print it. */
@@ -2310,8 +2366,8 @@ export type LotEdit = {
   title?: string | null;
 };
 
-/** The kind of a step in a lot's history. "bid": A paddle placed a bid, which does not necessarily lead. "bid_withdrawn": A paddle's bids were withdrawn. "doubled": The promoter has doubled a paddle's bid. "ended_late": The grid could not end the lot on time, so bidding continues for 30 seconds. "ended": The lot was sold or passed. "held_back": The auction house held the lot back. "released": The lot is no longer held back. "withdrawn": The auction house withdrew the lot, or took it back from its buyer. "added": The lot was added to the catalogue. "changed": The lot's catalogue entry was changed. "unpaid": The buyer did not pay. "second_offer": Another bidder accepted a second-chance offer. "called": The clerk opened a live lot. "skipped": The clerk returned a live lot to the waiting lots. "ask_changed": The clerk changed the ask or the increment. "fair_warning": The clerk gave fair warning, or the grace time started again after an outage. "paused": The clerk paused the bidding. "resumed": The clerk ended a pause or a fair warning. "undone": The clerk reverted a bid, an ask, an increment or the hammer. "reopened": The clerk continued the bidding after the hammer. */
-export type LotEvent = "bid" | "bid_withdrawn" | "doubled" | "ended_late" | "ended" | "held_back" | "released" | "withdrawn" | "added" | "changed" | "unpaid" | "second_offer" | "called" | "skipped" | "ask_changed" | "fair_warning" | "paused" | "resumed" | "undone" | "reopened";
+/** The kind of a step in a lot's history. "bid": A paddle placed a bid, which does not necessarily lead. "bid_withdrawn": A paddle's bids were withdrawn. "doubled": The promoter has doubled a paddle's bid. "ended_late": The grid could not end the lot on time, so bidding continues for 30 seconds. "ended": The lot was sold or passed. "held_back": The auction house held the lot back. "released": The lot is no longer held back. "withdrawn": The auction house withdrew the lot, or took it back from its buyer. "added": The lot was added to the catalogue. "changed": The lot's catalogue entry was changed. "unpaid": The buyer did not pay. "second_offer": Another bidder accepted a second-chance offer. "called": The clerk opened a live lot. "skipped": The clerk returned a live lot to the waiting lots. "ask_changed": The clerk changed the ask or the increment. "fair_warning": The clerk gave fair warning, or the grace time started again after an outage. "paused": The clerk paused the bidding. "resumed": The clerk ended a pause or a fair warning. "undone": The clerk reverted a bid, an ask, an increment or the hammer. "reopened": The clerk continued the bidding after the hammer. "buyer_changed": The auction house gave the sold lot to another paddle. "sold_afterwards": The auction house sold the lot after its bidding. */
+export type LotEvent = "bid" | "bid_withdrawn" | "doubled" | "ended_late" | "ended" | "held_back" | "released" | "withdrawn" | "added" | "changed" | "unpaid" | "second_offer" | "called" | "skipped" | "ask_changed" | "fair_warning" | "paused" | "resumed" | "undone" | "reopened" | "buyer_changed" | "sold_afterwards";
 
 /** A field of a lot. "title": The lot's title. "pictures": The IDs of uploaded pictures, main picture first. "start": The lowest acceptable first bid. "closing": Whether the lot is timed, silent or live. "description": The lot's description. "condition": The condition report. "category": The category for searches across all sales. "section": The lot's section in this catalogue. "estimate_low": The low estimate. "estimate_high": The high estimate. "reserve": The lowest price at which the lot is sold. After the first bid, it can only be lowered or removed. "seller": The user who gets the proceeds. "consignor": The consignor's code. A new code adds a consignor. "shipping": The cost of shipping. "premium": The lot's buyer's premium. "fee": The lot's fixed fee. "tax": The lot's tax rate. "tax_rule": The lot's tax rule. "hammer_tax": The tax on the hammer price. "premium_tax": The tax on premium, fee and shipping. "commission_tax": The tax on the commission. "hammer_owed_by": The party that remits the tax on the hammer price. "margin_goods": The margin scheme that invoices name. "ends_at": The lot's end. After the first bid, it can only be moved later. "ring": The ring of a live lot. */
 export type LotField = "title" | "pictures" | "start" | "closing" | "description" | "condition" | "category" | "section" | "estimate_low" | "estimate_high" | "reserve" | "seller" | "consignor" | "shipping" | "premium" | "fee" | "tax" | "tax_rule" | "hammer_tax" | "premium_tax" | "commission_tax" | "hammer_owed_by" | "margin_goods" | "ends_at" | "ring";
@@ -2466,8 +2522,8 @@ export type LotsSet = {
   lots: Array<number>;
 };
 
-/** The type of an email or notification. "code": The confirmation code for a new email address. "tickets_ready": An order is paid and its tickets are ready. "ticket_came": Another user transferred a ticket to the recipient. "payment_failed": A payment was declined. "paid_too_late": A payment arrived after the seats were no longer available. "money_back": A refund was issued. "event_moved": An event was rescheduled or relocated. "event_cancelled": An event was cancelled. "payment_promised": A payment was made and is pending at the buyer's bank. "money_arrived": A pending refund has arrived. "money_came_back": The buyer's bank returned a refund. "money_in_wallet": Money was credited to the buyer's wallet. "payment_disputed": A payment is disputed at the buyer's bank, so its tickets cannot be checked in. "dispute_over": The dispute ended without a chargeback, and the tickets are valid again. "access_code": The code that upgrades the read-only access of an email link to full access. "login_code": The code and link to register, log in or verify a new email address. "phone_code": The code to log in with or verify a phone number. "account_changed": The account was changed. "gift_offered": Another user offers a ticket or money as a gift. "gift_accepted": A gift was accepted. "gift_returned": A gift was declined or expired. "outbid": The recipient was outbid. "won": The recipient won the lot. "lost": The recipient did not win the lot. "lot_soon": A lot ends soon. "hold_ending": A hold expires soon. "request_answered": A support desk replied to a request. "invoice_issued": An invoice was issued for lots won. "invoice_reminder": An invoice is still unpaid. "invoice_credited": A credit note cancels lots: they were not paid in time, or the auction house took them back. "invoice_paid": An invoice is paid. "nothing_won": A sale has ended, and the recipient owes nothing. "second_offer": A second-chance offer for a lot whose buyer did not pay. "bid_doubled": The promoter doubled the recipient's bid. "lot_withdrawn": A lot on which the recipient was leading was withdrawn from the sale. "proceeds_paid": The proceeds of the recipient's lots were credited to their wallet. "leading_again": The leading bid was withdrawn, so the recipient's bid leads. "seats_moved": The recipient was moved to other seats and has new tickets. "seats_taken_out": The recipient's seats were removed and will be refunded. "hold_taken_out": Seats that the recipient held but had not paid for were removed. "tickets_again": The organiser resent the tickets on request. "tickets_returned": The recipient returned tickets. "tickets_cancelled": The recipient's tickets are invalid: the organiser took them back, or their payment was reversed. "ticket_transferred": The recipient's ticket was transferred to another user. "gift_failed": An offered ticket was accepted, but could not be transferred. "ticket_invoice_corrected": The organiser replaced the invoice of the recipient's order. "lot_changed": The description of a lot on which the recipient has a bid was changed. "lot_end_moved": The end of a lot on which the recipient has a bid was moved. "sale_postponed": A sale was postponed. "reserve_met": A reserve was lowered, so the recipient's leading bid now meets it. "passed_lot_offer": A lot that did not reach its reserve is offered to the recipient. "payment_received": The auction house has received part of an invoice. "due_date_moved": An invoice's due date was moved. "bank_account_changed": The bank account for an open invoice was changed. "invoice_corrected": The auction house replaced a paid invoice. "sale_results": A sale has ended; the email lists the results of the recipient's lots. "consignment_changed": The terms of the recipient's consignment were corrected. "statement_issued": A seller's statement was issued. "seller_paid": The auction house has paid the recipient. */
-export type MailKind = "code" | "tickets_ready" | "ticket_came" | "payment_failed" | "paid_too_late" | "money_back" | "event_moved" | "event_cancelled" | "payment_promised" | "money_arrived" | "money_came_back" | "money_in_wallet" | "payment_disputed" | "dispute_over" | "access_code" | "login_code" | "phone_code" | "account_changed" | "gift_offered" | "gift_accepted" | "gift_returned" | "outbid" | "won" | "lost" | "lot_soon" | "hold_ending" | "request_answered" | "invoice_issued" | "invoice_reminder" | "invoice_credited" | "invoice_paid" | "nothing_won" | "second_offer" | "bid_doubled" | "lot_withdrawn" | "proceeds_paid" | "leading_again" | "seats_moved" | "seats_taken_out" | "hold_taken_out" | "tickets_again" | "tickets_returned" | "tickets_cancelled" | "ticket_transferred" | "gift_failed" | "ticket_invoice_corrected" | "lot_changed" | "lot_end_moved" | "sale_postponed" | "reserve_met" | "passed_lot_offer" | "payment_received" | "due_date_moved" | "bank_account_changed" | "invoice_corrected" | "sale_results" | "consignment_changed" | "statement_issued" | "seller_paid";
+/** The type of an email or notification. "code": The confirmation code for a new email address. "tickets_ready": An order is paid and its tickets are ready. "ticket_came": Another user transferred a ticket to the recipient. "payment_failed": A payment was declined. "paid_too_late": A payment arrived after the seats were no longer available. "money_back": A refund was issued. "event_moved": An event was rescheduled or relocated. "event_cancelled": An event was cancelled. "payment_promised": A payment was made and is pending at the buyer's bank. "money_arrived": A pending refund has arrived. "money_came_back": The buyer's bank returned a refund. "money_in_wallet": Money was credited to the buyer's wallet. "payment_disputed": A payment is disputed at the buyer's bank, so its tickets cannot be checked in. "dispute_over": The dispute ended without a chargeback, and the tickets are valid again. "access_code": The code that upgrades the read-only access of an email link to full access. "login_code": The code and link to register, log in or verify a new email address. "phone_code": The code to log in with or verify a phone number. "account_changed": The account was changed. "gift_offered": Another user offers a ticket or money as a gift. "gift_accepted": A gift was accepted. "gift_returned": A gift was declined or expired. "outbid": The recipient was outbid. "won": The recipient won the lot. "lost": The recipient did not win the lot. "lot_soon": A lot ends soon. "hold_ending": A hold expires soon. "request_answered": A support desk replied to a request. "invoice_issued": An invoice was issued for lots won. "invoice_reminder": An invoice is still unpaid. "invoice_credited": A credit note cancels lots: they were not paid in time, or the auction house took them back. "invoice_paid": An invoice is paid. "nothing_won": A sale has ended, and the recipient owes nothing. "second_offer": A second-chance offer for a lot whose buyer did not pay. "bid_doubled": The promoter doubled the recipient's bid. "lot_withdrawn": A lot on which the recipient was leading was withdrawn from the sale. "proceeds_paid": The proceeds of the recipient's lots were credited to their wallet. "leading_again": The leading bid was withdrawn, so the recipient's bid leads. "seats_moved": The recipient was moved to other seats and has new tickets. "seats_taken_out": The recipient's seats were removed and will be refunded. "hold_taken_out": Seats that the recipient held but had not paid for were removed. "tickets_again": The organiser resent the tickets on request. "tickets_returned": The recipient returned tickets. "tickets_cancelled": The recipient's tickets are invalid: the organiser took them back, or their payment was reversed. "ticket_transferred": The recipient's ticket was transferred to another user. "gift_failed": An offered ticket was accepted, but could not be transferred. "ticket_invoice_corrected": The organiser replaced the invoice of the recipient's order. "lot_changed": The description of a lot on which the recipient has a bid was changed. "lot_end_moved": The end of a lot on which the recipient has a bid was moved. "sale_postponed": A sale was postponed. "reserve_met": A reserve was lowered, so the recipient's leading bid now meets it. "passed_lot_offer": A lot that did not reach its reserve is offered to the recipient. "payment_received": The auction house has received part of an invoice. "due_date_moved": An invoice's due date was moved. "bank_account_changed": The bank account for an open invoice was changed. "invoice_corrected": The auction house replaced a paid invoice. "sale_results": A sale has ended; the email lists the results of the recipient's lots. "consignment_changed": The terms of the recipient's consignment were corrected. "statement_issued": A seller's statement was issued. "seller_paid": The auction house has paid the recipient. "lot_awarded": The auction house has recorded the recipient as a lot's buyer. "lot_revoked": A lot is no longer sold to the recipient: it was reopened, or its buyer was corrected. "bid_entered": The auction house has entered a written bid for the recipient. "bid_cancelled": The auction house has undone or withdrawn a bid of the recipient. "lot_result_changed": The result of a lot that the recipient sells has changed. "payment_reversed": A payment no longer counts towards the recipient's invoice. "payout_corrected": A repayment or a reversal was booked on the recipient's account as a seller. */
+export type MailKind = "code" | "tickets_ready" | "ticket_came" | "payment_failed" | "paid_too_late" | "money_back" | "event_moved" | "event_cancelled" | "payment_promised" | "money_arrived" | "money_came_back" | "money_in_wallet" | "payment_disputed" | "dispute_over" | "access_code" | "login_code" | "phone_code" | "account_changed" | "gift_offered" | "gift_accepted" | "gift_returned" | "outbid" | "won" | "lost" | "lot_soon" | "hold_ending" | "request_answered" | "invoice_issued" | "invoice_reminder" | "invoice_credited" | "invoice_paid" | "nothing_won" | "second_offer" | "bid_doubled" | "lot_withdrawn" | "proceeds_paid" | "leading_again" | "seats_moved" | "seats_taken_out" | "hold_taken_out" | "tickets_again" | "tickets_returned" | "tickets_cancelled" | "ticket_transferred" | "gift_failed" | "ticket_invoice_corrected" | "lot_changed" | "lot_end_moved" | "sale_postponed" | "reserve_met" | "passed_lot_offer" | "payment_received" | "due_date_moved" | "bank_account_changed" | "invoice_corrected" | "sale_results" | "consignment_changed" | "statement_issued" | "seller_paid" | "lot_awarded" | "lot_revoked" | "bid_entered" | "bid_cancelled" | "lot_result_changed" | "payment_reversed" | "payout_corrected";
 
 /** The kinds of goods under the margin scheme (article 226 (14) of the EU VAT directive). "second_hand": Second-hand goods. "works_of_art": Works of art. "antiques": Collector's items and antiques. */
 export type MarginGoods = "second_hand" | "works_of_art" | "antiques";
@@ -2501,8 +2557,12 @@ export type MarkRead = {
   upto: number;
 };
 
-/** Record that the auction house has paid consignors. If one payout is invalid, none is recorded. */
+/** Record that the auction house has paid consignors, or that they have repaid it. If one payout is invalid, none is recorded. */
 export type MarkSellersPaid = {
+  /** Whether the consignors paid the auction house, each at most their debt. */
+  is_repayment?: boolean;
+  /** Books the counter-entry of payouts, or with `is_repayment` of repayments, that were recorded by mistake. */
+  is_reversal?: boolean;
   /** How the money was paid. */
   method?: PaymentMethod;
   /** At most 100 payouts. */
@@ -2776,7 +2836,7 @@ export type NewPasskey = {
 
 /** An amount paid to one consignor. */
 export type NewPayout = {
-  /** At most the unpaid balance of the consignor's statements. */
+  /** For a payout, at most the unpaid balance of the consignor's statements. */
   amount: Money;
   /** The consignor's code. */
   code: string;
@@ -2841,6 +2901,8 @@ export type NoteInvoice = {
   is_disputed?: boolean;
   /** Whether its lots were picked up or shipped. */
   is_handed_over?: boolean;
+  /** Removes the named handover or dispute, which was recorded by mistake. */
+  is_reversal?: boolean;
   /** The invoice's number in the sale. */
   number: number;
   /** The ID of the sale. */
@@ -2907,8 +2969,26 @@ export type OfferLot = {
   sale_id: string;
 };
 
-/** A gift as the holder of its link sees it. */
+/** A gift without the link that accepts it. */
 export type OfferedGift = {
+  /** The gift's ID, which is needed to withdraw it. */
+  gift_id: string;
+  /** The amount, if the gift is money. */
+  money?: Money;
+  /** The gift's status. */
+  state: GiftState;
+  /** The user who accepted the gift. */
+  taken_by?: string;
+  /** The ticket, if the gift is a ticket. */
+  ticket?: OfferedTicket;
+  /** The recipient's email address. */
+  to_mail?: string;
+  /** When the gift returns to its sender, unless it is accepted first. */
+  until: string;
+};
+
+/** A gift as the holder of its link sees it. */
+export type OfferedGift2 = {
   /** The sender's first name and the initial of their last name. */
   from_name?: string;
   /** The gift's ID, which is needed to withdraw it. */
@@ -3320,6 +3400,8 @@ export type PaddleLine = {
   paddle: Paddle;
   /** The bidder's reputation index when they last registered, from 0 to 100. */
   reputation?: number;
+  /** The number of won lots that `invoice_paddle` would invoice. */
+  uninvoiced?: number;
   /** The part of the limit that is used by lots that the bidder leads or has won. */
   used: Money;
 };
@@ -3388,11 +3470,13 @@ export type PastStep = {
   channel?: BidChannel;
   /** The kind of step. */
   event: LotEvent;
+  /** For a live lot: whether the step was undone, or its bid withdrawn. */
+  is_undone?: boolean;
   /** The leading paddle after the step. */
   leader?: number;
   /** The paddle whose bid the step concerns. */
   paddle?: number;
-  /** The price after the step. */
+  /** The price after the step. Absent if a step that no longer counts drew it from a maximum. */
   price?: Money;
   /** The step's number, counted across the whole sale. */
   step: number;
@@ -3472,6 +3556,26 @@ export type Person = {
 export type PersonSaved = {
   /** Whether a code is being emailed, which the user must enter next. */
   needs_code: boolean;
+};
+
+/** The personal data that is stored under a user ID. It has no secret that gives access or reveals a maximum bid. */
+export type PersonalData = {
+  /** The name under which the user answers requests at the main desk. */
+  desk_name?: string;
+  /** The gifts that the user has offered, newest first. */
+  gifts: Array<OfferedGift>;
+  /** The latest notifications, newest first. */
+  notifications: Array<News>;
+  /** The wallets, and the orders and support requests that are not archived. */
+  overview: Own;
+  /** The user's marks as a bidder. */
+  reputation: Reputation;
+};
+
+/** Get the personal data that is stored under a user ID, other than the profile and the account. */
+export type PersonalDataQuery = {
+  /** The user's ID. */
+  user: string;
 };
 
 /** Seat prices during one phase. */
@@ -3658,8 +3762,8 @@ export type PricePhase = {
   until: string;
 };
 
-/** The rule that set a price. "start": There is no competing bid. "bid": The leader bid exactly this amount. "above_next": The price is at most one increment above the next highest bid. "earlier": An equal bid came later, so the earlier bid leads. "reserve": The leader's maximum reaches the reserve. "doubled": The promoter has added to the leader's bid. "second_offer": The first buyer did not pay, and the leader took the lot for their own bid. */
-export type PriceReason = "start" | "bid" | "above_next" | "earlier" | "reserve" | "doubled" | "second_offer";
+/** The rule that set a price. "start": There is no competing bid. "bid": The leader bid exactly this amount. "above_next": The price is at most one increment above the next highest bid. "earlier": An equal bid came later, so the earlier bid leads. "reserve": The leader's maximum reaches the reserve. "doubled": The promoter has added to the leader's bid. "second_offer": The first buyer did not pay, and the leader took the lot for their own bid. "agreed": The auction house sold the lot after its bidding, at an agreed price. */
+export type PriceReason = "start" | "bid" | "above_next" | "earlier" | "reserve" | "doubled" | "second_offer" | "agreed";
 
 /** The schedule and odds of the draws that double a bid. */
 export type Promoter = {
@@ -3801,7 +3905,7 @@ export type RatesSet = {
 export type ReadLots = {
   /** The decimal sign. By default it is inferred from all amounts. */
   decimal?: Decimal | null;
-  /** The catalogue in base64, at most 8 MB: a CSV table or an `.xlsx` workbook. */
+  /** The catalogue in base64, at most 8 MB: a CSV table, or an `.xlsx` or `.ods` workbook. */
   file: string;
   /** The headings of columns to ignore. */
   leave_out?: Array<string>;
@@ -3863,8 +3967,10 @@ export type ReceiverNow = {
 export type RecordPayment = {
   /** All or part of the amount due. */
   amount: Money;
-  /** Whether the money went back to the buyer: the invoice's `refund_due`, or recorded payments of an open invoice. This also corrects a payment that was recorded by mistake. */
+  /** Whether the money went back to the buyer: the invoice's `refund_due`, or else its recorded payments. A paid invoice is then open again. */
   is_refund?: boolean;
+  /** Books the counter-entry of a payment, or with `is_refund` of a refund, that was recorded by mistake. */
+  is_reversal?: boolean;
   /** How the money was paid. */
   method: PaymentMethod;
   /** The invoice's number in the sale. */
@@ -3877,12 +3983,14 @@ export type RecordPayment = {
 
 /** A payment or payout that the staff recorded. */
 export type RecordedPayment = {
-  /** The amount; negative for a refund. */
+  /** The amount; negative for a refund or a repayment. A counter-entry has the opposite sign of its original. */
   amount: Money;
   /** When it was recorded. */
   at: string;
   /** The staff member who recorded it. */
   by: string;
+  /** Whether it is the counter-entry of a mistaken entry. */
+  is_reversal?: boolean;
   /** How the money was paid. */
   method: PaymentMethod;
   /** The bank's reference or the receipt's number. */
@@ -3997,6 +4105,8 @@ export type RegisterFloorBidder = {
   handover?: Handover;
   /** An email address for the staff. */
   mail?: string | null;
+  /** The number on the bidder's card, from 1 to 999,999. Defaults to the lowest free number. */
+  paddle?: number | null;
   /** A phone number for the staff. */
   phone?: string | null;
   /** The ID of the sale. */
@@ -4051,7 +4161,7 @@ export type ReplacedInvoice = {
   number: string;
   /** The tax included in `total`. */
   tax: Money;
-  /** The recipient's name and address. */
+  /** The recipient's name and address. Both are empty once the retention period has ended. */
   to: Party;
   /** The total, including tax. */
   total: Money;
@@ -4201,6 +4311,10 @@ export type RingNotices = {
 export type RingStatus = {
   /** For staff: the sender of the latest action. */
   clerk?: string;
+  /** For staff: the increment that the clerk has set for the current lot. */
+  increment?: Money;
+  /** For staff, after `keep_open`: the sale does not end by itself before this time. */
+  kept_open_until?: string;
   /** The numbers of the next waiting lots, at most 10, in the order in which `open` takes them. */
   next: Array<number>;
   /** The auctioneer's message, an external stream, and a bid that fell with the hammer. */
@@ -4211,6 +4325,8 @@ export type RingStatus = {
   pace_ms?: number;
   /** The ring's number, from 1. */
   ring: number;
+  /** For staff, once all lots are closed: when the sale ends by itself. */
+  sale_ends_at?: string;
   /** The value for the clerk's next action: the `step` of `now`, or 0 before the first lot. */
   step: number;
   /** The number of waiting lots. */
@@ -4283,6 +4399,8 @@ export type RunRing = {
   lot?: number | null;
   /** For a bid, and for `sell`. */
   paddle?: number | null;
+  /** For `sell`: why the lot is sold below its reserve. It cannot be erased, so it should name no person. */
+  reason?: string | null;
   /** The ring's number, from 1. */
   ring?: number;
   /** The ID of the sale. */
@@ -4598,6 +4716,22 @@ export type SellAtCounter = {
   wish: Wish;
 };
 
+/** Sell a passed, withdrawn or unpaid lot to a paddle. After the sale's end, the buyer is invoiced at once. */
+export type SellLot = {
+  /** The name and address for the invoice. Required if the sale no longer has the paddle's. */
+  billing?: Party | null;
+  /** The lot's number in the sale, from 1; not its catalogue label. */
+  lot: number;
+  /** The buyer's paddle. */
+  paddle: number;
+  /** The hammer price. Defaults to the lot's last price, without a promotion. */
+  price?: Money | null;
+  /** The reason, for the log; required below the reserve. It cannot be erased, so it should name no person. */
+  reason?: string | null;
+  /** The ID of the sale. */
+  sale_id: string;
+};
+
 /** Retry a webhook whose delivery has failed. */
 export type SendAgain = {
   /** The ID of the desk. Defaults to the main desk. */
@@ -4818,6 +4952,8 @@ export type SetTimeZone = {
 export type SettleRefund = {
   /** The ID of the event. */
   event_id: string;
+  /** Reverses such a record, which was made by mistake. The refund is owed again. */
+  is_reversal?: boolean;
   /** The ID of the order. */
   order_id: string;
   /** The ID of the refund. */
@@ -4846,7 +4982,7 @@ export type Settlement = {
   invoice: number;
   /** Whether the proceeds are paid from the payout list, and not into the seller's wallet. */
   is_payable?: boolean;
-  /** Whether a credit note has reversed the whole settlement. */
+  /** Whether the whole settlement was reversed, by a credit note or with its payment. */
   is_reversed?: boolean;
   /** The lot's number in the sale, from 1; not its catalogue label. */
   lot: number;
@@ -5336,6 +5472,8 @@ export type TicketInvoice = {
   issued_at: string;
   /** The issuer's name and address. */
   issuer: Party;
+  /** When `to` is erased, by the event's `keep_years`. Absent once it is. */
+  kept_until?: string;
   /** One line per ticket, and possibly an adjustment. */
   lines: Array<TicketInvoiceLine>;
   /** A prefix from the event's ID, and a number that has no gaps within the event. */
@@ -5348,7 +5486,7 @@ export type TicketInvoice = {
   tax: Money;
   /** The tax rate. */
   tax_rate: string;
-  /** The recipient's name and address. */
+  /** The recipient's name and address. Both are empty once the retention period has ended. */
   to: Party;
   /** The total, including tax. It is already paid. */
   total: Money;
@@ -5460,6 +5598,8 @@ export type UnitOutput = unknown;
 
 /** Count the buyer's deposit towards an open invoice. The rest of the deposit is returned. */
 export type UseDeposit = {
+  /** For staff: takes the deposit off the invoice again, and returns it to the buyer. A paid invoice needs a manager. */
+  is_reversal?: boolean;
   /** The invoice's number in the sale. */
   number: number;
   /** The ID of the sale. */
@@ -5474,7 +5614,7 @@ export type Video = {
 
 /** The media server's addresses for one ring. Each has a key in its query, which is valid for at least a day. */
 export type VideoAddresses = {
-  /** Returns a part of one span. Append `&start=`, `&duration=` of at most 900 s, and `&format=mp4`. */
+  /** Returns a part of one span. Append `&start=`, `&duration=` of at most 900 s, `&format=mp4`, and the number of the `&lot=`. The part must lie within 5 s of a time in which that lot was called. */
   clip_url: string;
   /** The HLS playlist. */
   hls_url: string;
@@ -5486,7 +5626,7 @@ export type VideoAddresses = {
   whep_url: string;
 };
 
-/** The secret addresses for publishing a ring's video. A new publisher replaces the previous one. */
+/** The secret addresses for publishing a ring's video. A ring has one publisher at a time, until its sale ends. */
 export type VideoKey = {
   /** No stream can be started with these addresses after this time. A running one continues. */
   expires_at: string;
@@ -5637,7 +5777,7 @@ export type WithdrawGift = {
   gift_id: string;
 };
 
-/** Withdraw a paddle's bids from a lot. */
+/** Withdraw a paddle's bids from a lot. On a live lot, the staff withdraws only the paddle's latest bid. */
 export type WithdrawLotBid = {
   /** The lot's number in the sale, from 1; not its catalogue label. */
   lot: number;
@@ -5743,6 +5883,7 @@ export interface Calls {
   cancel_sale: { sent: CancelSale; answer: SaleHead };
   catalogue: { sent: AskCatalogue; answer: Catalogue };
   change_account: { sent: ChangeAccount; answer: OwnAccount };
+  change_buyer: { sent: ChangeBuyer; answer: LotNow };
   check_out: { sent: Checkout; answer: Order };
   check_video_key: { sent: CheckVideoKey; answer: VideoKeyChecked };
   choose_prices: { sent: ChoosePrices; answer: HoldPrices };
@@ -5784,6 +5925,7 @@ export interface Calls {
   edit_lots: { sent: EditLots; answer: LotsEdited };
   end_payment: { sent: EndPayment; answer: Payment };
   end_session: { sent: EndSession; answer: OwnAccount };
+  enter_written_bid: { sent: EnterWrittenBid; answer: LotBidTaken };
   event: { sent: {
   event_id: string;
 }; answer: Event };
@@ -5807,7 +5949,7 @@ export interface Calls {
   find_sale_user: { sent: FindSaleUser; answer: NamedUser };
   follow: { sent: Follow; answer: Followed };
   forget_person: { sent: ForgetPerson; answer: PersonSaved };
-  gift: { sent: AskGift; answer: OfferedGift };
+  gift: { sent: AskGift; answer: OfferedGift2 };
   gifts: { sent: undefined; answer: OwnGifts };
   give_back: { sent: GiveBack; answer: GivenBack };
   give_consent: { sent: GiveConsent; answer: PersonSaved };
@@ -5844,6 +5986,7 @@ export interface Calls {
   invoice: { sent: AskInvoice; answer: InvoicePage };
   invoice_auction: { sent: InvoiceAuction; answer: SaleHead };
   invoice_order: { sent: InvoiceOrder; answer: TicketInvoice };
+  invoice_paddle: { sent: InvoicePaddle; answer: InvoiceStands };
   issue_statements: { sent: IssueStatements; answer: StatementsIssued };
   item: { sent: {
   item_id: string;
@@ -5925,6 +6068,7 @@ export interface Calls {
 }; answer: RoomChanged };
   pay_invoice: { sent: PayInvoice; answer: InvoiceStands };
   person: { sent: AskPerson; answer: Person };
+  personal_data: { sent: PersonalDataQuery; answer: PersonalData };
   place_bid: { sent: {
   /** Money in a request: the currency may be left out where the auction or event fixes it. */
   amount: string | number | {
@@ -5990,6 +6134,7 @@ export interface Calls {
   states: string;
 } };
   sell_at_counter: { sent: SellAtCounter; answer: CounterSale };
+  sell_lot: { sent: SellLot; answer: LotNow };
   send_again: { sent: SendAgain; answer: SignalNow };
   send_tickets: { sent: SendTickets; answer: Order };
   set_artist: { sent: SetArtist; answer: Artist };

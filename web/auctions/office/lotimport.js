@@ -76,7 +76,7 @@ class LotImport {
     /** The preview that is shown; null while there is none. @type {Plan | null} */
     this.plan = null;
     this.previews = 0;
-    this.file = make("input", { id: "field-sheet-file", type: "file", accept: ".csv,.tsv,.txt,.xlsx", change: () => this.mapping.clear() });
+    this.file = make("input", { id: "field-sheet-file", type: "file", accept: ".csv,.tsv,.txt,.xlsx,.ods", change: () => this.mapping.clear() });
     this.pictures = make("input", { id: "field-sheet-pictures", type: "file", accept: "image/*", multiple: true });
     this.start = moneyField("import-start", t("Starting bid for lots without one"), undefined, office.unit);
     this.decimal = choiceField("import-decimal", t("Decimal separator"), undefined, { point: "1,234.50", comma: "1.234,50" }, { none: t("Detect automatically") });

@@ -45,7 +45,7 @@ pub(crate) fn calls() -> Vec<Call> {
 pub(crate) struct ReadLots {
     /// The ID of the sale.
     sale_id: Uuid,
-    /// The catalogue in base64, at most 8 MB: a CSV table or an `.xlsx` workbook.
+    /// The catalogue in base64, at most 8 MB: a CSV table, or an `.xlsx` or `.ods` workbook.
     file: String,
     /// The names of the picture files that the user has chosen.
     #[serde(default)]
