@@ -16,7 +16,7 @@ fn subscriptions(event: &str) -> [Value; 3] {
     ]
 }
 
-/// Tries every public query that takes an event, and every topic. Returns one connection for each topic.
+/// Tries every public query that takes an event, the waiting room, and every topic. Returns one connection for each topic.
 async fn check(grid: &Grid, event: &str, user: Uuid, is_visible: bool) -> Vec<Client> {
     let queries = CALLS.iter().filter(|call| {
         let takes_event = || {
@@ -40,6 +40,9 @@ async fn check(grid: &Grid, event: &str, user: Uuid, is_visible: bool) -> Vec<Cl
             "{path}: {body}"
         );
     }
+    let queue = format!("/v1/events/{event}/queue");
+    let (status, body) = grid.post(&queue, user, json!({})).await;
+    assert_eq!(status == StatusCode::NOT_FOUND, !is_visible, "{body}");
     let mut clients = Vec::new();
     for message in subscriptions(event) {
         let mut client = grid.connect(user).await;

@@ -39,6 +39,12 @@ impl BoxOfficeSpace {
             .is_some_and(|rights| rights.contains(&right))
     }
 
+    /// An event's visibility rule: a draft exists only for callers with rights in it.
+    pub(crate) fn is_visible(&self, event_id: EventId, by: Actor) -> bool {
+        self.event(event_id)
+            .is_some_and(|(event, _)| !event.file().is_draft || !event.rights(by).is_empty())
+    }
+
     pub(crate) fn show(&self, event_id: EventId) -> Option<Show> {
         let (event, index) = self.event(event_id)?;
         let (terms, file) = (&event.terms, event.file());

@@ -15,13 +15,8 @@ pub(super) fn show(
     event_id: EventId,
     by: Actor,
 ) -> Result<Show, Rejection> {
-    let has_rights = || {
-        events
-            .rights(event_id, by)
-            .is_some_and(|may| !may.is_empty())
-    };
     let show = events.show(event_id);
-    show.filter(|show| !show.draft || has_rights())
+    show.filter(|_| events.is_visible(event_id, by))
         .ok_or_else(no_event)
 }
 

@@ -15,6 +15,7 @@ use crate::common::deadlines::{Deadlines, scheduled_by};
 use crate::common::slots::{SlotState, SlotsView};
 use crate::common::weight::times;
 use crate::domain::Domain;
+use crate::feature_level::LEVEL_REPAIRS;
 use crate::ids::{Actor, EventId, UserId};
 use crate::messages::Context;
 use crate::ticketing::box_office::{BoxOfficeSpace, OnSaleStatus};
@@ -58,6 +59,13 @@ impl WaitingRoomSpace {
             .ok_or(Rejection::EventNotFound)?;
         let reply = match command {
             Command::Create { by, room } => self.create(context, &sale, by, &room),
+            // The command carries no roles, so a manager needs rights in the draft too.
+            Command::Join { user, .. }
+                if context.feature_level() >= LEVEL_REPAIRS
+                    && !sales.is_visible(event_id, Actor::new(user, false)) =>
+            {
+                Err(Rejection::EventNotFound)
+            }
             Command::Join { user, .. } => self.join(context, &sale, event_id, user),
             Command::Leave { user, .. } => self.leave(context, event_id, user),
             Command::Open { by, secret, .. } => {
