@@ -1,10 +1,10 @@
-//! The live part of the scenario: a floor bidder and an online bidder compete for one lot.
+//! The live part of the scenario: a floor bidder and an online bidder compete for one lot, and the desk corrects the result.
 
 use grid_config::{VideoOrigins, VideoSettings};
-use serde_json::json;
+use serde_json::{Value, json};
 
-use super::{HOST, MANAGER, Story, party};
-use crate::accounts::post::By;
+use super::{ANN, HOST, MANAGER, Story, party};
+use crate::accounts::post::{By, once};
 use crate::harness::{in_hours, text};
 use crate::payments::wallets::euros;
 
@@ -27,9 +27,10 @@ impl Story<'_> {
                 .call(HOST, "create_sale", json!({"terms": terms}))
                 .await["sale_id"],
         );
-        let lot =
-            json!({"label": "1", "title": "Clock", "start": euros("100.00"), "closing": "live"});
-        self.request(HOST, "set_lots", json!({"lots": [lot]})).await;
+        let lots = [("1", "Clock"), ("2", "Mirror")].map(
+            |(label, title)| json!({"label": label, "title": title, "start": euros("100.00"), "closing": "live"}),
+        );
+        self.request(HOST, "set_lots", json!({"lots": lots})).await;
         self.request(HOST, "publish_sale", json!({})).await;
         self.request(ann, "register_to_bid", json!({"billing": party("Ann Lee")}))
             .await;
@@ -37,7 +38,7 @@ impl Story<'_> {
             .request(
                 HOST,
                 "register_floor_bidder",
-                json!({"billing": party("Flo")}),
+                json!({"billing": party("Flo"), "paddle": 101}),
             )
             .await;
         let opened = self
@@ -62,7 +63,87 @@ impl Story<'_> {
             (&sold["now"]["leader"], &sold["now"]["price"]),
             (&json!(1), &euros("110.00"))
         );
+        self.undone_step().await;
+        self.desk().await;
         self.webcast().await;
+    }
+
+    async fn clerk(&mut self, mut action: Value) -> Value {
+        action["step"] = self.request(HOST, "rings", json!({})).await["rings"][0]["step"].take();
+        self.request(HOST, "run_ring", action).await
+    }
+
+    /// A mistyped floor bid draws a price from a written bid. After the undo, neither a query nor a resumed subscription has it.
+    async fn undone_step(&mut self) {
+        let written = json!({"lot": 2, "paddle": 1, "maximum": euros("487.00")});
+        self.request(HOST, "enter_written_bid", written).await;
+        self.mail(ANN, "entered a written bid", "/catalogue/SALE?lot=2")
+            .await;
+        self.clerk(json!({"action": "open"})).await;
+        let (_watcher, before) = self.watching(self.ben, self.topic()).await;
+        let drawn = self
+            .clerk(json!({"action": "floor_bid", "amount": euros("480.00")}))
+            .await;
+        assert_eq!(drawn["now"]["price"], euros("487.00"));
+        self.clerk(json!({"action": "undo"})).await;
+        let page = self.request(self.ben, "lot", json!({"lot": 2})).await;
+        assert!(!page.to_string().contains("487.00"), "{page}");
+        let mut resumption = self.topic();
+        (resumption["from"], resumption["epoch"]) =
+            (before["cursor"].clone(), before["epoch"].clone());
+        Box::pin(once("the gateway has the undo", async || {
+            let mut client = self.post.grid.connect(self.ben).await;
+            let resumed = client.request(resumption.clone()).await;
+            (resumed["data"]["mode"] == "snapshot").then_some(())
+        }))
+        .await;
+    }
+
+    async fn desk(&mut self) {
+        self.request(HOST, "withdraw_lot_bid", json!({"lot": 2, "paddle": 1}))
+            .await;
+        self.mail(ANN, "cancelled your latest bid", "/catalogue/SALE?lot=2")
+            .await;
+        self.clerk(json!({"action": "keep_open"})).await;
+        let ring = self.clerk(json!({"action": "pass"})).await;
+        assert!(
+            ring["sale_ends_at"].is_string() && ring["sale_ends_at"] == ring["kept_open_until"],
+            "{ring}"
+        );
+        let change = json!({"lot": 1, "paddle": 101, "reason": "Misheard"});
+        assert_eq!(
+            self.request(HOST, "change_buyer", change).await["leader"],
+            101
+        );
+        self.mail(ANN, "no longer sold to you", "/catalogue/SALE?lot=1")
+            .await;
+        let sale = json!({"lot": 2, "paddle": 1, "price": euros("80.00")});
+        assert_eq!(self.request(HOST, "sell_lot", sale).await["why"], "agreed");
+        self.mail(
+            ANN,
+            "at a hammer price of 80.00 EUR",
+            "/catalogue/SALE?lot=2",
+        )
+        .await;
+
+        let invoice = self
+            .request(HOST, "invoice_paddle", json!({"paddle": 1}))
+            .await;
+        let mut cash =
+            json!({"number": invoice["number"], "amount": euros("80.00"), "method": "cash"});
+        assert_eq!(
+            self.request(HOST, "record_payment", cash.clone()).await["state"],
+            "paid"
+        );
+        cash["is_reversal"] = json!(true);
+        assert_eq!(
+            self.request(HOST, "record_payment", cash).await["state"],
+            "open"
+        );
+        self.mail(ANN, "has reversed a payment", "/invoice/SALE?number=1")
+            .await;
+        let log = self.request(HOST, "sale_corrections", json!({})).await;
+        assert_eq!(log["corrections"][4]["previous_paddle"], 1, "{log}");
     }
 
     async fn webcast(&mut self) {

@@ -261,5 +261,17 @@ impl Story<'_> {
         .await;
         let log = self.request(HOST, "sale_corrections", json!({})).await;
         assert_eq!(log["corrections"][0]["kind"], "payment");
+        let reversal = json!({"payouts": [{"code": "C1", "amount": due}], "is_reversal": true});
+        self.request(HOST, "mark_sellers_paid", reversal).await;
+        let mail = text(
+            &self
+                .post
+                .mail(CONSIGNOR, "to reverse a mistaken entry")
+                .await["text"],
+        );
+        assert!(
+            mail.contains("178.22 EUR") && !mail.contains("http"),
+            "{mail}"
+        );
     }
 }
