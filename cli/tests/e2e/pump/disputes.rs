@@ -21,6 +21,7 @@ const BEN: u128 = 3;
 /// Ann's maximum, which no bid reaches.
 const MAXIMUM: &str = "7777.00";
 const OTHER_LOTS_BID: &str = "5555.00";
+const OTHER_LOTS_REASON: &str = "The clock's buyer";
 const SEGMENT: &str = "video/ring-1-kept.mp4";
 
 /// A folder's files by their relative names.
@@ -87,7 +88,8 @@ impl<'a> Sale<'a> {
         step
     }
 
-    /// Sells the first lot to the floor, and the second to Ann after bids on every channel and a reopening.
+    /// Sells the first lot to the floor, and the second to Ann after bids on every channel and a reopening. The desk then changes
+    /// both buyers.
     async fn conduct(&self) {
         let act = |action: &str| json!({"action": action});
         let online = async |amount: &str, step: &Value, outcome: &str| {
@@ -110,6 +112,17 @@ impl<'a> Sale<'a> {
         self.clerk([act("sell")]).await;
         online("400.00", &warned, "not_open").await;
         self.clerk([act("reopen"), act("sell")]).await;
+        let visitor =
+            json!({"billing": {"name": "A visitor", "address": "Harbour Lane"}, "paddle": 77});
+        self.post(HOST, "register-floor-bidder", visitor).await;
+        for (lot, paddle, reason) in [(1, 2, OTHER_LOTS_REASON), (2, 77, "Misheard")] {
+            let change = json!({"lot": lot, "paddle": paddle, "reason": reason});
+            self.post(HOST, "change-buyer", change).await;
+        }
+        let request = json!({"sale_id": self.id, "paddle": 77});
+        self.grid
+            .post("/v1/invoices/invoice-paddle", person(HOST), request)
+            .await;
     }
 
     /// Logs five segments, of which only `kept.mp4` is of the lot and unchanged on the disk.
@@ -157,21 +170,25 @@ async fn sql_has_the_live_lot(data_dir: &Path) {
         ),
         (
             "concat_ws(' ', event, phase, leader, channel, price) FROM live_steps WHERE lot = 1 ORDER BY step",
-            "called open, bid open 3 floor 5555.00, ended closed 3 floor 5555.00",
+            "called open, bid open 3 floor 5555.00, ended closed 3 floor 5555.00, buyer_changed closed 2 floor 5555.00",
         ),
         (
             "concat_ws(' ', ring, phase, channel, ask) FROM live_lots ORDER BY lot",
-            "1 closed floor, 1 closed absentee, 1 waiting 100.00",
+            "1 closed floor, 1 closed floor, 1 waiting 100.00",
         ),
         (
             "concat_ws(' ', paddle, kind) FROM floor_paddles ORDER BY paddle",
-            "3 desk, 4 room",
+            "3 desk, 4 room, 77 desk",
         ),
         (
             "concat_ws(' ', file, bytes, ended_at - started_at, length(sha256)) FROM video_segments WHERE ring = 2",
             "elsewhere.mp4 6 02:00:00 64",
         ),
-        ("paddles::text FROM report_sale_results", "3"),
+        (
+            "concat_ws(' ', kind, number, paddle, previous_paddle, amount, reason) FROM sale_corrections WHERE number = 2",
+            "buyer 2 77 1 260.00 Misheard",
+        ),
+        ("paddles::text FROM report_sale_results", "4"),
     ];
     for (query, expected) in cases {
         let rows = sqlx::query_scalar(AssertSqlSafe(format!("SELECT {query}")));
@@ -193,11 +210,13 @@ fn the_replay_describes_it(sale: &Sale<'_>, folder: &Path) {
         "the clerk of ring 1 entered a phone bid of 200.00 EUR",
         "offers 110.00 EUR online: rejected, below the ask",
         "the hammer falls",
+        "becomes its buyer",
         "ring 2 was recorded",
     ];
     assert_has_in_order(&whole, &parts);
     let clerk = format!("(clerk {})", person(HOST));
     assert!(private.contains(&clerk) && !whole.contains(&clerk));
+    assert!(private.contains("Misheard") && !whole.contains("Misheard"));
     assert!(!private.contains(OTHER_LOTS_BID), "{private}");
 }
 
@@ -314,6 +333,10 @@ fn tampering_is_found(files: &Files, other_lot: &Files, key: &str) {
         (forged(&|it| omit(it, ": accepted")), "that caused step"),
         (forged(&|it| omit(it, "clerk: fair")), "that caused step"),
         (forged(&|it| omit(it, ": undone")), "refers to"),
+        (
+            forged(&|it| omit(it, "entry: buyer")),
+            "the staff entry for step",
+        ),
     ];
     for (tampered, reason) in cases {
         let (code, printed) = verify(&tampered, key);
@@ -344,6 +367,9 @@ fn the_folder_has_the_lot_and_no_secret(files: &Files) {
         "ended; the lot is sold, phase closed, paddle 1 leads (absentee)",
         "400.00 EUR: not open",
         "clerk: reopen",
+        "staff entry: paddle number, paddle 77",
+        r#"staff entry: buyer, paddle 77 in place of paddle 1 at 260.00 EUR, reason "Misheard""#,
+        "staff entry: early invoice, paddle 77",
         "video segment \"kept.mp4\"",
     ];
     assert_has_in_order(&content(files, "timeline.txt"), &timeline);
@@ -360,6 +386,7 @@ fn the_folder_has_the_lot_and_no_secret(files: &Files) {
     let secrets = [
         MAXIMUM,
         OTHER_LOTS_BID,
+        OTHER_LOTS_REASON,
         &ann,
         "Harbour Lane",
         "earlier.mp4",
@@ -413,5 +440,12 @@ async fn a_disputed_lot_is_exported_and_verified_offline() {
     let missing = "expired.mp4 was recorded, but is not in the folder";
     assert_has_in_order(&printed, &[missing, text(&exported["fingerprint"])]);
     assert_eq!(verify(&other_lot, &key).0, Some(0));
+    let mut included = Command::new("python3");
+    let included = included
+        .args(["verify_dispute.py", ".", &key])
+        .current_dir(&out)
+        .output();
+    let included = included.expect("Python is installed");
+    assert!(included.status.success(), "{included:?}");
     tampering_is_found(&files, &other_lot, &key);
 }

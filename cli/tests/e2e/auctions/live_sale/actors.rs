@@ -210,7 +210,8 @@ impl<'a> Actors<'a> {
         } else {
             ("amount", 8)
         };
-        let sent = json!({"lot": lot, kind: euros(start + self.tens_of_euros(spread))});
+        let odd_cents = if self.chance(15) { 333 } else { 0 };
+        let sent = json!({"lot": lot, kind: euros(start + self.tens_of_euros(spread) + odd_cents)});
         let user = self.any_user();
         let reply = self.recorder.send(user, "bid", sent).await;
         self.observe_bid(&reply);
@@ -293,6 +294,10 @@ impl<'a> Actors<'a> {
     async fn hammer(&mut self, ring: usize) {
         let now = self.rings[ring].now.clone();
         let has_winner = now["leader"].is_u64() && now["reserve_met"] != false;
+        if !has_winner && self.leader(&now).is_some() && self.chance(25) {
+            let sent = json!({"reason": "The seller agreed"});
+            return self.act(ring, "sell", sent).await;
+        }
         if has_winner == self.chance(8) {
             return self.act(ring, "pass", json!({})).await;
         }
@@ -348,6 +353,27 @@ impl<'a> Actors<'a> {
         }
     }
 
+    /// Sells an added lot, whose absentee maximum must answer a floor bid under a huge increment.
+    async fn mistype_increment(&mut self) {
+        let number = self.starts.len() + 1;
+        let lot = json!({"label": number.to_string(), "title": "Vase", "closing": "live", "ring": 1, "start": euros(10_000)});
+        let (sent, paddle) = (json!({"lots": [lot]}), self.bidders[0].paddle);
+        self.recorder.require(host(), "set-lots", sent).await;
+        self.set_limit(paddle, 100 * LIMIT).await;
+        let user = self.bidders[0].user.expect("online bidders come first");
+        let sent = json!({"lot": number, "maximum": euros(487_000)});
+        self.recorder.require(user, "bid", sent).await;
+        for (action, amount) in [
+            ("open", None),
+            ("set_increment", Some(1_000_000)),
+            ("floor_bid", Some(11_000)),
+            ("sell", None),
+        ] {
+            let sent = json!({"amount": amount.map(euros)});
+            self.act(0, action, sent).await;
+        }
+    }
+
     async fn turn_on_open_lot(&mut self, ring: usize) {
         let (now, before) = (
             self.rings[ring].now.clone(),
@@ -369,8 +395,9 @@ impl<'a> Actors<'a> {
                     .await;
             }
             62..65 => {
-                let amount = [250, 1_000, 2_500, 10_000][self.below(4)];
-                self.act(ring, "set_increment", json!({"amount": euros(amount)}))
+                let amounts = [250, 1_000, 2_500, 10_000, 100_000];
+                let amount = amounts.get(self.below(6)).copied().map(euros);
+                self.act(ring, "set_increment", json!({"amount": amount}))
                     .await;
             }
             65..70 => self.act(ring, "fair_warning", json!({})).await,
@@ -441,6 +468,7 @@ impl<'a> Actors<'a> {
                 _ => self.turn_between_lots(ring).await,
             }
         }
+        self.mistype_increment().await;
         self.act(0, "end_sale", json!({})).await;
     }
 

@@ -80,7 +80,8 @@ async fn a_model_in_python_computes_a_live_sale_from_its_inputs() {
         return test_support::skip!("the model of a live sale, because there is no python3");
     }
     let seed = std::env::var("TEST_SEED").map_or(SEED, |seed| seed.parse().expect("a number"));
-    let (lot_count, online_bidders) = short_or_full((100, 40), (500, 200));
+    // One more lot is added during the sale, and a page of the catalogue has at most 500.
+    let (lot_count, online_bidders) = short_or_full((100, 40), (499, 200));
     let folder = tempfile::tempdir().expect("temporary directory");
     let data = folder.path().join("data");
     let grid = Grid::up_with(&data, &["--nodes", "1", "--no-database"]);

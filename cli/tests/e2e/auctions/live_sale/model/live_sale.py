@@ -24,6 +24,7 @@ CASES = (
     "floor bids",
     "phone bids",
     "bids answered by a maximum",
+    "answers capped",
     "ties won by a maximum",
     "maximums stopped by a limit",
     "own bids raised below the reserve",
@@ -50,6 +51,7 @@ CASES = (
     "jumps",
     "passes with a winning bid",
     "floor bidders named at the hammer",
+    "hammers below the reserve",
     "bids undone",
     "asks undone",
     "increments undone",
@@ -73,6 +75,7 @@ class Sale:
     def __init__(self, creation: dict[str, Any]) -> None:
         self.room = LiveRoom(creation["sent"]["terms"])
         self.office = Office(creation["sent"]["sale_id"], creation["user"], self.room, Ledger())
+        self.is_published = False
 
     def bid(self, call: str, user: str, sent: dict[str, Any]) -> dict[str, Any]:
         room, paddle, result = self.room, self.office.paddle_of(user), "accepted"
@@ -103,8 +106,11 @@ class Sale:
         if call == "set-lots":
             for about in sent["lots"]:
                 room.add(about)
+                # Adding a lot to a published sale is a step.
+                room.steps += self.is_published
         elif call == "publish":
             self.office.publish()
+            self.is_published = True
         elif call == "set-limit":
             room.named_paddle(sent["paddle"]).limit = cents(sent["limit"])
         else:

@@ -10,6 +10,7 @@ from bidding import Bid, Lot, Paddle, Room
 from figures import cents, cents_or_none, euros
 
 UNDO_MAX = 20
+ANSWER_INCREMENTS_MAX = 5
 NEXT_LOTS_SHOWN = 10
 ON_THE_BLOCK = ("open", "fair_warning", "paused")
 ACTIONS_IN_A_PAUSE = ("resume", "set_ask", "set_increment", "skip")
@@ -58,6 +59,8 @@ class LiveLot(Lot):
 class Ring:
     lots: list[LiveLot] = field(default_factory=list)
     latest: LiveLot | None = None
+    # After a reopening: the lot at which the ring was.
+    interrupted_at: LiveLot | None = None
     # What each undo reverts, and the lot before it.
     undoable: deque[tuple[str, LiveLot]] = field(default_factory=lambda: deque(maxlen=UNDO_MAX))
 
@@ -69,6 +72,8 @@ class Ring:
 
     def queue(self) -> list[LiveLot]:
         after = self.latest.number if self.latest else 0
+        if self.interrupted_at:
+            after = self.interrupted_at.number - 1
         return sorted((lot for lot in self.lots if lot.phase == "waiting"), key=lambda lot: lot.number <= after)
 
 
@@ -81,8 +86,6 @@ class LiveRoom(Room):
         # The shared paddle of unidentified floor bidders.
         self.floor: Paddle | None = None
         self.is_ended = False
-        # While the timed rules place an absentee bid: the increment that the clerk set before skipping the lot.
-        self.absentee_increment: int | None = None
 
     def has_ended(self) -> bool:
         return self.is_ended
@@ -101,14 +104,20 @@ class LiveRoom(Room):
         require(number <= len(self.paddles), "unknown paddles", "not_found")
         return self.paddles[number - 1]
 
-    def step(self, price: int) -> int:
-        return self.absentee_increment or super().step(price)
+    def next_ask(self, lot: Lot, price: int) -> int:
+        increment = self.live_lots[lot.number - 1].increment
+        if increment:
+            return (price if increment % 100 else price // 100 * 100) + increment
+        assert "steps" not in self.terms, "the model knows only the default ladder"
+        return (price // self.step(price) + 1) * self.step(price)
 
-    def increment(self, lot: LiveLot, price: int) -> int:
-        return lot.increment or super().step(price)
+    def answer_to(self, lot: Lot, bid: int) -> int:
+        ask, most = self.next_ask(lot, bid), bid + ANSWER_INCREMENTS_MAX * self.step(bid)
+        self.seen["answers capped"] += ask > most
+        return min(ask, most)
 
     def ask(self, lot: LiveLot) -> int:
-        return lot.asked or (lot.price + self.increment(lot, lot.price) if lot.leader else lot.start)
+        return lot.asked or (self.next_ask(lot, lot.price) if lot.leader else lot.start)
 
     def take_step(self, lot: LiveLot, phase: str) -> None:
         self.steps += 1
@@ -123,7 +132,7 @@ class LiveRoom(Room):
         else:
             require((amount or maximum or 0) >= self.ask(lot), "absentee bids below the ask", "below_ask")
             require(paddle.room(lot) >= (amount or self.ask(lot)), "absentee bids over a limit", "over_limit")
-        taken, self.absentee_increment = lot.taken, lot.increment
+        taken = lot.taken
         self.bid(paddle, lot, amount, maximum)
         if lot.taken > taken:
             lot.channels[paddle.number] = "absentee"
@@ -145,7 +154,7 @@ class LiveRoom(Room):
         reach = lot.reach(leader) if leader else 0
         lot.put(bid)
         if leader and leader.paddle is not paddle and reach >= amount:
-            lot.price = min(reach, amount + self.increment(lot, amount))
+            lot.price = min(reach, self.answer_to(lot, amount))
             lot.why = "earlier" if reach == amount else "above_next"
             self.seen["ties won by a maximum" if reach == amount else "bids answered by a maximum"] += 1
             if lot.reserve is not None and lot.price < lot.reserve <= reach:
@@ -184,7 +193,7 @@ class LiveRoom(Room):
         self.place(paddle, lot, amount, channel)
 
     def sell(self, ring: Ring, lot: LiveLot, sent: dict[str, Any]) -> None:
-        require(lot.has_winner(), "hammers without a winning bid")
+        require(lot.has_winner() or (lot.leader and "reason" in sent), "hammers without a winning bid")
         before = lot.snapshot()
         if lot.is_led_by(self.floor):
             assert self.floor
@@ -196,6 +205,7 @@ class LiveRoom(Room):
             lot.put(lot.leader)
             lot.channels[buyer.number] = "floor"
             self.seen["floor bidders named at the hammer"] += 1
+        self.seen["hammers below the reserve"] += not lot.has_winner()
         self.close(ring, lot, before, "sold")
 
     def close(self, ring: Ring, lot: LiveLot, before: LiveLot, state: str) -> None:
@@ -235,6 +245,7 @@ class LiveRoom(Room):
         lot = self.named_lot(ring, sent) if "lot" in sent else ring.queue()[0]
         require(lot.phase == "waiting", "openings without a waiting lot")
         self.seen["jumps"] += lot is not ring.queue()[0]
+        ring.interrupted_at = None
         self.turn_to(ring, lot)
 
     def reopen(self, ring: Ring, sent: dict[str, Any]) -> None:
@@ -246,6 +257,8 @@ class LiveRoom(Room):
         self.check_binding(lot, lot, "reopenings over a limit")
         self.seen[f"{lot.state} lots reopened"] += 1
         self.seen["earlier lots reopened"] += lot is not ring.latest
+        if lot is not ring.latest:
+            ring.interrupted_at = ring.interrupted_at or ring.latest
         self.turn_to(ring, lot)
 
     def act_on_lot(self, ring: Ring, lot: LiveLot, sent: dict[str, Any]) -> None:
@@ -262,7 +275,7 @@ class LiveRoom(Room):
             self.take_step(lot, lot.phase_after_correction())
         elif action == "set_increment":
             ring.undoable.append(("increments", lot.snapshot()))
-            lot.increment, lot.asked = cents(sent["amount"]), None if lot.leader else lot.asked
+            lot.increment, lot.asked = cents_or_none(sent, "amount"), None if lot.leader else lot.asked
             self.take_step(lot, lot.phase_after_correction())
         elif action == "sell":
             self.sell(ring, lot, sent)

@@ -189,12 +189,18 @@ class Room:
         usual = (times * 10**zeros for zeros in range(2, 13) for times in (1, 2, 5))
         return max((step for step in usual if step * 10 <= price), default=100)
 
+    def next_ask(self, lot: Lot, price: int) -> int:
+        return price + self.step(price)
+
+    def answer_to(self, lot: Lot, bid: int) -> int:
+        return self.next_ask(lot, bid)
+
     def priced(self, lot: Lot, leader: Bid, reach: int) -> tuple[int, str]:
         beaten = lot.best(leader)
         if beaten is None:
             price, why = lot.start, "start"
         else:
-            price = min(reach, beaten.most + self.step(beaten.most))
+            price = min(reach, self.answer_to(lot, beaten.most))
             why = "earlier" if beaten.most == reach else "above_next"
         if leader.amount >= price and why != "earlier":
             price, why = leader.amount, "bid"
@@ -245,7 +251,7 @@ class Room:
         return True
 
     def challenge(self, lot: Lot, bid: Bid) -> bool:
-        ask, room = lot.price + self.step(lot.price) if lot.leader else lot.start, bid.paddle.room(lot)
+        ask, room = self.next_ask(lot, lot.price) if lot.leader else lot.start, bid.paddle.room(lot)
         if bid.most < ask:
             return False
         if room < max(ask, bid.amount):
