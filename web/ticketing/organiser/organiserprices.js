@@ -38,6 +38,7 @@ const namesFor = ({ when }) => ({
   codes: [t("Promo codes"), (/** @type {PriceCode[]} */ all) => all.map((one) => `${one.code} ${offText(one.off)}`).join("\n")],
   issuer: [t("Invoice issuer"), (/** @type {Party} */ party) => [party.name, party.address, party.tax_id].filter(Boolean).join("\n")],
   tax: [t("Tax included in prices (%)")],
+  keep_years: [t("Years to keep buyers' addresses")],
   fee: [t("Fee per ticket"), money],
   commission: [t("Commission after the fee (%)")],
 });
@@ -45,14 +46,15 @@ const namesFor = ({ when }) => ({
 /** @param {EditedEvent} event @returns {Values} */
 function valuesOf({ office: { terms, codes } }) {
   const { phases, groups, billing, share } = terms ?? {};
-  return { phases, groups, codes, issuer: billing?.issuer, tax: plainPercent(billing?.tax), fee: share?.fee, commission: plainPercent(share?.commission) };
+  const invoices = { issuer: billing?.issuer, tax: plainPercent(billing?.tax), keep_years: billing?.keep_years ?? 10 };
+  return { phases, groups, codes, ...invoices, fee: share?.fee, commission: plainPercent(share?.commission) };
 }
 
 /** @param {EditedEvent} event @param {Values} changes */
 function editOf(event, changes) {
   const { issuer, tax, fee, commission } = { ...valuesOf(event), ...changes };
-  const { phases, groups, codes } = changes;
-  return { phases, groups, codes, billing: { issuer, tax }, share: { fee, commission } };
+  const { phases, groups, codes, keep_years } = changes;
+  return { phases, groups, codes, billing: { issuer, tax, keep_years }, share: { fee, commission } };
 }
 
 /** @param {EditedEvent} event @param {string} name @param {Reduction | undefined} off */
@@ -117,8 +119,9 @@ function invoiceFields(names, values) {
   const party = make("fieldset", { class: "stack", hidden: !values.issuer }, make("legend", {}, names.issuer[0]), issuer.element);
   offered.input.addEventListener("change", () => show(party, offered.input.checked));
   const tax = percentField("tax", names.tax[0], values.tax);
-  const read = () => ({ issuer: offered.input.checked ? issuer.read() : undefined, tax: plainPercent(tax.read()) });
-  return { element: titled(t("Invoices"), tax.element, offered.element, party), read };
+  const keep = wholeField("keep-years", names.keep_years[0], values.keep_years, [0, 30]);
+  const read = () => ({ issuer: offered.input.checked ? issuer.read() : undefined, tax: plainPercent(tax.read()), keep_years: keep.needed() });
+  return { element: titled(t("Invoices"), tax.element, offered.element, party, keep.element), read };
 }
 
 /** @param {EditedEvent} event @param {Names} names @param {Values} values */
