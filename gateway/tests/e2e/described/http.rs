@@ -77,7 +77,7 @@ impl Walk<'_> {
             (&returned["name"], &returned["mail"]),
             (&json!("Ann"), &json!("ann@example.com"))
         );
-        let query = &format!("user={}", person(1));
+        let query = &format!("?user={}", person(1));
         let by_ann = TestRequest { query, ..by(1) };
         self.request(Method::GET, "/v1/person/data", &[], by_ann, 403)
             .await;
