@@ -8,7 +8,7 @@ use grid_core::{Cursor, IdempotencyKey, PartitionId, Slot, SlotLayout};
 use processing_unit::domains::{self, Done};
 use processing_unit::ids::Actor;
 use processing_unit::ticketing::box_office;
-use processing_unit::ticketing::order::{self, OrderCommand, RefundStage};
+use processing_unit::ticketing::order::{self, OrderCommand, RefundDetail, RefundStage};
 use processing_unit::{Command, EventId, Named, Query, Reply, UserId, suspension};
 use uuid::Uuid;
 
@@ -85,17 +85,20 @@ enum State {
     Retry { job: Job, at_ms: u64 },
 }
 
-/// An event's first failed refund in the reference state.
+/// An event's first refund in the reference state that has failed, or was then paid by other means.
 fn owed(history: &History, layout: SlotLayout, event_id: EventId) -> Option<OwedRefund> {
     let log = history.get(layout.partition_of(event_id.0))?;
     let orders = &log.state().space().domains().orders;
     let mut orders = orders.in_slot(Slot::of(event_id.0));
     orders.find_map(|order| {
         let mut refunds = order.refunds.iter();
-        let failed = refunds.find(|refund| refund.stage == RefundStage::Failed)?;
+        let failed = refunds.find(|refund| {
+            refund.stage == RefundStage::Failed || refund.detail == Some(RefundDetail::ByHand)
+        })?;
         Some(OwedRefund {
             order_id: order.order_id,
             refund_id: failed.refund_id,
+            is_settled: failed.stage == RefundStage::Sent,
         })
     })
 }

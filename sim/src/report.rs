@@ -59,6 +59,7 @@ pub(crate) fn outcome(outcome: &Outcome, plan: &Plan, changes: &[String], json: 
             "live_bids_late": summary.reached.live_bids_late,
             "live_lots_sold": summary.reached.live_lots_sold,
             "stale_steps": summary.reached.stale_steps,
+            "results_changed": summary.reached.results_changed,
             "logins": summary.reached.logins,
             "archived": summary.reached.archived,
             "brought_back": summary.reached.brought_back,

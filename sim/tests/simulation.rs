@@ -57,6 +57,7 @@ fn the_market_reaches_budgets_invoices_live_lots_logins_and_the_archive() {
         "live_bids",
         "live_bids_late",
         "live_lots_sold",
+        "results_changed",
         "stale_steps",
     ] {
         assert!(

@@ -3,7 +3,9 @@
 use grid::simulation::WALL_EPOCH_MS;
 use grid_core::{Space as _, Timestamp};
 use processing_unit::auctions::auction::Actor;
-use processing_unit::auctions::saleroom::{self, LivePhase, LotNow, RingStatus, RingsQuery};
+use processing_unit::auctions::saleroom::{
+    self, LivePhase, LotNow, LotState, RingStatus, RingsQuery,
+};
 use processing_unit::domains::{self, DomainQuery};
 use processing_unit::{Answer, Command, Moment, Named, Query, UserId};
 use serde_json::{Value, json};
@@ -90,6 +92,14 @@ fn registration(bidder: UserId) -> Draft {
 
 fn absentee_bid(random: &mut Random, bidder: UserId) -> Draft {
     let (lot, maximum) = (random.between(1, LOTS), 100 * random.between(10, 16));
+    if random.chance(25) {
+        let paddle = random.between(1, PADDLES_MAX);
+        return (
+            HOST,
+            "EnterWrittenBid",
+            json!({"lot": lot, "paddle": paddle, "maximum": euros(maximum)}),
+        );
+    }
     (
         bidder,
         "Bid",
@@ -111,9 +121,34 @@ fn before_first_lot(random: &mut Random, bidder: UserId, ring: &RingStatus) -> D
     match random.between(0, 99) {
         0..25 => (HOST, "Publish", json!({})),
         25..60 => registration(bidder),
-        60..65 => (HOST, "RegisterFloorBidder", json!({"billing": party()})),
+        60..65 => {
+            let paddle = random
+                .chance(50)
+                .then(|| random.between(1, 2 * PADDLES_MAX));
+            (
+                HOST,
+                "RegisterFloorBidder",
+                json!({"billing": party(), "paddle": paddle}),
+            )
+        }
         65..80 => absentee_bid(random, bidder),
         _ => clerk(ring, "open", json!({})),
+    }
+}
+
+/// Changes the result of the ring's latest lot, or invoices its buyer.
+fn at_desk(random: &mut Random, now: &LotNow) -> Draft {
+    let (lot, paddle) = (now.lot, random.between(1, PADDLES_MAX));
+    match now.state {
+        LotState::Sold if random.chance(40) => {
+            (HOST, "InvoicePaddle", json!({"paddle": now.leader}))
+        }
+        LotState::Sold => (HOST, "ChangeBuyer", json!({"lot": lot, "paddle": paddle})),
+        _ => (
+            HOST,
+            "SellLot",
+            json!({"lot": lot, "paddle": paddle, "price": euros(START), "reason": "Agreed"}),
+        ),
     }
 }
 
@@ -124,6 +159,8 @@ fn between_lots(random: &mut Random, bidder: UserId, ring: &RingStatus, now: &Lo
         12..18 => clerk(ring, "sell", json!({})),
         18..30 => absentee_bid(random, bidder),
         30..36 => late_bid(bidder, now),
+        36..54 => at_desk(random, now),
+        54..56 => clerk(ring, "keep_open", json!({})),
         _ if ring.waiting == 0 => clerk(ring, "end_sale", json!({})),
         _ => clerk(ring, "open", json!({})),
     }
@@ -140,6 +177,9 @@ fn on_open_lot(
     if phase != LivePhase::Open && random.chance(MOVE_ON_PERCENT) {
         return match phase {
             LivePhase::Paused => clerk(ring, "resume", json!({})),
+            _ if !has_winner && random.chance(25) => {
+                clerk(ring, "sell", json!({"reason": "Agreed"}))
+            }
             _ if !has_winner => clerk(ring, "pass", json!({})),
             _ => clerk(
                 ring,

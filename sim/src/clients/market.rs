@@ -53,6 +53,8 @@ pub struct Reached {
     pub live_lots_sold: u64,
     /// Clerks' actions that were rejected with `stale_step`.
     pub stale_steps: u64,
+    /// Lots that the desk gave to another buyer, or sold after their bidding.
+    pub results_changed: u64,
     /// Login codes that were accepted.
     pub logins: u64,
     /// Entities that were archived.
@@ -78,6 +80,9 @@ impl Reached {
             Ok(Done::Saleroom(saleroom::Done::Ring(ring))) => {
                 self.live_lots_sold +=
                     u64::from(ring.now.is_some_and(|now| now.state == LotState::Sold));
+            }
+            Ok(Done::Saleroom(saleroom::Done::Lot(now))) => {
+                self.results_changed += u64::from(now.state == LotState::Sold);
             }
             Err(Rejection::Saleroom(saleroom::Rejection::StaleStep { .. })) => {
                 self.stale_steps += 1
@@ -341,6 +346,11 @@ fn sale_command(
             HOST,
             "Correct",
             json!({"number": number, "billing": {"name": format!("Name {}", random.next()), "address": "York"}}),
+        ),
+        88..92 => (
+            HOST,
+            "RecordPayment",
+            json!({"number": number, "amount": euros(10), "method": "cash", "is_reversal": random.chance(50)}),
         ),
         _ => (
             bidder,

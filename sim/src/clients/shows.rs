@@ -42,6 +42,8 @@ pub(super) struct HeldSeats {
 pub(super) struct OwedRefund {
     pub(super) order_id: HoldId,
     pub(super) refund_id: Uuid,
+    /// Whether the staff has recorded it as paid by other means.
+    pub(super) is_settled: bool,
 }
 
 pub(super) fn issued(by: Actor, command: domains::Command) -> Command {
@@ -108,8 +110,9 @@ fn order(
             Some(OwedRefund {
                 order_id,
                 refund_id,
-            }) if random.chance(50) => OrderCommand::SettleRefund(SettleRefund {
-                is_reversal: false,
+                is_settled,
+            }) if is_settled || random.chance(50) => OrderCommand::SettleRefund(SettleRefund {
+                is_reversal: is_settled,
                 event_id,
                 order_id,
                 refund_id,

@@ -1,7 +1,8 @@
 //! Invariant `live_lots`, judged from the commands in the log and their replies:
 //!
-//! * No lot is sold twice, unless a clerk has undone the hammer or reopened the lot, and no lot is invoiced twice.
-//! * A lot is sold and invoiced at its highest accepted bid, to that bid's leader. No lot with a winning bid is passed.
+//! * No lot is sold twice, unless a clerk has undone the hammer or reopened the lot, and no lot is on two invoices at a time.
+//! * A lot is sold and invoiced at its highest accepted bid, to that bid's leader, unless the desk has changed the result. No lot
+//!   with a winning bid is passed.
 //! * No accepted bid is lost: only `undo` removes a bid, and only the latest one.
 //!
 //! `accepted_is_kept` checks that the replies that clients received are those of the log.
@@ -35,7 +36,7 @@ struct Lot {
     ask: Option<i64>,
     /// The buyer's paddle.
     sold_to: Option<u32>,
-    /// The number of its invoice. The workload corrects none.
+    /// The number of the invoice that charges for it.
     invoice: Option<u32>,
 }
 
@@ -94,6 +95,24 @@ impl Lot {
         Ok(())
     }
 
+    /// Replaces the result. Without an agreed price, the lot must be sold, and keeps its hammer price.
+    fn award(&mut self, paddle: u32, agreed: Option<i64>) -> Result<(), String> {
+        let is_sold = self.sold_to.replace(paddle).is_some();
+        match agreed
+            .or(self.price())
+            .filter(|_| is_sold == agreed.is_none())
+        {
+            Some(price) => {
+                self.bids = vec![Bid {
+                    price,
+                    leader: Some(paddle),
+                }];
+                Ok(())
+            }
+            None => Err("the desk sold it twice, or changed the buyer of an unsold lot".into()),
+        }
+    }
+
     fn check_state(&mut self, now: &LotNow) -> Result<(), String> {
         self.ask = now.ask.map(|ask| ask.minor);
         let leader = self.bids.last().and_then(|bid| bid.leader).or(self.sold_to);
@@ -122,6 +141,9 @@ impl LiveLots {
         use saleroom::{Command as C, Done as D};
         let (sale_id, now) = match (command, done) {
             (C::Bid(bid), D::Bid(taken)) => (bid.sale_id, Some(taken.now)),
+            (C::EnterWrittenBid(bid), D::Bid(taken)) => (bid.sale_id, Some(taken.now)),
+            (C::ChangeBuyer(request), D::Lot(now)) => (request.sale_id, Some(*now)),
+            (C::SellLot(request), D::Lot(now)) => (request.sale_id, Some(*now)),
             (C::BidLive(bid), D::LiveBid(result)) => (bid.sent.sale_id, Some(result.now)),
             (C::RunRing(request), D::Ring(ring)) => (request.sale_id, ring.now),
             _ => return Ok(()),
@@ -132,6 +154,10 @@ impl LiveLots {
         let lot = self.0.entry((sale_id, now.lot)).or_default();
         let applied = match (command, done) {
             (C::RunRing(request), _) => lot.act(request, &now),
+            (C::ChangeBuyer(request), _) => lot.award(request.paddle, None),
+            (C::SellLot(request), _) => {
+                lot.award(request.paddle, request.price.map(|price| price.minor))
+            }
             (_, D::LiveBid(result)) if result.outcome != LiveBidOutcome::Accepted => Ok(()),
             (_, D::LiveBid(_)) => lot.accept(lot.ask, &now, true),
             _ => lot.accept(None, &now, true),
@@ -150,6 +176,10 @@ impl LiveLots {
             let Some(lot) = self.0.get_mut(&(invoice.sale_id, line.lot)) else {
                 continue;
             };
+            if invoice.credited.contains(&line.lot) {
+                lot.invoice.take_if(|number| *number == invoice.number);
+                continue;
+            }
             let billed = (Some(invoice.paddle), Some(line.cost.hammer.minor));
             if *lot.invoice.get_or_insert(invoice.number) != invoice.number
                 || billed != (lot.sold_to, lot.price())
@@ -179,14 +209,19 @@ impl LiveLots {
                 self.check_reply(command, done)?;
             }
         }
+        // The lots are in their state after the whole entry, so only each invoice's last version can match them.
+        let mut invoices = BTreeMap::new();
         for change in committed.batch.iter().flat_map(|batch| &batch.changes) {
             if let Change::Domain(Named(change)) = change
                 && let DomainChange::Saleroom(saleroom::Change::Invoice(invoice)) = &**change
+                && invoice.corrects.is_none()
             {
-                self.check_invoice(invoice)?;
+                invoices.insert((invoice.sale_id, invoice.number), invoice);
             }
         }
-        Ok(())
+        invoices
+            .into_values()
+            .try_for_each(|invoice| self.check_invoice(invoice))
     }
 }
 
