@@ -1562,6 +1562,24 @@ export type Exchange = {
 /** The reason why a buyer pays no tax. "export": The lots are exported. "intra_community": The lots go to a business in another EU member state. It needs the buyer's VAT number, and does not apply to lots under the margin scheme. "exempt": The buyer is exempt, such as a dealer with a resale certificate. */
 export type Exemption = "export" | "intra_community" | "exempt";
 
+/** A gift without the link that accepts it. */
+export type ExportedGift = {
+  /** The gift's ID, which is needed to withdraw it. */
+  gift_id: string;
+  /** The amount, if the gift is money. */
+  money?: Money;
+  /** The gift's status. */
+  state: GiftState;
+  /** The user who accepted the gift. */
+  taken_by?: string;
+  /** The ticket, if the gift is a ticket. */
+  ticket?: OfferedTicket;
+  /** The recipient's email address. */
+  to_mail?: string;
+  /** When the gift returns to its sender, unless it is accepted first. */
+  until: string;
+};
+
 /** A time series. Intervals without activity are omitted. */
 export type FiguresOverTime = {
   /** The length of each interval, in seconds. */
@@ -2969,26 +2987,8 @@ export type OfferLot = {
   sale_id: string;
 };
 
-/** A gift without the link that accepts it. */
-export type OfferedGift = {
-  /** The gift's ID, which is needed to withdraw it. */
-  gift_id: string;
-  /** The amount, if the gift is money. */
-  money?: Money;
-  /** The gift's status. */
-  state: GiftState;
-  /** The user who accepted the gift. */
-  taken_by?: string;
-  /** The ticket, if the gift is a ticket. */
-  ticket?: OfferedTicket;
-  /** The recipient's email address. */
-  to_mail?: string;
-  /** When the gift returns to its sender, unless it is accepted first. */
-  until: string;
-};
-
 /** A gift as the holder of its link sees it. */
-export type OfferedGift2 = {
+export type OfferedGift = {
   /** The sender's first name and the initial of their last name. */
   from_name?: string;
   /** The gift's ID, which is needed to withdraw it. */
@@ -3563,7 +3563,7 @@ export type PersonalData = {
   /** The name under which the user answers requests at the main desk. */
   desk_name?: string;
   /** The gifts that the user has offered, newest first. */
-  gifts: Array<OfferedGift>;
+  gifts: Array<ExportedGift>;
   /** The latest notifications, newest first. */
   notifications: Array<News>;
   /** The wallets, and the orders and support requests that are not archived. */
@@ -5949,7 +5949,7 @@ export interface Calls {
   find_sale_user: { sent: FindSaleUser; answer: NamedUser };
   follow: { sent: Follow; answer: Followed };
   forget_person: { sent: ForgetPerson; answer: PersonSaved };
-  gift: { sent: AskGift; answer: OfferedGift2 };
+  gift: { sent: AskGift; answer: OfferedGift };
   gifts: { sent: undefined; answer: OwnGifts };
   give_back: { sent: GiveBack; answer: GivenBack };
   give_consent: { sent: GiveConsent; answer: PersonSaved };

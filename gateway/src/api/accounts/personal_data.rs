@@ -33,7 +33,7 @@ pub(super) struct PersonalData {
     /// The latest notifications, newest first.
     notifications: Vec<Notification>,
     /// The gifts that the user has offered, newest first.
-    gifts: Vec<OfferedGift>,
+    gifts: Vec<ExportedGift>,
     /// The user's marks as a bidder.
     reputation: Reputation,
     /// The name under which the user answers requests at the main desk.
@@ -43,7 +43,7 @@ pub(super) struct PersonalData {
 
 /// A gift without the link that accepts it.
 #[derive(Debug, Serialize, JsonSchema)]
-struct OfferedGift {
+struct ExportedGift {
     #[serde(flatten)]
     gift: Gift,
     /// The recipient's email address.
@@ -95,7 +95,7 @@ pub(super) async fn personal_data(
         true => gifts::of(grid, user).await?,
         false => Vec::new(),
     };
-    let offered = |(gift, to_mail)| OfferedGift { gift, to_mail };
+    let offered = |(gift, to_mail)| ExportedGift { gift, to_mail };
     Ok(PersonalData {
         overview: merge::own(grid, user).await?,
         notifications,
