@@ -15,7 +15,6 @@ use uuid::Uuid;
 use super::accounts::{Consignor, StoredStatement, paid_back};
 use super::checks::{self, CODE_BYTES_MAX, amount, at_a_time, require};
 use super::cost::LotRates;
-use super::invoices::end_of_year;
 use super::messages::{
     Change, ConsignorDetails, ConsignorNumbers, CorrectionKind, LOTS_MAX, MarkSellersPaid, NewLot,
     RecordedPayment, Rejection, SaleStage, SellerPayout, SetConsignors, Settlement, Statement,
@@ -28,6 +27,7 @@ use crate::feature_level::{LEVEL_CONSIGNMENT, LEVEL_REPAIRS};
 use crate::fold_code;
 use crate::ids::UserId;
 use crate::messages::Context;
+use crate::moment::Moment;
 use crate::payments::wallet::Account;
 use crate::payments::wallet::messages::{Movement, SaleMoney};
 
@@ -431,7 +431,7 @@ impl Sale {
     }
 
     pub(super) fn plan_forgetting(&mut self, now: Timestamp) {
-        let until = end_of_year(now, self.terms.keep_years);
+        let until = Moment(now).end_of_year(self.terms.keep_years);
         self.turns.insert((until.0, Turn::ForgetConsignors));
     }
 
@@ -442,12 +442,13 @@ impl Sale {
             .statements
             .last()
             .map(|stored| stored.statement.issued_at.0);
-        let is_recent = latest.is_some_and(|at| now < end_of_year(at, self.terms.keep_years).0);
+        let is_recent =
+            latest.is_some_and(|at| now < Moment(at).end_of_year(self.terms.keep_years).0);
         let is_open =
             |account: &Arc<Consignor>| account.balance != 0 || payable(&account.unstated) != 0;
         if is_recent || self.consignors.iter().any(is_open) {
             self.turns
-                .insert((end_of_year(now, 0).0, Turn::ForgetConsignors));
+                .insert((Moment(now).end_of_year(0).0, Turn::ForgetConsignors));
         } else {
             self.erase_consignors(context);
         }

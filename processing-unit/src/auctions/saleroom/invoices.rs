@@ -266,7 +266,7 @@ impl Sale {
         lines: Vec<InvoiceLine>,
     ) -> u32 {
         let number = self.invoices.len() as u32 + 1;
-        let kept_until = end_of_year(context.now(), self.terms.keep_years);
+        let kept_until = Moment(context.now()).end_of_year(self.terms.keep_years);
         let invoice = Invoice {
             sale_id: self.sale_id,
             number,
@@ -440,11 +440,4 @@ impl KeptInvoice {
 
 pub(super) fn sum(lines: &[InvoiceLine]) -> i64 {
     lines.iter().map(|line| line.cost.total.minor).sum()
-}
-
-/// The end of the year that is `years` after the current one. Legal retention periods run from the end of a year.
-pub(super) fn end_of_year(now: Timestamp, years: u32) -> Moment {
-    let year = Moment(now).to_string()[..4].parse::<u32>().ok();
-    let end = year.and_then(|year| Moment::of_day(&format!("{}-01-01", year + years + 1)));
-    end.unwrap_or(Moment(now))
 }
