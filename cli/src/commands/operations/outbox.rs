@@ -36,14 +36,14 @@ pub(crate) enum OutboxCommand {
     List,
     /// Retry a failed job, or all of them
     Retry {
-        /// Job ID as PARTITION:NUMBER, such as 3:17
-        #[arg(required_unless_present = "all")]
+        /// Job ID as PARTITION:NUMBER, such as 3:17. Omit it with --all
+        #[arg(required = true)]
         job: Option<String>,
         /// Retry every failed or suspended job
         #[arg(long, conflicts_with = "job")]
         all: bool,
         /// With --all, retry only the jobs of this kind
-        #[arg(long, conflicts_with = "job", value_parser = JobKind::ALL.map(JobKind::as_str))]
+        #[arg(long, requires = "all", conflicts_with = "job", value_parser = JobKind::ALL.map(JobKind::as_str))]
         kind: Option<String>,
     },
     /// Stop retrying a job. It counts as failed until `retry` or `drop`
