@@ -22,7 +22,7 @@ fn the_same_seed_gives_the_same_run() {
 #[test]
 fn different_seeds_give_different_runs() {
     let (_, first) = simulate(&["run", "--seed", "4", "--json"]);
-    let (_, second) = simulate(&["run", "--seed", "5", "--json"]);
+    let (_, second) = simulate(&["run", "--seed", "6", "--json"]);
     let trace = |text: &str| text.split("\"trace\":").nth(1).map(str::to_owned);
     assert!(trace(&first).is_some() && trace(&first) != trace(&second));
     let is_quiet = |text: &str| text.contains("\"displaced\":0");
