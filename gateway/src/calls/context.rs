@@ -118,7 +118,12 @@ impl<'a> CallContext<'a> {
         position: Cursor,
     ) -> Result<(), Failure> {
         let viewer = (EventId(event_id), self.by.caller.actor());
-        Box::pin(self.grid().check_visible(viewer, position))
+        // These reads may have bypassed a nearby replica that is cut off, and will not reach `position`.
+        let read = match self.read_of(event_id)? {
+            read @ (Read::Linearizable | Read::StaleWithin(_)) => read,
+            Read::Stale | Read::AtLeast(_) => Read::AtLeast(position),
+        };
+        Box::pin(self.grid().check_visible(viewer, read))
             .await
             .map(drop)
     }

@@ -6,7 +6,6 @@
 use std::time::{Duration, Instant};
 
 use grid::Read;
-use grid_core::Cursor;
 use processing_unit::auctions::auction::Actor;
 use processing_unit::domains::{self, DomainQuery};
 use processing_unit::ticketing::show::{self, ShowQuery};
@@ -60,15 +59,13 @@ impl Grid {
         Ok(visibility)
     }
 
-    /// Returns `not_found` unless the caller may see the event, in a state that includes `position`.
+    /// Returns `not_found` unless the caller may see the event.
     pub(crate) async fn check_visible(
         &self,
         viewer: (EventId, Actor),
-        position: Cursor,
+        read: Read,
     ) -> Result<Visibility, Failure> {
-        let seen = self
-            .visibility(viewer, Read::AtLeast(position), self.deadline())
-            .await?;
+        let seen = self.visibility(viewer, read, self.deadline()).await?;
         self.confirm_visible(viewer, seen).await
     }
 

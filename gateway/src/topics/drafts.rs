@@ -43,7 +43,11 @@ impl Hub {
         }
         let _turn = self.turn_of(id).await;
         if let Some(position) = due()
-            && Box::pin(self.grid.check_visible((EventId(id), by), position)).await?
+            && Box::pin(
+                self.grid
+                    .check_visible((EventId(id), by), Read::AtLeast(position)),
+            )
+            .await?
                 == Visibility::Public
         {
             self.registry_of(id).mark_public(topic, position);
