@@ -11,9 +11,8 @@ use super::state::{PROMOTER, Sale};
 use crate::accounts::person::messages::{self as person, Mail, MailKind};
 use crate::auctions::reputation::messages::{BidderActivity, MarkKind};
 use crate::common::hex::Hex;
-use crate::feature_level::LEVEL_REPAIRS;
 use crate::ids::UserId;
-use crate::messages::{Context, write};
+use crate::messages::{Context, may_notify, write};
 use crate::payments::wallet::Account;
 use crate::payments::wallet::messages::{Movement, SaleMoney};
 
@@ -183,10 +182,8 @@ impl Sale {
         }
     }
 
-    /// Below feature level 26, it is dropped if the queue of messages is full. Since then it exceeds the queue's limit, so a command
-    /// that can notify again and again must check for room first.
     pub(super) fn notify(&self, context: Context, user: UserId, mail: Mail) {
-        if context.may_request() || context.feature_level() >= LEVEL_REPAIRS {
+        if may_notify(context) {
             write(context, (self.sale_id, user.0), person::Notice::Tell(mail));
         }
     }
