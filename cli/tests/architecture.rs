@@ -29,7 +29,7 @@ fn sources(folder: &Path) -> Vec<PathBuf> {
 }
 
 /// The top-level folders with crates, from the top down. A crate may use its own folder and those after it.
-const LAYERS: [&str; 13] = [
+const LAYERS: [&str; 14] = [
     "benches",
     "cli",
     "gateway",
@@ -40,6 +40,7 @@ const LAYERS: [&str; 13] = [
     "grid",
     "web",
     "config",
+    "http-client",
     "client",
     "sdk",
     "testing",
@@ -48,8 +49,11 @@ const LAYERS: [&str; 13] = [
 /// Crates that may use less than their layer allows, with the folders that they may use.
 const RESTRICTED: [(&str, &[&str]); 15] = [
     // These two only talk to gateways, and build without consensus or a database driver.
-    ("benches", &["cli/console", "grid/core", "client"]),
-    ("cli/console", &["processing-unit"]),
+    (
+        "benches",
+        &["cli/console", "grid/core", "http-client", "client"],
+    ),
+    ("cli/console", &["processing-unit", "http-client"]),
     ("cli/huge-pages", &[]),
     ("integrations/credentials", &[]),
     ("integrations/pictures", &[]),

@@ -51,10 +51,7 @@ impl Newcomers {
         seed: Uuid,
     ) -> reqwest::Result<Self> {
         Ok(Self {
-            http: reqwest::Client::builder()
-                .no_proxy()
-                .timeout(PATIENCE)
-                .build()?,
+            http: http_client::plain_builder().timeout(PATIENCE).build()?,
             gateways: gateways.to_vec(),
             mailbox,
             seed,

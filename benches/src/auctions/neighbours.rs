@@ -170,7 +170,7 @@ async fn create(api: &Api, count: usize) -> anyhow::Result<Vec<Uuid>> {
 impl Crowd {
     fn new(api: &Api) -> anyhow::Result<Self> {
         Ok(Self {
-            http: reqwest::Client::builder().no_proxy().build()?,
+            http: http_client::plain(),
             gateways: api.gateways().to_vec(),
             target: Target::new(api.gateways())?,
             olds: Vec::new(),

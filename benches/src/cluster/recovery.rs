@@ -286,7 +286,7 @@ async fn restart(scene: Scene<'_>, entry: &NodeEntry, way: StopMode) -> anyhow::
         }
     };
     let began = began(pid).context("the new process's beginning cannot be read")?;
-    let http = reqwest::Client::builder().no_proxy().build()?;
+    let http = http_client::plain();
     let ready = format!("{}/ready", entry.gateway_url());
     while !matches!(http.get(&ready).send().await, Ok(answer) if answer.status().is_success()) {
         if Instant::now() > deadline {

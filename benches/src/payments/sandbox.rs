@@ -108,7 +108,7 @@ pub(crate) async fn top_up(api: &Api, minor: i64, choice: &str) -> anyhow::Resul
             .filter_map(|payment| payment.url.clone());
         match (urls.next(), &paid_at) {
             (Some(url), None) => {
-                choose(&reqwest::Client::new(), &url, choice).await?;
+                choose(&http_client::plain(), &url, choice).await?;
                 paid_at = Some(url);
             }
             (None, Some(url)) => return Ok(url.clone()),
@@ -141,7 +141,7 @@ impl Provider {
         let url = reqwest::Url::parse(&page).context("the payment page's address")?;
         Ok(Self {
             origin: url.origin().ascii_serialization(),
-            http: reqwest::Client::builder().no_proxy().build()?,
+            http: http_client::plain(),
         })
     }
 

@@ -154,7 +154,7 @@ impl Api {
     /// # Errors
     /// If the HTTP client cannot be initialised.
     pub fn new(gateways: Vec<String>, user: Uuid) -> anyhow::Result<Self> {
-        let http = reqwest::Client::builder().no_proxy().build()?;
+        let http = http_client::plain();
         Ok(Self {
             http,
             gateways,

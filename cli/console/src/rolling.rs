@@ -133,8 +133,7 @@ pub async fn await_back(
     })
     .await
     .with_context(|| format!("node {}", node.id))?;
-    let http = reqwest::Client::builder()
-        .no_proxy()
+    let http = http_client::plain_builder()
         .timeout(REQUEST_TIMEOUT)
         .build()?;
     let ready = format!("{}/ready", node.gateway_url());

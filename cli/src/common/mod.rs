@@ -2,6 +2,5 @@
 
 pub(crate) mod cause;
 pub(crate) mod confirm;
-pub(crate) mod https;
 pub(crate) mod moment;
 pub(crate) mod time_format;

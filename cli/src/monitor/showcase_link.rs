@@ -18,10 +18,7 @@ pub(super) struct ShowcaseLink {
 
 impl ShowcaseLink {
     pub(super) fn new(url: String, token: AdminToken) -> anyhow::Result<Self> {
-        let http = reqwest::Client::builder()
-            .no_proxy()
-            .timeout(REQUEST_WAIT)
-            .build()?;
+        let http = http_client::plain_builder().timeout(REQUEST_WAIT).build()?;
         Ok(Self { url, token, http })
     }
 

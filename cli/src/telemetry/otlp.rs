@@ -7,13 +7,13 @@ use std::time::{Duration, Instant, SystemTime};
 use anyhow::Context as _;
 use grid::trace::{self, Span, Subject};
 use grid_config::TracingSettings;
+use http_client::{BoundedClient, Limits};
 use hyper::header::{CONTENT_TYPE, HeaderMap, HeaderName, HeaderValue};
 use hyper::{Request, Uri};
 use metrics::counter;
 use serde_json::{Value, json};
 use tokio::sync::mpsc;
 
-use crate::common::https::HttpsClient;
 use crate::failure::Failure;
 
 /// A span has a fixed size of about 130 bytes.
@@ -31,7 +31,7 @@ const KIND_SERVER: u8 = 2;
 const STATUS_ERROR: u8 = 2;
 
 struct Exporter {
-    client: HttpsClient,
+    client: BoundedClient,
     url: Uri,
     headers: HeaderMap,
     resource: Value,
@@ -106,7 +106,7 @@ impl Exporter {
             text("service.instance.id", instance),
         ];
         Ok(Self {
-            client: HttpsClient::new(url, None)?,
+            client: BoundedClient::new(url, None, Limits::default())?,
             url: endpoint(url)?,
             headers,
             resource: json!({"attributes": attributes}),
@@ -150,15 +150,16 @@ impl Exporter {
             .to_string();
         let mut pauses = RETRY_PAUSES.into_iter();
         loop {
-            let mut request = Request::post(&self.url).body(body.clone())?;
+            let mut request = Request::post(&self.url).body(body.clone().into())?;
             request.headers_mut().clone_from(&self.headers);
-            let (error, is_retryable) = match self.client.send(request).await {
-                Ok((status, _)) if status.is_success() => return Ok(()),
-                Ok((status, _)) => (
+            let response = self.client.send(request).await;
+            let (error, is_retryable) = match response.map(|response| response.status()) {
+                Ok(status) if status.is_success() => return Ok(()),
+                Ok(status) => (
                     anyhow::anyhow!("the collector answers {status}"),
                     matches!(status.as_u16(), 429 | 502..=504),
                 ),
-                Err(error) => (error, true),
+                Err(error) => (error.into(), true),
             };
             tokio::time::sleep(pauses.next().filter(|_| is_retryable).ok_or(error)?).await;
         }

@@ -112,7 +112,7 @@ pub(super) struct Streams {
 
 impl Streams {
     pub(super) fn new(address: SocketAddr, viewers_max: u32) -> anyhow::Result<Self> {
-        let http = reqwest::Client::builder().no_proxy();
+        let http = http_client::plain_builder();
         Ok(Self {
             address,
             password: random_uuid()?.simple().to_string(),

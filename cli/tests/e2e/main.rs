@@ -9,8 +9,6 @@ mod cluster;
 mod desk;
 #[path = "../../src/supervise/free_ports.rs"]
 mod free_ports;
-#[path = "../../src/common/https.rs"]
-mod https;
 mod operations;
 mod pages;
 mod payments;

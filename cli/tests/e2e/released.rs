@@ -176,7 +176,7 @@ fn move_to_free_ports(data_dir: &Path) {
 /// Sends a GET as a manager with the admin token. A user ID may follow the path after `#`.
 async fn get_as_manager(grid: &Grid, path: &str) -> Value {
     let (path, user) = path.split_once('#').unwrap_or((path, MANAGER));
-    let asked = reqwest::Client::new()
+    let asked = http_client::plain()
         .get(format!("{}{path}", grid.gateway(0)))
         .header("x-user-id", user)
         .header("x-roles", "manager")

@@ -205,7 +205,7 @@ impl Grid {
             address: gateway.address().to_string(),
             gateway: Some(gateway),
             node: Some(node),
-            http: reqwest::Client::new(),
+            http: http_client::plain(),
             peers,
             directory: place.directory,
         }

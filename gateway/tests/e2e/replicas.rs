@@ -79,7 +79,14 @@ async fn a_gateway_is_ready_while_a_majority_answers_through_it() {
     let url = format!("http://{}/ready", alone.address());
     let alone_says = async |wanted: StatusCode| {
         patiently("the other gateway's word", async {
-            while reqwest::get(&url).await.expect("an answer").status() != wanted {
+            while http_client::plain()
+                .get(&url)
+                .send()
+                .await
+                .expect("an answer")
+                .status()
+                != wanted
+            {
                 tokio::time::sleep(Duration::from_millis(50)).await;
             }
         })
@@ -93,7 +100,11 @@ async fn a_gateway_is_ready_while_a_majority_answers_through_it() {
     let lost = Instant::now();
     while lost.elapsed() < Duration::from_secs(3) {
         assert_eq!(one.get("/ready").await.0, StatusCode::OK);
-        let returned = reqwest::get(&url).await.expect("an answer");
+        let returned = http_client::plain()
+            .get(&url)
+            .send()
+            .await
+            .expect("an answer");
         assert_eq!(returned.status(), StatusCode::OK);
         tokio::time::sleep(Duration::from_millis(50)).await;
     }

@@ -92,7 +92,7 @@ pub(crate) async fn run(output: Output, plan: &WatchPlan, api: &Api) -> anyhow::
 
 /// Counts resumed subscriptions by source, over all gateways.
 async fn resumes(gateways: &[String]) -> anyhow::Result<BTreeMap<String, u64>> {
-    let http = reqwest::Client::builder().no_proxy().build()?;
+    let http = http_client::plain();
     let mut all = BTreeMap::new();
     for gateway in gateways {
         let url = format!("{}/metrics", gateway.trim_end_matches('/'));

@@ -82,7 +82,7 @@ impl<'a> Business<'a> {
     pub(super) fn new(api: &'a Api) -> anyhow::Result<Self> {
         Ok(Self {
             api,
-            browser: reqwest::Client::builder().no_proxy().build()?,
+            browser: http_client::plain(),
             seed: random_uuid()?,
             ledger: Ledger::default(),
         })

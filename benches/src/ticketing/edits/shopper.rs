@@ -32,7 +32,7 @@ pub(super) struct Till {
 impl Till {
     pub(super) fn new() -> anyhow::Result<Self> {
         Ok(Self {
-            http: reqwest::Client::builder().no_proxy().build()?,
+            http: http_client::plain(),
             turns: Semaphore::new(PAYING_AT_A_TIME),
         })
     }

@@ -11,6 +11,7 @@ use anyhow::{Context as _, bail, ensure};
 use clap::Args;
 use grid::NodeId;
 use grid::elastic::ScaleStatus;
+use http_client::{BoundedClient, Limits};
 use hyper::header::{AUTHORIZATION, CONTENT_TYPE};
 use hyper::{Method, Request, StatusCode};
 use serde_json::{Value, json};
@@ -18,7 +19,6 @@ use serde_json::{Value, json};
 use super::SCALE_PATH;
 use crate::api::Api;
 use crate::commands::server::process::ControlInputs;
-use crate::common::https::HttpsClient;
 use crate::failure::{Failure, NODE_REMOVED};
 
 const POLL_PAUSE: Duration = Duration::from_secs(1);
@@ -60,7 +60,7 @@ fn name(text: &str) -> Result<String, String> {
 }
 
 struct Driver {
-    client: HttpsClient,
+    client: BoundedClient,
     server: String,
     namespace: String,
     args: KubernetesArgs,
@@ -149,7 +149,11 @@ impl Driver {
             None => name(&args.read("namespace")?).map_err(anyhow::Error::msg)?,
         };
         Ok(Self {
-            client: HttpsClient::new(&server, Some(&args.service_account.join("ca.crt")))?,
+            client: BoundedClient::new(
+                &server,
+                Some(&args.service_account.join("ca.crt")),
+                Limits::default(),
+            )?,
             server: server.trim_end_matches('/').to_owned(),
             namespace,
             args,
@@ -173,12 +177,13 @@ impl Driver {
                 format!("Bearer {}", self.args.read("token")?),
             )
             .header(CONTENT_TYPE, "application/json")
-            .body(body.map(|body| body.to_string()).unwrap_or_default())?;
-        let (status, bytes) = self
+            .body(body.map(|body| body.to_string().into()).unwrap_or_default())?;
+        let response = self
             .client
             .send(request)
             .await
             .context("the Kubernetes API")?;
+        let (status, bytes) = (response.status(), response.into_body());
         let answer: Value = serde_json::from_slice(&bytes).unwrap_or_default();
         match status {
             StatusCode::NOT_FOUND | StatusCode::CONFLICT => Ok(None),

@@ -42,8 +42,7 @@ impl OutboxRunner {
         let services = settings.gateway.identity.push_services.clone();
         let pushes = Pushes::new(gateway::push_key(ticket_key), services);
         let mailer = mailer.with_pushes(pushes.context("news cannot be pushed")?);
-        let signals = WebhookSender::new(&settings.signals, Secrets::new(ticket_key))
-            .context("signals cannot be sent")?;
+        let signals = WebhookSender::new(&settings.signals, Secrets::new(ticket_key));
         let outside = Outside {
             providers,
             mailer: Some(mailer),

@@ -102,7 +102,7 @@ impl Sale {
         let money = json!({"money": euros(BUDGET)});
         api.post::<Value>("/v1/wallets/top-up", &money, None)
             .await?;
-        let browser = reqwest::Client::builder().no_proxy().build()?;
+        let browser = http_client::plain();
         for _ in 0..LOOKS_MAX {
             let wallets: Value = api.get("/v1/wallets").await?;
             let payments = wallets["payments"].as_array().into_iter().flatten();

@@ -102,9 +102,7 @@ async fn probe(http: &reqwest::Client, url: &str) -> (Answer, Option<String>) {
 }
 
 fn client() -> anyhow::Result<reqwest::Client> {
-    let client = reqwest::Client::builder()
-        .no_proxy()
-        .timeout(REQUEST_TIMEOUT);
+    let client = http_client::plain_builder().timeout(REQUEST_TIMEOUT);
     Ok(client.build()?)
 }
 

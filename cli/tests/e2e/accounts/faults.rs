@@ -54,7 +54,10 @@ impl Mails {
 
     /// The texts of the emails to `address` that contain `words`.
     async fn to(&self, address: &str, words: &str) -> Vec<String> {
-        let asked = reqwest::get(format!("{}/mail.json", self.sandbox.url)).await;
+        let asked = http_client::plain()
+            .get(format!("{}/mail.json", self.sandbox.url))
+            .send()
+            .await;
         let all: Vec<Value> = asked.expect("mails").json().await.expect("JSON");
         let its = all.iter().filter(|mail| mail["to"] == address);
         let texts = its.map(|mail| text(&mail["text"]).to_owned());
@@ -78,7 +81,7 @@ impl Mails {
 
 /// Sends a command with a login's token. The command must succeed.
 pub(crate) async fn send(grid: &Grid, login: Option<&Value>, path: &str, body: Value) -> Value {
-    let mut request = reqwest::Client::new().post(format!("{}{path}", grid.gateway(0)));
+    let mut request = http_client::plain().post(format!("{}{path}", grid.gateway(0)));
     if let Some(login) = login {
         request = request.bearer_auth(text(&login["access_token"]));
     }

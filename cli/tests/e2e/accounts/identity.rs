@@ -55,10 +55,7 @@ async fn a_token_buys_a_seat_until_it_is_taken_back_on_every_gateway() {
     let nobody = running.run(&["token", "issue"]);
     assert_eq!(nobody.code, 2, "{}", nobody.json);
 
-    let http = reqwest::Client::builder()
-        .no_proxy()
-        .build()
-        .expect("a client");
+    let http = http_client::plain();
     let call = async |gateway: usize, method: Method, path: &str, token: &str, body: Value| {
         let url = format!("{}{path}", running.gateway(gateway));
         let sent = http.request(method, url).bearer_auth(token).json(&body);

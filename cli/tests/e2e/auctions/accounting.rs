@@ -36,10 +36,7 @@ async fn top_up(grid: &Grid, user: u128, amount: &str) {
             .map(str::to_owned)
     })
     .await;
-    let http = reqwest::Client::builder()
-        .no_proxy()
-        .build()
-        .expect("a client");
+    let http = http_client::plain();
     let paying = http
         .post(page)
         .header("content-type", "application/x-www-form-urlencoded");

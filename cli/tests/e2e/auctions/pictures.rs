@@ -231,7 +231,7 @@ async fn the_demo_and_an_imported_catalogue_are_sales_with_pictures() {
         &["--demo", "--demo-pictures=1"],
     );
     if grid.has_database() {
-        let browser = Client::builder().no_proxy().build().expect("a client");
+        let browser = http_client::plain();
         the_demo_has_its_sales(&grid, &browser).await;
         what_is_unfit_is_refused_with_its_cause(&grid, &browser).await;
         a_catalogue_becomes_one_sale_once(&grid, folder.path()).await;

@@ -146,7 +146,7 @@ async fn the_showcase_guards_its_video_and_hands_its_sale_over() {
     let showcase = Showcase {
         sale_id: text(&grid.ready["demo"]["live_sale_id"]).to_owned(),
         grid,
-        http: Client::builder().no_proxy().build().expect("a client"),
+        http: http_client::plain(),
     };
     let video = async {
         showcase.only_the_staff_publishes().await;

@@ -203,7 +203,7 @@ fn restart(nodes: &mut Nodes, clocks: &FaultyClocks, ahead_s: i64, is_machine_re
 async fn await_clock_doubt(nodes: &Nodes, node: u64) {
     let url = format!("{}/ready", nodes.url(node));
     let said = wait_for("the node asks about its clock", async || {
-        let response = reqwest::get(&url).await.ok()?;
+        let response = http_client::plain().get(&url).send().await.ok()?;
         assert!(!response.status().is_success(), "it is ready");
         let said: Value = response.json().await.ok()?;
         Some(said["clock"].as_str()?.to_owned())
@@ -245,7 +245,7 @@ async fn a_start_with_a_clock_a_month_ahead_ends_no_auction_before_somebody_conf
         await_clock_doubt(&nodes, node).await;
     }
     assert_eq!(status(&nodes, &open), "open");
-    let refused = reqwest::Client::new()
+    let refused = http_client::plain()
         .post(format!("{}/v1/items", nodes.url(1)))
         .header("x-user-id", person(1).to_string())
         .json(&json!({"name": "Vase"}))

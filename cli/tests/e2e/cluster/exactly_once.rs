@@ -62,10 +62,7 @@ async fn a_retry_after_a_killed_leader_has_one_effect() {
     let event_id = text(&event["event_id"]).to_owned();
     let id: Uuid = event_id.parse().expect("an id");
     let partition = SlotLayout::new(4).expect("in range").partition_of(id);
-    let http = reqwest::Client::builder()
-        .no_proxy()
-        .build()
-        .expect("a client");
+    let http = http_client::plain();
     let mut holds = BTreeSet::new();
     // For each kill, the number of holds that are done before it.
     let moments = short_or_full(&[0, 8][..], &[0, 4, 8, 12, 16]);
@@ -109,7 +106,10 @@ async fn a_retry_after_a_killed_leader_has_one_effect() {
         // A node answers its peers before its gateway listens, and the next buyers may use that gateway.
         let restarted = usize::try_from(victim - 1).expect("small");
         wait_for("its gateway listens", async || {
-            let answer = reqwest::get(format!("{}/ready", grid.gateway(restarted))).await;
+            let answer = http_client::plain()
+                .get(format!("{}/ready", grid.gateway(restarted)))
+                .send()
+                .await;
             answer
                 .is_ok_and(|answer| answer.status() == 200)
                 .then_some(())

@@ -160,7 +160,10 @@ async fn the_clients_of_a_killed_gateway_go_on_at_another_with_their_cursors() {
     // The gateway is restarted, and serves the same cursor.
     wait_for("the killed gateway is back", async || {
         let back = grid.gateway_process_pid(0) != pid;
-        let ready = reqwest::get(format!("{one}/ready")).await;
+        let ready = http_client::plain()
+            .get(format!("{one}/ready"))
+            .send()
+            .await;
         (back && ready.is_ok_and(|response| response.status().is_success())).then_some(())
     })
     .await;
@@ -381,7 +384,10 @@ async fn gateways_of_their_own_over_mutual_tls_need_a_certificate_of_their_own()
     let auction_id = auction(&grid);
     let (status, answer) = bid(&grid, &url, &auction_id, 3, 10).await;
     assert_eq!(status, 201, "{answer}");
-    let metrics = reqwest::get(format!("{url}/metrics")).await;
+    let metrics = http_client::plain()
+        .get(format!("{url}/metrics"))
+        .send()
+        .await;
     assert!(metrics.expect("served").status().is_success());
     wait_for("it is on the list", async || {
         listed(&grid, &url).then_some(())

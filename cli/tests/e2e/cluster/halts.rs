@@ -109,7 +109,10 @@ async fn skip_a_command(grid: &Grid, bidder: Uuid) -> String {
             skip[2], skip[4]
         );
         assert_eq!(Scrape::of(grid.gateway(0)).await.values(&series), [1.0]);
-        let ready = reqwest::get(format!("{}/ready", grid.gateway(0))).await;
+        let ready = http_client::plain()
+            .get(format!("{}/ready", grid.gateway(0)))
+            .send()
+            .await;
         assert_eq!(
             ready.expect("a response").status(),
             200,

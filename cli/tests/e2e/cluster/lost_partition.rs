@@ -120,10 +120,7 @@ async fn a_lost_partition_affects_only_its_own_data() {
             .map(person)
             .find(|id| !is_lost(&id.to_string()))
             .expect("a user"),
-        http: reqwest::Client::builder()
-            .no_proxy()
-            .build()
-            .expect("a client"),
+        http: http_client::plain(),
     };
     let body = event_body();
     let (mut gone, mut left) = (Vec::new(), Vec::new());

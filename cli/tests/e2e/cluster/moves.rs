@@ -75,8 +75,7 @@ impl Observer {
         let token = grid.admin_token();
         let seen = Arc::clone(&owners);
         let task = tokio::spawn(async move {
-            let http = reqwest::Client::builder()
-                .no_proxy()
+            let http = http_client::plain_builder()
                 .timeout(Duration::from_secs(3))
                 .build()
                 .expect("a client");

@@ -75,7 +75,13 @@ fn ticks(pid: i32) -> u64 {
 /// The number of peer connections that a node has lost and opened, by its own metrics.
 async fn disconnects(nodes: &Nodes, node: u64) -> f64 {
     let url = format!("{}/metrics", nodes.url(node));
-    let text = reqwest::get(url).await.expect("it answers").text().await;
+    let text = http_client::plain()
+        .get(url)
+        .send()
+        .await
+        .expect("it answers")
+        .text()
+        .await;
     let text = text.expect("text");
     let line = text
         .lines()

@@ -298,8 +298,7 @@ impl Crowd {
             Arc::new(AtomicBool::new(false)),
             Arc::new(AtomicU64::new(0)),
         );
-        let http = reqwest::Client::builder().no_proxy().build();
-        let http = http.expect("a client");
+        let http = http_client::plain();
         let bidding = {
             let (http, gateways, topics) = (http.clone(), gateways.to_owned(), topics.clone());
             let (stop, bids) = (Arc::clone(&stop), Arc::clone(&bids));
@@ -375,7 +374,7 @@ async fn open(grid: &Grid) -> Topics {
 }
 
 async fn is_ready(gateway: &str) -> bool {
-    let asked = reqwest::get(format!("{gateway}/ready"));
+    let asked = http_client::plain().get(format!("{gateway}/ready")).send();
     let answer = tokio::time::timeout(ANSWER_WAIT, asked).await;
     matches!(answer, Ok(Ok(answer)) if answer.status().is_success())
 }

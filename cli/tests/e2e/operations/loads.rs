@@ -131,7 +131,10 @@ async fn one_joins_and_one_is_removed(grid: &Grid) -> DetachedNode {
 async fn metric(grid: &Grid, name: &str, label: &str) -> u64 {
     let mut sum = 0.0;
     for place in 0..3 {
-        let response = reqwest::get(format!("{}/metrics", grid.gateway(place))).await;
+        let response = http_client::plain()
+            .get(format!("{}/metrics", grid.gateway(place)))
+            .send()
+            .await;
         let text = response.expect("a response").text().await.expect("a body");
         let lines = text.lines().filter_map(|line| line.strip_prefix(name));
         let lines = lines.filter(|rest| rest.starts_with(['{', ' ']) && rest.contains(label));

@@ -23,7 +23,10 @@ pub(crate) struct Scrape {
 
 impl Scrape {
     pub(crate) async fn of(gateway: &str) -> Self {
-        let answer = reqwest::get(format!("{gateway}/metrics")).await;
+        let answer = http_client::plain()
+            .get(format!("{gateway}/metrics"))
+            .send()
+            .await;
         let text = answer.expect("served").text().await.expect("text");
         Self { text }
     }

@@ -9,7 +9,7 @@ use crate::support::{person, wait_for};
 async fn a_request_is_followed_to_where_it_was_applied() {
     let folder = tempfile::tempdir().expect("temporary directory");
     let nodes = Nodes::start(folder.path(), "--no-database").await;
-    let response = reqwest::Client::new()
+    let response = http_client::plain()
         .post(format!("{}/v1/items", nodes.url(2)))
         .header("x-user-id", person(1).to_string())
         .header("x-request-id", "order-4711")

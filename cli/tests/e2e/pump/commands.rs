@@ -128,7 +128,10 @@ async fn a_paused_pump_stays_paused_when_its_leader_dies() {
     .await;
     // The test's gateway may belong to the killed node.
     wait_for("the gateway answers", async || {
-        let answer = reqwest::get(format!("{}/ready", grid.gateway(0))).await;
+        let answer = http_client::plain()
+            .get(format!("{}/ready", grid.gateway(0)))
+            .send()
+            .await;
         answer.ok()?.status().is_success().then_some(())
     })
     .await;
@@ -321,7 +324,7 @@ async fn who_tried_to_buy_is_written_down_with_the_address_at_any_gateway() {
     let hold = text(&hold["hold_id"]).to_owned();
     let paid = json!({"payment_reference": "p-1"});
     let confirm = format!("{holds}/{hold}/confirm");
-    let another = reqwest::Client::new()
+    let another = http_client::plain()
         .post(format!("{}{confirm}", grid.gateway_process(0)))
         .header("x-user-id", person(2).to_string())
         .json(&paid);

@@ -146,7 +146,7 @@ impl Rig {
         for gateway in 0..3 {
             wait_for("every gateway is ready", async || {
                 let address = format!("{}/ready", self.grid.gateway(gateway));
-                let answer = reqwest::get(address).await.ok()?;
+                let answer = http_client::plain().get(address).send().await.ok()?;
                 answer.status().is_success().then_some(())
             })
             .await;

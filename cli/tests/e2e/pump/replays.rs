@@ -172,7 +172,10 @@ async fn an_auction_is_told_byte_for_byte_as_to_its_watchers() {
     kill_at_once(grid.node_pid(leader));
     let alive = usize::from(leader == 1);
     wait_for("another leads", async || {
-        let answer = reqwest::get(format!("{}/ready", grid.gateway(alive))).await;
+        let answer = http_client::plain()
+            .get(format!("{}/ready", grid.gateway(alive)))
+            .send()
+            .await;
         answer.ok()?.status().is_success().then_some(())
     })
     .await;

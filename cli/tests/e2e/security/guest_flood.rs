@@ -261,8 +261,7 @@ async fn flood_and_buy(of_guests: &tokio::runtime::Handle) {
     ];
     let grid = Grid::up_with(&folder.path().join("data"), &arguments);
     let client = || {
-        reqwest::Client::builder()
-            .no_proxy()
+        http_client::plain_builder()
             .timeout(PATIENCE)
             .build()
             .expect("a client")

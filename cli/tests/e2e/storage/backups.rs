@@ -8,7 +8,10 @@ use crate::storage::restores::pay_in;
 use crate::support::{Grid, grid as grid_alone, person, text};
 
 async fn has_metrics(grid: &Grid) {
-    let metrics = reqwest::get(format!("{}/metrics", grid.gateway(0))).await;
+    let metrics = http_client::plain()
+        .get(format!("{}/metrics", grid.gateway(0)))
+        .send()
+        .await;
     let metrics = metrics.expect("a response").text().await.expect("text");
     for name in [
         "grid_commit_seconds_bucket",

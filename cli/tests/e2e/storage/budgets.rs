@@ -27,7 +27,9 @@ fn finding(grid: &Grid, code: &str) -> Option<Value> {
 }
 
 async fn gauge(grid: &Grid, name: &str) -> f64 {
-    let scrape = reqwest::get(format!("{}/metrics", grid.gateway(0)))
+    let scrape = http_client::plain()
+        .get(format!("{}/metrics", grid.gateway(0)))
+        .send()
         .await
         .expect("it answers");
     let scrape = scrape.text().await.expect("text");

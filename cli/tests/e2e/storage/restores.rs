@@ -79,7 +79,7 @@ pub(crate) async fn pay_in(grid: &Grid, payer: u128) {
         Some(wallets["payments"][0]["url"].as_str()?.to_owned())
     })
     .await;
-    let form = reqwest::Client::new().post(page).body("choice=pay&back=");
+    let form = http_client::plain().post(page).body("choice=pay&back=");
     let form = form.header("content-type", "application/x-www-form-urlencoded");
     let paid = form.send().await.expect("an answer");
     assert!(paid.status().is_success(), "{paid:?}");

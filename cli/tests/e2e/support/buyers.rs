@@ -335,9 +335,9 @@ pub(crate) struct Crowd {
 impl Crowd {
     /// Starts the buyers and watchers. No other client may buy seats of this event.
     pub(crate) fn come(urls: &BTreeMap<u64, String>, event_id: &str) -> Self {
-        let http = reqwest::Client::builder().no_proxy().build();
+        let http = http_client::plain();
         let shared = Arc::new(Shared {
-            http: http.expect("a client"),
+            http,
             event_id: event_id.to_owned(),
             urls: urls.clone(),
             is_over: AtomicBool::new(false),

@@ -256,10 +256,7 @@ impl Grid {
             .expect("the binary is built");
         let ready = ready_line(&mut up);
         assert_eq!(ready["ready"], true, "{ready}");
-        let http = reqwest::Client::builder()
-            .no_proxy()
-            .build()
-            .expect("a client");
+        let http = http_client::plain();
         Self {
             up,
             ready,

@@ -193,7 +193,11 @@ impl Nodes {
         let pid = i32::try_from(self.children[&id].id()).expect("a process number");
         wait_for(&format!("node {id} is ready"), async || {
             assert!(is_running(pid), "node {id} has ended");
-            let response = reqwest::get(format!("{url}/ready")).await.ok()?;
+            let response = http_client::plain()
+                .get(format!("{url}/ready"))
+                .send()
+                .await
+                .ok()?;
             response.status().is_success().then_some(())
         })
         .await;
@@ -292,7 +296,7 @@ impl Nodes {
 
     /// The grid's status according to one node; `None` if the node does not respond.
     pub(crate) async fn status(&self, node: u64) -> Option<Value> {
-        let asked = reqwest::Client::new()
+        let asked = http_client::plain()
             .get(format!("{}/admin/v1/status", self.urls[&node]))
             .header("x-user-id", person(0).to_string())
             .header("x-roles", "manager")

@@ -29,7 +29,7 @@ async fn proves(grid: &Grid, event: &str) {
     // This gateway may belong to the killed node.
     let ready = format!("{}/ready", grid.gateway(0));
     wait_for("the gateway that the script asks is ready", async || {
-        let response = reqwest::get(&ready).await.ok()?;
+        let response = http_client::plain().get(&ready).send().await.ok()?;
         response.status().is_success().then_some(())
     })
     .await;

@@ -42,7 +42,7 @@ async fn curl(
     key: Option<&str>,
     body: &str,
 ) -> (u16, Value) {
-    let request = reqwest::Client::new().request(method, format!("{}{path}", grid.last_gateway()));
+    let request = http_client::plain().request(method, format!("{}{path}", grid.last_gateway()));
     let request = key.into_iter().fold(request, |request, key| {
         request.header("idempotency-key", key)
     });
@@ -368,7 +368,10 @@ async fn a_faulty_unit_is_contained(grid: &Grid) {
         Some(call("spin", &keys[refused]).await).filter(|(status, _)| *status != 503)
     });
     assert_eq!(retried.await.1["data"]["reason"], "fuel");
-    let metrics = reqwest::get(format!("{}/metrics", grid.last_gateway())).await;
+    let metrics = http_client::plain()
+        .get(format!("{}/metrics", grid.last_gateway()))
+        .send()
+        .await;
     let metrics = metrics.expect("a response").text().await.expect("text");
     assert!(
         metrics.contains(r#"grid_unit_fuel_total{unit="faulty"}"#),

@@ -309,9 +309,9 @@ async fn the_npm_package_installs_type_checks_and_runs_in_node() {
 
 /// Serves the page as its README says: from another local port, with the client that the gateway serves.
 async fn serve_parking_page(grid: &Grid) -> String {
-    let http = reqwest::Client::builder().no_proxy().build();
+    let http = http_client::plain();
     let address = format!("{}/web/spacegrid.js", grid.gateway(0));
-    let client = http.expect("a client").get(address).send().await;
+    let client = http.get(address).send().await;
     let client = client.expect("a response").text().await.expect("a body");
     let read = |name| {
         let path = in_project("examples/parking/page").join(name);

@@ -148,7 +148,10 @@ async fn events_arrive_once_and_in_order_while_the_broker_and_leaders_are_killed
         tokio::join!(calling, striking);
         wait_for("all nodes are ready", async || {
             for gateway in 0..3 {
-                let ready = reqwest::get(format!("{}/ready", grid.gateway(gateway))).await;
+                let ready = http_client::plain()
+                    .get(format!("{}/ready", grid.gateway(gateway)))
+                    .send()
+                    .await;
                 ready.and_then(reqwest::Response::error_for_status).ok()?;
             }
             Some(())

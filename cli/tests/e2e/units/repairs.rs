@@ -93,7 +93,7 @@ pub(crate) fn mirror_unit() -> Vec<u8> {
 
 async fn numbers_keep_their_digits(grid: &Grid, data_dir: &std::path::Path) {
     let (http, url) = (
-        reqwest::Client::new(),
+        http_client::plain(),
         format!("{}/v1/units/mirror/thing/ann", grid.gateway(0)),
     );
     let body = async |request: reqwest::RequestBuilder| {

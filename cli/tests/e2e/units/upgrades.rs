@@ -75,7 +75,7 @@ async fn drive(gateways: Vec<String>, driver: usize, load: Arc<Load>) -> (String
 }
 
 async fn admin(grid: &Grid, path: &str) -> Option<Value> {
-    let request = reqwest::Client::new().get(format!("{}/admin/v1/{path}", grid.last_gateway()));
+    let request = http_client::plain().get(format!("{}/admin/v1/{path}", grid.last_gateway()));
     request
         .bearer_auth(grid.admin_token())
         .send()

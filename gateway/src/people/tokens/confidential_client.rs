@@ -9,7 +9,6 @@
 use axum::body::Bytes;
 use axum::http::{Request, StatusCode, Uri, header};
 use grid_config::IdentitySettings;
-use http_body_util::Full;
 use serde::{Deserialize, Serialize};
 use tokio::sync::{OnceCell, Semaphore};
 
@@ -148,7 +147,7 @@ impl ConfidentialClient {
         let request = Request::post(endpoint)
             .header(header::CONTENT_TYPE, "application/x-www-form-urlencoded")
             .header(header::ACCEPT, "application/json")
-            .body(Full::from(self.form(grant)))
+            .body(self.form(grant).into())
             .map_err(|error| error.to_string())?;
         let (status, text) = self.provider.send(request).await?;
         let unread = |error: serde_json::Error| format!("the answer is {status}: {error}");

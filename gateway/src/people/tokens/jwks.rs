@@ -25,7 +25,7 @@ pub enum KeysError {
     #[error("gateway.identity.jwks_url must begin with https://, or http:// on this machine: {0}")]
     Insecure(String),
     /// The system has no certificate authorities to verify the provider's certificate.
-    #[error("the system's certificate authorities cannot be read: {0}")]
+    #[error(transparent)]
     NoAuthorities(std::io::Error),
     /// The file is unreadable or has no usable key.
     #[error("gateway.identity.jwks_file: {0}")]

@@ -295,7 +295,7 @@ async fn a23_requests_of_one_address_are_bounded() {
 #[tokio::test]
 async fn a33_an_address_logs_out_a_thousand_times_and_no_more() {
     let mut grid = Grid::with(only_the_harness_is_exempt).await;
-    let from_there = reqwest::Client::builder().local_address(IpAddr::V4(ONE));
+    let from_there = http_client::plain_builder().local_address(IpAddr::V4(ONE));
     grid.http = from_there.build().expect("a client");
     // This mode has no sessions to end, but logout requests still count against the limit.
     for number in 0..=1_000 {

@@ -62,7 +62,7 @@ impl Walk<'_> {
             providers: outbox::Providers::new(&Default::default()).expect("a client"),
             mailer: None,
             phones: None,
-            signals: Some(WebhookSender::new(&settings, Secrets::new(&[7; 32])).expect("a client")),
+            signals: Some(WebhookSender::new(&settings, Secrets::new(&[7; 32]))),
         };
         let (client, stop) = (
             self.grid.node.as_ref().expect("it runs").client(),

@@ -5,9 +5,8 @@
 
 use std::error::Error as _;
 
+use http_client::cause;
 use lettre::transport::smtp::Error as SmtpError;
-
-use crate::net::cause::cause;
 
 /// The length to which a mail server's error is truncated, in characters.
 const REASON_CHARS_MAX: usize = 200;

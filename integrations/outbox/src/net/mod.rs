@@ -1,6 +1,4 @@
-//! Network code that the integrations share: the HTTP client, rate limits, TLS roots and error descriptions.
+//! Network code that the integrations share: requests to a service, and its rate limits.
 
 pub(crate) mod budget;
-pub(crate) mod cause;
 pub(crate) mod service;
-pub(crate) mod trust;

@@ -7,16 +7,11 @@ use std::time::{Duration, SystemTime};
 use axum::body::Bytes;
 use axum::http::request::Builder;
 use axum::http::{HeaderMap, Request, Response, StatusCode, header};
-use http_body_util::{BodyExt, Full, Limited};
-use hyper_rustls::{HttpsConnector, HttpsConnectorBuilder};
-use hyper_util::client::legacy::Client as Connections;
-use hyper_util::client::legacy::connect::HttpConnector;
-use hyper_util::rt::TokioExecutor;
+use http_client::BoundedClient;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
 use crate::net::budget::{Budget, Limits, Urgency};
-use crate::net::cause::cause;
 use crate::outages;
 
 /// The timeout of a request.
@@ -110,16 +105,10 @@ pub(crate) struct Service {
     /// The `Authorization` header, if the service needs one.
     login: Option<String>,
     reason: Reason,
-    connections: Scheme,
+    client: BoundedClient,
     /// The rate limit, shared by all clones.
     budget: Option<Arc<Budget>>,
     urgency: Urgency,
-}
-
-#[derive(Clone, Debug)]
-enum Scheme {
-    Https(Connections<HttpsConnector<HttpConnector>, Full<Bytes>>),
-    Http(Connections<HttpConnector, Full<Bytes>>),
 }
 
 /// Omits the credentials.
@@ -133,24 +122,15 @@ impl Service {
     /// # Errors
     /// If the system has no root certificates.
     pub(crate) fn new(url: &str, login: Option<String>, reason: Reason) -> io::Result<Self> {
-        let connections = Connections::builder(TokioExecutor::new());
-        let connections = match url.starts_with("https://") {
-            true => {
-                let provider = rustls::crypto::ring::default_provider();
-                let connector = HttpsConnectorBuilder::new()
-                    .with_provider_and_native_roots(provider)?
-                    .https_only()
-                    .enable_http1()
-                    .build();
-                Scheme::Https(connections.build(connector))
-            }
-            false => Scheme::Http(connections.build(HttpConnector::new())),
+        let limits = http_client::Limits {
+            timeout: ANSWER_TIMEOUT,
+            response_bytes_max: ANSWER_BYTES_MAX,
         };
         Ok(Self {
             url: url.trim_end_matches('/').to_owned(),
             login,
             reason,
-            connections,
+            client: BoundedClient::new(url, None, limits)?,
             budget: None,
             urgency: Urgency::Open,
         })
@@ -272,16 +252,16 @@ impl Service {
         request: Builder,
         body: String,
     ) -> Result<(StatusCode, Bytes), RequestError> {
-        let request = request.body(Full::from(body));
+        let request = request.body(Bytes::from(body));
         let request = request.map_err(|error| RequestError::Later(error.to_string()))?;
         let Some(budget) = self.budget() else {
-            let answered = self.carry(request).await.map_err(RequestError::Later)?;
+            let answered = self.exchange(request).await.map_err(RequestError::Later)?;
             return Ok((answered.status(), answered.into_body()));
         };
         for _ in 0..TRIES_WHEN_BUSY {
             let turn = budget.turn(endpoint, self.urgency).await;
             let answered = self
-                .carry(request.clone())
+                .exchange(request.clone())
                 .await
                 .map_err(RequestError::Later)?;
             drop(turn);
@@ -310,25 +290,14 @@ impl Service {
         request: Builder,
         body: impl Into<Bytes>,
     ) -> Result<Response<Bytes>, String> {
-        let request = request.body(Full::new(body.into()));
+        let request = request.body(body.into());
         let request = request.map_err(|error| error.to_string())?;
-        self.carry(request).await
+        self.exchange(request).await
     }
 
-    async fn carry(&self, request: Request<Full<Bytes>>) -> Result<Response<Bytes>, String> {
-        let answer = async {
-            let answered = match &self.connections {
-                Scheme::Https(client) => client.request(request).await,
-                Scheme::Http(client) => client.request(request).await,
-            };
-            let (head, body) = answered.map_err(|error| cause(&error))?.into_parts();
-            let body = Limited::new(body, ANSWER_BYTES_MAX).collect().await;
-            let body = body.map_err(|error| error.to_string())?;
-            Ok(Response::from_parts(head, body.to_bytes()))
-        };
-        tokio::time::timeout(ANSWER_TIMEOUT, answer)
-            .await
-            .map_err(|_| format!("no answer within {} s", ANSWER_TIMEOUT.as_secs()))?
+    async fn exchange(&self, request: Request<Bytes>) -> Result<Response<Bytes>, String> {
+        let response = self.client.send(request).await;
+        response.map_err(|error| error.to_string())
     }
 }
 

@@ -3,65 +3,56 @@
 use axum::body::Bytes;
 use axum::http::{Request, StatusCode};
 use futures_util::{StreamExt, stream};
-use http_body_util::{BodyExt, Collected, Full, Limited};
-use hyper_rustls::{HttpsConnector, HttpsConnectorBuilder};
-use hyper_util::client::legacy::Client;
-use hyper_util::client::legacy::connect::HttpConnector;
-use hyper_util::rt::TokioExecutor;
+use http_client::{BoundedClient, Limits, tls};
+use reqwest::redirect::Policy;
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use serde_json::Value;
 use tickets::ApplePush;
-use tokio::time::{Duration, timeout};
+use tokio::time::Duration;
 use uuid::Uuid;
 
 use crate::net::service::Retry;
-use crate::net::trust;
 
 /// The number of concurrent pushes, all over one connection.
 const AT_A_TIME: usize = 64;
-const ANSWER_TIMEOUT: Duration = Duration::from_secs(10);
-/// The size limit of a response. Apple's are short.
-const ANSWER_BYTES_MAX: usize = 4_096;
-
-type Apple = Client<HttpsConnector<HttpConnector>, Full<Bytes>>;
+const LIMITS: Limits = Limits {
+    timeout: Duration::from_secs(10),
+    response_bytes_max: 64 << 10,
+};
 
 /// A client that presents the operator's pass certificate and uses HTTP/2, which Apple requires.
-fn connect(push: &ApplePush) -> Result<Apple, String> {
+fn connect(push: &ApplePush) -> Result<BoundedClient, String> {
     let (certificate, key) = &push.identity;
     let unreadable = |what: &str| format!("the certificate for passes: no {what} in PEM");
     let chain = CertificateDer::pem_slice_iter(certificate).collect::<Result<Vec<_>, _>>();
     let chain = chain.map_err(|_| unreadable("certificate"))?;
     let key = PrivateKeyDer::from_pem_slice(key).map_err(|_| unreadable("key"))?;
-    let config = trust::believing(trust::system_roots())
-        .map_err(|error| error.to_string())?
+    let roots = tls::system_roots().map_err(|error| error.to_string())?;
+    let mut config = tls::trusting(roots)
         .with_client_auth_cert(chain, key)
         .map_err(|error| format!("the certificate for passes: {error}"))?;
-    let connector = HttpsConnectorBuilder::new()
-        .with_tls_config(config)
-        .https_or_http()
-        .enable_http2()
-        .build();
-    let mut client = Client::builder(TokioExecutor::new());
-    Ok(client.http2_only(true).build(connector))
+    config.alpn_protocols = vec![b"h2".to_vec()];
+    let builder = http_client::builder(config)
+        .http2_prior_knowledge()
+        .redirect(Policy::none());
+    BoundedClient::from_builder(builder, LIMITS).map_err(|error| error.to_string())
 }
 
 /// Notifies one phone. Returns `false` if its push token is no longer valid.
-async fn notify_one(apple: &Apple, push: &ApplePush, to: &str) -> Result<bool, Retry> {
+async fn notify_one(apple: &BoundedClient, push: &ApplePush, to: &str) -> Result<bool, Retry> {
     // The token becomes part of the URL, so other characters are not allowed.
     if !to.bytes().all(|byte| byte.is_ascii_alphanumeric()) {
         return Ok(false);
     }
     let request = Request::post(format!("{}/3/device/{to}", push.url.trim_end_matches('/')))
         .header("apns-topic", &push.topic)
-        .body(Full::from("{}"));
+        .body(Bytes::from("{}"));
     let request = request.map_err(|error| error.to_string())?;
-    let answered = timeout(ANSWER_TIMEOUT, apple.request(request)).await;
-    let answered = answered.map_err(|_| "Apple does not answer".to_owned())?;
-    let answered = answered.map_err(|error| error.to_string())?;
-    let (head, body) = answered.into_parts();
-    let body = Limited::new(body, ANSWER_BYTES_MAX).collect();
-    let body = body.await.map(Collected::to_bytes).unwrap_or_default();
+    let response = apple.send(request).await;
+    let (head, body) = response
+        .map_err(|error| format!("Apple: {error}"))?
+        .into_parts();
     let said: Value = serde_json::from_slice(&body).unwrap_or_default();
     match (head.status, said["reason"].as_str().unwrap_or_default()) {
         // The pass was removed from the phone, or the token was never valid.

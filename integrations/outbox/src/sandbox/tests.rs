@@ -72,7 +72,7 @@ async fn a_payment_is_opened_once_and_stays_as_it_was_chosen() {
     let open = watch(&reference, 2_000);
     assert_eq!(client.attempt(a_try(9), &open).await, Attempt::NotYet);
 
-    let http = reqwest::Client::new();
+    let http = http_client::plain();
     let back = "javascript:alert(1)";
     let page = http.get(&url).query(&[("back", back)]).send();
     let page = page.await.expect("there").text().await.expect("text");
@@ -106,7 +106,10 @@ async fn a_payment_is_opened_once_and_stays_as_it_was_chosen() {
     for _ in 0..2 {
         assert_eq!(client.attempt(a_try(10), &refund(3, 250)).await, paid);
     }
-    let book = reqwest::get(format!("{}/book", again.url)).await;
+    let book = http_client::plain()
+        .get(format!("{}/book", again.url))
+        .send()
+        .await;
     let book: Value = book.expect("there").json().await.expect("JSON");
     assert_eq!(
         book[0]["refunds"].as_array().map(Vec::len),
@@ -127,7 +130,7 @@ async fn what_nobody_pays_is_closed_and_faults_come_as_ordered() {
     assert_eq!(lapsed, Attempt::Done(TaskResult::Lapsed));
 
     let order = |behaviour: Value| {
-        let asked = reqwest::Client::new().post(format!("{}/behaviour", sandbox.url));
+        let asked = http_client::plain().post(format!("{}/behaviour", sandbox.url));
         asked.json(&behaviour).send()
     };
     order(json!({"away_ms": 60_000})).await.expect("taken");
@@ -238,7 +241,7 @@ async fn paid() -> (tempfile::TempDir, TestClient) {
     let directory = tempfile::tempdir().expect("temporary");
     let started = start(&directory.path().join("book")).await;
     let asking = TestClient {
-        http: reqwest::Client::new(),
+        http: http_client::plain(),
         origin: started.expect("started").url,
     };
     asking.open("k", false).await;
@@ -413,7 +416,7 @@ async fn a_card_holds_money_until_it_is_taken_or_let_go_or_lapses() {
     let sandbox = start(&directory.path().join("book"))
         .await
         .expect("started");
-    let (client, http) = (providers(&sandbox), reqwest::Client::new());
+    let (client, http) = (providers(&sandbox), http_client::plain());
     let choose = async |url: &str, choice: &str| {
         let form = http
             .post(url)

@@ -19,7 +19,6 @@ mod secrets;
 #[cfg(test)]
 mod tests;
 
-use std::io;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -28,6 +27,7 @@ use axum::http::{Request, StatusCode, Uri, header, response};
 use grid_config::WebhookSettings;
 use grid_core::Timestamp;
 use http_body_util::{BodyExt, Full};
+use http_client::{cause, tls};
 use hyper::client::conn::http1;
 use hyper_util::rt::TokioIo;
 use processing_unit::desk::webhook::{Webhook, WebhookOutcome};
@@ -37,9 +37,7 @@ use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite};
 use tokio::net::TcpStream;
 use tokio_rustls::TlsConnector;
 
-use crate::net::cause::cause;
 use crate::net::service::retry_after;
-use crate::net::trust;
 use crate::payments::providers::JobAttempt;
 pub(crate) use failing_receivers::FailingReceivers;
 use receivers::{Guard, Receiver};
@@ -139,25 +137,20 @@ fn id_of(signal: &Webhook) -> uuid::Uuid {
     uuid::Builder::from_custom_bytes(bytes).into_uuid()
 }
 
-/// A connector that believes these authorities.
-fn connector(roots: RootCertStore) -> Result<TlsConnector, rustls::Error> {
-    let config = trust::believing(roots)?.with_no_client_auth();
-    Ok(TlsConnector::from(Arc::new(config)))
+fn connector(roots: RootCertStore) -> TlsConnector {
+    Arc::new(tls::trusting(roots).with_no_client_auth()).into()
 }
 
 impl WebhookSender {
-    /// Those of a grid, which knows its receivers' secrets.
-    ///
-    /// # Errors
-    /// When this build has no encryption that is safe.
-    pub fn new(settings: &WebhookSettings, secrets: Secrets) -> io::Result<Self> {
-        Ok(Self {
+    /// On a system without certificate authorities, only deliveries to HTTPS receivers fail.
+    pub fn new(settings: &WebhookSettings, secrets: Secrets) -> Self {
+        Self {
             guard: Guard::new(settings),
             secrets,
-            tls: connector(trust::system_roots()).map_err(io::Error::other)?,
+            tls: connector(tls::system_roots().unwrap_or_else(|_| RootCertStore::empty())),
             away: FailingReceivers::default(),
             patience: ANSWER_TIMEOUT,
-        })
+        }
     }
 
     /// Makes one attempt to deliver a webhook that has been pending from `since` on.

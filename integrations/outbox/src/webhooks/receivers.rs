@@ -11,8 +11,7 @@ use axum::http::Uri;
 use axum::http::uri::PathAndQuery;
 use futures_util::future::BoxFuture;
 use grid_config::{Network, WebhookSettings};
-
-use crate::net::cause::cause;
+use http_client::cause;
 
 /// The globally allocated addresses: all of IPv4, and a part of IPv6.
 const GIVEN_OUT: [&str; 2] = ["0.0.0.0/0", "2000::/3"];

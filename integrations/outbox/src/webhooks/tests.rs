@@ -63,7 +63,7 @@ fn new_sender(allowed: &[&str]) -> WebhookSender {
         allowed: allowed.iter().map(|&text| text.to_owned()).collect(),
         allow_http: true,
     };
-    WebhookSender::new(&settings, Secrets::new(&[7; 32])).expect("it can encrypt")
+    WebhookSender::new(&settings, Secrets::new(&[7; 32]))
 }
 
 fn new_webhook(url: String) -> Webhook {
@@ -317,7 +317,7 @@ async fn signals_go_out_encrypted_to_whoever_the_name_belongs_to() {
         allowed: vec!["127.0.0.0/8".to_owned()],
         allow_http: false,
     };
-    let mut sender = WebhookSender::new(&settings, Secrets::new(&[7; 32])).expect("it can encrypt");
+    let mut sender = WebhookSender::new(&settings, Secrets::new(&[7; 32]));
     mock(&mut sender);
     let deliver = async |sender: &WebhookSender, start: &str| {
         try_once(sender, format!("{start}:{port}")).await
@@ -326,7 +326,7 @@ async fn signals_go_out_encrypted_to_whoever_the_name_belongs_to() {
     assert!(unknown.contains("certificate"), "{unknown}");
     let mut roots = RootCertStore::empty();
     roots.add(certificate).expect("a certificate");
-    sender.tls = connector(roots).expect("it can encrypt");
+    sender.tls = connector(roots);
     assert_eq!(deliver(&sender, "https://orders.example").await, taken(204));
     let another = reason(deliver(&sender, "https://other.example").await);
     assert!(another.contains("certificate"), "{another}");

@@ -16,7 +16,7 @@ const POLLS_MAX: u32 = 150;
 
 pub(super) async fn stage(world: &World) -> anyhow::Result<()> {
     let behaviour = format!("{}/behaviour", world.mailbox_url.trim_end_matches("/mail"));
-    let http = reqwest::Client::builder().no_proxy().build()?;
+    let http = http_client::plain();
     let outage = json!({"away_ms": (POLL_PAUSE * POLLS_MAX).as_millis()});
     http.post(&behaviour)
         .json(&outage)

@@ -29,7 +29,10 @@ impl Stranger<'_> {
     }
 
     pub(super) async fn comes_too_early(&self, sale_id: &str) {
-        let served = reqwest::get(format!("{}/web/verify_draws.py", self.gateway)).await;
+        let served = http_client::plain()
+            .get(format!("{}/web/verify_draws.py", self.gateway))
+            .send()
+            .await;
         let script = served.expect("served").text().await.expect("text");
         assert!(script.lines().count() <= SCRIPT_LINES_MAX, "{script}");
         std::fs::write(self.folder.join("verify_draws.py"), script).expect("written");

@@ -237,7 +237,7 @@ async fn check_secrecy(grid: &Grid, sql: &mut PgConnection, sale_id: &str, price
     assert!(with_the_price.contains(&"changes".to_owned()));
 
     let history = format!("{}/admin/v1/history/{sale_id}?facts=all", grid.gateway(0));
-    let request = reqwest::Client::new().get(history);
+    let request = http_client::plain().get(history);
     let history = request.bearer_auth(grid.admin_token()).send().await;
     let history = history.expect("an answer").text().await.expect("text");
     let replay = tokio::task::block_in_place(|| {
@@ -252,7 +252,7 @@ async fn check_secrecy(grid: &Grid, sql: &mut PgConnection, sale_id: &str, price
 }
 
 async fn order_of(sandbox: &str, behaviour: &Value) {
-    let request = reqwest::Client::new().post(format!("{sandbox}/behaviour"));
+    let request = http_client::plain().post(format!("{sandbox}/behaviour"));
     let request = request.header("content-type", "application/json");
     let answer = request.body(behaviour.to_string()).send().await;
     assert!(answer.expect("an answer").status().is_success());

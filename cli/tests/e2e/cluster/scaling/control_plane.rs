@@ -4,11 +4,11 @@ use std::fs::{self, File};
 use std::path::PathBuf;
 use std::process::{Child, Command};
 
+use http_client::{BoundedClient, Limits};
 use hyper::{Method, Request};
 use serde_json::{Value, json};
 
 use crate::free_ports::free_ports;
-use crate::https::HttpsClient;
 use crate::support::{is_on_path, text, wait_for};
 
 pub(super) const CORE: &str = "/api/v1/namespaces/spacegrid";
@@ -28,7 +28,7 @@ impl Drop for Process {
 
 pub(super) struct ControlPlane {
     pub(super) url: String,
-    client: HttpsClient,
+    client: BoundedClient,
     folder: PathBuf,
     _processes: [Process; 3],
 }
@@ -82,11 +82,13 @@ impl ControlPlane {
             ports[2]
         ));
         let client = wait_for("the API server is ready", async || {
-            let client = HttpsClient::new(&url, Some(&folder.join("apiserver.crt"))).ok()?;
+            let client =
+                BoundedClient::new(&url, Some(&folder.join("apiserver.crt")), Limits::default())
+                    .ok()?;
             let request = Request::get(format!("{url}/readyz"))
                 .header("authorization", format!("Bearer {ADMIN_TOKEN}"));
-            let (status, _) = client.send(request.body(String::new()).ok()?).await.ok()?;
-            status.is_success().then_some(client)
+            let response = client.send(request.body("".into()).ok()?).await.ok()?;
+            response.status().is_success().then_some(client)
         })
         .await;
         let config = json!({
@@ -119,11 +121,12 @@ impl ControlPlane {
             .uri(format!("{}{path}", self.url))
             .header("authorization", format!("Bearer {ADMIN_TOKEN}"))
             .header("content-type", media_type);
-        let (status, bytes) = self
+        let response = self
             .client
-            .send(request.body(body).expect("valid"))
+            .send(request.body(body.into()).expect("valid"))
             .await
             .expect(path);
+        let (status, bytes) = (response.status(), response.into_body());
         let answer = serde_json::from_slice(&bytes).expect("JSON");
         assert!(status.is_success(), "{path}: {answer}");
         answer

@@ -136,7 +136,11 @@ impl Fleet {
 
     /// The body of `/ready`; `None` while nothing listens.
     pub(super) async fn readiness(&self, id: u64) -> Option<Value> {
-        let response = reqwest::get(format!("{}/ready", self.url(id))).await.ok()?;
+        let response = http_client::plain()
+            .get(format!("{}/ready", self.url(id)))
+            .send()
+            .await
+            .ok()?;
         let is_ok = response.status().is_success();
         let body: Value = serde_json::from_slice(&response.bytes().await.ok()?).ok()?;
         assert_eq!(body["ready"], is_ok, "{body}");
@@ -191,7 +195,10 @@ impl Fleet {
 
     /// The series of a node's metrics that have a `partition` label, each with its value.
     pub(super) async fn partition_series(&self, id: u64) -> Vec<Series> {
-        let response = reqwest::get(format!("{}/metrics", self.url(id))).await;
+        let response = http_client::plain()
+            .get(format!("{}/metrics", self.url(id)))
+            .send()
+            .await;
         let metrics = response.expect("served").text().await.expect("text");
         let series = metrics.lines().filter_map(|line| {
             let (name, rest) = line.split_once("{partition=\"")?;
@@ -215,7 +222,7 @@ impl Fleet {
 
     /// Sends a request to node 1 as a user: a `POST` with a body, else a `GET`.
     pub(super) async fn call(&self, user: u128, path: &str, body: Option<Value>) -> Value {
-        let (http, url) = (reqwest::Client::new(), format!("{}{path}", self.url(1)));
+        let (http, url) = (http_client::plain(), format!("{}{path}", self.url(1)));
         let request = match body {
             Some(body) => http
                 .post(url)

@@ -194,7 +194,7 @@ async fn pages_are_cached(grid: &Grid) {
 }
 
 async fn a_request_is_traced(grid: &Grid, auction_id: &str, spans: &Spans) {
-    let request = reqwest::Client::new()
+    let request = http_client::plain()
         .post(format!(
             "{}/v1/auctions/{auction_id}/bids",
             grid.gateway_process(0)

@@ -173,7 +173,7 @@ async fn top_up(fleet: &Fleet, user: u128) {
         let wallets = fleet.call(user, "/v1/wallets", None).await;
         Some(wallets["payments"][0]["url"].as_str()?.to_owned())
     });
-    let form = reqwest::Client::new()
+    let form = http_client::plain()
         .post(page.await)
         .body("choice=pay&back=");
     let form = form.header("content-type", "application/x-www-form-urlencoded");

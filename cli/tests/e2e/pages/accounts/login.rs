@@ -42,10 +42,7 @@ pub(crate) fn token(grid: &Grid, number: u128, roles: &str) -> String {
 
 /// Posts an offer as the host.
 pub(crate) async fn offer(grid: &Grid, path: &str, body: Value) -> Value {
-    let http = reqwest::Client::builder()
-        .no_proxy()
-        .build()
-        .expect("a client");
+    let http = http_client::plain();
     let sent = http.post(format!("{}{path}", grid.gateway(0))).json(&body);
     let answer = sent.bearer_auth(token(grid, 99, "host")).send().await;
     let answer = answer.expect("an answer");

@@ -124,8 +124,8 @@ async fn check_hammer_in_clip(page: &mut Page, sale: &Sale<'_>, lot: u32) {
 
 /// The media server's status for a request. An empty offer that passes the access check gets 406 for WHIP.
 async fn media_status(method: Method, url: &str) -> u16 {
-    let http = reqwest::Client::builder().no_proxy().build();
-    let request = http.expect("a client").request(method, url);
+    let http = http_client::plain();
+    let request = http.request(method, url);
     let response = request.header("content-type", "application/sdp").send();
     response.await.expect("a response").status().as_u16()
 }

@@ -120,7 +120,7 @@ pub(super) async fn picture(grid: &Grid, colour: [u8; 4]) -> Value {
         }
     });
     let jpeg = pictures::jpeg(&pixels.collect::<Vec<u8>>(), SIDE_PIXELS, SIDE_PIXELS);
-    let sending = reqwest::Client::new()
+    let sending = http_client::plain()
         .post(format!("{}/v1/pictures", grid.gateway(0)))
         .bearer_auth(&grid.tokens[&person(99)])
         .body(jpeg.expect("a picture").bytes);

@@ -11,7 +11,7 @@ use crate::support::browser::{Browser, chromium};
 use crate::support::nodes::{ADMIN_TOKEN, Nodes};
 
 async fn only_the_token_opens_anything(url: &str) {
-    let http = Client::builder().no_proxy().build().expect("a client");
+    let http = http_client::plain();
     let status = async |method: Method, path: &str, token: &str| {
         let request = http
             .request(method, format!("{url}/admin/v1/{path}"))

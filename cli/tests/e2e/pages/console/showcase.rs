@@ -118,10 +118,7 @@ async fn the_front_page_links_every_view(page: &mut Page) {
     let links = page
         .eval("[...document.querySelectorAll('#showcase-guide a')].map((link) => link.href)")
         .await;
-    let http = reqwest::Client::builder()
-        .no_proxy()
-        .build()
-        .expect("a client");
+    let http = http_client::plain();
     for link in links.as_array().expect("a list").iter().map(text) {
         assert_eq!(
             http.get(link).send().await.expect("a response").status(),

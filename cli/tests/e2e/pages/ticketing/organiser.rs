@@ -58,7 +58,10 @@ async fn choose_file(page: &mut Page, id: &str, content: &str) {
 
 async fn mail_to(sandbox: &str, address: &str, subject: &str) -> Value {
     wait_for(subject, async || {
-        let mails = reqwest::get(format!("{sandbox}/mail.json")).await;
+        let mails = http_client::plain()
+            .get(format!("{sandbox}/mail.json"))
+            .send()
+            .await;
         let mails: Vec<Value> = mails.expect("the sandbox").json().await.expect("JSON");
         let is_it =
             |mail: &Value| mail["to"] == address && text(&mail["subject"]).contains(subject);

@@ -63,7 +63,10 @@ pub(crate) async fn a_show_is_found_shared_and_bought(grid: &Grid, browser: &Bro
 async fn search_engines_read_it_without_a_script(grid: &Grid, evening: &Evening) {
     let read = async |path: &str, wanted: &str| {
         wait_for(wanted, async || {
-            let answer = reqwest::get(format!("{}{path}", grid.gateway(0))).await;
+            let answer = http_client::plain()
+                .get(format!("{}{path}", grid.gateway(0)))
+                .send()
+                .await;
             let whole = answer.expect("an answer").text().await.expect("text");
             whole.contains(wanted).then_some(whole)
         })

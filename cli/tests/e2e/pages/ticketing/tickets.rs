@@ -48,7 +48,10 @@ pub(crate) const MAIL: &str = "ann@example.com";
 /// The newest email in the sandbox whose subject contains `subject`.
 pub(crate) async fn mail(sandbox: &str, subject: &str) -> Value {
     wait_for("a mail", async || {
-        let mails = reqwest::get(format!("{sandbox}/mail.json")).await;
+        let mails = http_client::plain()
+            .get(format!("{sandbox}/mail.json"))
+            .send()
+            .await;
         let mails: Vec<Value> = mails.expect("the sandbox").json().await.expect("JSON");
         let mut mails = mails.into_iter();
         let mail = mails.find(|mail| text(&mail["subject"]).contains(subject))?;
@@ -310,7 +313,7 @@ async fn a_ticket_is_paid_given_away_let_in_once_and_given_back() {
 
 /// Sets whether the sandbox rejects refunds.
 async fn refuses_refunds(provider: &str, refuses: bool) {
-    let told = reqwest::Client::new()
+    let told = http_client::plain()
         .post(format!("{provider}/behaviour"))
         .json(&json!({"refuses_refunds": refuses}))
         .send();

@@ -108,7 +108,7 @@ impl Drop for Buyer {
 }
 
 async fn request_hold(url: &str, number: u128) -> Option<(u16, Value)> {
-    let sent = reqwest::Client::new()
+    let sent = http_client::plain()
         .post(url)
         .header("x-user-id", person(number).to_string())
         .header("idempotency-key", format!("hold-{number}"))

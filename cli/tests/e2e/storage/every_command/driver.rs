@@ -35,10 +35,7 @@ impl<'a> Driver<'a> {
         let mut values = Values::new(format!("{seed} {case}"));
         values.saved.insert("sandbox".to_owned(), sandbox.into());
         values.saved.insert("gone".to_owned(), gone.into());
-        let http = reqwest::Client::builder()
-            .no_proxy()
-            .build()
-            .expect("a client");
+        let http = http_client::plain();
         Self {
             grid,
             sandbox,

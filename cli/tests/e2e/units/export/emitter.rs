@@ -95,7 +95,7 @@ impl Caller {
     }
 
     pub(super) fn at(gateway: &str, entity: &str) -> Self {
-        let http = reqwest::Client::builder().no_proxy().timeout(CALL_WAIT);
+        let http = http_client::plain_builder().timeout(CALL_WAIT);
         Self {
             http: http.build().expect("a client"),
             gateways: vec![gateway.to_owned()],

@@ -76,7 +76,11 @@ impl DemoSite {
 
     /// The newest first.
     async fn mails(&self) -> Vec<Value> {
-        let mails = reqwest::get(&self.mails).await.expect("the sandbox");
+        let mails = http_client::plain()
+            .get(&self.mails)
+            .send()
+            .await
+            .expect("the sandbox");
         mails.json().await.expect("JSON")
     }
 

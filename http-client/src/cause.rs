@@ -6,7 +6,7 @@ use std::io;
 const CUTS: &str = "it cuts the connection";
 
 /// The message of the innermost error, which names the cause. The outer errors only name the code that failed.
-pub(crate) fn cause(error: &(dyn Error + 'static)) -> String {
+pub fn cause(error: &(dyn Error + 'static)) -> String {
     if let Some(error) = error.downcast_ref::<io::Error>() {
         if let Some(words) = words(error.kind()) {
             return words.to_owned();
@@ -47,7 +47,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_innermost_error_is_told_in_plain_words() {
+    fn the_innermost_error_is_described_in_plain_words() {
         let refused = io::Error::from(io::ErrorKind::ConnectionRefused);
         let around = io::Error::other(refused);
         assert_eq!(cause(&around), "nobody listens there: connection refused");

@@ -1,0 +1,30 @@
+//! Builds the project's HTTP clients. None of them uses a proxy.
+//!
+//! [`plain`] is for the grid's own gateways and child processes. [`BoundedClient`] is for outside services, which may hang or send
+//! responses of any size. Clippy forbids reqwest's own constructors, which panic because no default cryptography is compiled in.
+
+mod bounded;
+mod cause;
+pub mod tls;
+
+use reqwest::{Client, ClientBuilder};
+use rustls::{ClientConfig, RootCertStore};
+
+pub use bounded::{BoundedClient, Limits, SendError};
+pub use cause::cause;
+
+/// Starts a client with this TLS configuration.
+#[expect(clippy::disallowed_methods, reason = "every client starts here")]
+pub fn builder(tls: ClientConfig) -> ClientBuilder {
+    Client::builder().no_proxy().tls_backend_preconfigured(tls)
+}
+
+/// Starts a client for `http://` URLs. It trusts no certificate authority.
+pub fn plain_builder() -> ClientBuilder {
+    builder(tls::trusting(RootCertStore::empty()).with_no_client_auth())
+}
+
+/// A client for `http://` URLs, without a timeout.
+pub fn plain() -> Client {
+    plain_builder().build().expect("the options are constant")
+}
