@@ -105,33 +105,6 @@ pub(crate) fn seconds_to_ms(seconds: u64, field: &str) -> Result<u64, Failure> {
         .ok_or_else(|| Failure::bad_request(format!("`{field}` is too long")))
 }
 
-/// Encodes bytes as lower-case hexadecimal.
-pub(crate) fn hex(bytes: &[u8]) -> String {
-    use std::fmt::Write as _;
-
-    let mut text = String::with_capacity(bytes.len() * 2);
-    for byte in bytes {
-        // Writing to a string does not fail.
-        let _ = write!(text, "{byte:02x}");
-    }
-    text
-}
-
-/// Decodes exactly `N` bytes from hexadecimal of either case.
-pub(crate) fn from_hex<const N: usize>(text: &str) -> Option<[u8; N]> {
-    let digits = text.as_bytes();
-    if digits.len() != 2 * N {
-        return None;
-    }
-    let mut bytes = [0; N];
-    for (byte, pair) in bytes.iter_mut().zip(digits.chunks_exact(2)) {
-        let high = char::from(pair[0]).to_digit(16)?;
-        let low = char::from(pair[1]).to_digit(16)?;
-        *byte = u8::try_from(high * 16 + low).ok()?;
-    }
-    Some(bytes)
-}
-
 /// Formats a zoned time for email templates.
 pub(crate) fn zoned_text(at: processing_unit::Moment, zone: &jiff::tz::TimeZone) -> String {
     let at_ms = i64::try_from(at.0.as_millis()).unwrap_or(i64::MAX);
@@ -189,14 +162,5 @@ mod tests {
             assert!(time_from(text, "t").is_err(), "{text}");
         }
         assert!(!time(Timestamp::from_millis(u64::MAX)).is_empty());
-    }
-
-    #[test]
-    fn digits_are_read_and_written() {
-        assert_eq!(hex(&[0, 0x1f, 0xff]), "001fff");
-        assert_eq!(from_hex("001FfF"), Some([0, 0x1f, 0xff]));
-        for wrong in ["", "00", "00000", "00000g", "0000000"] {
-            assert_eq!(from_hex::<3>(wrong), None, "{wrong}");
-        }
     }
 }

@@ -312,7 +312,7 @@ impl DataDir {
     fn make_secret(&self, name: &str) -> anyhow::Result<String> {
         let mut secret = [0; SECRET_BYTES];
         getrandom::fill(&mut secret).map_err(|error| anyhow::anyhow!("{error}"))?;
-        let text: String = secret.iter().map(|byte| format!("{byte:02x}")).collect();
+        let text = hex::encode(secret);
         self.replace(name, text.as_bytes())?;
         Ok(text)
     }
@@ -375,14 +375,7 @@ impl DataDir {
 /// Parses a hex-encoded secret key.
 #[must_use]
 pub fn parse_secret(text: &str) -> Option<[u8; SECRET_BYTES]> {
-    if text.len() != 2 * SECRET_BYTES || !text.is_ascii() {
-        return None;
-    }
-    let mut key = [0; SECRET_BYTES];
-    for (place, byte) in key.iter_mut().enumerate() {
-        *byte = u8::from_str_radix(&text[2 * place..2 * place + 2], 16).ok()?;
-    }
-    Some(key)
+    hex::FromHex::from_hex(text).ok()
 }
 
 #[cfg(test)]

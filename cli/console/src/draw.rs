@@ -92,17 +92,10 @@ pub async fn read_order(api: &Api, event_id: &str) -> anyhow::Result<Vec<Row>> {
         .await
 }
 
-fn hex(bytes: &[u8]) -> String {
-    bytes.iter().map(|byte| format!("{byte:02x}")).collect()
-}
-
 fn from_hex<const N: usize>(text: &str, what: &str) -> anyhow::Result<[u8; N]> {
     let mut bytes = [0; N];
-    let is_hex = text.len() == 2 * N && text.bytes().all(|byte| byte.is_ascii_hexdigit());
+    let is_hex = hex::decode_to_slice(text, &mut bytes).is_ok();
     anyhow::ensure!(is_hex, "the {what} is not {N} bytes in hexadecimal digits");
-    for (place, byte) in bytes.iter_mut().enumerate() {
-        *byte = u8::from_str_radix(&text[2 * place..2 * place + 2], 16)?;
-    }
     Ok(bytes)
 }
 
@@ -111,7 +104,9 @@ fn from_hex<const N: usize>(text: &str, what: &str) -> anyhow::Result<[u8; N]> {
 /// # Errors
 /// If the secret is malformed.
 pub fn commitment(secret: &str) -> anyhow::Result<String> {
-    Ok(hex(&lottery::commitment(&from_hex(secret, "secret")?)))
+    Ok(hex::encode(lottery::commitment(&from_hex(
+        secret, "secret",
+    )?)))
 }
 
 /// Verifies the whole admission order.
@@ -129,7 +124,7 @@ pub fn verify(room: &Room, rows: &[Row]) -> anyhow::Result<Proof> {
     };
     let mut wrong = Vec::new();
     let secret_bytes = from_hex(secret, "secret")?;
-    if hex(&lottery::commitment(&secret_bytes)) != room.commitment {
+    if hex::encode(lottery::commitment(&secret_bytes)) != room.commitment {
         wrong.push("the secret is not the one that was committed to".to_owned());
     }
     let mut digest = lottery::LIST_DIGEST_START;
@@ -140,7 +135,7 @@ pub fn verify(room: &Room, rows: &[Row]) -> anyhow::Result<Proof> {
         }
         digest = lottery::extended(&digest, &from_hex(&row.pseudonym, "pseudonym")?);
     }
-    if hex(&digest) != room.list_digest {
+    if hex::encode(digest) != room.list_digest {
         wrong.push("the list is not the one that was sealed".to_owned());
     }
     if rows.len() != room.early as usize {
@@ -152,7 +147,7 @@ pub fn verify(room: &Room, rows: &[Row]) -> anyhow::Result<Proof> {
     }
     let entropy_bytes = from_hex(entropy, "entropy")?;
     let expected = lottery::seed(&secret_bytes, &entropy_bytes, &digest, room.event_id);
-    if hex(&expected) != *seed {
+    if hex::encode(expected) != *seed {
         wrong.push("the seed does not follow from secret, entropy and list".to_owned());
     }
     let early = u32::try_from(rows.len())?;
@@ -195,7 +190,7 @@ mod tests {
         let rows = (0u32..20)
             .map(|number| Row {
                 number,
-                pseudonym: hex(&names[number as usize]),
+                pseudonym: hex::encode(names[number as usize]),
                 rank: order
                     .iter()
                     .position(|at| *at == number)
@@ -206,9 +201,9 @@ mod tests {
             "event_id": event, "phase": "open", "paused": false, "opens_at": "", "rate_per_minute": 1,
             "pass_seconds": 1, "unsold": 1, "entries": 20, "early": 20, "waiting": 20, "next_rank": 0,
             "passes_open": 0, "passes_open_max": 1, "admitted": 0, "bought": 0, "expired": 0,
-            "given_back": 0, "left": 0, "commitment": hex(&lottery::commitment(&secret)),
-            "list_digest": hex(&digest), "entropy": hex(&entropy), "secret": hex(&secret),
-            "seed": hex(&seed),
+            "given_back": 0, "left": 0, "commitment": hex::encode(lottery::commitment(&secret)),
+            "list_digest": hex::encode(digest), "entropy": hex::encode(entropy), "secret": hex::encode(secret),
+            "seed": hex::encode(seed),
         });
         (serde_json::from_value(room).expect("a room"), rows)
     }
@@ -222,12 +217,12 @@ mod tests {
         let (first, second) = (swapped[0].rank, swapped[1].rank);
         (swapped[0].rank, swapped[1].rank) = (second, first);
         let mut renamed = rows.clone();
-        renamed[4].pseudonym = hex(&[77; 16]);
+        renamed[4].pseudonym = hex::encode([77; 16]);
         for changed in [&swapped[..], &renamed[..], &rows[..19], &rows[1..]] {
             assert!(!verify(&room, changed).expect("open").ok);
         }
         let mut other = room.clone();
-        other.secret = Some(hex(&[9; 32]));
+        other.secret = Some(hex::encode([9; 32]));
         assert!(!verify(&other, &rows).expect("open").ok);
         other.secret = None;
         assert!(verify(&other, &rows).is_err(), "nothing to check yet");

@@ -5,7 +5,7 @@ use std::str::FromStr;
 
 use ring::signature::{ED25519, Ed25519KeyPair, KeyPair, UnparsedPublicKey};
 
-use super::hash::{from_hex, sha256, to_hex};
+use super::hash::{from_hex, sha256};
 
 /// Length of both the secret seed and the public key.
 const KEY_BYTES: usize = 32;
@@ -87,7 +87,7 @@ impl AuditPublicKey {
     /// The key ID: the first 16 hexadecimal digits of the key's SHA-256 hash.
     #[must_use]
     pub fn id(&self) -> String {
-        let mut id = to_hex(&sha256(&[&self.0]));
+        let mut id = hex::encode(sha256(&[&self.0]));
         id.truncate(ID_DIGITS);
         id
     }
@@ -102,7 +102,7 @@ impl AuditPublicKey {
 impl fmt::Display for AuditPublicKey {
     /// Formats the key as 64 hexadecimal digits.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&to_hex(&self.0))
+        f.write_str(&hex::encode(self.0))
     }
 }
 

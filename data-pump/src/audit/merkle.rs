@@ -100,7 +100,7 @@ pub(crate) fn root_of_path(leaf: Hash, index: u64, leaves: u64, path: &[Hash]) -
 mod tests {
     use proptest::prelude::*;
 
-    use super::super::hash::{from_hex, to_hex};
+    use super::super::hash::from_hex;
     use super::*;
 
     /// Computes the root by the recursive definition in RFC 6962.
@@ -131,7 +131,7 @@ mod tests {
             Some(defined(&leaves)),
             root,
             "{}",
-            to_hex(&defined(&leaves))
+            hex::encode(defined(&leaves))
         );
     }
 

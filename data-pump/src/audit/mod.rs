@@ -32,7 +32,7 @@ mod tests;
 pub use canonical::{canonical_json, indented_json};
 pub use change::AuditedChange;
 pub(crate) use hash::sha256;
-pub use hash::{Hash, from_hex, to_hex};
+pub use hash::{Hash, from_hex};
 pub use key::{AuditKey, AuditPublicKey, KeyFormatError, Signature};
 pub use proof::{CheckedProof, Proof, ProofChange, ProofError, ProofRoot, Subject};
 pub use prover::{Prover, prove};

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use super::change::AuditedChange;
-use super::hash::{Hash, from_hex, to_hex};
+use super::hash::{Hash, from_hex};
 use super::key::AuditPublicKey;
 use super::merkle::root_of_path;
 use super::statement::{SignedRoot, Statement};
@@ -150,12 +150,12 @@ impl From<&SignedRoot> for ProofRoot {
             first_block: statement.first_block,
             last_block: statement.last_block,
             last_index: statement.last_index,
-            root: to_hex(&statement.root),
-            chain: to_hex(&statement.chain),
-            previous: to_hex(&statement.previous),
+            root: hex::encode(statement.root),
+            chain: hex::encode(statement.chain),
+            previous: hex::encode(statement.previous),
             signed_at_ms: statement.signed_at_ms,
             public_key: root.public_key.to_string(),
-            signature: to_hex(&root.signature),
+            signature: hex::encode(root.signature),
         }
     }
 }

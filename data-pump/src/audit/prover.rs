@@ -8,7 +8,6 @@ use uuid::Uuid;
 
 use super::block::Block;
 use super::canonical::canonical_json;
-use super::hash::to_hex;
 use super::merkle::Tree;
 use super::proof::{FORMAT, Proof, ProofChange, ProofError, ProofRoot, Subject};
 use super::statement::SignedRoot;
@@ -108,7 +107,7 @@ impl Prover {
             format: FORMAT.to_owned(),
             fact,
             leaf_index: i64::try_from(index).unwrap_or(i64::MAX),
-            path: path.iter().map(|hash| to_hex(hash)).collect(),
+            path: path.iter().map(hex::encode).collect(),
             root: ProofRoot::from(&*root),
         };
         match proof.check(&[root.public_key]) {

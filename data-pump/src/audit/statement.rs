@@ -2,7 +2,7 @@
 
 use uuid::Uuid;
 
-use super::hash::{Hash, sha256, to_hex};
+use super::hash::{Hash, sha256};
 use super::key::{AuditKey, AuditPublicKey, Signature};
 
 /// A Merkle root over the changes since the previous root, and the metadata that is signed with it.
@@ -49,9 +49,9 @@ impl Statement {
             self.first_block,
             self.last_block,
             self.last_index,
-            to_hex(&self.root),
-            to_hex(&self.chain),
-            to_hex(&self.previous),
+            hex::encode(self.root),
+            hex::encode(self.chain),
+            hex::encode(self.previous),
             self.signed_at_ms
         )
     }

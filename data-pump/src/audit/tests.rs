@@ -164,7 +164,10 @@ async fn a_history_that_was_written_anew_does_not_fit_roots_kept_elsewhere() {
     let by_hash = verify(&database.database.url, options, |_| {})
         .await
         .expect("can be read");
-    assert_eq!(by_hash.roots_not_found, [to_hex(&kept[0].statement.hash())]);
+    assert_eq!(
+        by_hash.roots_not_found,
+        [hex::encode(kept[0].statement.hash())]
+    );
     let options = VerifyOptions {
         since: kept,
         ..VerifyOptions::default()

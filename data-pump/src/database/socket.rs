@@ -6,6 +6,8 @@ use std::os::unix::ffi::OsStrExt;
 use std::os::unix::fs::{MetadataExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_encode};
+
 use super::DatabaseError;
 
 /// Appears only in the socket's file name. The server does not listen on TCP.
@@ -42,14 +44,12 @@ pub(super) fn socket_dir(home: &Path) -> PathBuf {
 
 /// A URL that sqlx and psql understand.
 pub(super) fn url(user: &str, database: &str, socket_dir: &Path) -> String {
-    let mut host = String::new();
-    for &byte in socket_dir.as_os_str().as_bytes() {
-        if byte.is_ascii_alphanumeric() || b"/-_.".contains(&byte) {
-            host.push(char::from(byte));
-        } else {
-            host.push_str(&format!("%{byte:02X}"));
-        }
-    }
+    const RESERVED: &AsciiSet = &NON_ALPHANUMERIC
+        .remove(b'/')
+        .remove(b'-')
+        .remove(b'_')
+        .remove(b'.');
+    let host = percent_encode(socket_dir.as_os_str().as_bytes(), RESERVED);
     format!("postgres://{user}@localhost:{SOCKET_PORT}/{database}?host={host}")
 }
 

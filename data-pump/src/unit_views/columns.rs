@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
 
-use crate::audit::{sha256, to_hex};
+use crate::audit::sha256;
 
 /// PostgreSQL allows 1,600 columns. Further fields, in the order of their names, are only in the column `data`.
 const FIELDS_MAX: usize = 1_500;
@@ -128,7 +128,7 @@ fn column_name(field: &str, taken: &mut BTreeSet<String>) -> Option<String> {
     if !is_fixed && (1..=IDENTIFIER_BYTES_MAX).contains(&field.len()) {
         return Some(field.to_owned());
     }
-    let hash = to_hex(&sha256(&[field.as_bytes()])[..NAME_HASH_BYTES]);
+    let hash = hex::encode(&sha256(&[field.as_bytes()])[..NAME_HASH_BYTES]);
     let start = &field[..field.floor_char_boundary(IDENTIFIER_BYTES_MAX - hash.len() - 1)];
     let readable = is_fixed.then(|| format!("{field}_field"));
     let mut candidates = readable.into_iter().chain([format!("{start}_{hash}")]);

@@ -21,7 +21,7 @@ use processing_unit::units::Deployment;
 use processing_unit::units::manifest::Manifest;
 use sqlx::{AssertSqlSafe, Connection, PgConnection};
 
-use crate::audit::{sha256, to_hex};
+use crate::audit::sha256;
 use crate::database::{explain, sqlstate};
 use crate::reports::{REPORT_ROLE, YIELD_TO_READERS};
 use columns::{Column, columns, identifier, literal};
@@ -86,7 +86,7 @@ impl Definition {
 
     fn fingerprint(&self) -> String {
         let query = self.query(&self.columns.iter().collect::<Vec<_>>());
-        to_hex(&sha256(&[query.as_bytes(), &[self.has_reader.into()]]))
+        hex::encode(sha256(&[query.as_bytes(), &[self.has_reader.into()]]))
     }
 
     /// The columns with the `existing` ones first, as `CREATE OR REPLACE VIEW` requires. `None` if an existing column is gone

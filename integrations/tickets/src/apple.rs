@@ -324,8 +324,7 @@ impl TicketFormat for ApplePass {
             .iter()
             .map(|(name, bytes)| {
                 let hash = digest(&SHA1_FOR_LEGACY_USE_ONLY, bytes);
-                let digits = hash.as_ref().iter().map(|byte| format!("{byte:02x}"));
-                ((*name).to_owned(), digits.collect::<String>().into())
+                ((*name).to_owned(), hex::encode(hash).into())
             })
             .collect();
         let manifest = Value::Object(manifest).to_string();

@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use anyhow::Context as _;
 use clap::Args;
-use data_pump::audit::{ProofRoot, newest_roots, to_hex};
+use data_pump::audit::{ProofRoot, newest_roots};
 use serde::{Deserialize, Serialize};
 
 use super::time;
@@ -54,7 +54,7 @@ pub(super) async fn run(context: &Context, args: &RootArgs) -> anyhow::Result<()
                 grouped(facts.unsigned_abs()),
                 time(statement.signed_at_ms),
                 root.public_key.id(),
-                to_hex(&statement.hash()),
+                hex::encode(statement.hash()),
             ]);
         }
         rows.to_string()

@@ -159,7 +159,7 @@ mod tests {
     fn ids_tell_keys_apart_and_stay_the_same() {
         let id = |byte: u8| ticket_key_id(&[byte; SECRET_BYTES]);
         assert_ne!(id(1), id(2));
-        let known = id(1).map(|byte| format!("{byte:02x}")).concat();
+        let known = hex::encode(id(1));
         assert_eq!(
             known, "2b1480f3871e53da2fa0db600c83e9a5",
             "grids remember it"

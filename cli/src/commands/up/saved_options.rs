@@ -113,7 +113,7 @@ pub(super) fn secrets(
         ),
     ];
     for (name, id, path) in ids {
-        let id = id.map(|byte| format!("{byte:02x}")).concat();
+        let id = hex::encode(id);
         let before = saved.keys.insert(name.to_owned(), id.clone());
         if !new_keys && before.is_some_and(|before| before != id) {
             return Err(lost(path, "is not the one that this grid has used").into());

@@ -24,7 +24,7 @@ use uuid::Uuid;
 use finding::Findings;
 pub use finding::{Fault, Finding};
 
-use super::hash::{Hash, to_hex};
+use super::hash::Hash;
 use super::key::AuditPublicKey;
 use super::statement::SignedRoot;
 use super::tables::newest_root;
@@ -244,7 +244,7 @@ pub async fn verify(
         .since_hashes
         .iter()
         .filter(|hash| !is_met(hash))
-        .map(|hash| to_hex(hash))
+        .map(hex::encode)
         .collect();
     Ok(Report {
         ok: roots_not_found.is_empty()

@@ -13,7 +13,7 @@ use super::rows::{ChangePosition, Comparison};
 use super::{Gap, PartitionReport, RootName, VerifyOptions};
 use crate::audit::block::Head;
 use crate::audit::cut::{Cut, read_cut};
-use crate::audit::hash::{Hash, to_hex};
+use crate::audit::hash::Hash;
 use crate::audit::key::AuditPublicKey;
 use crate::audit::statement::SignedRoot;
 use crate::audit::tables::{StoredBlock, blocks_after, newest_root, root_at};
@@ -354,7 +354,7 @@ impl<'a> Walk<'a> {
             unopened_parts: 0,
             newest_root: self.roots.newest.as_ref().map(|root| RootName {
                 number: root.number,
-                hash: to_hex(&root.hash()),
+                hash: hex::encode(root.hash()),
                 signed_at_ms: root.signed_at_ms,
             }),
             findings_in_all,

@@ -8,7 +8,7 @@ use uuid::Uuid;
 use super::finding::{Fault, Findings};
 use super::{Seam, VerifyOptions};
 use crate::audit::block::Head;
-use crate::audit::hash::{Hash, to_hex};
+use crate::audit::hash::Hash;
 use crate::audit::key::AuditPublicKey;
 use crate::audit::merkle::Frontier;
 use crate::audit::statement::{SignedRoot, Statement};
@@ -280,8 +280,8 @@ impl<'a> Roots<'a> {
         if tree.root() != statement.root || head.chain != statement.chain {
             let detail = format!(
                 "what is signed is {}, and the blocks come to {}",
-                to_hex(&statement.root),
-                to_hex(&tree.root())
+                hex::encode(statement.root),
+                hex::encode(tree.root())
             );
             return Some((Fault::RootAltered, detail));
         }

@@ -13,6 +13,7 @@ use axum::http::HeaderMap;
 use axum::response::Response;
 use axum::routing::post;
 use futures_util::StreamExt;
+use hex::FromHex;
 use processing_unit::UserId;
 use processing_unit::payments::provider_events::{self, EventOutcome};
 use ring::hmac;
@@ -22,7 +23,6 @@ use uuid::Uuid;
 use super::providers::Concerned;
 use crate::calls::Operation;
 use crate::connection::http::{Body, Problem, ok};
-use crate::convert::from_hex;
 use crate::failure::Failure;
 use crate::grid::Grid;
 use crate::protocol::code::ErrorCode;
@@ -145,8 +145,8 @@ fn is_signed(secret: &str, header: &str, text: &str, now_s: i64) -> bool {
     let mut signatures = fields().filter(|(name, _)| *name == "v1");
     at_s.abs_diff(now_s) <= SIGNED_S_MAX.unsigned_abs()
         && signatures.any(|(_, tag)| {
-            from_hex::<32>(tag)
-                .is_some_and(|tag| hmac::verify(&key, signed.as_bytes(), &tag).is_ok())
+            <[u8; 32]>::from_hex(tag)
+                .is_ok_and(|tag| hmac::verify(&key, signed.as_bytes(), &tag).is_ok())
         })
 }
 
@@ -159,10 +159,7 @@ mod tests {
     fn signature(secret: &str, at_s: i64, text: &str) -> String {
         let key = hmac::Key::new(hmac::HMAC_SHA256, secret.as_bytes());
         let tag = hmac::sign(&key, format!("{at_s}.{text}").as_bytes());
-        tag.as_ref()
-            .iter()
-            .map(|byte| format!("{byte:02x}"))
-            .collect()
+        hex::encode(tag)
     }
 
     #[test]

@@ -58,8 +58,7 @@ impl WebhookEndpoint {
         let at_s = jiff::Timestamp::now().as_second();
         let key = hmac::Key::new(hmac::HMAC_SHA256, self.secret.as_bytes());
         let tag = hmac::sign(&key, format!("{at_s}.{body}").as_bytes());
-        let tag = tag.as_ref().iter().map(|byte| format!("{byte:02x}"));
-        format!("t={at_s},v1={}", tag.collect::<String>())
+        format!("t={at_s},v1={}", hex::encode(tag))
     }
 }
 

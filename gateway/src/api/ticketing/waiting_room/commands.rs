@@ -14,7 +14,7 @@ use super::lookup::marker_of;
 use super::pass::{self, NoPass};
 use super::views::{self, phase};
 use crate::calls::{Call, CallContext, Operation, Who};
-use crate::convert::{from_hex, now, time_from};
+use crate::convert::{now, time_from};
 use crate::failure::{Detail, Failure};
 use crate::people::random_secret;
 use crate::protocol::code::ErrorCode;
@@ -62,8 +62,8 @@ pub(crate) fn calls() -> Vec<Call> {
 }
 
 fn digits(text: &str, field: &str) -> Result<[u8; 32], Failure> {
-    from_hex(text)
-        .ok_or_else(|| Failure::bad_request(format!("`{field}` has 64 hexadecimal digits")))
+    hex::FromHex::from_hex(text)
+        .map_err(|_| Failure::bad_request(format!("`{field}` has 64 hexadecimal digits")))
 }
 
 /// Hands a command over; a grid that follows older rules does not know it.

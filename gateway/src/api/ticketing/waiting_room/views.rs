@@ -5,7 +5,7 @@ use processing_unit::{EventId, UserId};
 use tickets::TicketSigner;
 
 use super::pass;
-use crate::convert::{hex, time};
+use crate::convert::time;
 use crate::protocol::waiting::{OrderView, PassView, Position, QueueView, RoomStateView};
 
 pub(super) fn position(ahead: Option<u32>, room: Option<&RoomView>) -> Position {
@@ -66,7 +66,7 @@ pub(super) fn queue(
     QueueView {
         event_id: event_id.0,
         number: place.number,
-        pseudonym: hex(&place.pseudonym),
+        pseudonym: hex::encode(place.pseudonym),
         state: state_of(place, room),
         rank: place.rank,
         position: position(place.ahead, room),
@@ -99,11 +99,11 @@ pub(super) fn room(room: &RoomView) -> RoomStateView {
         given_back: room.counts.given_back,
         left: room.counts.left,
         admitted_last_minute: room.admitted_last_minute,
-        commitment: hex(&room.commitment),
-        list_digest: hex(&room.list_digest),
-        entropy: room.entropy.map(|entropy| hex(&entropy)),
-        secret: revealed.map(|revealed| hex(&revealed.secret)),
-        seed: revealed.map(|revealed| hex(&revealed.seed)),
+        commitment: hex::encode(room.commitment),
+        list_digest: hex::encode(room.list_digest),
+        entropy: room.entropy.map(hex::encode),
+        secret: revealed.map(|revealed| hex::encode(revealed.secret)),
+        seed: revealed.map(|revealed| hex::encode(revealed.seed)),
     }
 }
 
@@ -118,7 +118,7 @@ pub(super) fn phase(phase: Phase) -> &'static str {
 pub(super) fn order_row(row: &OrderRow) -> OrderView {
     OrderView {
         number: row.number,
-        pseudonym: hex(&row.pseudonym),
+        pseudonym: hex::encode(row.pseudonym),
         rank: row.rank,
     }
 }

@@ -178,9 +178,7 @@ fn key_of(key: &str, body: &Value) -> String {
         return key.to_owned();
     }
     let digest = digest::digest(&digest::SHA256, body.to_string().as_bytes());
-    let digits = digest.as_ref().iter().take(4);
-    let digits: String = digits.map(|byte| format!("{byte:02x}")).collect();
-    format!("{key}-{digits}")
+    format!("{key}-{}", hex::encode(&digest.as_ref()[..4]))
 }
 
 impl YooKassa {
