@@ -25,7 +25,7 @@ pub(crate) struct BasePolicy {
     pub(crate) entry_bytes_max: u64,
     /// Number of blocks.
     pub(crate) blocks_max: u64,
-    /// A snapshot is also due if there are new blocks and the last snapshot (or, without one, the first entry) predates this
+    /// A snapshot is also due if there are newer entries and the last snapshot (or, without one, the first entry) predates this
     /// time.
     pub(crate) older_than: Timestamp,
 }
@@ -44,6 +44,7 @@ read_by_name! {
     #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
     struct Extent {
         first_index: Option<i64>,
+        last_index: Option<i64>,
         entry_bytes: i64,
         blocks: i64,
         base_index: Option<i64>,
@@ -74,7 +75,8 @@ impl Extent {
             >= policy.entry_bytes_max.max(base_bytes)
             || since(self.blocks, self.base_blocks) >= policy.blocks_max.saturating_mul(factor);
         let since_ms = self.since_ms.and_then(|ms| u64::try_from(ms).ok());
-        let is_old = since(self.blocks, self.base_blocks) > 0
+        // The counters are those of the upload, and the uploaded file may be a day older. An erasure in between must expire too.
+        let is_old = self.last_index > self.base_index
             && since_ms.is_some_and(|ms| Timestamp::from_millis(ms) < policy.older_than);
         (is_long || is_old).then(|| base.unwrap_or(0) + 1)
     }
@@ -87,7 +89,7 @@ pub(crate) async fn due(
     policy: BasePolicy,
 ) -> Result<Option<u64>, sqlx::Error> {
     let extent: Option<Extent> = sqlx::query_as(
-        "SELECT a.first_index, a.entry_bytes, a.blocks, s.log_index AS base_index,
+        "SELECT a.first_index, a.last_index, a.entry_bytes, a.blocks, s.log_index AS base_index,
                 s.entry_bytes AS base_entry_bytes, s.blocks AS base_blocks, s.chunks AS base_chunks,
                 (extract(epoch FROM coalesce(s.at, (
                      SELECT e.first_at FROM log_entries e
@@ -285,8 +287,15 @@ mod tests {
         assert_eq!(reached.due(policy), None);
         let long = with_base(extent(Some(41), 1_501, 15), 40, 501, 6);
         assert_eq!(long.due(policy), Some(41));
-        for (blocks, since_ms, due) in [(7, 4_999, Some(41)), (7, 5_000, None), (6, 4_999, None)] {
+        for (blocks, last, since_ms, due) in [
+            (7, 41, 4_999, Some(41)),
+            (7, 41, 5_000, None),
+            (6, 40, 4_999, None),
+            // The entry was archived before the older snapshot was uploaded.
+            (6, 41, 4_999, Some(41)),
+        ] {
             let aged = Extent {
+                last_index: Some(last),
                 since_ms: Some(since_ms),
                 ..with_base(extent(Some(41), 502, blocks), 40, 501, 6)
             };

@@ -34,6 +34,8 @@ const RETENTION_DAYS: i64 = 734;
 const DAY: Duration = Duration::from_secs(4);
 /// The days after which no trace may remain in the nodes' files.
 const DAYS_MAX: i64 = 20;
+/// The days after which the archive stores a new snapshot: a quarter of its retention period, rounded up.
+const SNAPSHOT_DAYS: i64 = 8;
 /// The days after which no trace may remain in the archive.
 const ARCHIVED_DAYS_MAX: i64 = 40;
 
@@ -102,6 +104,30 @@ async fn archived(database: &mut PgConnection) -> Vec<(i32, i64)> {
         .await
         .expect("an archive");
     rows.iter().map(|row| (row.get(0), row.get(1))).collect()
+}
+
+/// Waits on the day when a new snapshot is due until it is archived. The erased data expires one retention period after that snapshot,
+/// so a clock that skipped this day would postpone the expiry.
+async fn await_archived_snapshots(
+    clock: &FaultyClocks,
+    database: &mut PgConnection,
+    forgotten: &[(i32, i64)],
+) {
+    clock.set(NODES[0], (RETENTION_DAYS + SNAPSHOT_DAYS) * DAY_S);
+    let newer = "SELECT FROM log_snapshots WHERE partition = $1 AND log_index >= $2";
+    for &(partition, index) in forgotten {
+        wait_for(
+            "a snapshot from after the erasure is archived",
+            async || {
+                let query = sqlx::query(newer).bind(partition).bind(index);
+                query
+                    .fetch_optional(&mut *database)
+                    .await
+                    .expect("a result")
+            },
+        )
+        .await;
+    }
 }
 
 /// Registers a user, so that all of `TRACES` are stored.
@@ -209,6 +235,7 @@ async fn whoever_is_forgotten_is_found_nowhere_once_the_time_has_passed() {
         .await
         .expect("connected");
     let forgotten = archived(&mut sql).await;
+    assert_eq!(forgotten.len(), 4);
     follow_clock(&grid).await;
 
     let mut days = 0;
@@ -217,22 +244,22 @@ async fn whoever_is_forgotten_is_found_nowhere_once_the_time_has_passed() {
         assert!(days < DAYS_MAX, "{days} days later: {left:?}");
         days += 1;
         clock.set(NODES[0], (RETENTION_DAYS + days) * DAY_S);
+        if days == SNAPSHOT_DAYS {
+            await_archived_snapshots(&clock, &mut sql, &forgotten).await;
+        }
         tokio::time::sleep(DAY).await;
         left = files_with_traces(&data);
     }
     println!("{days} days later nothing is left in the nodes' files");
+    if days < SNAPSHOT_DAYS {
+        await_archived_snapshots(&clock, &mut sql, &forgotten).await;
+    }
     clock.set(NODES[0], (RETENTION_DAYS + ARCHIVED_DAYS_MAX) * DAY_S);
     follow_clock(&grid).await;
-    // The archive is pruned once a minute, and only after a new snapshot has been archived.
-    let states = "SELECT count(DISTINCT partition) FROM log_snapshots";
-    wait_for("each partition has a new state", async || {
-        let states = sqlx::query_scalar(states).fetch_one(&mut sql).await;
-        let states: i64 = states.expect("a count");
-        (states >= 4).then_some(())
-    })
-    .await;
+    // The archive is pruned once a minute.
     wait_for("nothing is left in the tables", async || {
         left = tables_with_traces(&mut sql, &forgotten).await;
+        println!("traces remain in {left:?}");
         left.is_empty().then_some(())
     })
     .await;
