@@ -25,34 +25,46 @@ use crate::calls::queries::query_entity;
 use crate::failure::Failure;
 use crate::grid::scatter::Coverage;
 use crate::people::authorisation::Who;
+use crate::quotas::Quota;
 
 /// A desk names its own staff, so most of these calls need no role in the token.
 pub(crate) fn calls() -> Vec<Call> {
     vec![
         own_query::<OwnRequestList>("requests", "/v1/requests", Who::Owner),
         query_with("request", "/v1/request", Who::Known, request),
-        command::<FileRequest, OwnRequest>("file_request", "/v1/requests/file", Who::Known),
-        command::<CancelRequest, OwnRequest>("cancel_request", "/v1/requests/cancel", Who::Known),
-        command::<WriteMessage, ChatPosition>("write_message", "/v1/requests/write", Who::Known),
-        command::<MarkRead, ChatPosition>("mark_read", "/v1/requests/mark-read", Who::Known),
-        command::<WriteNote, ChatPosition>("write_note", "/v1/requests/note", Who::Known),
-        command::<SetStatus, DeskRequest>("set_status", "/v1/requests/status", Who::Known),
-        command::<Assign, DeskRequest>("assign", "/v1/requests/assign", Who::Known),
+        command::<FileRequest, OwnRequest>("file_request", "/v1/requests/file", Who::Known)
+            .quota(Quota::DeskRequest),
+        command::<CancelRequest, OwnRequest>("cancel_request", "/v1/requests/cancel", Who::Known)
+            .quota(Quota::Commands),
+        command::<WriteMessage, ChatPosition>("write_message", "/v1/requests/write", Who::Known)
+            .quota(Quota::DeskMessage),
+        command::<MarkRead, ChatPosition>("mark_read", "/v1/requests/mark-read", Who::Known)
+            .quota(Quota::Commands),
+        command::<WriteNote, ChatPosition>("write_note", "/v1/requests/note", Who::Known)
+            .quota(Quota::Commands),
+        command::<SetStatus, DeskRequest>("set_status", "/v1/requests/status", Who::Known)
+            .quota(Quota::Commands),
+        command::<Assign, DeskRequest>("assign", "/v1/requests/assign", Who::Known)
+            .quota(Quota::Commands),
         command_with(
             "refund_request",
             "/v1/requests/refund",
             Who::Known,
             refund_request,
-        ),
+        )
+        .quota(Quota::Commands),
         query_with("desk", "/v1/desk", Who::Known, desk),
         query::<RequestsQuery, RequestLines>("desk_requests", "/v1/desk/requests", Who::Known),
         query::<FiguresQuery, DeskFigures>("desk_figures", "/v1/desk/figures", Who::Known),
-        command::<BePresent, Presence>("be_present", "/v1/desk/present", Who::Known),
-        command::<SetDesk, DeskSettings>("set_desk", "/v1/desk/set", Who::Known),
+        command::<BePresent, Presence>("be_present", "/v1/desk/present", Who::Known)
+            .quota(Quota::Commands),
+        command::<SetDesk, DeskSettings>("set_desk", "/v1/desk/set", Who::Known)
+            .quota(Quota::Commands),
         query::<WebhooksQuery, DeskWebhooks>("signals", "/v1/desk/signals", Who::Known)
             .alias("webhooks", "/v1/desk/webhooks"),
         command::<SetReceivers, DeskReceivers>("set_receivers", "/v1/desk/receivers", Who::Staff),
         command::<SendAgain, WebhookStatus>("send_again", "/v1/desk/send-again", Who::Known)
+            .quota(Quota::Commands)
             .alias("resend_webhook", "/v1/desk/resend-webhook"),
     ]
 }

@@ -17,7 +17,6 @@ use super::context::{Answer, Answered, CallContext, Work};
 use super::guard::Guard;
 use super::operation::Requester;
 use super::partial;
-use super::quota_column::quota_of;
 use super::sent::{Address, Parts, Sent, fields_of, query_fields};
 use crate::failure::Failure;
 use crate::grid::scatter::Coverage;
@@ -195,10 +194,7 @@ impl Call {
         });
         Self {
             name,
-            quota: match method {
-                Method::GET => Some(Quota::Requests),
-                _ => quota_of(name),
-            },
+            quota: (method == Method::GET).then_some(Quota::Requests),
             method,
             path,
             address: fields_of(path),
@@ -266,6 +262,17 @@ impl Call {
     /// The call finishes earlier work, so it is admitted under overload.
     pub(crate) const fn draining(mut self) -> Self {
         self.class = CommandClass::Draining;
+        self
+    }
+
+    /// Sets a command's quota. A command that guests or new accounts can use must have one; any other defaults to
+    /// [`Quota::Commands`].
+    pub(crate) fn quota(mut self, quota: Quota) -> Self {
+        assert!(
+            self.quota.is_none(),
+            "{self:?} is a query, or already has a quota"
+        );
+        self.quota = Some(quota);
         self
     }
 

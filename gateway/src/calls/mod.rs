@@ -1,7 +1,7 @@
 //! The call table: every command and query of the API, declared once.
 //!
 //! ```text
-//!   CALLS ──┬─► HTTP routes, WebSocket messages, rights, rate-limit prices, metrics
+//!   CALLS ──┬─► HTTP routes, WebSocket messages, permissions, quotas, rate-limit prices, metrics
 //!           ├─► `grid call`, with its help
 //!           └─► /openapi.json, /asyncapi.json, calls.d.ts (`documents`)
 //! ```
@@ -24,7 +24,6 @@ mod large;
 pub(crate) mod operation;
 mod partial;
 pub(crate) mod queries;
-mod quota_column;
 pub(crate) mod sent;
 mod table;
 mod topic_table;

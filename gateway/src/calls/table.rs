@@ -57,3 +57,28 @@ pub fn named(name: &str) -> Option<&'static Call> {
     });
     BY_NAME.get(name).copied()
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::protocol::shape::BODY_BYTES_MAX;
+
+    fn is_open_to_strangers(call: &&Call) -> bool {
+        !call.who().needs_staff_role()
+    }
+
+    #[test]
+    fn every_call_that_guests_or_new_accounts_can_use_has_a_quota() {
+        let open = CALLS.iter().filter(is_open_to_strangers);
+        let missing: Vec<_> = open.filter(|call| call.quota.is_none()).collect();
+        assert!(missing.is_empty(), "add `.quota(…)` to {missing:?}");
+    }
+
+    #[test]
+    fn every_call_that_takes_a_large_body_without_a_role_has_a_guard() {
+        for call in CALLS.iter().filter(is_open_to_strangers) {
+            let is_large = call.bytes_max > BODY_BYTES_MAX;
+            assert!(!is_large || call.guard.is_some(), "{call:?}");
+        }
+    }
+}

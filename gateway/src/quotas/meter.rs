@@ -22,7 +22,11 @@ const FREE_BYTES: usize = 2 << 10;
 pub(crate) enum Quota {
     /// A query stores nothing, and counts only for the edge's request rates.
     Requests,
-    /// The command stores nothing lasting for an unknown caller, or the domain bounds its storage.
+    /// No further quota, for a command that is bounded in another way:
+    /// - logins: the edge and the grid limit wrong passwords and codes;
+    /// - bids, and steps that finish or undo earlier ones: the entity's byte budget;
+    /// - a unit's commands: its share of time and its byte limits;
+    /// - commands for an entity's staff: a stranger's attempt leaves only one rejected log entry.
     Commands,
     /// One unit per call that succeeds.
     Each(Meter),

@@ -19,6 +19,7 @@ use crate::failure::Failure;
 use crate::grid::Grid;
 use crate::people::authorisation::Who;
 use crate::people::{Purpose, profile};
+use crate::quotas::{Meter, Quota};
 use crate::shared::Shared;
 
 /// The longest address of the page that a code to scan leads to, in bytes.
@@ -30,12 +31,14 @@ pub(crate) fn calls() -> Vec<Call> {
         query_with("whom", "/v1/whom", Who::Known, whom)
             .alias("find_recipient", "/v1/gifts/recipient"),
         command_with("offer_gift", "/v1/gifts/offer", Who::Known, offer)
+            .quota(Quota::Each(Meter::Transfers))
             .priced(Price::AllPartitions),
         query_with("gifts", "/v1/gifts", Who::Known, list)
             .described_as("List the gifts that the caller has offered."),
-        command_with("withdraw_gift", "/v1/gifts/withdraw", Who::Known, withdraw),
+        command_with("withdraw_gift", "/v1/gifts/withdraw", Who::Known, withdraw)
+            .quota(Quota::Commands),
         query_with("gift", "/v1/gift", Who::Anybody, look),
-        command_with("take_gift", "/v1/gifts/take", Who::Known, take),
+        command_with("take_gift", "/v1/gifts/take", Who::Known, take).quota(Quota::Commands),
     ]
 }
 

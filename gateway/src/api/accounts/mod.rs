@@ -32,6 +32,7 @@ pub(crate) mod store;
 
 use crate::calls::{Call, Price, command_with, query_with};
 use crate::people::authorisation::Who;
+use crate::quotas::{Meter, Quota};
 
 /// This module's entries in the table of calls.
 pub(crate) fn calls() -> Vec<Call> {
@@ -42,63 +43,74 @@ pub(crate) fn calls() -> Vec<Call> {
             Who::Anybody,
             codes::request_code,
         )
+        .quota(Quota::Messages)
         .alias("request_code", "/v1/accounts/code"),
-        command_with("log_in", "/v1/accounts/login", Who::Anybody, login::log_in),
+        command_with("log_in", "/v1/accounts/login", Who::Anybody, login::log_in)
+            .quota(Quota::Commands),
         command_with(
             "passkey_challenge",
             "/v1/accounts/challenge",
             Who::Anybody,
             passkeys::challenge,
-        ),
+        )
+        .quota(Quota::Commands),
         command_with(
             "renew_login",
             "/v1/accounts/renew",
             Who::Anybody,
             sessions::renew,
-        ),
+        )
+        .quota(Quota::Commands),
         query_with("account", "/v1/account", Who::Known, sessions::account),
         command_with(
             "change_account",
             "/v1/account/change",
             Who::Known,
             changes::change,
-        ),
+        )
+        .quota(Quota::Each(Meter::Records)),
         command_with(
             "end_session",
             "/v1/account/end-session",
             Who::Known,
             sessions::end,
-        ),
+        )
+        .quota(Quota::Commands),
         command_with(
             "accept_terms",
             "/v1/account/accept-terms",
             Who::Known,
             consent::accept,
-        ),
+        )
+        .quota(Quota::Each(Meter::Records)),
         command_with(
             "start_totp",
             "/v1/account/totp/start",
             Who::Known,
             second_factor::start,
-        ),
+        )
+        .quota(Quota::Commands),
         command_with(
             "confirm_totp",
             "/v1/account/totp/confirm",
             Who::Known,
             second_factor::confirm,
-        ),
+        )
+        .quota(Quota::Each(Meter::Records)),
         command_with(
             "disable_totp",
             "/v1/account/totp/disable",
             Who::Known,
             second_factor::disable,
-        ),
+        )
+        .quota(Quota::Each(Meter::Records)),
         command_with(
             "renew_recovery_codes",
             "/v1/account/recovery-codes",
             Who::Known,
             second_factor::renew_codes,
-        ),
+        )
+        .quota(Quota::Each(Meter::Records)),
         command_with(
             "reset_second_factor",
             "/v1/staff/reset-second-factor",

@@ -12,16 +12,20 @@ use crate::calls::call::Call;
 use crate::calls::context::CallContext;
 use crate::people::SetPush;
 use crate::people::authorisation::Who;
+use crate::quotas::{Meter, Quota};
 
 pub(crate) fn calls() -> Vec<Call> {
     vec![
         command::<Follow, Followed>("follow", "/v1/news/follow", Who::Known)
+            .quota(Quota::Each(Meter::Records))
             .alias("follow", "/v1/notifications/follow"),
         own_query::<OwnNotifications>("news", "/v1/news", Who::Known)
             .alias("notifications", "/v1/notifications"),
         command::<ReadNotifications, PersonSaved>("read_news", "/v1/news/read", Who::Known)
+            .quota(Quota::Commands)
             .alias("read_notifications", "/v1/notifications/read"),
         command_with("set_push", "/v1/news/push", Who::Known, set_push)
+            .quota(Quota::Each(Meter::Records))
             .alias("set_push", "/v1/notifications/push"),
     ]
 }

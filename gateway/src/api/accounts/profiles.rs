@@ -17,24 +17,29 @@ use crate::calls::call::Call;
 use crate::calls::context::CallContext;
 use crate::people::authorisation::Who;
 use crate::people::profile;
+use crate::quotas::{Meter, Quota};
 
 pub(crate) fn calls() -> Vec<Call> {
     vec![
         query::<PersonQuery, Person>("person", "/v1/person", Who::Owner),
-        command_with("set_person", "/v1/person/set", Who::Known, set_person),
+        command_with("set_person", "/v1/person/set", Who::Known, set_person)
+            .quota(Quota::Each(Meter::Records)),
         command_with(
             "confirm_mail",
             "/v1/person/confirm-mail",
             Who::Known,
             confirm_mail,
-        ),
-        command::<GiveConsent, PersonSaved>("give_consent", "/v1/person/consent", Who::Known),
+        )
+        .quota(Quota::Commands),
+        command::<GiveConsent, PersonSaved>("give_consent", "/v1/person/consent", Who::Known)
+            .quota(Quota::Each(Meter::Records)),
         command_with(
             "forget_person",
             "/v1/person/forget",
             Who::Known,
             forget_person,
-        ),
+        )
+        .quota(Quota::Commands),
         query_with(
             "personal_data",
             "/v1/person/data",

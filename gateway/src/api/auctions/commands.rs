@@ -20,15 +20,18 @@ use crate::protocol::amount::{AmountText, MoneyView};
 use crate::protocol::body::{AuctionBody, BidBody, ItemBody};
 use crate::protocol::schema::Time;
 use crate::protocol::view::{Empty, OutcomeView};
+use crate::quotas::{Meter, Quota};
 
 pub(crate) fn calls() -> Vec<Call> {
     let post = |path| (Method::POST, path);
     vec![
         Call::new("create_item", post("/v1/items"), Who::Seller, create_item)
+            .quota(Quota::Each(Meter::Drafts))
             .described_as("Create an item that the caller owns.")
             .logged_as("offer")
             .creates(),
         Call::new("create_auction", post("/v1/auctions"), Who::Seller, create)
+            .quota(Quota::Each(Meter::Drafts))
             .described_as("Create an auction that the caller hosts.")
             .logged_as("offer")
             .creates(),
@@ -64,6 +67,7 @@ pub(crate) fn calls() -> Vec<Call> {
             Who::Bidder,
             place_bid,
         )
+        .quota(Quota::Commands)
         .described_as("Place a bid.")
         .adds()
         .or_put()
@@ -74,6 +78,7 @@ pub(crate) fn calls() -> Vec<Call> {
             Who::Bidder,
             withdraw_bid,
         )
+        .quota(Quota::Commands)
         .described_as("Withdraw a bid, if the auction allows it.")
         .flat(),
     ]

@@ -23,6 +23,7 @@ use crate::api::uploads::{self, listed};
 use crate::calls::{Call, CallContext, Guard, Price, Who};
 use crate::failure::Failure;
 use crate::protocol::code::ErrorCode;
+use crate::quotas::Quota;
 
 /// The largest catalogue, in bytes.
 const FILE_BYTES_MAX: usize = 8_000_000;
@@ -35,7 +36,9 @@ const COLUMN_OPTIONS_MAX: usize = 200;
 
 pub(crate) fn calls() -> Vec<Call> {
     let route = (Method::POST, "/v1/saleroom/read-lots");
-    let read = Call::new("read_lots", route, Who::Known, read_lots).guarded(Guard::Sale);
+    let read = Call::new("read_lots", route, Who::Known, read_lots)
+        .quota(Quota::Commands)
+        .guarded(Guard::Sale);
     vec![read.at_most(BODY_BYTES_MAX).priced(Price::AllPartitions)]
 }
 

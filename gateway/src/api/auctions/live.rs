@@ -18,18 +18,23 @@ use crate::calls::domains::{answer, check_allowed};
 use crate::convert;
 use crate::failure::Failure;
 use crate::people::authorisation::Who::{Bidder, Known, Watcher};
+use crate::quotas::Quota;
 
 pub(crate) fn calls() -> Vec<Call> {
     vec![
-        command::<RunRing, RingStatus>("run_ring", "/v1/saleroom/run-ring", Known),
+        command::<RunRing, RingStatus>("run_ring", "/v1/saleroom/run-ring", Known)
+            .quota(Quota::Commands),
         command::<RegisterFloorBidder, Paddle>(
             "register_floor_bidder",
             "/v1/saleroom/register-floor-bidder",
             Known,
-        ),
-        command::<Announce, RingNotices>("announce", "/v1/saleroom/announce", Known),
-        command::<SetStream, RingNotices>("set_stream", "/v1/saleroom/set-stream", Known),
-        command_with("bid_live", "/v1/saleroom/bid-live", Bidder, bid),
+        )
+        .quota(Quota::Commands),
+        command::<Announce, RingNotices>("announce", "/v1/saleroom/announce", Known)
+            .quota(Quota::Commands),
+        command::<SetStream, RingNotices>("set_stream", "/v1/saleroom/set-stream", Known)
+            .quota(Quota::Commands),
+        command_with("bid_live", "/v1/saleroom/bid-live", Bidder, bid).quota(Quota::Commands),
         query_with("rings", "/v1/saleroom/rings", Watcher, rings),
     ]
 }

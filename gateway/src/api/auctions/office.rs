@@ -24,6 +24,7 @@ use crate::calls::{Call, CallContext, Guard, Price};
 use crate::failure::Failure;
 use crate::people::authorisation::Who::Known;
 use crate::people::profile;
+use crate::quotas::Quota;
 
 /// The profiles that one request reads at a time.
 const PROFILES_IN_FLIGHT_MAX: usize = 16;
@@ -31,25 +32,30 @@ const PROFILES_IN_FLIGHT_MAX: usize = 16;
 pub(crate) fn calls() -> Vec<Call> {
     let large = |call: Call| call.guarded(Guard::Sale).at_most(CATALOGUE_BYTES_MAX);
     vec![
-        large(command::<EditLots, LotsEdited>(
-            "edit_lots",
-            "/v1/saleroom/edit-lots",
-            Known,
-        )),
-        command::<PostponeSale, SaleHead>("postpone_sale", "/v1/saleroom/postpone", Known),
-        command::<OfferLot, LotNow>("offer_lot", "/v1/saleroom/offer-lot", Known),
-        command::<ChangeBuyer, LotNow>("change_buyer", "/v1/saleroom/change-buyer", Known),
-        command::<SellLot, LotNow>("sell_lot", "/v1/saleroom/sell-lot", Known),
+        large(
+            command::<EditLots, LotsEdited>("edit_lots", "/v1/saleroom/edit-lots", Known)
+                .quota(Quota::Commands),
+        ),
+        command::<PostponeSale, SaleHead>("postpone_sale", "/v1/saleroom/postpone", Known)
+            .quota(Quota::Commands),
+        command::<OfferLot, LotNow>("offer_lot", "/v1/saleroom/offer-lot", Known)
+            .quota(Quota::Commands),
+        command::<ChangeBuyer, LotNow>("change_buyer", "/v1/saleroom/change-buyer", Known)
+            .quota(Quota::Commands),
+        command::<SellLot, LotNow>("sell_lot", "/v1/saleroom/sell-lot", Known)
+            .quota(Quota::Commands),
         command::<EnterWrittenBid, LotBidTaken>(
             "enter_written_bid",
             "/v1/saleroom/enter-written-bid",
             Known,
-        ),
+        )
+        .quota(Quota::Commands),
         command::<InvoicePaddle, InvoiceStatus>(
             "invoice_paddle",
             "/v1/invoices/invoice-paddle",
             Known,
-        ),
+        )
+        .quota(Quota::Commands),
         query_with(
             "sale_corrections",
             "/v1/saleroom/corrections",
@@ -60,15 +66,22 @@ pub(crate) fn calls() -> Vec<Call> {
             "record_payment",
             "/v1/invoices/record-payment",
             Known,
+        )
+        .quota(Quota::Commands),
+        command::<UseDeposit, InvoiceStatus>("use_deposit", "/v1/invoices/use-deposit", Known)
+            .quota(Quota::Commands),
+        command::<SetDueDate, InvoiceStatus>("set_due_date", "/v1/invoices/set-due-date", Known)
+            .quota(Quota::Commands),
+        command::<SetExemption, Paddle>("set_exemption", "/v1/saleroom/set-exemption", Known)
+            .quota(Quota::Commands),
+        large(
+            command::<SetConsignors, ConsignorNumbers>(
+                "set_consignors",
+                "/v1/saleroom/set-consignors",
+                Known,
+            )
+            .quota(Quota::Commands),
         ),
-        command::<UseDeposit, InvoiceStatus>("use_deposit", "/v1/invoices/use-deposit", Known),
-        command::<SetDueDate, InvoiceStatus>("set_due_date", "/v1/invoices/set-due-date", Known),
-        command::<SetExemption, Paddle>("set_exemption", "/v1/saleroom/set-exemption", Known),
-        large(command::<SetConsignors, ConsignorNumbers>(
-            "set_consignors",
-            "/v1/saleroom/set-consignors",
-            Known,
-        )),
         query_with(
             "sale_consignors",
             "/v1/saleroom/consignors",
@@ -80,16 +93,21 @@ pub(crate) fn calls() -> Vec<Call> {
             "issue_statements",
             "/v1/saleroom/issue-statements",
             Known,
-        ),
+        )
+        .quota(Quota::Commands),
         query_with("statement", "/v1/saleroom/statement", Known, statement),
-        large(command::<MarkSellersPaid, ConsignorNumbers>(
-            "mark_sellers_paid",
-            "/v1/saleroom/mark-sellers-paid",
-            Known,
-        )),
+        large(
+            command::<MarkSellersPaid, ConsignorNumbers>(
+                "mark_sellers_paid",
+                "/v1/saleroom/mark-sellers-paid",
+                Known,
+            )
+            .quota(Quota::Commands),
+        ),
         query_with("sale_people", "/v1/saleroom/people", Known, people)
             .priced(Price::AllPartitions),
-        command_with("find_sale_user", "/v1/saleroom/find-user", Known, find_user),
+        command_with("find_sale_user", "/v1/saleroom/find-user", Known, find_user)
+            .quota(Quota::Commands),
     ]
 }
 

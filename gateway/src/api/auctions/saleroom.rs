@@ -39,6 +39,7 @@ use crate::grid::SaleKind;
 use crate::grid::scatter::{Partial, first};
 use crate::people::authorisation::Who::{Bidder, Known, Seller, Staff, Watcher};
 use crate::people::random_secret;
+use crate::quotas::{Meter, Quota};
 
 /// The longest terms or lots of one command, in bytes.
 pub(super) const CATALOGUE_BYTES_MAX: usize = 256 << 10;
@@ -51,17 +52,23 @@ const ARCHIVED_MAX: u32 = 200;
 pub(crate) fn calls() -> Vec<Call> {
     let running = [
         command_with("create_sale", "/v1/saleroom/create", Seller, create)
+            .quota(Quota::Each(Meter::Drafts))
             .at_most(CATALOGUE_BYTES_MAX),
         command::<SetSale, SaleHead>("set_sale", "/v1/saleroom/set", Known)
+            .quota(Quota::Commands)
             .guarded(Guard::Sale)
             .at_most(CATALOGUE_BYTES_MAX),
         command::<SetLots, LotsSet>("set_lots", "/v1/saleroom/set-lots", Known)
+            .quota(Quota::Commands)
             .guarded(Guard::Sale)
             .at_most(CATALOGUE_BYTES_MAX),
-        command::<PublishSale, SaleHead>("publish_sale", "/v1/saleroom/publish", Known),
-        command::<CancelSale, SaleHead>("cancel_sale", "/v1/saleroom/cancel", Known),
-        command::<RunLot, LotNow>("run_lot", "/v1/saleroom/run-lot", Known),
-        command::<SetLimit, Paddle>("set_limit", "/v1/saleroom/set-limit", Known),
+        command::<PublishSale, SaleHead>("publish_sale", "/v1/saleroom/publish", Known)
+            .quota(Quota::Commands),
+        command::<CancelSale, SaleHead>("cancel_sale", "/v1/saleroom/cancel", Known)
+            .quota(Quota::Commands),
+        command::<RunLot, LotNow>("run_lot", "/v1/saleroom/run-lot", Known).quota(Quota::Commands),
+        command::<SetLimit, Paddle>("set_limit", "/v1/saleroom/set-limit", Known)
+            .quota(Quota::Commands),
         query_with("sale_paddles", "/v1/saleroom/paddles", Known, paddles)
             .priced(Price::AllPartitions),
         query::<InvoicesQuery, SaleInvoices>("sale_invoices", "/v1/saleroom/invoices", Known)
@@ -88,10 +95,14 @@ pub(crate) fn calls() -> Vec<Call> {
             "/v1/saleroom/register",
             Bidder,
             bidders::register,
-        ),
-        command::<BidOnLot, LotBidTaken>("bid_on_lot", "/v1/saleroom/bid", Bidder),
-        command::<WithdrawLotBid, LotNow>("withdraw_lot_bid", "/v1/saleroom/withdraw-bid", Known),
-        command::<WatchLot, LotNow>("watch_lot", "/v1/saleroom/watch", Known),
+        )
+        .quota(Quota::Each(Meter::Records)),
+        command::<BidOnLot, LotBidTaken>("bid_on_lot", "/v1/saleroom/bid", Bidder)
+            .quota(Quota::Commands),
+        command::<WithdrawLotBid, LotNow>("withdraw_lot_bid", "/v1/saleroom/withdraw-bid", Known)
+            .quota(Quota::Commands),
+        command::<WatchLot, LotNow>("watch_lot", "/v1/saleroom/watch", Known)
+            .quota(Quota::Each(Meter::Records)),
         query::<OwnSaleQuery, OwnSale>("my_sale", "/v1/saleroom/mine", Known),
         query_with("my_sales", "/v1/saleroom/all-mine", Known, own)
             .described_as("List the sales in which the caller bids, watches or sells.")
@@ -99,20 +110,27 @@ pub(crate) fn calls() -> Vec<Call> {
     ];
     let paying = [
         query_with("invoice", "/v1/invoice", Known, office::invoice),
-        command::<PayInvoice, InvoiceStatus>("pay_invoice", "/v1/invoices/pay", Known).draining(),
-        command::<CorrectInvoice, InvoiceStatus>("correct_invoice", "/v1/invoices/correct", Known),
-        command::<CreditInvoice, InvoiceStatus>("credit_invoice", "/v1/invoices/credit", Known),
-        command::<NoteInvoice, InvoiceStatus>("note_invoice", "/v1/invoices/note", Known),
+        command::<PayInvoice, InvoiceStatus>("pay_invoice", "/v1/invoices/pay", Known)
+            .quota(Quota::Each(Meter::Payments))
+            .draining(),
+        command::<CorrectInvoice, InvoiceStatus>("correct_invoice", "/v1/invoices/correct", Known)
+            .quota(Quota::Commands),
+        command::<CreditInvoice, InvoiceStatus>("credit_invoice", "/v1/invoices/credit", Known)
+            .quota(Quota::Commands),
+        command::<NoteInvoice, InvoiceStatus>("note_invoice", "/v1/invoices/note", Known)
+            .quota(Quota::Commands),
         command::<AnswerSecondOffer, LotNow>(
             "answer_second_offer",
             "/v1/saleroom/second-offer",
             Bidder,
-        ),
+        )
+        .quota(Quota::Commands),
         command::<InvoiceAuction, SaleHead>("invoice_auction", "/v1/invoices/auction", Seller),
     ];
     let reputations = [
         own_query::<Reputation>("reputation", "/v1/reputation", Known),
-        command::<ObjectToMark, Mark>("object_to_mark", "/v1/reputation/object", Known),
+        command::<ObjectToMark, Mark>("object_to_mark", "/v1/reputation/object", Known)
+            .quota(Quota::Each(Meter::Records)),
         query_with("objections", "/v1/reputation/objections", Staff, objections)
             .described_as("List the objections that await a manager's decision.")
             .priced(Price::AllPartitions),

@@ -23,6 +23,7 @@ use crate::convert;
 use crate::failure::Failure;
 use crate::people::authorisation::Who::{Known, Staff, Watcher};
 use crate::protocol::code::ErrorCode;
+use crate::quotas::Quota;
 
 /// The first byte of a key. Ticket codes and waiting-room passes, which have the same signer, begin with others.
 const KEY_VERSION: u8 = 0x76;
@@ -33,9 +34,11 @@ pub(crate) fn calls() -> Vec<Call> {
     vec![
         query_with("video", "/v1/saleroom/video", Watcher, addresses)
             .described_as("Get the addresses of a ring's video and recordings."),
-        command_with("video_key", "/v1/saleroom/video-key", Known, publisher_key).described_as(
-            "Get the addresses at which a ring's video is published. For the sale's staff.",
-        ),
+        command_with("video_key", "/v1/saleroom/video-key", Known, publisher_key)
+            .quota(Quota::Commands)
+            .described_as(
+                "Get the addresses at which a ring's video is published. For the sale's staff.",
+            ),
         command_with(
             "check_video_key",
             "/v1/saleroom/check-video-key",

@@ -19,17 +19,24 @@ use crate::calls::context::CallContext;
 use crate::calls::domains::answer;
 use crate::failure::Failure;
 use crate::people::authorisation::Who;
+use crate::quotas::{Meter, Quota};
 
 pub(crate) fn calls() -> Vec<Call> {
     vec![
         own_query::<Wallets>("wallets", "/v1/wallets", Who::Known),
-        command::<Transfer, Moved>("transfer", "/v1/wallets/transfer", Who::Known),
-        command::<TopUp, Payment>("top_up", "/v1/wallets/top-up", Who::Known),
+        command::<Transfer, Moved>("transfer", "/v1/wallets/transfer", Who::Known)
+            .quota(Quota::Each(Meter::Transfers)),
+        command::<TopUp, Payment>("top_up", "/v1/wallets/top-up", Who::Known)
+            .quota(Quota::Each(Meter::Payments)),
         command::<EndPayment, Payment>("end_payment", "/v1/wallets/end-payment", Who::Known)
+            .quota(Quota::Commands)
             .draining(),
-        command::<Withdraw, Payment>("withdraw", "/v1/wallets/withdraw", Who::Known),
-        command_with("quote", "/v1/wallets/quote", Who::Known, quote),
-        command::<Exchange, Moved>("exchange", "/v1/wallets/exchange", Who::Known),
+        command::<Withdraw, Payment>("withdraw", "/v1/wallets/withdraw", Who::Known)
+            .quota(Quota::Each(Meter::Payments)),
+        command_with("quote", "/v1/wallets/quote", Who::Known, quote)
+            .quota(Quota::Each(Meter::Records)),
+        command::<Exchange, Moved>("exchange", "/v1/wallets/exchange", Who::Known)
+            .quota(Quota::Each(Meter::Records)),
         own_query::<Rates>("rates", "/v1/rates", Who::Anybody),
         command_with("set_rates", "/v1/rates", Who::Staff, set_rates),
     ]

@@ -35,6 +35,7 @@ use crate::protocol::body::{ConfirmBody, EventBody, HoldBody};
 use crate::protocol::code::ErrorCode;
 use crate::protocol::schema::Time;
 use crate::protocol::view::TicketView;
+use crate::quotas::{Meter, Quota};
 use crate::shared::Shared;
 
 pub(crate) fn calls() -> Vec<Call> {
@@ -46,6 +47,7 @@ pub(crate) fn calls() -> Vec<Call> {
             Who::Seller,
             create_event,
         )
+        .quota(Quota::Each(Meter::Drafts))
         .described_as("Create an event that the caller hosts.")
         .logged_as("offer")
         .creates()
@@ -57,6 +59,7 @@ pub(crate) fn calls() -> Vec<Call> {
             Who::Buyer,
             hold_seats,
         )
+        .quota(Quota::PriceCode)
         .described_as(
             "Hold seats for a limited time, all or none: by label, or the best available.",
         )
@@ -69,6 +72,7 @@ pub(crate) fn calls() -> Vec<Call> {
             Who::Payer,
             confirm_hold,
         )
+        .quota(Quota::Commands)
         .described_as("Buy held seats.")
         .draining()
         .flat(),
@@ -78,6 +82,7 @@ pub(crate) fn calls() -> Vec<Call> {
             Who::Buyer,
             release_hold,
         )
+        .quota(Quota::Commands)
         .described_as("Release held seats.")
         .logged_as("buy_seats")
         .draining()

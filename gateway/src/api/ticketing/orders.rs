@@ -29,18 +29,24 @@ use crate::calls::queries::query_entity;
 use crate::failure::Failure;
 use crate::people::Role;
 use crate::people::authorisation::Who;
+use crate::quotas::{Meter, Quota};
 
 /// An event names its own host and staff, so these calls need no role in the token.
 pub(crate) fn calls() -> Vec<Call> {
     vec![
         own_query::<OwnOrders>("orders", "/v1/orders", Who::Owner),
-        command_with("check_out", "/v1/orders/check-out", Who::Known, check_out).draining(),
+        command_with("check_out", "/v1/orders/check-out", Who::Known, check_out)
+            .quota(Quota::Each(Meter::Payments))
+            .draining(),
         command::<LeaveSeats, SeatsLeft>("leave_seats", "/v1/orders/leave-seats", Who::Known)
+            .quota(Quota::Commands)
             .draining(),
         command::<RefreshOrder, Order>("look_again", "/v1/orders/look-again", Who::Known)
+            .quota(Quota::Commands)
             .alias("refresh_order", "/v1/orders/refresh")
             .draining(),
         command::<ReturnTickets, TicketsReturned>("give_back", "/v1/orders/give-back", Who::Known)
+            .quota(Quota::Commands)
             .alias("return_tickets", "/v1/orders/return"),
         query_with(
             "return_terms",
@@ -48,10 +54,13 @@ pub(crate) fn calls() -> Vec<Call> {
             Who::Owner,
             return_terms,
         ),
-        command::<RefundOrder, Order>("refund_order", "/v1/orders/refund", Who::Known),
+        command::<RefundOrder, Order>("refund_order", "/v1/orders/refund", Who::Known)
+            .quota(Quota::Commands),
         command::<TransferTicket, TicketTransferred>("pass_on", "/v1/tickets/pass-on", Who::Known)
+            .quota(Quota::Each(Meter::Transfers))
             .alias("transfer_ticket", "/v1/tickets/transfer"),
         command_with("let_in", "/v1/tickets/let-in", Who::Known, check_in)
+            .quota(Quota::Commands)
             .alias("check_in", "/v1/tickets/check-in")
             .draining(),
         command_with(
@@ -60,22 +69,29 @@ pub(crate) fn calls() -> Vec<Call> {
             Who::Known,
             undo_check_in,
         )
+        .quota(Quota::Commands)
         .alias("undo_check_in", "/v1/tickets/undo-check-in")
         .draining(),
         query_with("sale_rules", "/v1/sales/rules", Who::Watcher, sale_rules),
-        command::<SetReturns, SaleRules>("set_returns", "/v1/sales/returns", Who::Known),
-        command::<CancelEvent, SaleRules>("cancel_event", "/v1/sales/cancel", Who::Known),
-        command_with("move_event", "/v1/sales/move", Who::Known, move_event),
+        command::<SetReturns, SaleRules>("set_returns", "/v1/sales/returns", Who::Known)
+            .quota(Quota::Commands),
+        command::<CancelEvent, SaleRules>("cancel_event", "/v1/sales/cancel", Who::Known)
+            .quota(Quota::Commands),
+        command_with("move_event", "/v1/sales/move", Who::Known, move_event).quota(Quota::Commands),
         query::<OrdersQuery, EventOrders>("event_orders", "/v1/sales/orders", Who::Known),
-        command::<RetryRefunds, Order>("retry_refunds", "/v1/sales/retry-refunds", Who::Known),
-        command::<SettleRefund, Order>("settle_refund", "/v1/sales/settle-refund", Who::Known),
-        command::<SetPayments, SaleRules>("set_payments", "/v1/sales/payments", Who::Known),
+        command::<RetryRefunds, Order>("retry_refunds", "/v1/sales/retry-refunds", Who::Known)
+            .quota(Quota::Commands),
+        command::<SettleRefund, Order>("settle_refund", "/v1/sales/settle-refund", Who::Known)
+            .quota(Quota::Commands),
+        command::<SetPayments, SaleRules>("set_payments", "/v1/sales/payments", Who::Known)
+            .quota(Quota::Commands),
         command_with(
             "set_time_zone",
             "/v1/sales/time-zone",
             Who::Known,
             set_time_zone,
-        ),
+        )
+        .quota(Quota::Commands),
     ]
 }
 

@@ -18,6 +18,7 @@ use crate::failure::Failure;
 use crate::grid::scatter::Coverage;
 use crate::people::authorisation::{Action, allows};
 use crate::protocol::code::ErrorCode;
+use crate::quotas::Quota;
 
 /// The largest plan, in bytes. In base64 it fits the 16 MiB of a body.
 const FILE_BYTES_MAX: usize = 12_000_000;
@@ -26,7 +27,9 @@ const BODY_BYTES_MAX: usize = FILE_BYTES_MAX / 3 * 4 + (512 << 10);
 
 pub(crate) fn calls() -> Vec<Call> {
     let route = (Method::POST, "/v1/halls/read");
-    let read = Call::new("read_plan", route, Who::Known, read_plan).guarded(Guard::Editor);
+    let read = Call::new("read_plan", route, Who::Known, read_plan)
+        .quota(Quota::Commands)
+        .guarded(Guard::Editor);
     vec![read.at_most(BODY_BYTES_MAX).priced(Price::AllPartitions)]
 }
 

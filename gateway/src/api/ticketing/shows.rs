@@ -43,6 +43,7 @@ use crate::failure::Failure;
 use crate::grid::scatter::{Partial, first};
 use crate::people::authorisation::Who::{Known, Owner, Seller, Watcher};
 use crate::protocol::body::SectionBody;
+use crate::quotas::{Meter, Quota};
 
 /// The longest edit of an event, in bytes.
 const EDIT_BYTES_MAX: usize = 256 << 10;
@@ -63,17 +64,23 @@ pub(crate) fn calls() -> Vec<Call> {
             Known,
             find_staff,
         )
+        .quota(Quota::Commands)
         .priced(Price::AllPartitions),
         command_with("edit_event", "/v1/shows/edit", Known, edit_event)
+            .quota(Quota::Commands)
             .guarded(Guard::Event(None))
             .at_most(EDIT_BYTES_MAX),
         // A hall may be as large as the settings allow.
         command_with("edit_hall", "/v1/shows/hall", Known, edit_hall)
+            .quota(Quota::Commands)
             .guarded(Guard::Event(Some(Right::Edit)))
             .at_most(usize::MAX)
             .priced(Price::AllPartitions),
-        command_with("add_date", "/v1/shows/add-date", Seller, add_date),
-        command_with("set_artist", "/v1/artists/set", Seller, set_artist).at_most(EDIT_BYTES_MAX),
+        command_with("add_date", "/v1/shows/add-date", Seller, add_date)
+            .quota(Quota::Each(Meter::Drafts)),
+        command_with("set_artist", "/v1/artists/set", Seller, set_artist)
+            .quota(Quota::Each(Meter::Drafts))
+            .at_most(EDIT_BYTES_MAX),
     ];
     let running = [
         query::<EventFiguresQuery, EventFigures>("event_figures", "/v1/shows/figures", Known)
@@ -85,9 +92,12 @@ pub(crate) fn calls() -> Vec<Call> {
             "/v1/shows/counter",
             Known,
             sell_at_counter,
-        ),
-        command::<MoveTicket, TicketTransferred>("move_ticket", "/v1/tickets/move", Known),
-        command::<SendTickets, Order>("send_tickets", "/v1/tickets/send", Known),
+        )
+        .quota(Quota::Commands),
+        command::<MoveTicket, TicketTransferred>("move_ticket", "/v1/tickets/move", Known)
+            .quota(Quota::Commands),
+        command::<SendTickets, Order>("send_tickets", "/v1/tickets/send", Known)
+            .quota(Quota::Each(Meter::Mails)),
     ];
     let buying = [
         query::<HoldPricesQuery, HoldPrices>("hold_prices", "/v1/orders/prices", Known),
@@ -97,8 +107,10 @@ pub(crate) fn calls() -> Vec<Call> {
             Known,
             choose_prices,
         )
+        .quota(Quota::PriceCode)
         .draining(),
-        command_with("invoice_order", "/v1/orders/invoice", Known, invoice_order),
+        command_with("invoice_order", "/v1/orders/invoice", Known, invoice_order)
+            .quota(Quota::Each(Meter::Records)),
         query::<TicketInvoiceQuery, TicketInvoice>("ticket_invoice", "/v1/orders/invoice", Owner),
     ];
     let calls = showing.into_iter().chain(editing).chain(running);

@@ -24,6 +24,7 @@ use crate::people::Caller;
 use crate::people::roles::Role;
 use crate::protocol::misplaced::{Effective, KnownFields, Place};
 use crate::protocol::{shape, type_errors};
+use crate::quotas::Quota;
 use crate::shared::Shared;
 
 pub(super) const COMMAND: &str = "unit_command";
@@ -38,6 +39,7 @@ pub(crate) fn calls() -> Vec<Call> {
     let bytes_max = PAYLOAD_BYTES_MAX + (1 << 10);
     vec![
         Call::with_reader(COMMAND, (Method::POST, "/v1/unit-commands"), Who::Watcher, command, read)
+            .quota(Quota::Commands)
             .described_as("Run a command of a deployed unit. The unit decides who may, and the form of input and output.")
             .at_most(bytes_max),
         Call::with_reader(QUERY, (Method::GET, "/v1/unit-queries"), Who::Watcher, run_query, read)

@@ -23,6 +23,7 @@ use crate::protocol::view::Empty;
 use crate::protocol::waiting::{
     JOIN_QUEUE, OpenBody, QueueView, RateBody, RoomBody, RoomStateView,
 };
+use crate::quotas::Quota;
 
 /// The default limit of open passes, in percent of those that the unsold seats can serve.
 const OVERSUBSCRIPTION_PERCENT_DEFAULT: u32 = 100;
@@ -50,10 +51,12 @@ pub(crate) fn calls() -> Vec<Call> {
             .described_as("Set how many users are admitted per minute.")
             .logged_as("run_auction"),
         Call::new(JOIN_QUEUE, post(queue), Who::Buyer, join)
+            .quota(Quota::Commands)
             .described_as("Join an event's waiting room, or get the caller's existing place. On a WebSocket, position updates follow.")
             .logged_as("buy_seats")
             .flat(),
         Call::new("leave_queue", (Method::DELETE, queue), Who::Buyer, leave)
+            .quota(Quota::Commands)
             .described_as("Give up the caller's place or pass.")
             .logged_as("buy_seats")
             .draining()
