@@ -12,7 +12,7 @@ use std::time::Duration;
 use grid_core::Partition;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
-use super::{FeedError, FeedSource, Reach, Slice};
+use super::{FeedError, FeedSource, ReplayPace, Slice};
 use crate::memory::CopyPermit;
 use crate::platform;
 use crate::recovery::replay::{self, ReplayError};
@@ -25,30 +25,6 @@ const CLIENT_REPLAYS_MAX: usize = 1;
 const BACKGROUND_REPLAYS_MAX: usize = 1;
 /// How often a replay that waits for memory asks again.
 const MEMORY_POLL: Duration = Duration::from_millis(100);
-
-/// The priority of a reader's replays, relative to the node's other work.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum ReplayPace {
-    /// Normal priority, because the data pump or all of a gateway's subscribers are waiting.
-    Usual,
-    /// Low-priority threads, because only one client is waiting, and it can do without the replay.
-    Client,
-    /// Low-priority threads, for work that no caller is waiting for.
-    Background,
-    /// No replay: a cursor whose change events are no longer in memory is too old.
-    Never,
-}
-
-impl ReplayPace {
-    /// The [`Reach`] that corresponds to this pace, or `None` if the pace is not for clients.
-    pub(crate) const fn reach(self) -> Option<Reach> {
-        match self {
-            Self::Client => Some(Reach::Log),
-            Self::Never => Some(Reach::Memory),
-            Self::Usual | Self::Background => None,
-        }
-    }
-}
 
 /// Limits a node's concurrent replays, because each holds a copy of one partition's state in memory.
 #[derive(Clone, Debug)]
@@ -205,6 +181,7 @@ mod tests {
     use futures_util::FutureExt;
 
     use super::*;
+    use crate::feed::Reach;
 
     #[tokio::test]
     async fn work_whose_reader_has_gone_keeps_its_slot_until_it_ends() {

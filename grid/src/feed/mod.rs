@@ -11,6 +11,7 @@
 
 pub(crate) mod filtered;
 mod history;
+mod pace;
 pub(crate) mod pieces;
 
 use std::any::Any;
@@ -30,7 +31,9 @@ use crate::snapshot::SnapshotStore;
 use crate::transport::{StreamReceiver, StreamSender};
 
 use history::HistoryReplay;
-pub(crate) use history::{ReplayPace, ReplaySlots};
+pub(crate) use history::ReplaySlots;
+pub use pace::Reach;
+pub(crate) use pace::ReplayPace;
 
 /// The change events of a range of consecutive entries.
 #[derive(Clone, Debug)]
@@ -61,24 +64,6 @@ impl FeedError {
     #[must_use]
     pub fn is_retryable(&self) -> bool {
         matches!(self, Self::Stopped)
-    }
-}
-
-/// How far back a feed may go for a reconnecting client.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
-pub enum Reach {
-    /// Only the replica's memory, which is cheap. An older cursor gives [`FeedError::CursorTooOld`].
-    Memory,
-    /// Also the log. This replays it on a copy of the whole partition, and each node runs one such replay at a time.
-    Log,
-}
-
-impl From<Reach> for ReplayPace {
-    fn from(reach: Reach) -> Self {
-        match reach {
-            Reach::Memory => Self::Never,
-            Reach::Log => Self::Client,
-        }
     }
 }
 
