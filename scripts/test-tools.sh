@@ -71,7 +71,7 @@ install_bun() (
         tar -xzf "$(npm pack --silent "@oven/bun-linux-$(uname -m | sed s/x86_64/x64/)@$bun_version")"
 )
 
-# Everything that scripts/microservices needs. Fails, and names the tool, if one cannot be installed.
+# Everything that benches/drivers/microservices needs. Fails, and names the tool, if one cannot be installed.
 install_microservices_tools() {
     PATH="$PATH:$PWD/target/redis:$PWD/target/bun/package/bin"
     have_postgres || want_package postgresql
@@ -82,7 +82,7 @@ install_microservices_tools() {
     install_wanted || return
     # Debian's package redis-server has only this link, and a service that it would start.
     have redis-server || { mkdir -p target/redis && ln -sf "$(command -v redis-check-rdb)" target/redis/redis-server; }
-    export PYTHONPATH="$PWD/scripts:$PWD/scripts/writes:$PYTHONPATH" PYTHONDONTWRITEBYTECODE=1
+    export PYTHONPATH="$PWD/benches/drivers:$PWD/benches/drivers/common:$PYTHONPATH" PYTHONDONTWRITEBYTECODE=1
 }
 
 # For plain ./test.

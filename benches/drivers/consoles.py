@@ -1,4 +1,4 @@
-"""The comparison of scripts/compare-consoles.
+"""The comparison of benches/compare-consoles.
 
 A console here is its WebSocket and the requests that the page makes on it: the history at the start, and
 the failing jobs every four seconds. The browser's own work is left out, since it runs on another machine.
@@ -65,7 +65,7 @@ def console(url: str, token: str) -> Iterator[list[int]]:
 
 
 def main() -> None:
-    parser = argparse.ArgumentParser(prog="scripts/compare-consoles")
+    parser = argparse.ArgumentParser(prog="benches/compare-consoles")
     parser.add_argument("--pairs", type=int, default=7, help="runs of each side (default: 7)")
     pairs = parser.parse_args().pairs
     with started(GRID) as (grid, directory, ready):

@@ -1,4 +1,4 @@
-"""The comparisons of scripts/compare-placement."""
+"""The comparisons of benches/compare-placement."""
 
 from __future__ import annotations
 
@@ -205,7 +205,7 @@ def lists(pairs: int) -> None:
 
 def main() -> None:
     comparisons = {one.__name__: one for one in (dedicated, distance, feeds, lists)}
-    parser = argparse.ArgumentParser(prog="scripts/compare-placement")
+    parser = argparse.ArgumentParser(prog="benches/compare-placement")
     parser.add_argument("names", nargs="*", help=f"of {', '.join(comparisons)} (default: all)")
     parser.add_argument("--pairs", type=int, default=3, help="runs of each side (default: 3)")
     arguments = parser.parse_args()

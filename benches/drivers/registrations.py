@@ -40,7 +40,7 @@ def positive(text: str) -> int:
 
 
 def main() -> None:
-    parser = argparse.ArgumentParser(prog="scripts/measure-accounts", description=__doc__)
+    parser = argparse.ArgumentParser(prog="benches/measure-accounts", description=__doc__)
     parser.add_argument("grid", help=argparse.SUPPRESS)
     parser.add_argument("before", help=argparse.SUPPRESS)
     parser.add_argument("--pairs", type=positive, default=5, help="runs of each build (5)")

@@ -24,7 +24,7 @@ def require_programs(sides: list[str]) -> None:
         wanting = [side for side in sides if variable in PROGRAMS[side]]
         if wanting and not shutil.which(os.environ[variable]):
             advice = f"`{installation}`, or name --sides without {' and '.join(wanting)}"
-            print(f"scripts/compare-writes: {os.environ[variable]} is not installed: {advice}", file=sys.stderr)
+            print(f"benches/compare-writes: {os.environ[variable]} is not installed: {advice}", file=sys.stderr)
             missing = True
     if missing:
         sys.exit(2)

@@ -11,12 +11,12 @@ PARTS = {
     "lines of code: the sale": (
         [f"{folder}/**/*.rs" for folder in ("processing-unit/src/ticketing/box_office", "gateway/src/api/ticketing")],
         [f"{PEER}/{service}/*" for service in ("edge", "inventory", "orders", "seat-map")]
-        + [f"scripts/peers/sale/{name}.js" for name in ("hall", "messages", "tickets")],
+        + [f"benches/peers/sale/{name}.js" for name in ("hall", "messages", "tickets")],
     ),
     "lines of code: own replication, messaging and failover": (
         [f"{crate}/src/**/*.rs" for crate in ("grid", "grid/core", "data-pump")],
         [f"{PEER}/common/*", f"{PEER}/provision.js"]
-        + [f"scripts/microservices/{name}.py" for name in ("postgres", "stack", "supervisor")],
+        + [f"benches/drivers/microservices/{name}.py" for name in ("postgres", "stack", "supervisor")],
     ),
 }
 

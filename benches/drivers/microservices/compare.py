@@ -1,4 +1,4 @@
-"""The command line of scripts/compare-microservices."""
+"""The command line of benches/compare-microservices."""
 
 from __future__ import annotations
 
@@ -68,7 +68,7 @@ SCENARIOS: dict[str, tuple[Callable[[int], Any], Callable[[Any], sections.Sectio
 
 def arguments() -> argparse.Namespace:
     description = f"Measures Spacegrid and the microservices, and rewrites the tables and charts of {PAGE}."
-    parser = argparse.ArgumentParser(prog="scripts/compare-microservices", description=description)
+    parser = argparse.ArgumentParser(prog="benches/compare-microservices", description=description)
     add = parser.add_argument
     add("scenarios", nargs="*", metavar="SCENARIO", help=f"{', '.join(SCENARIOS)} [all but tuning]")
     add("--pairs", type=int, default=PAIRS_MIN, help="runs of each side; fewer than %(default)s are only printed")

@@ -171,7 +171,7 @@ def check_growth(small: Result, large: Result) -> list[bool]:
 
 
 def main() -> None:
-    parser = argparse.ArgumentParser(prog="scripts/measure-scale", description=__doc__)
+    parser = argparse.ArgumentParser(prog="benches/measure-scale", description=__doc__)
     parser.add_argument("--binary", type=Path, default=os.environ["GRID"], help="default: $GRID, or the release build")
     parser.add_argument("--sizes", type=float, nargs="+", default=[0.3, 3], metavar="GB", help="memory of each node")
     parser.add_argument("--partitions", type=int, default=16)

@@ -1,4 +1,4 @@
-"""The write path beside others: see scripts/compare-writes, which starts this."""
+"""The write path beside others: see benches/compare-writes, which starts this."""
 
 from __future__ import annotations
 

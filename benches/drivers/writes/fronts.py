@@ -1,4 +1,4 @@
-"""The sale of scripts/peers/sale: a front of uWebSockets before a store, asked by the grid's own load generator."""
+"""The sale of benches/peers/sale: a front of uWebSockets before a store, asked by the grid's own load generator."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from redis_servers import running_redis
 from runs import Run, Work, ended, first_line
 from tarantool_servers import SERVERS, running_tarantool
 
-FRONT = Path("scripts/peers/sale/front.js")
+FRONT = Path("benches/peers/sale/front.js")
 # As many as the grid has entries.
 BATCHES_IN_FLIGHT = 4
 
@@ -64,7 +64,7 @@ def sale_on_redis(appendfsync: str, directory: Path) -> Iterator[Front]:
 
 @contextmanager
 def sale_on_tarantool(quorum: int, directory: Path) -> Iterator[Front]:
-    """Only with a quorum of all may its transactions overlap: see scripts/peers/sale/in_turn.lua."""
+    """Only with a quorum of all may its transactions overlap: see benches/peers/sale/in_turn.lua."""
     batches = BATCHES_IN_FLIGHT if quorum == SERVERS else 1
     with (
         running_tarantool(os.environ["TARANTOOL"], quorum, directory) as (port, pids),

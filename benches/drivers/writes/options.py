@@ -1,4 +1,4 @@
-"""The command line of scripts/compare-writes, and the workloads that it selects."""
+"""The command line of benches/compare-writes, and the workloads that it selects."""
 
 from __future__ import annotations
 
@@ -53,7 +53,7 @@ def some_of(known: tuple[str, ...]) -> Callable[[str], list[str]]:
 
 def arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(
-        prog="scripts/compare-writes",
+        prog="benches/compare-writes",
         description="The grid's writes beside Redis and Tarantool, or beside another grid.",
         epilog=EXPLANATION,
         formatter_class=argparse.RawDescriptionHelpFormatter,

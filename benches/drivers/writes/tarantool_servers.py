@@ -11,7 +11,7 @@ from ports import free_ports
 from runs import ended, first_line
 
 SERVERS = 3
-INSTANCE = Path("scripts/peers/sale/tarantool.lua")
+INSTANCE = Path("benches/peers/sale/tarantool.lua")
 
 
 @contextmanager

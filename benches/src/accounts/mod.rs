@@ -89,7 +89,7 @@ impl Ready {
         if let Err(why) = newcomers.register(0).await {
             anyhow::bail!(
                 "nobody can register ({why}); the grid needs accounts, the built-in texts and \
-                 mail.server_url = \"smtp://{address}\": see scripts/measure-accounts"
+                 mail.server_url = \"smtp://{address}\": see benches/measure-accounts"
             );
         }
         Ok(Self(Arc::new(newcomers)))

@@ -43,7 +43,7 @@ pub(crate) struct WatchArgs {
     #[arg(long)]
     bare: bool,
     /// Afterwards, send single updates alternately through the grid and through another server: uws=COMMAND or
-    /// nats=COMMAND (see scripts/peers)
+    /// nats=COMMAND (see benches/peers/fan-out)
     #[arg(long = "peer", value_name = "NAME=COMMAND")]
     peers: Vec<Peer>,
 }

@@ -1,1 +1,1 @@
-"""Started by scripts/test-microservices."""
+"""Started by benches/test-microservices."""

@@ -1,4 +1,4 @@
-/** A service's configuration, which scripts/microservices/stack.py passes in the environment. */
+/** A service's configuration, which benches/drivers/microservices/stack.py passes in the environment. */
 
 /**
  * @typedef {object} Settings

@@ -1,5 +1,5 @@
 /** Creates events in the inventory, and caches their immutable data. */
-import { Hall } from "../../../../scripts/peers/sale/hall.js";
+import { Hall } from "../../sale/hall.js";
 import { inventory } from "./store.js";
 
 /** Beyond this number, the event that was loaded first is evicted. */
@@ -26,7 +26,7 @@ export function findHall(id) {
   return hall;
 }
 
-/** @param {import("../../../../scripts/peers/sale/hall.js").Terms} terms */
+/** @param {import("../../sale/hall.js").Terms} terms */
 export async function createEvent(terms) {
   const { id, sections } = new Hall(terms);
   const rows = [...sections].flatMap(([section, own]) =>

@@ -1,5 +1,5 @@
 /** The stateless edge service speaks the ticket sale's part of the gateway protocol (docs/reference/protocol.md). */
-import { rejection, respond } from "../../../../scripts/peers/sale/messages.js";
+import { rejection, respond } from "../../sale/messages.js";
 import { Overloaded } from "../common/batcher.js";
 import { logError } from "../common/log.js";
 import { HOST, port } from "../common/settings.js";

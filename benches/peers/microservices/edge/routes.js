@@ -1,12 +1,12 @@
 /** The edge's HTTP routes: events from the inventory, seats from the read model, and tickets from the order service. */
-import { ROW_PLACES } from "../../../../scripts/peers/sale/hall.js";
-import { ticketId } from "../../../../scripts/peers/sale/tickets.js";
+import { ROW_PLACES } from "../../sale/hall.js";
+import { ticketId } from "../../sale/tickets.js";
 import { statesOf } from "../seat-map/model.js";
 import { createEvent, findHall } from "./catalogue.js";
 import { orders } from "./store.js";
 import { isEvent, isUuid } from "./validation.js";
 
-/** @import { Hall } from "../../../../scripts/peers/sale/hall.js" */
+/** @import { Hall } from "../../sale/hall.js" */
 
 const EVENT_DEFAULTS = { artist: "", venue: "", hold_seconds: 300 };
 const NIL_UUID = "00000000-0000-0000-0000-000000000000";

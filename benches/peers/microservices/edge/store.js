@@ -1,4 +1,4 @@
-/** Implements the store of the shared front (scripts/peers/sale) by batched calls to the services. */
+/** Implements the store of the shared front (benches/peers/sale) by batched calls to the services. */
 import { batcher } from "../common/batcher.js";
 import { client } from "../common/rpc.js";
 import { tuning } from "../common/settings.js";
@@ -13,7 +13,7 @@ const holdOrRelease = batcher(limits, (requests) => inventory("hold_or_release",
 /** @type {(request: object) => Promise<{answer: string, reference: string}>} */
 const purchase = batcher(limits, (requests) => orders("purchase", requests));
 
-/** @type {import("../../../../scripts/peers/sale/batches.js").Store} */
+/** @type {import("../../sale/batches.js").Store} */
 export async function store([procedure, event, hold, buyer, ...values]) {
   if (procedure === "release") return holdOrRelease({ event, hold, buyer });
   if (procedure === "confirm") {

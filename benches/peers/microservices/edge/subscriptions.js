@@ -1,10 +1,10 @@
 /** Live seat maps. The edge reads an event's changes from Redis once for all its subscribers. */
-import { ROW_PLACES } from "../../../../scripts/peers/sale/hall.js";
+import { ROW_PLACES } from "../../sale/hall.js";
 import { Overloaded } from "../common/batcher.js";
 import { logError } from "../common/log.js";
 import { changesSince } from "../seat-map/model.js";
 
-/** @import { Hall } from "../../../../scripts/peers/sale/hall.js" */
+/** @import { Hall } from "../../sale/hall.js" */
 
 /** A gateway merges seat changes for as long. */
 const UPDATE_INTERVAL_MS = 200;

@@ -1,5 +1,5 @@
 /** Checks clients' input. A value that PostgreSQL rejects would fail the other requests of its batch too. */
-import { ROW_PLACES } from "../../../../scripts/peers/sale/hall.js";
+import { ROW_PLACES } from "../../sale/hall.js";
 
 const UUID = /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/;
 const PRICE = /^\d{1,7}(\.\d\d?)?$/;

@@ -1,4 +1,4 @@
--- The life of a hold. A batch of requests is one call and one commit. Answers have the format of scripts/peers/sale/rules.lua.
+-- The life of a hold. A batch of requests is one call and one commit. Answers have the format of benches/peers/sale/rules.lua.
 
 CREATE OR REPLACE FUNCTION now_ms() RETURNS bigint LANGUAGE sql STABLE AS $$
     SELECT (date_part('epoch', now()) * 1000)::bigint

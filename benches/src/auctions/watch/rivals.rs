@@ -252,9 +252,9 @@ mod tests {
 
     #[test]
     fn a_peer_is_a_name_that_is_known_and_a_command() {
-        let peer: Peer = "nats=python3 scripts/peers/nats.py".parse().expect("good");
+        let peer: Peer = "nats=python3 benches/peers/fan-out/nats.py".parse().expect("good");
         assert_eq!(peer.greeting, Greeting::Nats);
-        assert_eq!(peer.words, ["python3", "scripts/peers/nats.py"]);
+        assert_eq!(peer.words, ["python3", "benches/peers/fan-out/nats.py"]);
         assert!("redis=x".parse::<Peer>().is_err());
         assert!("nats".parse::<Peer>().is_err());
     }
