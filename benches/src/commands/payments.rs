@@ -1,6 +1,6 @@
 //! `grid load payments`
 
-mod stage;
+mod steps;
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -22,7 +22,7 @@ use crate::payments::{AtOnce, Provider, Served, Settled};
 use crate::seat_map::SeatMap;
 use crate::ticketing::onsale::Offer;
 use crate::ticketing::venue::EventView;
-use stage::{HOLD_S, LATE_S, PAYING_S, Stage};
+use steps::{HOLD_S, LATE_S, PAYING_S, Stage};
 
 fn percent() -> RangedI64ValueParser<u8> {
     clap::value_parser!(u8).range(0..=100)

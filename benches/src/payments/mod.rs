@@ -10,12 +10,12 @@
 //! payment by payment. Each payment must have seats or a refund, each sold seat must be paid, and no seat may be sold twice.
 
 mod at_once;
-mod books;
 mod buyers;
+mod reconciliation;
 mod sandbox;
 pub(crate) mod transfers;
 
 pub(crate) use at_once::{AtOnce, Crowd};
-pub(crate) use books::{Order, Settled, orders, settled};
 pub(crate) use buyers::{BuyerHold, Buyers, Habits, Served};
+pub(crate) use reconciliation::{Order, Settled, orders, settled};
 pub(crate) use sandbox::{Provider, choose, top_up};

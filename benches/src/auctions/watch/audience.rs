@@ -8,10 +8,10 @@ use jiff::Timestamp;
 use serde::Serialize;
 use uuid::Uuid;
 
-use super::crew::Crew;
+use super::baselines::Rival;
 use super::report::{Latency, latency_ms};
-use super::rivals::Rival;
 use super::watchers::{Arrivals, Greeting, WatcherStats, addresses_of};
+use super::worker_pool::Crew;
 use super::{WatchPlan, arrived};
 
 /// The interval for polling whether all watchers have the latest step.

@@ -14,14 +14,14 @@
 
 pub(crate) mod audience;
 pub(crate) mod bare;
-mod crew;
+mod baselines;
 mod frames;
 mod publisher;
 mod report;
-mod rivals;
 pub(crate) mod sale;
 pub(crate) mod storm;
 pub(crate) mod watchers;
+mod worker_pool;
 
 use std::collections::BTreeMap;
 use std::net::{Ipv4Addr, SocketAddr};
@@ -35,13 +35,13 @@ use crate::api::Api;
 use crate::failure::Failure;
 use crate::harness::usage::Usage;
 use crate::output::Output;
-use crew::Crew;
+pub(crate) use baselines::Peer;
+use baselines::Rival;
 use publisher::Publisher;
 pub(crate) use report::Latency;
 use report::{Cost, Phase, Rounds, Watched, latency_ms};
-pub(crate) use rivals::Peer;
-use rivals::Rival;
 use watchers::Greeting;
+use worker_pool::Crew;
 
 /// Watchers per process; stays below the limit of 20,000 open files.
 pub(crate) const WATCHERS_PER_PROCESS_MAX: usize = 18_000;
@@ -125,7 +125,7 @@ impl WatchPlan {
             let local = Ipv4Addr::from_bits(self.first_local.to_bits() + u32::try_from(first)?);
             let greeting = greeting.to_possible_value();
             let greeting = greeting.context("every greeting has a name")?;
-            crew::start(&[
+            worker_pool::start(&[
                 "watchers".to_owned(),
                 format!("--greeting={}", greeting.get_name()),
                 format!("--auction={auction}"),
@@ -259,7 +259,7 @@ pub(crate) async fn run(output: Output, plan: &WatchPlan, api: &Api) -> anyhow::
         bar.inc(1);
     }
     bar.finish_and_clear();
-    let sides = rivals::one_at_a_time(output, &mut room, plan, bare).await?;
+    let sides = baselines::one_at_a_time(output, &mut room, plan, bare).await?;
     Ok(Watched::new(
         plan,
         &room,

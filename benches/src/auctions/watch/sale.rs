@@ -9,8 +9,8 @@ use std::time::{Duration, Instant};
 use jiff::Timestamp;
 use serde::Serialize;
 
-use super::crew::Crew;
 use super::watchers::{Greeting, WatcherStats};
+use super::worker_pool::Crew;
 use super::{LOOK_PAUSE, Room, SETTLE, WatchPlan, arrived, usage};
 use crate::api::{Api, random_uuid};
 use crate::auctions::lots::{Bidder, LAST_LOT, STEP_MINOR, Sale};

@@ -16,9 +16,9 @@ use anyhow::Context as _;
 use uuid::Uuid;
 
 use super::bare::{Listening, WriteAck};
-use super::crew::{self, Crew};
 use super::report::{Cost, Latency, Phase, Rounds, Side, latency_ms};
 use super::watchers::{Greeting, WatcherStats};
+use super::worker_pool::{self, Crew};
 use super::{LOOK_PAUSE, Room, WATCHERS_PER_PROCESS_MAX, WatchPlan, arrived, usage};
 use crate::failure::Failure;
 use crate::harness::worker::Worker;
@@ -81,7 +81,7 @@ impl Rival {
         (sockets, bytes): (usize, u64),
         epoch_ms: u64,
     ) -> anyhow::Result<Self> {
-        let mut writer = crew::start(&[
+        let mut writer = worker_pool::start(&[
             "bare-writer".to_owned(),
             format!("--sockets={sockets}"),
             format!("--bytes={bytes}"),
@@ -95,7 +95,7 @@ impl Rival {
     }
 
     async fn peer(peer: &Peer, room: &Room, plan: &WatchPlan) -> anyhow::Result<Self> {
-        let mut writer = crew::start_other(&peer.words)?;
+        let mut writer = worker_pool::start_other(&peer.words)?;
         let listening: Listening = writer
             .answer()
             .await
@@ -252,7 +252,9 @@ mod tests {
 
     #[test]
     fn a_peer_is_a_name_that_is_known_and_a_command() {
-        let peer: Peer = "nats=python3 benches/peers/fan-out/nats.py".parse().expect("good");
+        let peer: Peer = "nats=python3 benches/peers/fan-out/nats.py"
+            .parse()
+            .expect("good");
         assert_eq!(peer.greeting, Greeting::Nats);
         assert_eq!(peer.words, ["python3", "benches/peers/fan-out/nats.py"]);
         assert!("redis=x".parse::<Peer>().is_err());
