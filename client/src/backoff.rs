@@ -34,7 +34,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn pauses_grow_up_to_a_bound_and_begin_anew() {
+    fn backoff_grows_to_its_maximum_and_can_be_reset() {
         let mut backoff = Backoff::default();
         for longest_ms in [100, 200, 400, 800, 1_600, 3_200, 5_000, 5_000] {
             let pause = backoff.next_delay();

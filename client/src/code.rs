@@ -148,11 +148,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_code_has_its_place_and_its_name() {
+    fn every_code_has_its_index_and_its_name() {
         for (place, code) in Code::ALL.into_iter().enumerate() {
             assert_eq!(code as usize, place);
             assert_eq!(Code::named(code.as_str()), code);
         }
-        assert_eq!(Code::named("never heard of"), Code::Other);
+        assert_eq!(Code::named("an unknown code"), Code::Other);
     }
 }

@@ -29,11 +29,11 @@ pub enum Error {
     Unreachable(#[source] SocketError),
     /// The deadline passed, and the request may or may not have been executed. Check the current state before repeating
     /// it.
-    #[error("no answer in time; it may have been carried out")]
+    #[error("no answer in time; the request may have been executed")]
     OutcomeUnknown,
     /// The response does not match the protocol: the server is a gateway of another version, or not a gateway. Also
     /// returned if the data of a call cannot be serialised.
-    #[error("an answer that is not the protocol's")]
+    #[error("the gateway's response does not follow the protocol")]
     Nonsense,
     /// A gateway address is invalid.
     #[error(transparent)]

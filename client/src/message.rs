@@ -399,7 +399,7 @@ mod tests {
     }
 
     #[test]
-    fn requests_are_json_with_their_number_as_key() {
+    fn requests_are_json_with_their_id_as_idempotency_key() {
         let pass = Some("p");
         for request in [
             Request::HoldSeats {
@@ -438,7 +438,7 @@ mod tests {
     }
 
     #[test]
-    fn subscriptions_say_only_what_is_known() {
+    fn subscribe_requests_omit_unset_fields() {
         let subscribe = |topic, from, updates_per_s| {
             json(&Request::Subscribe {
                 topic,
@@ -468,7 +468,7 @@ mod tests {
     }
 
     #[test]
-    fn text_is_what_it_was_whatever_is_in_it() {
+    fn text_with_any_characters_survives_encoding() {
         for text in [
             "",
             "Gr\u{f6}\u{df}e",
@@ -483,7 +483,7 @@ mod tests {
     }
 
     #[test]
-    fn replies_are_told_apart() {
+    fn each_kind_of_reply_is_recognised() {
         assert!(matches!(
             read(r#"{"type":"reply","id":3,"data":{"hold_id":"x"}}"#),
             Incoming::Reply {

@@ -125,7 +125,7 @@ impl BrandingSettings {
     }
 
     /// The first invalid setting, and the rule that it breaks.
-    pub(crate) fn mistake(&self) -> Option<(&'static str, String)> {
+    pub(crate) fn violation(&self) -> Option<(&'static str, String)> {
         let name = self.name.trim();
         if !(1..=NAME_CHARS_MAX).contains(&name.chars().count()) || name.contains(char::is_control)
         {
@@ -176,17 +176,19 @@ mod tests {
 
     use super::*;
 
-    fn mistake_of(text: &str) -> Option<String> {
+    fn violation_in(text: &str) -> Option<String> {
         match Figment::from(Toml::string(text)).extract::<BrandingSettings>() {
-            Ok(house) => house.mistake().map(|(name, rule)| format!("{name} {rule}")),
+            Ok(house) => house
+                .violation()
+                .map(|(name, rule)| format!("{name} {rule}")),
             Err(error) => Some(error.to_string()),
         }
     }
 
     #[test]
-    fn what_could_not_be_read_or_followed_is_a_mistake() {
+    fn unreadable_colours_and_invalid_names_logos_and_links_are_rejected() {
         let right = "name = 'Opéra'\ncolour = '#8A1538'\nlogo_file = 'a.svg'\nterms_url = 'https://a.example/terms'";
-        assert_eq!(mistake_of(right), None);
+        assert_eq!(violation_in(right), None);
         for (text, named) in [
             ("name = ' '", "house.name"),
             ("colour = 'red'", "six hexadecimal digits"),
@@ -196,8 +198,8 @@ mod tests {
             ("logo_file = 'logo.html'", "logo_file"),
             ("imprint_url = 'javascript:alert(1)'", "imprint_url"),
         ] {
-            let mistake = mistake_of(text).unwrap_or_default();
-            assert!(mistake.contains(named), "{text}: {mistake}");
+            let violation = violation_in(text).unwrap_or_default();
+            assert!(violation.contains(named), "{text}: {violation}");
         }
     }
 

@@ -58,7 +58,7 @@ impl Default for EdgeSettings {
 
 impl EdgeSettings {
     /// The first invalid setting, and the rule that it breaks.
-    pub(crate) fn mistake(&self) -> Option<(&'static str, String)> {
+    pub(crate) fn violation(&self) -> Option<(&'static str, String)> {
         let is_network = |text: &String| Network::parse(text).is_some();
         if let Some(wrong) = self.exempt.iter().find(|text| !is_network(text)) {
             let rule = format!("addresses or networks such as 10.0.0.0/8, not {wrong}");
@@ -102,11 +102,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn mistakes_are_named() {
+    fn an_invalid_setting_is_reported_by_name() {
         let named = |change: fn(&mut EdgeSettings)| {
             let mut settings = EdgeSettings::default();
             change(&mut settings);
-            settings.mistake().map(|(setting, _)| setting)
+            settings.violation().map(|(setting, _)| setting)
         };
         assert_eq!(named(|_| ()), None);
         assert_eq!(named(|s| s.exempt.clear()), None);

@@ -92,7 +92,7 @@ impl ExportSettings {
     }
 
     /// The rule that a URL breaks. The rule never quotes the URL, which may contain a password.
-    fn url_mistake(&self, url: &str) -> Option<&'static str> {
+    fn url_violation(&self, url: &str) -> Option<&'static str> {
         let is_local = |host: &str| {
             host == "localhost" || host.parse().is_ok_and(|ip: IpAddr| ip.is_loopback())
         };
@@ -110,8 +110,12 @@ impl ExportSettings {
     }
 
     /// The first invalid setting, and the rule that it breaks.
-    pub(crate) fn mistake(&self) -> Option<(&'static str, String)> {
-        if let Some(rule) = self.nats_urls.iter().find_map(|url| self.url_mistake(url)) {
+    pub(crate) fn violation(&self) -> Option<(&'static str, String)> {
+        if let Some(rule) = self
+            .nats_urls
+            .iter()
+            .find_map(|url| self.url_violation(url))
+        {
             return Some(("export.nats_urls", rule.to_owned()));
         }
         let prefix = &self.subject_prefix;
@@ -164,13 +168,13 @@ mod tests {
 
     #[test]
     fn a_broker_url_needs_tls_beyond_loopback_and_holds_no_password() {
-        let mistake = |url: &str| {
+        let violation = |url: &str| {
             let settings = ExportSettings {
                 nats_urls: vec![url.to_owned()],
                 events: vec!["unit.*".to_owned()],
                 ..ExportSettings::default()
             };
-            settings.mistake()
+            settings.violation()
         };
         for right in [
             "tls://nats.example.com",
@@ -178,7 +182,7 @@ mod tests {
             "nats://[::1]:4222",
             "nats://localhost",
         ] {
-            assert_eq!(mistake(right), None, "{right}");
+            assert_eq!(violation(right), None, "{right}");
         }
         for wrong in [
             "nats.example.com:4222",
@@ -186,7 +190,7 @@ mod tests {
             "tls://ann:hunter2@nats.example.com:4222",
             "tls://hunter2@nats.example.com",
         ] {
-            let (setting, rule) = mistake(wrong).expect(wrong);
+            let (setting, rule) = violation(wrong).expect(wrong);
             assert_eq!(setting, "export.nats_urls");
             assert!(!rule.contains("hunter2"), "{rule}");
         }

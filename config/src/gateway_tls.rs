@@ -36,7 +36,7 @@ impl Default for GatewayTlsSettings {
 
 impl GatewayTlsSettings {
     /// The first invalid setting, and the rule that it breaks.
-    pub(crate) fn mistake(&self) -> Option<(&'static str, String)> {
+    pub(crate) fn violation(&self) -> Option<(&'static str, String)> {
         if self.reload_interval_ms == 0 {
             let rule = "at least 1".to_owned();
             return Some(("gateway.tls.reload_interval_ms", rule));
@@ -59,16 +59,16 @@ mod tests {
     use super::*;
 
     #[test]
-    fn half_of_it_is_a_mistake() {
+    fn incomplete_tls_settings_are_rejected() {
         let mut settings = GatewayTlsSettings::default();
-        assert_eq!(settings.mistake(), None);
+        assert_eq!(settings.violation(), None);
         settings.listen = Some(SocketAddr::from(([127, 0, 0, 1], 7743)));
-        assert!(settings.mistake().is_some());
+        assert!(settings.violation().is_some());
         settings.certificate_file = Some("gateway.crt".into());
-        assert!(settings.mistake().is_some());
+        assert!(settings.violation().is_some());
         settings.key_file = Some("gateway.key".into());
-        assert_eq!(settings.mistake(), None);
+        assert_eq!(settings.violation(), None);
         settings.reload_interval_ms = 0;
-        assert!(settings.mistake().is_some());
+        assert!(settings.violation().is_some());
     }
 }

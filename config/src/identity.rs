@@ -322,43 +322,43 @@ impl IdentitySettings {
     }
 
     /// The first invalid setting, and the rule that it breaks.
-    pub(crate) fn mistake(&self) -> Option<(&'static str, String)> {
-        let says = |setting, rule: &str| Some((setting, rule.to_owned()));
+    pub(crate) fn violation(&self) -> Option<(&'static str, String)> {
+        let must_be = |setting, rule: &str| Some((setting, rule.to_owned()));
         let has_keys = self.jwks_url.is_some() || self.jwks_file.is_some();
         if has_keys != self.issuer.is_some() {
-            return says(
+            return must_be(
                 "gateway.identity.issuer",
                 "given together with jwks_url or jwks_file, or not at all",
             );
         }
         if self.jwks_url.is_some() && self.jwks_file.is_some() {
-            return says("gateway.identity.jwks_file", "left out where jwks_url is");
+            return must_be("gateway.identity.jwks_file", "left out if jwks_url is set");
         }
-        if let Some(mistake) = self
-            .mistake_of_tenants()
-            .or_else(|| self.mistake_of_login())
-            .or_else(|| self.mistake_of_accounts())
-            .or_else(|| self.mistake_of_consent())
+        if let Some(violation) = self
+            .tenants_violation()
+            .or_else(|| self.login_violation())
+            .or_else(|| self.accounts_violation())
+            .or_else(|| self.consent_violation())
         {
-            return Some(mistake);
+            return Some(violation);
         }
         if self.audience.is_empty() {
-            return says("gateway.identity.audience", "a name");
+            return must_be("gateway.identity.audience", "a name");
         }
         if self.algorithms.is_empty() {
-            return says("gateway.identity.algorithms", "at least one");
+            return must_be("gateway.identity.algorithms", "at least one");
         }
         if self.leeway_s > LEEWAY_S_MAX {
-            return says("gateway.identity.leeway_s", "at most 300");
+            return must_be("gateway.identity.leeway_s", "at most 300");
         }
         if !(60..=TOKEN_LIFE_S_MAX).contains(&self.token_life_max_s) {
-            return says("gateway.identity.token_life_max_s", "60 to 2592000");
+            return must_be("gateway.identity.token_life_max_s", "60 to 2592000");
         }
         if !(1..=300).contains(&self.ticket_life_s) {
-            return says("gateway.identity.ticket_life_s", "1 to 300");
+            return must_be("gateway.identity.ticket_life_s", "1 to 300");
         }
         if self.jwks_refresh_s == 0 || self.jwks_refresh_min_ms == 0 {
-            return says(
+            return must_be(
                 "gateway.identity.jwks_refresh_s and jwks_refresh_min_ms",
                 "at least 1",
             );
@@ -388,10 +388,10 @@ impl IdentitySettings {
         Some(pattern.replace(PHONE, number.trim_start_matches('+')))
     }
 
-    fn mistake_of_accounts(&self) -> Option<(&'static str, String)> {
+    fn accounts_violation(&self) -> Option<(&'static str, String)> {
         let is_pattern = |text: &String| text.contains(PHONE) && text.contains('@');
         if !self.phone_mail.iter().all(is_pattern) {
-            let rule = format!("a mail address with {PHONE} in it");
+            let rule = format!("an email address with {PHONE} in it");
             return Some(("gateway.identity.phone_mail", rule));
         }
         let is_origin = |text: &String| {
@@ -411,7 +411,7 @@ impl IdentitySettings {
         (self.consent_version.as_deref()).zip(self.consent_url.as_deref())
     }
 
-    fn mistake_of_consent(&self) -> Option<(&'static str, String)> {
+    fn consent_violation(&self) -> Option<(&'static str, String)> {
         let (version, url) = (self.consent_version.as_deref(), self.consent_url.as_deref());
         if version.is_none() && url.is_none() && !self.consent_required {
             return None;
@@ -427,7 +427,7 @@ impl IdentitySettings {
         (!url.is_some_and(is_url)).then(|| ("gateway.identity.consent_url", rule.to_owned()))
     }
 
-    fn mistake_of_tenants(&self) -> Option<(&'static str, String)> {
+    fn tenants_violation(&self) -> Option<(&'static str, String)> {
         let has_place = self
             .issuer
             .as_ref()
@@ -442,8 +442,8 @@ impl IdentitySettings {
         Some(("gateway.identity.tenants", rule))
     }
 
-    fn mistake_of_login(&self) -> Option<(&'static str, String)> {
-        let says = |setting, rule: &str| Some((setting, rule.to_owned()));
+    fn login_violation(&self) -> Option<(&'static str, String)> {
+        let must_be = |setting, rule: &str| Some((setting, rule.to_owned()));
         let own = |name: &&String| OWN_PARAMETERS.contains(&name.as_str());
         if let Some(name) = self.login_parameters.keys().find(own) {
             let rule = format!("without {name}: the pages set it themselves");
@@ -459,15 +459,15 @@ impl IdentitySettings {
             });
         }
         if self.login_origin().is_none() {
-            return says(
+            return must_be(
                 "gateway.identity.login_client",
                 "given with an issuer or a login_url that is an address: https://…, or http://… on this machine",
             );
         }
         if !self.tenants.is_empty() && self.login_url.is_none() {
-            return says(
+            return must_be(
                 "gateway.identity.login_url",
-                "given where people of several tenants log in",
+                "given if users of several tenants log in",
             );
         }
         None
@@ -513,7 +513,7 @@ mod tests {
     }
 
     #[test]
-    fn people_log_in_where_a_token_is_safe() {
+    fn login_urls_that_could_leak_a_token_are_rejected() {
         let origin = |issuer: &str| {
             let issuer = Some(issuer.to_owned());
             let settings = IdentitySettings {
@@ -560,18 +560,18 @@ mod tests {
             ]
         );
         settings.jwks_url = Some("https://login.example/keys".to_owned());
-        assert_eq!(settings.mistake(), None);
+        assert_eq!(settings.violation(), None);
         settings.tenants.clear();
-        let named = settings.mistake().map(|(setting, _)| setting);
+        let named = settings.violation().map(|(setting, _)| setting);
         assert_eq!(named, Some("gateway.identity.tenants"));
     }
 
     #[test]
-    fn mistakes_are_named() {
+    fn an_invalid_setting_is_reported_by_name() {
         let named = |change: fn(&mut IdentitySettings)| {
             let mut settings = IdentitySettings::default();
             change(&mut settings);
-            settings.mistake().map(|(setting, _)| setting)
+            settings.violation().map(|(setting, _)| setting)
         };
         assert_eq!(named(|_| ()), None);
         let issuer = Some("gateway.identity.issuer");

@@ -136,7 +136,7 @@ mod tests {
     }
 
     #[test]
-    fn gateways_know_what_the_house_does_not_offer() {
+    fn disabled_wallet_features_reach_the_gateway_settings() {
         let file = file("[wallets]\ntransfers = false\n");
         let settings = load(Some(file.path())).expect("valid");
         let offered = settings.gateway.wallets;
@@ -144,7 +144,7 @@ mod tests {
     }
 
     #[test]
-    fn mistakes_are_named() {
+    fn an_invalid_setting_is_reported_by_name() {
         let wrong = [
             ("[cluster]\npartition = 4\n", "partition"),
             ("[cluster]\npartitions = 0\n", "cluster.partitions"),

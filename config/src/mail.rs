@@ -38,7 +38,7 @@ impl Default for MailSettings {
 
 impl MailSettings {
     /// The first invalid setting, and the rule that it breaks.
-    pub(crate) fn mistake(&self) -> Option<(&'static str, String)> {
+    pub(crate) fn violation(&self) -> Option<(&'static str, String)> {
         if let Some(url) = &self.server_url {
             let is_here = ["127.0.0.1", "localhost", "[::1]"].iter().any(|host| {
                 let rest = url
@@ -49,17 +49,16 @@ impl MailSettings {
             let is_sealed = url.starts_with("smtps://")
                 || (url.starts_with("smtp://") && url.ends_with("?tls=required"));
             if url.contains('@') {
-                let rule = "an address without a name; that stands in mail.user";
+                let rule = "a URL without a user name; set that in mail.user";
                 return Some(("mail.server_url", rule.to_owned()));
             }
             if !is_here && !is_sealed {
-                let rule =
-                    "smtps://…, or smtp://…?tls=required: names and tickets do not go in the clear";
+                let rule = "smtps://…, or smtp://…?tls=required: names and tickets must not be sent unencrypted";
                 return Some(("mail.server_url", rule.to_owned()));
             }
         }
         if self.user.is_some() != self.password_file.is_some() {
-            let rule = "to be set together with mail.password_file";
+            let rule = "set together with mail.password_file";
             return Some(("mail.user", rule.to_owned()));
         }
         let is_page = |url: &String| {
@@ -77,13 +76,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn mails_go_sealed_but_on_this_machine() {
-        let mistake = |url: &str| {
+    fn smtp_needs_tls_except_on_loopback() {
+        let violation = |url: &str| {
             let settings = MailSettings {
                 server_url: Some(url.to_owned()),
                 ..MailSettings::default()
             };
-            settings.mistake().map(|(name, _)| name)
+            settings.violation().map(|(name, _)| name)
         };
         for right in [
             "smtps://smtp.example.com",
@@ -91,7 +90,7 @@ mod tests {
             "smtp://127.0.0.1:2525",
             "smtp://localhost",
         ] {
-            assert_eq!(mistake(right), None, "{right}");
+            assert_eq!(violation(right), None, "{right}");
         }
         for wrong in [
             "smtp.example.com",
@@ -99,7 +98,7 @@ mod tests {
             "smtp://127.0.0.1.example.com",
             "smtps://ann:secret@smtp.example.com",
         ] {
-            assert_eq!(mistake(wrong), Some("mail.server_url"), "{wrong}");
+            assert_eq!(violation(wrong), Some("mail.server_url"), "{wrong}");
         }
     }
 }

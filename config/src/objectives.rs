@@ -23,7 +23,7 @@ impl TryFrom<f64> for Percent {
     fn try_from(percent: f64) -> Result<Self, String> {
         if !(0.0..=100.0).contains(&percent) {
             return Err(format!(
-                "a percentage lies between 0 and 100, unlike {percent}"
+                "a percentage must be between 0 and 100, not {percent}"
             ));
         }
         // The value is in range, so the cast loses only digits beyond the third decimal place.
@@ -70,7 +70,7 @@ impl ObjectiveSettings {
     pub const LATENCY_MS_MAX: u32 = 60_000;
 
     /// The first invalid setting, and the rule that it breaks.
-    pub(crate) fn mistake(&self) -> Option<(&'static str, String)> {
+    pub(crate) fn violation(&self) -> Option<(&'static str, String)> {
         let is_measured = (1..=Self::LATENCY_MS_MAX).contains(&self.latency_ms);
         let rule = || format!("between 1 and {}", Self::LATENCY_MS_MAX);
         (!is_measured).then(|| ("gateway.objectives.latency_ms", rule()))
@@ -97,13 +97,13 @@ mod tests {
     }
 
     #[test]
-    fn a_latency_beyond_what_is_measured_is_a_mistake() {
+    fn a_latency_objective_beyond_the_measured_range_is_rejected() {
         let named = |latency_ms| {
             let settings = ObjectiveSettings {
                 latency_ms,
                 ..ObjectiveSettings::default()
             };
-            settings.mistake().is_some()
+            settings.violation().is_some()
         };
         assert_eq!(
             [0, 1, 60_000, 60_001].map(named),

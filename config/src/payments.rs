@@ -133,9 +133,9 @@ impl ReceiptSettings {
         self.payment_mode == "full_prepayment"
     }
 
-    fn mistake(&self) -> Option<(&'static str, String)> {
+    fn violation(&self) -> Option<(&'static str, String)> {
         if !(1..=12).contains(&self.vat_code) {
-            let rule = "the code of a rate of VAT, 1 to 12: 1 is without";
+            let rule = "a VAT rate code, 1 to 12 (1 means no VAT)";
             return Some(("payments.yookassa.receipts.vat_code", rule.to_owned()));
         }
         if self
@@ -206,7 +206,7 @@ impl PaymentSettings {
         yookassa.is_some_and(|shop| shop.receipts.is_some())
     }
 
-    fn ways_mistake(&self) -> Option<(&'static str, String)> {
+    fn payment_methods_violation(&self) -> Option<(&'static str, String)> {
         let ways = &self.stripe.as_ref()?.ways;
         let is_word = |way: &String| {
             let is_plain =
@@ -214,18 +214,18 @@ impl PaymentSettings {
             !way.is_empty() && way.bytes().all(is_plain)
         };
         if ways.is_empty() || !ways.iter().all(is_word) {
-            let rule = "ways of paying in Stripe's words, such as [\"card\", \"ideal\"]";
+            let rule = "a list of Stripe's payment method types, such as [\"card\", \"ideal\"]";
             return Some(("payments.stripe.ways", rule.to_owned()));
         }
         let slow = ways.iter().find(|way| SLOW_WAYS.contains(&way.as_str()))?;
         let rule = format!(
-            "ways of paying that answer at once; with {slow} banks take days, so only events whose seats can wait offer it"
+            "payment methods that confirm immediately; {slow} takes days, so only events whose seats can wait offer it"
         );
         Some(("payments.stripe.ways", rule))
     }
 
     /// The first invalid setting, and the rule that it breaks.
-    pub(crate) fn mistake(&self) -> Option<(&'static str, String)> {
+    pub(crate) fn violation(&self) -> Option<(&'static str, String)> {
         let apis = [
             (
                 "payments.stripe.api_url",
@@ -241,18 +241,17 @@ impl PaymentSettings {
                 return Some((name, "an address that begins with https://".to_owned()));
             }
         }
-        if let Some(mistake) = self.ways_mistake() {
-            return Some(mistake);
+        if let Some(violation) = self.payment_methods_violation() {
+            return Some(violation);
         }
         let receipts = self.yookassa.as_ref().and_then(|one| one.receipts.as_ref());
-        if let Some(mistake) = receipts.and_then(ReceiptSettings::mistake) {
-            return Some(mistake);
+        if let Some(violation) = receipts.and_then(ReceiptSettings::violation) {
+            return Some(violation);
         }
         let needs_return = self.stripe.is_some() || self.yookassa.is_some();
         let return_url = self.return_url.as_deref();
         if (needs_return || return_url.is_some()) && !return_url.is_some_and(is_safe) {
-            let rule =
-                "where people go after they have paid, such as https://tickets.example/orders";
+            let rule = "the URL that buyers return to after paying, such as https://tickets.example/orders";
             return Some(("payments.return_url", rule.to_owned()));
         }
         let url = self.provider_url.as_deref()?;
@@ -269,7 +268,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn keys_go_over_tls_and_payers_come_back() {
+    fn a_provider_needs_tls_and_a_return_url() {
         let stripe = |api_url: &str| PaymentSettings {
             return_url: Some("https://tickets.example/orders".to_owned()),
             stripe: Some(StripeSettings {
@@ -281,32 +280,32 @@ mod tests {
             }),
             ..PaymentSettings::default()
         };
-        assert_eq!(stripe(&stripe_api()).mistake(), None);
-        assert_eq!(stripe("http://127.0.0.1:1").mistake(), None);
+        assert_eq!(stripe(&stripe_api()).violation(), None);
+        assert_eq!(stripe("http://127.0.0.1:1").violation(), None);
         for wrong in ["http://api.stripe.com", "http://127.0.0.1.example.com"] {
-            let mistake = stripe(wrong).mistake().map(|(name, _)| name);
-            assert_eq!(mistake, Some("payments.stripe.api_url"), "{wrong}");
+            let violation = stripe(wrong).violation().map(|(name, _)| name);
+            assert_eq!(violation, Some("payments.stripe.api_url"), "{wrong}");
         }
         let nowhere = PaymentSettings {
             return_url: None,
             ..stripe(&stripe_api())
         };
-        let mistake = nowhere.mistake().map(|(name, _)| name);
-        assert_eq!(mistake, Some("payments.return_url"));
+        let violation = nowhere.violation().map(|(name, _)| name);
+        assert_eq!(violation, Some("payments.return_url"));
     }
 
-    fn mistake_of(text: &str) -> Option<&'static str> {
+    fn violation_in(text: &str) -> Option<&'static str> {
         let text = format!("return_url = \"https://tickets.example/orders\"\n{text}");
         let read = Figment::from(Toml::string(&text)).extract();
         let settings: PaymentSettings = read.expect("readable");
-        settings.mistake().map(|(name, _)| name)
+        settings.violation().map(|(name, _)| name)
     }
 
     #[test]
-    fn only_ways_that_answer_at_once_are_offered_everywhere() {
+    fn default_payment_methods_must_confirm_immediately() {
         let ways = |ways: &str| format!("[stripe]\nsecret_key_file = \"key\"\n{ways}");
         for right in ["", "ways = [\"card\", \"ideal\"]"] {
-            assert_eq!(mistake_of(&ways(right)), None, "{right}");
+            assert_eq!(violation_in(&ways(right)), None, "{right}");
         }
         for wrong in [
             "ways = []",
@@ -314,7 +313,7 @@ mod tests {
             "ways = [\"card\", \"sepa_debit\"]",
         ] {
             assert_eq!(
-                mistake_of(&ways(wrong)),
+                violation_in(&ways(wrong)),
                 Some("payments.stripe.ways"),
                 "{wrong}"
             );
@@ -322,13 +321,13 @@ mod tests {
     }
 
     #[test]
-    fn each_word_of_a_receipt_is_checked() {
+    fn each_receipt_setting_is_validated() {
         let receipts = |fields: &str| {
             format!(
                 "[yookassa]\nshop_id = \"1\"\nsecret_key_file = \"key\"\n[yookassa.receipts]\n{fields}"
             )
         };
-        assert_eq!(mistake_of(&receipts("vat_code = 1")), None);
+        assert_eq!(violation_in(&receipts("vat_code = 1")), None);
         for (fields, setting) in [
             ("vat_code = 0", "vat_code"),
             ("vat_code = 4\ntax_system_code = 7", "tax_system_code"),
@@ -338,8 +337,8 @@ mod tests {
             ),
             ("vat_code = 4\npayment_mode = \"credit\"", "payment_mode"),
         ] {
-            let mistake = mistake_of(&receipts(fields)).unwrap_or_default();
-            assert_eq!(mistake, format!("payments.yookassa.receipts.{setting}"));
+            let violation = violation_in(&receipts(fields)).unwrap_or_default();
+            assert_eq!(violation, format!("payments.yookassa.receipts.{setting}"));
         }
     }
 }

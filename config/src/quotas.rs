@@ -106,7 +106,7 @@ impl QuotaSettings {
     }
 
     /// The first invalid setting, and its rule.
-    pub(crate) fn mistake(&self) -> Option<(&'static str, String)> {
+    pub(crate) fn violation(&self) -> Option<(&'static str, String)> {
         let quotas = [
             ("gateway.quotas.commands", self.commands),
             ("gateway.quotas.command_bytes", self.command_bytes),
@@ -162,7 +162,7 @@ mod tests {
         let named = |change: fn(&mut QuotaSettings)| {
             let mut settings = QuotaSettings::default();
             change(&mut settings);
-            settings.mistake().map(|(setting, _)| setting)
+            settings.violation().map(|(setting, _)| setting)
         };
         assert_eq!(named(|_| ()), None);
         assert_eq!(
@@ -178,7 +178,7 @@ mod tests {
                 text_countries: vec![wrong.to_owned()],
                 ..QuotaSettings::default()
             };
-            assert!(settings.mistake().is_some(), "{wrong}");
+            assert!(settings.violation().is_some(), "{wrong}");
         }
     }
 }

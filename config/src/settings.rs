@@ -350,13 +350,13 @@ impl Default for GatewaySettings {
 }
 
 impl GatewaySettings {
-    fn address_mistake(&self) -> Option<(&'static str, String)> {
+    fn address_violation(&self) -> Option<(&'static str, String)> {
         let url = self.public_url.as_deref()?;
         let rule = "http:// or https:// and a host".to_owned();
         (!is_gateway_url(url)).then_some(("gateway.public_url", rule))
     }
 
-    fn time_zone_mistake(&self) -> Option<(&'static str, String)> {
+    fn time_zone_violation(&self) -> Option<(&'static str, String)> {
         let name = self.time_zone.as_deref()?;
         let rule = "a zone of the IANA database, such as Europe/Berlin".to_owned();
         let is_known = TimeZone::get(name).is_ok();
@@ -382,20 +382,20 @@ impl Settings {
     /// [`ConfigError::Invalid`] with the setting and its bounds.
     pub fn validate(&self) -> Result<(), ConfigError> {
         let gateway = &self.gateway;
-        let mistake = gateway.identity.mistake();
-        let mistake = mistake.or_else(|| gateway.edge.mistake());
-        let mistake = mistake.or_else(|| gateway.quotas.mistake());
-        let mistake = mistake.or_else(|| gateway.objectives.mistake());
-        let mistake = mistake.or_else(|| gateway.address_mistake());
-        let mistake = mistake.or_else(|| gateway.time_zone_mistake());
-        let mistake = mistake.or_else(|| gateway.house.mistake());
-        let mistake = mistake.or_else(|| self.payments.mistake());
-        let mistake = mistake.or_else(|| self.mail.mistake());
-        let mistake = mistake.or_else(|| self.export.mistake());
-        let mistake = mistake.or_else(|| self.video.mistake());
-        let mistake = mistake.or_else(|| self.tracing.mistake());
-        let mistake = mistake.or_else(|| self.signals.mistake());
-        if let Some((setting, rule)) = mistake.or_else(|| gateway.tls.mistake()) {
+        let violation = gateway.identity.violation();
+        let violation = violation.or_else(|| gateway.edge.violation());
+        let violation = violation.or_else(|| gateway.quotas.violation());
+        let violation = violation.or_else(|| gateway.objectives.violation());
+        let violation = violation.or_else(|| gateway.address_violation());
+        let violation = violation.or_else(|| gateway.time_zone_violation());
+        let violation = violation.or_else(|| gateway.house.violation());
+        let violation = violation.or_else(|| self.payments.violation());
+        let violation = violation.or_else(|| self.mail.violation());
+        let violation = violation.or_else(|| self.export.violation());
+        let violation = violation.or_else(|| self.video.violation());
+        let violation = violation.or_else(|| self.tracing.violation());
+        let violation = violation.or_else(|| self.signals.violation());
+        if let Some((setting, rule)) = violation.or_else(|| gateway.tls.violation()) {
             let setting = setting.to_owned();
             return Err(ConfigError::Invalid { setting, rule });
         }
@@ -403,7 +403,7 @@ impl Settings {
     }
 
     fn validate_kept(&self) -> Result<(), ConfigError> {
-        let kept = [
+        let retentions = [
             (
                 "pump.retention_changes_days",
                 self.pump.retention_changes_days,
@@ -413,7 +413,7 @@ impl Settings {
                 self.pump.retention_purchases_days,
             ),
         ];
-        for (setting, days) in kept {
+        for (setting, days) in retentions {
             if (1..RETENTION_DAYS_MIN).contains(&days) {
                 let rule = format!(
                     "0 (kept for ever), or at least {RETENTION_DAYS_MIN}: they are the log of purchases"

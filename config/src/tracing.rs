@@ -34,7 +34,7 @@ impl Default for TracingSettings {
 
 impl TracingSettings {
     /// The first invalid setting, and the rule that it breaks.
-    pub(crate) fn mistake(&self) -> Option<(&'static str, String)> {
+    pub(crate) fn violation(&self) -> Option<(&'static str, String)> {
         let url = self.otlp_url.as_deref()?;
         let host = url.strip_prefix("http://").or(url.strip_prefix("https://"));
         let rule =

@@ -104,7 +104,7 @@ impl VideoSettings {
     }
 
     /// The first invalid setting, and the rule that it breaks.
-    pub(crate) fn mistake(&self) -> Option<(&'static str, String)> {
+    pub(crate) fn violation(&self) -> Option<(&'static str, String)> {
         let is_host = |host: &str| host_of(&format!("{host}:1")).is_some();
         let is_origin = |origin: &str| {
             let authority = origin
@@ -166,7 +166,7 @@ mod tests {
     #[test]
     fn a_host_cannot_add_to_a_content_security_policy() {
         for right in ["video.example.com", "127.0.0.1", "[::1]"] {
-            assert_eq!(at(right).mistake(), None, "{right}");
+            assert_eq!(at(right).violation(), None, "{right}");
         }
         for wrong in [
             "",
@@ -176,7 +176,7 @@ mod tests {
             "*",
         ] {
             assert_eq!(
-                at(wrong).mistake().map(|it| it.0),
+                at(wrong).violation().map(|it| it.0),
                 Some("video.host"),
                 "{wrong}"
             );

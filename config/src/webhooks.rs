@@ -26,7 +26,7 @@ fn is_name(text: &str) -> bool {
 
 impl WebhookSettings {
     /// The first invalid setting, and the rule that it breaks.
-    pub(crate) fn mistake(&self) -> Option<(&'static str, String)> {
+    pub(crate) fn violation(&self) -> Option<(&'static str, String)> {
         let is_right = |text: &&String| Network::parse(text).is_some() || is_name(text);
         let wrong = self.allowed.iter().find(|text| !is_right(text))?;
         let rule =
@@ -40,16 +40,16 @@ mod tests {
     use super::*;
 
     #[test]
-    fn hosts_and_networks_are_told_from_mistakes() {
-        let mistake = |text: &str| {
+    fn the_allow_list_accepts_only_hosts_and_networks() {
+        let violation = |text: &str| {
             let settings = WebhookSettings {
                 allowed: vec!["localhost".to_owned(), text.to_owned()],
                 allow_http: false,
             };
-            settings.mistake().map(|(name, _)| name)
+            settings.violation().map(|(name, _)| name)
         };
         for right in ["orders.internal", "10.0.0.0/8", "10.1.2.3", "fd00::/8"] {
-            assert_eq!(mistake(right), None, "{right}");
+            assert_eq!(violation(right), None, "{right}");
         }
         for wrong in [
             "",
@@ -59,7 +59,7 @@ mod tests {
             "orders.internal:8443",
             "https://orders.internal",
         ] {
-            assert_eq!(mistake(wrong), Some("signals.allowed"), "{wrong}");
+            assert_eq!(violation(wrong), Some("signals.allowed"), "{wrong}");
         }
     }
 }

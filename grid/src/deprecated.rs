@@ -3,7 +3,8 @@
 use std::sync::Arc;
 use std::time::Instant;
 
-use async_recursion::async_recursion as boxed;
+// Used to box exported futures, so that other crates do not compile them again.
+use async_recursion::async_recursion;
 use grid_core::relay::outbox::{JobUpdate, OutboxJob};
 use grid_core::{PartitionId, Timestamp};
 use tokio::sync::watch;
@@ -104,7 +105,7 @@ impl NodeClient {
     /// # Errors
     /// See [`GridError`].
     #[deprecated(note = "renamed to `raise_feature_level`")]
-    #[boxed]
+    #[async_recursion]
     pub async fn follow_newest_rules(
         &self,
         deadline: Instant,

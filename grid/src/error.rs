@@ -44,7 +44,7 @@ pub enum GridError {
     AnswerTooLarge,
     /// The command was already applied with this key, and its large reply is no longer stored. It was not applied again.
     #[error(
-        "the request was carried out before, and its large reply is no longer kept: read the current state instead"
+        "the request was already executed, and its large reply is no longer kept: read the current state instead"
     )]
     ReplyDropped,
 }
@@ -85,7 +85,7 @@ pub enum OperationError {
         node: u64,
     },
     /// The operation timed out. Retry.
-    #[error("it took too long")]
+    #[error("the operation timed out")]
     TimedOut,
     /// Any other failure, with its description. Retry.
     #[error("{0}")]
@@ -143,7 +143,7 @@ pub enum StartError {
     #[error(
         "the disk is older than the one the grid knows: node {node} had {known} log records, here are {found}; \
          put the newer disk back; or give the node an empty directory, and it gets copies from the others; or, \
-         where no other has them, write {known} into {} to go on without what is missing", forgo.display()
+         where no other has them, write {known} into {} to continue without the missing records", forgo.display()
     )]
     OlderDisk {
         /// The node's ID.
@@ -157,7 +157,7 @@ pub enum StartError {
     },
     /// The grid uses a higher feature level than this build supports. Start the node with a newer build.
     #[error(
-        "the grid follows rules {followed}, this build knows them up to {known}; start the node with a \
+        "the grid is at feature level {followed}, but this build supports only up to {known}; start the node with a \
          newer build"
     )]
     OlderBuild {

@@ -18,7 +18,7 @@ use grid_core::{Cursor, PartitionId};
 use support::{Cluster, Command, P0, Sum, request, soon, until};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_command_through_any_node_is_carried_out_once() {
+async fn a_command_through_any_node_is_executed_once() {
     let cluster = Cluster::start(3, 2, NodeSettings::default()).await;
     for node in 1..=3 {
         let client = cluster.client(node);
@@ -27,7 +27,7 @@ async fn a_command_through_any_node_is_carried_out_once() {
             let first = client
                 .execute(partition, request(key, Command::Add(5)), soon())
                 .await;
-            let first = first.expect("carried out");
+            let first = first.expect("the command is executed");
             let again = client
                 .execute(partition, request(key, Command::Add(5)), soon())
                 .await;
@@ -57,7 +57,7 @@ async fn replicas_agree_and_a_stopped_leader_loses_nothing() {
         let done = client
             .execute(P0, request(key, Command::Add(1)), soon())
             .await;
-        done.expect("carried out");
+        done.expect("the command is executed");
     }
     let leader = client
         .leadership(P0)
@@ -110,7 +110,7 @@ async fn all_nodes_stopped_and_started_keep_everything() {
         client
             .execute(P0, request(key, Command::Add(2)), soon())
             .await
-            .expect("carried out");
+            .expect("the command is executed");
     }
     drop(client);
     for node in 1..=3 {
@@ -132,12 +132,12 @@ async fn all_nodes_stopped_and_started_keep_everything() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn commands_are_carried_out_between_two_parts_of_an_answer() {
+async fn commands_are_executed_between_two_parts_of_a_query() {
     let cluster = Cluster::start(1, 1, NodeSettings::default()).await;
     let client = cluster.client(1);
     let execute = async |key, command| {
         let done = client.execute(P0, request(key, command), soon()).await;
-        done.expect("carried out");
+        done.expect("the command is executed");
     };
     execute(1, Command::AnswerFrom(5)).await;
     let pending = client.query(P0, (), Read::Stale, soon());
@@ -209,7 +209,7 @@ async fn the_feed_gives_each_change_once_also_from_long_ago() {
         let done = client
             .execute(P0, request(u128::from(key), Command::Add(key)), soon())
             .await;
-        done.expect("carried out");
+        done.expect("the command is executed");
     }
     let end = client
         .query(P0, (), Read::Stale, soon())
@@ -246,7 +246,7 @@ async fn the_feed_gives_each_change_once_also_from_long_ago() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_snapshot_lets_the_log_go_and_serves_a_restart_and_a_new_replica() {
+async fn a_snapshot_allows_a_purge_and_serves_a_restart_and_a_new_replica() {
     let settings = NodeSettings {
         snapshot_every_entries: 50,
         ..NodeSettings::default()
@@ -259,7 +259,7 @@ async fn a_snapshot_lets_the_log_go_and_serves_a_restart_and_a_new_replica() {
         client
             .execute(P0, request(key, Command::Add(1)), soon())
             .await
-            .expect("carried out");
+            .expect("the command is executed");
     }
     // Retention runs in the background; wait for its effect on both running nodes.
     for node in [1, 2] {
@@ -290,7 +290,7 @@ async fn a_snapshot_lets_the_log_go_and_serves_a_restart_and_a_new_replica() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_restart_applies_no_more_of_the_log_again_than_it_may() {
+async fn a_restart_replays_a_bounded_part_of_the_log() {
     let settings = NodeSettings {
         snapshot_every_entries: u64::MAX,
         // About sixty entries of one command each.
@@ -306,7 +306,7 @@ async fn a_restart_applies_no_more_of_the_log_again_than_it_may() {
         client
             .execute(partition, request(key, Command::Add(1)), soon())
             .await
-            .expect("carried out");
+            .expect("the command is executed");
     }
     let is_bounded = || {
         let status = client.status();
@@ -353,7 +353,7 @@ async fn a_deadline_fires_by_itself() {
     client
         .execute(P0, request(1, later), soon())
         .await
-        .expect("carried out");
+        .expect("the command is executed");
     let fired = tokio::time::timeout_at(soon().into(), async {
         loop {
             let slice = feed.next().await.expect("feed");
@@ -379,7 +379,7 @@ async fn a_node_without_a_replica_serves_all_the_same() {
         client
             .execute(far, request(key, Command::Add(1)), soon())
             .await
-            .expect("carried out");
+            .expect("the command is executed");
     }
     let answer = client
         .query(far, (), Read::Linearizable, soon())
@@ -407,7 +407,7 @@ async fn add_and_read(writer: &GridClient<Sum>, reader: &GridClient<Sum>, number
         let written = writer
             .execute(partition, request(key, Command::Add(1)), soon())
             .await
-            .expect("carried out");
+            .expect("the command is executed");
         assert_eq!(written.reply, number, "partition {partition}");
         let read = reader.query(partition, (), Read::Linearizable, soon());
         assert_eq!(read.await.expect("answered").answer, number);
@@ -430,7 +430,7 @@ async fn a_rolling_restart_fails_no_command_and_hides_none_from_reads() {
         let reader = cluster.client((node + 1) % 3 + 1);
         rounds += 1;
         add_and_read(&writer, &reader, rounds).await;
-        let leaving = cluster.nodes.remove(&node).expect("it runs");
+        let leaving = cluster.nodes.remove(&node).expect("the node runs");
         let handover = tokio::spawn(async move {
             let result = leaving.hand_over(soon()).await;
             (leaving, result)
@@ -458,12 +458,12 @@ async fn a_rolling_restart_fails_no_command_and_hides_none_from_reads() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn leaders_that_nobody_can_take_stay_where_they_are() {
+async fn leaderships_without_a_successor_do_not_move() {
     let mut cluster = Cluster::start(3, 2, NodeSettings::default()).await;
     let client = cluster.client(1);
     for partition in client.layout().iter() {
         let done = client.execute(partition, request(1, Command::Add(1)), soon());
-        done.await.expect("carried out");
+        done.await.expect("the command is executed");
     }
     cluster.stop(2).await;
     cluster.stop(3).await;
@@ -479,7 +479,7 @@ async fn leaders_that_nobody_can_take_stay_where_they_are() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_group_that_has_just_begun_takes_a_snapshot_once_it_has_something() {
+async fn a_new_group_takes_a_snapshot_once_it_has_an_entry() {
     let cluster = Cluster::start(1, 1, NodeSettings::default()).await;
     cluster.founded().await;
     let taken = cluster.client(1).take_snapshot(1, P0, soon()).await;
@@ -487,7 +487,7 @@ async fn a_group_that_has_just_begun_takes_a_snapshot_once_it_has_something() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_rebuilt_replica_still_has_what_the_pump_needs() {
+async fn a_rebuilt_replica_retains_the_entries_that_the_pump_needs() {
     let settings = NodeSettings {
         snapshot_every_entries: u64::MAX,
         log_keep_bytes: 0,
@@ -499,7 +499,7 @@ async fn a_rebuilt_replica_still_has_what_the_pump_needs() {
     let mut last = 0;
     for key in 0..10 {
         let done = client.execute(P0, request(key, Command::Add(1)), soon());
-        last = done.await.expect("carried out").position.index;
+        last = done.await.expect("the command is executed").position.index;
     }
     let mut pumped = 0;
     for node in 1..=3 {
@@ -523,7 +523,7 @@ async fn a_rebuilt_replica_still_has_what_the_pump_needs() {
     }
     for key in 10..20 {
         let done = client.execute(P0, request(key, Command::Add(1)), soon());
-        done.await.expect("carried out");
+        done.await.expect("the command is executed");
     }
     let follower = (1..=3).find(|node| *node != leader).expect("two more");
     let rebuilt = client.rebuild(follower, P0, soon()).await;

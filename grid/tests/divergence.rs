@@ -2,7 +2,10 @@
 //!
 //! This is a single test, because the space's non-determinism depends on one process-wide flag.
 
-#[expect(dead_code, reason = "what it shares with the cluster's tests")]
+#[expect(
+    dead_code,
+    reason = "the support module is shared with the cluster tests"
+)]
 mod support;
 
 use std::time::Duration;
@@ -23,10 +26,10 @@ fn divergences(cluster: &Cluster) -> Vec<(u64, Option<Divergence>)> {
         .collect()
 }
 
-async fn wait_until(what: &str, mut is_so: impl FnMut() -> bool) {
+async fn wait_until(expectation: &str, mut is_so: impl FnMut() -> bool) {
     let deadline = soon();
     while !is_so() {
-        assert!(std::time::Instant::now() < deadline, "{what}");
+        assert!(std::time::Instant::now() < deadline, "{expectation}");
         tokio::time::sleep(Duration::from_millis(20)).await;
     }
 }
@@ -42,7 +45,7 @@ async fn a_replica_that_differs_stops_serving_and_is_rebuilt() {
             _ => Command::Add(1),
         };
         let done = writer.execute(P0, request(key, command), soon()).await;
-        done.expect("carried out");
+        done.expect("the command is executed");
     }
     // A handle would keep the log of a stopped node open.
     drop(writer);
@@ -66,7 +69,7 @@ async fn a_replica_that_differs_stops_serving_and_is_rebuilt() {
     let done = client
         .execute(P0, request(100, Command::Add(1)), soon())
         .await;
-    let right = done.expect("carried out").reply;
+    let right = done.expect("the command is executed").reply;
     let lead = client.leadership(P0).expect("a replica").borrow().leader;
     assert_ne!(lead, Some(wrong));
     let through = cluster.client(wrong);
@@ -103,7 +106,7 @@ async fn a_replica_that_differs_stops_serving_and_is_rebuilt() {
     let again = client
         .execute(P0, request(101, Command::Add(1)), soon())
         .await;
-    let position = again.expect("carried out").position;
+    let position = again.expect("the command is executed").position;
     let answer = cluster
         .client(wrong)
         .query(P0, (), Read::AtLeast(position), soon())

@@ -127,7 +127,7 @@ struct Tally {
 pub(crate) fn run_many(arguments: &Run) -> io::Result<bool> {
     let seeds = seeds(arguments);
     if seeds.is_empty() {
-        return Err(io::Error::other("say --seed N, --seeds A..B or --fresh N"));
+        return Err(io::Error::other("pass --seed N, --seeds A..B or --fresh N"));
     }
     report::fresh(fresh_of(arguments, &seeds), &arguments.changes());
     let cores = std::thread::available_parallelism().map_or(1, usize::from);

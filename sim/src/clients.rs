@@ -17,7 +17,7 @@ use crate::history::History;
 use crate::invariants::{RunEvent, Violation};
 use crate::plan::Plan;
 use crate::random::Random;
-use crate::requests::{Operation, Request, Result as Ended, Ticket};
+use crate::requests::{Operation, Request, Response, Ticket};
 
 mod halls;
 mod live;
@@ -185,7 +185,7 @@ impl Clients {
     /// Stops the random workload. From now on, commands with an unknown outcome are retried until they get a reply.
     pub(crate) fn close(&mut self) {
         self.is_closing = true;
-        for (partition, event) in self.shows.last_words(self.layout) {
+        for (partition, event) in self.shows.final_commands(self.layout) {
             let job = self.command(partition, event, 0);
             self.to_create.push(job);
         }
@@ -351,7 +351,7 @@ impl Clients {
     pub(crate) fn ended(
         &mut self,
         ticket: Ticket,
-        ended: Ended,
+        ended: Response,
         now_ms: u64,
         history: &mut History,
         check: &mut dyn FnMut(&History, &RunEvent<'_>) -> Checked,
@@ -367,10 +367,10 @@ impl Clients {
             return Ok(());
         };
         let error = match ended {
-            Ended::Executed(Ok(executed)) => {
+            Response::Executed(Ok(executed)) => {
                 return self.executed(number, job, &executed, now_ms, history, check);
             }
-            Ended::Answered(Ok(answered)) => {
+            Response::Answered(Ok(answered)) => {
                 self.counts.queries += 1;
                 let Operation::Query(query, read) = &job.operation else {
                     return Ok(());
@@ -386,12 +386,12 @@ impl Clients {
                 self.acknowledged(number, history, answered.position);
                 return Ok(());
             }
-            Ended::Answered(Err(error)) => {
+            Response::Answered(Err(error)) => {
                 return check(history, &RunEvent::Failed(&error));
             }
-            Ended::Pumped | Ended::Ordered(_) => return Ok(()),
-            Ended::Executed(Err(error)) => Some(error),
-            Ended::NodeStopped => None,
+            Response::Pumped | Response::Ordered(_) => return Ok(()),
+            Response::Executed(Err(error)) => Some(error),
+            Response::NodeStopped => None,
         };
         if let Some(error) = &error {
             check(history, &RunEvent::Failed(error))?;
@@ -418,14 +418,14 @@ impl Clients {
     fn echoed(
         &mut self,
         ticket: Ticket,
-        ended: &Ended,
+        ended: &Response,
         history: &mut History,
         check: &mut dyn FnMut(&History, &RunEvent<'_>) -> Checked,
     ) -> Checked {
         let Some(job) = self.echoes.remove(&ticket) else {
             return Ok(());
         };
-        let Ended::Executed(Ok(executed)) = ended else {
+        let Response::Executed(Ok(executed)) = ended else {
             return Ok(());
         };
         let Some(run_event) = job.executed(executed) else {

@@ -14,7 +14,7 @@ use processing_unit::Unit;
 use crate::node::{self, Shared, Stopped, host_name};
 use crate::plan::Plan;
 use crate::provider::Book;
-use crate::requests::{FeedBatch, Request, Result, Ticket};
+use crate::requests::{FeedBatch, Request, Response, Ticket};
 
 /// The length of a simulation step, in milliseconds.
 pub(crate) const STEP_MS: u64 = 2;
@@ -35,7 +35,7 @@ pub(crate) struct Cluster<'a> {
     up: BTreeSet<u64>,
     /// Requests handed to each node and not yet answered.
     under_way: BTreeMap<u64, BTreeSet<Ticket>>,
-    lost: Vec<(Ticket, Result)>,
+    lost: Vec<(Ticket, Response)>,
     provider: Rc<RefCell<Book>>,
 }
 
@@ -95,7 +95,7 @@ impl Cluster<'_> {
     }
 
     /// Advances the simulation by [`STEP_MS`].
-    pub(crate) fn step(&mut self) -> std::result::Result<(), String> {
+    pub(crate) fn step(&mut self) -> Result<(), String> {
         self.sim
             .step()
             .map(|_| ())
@@ -161,7 +161,7 @@ impl Cluster<'_> {
     }
 
     /// The results of requests since the last call.
-    pub(crate) fn take_results(&mut self) -> Vec<(Ticket, Result)> {
+    pub(crate) fn take_results(&mut self) -> Vec<(Ticket, Response)> {
         let mut results = std::mem::take(&mut self.lost);
         for (node, shared) in &self.nodes {
             for (ticket, result) in std::mem::take(&mut shared.borrow_mut().results) {
@@ -220,8 +220,10 @@ impl Cluster<'_> {
                     under_way.remove(ticket);
                 }
                 let lost = std::mem::take(under_way);
-                self.lost
-                    .extend(lost.into_iter().map(|ticket| (ticket, Result::NodeStopped)));
+                self.lost.extend(
+                    lost.into_iter()
+                        .map(|ticket| (ticket, Response::NodeStopped)),
+                );
             }
         }
     }

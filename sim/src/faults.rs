@@ -62,7 +62,7 @@ enum FaultKind {
 
 struct Active {
     until_ms: u64,
-    what: FaultKind,
+    fault_kind: FaultKind,
 }
 
 pub(crate) struct Faults {
@@ -112,8 +112,8 @@ impl Faults {
     }
 
     /// Whether the node's removal or replacement was requested, or the autoscaler may have removed it.
-    pub(crate) fn has_ordered_out(&self, node: u64) -> bool {
-        self.orders.has_ordered_out(node) || self.scaling.is_some() && node > 3
+    pub(crate) fn was_removal_requested(&self, node: u64) -> bool {
+        self.orders.was_removal_requested(node) || self.scaling.is_some() && node > 3
     }
 
     /// Runs the autoscaler's driver, which goes on after the faults are healed.
@@ -142,14 +142,14 @@ impl Faults {
             .partition(|fault| fault.until_ms <= now_ms);
         self.active = active;
         for fault in over {
-            self.undo(cluster, fault.what, now_ms);
+            self.undo(cluster, fault.fault_kind, now_ms);
         }
         for fault in &mut self.active {
             if let FaultKind::Flapping {
                 ways,
                 is_cut,
                 next_ms,
-            } = &mut fault.what
+            } = &mut fault.fault_kind
                 && *next_ms <= now_ms
             {
                 *is_cut = !*is_cut;
@@ -178,7 +178,7 @@ impl Faults {
             (mix.partitions, Self::partition),
             (mix.delays, Self::slow_link),
             (mix.reordering, Self::overtaking),
-            (mix.reordering, Self::keep_back),
+            (mix.reordering, Self::hold_messages),
             (mix.reordering, Self::freeze),
             (mix.clock_jumps, Self::clock_jump),
             (mix.slow_disks, Self::slow_disk),
@@ -200,7 +200,7 @@ impl Faults {
     /// Heals all faults; nodes with damaged files stay down.
     pub(crate) fn heal(&mut self, cluster: &mut Cluster<'_>, now_ms: u64) {
         for fault in std::mem::take(&mut self.active) {
-            self.undo(cluster, fault.what, now_ms);
+            self.undo(cluster, fault.fault_kind, now_ms);
         }
         if let Some(scaling) = &mut self.scaling {
             scaling.calm_down();
@@ -208,8 +208,9 @@ impl Faults {
     }
 
     /// Whether a disk fault justifies that the node stopped by itself.
-    pub(crate) fn excuses(&self, node: u64, now_ms: u64) -> bool {
-        let at_work = |fault: &Active| matches!(fault.what, FaultKind::Disk(of) if of == node);
+    pub(crate) fn justifies_stop(&self, node: u64, now_ms: u64) -> bool {
+        let at_work =
+            |fault: &Active| matches!(fault.fault_kind, FaultKind::Disk(of) if of == node);
         self.flipped == Some(node)
             || self.story_progress.is_outdated(node)
             || self.active.iter().any(at_work)
@@ -239,17 +240,20 @@ impl Faults {
         }
     }
 
-    fn keep(&mut self, what: FaultKind, now_ms: u64) {
+    fn keep(&mut self, fault_kind: FaultKind, now_ms: u64) {
         let until_ms = now_ms + self.random.between(LASTS_MS.0, LASTS_MS.1);
-        self.keep_until(what, until_ms);
+        self.keep_until(fault_kind, until_ms);
     }
 
-    fn keep_until(&mut self, what: FaultKind, until_ms: u64) {
-        self.active.push(Active { until_ms, what });
+    fn keep_until(&mut self, fault_kind: FaultKind, until_ms: u64) {
+        self.active.push(Active {
+            until_ms,
+            fault_kind,
+        });
     }
 
-    fn undo(&mut self, cluster: &mut Cluster<'_>, what: FaultKind, now_ms: u64) {
-        match what {
+    fn undo(&mut self, cluster: &mut Cluster<'_>, fault_kind: FaultKind, now_ms: u64) {
+        match fault_kind {
             FaultKind::Down(node) => {
                 if !self.gone.contains(&node) {
                     cluster.restart(node);
@@ -374,7 +378,7 @@ impl Faults {
         }
     }
 
-    fn keep_back(&mut self, cluster: &mut Cluster<'_>, now_ms: u64) {
+    fn hold_messages(&mut self, cluster: &mut Cluster<'_>, now_ms: u64) {
         if let Some((a, b)) = self.any_two(cluster) {
             cluster.hold(a, b);
             self.keep(FaultKind::Held(vec![(a, b)]), now_ms);
@@ -438,12 +442,12 @@ impl Faults {
         &mut self,
         cluster: &mut Cluster<'_>,
         now_ms: u64,
-        (what, faults): (fn(u64) -> FaultKind, DiskFaults),
+        (fault_kind, faults): (fn(u64) -> FaultKind, DiskFaults),
     ) {
         if let Some(node) = self.leader_mostly(cluster) {
             simulation::trace_note(&format!("disk {node} {faults:?}"));
             simulation::disk_faults(node, faults);
-            self.keep(what(node), now_ms);
+            self.keep(fault_kind(node), now_ms);
         }
     }
 

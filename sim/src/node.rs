@@ -19,7 +19,7 @@ use tokio::time::Instant;
 
 use crate::plan::Plan;
 use crate::provider::Book;
-use crate::requests::{FeedBatch, Operation, REQUEST_TIMEOUT_MS, Request, Result, Ticket};
+use crate::requests::{FeedBatch, Operation, REQUEST_TIMEOUT_MS, Request, Response, Ticket};
 
 const PORT: u16 = 7_000;
 /// How often a node polls for requests.
@@ -48,7 +48,7 @@ pub(crate) enum Stopped {
 #[derive(Default)]
 pub(crate) struct Shared {
     pub(crate) inbox: VecDeque<Request>,
-    pub(crate) results: Vec<(Ticket, Result)>,
+    pub(crate) results: Vec<(Ticket, Response)>,
     pub(crate) fed: Vec<FeedBatch>,
     pub(crate) scale_statuses: Vec<ScaleStatus>,
     /// Set while the node runs.
@@ -169,15 +169,15 @@ async fn serve(client: GridClient<Unit>, request: Request, shared: Rc<RefCell<Sh
     } = request;
     let result = match operation {
         Operation::Execute(command) => {
-            Result::Executed(client.execute(partition, command, deadline).await)
+            Response::Executed(client.execute(partition, command, deadline).await)
         }
         Operation::Query(query, read) => {
-            Result::Answered(client.query(partition, query, read, deadline).await)
+            Response::Answered(client.query(partition, query, read, deadline).await)
         }
         Operation::Pumped(index) => {
             // If this checkpoint is lost, the next one covers it.
             let _ = client.record_pumped(partition, index, deadline).await;
-            Result::Pumped
+            Response::Pumped
         }
         Operation::Order(action) => {
             let change = MemberChange {
@@ -185,7 +185,7 @@ async fn serve(client: GridClient<Unit>, request: Request, shared: Rc<RefCell<Sh
                 dry_run: false,
             };
             let answered = client.change_members(change, deadline).await;
-            Result::Ordered(format!("{answered:?}"))
+            Response::Ordered(format!("{answered:?}"))
         }
         Operation::Scale(settings) => {
             let status = client
@@ -200,17 +200,17 @@ async fn serve(client: GridClient<Unit>, request: Request, shared: Rc<RefCell<Sh
                     .map(|status| (&status.members, &status.assessment))
             );
             shared.borrow_mut().scale_statuses.extend(status);
-            Result::Ordered(text)
+            Response::Ordered(text)
         }
         Operation::ResolveHalt(index, remedy) => {
             let decided = client
                 .resolve_halt(partition, index, remedy, deadline)
                 .await;
-            Result::Ordered(format!("{decided:?}"))
+            Response::Ordered(format!("{decided:?}"))
         }
         Operation::Prefer(leaders) => {
             let answered = client.placement(Some(leaders), false, deadline).await;
-            Result::Ordered(format!(
+            Response::Ordered(format!(
                 "{:?}",
                 answered.map(|decided| decided.map(|status| status.transfers))
             ))

@@ -11,7 +11,7 @@ use uuid::Uuid;
 
 /// The behaviour of the buyer and the bank, drawn once per payment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Fate {
+enum PayerBehaviour {
     Paid,
     Declined,
     Lapsed,
@@ -49,23 +49,23 @@ enum Incident {
     Won,
 }
 
-const FATES: [Fate; 16] = [
-    Fate::Declined,
-    Fate::Declined,
-    Fate::Lapsed,
-    Fate::PaidLater,
-    Fate::DeclinedLater,
-    Fate::Left,
-    Fate::PaidTooLate,
-    Fate::Paid,
-    Fate::Paid,
-    Fate::Paid,
-    Fate::Paid,
-    Fate::Paid,
-    Fate::Paid,
-    Fate::Paid,
-    Fate::Paid,
-    Fate::Paid,
+const PAYER_BEHAVIOURS: [PayerBehaviour; 16] = [
+    PayerBehaviour::Declined,
+    PayerBehaviour::Declined,
+    PayerBehaviour::Lapsed,
+    PayerBehaviour::PaidLater,
+    PayerBehaviour::DeclinedLater,
+    PayerBehaviour::Left,
+    PayerBehaviour::PaidTooLate,
+    PayerBehaviour::Paid,
+    PayerBehaviour::Paid,
+    PayerBehaviour::Paid,
+    PayerBehaviour::Paid,
+    PayerBehaviour::Paid,
+    PayerBehaviour::Paid,
+    PayerBehaviour::Paid,
+    PayerBehaviour::Paid,
+    PayerBehaviour::Paid,
 ];
 const REFUND_OUTCOMES: [RefundOutcome; 8] = [
     RefundOutcome::Refused,
@@ -111,7 +111,7 @@ pub(crate) struct Payment {
     elsewhere: Option<Money>,
     dispute: Option<(Money, DisputeState)>,
     /// The results of mutating jobs by idempotency key, so that a retry gets the same result.
-    said: BTreeMap<Uuid, TaskResult>,
+    job_results: BTreeMap<Uuid, TaskResult>,
 }
 
 impl Payment {
@@ -164,31 +164,33 @@ impl Payment {
     /// The payment's status. `has_until`: the checkout page has a deadline. `is_promised`: the grid already knows that the payment
     /// is pending at the bank.
     fn watched(&mut self, reference: Uuid, has_until: bool, is_promised: bool) -> TaskResult {
-        match drawn(&FATES, reference) {
-            Fate::Paid => self.end(TaskResult::Paid),
-            Fate::Declined => self.end(TaskResult::Declined),
-            Fate::Lapsed => self.end(TaskResult::Lapsed),
-            Fate::PaidLater if is_promised => self.end(TaskResult::Paid),
-            Fate::DeclinedLater if is_promised => self.end(TaskResult::Declined),
-            Fate::PaidLater | Fate::DeclinedLater => {
+        match drawn(&PAYER_BEHAVIOURS, reference) {
+            PayerBehaviour::Paid => self.end(TaskResult::Paid),
+            PayerBehaviour::Declined => self.end(TaskResult::Declined),
+            PayerBehaviour::Lapsed => self.end(TaskResult::Lapsed),
+            PayerBehaviour::PaidLater if is_promised => self.end(TaskResult::Paid),
+            PayerBehaviour::DeclinedLater if is_promised => self.end(TaskResult::Declined),
+            PayerBehaviour::PaidLater | PayerBehaviour::DeclinedLater => {
                 self.end.clone().unwrap_or(TaskResult::Promised)
             }
-            Fate::Left | Fate::PaidTooLate if has_until && !is_promised => {
+            PayerBehaviour::Left | PayerBehaviour::PaidTooLate if has_until && !is_promised => {
                 self.end.clone().unwrap_or(TaskResult::Left)
             }
-            Fate::Left => self.end(TaskResult::Lapsed),
-            Fate::PaidTooLate => self.end(TaskResult::Paid),
+            PayerBehaviour::Left => self.end(TaskResult::Lapsed),
+            PayerBehaviour::PaidTooLate => self.end(TaskResult::Paid),
         }
     }
 
     fn closed(&mut self, reference: Uuid) -> TaskResult {
         let is_just_paid = (reference.as_u128() / 64).is_multiple_of(PAID_JUST_THEN);
-        match drawn(&FATES, reference) {
-            Fate::Left | Fate::PaidTooLate => self.watched(reference, true, false),
-            Fate::Paid if is_just_paid => self.end(TaskResult::Paid),
+        match drawn(&PAYER_BEHAVIOURS, reference) {
+            PayerBehaviour::Left | PayerBehaviour::PaidTooLate => {
+                self.watched(reference, true, false)
+            }
+            PayerBehaviour::Paid if is_just_paid => self.end(TaskResult::Paid),
             // A payment that is pending at the bank cannot be cancelled.
-            Fate::PaidLater => self.end(TaskResult::Paid),
-            Fate::DeclinedLater => self.end(TaskResult::Declined),
+            PayerBehaviour::PaidLater => self.end(TaskResult::Paid),
+            PayerBehaviour::DeclinedLater => self.end(TaskResult::Declined),
             _ => self.end(TaskResult::Lapsed),
         }
     }
@@ -207,7 +209,7 @@ impl Payment {
             Some(SentBackState::WithBank) => return TaskResult::WithBank,
             Some(SentBackState::Failed) | None => {}
         }
-        let (state, said) = match drawn(&REFUND_OUTCOMES, job_key) {
+        let (state, job_result) = match drawn(&REFUND_OUTCOMES, job_key) {
             _ if self.left() < money.minor => return TaskResult::Declined,
             RefundOutcome::Refused => return TaskResult::Declined,
             RefundOutcome::NoFunds if !is_later => return TaskResult::NoFunds,
@@ -217,7 +219,7 @@ impl Payment {
             }
         };
         self.refunds.insert(refund_id, (money, state));
-        said
+        job_result
     }
 
     /// Resolves a refund that was pending at the bank.
@@ -307,7 +309,7 @@ impl Book {
                 refunds: BTreeMap::new(),
                 elsewhere: None,
                 dispute: None,
-                said: BTreeMap::new(),
+                job_results: BTreeMap::new(),
             });
             return TaskResult::Opened {
                 reference: job_key.to_string(),
@@ -331,16 +333,16 @@ impl Book {
         let Some(payment) = self.0.get_mut(&reference) else {
             return TaskResult::Declined;
         };
-        if let Some(said) = payment.said.get(&job_key) {
-            return said.clone();
+        if let Some(job_result) = payment.job_results.get(&job_key) {
+            return job_result.clone();
         }
-        let said = match task {
+        let job_result = match task {
             Task::Watch {
                 until, is_promised, ..
             } => payment.watched(reference, until.is_some(), *is_promised),
             Task::Look { .. } => match payment.watched(reference, true, false) {
                 TaskResult::Left => TaskResult::NotYet,
-                said => said,
+                job_result => job_result,
             },
             Task::Close { .. } => payment.closed(reference),
             Task::Capture { .. } => payment.end_hold(reference, true),
@@ -355,8 +357,8 @@ impl Book {
             _ => TaskResult::Reviewed(payment.reviewed(reference)),
         };
         if let Task::Refund { .. } | Task::Review { .. } = task {
-            payment.said.insert(job_key, said.clone());
+            payment.job_results.insert(job_key, job_result.clone());
         }
-        said
+        job_result
     }
 }

@@ -11,7 +11,7 @@ pub(crate) fn repeat_command(seed: u64, changes: &[String]) -> String {
     words.collect::<Vec<_>>().join(" ")
 }
 
-fn words(summary: &Summary) -> String {
+fn describe(summary: &Summary) -> String {
     format!(
         "{:.1} s simulated, {} log entries, {} commands, {} queries, {} given up, {} faults, {} displaced, trace {:016x}",
         summary.simulated_ms as f64 / 1_000.0,
@@ -76,10 +76,10 @@ pub(crate) fn outcome(outcome: &Outcome, plan: &Plan, changes: &[String], json: 
         return;
     }
     match violation {
-        None => println!("seed {} passed: {}", plan.seed, words(summary)),
+        None => println!("seed {} passed: {}", plan.seed, describe(summary)),
         Some(violation) => {
             println!("seed {} FAILED: {violation}", plan.seed);
-            println!("  {}", words(summary));
+            println!("  {}", describe(summary));
             println!("  {plan:?}");
             println!("  again: {}", repeat_command(plan.seed, changes));
         }

@@ -39,9 +39,9 @@ pub(crate) struct Request {
 }
 
 #[derive(Clone, Debug)]
-pub(crate) enum Result {
-    Executed(std::result::Result<Executed<Reply>, GridError>),
-    Answered(std::result::Result<Answered<Answer>, GridError>),
+pub(crate) enum Response {
+    Executed(Result<Executed<Reply>, GridError>),
+    Answered(Result<Answered<Answer>, GridError>),
     Pumped,
     /// The response to an operator's request, as text.
     #[expect(dead_code, reason = "the trace has it")]

@@ -200,15 +200,15 @@ impl Run<'_> {
                 match unsettled {
                     None if self.fix_and_resume() => {}
                     None => return self.settle(),
-                    Some(what) if self.converging_ms(healed_at_ms) > CONVERGE_MS_MAX => {
-                        return Err(not_converged(what));
+                    Some(problem) if self.converging_ms(healed_at_ms) > CONVERGE_MS_MAX => {
+                        return Err(not_converged(problem));
                     }
                     Some(_) => {}
                 }
             }
             if self.converging_ms(healed_at_ms) > CONVERGE_MS_MAX + 4 * STATUS_EVERY * STEP_MS {
-                let what = format!("clients still wait; {:?}", self.unsettled());
-                return Err(not_converged(what));
+                let problem = format!("clients still wait; {:?}", self.unsettled());
+                return Err(not_converged(problem));
             }
         }
     }
@@ -262,7 +262,7 @@ impl Run<'_> {
             self.fed.insert((node, fed.partition), fed.slice.upto_index);
             self.check(&RunEvent::Fed { node, fed: &fed })?;
         }
-        self.look_after_stopped(now_ms)?;
+        self.handle_stopped_nodes(now_ms)?;
         self.faults.scale(&mut self.cluster, now_ms);
         if let Some(panics) = &mut self.panics {
             panics.act(&mut self.cluster, now_ms, now_ms > self.plan.safety_ms);
@@ -333,11 +333,11 @@ impl Run<'_> {
         Ok(())
     }
 
-    fn look_after_stopped(&mut self, now_ms: u64) -> Result<(), Violation> {
+    fn handle_stopped_nodes(&mut self, now_ms: u64) -> Result<(), Violation> {
         for (node, stopped) in self.cluster.stopped() {
             let is_excused = match stopped {
-                Stopped::Removed => self.faults.has_ordered_out(node),
-                _ => self.faults.excuses(node, now_ms),
+                Stopped::Removed => self.faults.was_removal_requested(node),
+                _ => self.faults.justifies_stop(node, now_ms),
             };
             let reason = format!("{stopped:?}");
             simulation::trace_note(&format!("stopped {node} {reason}"));
@@ -457,11 +457,11 @@ impl Run<'_> {
 
     /// Describes why the cluster has not converged yet, if it has not.
     fn unsettled(&self) -> Option<String> {
-        if let Some(what) = self
+        if let Some(problem) = self
             .unsettled_members()
             .or_else(|| self.faults.unsettled_scaling(&self.cluster))
         {
-            return Some(what);
+            return Some(problem);
         }
         for (partition, log) in self.history.logs() {
             let waiting = log.state().post().messages().waiting();

@@ -155,7 +155,7 @@ mod tests {
     use crate::relay::outbox::JobUpdate;
 
     #[test]
-    fn an_entry_reads_back_what_it_wrote() {
+    fn an_entry_survives_encoding_and_decoding() {
         let body = [1, 2, 3];
         let mut entry = Entry::tick(Timestamp::from_millis(5), 9);
         entry.commands.push(CommandRecord {
@@ -174,7 +174,7 @@ mod tests {
         assert_eq!(Entry::stamp(&more).expect("same"), entry.now);
         assert_eq!(entry.clone().with_deliveries(vec![]), entry);
         Entry::decode(&more[..more.len() - 1]).expect_err("cut off");
-        Entry::decode(&[&bytes[..], &[0]].concat()).expect_err("something behind it");
+        Entry::decode(&[&bytes[..], &[0]].concat()).expect_err("trailing bytes");
     }
 
     #[test]

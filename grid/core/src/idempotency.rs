@@ -459,7 +459,7 @@ mod tests {
     }
 
     #[test]
-    fn a_bound_key_is_its_callers_and_its_grids() {
+    fn a_bound_key_depends_on_the_caller_and_the_grid() {
         let [ann, bob] = [1, 2].map(uuid::Uuid::from_u128);
         let [here, there] = [[1; 32], [2; 32]].map(|seed| KeySecret::derive(&seed));
         let key = here.bind(ann, b"order-17");
@@ -506,7 +506,7 @@ mod tests {
     }
 
     #[test]
-    fn a_chunk_comes_back_from_its_bytes_with_every_reply() {
+    fn a_decoded_chunk_has_every_reply() {
         let mut records = IdempotencyRecords::default();
         for number in 0..CHUNK_RECORDS + 10 {
             let reply = vec![number as u8; number % 70];
@@ -525,7 +525,7 @@ mod tests {
     }
 
     #[test]
-    fn a_restored_copy_forgets_at_the_same_entry() {
+    fn a_restored_copy_expires_records_at_the_same_entry() {
         let mut records = IdempotencyRecords::default();
         for number in 0..3000 {
             records.remember(key(number), 0, Timestamp::from_millis(number as u64), b"r");

@@ -59,7 +59,9 @@ pub enum ApplyError {
         source: CodecError,
     },
     /// The entry needs a higher feature level than this build supports. Start the node with a newer build.
-    #[error("entry {index} follows rules {needed}, this build knows them up to {known}")]
+    #[error(
+        "entry {index} needs feature level {needed}, but this build supports only up to {known}"
+    )]
     NewerRules {
         /// The log index.
         index: u64,

@@ -65,7 +65,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_cursor_reads_back_what_it_wrote() {
+    fn a_cursor_survives_formatting_and_parsing() {
         let cursor = Cursor {
             partition: PartitionId(3),
             index: 12,

@@ -152,7 +152,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn it_does_what_an_ordered_map_does(
+        fn a_sharded_map_behaves_like_an_ordered_map(
             steps in prop::collection::vec((0..3_u8, 0..6_000_u64, any::<u32>()), 1..9_000)
         ) {
             let mut map = ShardedMap::<u64, u32>::default();
@@ -179,7 +179,7 @@ mod tests {
     }
 
     #[test]
-    fn its_tables_stay_small_and_even() {
+    fn shards_stay_small_and_balanced() {
         let mut map = ShardedMap::default();
         for number in 0..SHARDS as u128 * 1_000 {
             let key = xxhash_rust::xxh3::xxh3_128(&number.to_le_bytes());

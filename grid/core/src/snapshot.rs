@@ -72,7 +72,7 @@ pub enum RestoreError {
         source: CodecError,
     },
     /// The snapshot needs a higher feature level than this build supports. Use a newer build.
-    #[error("the state follows rules {needed}, this build knows them up to {known}")]
+    #[error("the state needs feature level {needed}, but this build supports only up to {known}")]
     NewerRules {
         /// The snapshot's feature level.
         needed: u16,

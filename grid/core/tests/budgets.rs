@@ -174,7 +174,7 @@ fn expensive_commands_of_one_entity_are_deferred_and_its_neighbours_are_not() {
         outcome_codes(&apply(&mut state, WITH_BUDGETS, 0, &jobs)),
         "rrrnr"
     );
-    assert_eq!(state.space().done, 10, "each was carried out once");
+    assert_eq!(state.space().done, 10, "each command was executed once");
 }
 
 #[test]
@@ -228,7 +228,7 @@ fn large_replies_are_bounded_in_bytes_and_no_retry_runs_twice() {
     }
     assert!(state.remembered_bytes() <= LARGE_REPLIES_BYTES_MAX);
     let Outcome::Reply { reply, .. } = newest.remove(0) else {
-        panic!("it was carried out");
+        panic!("the command was executed");
     };
     for mut state in [restored(&state), state] {
         assert_eq!(

@@ -129,7 +129,7 @@ fn a_retry_gets_the_first_reply_and_changes_nothing() {
 }
 
 #[test]
-fn a_key_used_for_another_request_and_bytes_that_are_no_command_do_nothing() {
+fn a_reused_key_and_an_undecodable_command_change_nothing() {
     let mut state = partition();
     state
         .apply(1, &entry(1, &[(7, 1, "one")]))
@@ -155,7 +155,7 @@ fn a_key_used_for_another_request_and_bytes_that_are_no_command_do_nothing() {
 }
 
 #[test]
-fn a_gap_newer_rules_or_garbage_stop_the_replica() {
+fn a_gap_a_newer_feature_level_or_garbage_stops_the_replica() {
     let mut state = partition();
     state.apply(1, &entry(1, &[])).expect("applied");
     let gap = state.apply(3, &entry(1, &[]));
@@ -196,7 +196,7 @@ fn time_never_runs_backwards_and_the_pump_never_ahead() {
 }
 
 #[test]
-fn the_same_log_gives_the_same_state_and_another_one_another() {
+fn equal_logs_give_equal_states_and_different_logs_different_states() {
     let log = [
         entry(1, &[(1, 0, "a"), (2, 0, "b")]),
         entry(2, &[]),
@@ -217,7 +217,7 @@ fn the_same_log_gives_the_same_state_and_another_one_another() {
 }
 
 #[test]
-fn a_restored_snapshot_goes_on_like_the_original() {
+fn a_restored_snapshot_continues_like_the_original() {
     let mut state = partition();
     for index in 1..=3000 {
         let word = index.to_string();

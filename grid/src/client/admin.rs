@@ -2,7 +2,8 @@
 
 use std::time::{Duration, Instant};
 
-use async_recursion::async_recursion as boxed;
+// Used to box exported futures, so that other crates do not compile them again.
+use async_recursion::async_recursion;
 use grid_core::{PartitionId, Timestamp, codec};
 use serde::de::DeserializeOwned;
 use tokio::sync::mpsc;
@@ -23,7 +24,7 @@ use crate::service::wire::{DigestReply, SERVICE_DIGEST, SERVICE_REBUILD, SERVICE
 /// The timeout for a node's status. A slower node counts as unhealthy.
 const STATUS_WAIT: Duration = Duration::from_millis(2_000);
 /// How long to wait, once the requested time has come, for the log to pass it and for the node to write its snapshots.
-const KEPT_WAIT: Duration = Duration::from_secs(3_600);
+const SYNC_POINT_TIMEOUT: Duration = Duration::from_secs(3_600);
 
 impl NodeClient {
     /// This node's current status.
@@ -32,33 +33,40 @@ impl NodeClient {
         self.components.status()
     }
 
-    /// Includes the result of `say` in this node's status under `name`, replacing any earlier callback of that name. `say` must
+    /// Includes the result of `provider` in this node's status under `name`, replacing any earlier callback of that name. `provider` must
     /// not block, and must not request the status itself.
     pub fn attach(
         &self,
         name: &'static str,
-        say: impl Fn() -> serde_json::Value + Send + Sync + 'static,
+        provider: impl Fn() -> serde_json::Value + Send + Sync + 'static,
     ) {
-        self.components.attached.write().insert(name, Box::new(say));
+        self.components
+            .attached
+            .write()
+            .insert(name, Box::new(provider));
     }
 
     /// The current result of the callback that was [attached](Self::attach) under `name`.
     #[must_use]
     pub fn attached(&self, name: &str) -> Option<serde_json::Value> {
-        self.components.attached.read().get(name).map(|say| say())
+        self.components
+            .attached
+            .read()
+            .get(name)
+            .map(|provider| provider())
     }
 
     /// Receives the deposits that gateways send to this node from now on. A previous receiver gets no more of them.
     #[must_use]
     pub fn deposits(&self) -> mpsc::Receiver<Deposit> {
-        self.components.deposits.take_over()
+        self.components.deposits.register_consumer()
     }
 
     /// Receives the requests that [`Router::inquire`](crate::Router::inquire) sends to this node from now on. A
     /// previous receiver gets no more of them.
     #[must_use]
     pub fn inquiries(&self) -> mpsc::Receiver<Inquiry> {
-        self.components.inquiries.take_over()
+        self.components.inquiries.register_consumer()
     }
 
     /// The index of the last entry that this node's replica of a partition has applied.
@@ -98,7 +106,7 @@ impl NodeClient {
 
     /// Requests the status of all nodes concurrently. Each request times out after two seconds, or at
     /// `deadline` if that is earlier.
-    #[boxed]
+    #[async_recursion]
     pub async fn cluster_status(&self, deadline: Instant) -> Vec<NodeReport> {
         let wait = remaining(deadline).min(STATUS_WAIT);
         let pending = self
@@ -135,7 +143,7 @@ impl NodeClient {
     ///
     /// # Errors
     /// [`GridError::UnknownPartition`].
-    #[boxed]
+    #[async_recursion]
     pub async fn digests(
         &self,
         partition: PartitionId,
@@ -183,7 +191,7 @@ impl NodeClient {
     ///
     /// # Errors
     /// See [`OperationError`].
-    #[boxed]
+    #[async_recursion]
     pub async fn rebuild(
         &self,
         node: NodeId,
@@ -200,7 +208,7 @@ impl NodeClient {
     ///
     /// # Errors
     /// See [`OperationError`].
-    #[boxed]
+    #[async_recursion]
     pub async fn take_snapshot(
         &self,
         node: NodeId,
@@ -233,7 +241,7 @@ impl NodeClient {
     ///
     /// # Errors
     /// See [`OperationError`].
-    #[boxed]
+    #[async_recursion]
     pub async fn snapshot_of_moment(
         &self,
         partition: PartitionId,
@@ -241,9 +249,9 @@ impl NodeClient {
     ) -> Result<(u64, std::path::PathBuf), OperationError> {
         let member = self.replica(partition).ok_or(OperationError::NotHeld)?;
         let index = keep_moment(&member, &self.components.opener.clock, at).await?;
-        let kept = member.snapshots.oldest_from(index);
-        let kept = kept.filter(|(position, _)| position.index() == index);
-        let (_, file) = kept.ok_or_else(|| {
+        let stored = member.snapshots.oldest_from(index);
+        let stored = stored.filter(|(position, _)| position.index() == index);
+        let (_, file) = stored.ok_or_else(|| {
             OperationError::Failed("a newer snapshot has taken its place: try again".to_owned())
         })?;
         Ok((index, file.path))
@@ -307,7 +315,7 @@ async fn keep_moment(
     at: Timestamp,
 ) -> Result<u64, OperationError> {
     member.check_in_service()?;
-    let kept = member.replica.awaited_moment().expect(at);
+    let stored = member.replica.pending_sync_point().expect(at);
     if member.replica.read(|state| state.clock()) > at {
         let text = "the partition's log has passed that moment: choose a later one";
         return Err(OperationError::Failed(text.to_owned()));
@@ -321,7 +329,8 @@ async fn keep_moment(
         Ok(Ok(())) => {}
         Ok(Err(_)) | Err(_) => return Err(OperationError::NoLeader),
     }
-    let kept = tokio::time::timeout(KEPT_WAIT, kept).await;
-    kept.map_err(|_| OperationError::TimedOut)?
+    let stored = tokio::time::timeout(SYNC_POINT_TIMEOUT, stored).await;
+    stored
+        .map_err(|_| OperationError::TimedOut)?
         .map_err(|_| OperationError::Failed("the snapshot could not be written".to_owned()))
 }

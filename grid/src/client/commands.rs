@@ -5,7 +5,8 @@ use std::pin::Pin;
 use std::task::{Context, Poll};
 use std::time::Instant;
 
-use async_recursion::async_recursion as boxed;
+// Used to box exported futures, so that other crates do not compile them again.
+use async_recursion::async_recursion;
 use bytes::Bytes;
 use futures_util::FutureExt as _;
 use grid_config::WalSync;
@@ -128,12 +129,14 @@ impl<S: Space, H: AsRef<Router>> SpaceClient<S, H> {
         command: &'a EncodedCommand,
         deadline: Instant,
     ) -> impl Future<Output = Result<Executed<S::Reply>, GridError>> + use<'a, S, H> {
-        self.as_ref().carry_out(command, deadline).map(|settled| {
-            // If decoding fails, the command was applied by a build whose reply this build cannot read.
-            let decoded = settled?.read(|bytes| S::wire_codec().decode_outcome(bytes));
-            let (outcome, index) = decoded.ok_or(GridError::OutcomeUnknown)?;
-            executed(command.partition, outcome, index)
-        })
+        self.as_ref()
+            .route_command(command, deadline)
+            .map(|settled| {
+                // If decoding fails, the command was applied by a build whose reply this build cannot read.
+                let decoded = settled?.read(|bytes| S::wire_codec().decode_outcome(bytes));
+                let (outcome, index) = decoded.ok_or(GridError::OutcomeUnknown)?;
+                executed(command.partition, outcome, index)
+            })
     }
 }
 
@@ -170,7 +173,7 @@ impl Future for PendingAttempt {
 
 impl Router {
     /// Not boxed, unlike the retries, so that the usual single attempt needs no allocation for its future.
-    async fn carry_out(
+    async fn route_command(
         &self,
         command: &EncodedCommand,
         deadline: Instant,
@@ -187,7 +190,7 @@ impl Router {
         Ok(settled)
     }
 
-    #[boxed]
+    #[async_recursion]
     async fn retry(
         &self,
         command: &EncodedCommand,
@@ -304,7 +307,7 @@ impl NodeClient {
     ///
     /// # Errors
     /// See [`GridError`].
-    #[boxed]
+    #[async_recursion]
     pub async fn record_pumped(
         &self,
         partition: PartitionId,

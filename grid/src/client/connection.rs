@@ -21,7 +21,8 @@ use std::ops::Deref;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use async_recursion::async_recursion as boxed;
+// Used to box exported futures, so that other crates do not compile them again.
+use async_recursion::async_recursion;
 use bytes::Bytes;
 use grid_config::{NodeSettings, PARTITIONS_MAX};
 use grid_core::{SlotLayout, Space, SpaceKind, codec};
@@ -125,13 +126,13 @@ impl<S> Deref for GridConnection<S> {
 }
 
 impl<S: Space> GridConnection<S> {
-    /// Connects to the grid, waiting up to `patience` for a node to respond. Must be called inside a tokio runtime.
+    /// Connects to the grid, waiting up to `timeout` for a node to respond. Must be called inside a tokio runtime.
     ///
     /// # Errors
     /// See [`ConnectError`].
-    pub async fn open(options: ConnectOptions, patience: Duration) -> Result<Self, ConnectError> {
+    pub async fn open(options: ConnectOptions, timeout: Duration) -> Result<Self, ConnectError> {
         Ok(Self {
-            connection: Connection::open(S::kind(), options, patience).await?,
+            connection: Connection::open(S::kind(), options, timeout).await?,
             space: PhantomData,
         })
     }
@@ -164,11 +165,11 @@ impl std::fmt::Debug for Connection {
 }
 
 impl Connection {
-    #[boxed]
+    #[async_recursion]
     async fn open(
         kind: &'static dyn SpaceKind,
         options: ConnectOptions,
-        patience: Duration,
+        timeout: Duration,
     ) -> Result<Self, ConnectError> {
         if options.nodes.is_empty() {
             let text = "the address of at least one node is needed".to_owned();
@@ -178,9 +179,11 @@ impl Connection {
             what: "random bytes",
             source: std::io::Error::other(error.to_string()),
         })? | OUTSIDE;
-        let briefing = first_briefing(&options, number, monotonic_now() + patience).await?;
+        let briefing = first_briefing(&options, number, monotonic_now() + timeout).await?;
         let Some(map) = briefing.news.map.clone() else {
-            return Err(ConnectError::Unreachable("there is no map".to_owned()));
+            return Err(ConnectError::Unreachable(
+                "the node sent no cluster map".to_owned(),
+            ));
         };
         map.check_build(kind)?;
         let layout = SlotLayout::new(map.partitions)
@@ -228,12 +231,12 @@ impl Connection {
     }
 
     /// Waits until the connection has failed permanently, and returns the reason.
-    #[boxed]
+    #[async_recursion]
     pub async fn failed(&self) -> String {
         await_reason(self.failure.clone()).await
     }
 
-    #[boxed]
+    #[async_recursion]
     async fn shutdown(self) {
         self.stop.cancel();
         self.tasks.close();
@@ -278,7 +281,7 @@ fn dial(
     let wrong = |error: crate::transport::SecurityError| ConnectError::Options(error.to_string());
     let security = Security::open(&options.settings).map_err(wrong)?;
     security.check_gateway().map_err(wrong)?;
-    let fingerprint = security.gateway_word(number);
+    let fingerprint = security.gateway_proof(number);
     Transport::start(TransportOptions {
         node_id: number,
         role: Role::Gateway,
@@ -336,7 +339,7 @@ async fn contact_in_turn(
             None if monotonic_now() >= deadline => return Err(ConnectError::Unreachable(why)),
             _ => {}
         }
-        tracing::debug!(why, "no node has told of a grid yet");
+        tracing::debug!(why, "no node has sent a cluster map yet");
         platform::pause(VISIT_PAUSE).await;
     }
 }
@@ -347,12 +350,13 @@ async fn visit(transport: &Transport, address: &str) -> Result<Option<Briefing>,
         address: address.to_owned(),
         why: why.to_owned(),
     };
-    let report = codec::encode(&Report::default()).map_err(|_| odd("it cannot be asked"))?;
+    let report =
+        codec::encode(&Report::default()).map_err(|_| odd("the request cannot be encoded"))?;
     let reply = transport
         .visit(address, SERVICE_REPORT, report.into(), ANSWER_WAIT)
         .await?;
-    let briefing: Briefing = codec::decode(&reply)
-        .map_err(|_| odd("it answers in words that this build does not know"))?;
+    let briefing: Briefing =
+        codec::decode(&reply).map_err(|_| odd("this build cannot decode the node's response"))?;
     Ok(briefing.news.map.is_some().then_some(briefing))
 }
 
@@ -417,7 +421,7 @@ impl Refresher {
             if let Some(why) = self.is_of_another_grid() {
                 return Some(why);
             }
-            self.look_around().await;
+            self.poll_seeds().await;
         }
         let map = self.grid_view.present_map()?;
         if map.epoch > self.dialled_epoch {
@@ -447,12 +451,12 @@ impl Refresher {
     }
 
     /// Tries the seed addresses, to get a current cluster map after the nodes have moved.
-    async fn look_around(&mut self) {
+    async fn poll_seeds(&mut self) {
         for address in self.nodes.clone() {
             match visit(&self.grid_view.transport, &address).await {
                 Ok(Some(briefing)) => return self.take(briefing),
                 Ok(None) => {}
-                Err(error) => tracing::debug!(%error, "a node cannot be asked"),
+                Err(error) => tracing::debug!(%error, "a request to a node failed"),
             }
         }
         tracing::warn!("no node of the grid can be reached");
@@ -464,7 +468,7 @@ impl Refresher {
             (rejection.reason == RejectionReason::GridId).then_some(rejection)
         })?;
         Some(format!(
-            "the nodes are of another grid by now: {}",
+            "the nodes now belong to another grid: {}",
             rejection.detail
         ))
     }

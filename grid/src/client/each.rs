@@ -4,7 +4,8 @@ use std::any::Any;
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
-use async_recursion::async_recursion as boxed;
+// Used to box exported futures, so that other crates do not compile them again.
+use async_recursion::async_recursion;
 use bytes::Bytes;
 use grid_core::erased::AnyValue;
 use grid_core::{PartitionId, Space, codec};
@@ -60,7 +61,7 @@ impl<S: Space, H: AsRef<Router>> SpaceClient<S, H> {
 }
 
 impl Router {
-    #[boxed]
+    #[async_recursion]
     async fn ask_leaders(
         &self,
         query: &(dyn Any + Send + Sync),

@@ -2,7 +2,8 @@
 
 use std::time::Instant;
 
-use async_recursion::async_recursion as boxed;
+// Used to box exported futures, so that other crates do not compile them again.
+use async_recursion::async_recursion;
 use bytes::Bytes;
 
 use super::Router;
@@ -14,7 +15,7 @@ use crate::transport::Lane;
 impl Router {
     /// Sends an idempotent request of at most 512 KiB, which several nodes may receive. Returns the first response, or `None` if
     /// no node responds by `deadline`.
-    #[boxed]
+    #[async_recursion]
     pub async fn inquire(&self, payload: Bytes, deadline: Instant) -> Option<Bytes> {
         let local = self.node().map(|components| components.node);
         for node in local.into_iter().chain(self.grid_view.reachable()) {
@@ -29,7 +30,7 @@ impl Router {
     }
 
     /// Like [`Self::inquire`], for one node, which may be the local one.
-    #[boxed]
+    #[async_recursion]
     pub async fn inquire_node(
         &self,
         node: NodeId,

@@ -3,7 +3,8 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use async_recursion::async_recursion as boxed;
+// Used to box exported futures, so that other crates do not compile them again.
+use async_recursion::async_recursion;
 use grid_core::PartitionId;
 use grid_core::relay::outbox::JobUpdate;
 use serde::{Deserialize, Serialize};
@@ -33,7 +34,7 @@ impl NodeClient {
     ///
     /// # Errors
     /// [`OperationError::NoLeader`] if no reachable node leads the partition; otherwise the leader's reason.
-    #[boxed]
+    #[async_recursion]
     pub async fn order_leader(
         &self,
         partition: PartitionId,
@@ -49,7 +50,7 @@ impl NodeClient {
         let request = (partition, order);
         for node in holders {
             let outcome = if node == components.node {
-                Some(obey(components, request.clone()).await)
+                Some(execute_order(components, request.clone()).await)
             } else if components.is_elastic() {
                 components
                     .call(node, SERVICE_LEADER_ORDER, &request, remaining(deadline))
@@ -67,7 +68,7 @@ impl NodeClient {
 }
 
 /// Carries out an order, if this node leads the partition.
-pub(crate) async fn obey(
+pub(crate) async fn execute_order(
     components: &Arc<Components>,
     (partition, order): (PartitionId, LeaderOrder),
 ) -> Result<(), OperationError> {

@@ -3,7 +3,8 @@
 use std::sync::Arc;
 use std::time::Instant;
 
-use async_recursion::async_recursion as boxed;
+// Used to box exported futures, so that other crates do not compile them again.
+use async_recursion::async_recursion;
 use bytes::Bytes;
 use tokio::sync::mpsc;
 
@@ -16,7 +17,7 @@ use crate::transport::Lane;
 
 impl Router {
     /// Sends at most 16 KiB to every reachable node, the local one included. Delivery is not guaranteed.
-    #[boxed]
+    #[async_recursion]
     pub async fn broadcast(&self, payload: Bytes, deadline: Instant) {
         if let Some(components) = self.node() {
             components.observers.deliver(&payload);
@@ -47,7 +48,7 @@ impl NodeClient {
     }
 
     /// The data that a node provides under `name`; `None` if the node has none, or does not answer in time.
-    #[boxed]
+    #[async_recursion]
     pub async fn fetch(
         &self,
         node: NodeId,

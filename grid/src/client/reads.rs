@@ -4,7 +4,8 @@ use std::any::Any;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use async_recursion::async_recursion as boxed;
+// Used to box exported futures, so that other crates do not compile them again.
+use async_recursion::async_recursion;
 use bytes::Bytes;
 use grid_core::erased::AnyValue;
 use grid_core::{CodecError, Cursor, PartitionId, Space, StateHash, codec};
@@ -215,7 +216,7 @@ impl<S: Space, H: AsRef<Router>> SpaceClient<S, H> {
 }
 
 impl Router {
-    #[boxed]
+    #[async_recursion]
     async fn route_query(
         &self,
         partition: PartitionId,
@@ -378,24 +379,28 @@ impl<S: Space> GridClient<S> {
         Feed::of(self.follow_at(partition, Some(from), ReplayPace::Background))
     }
 
-    /// Calls `look` with the state of a partition that this node leads. Returns `None` if this node is not the leader. `look`
+    /// Calls `inspect` with the state of a partition that this node leads. Returns `None` if this node is not the leader. `inspect`
     /// must be quick, because it blocks new entries from being applied.
-    pub fn look_at_led<T>(&self, partition: PartitionId, look: impl FnOnce(&S) -> T) -> Option<T> {
+    pub fn look_at_led<T>(
+        &self,
+        partition: PartitionId,
+        inspect: impl FnOnce(&S) -> T,
+    ) -> Option<T> {
         let member = self.replica(partition)?;
         let is_led = member.leadership.borrow().is_local;
         is_led
-            .then(|| member.replica.read_as(|state| look(state.space())))
+            .then(|| member.replica.read_as(|state| inspect(state.space())))
             .flatten()
     }
 
-    /// Calls `look` with the state of the local replica, if there is one. For the simulation only.
+    /// Calls `inspect` with the state of the local replica, if there is one. For the simulation only.
     #[cfg(feature = "sim")]
     pub fn inspect<T>(
         &self,
         partition: PartitionId,
-        look: impl FnOnce(&grid_core::PartitionState<S>) -> T,
+        inspect: impl FnOnce(&grid_core::PartitionState<S>) -> T,
     ) -> Option<T> {
-        self.replica(partition)?.replica.read_as(look)
+        self.replica(partition)?.replica.read_as(inspect)
     }
 }
 
@@ -405,7 +410,7 @@ impl NodeClient {
     ///
     /// # Errors
     /// See [`LogError`].
-    #[boxed]
+    #[async_recursion]
     pub async fn read_log(
         &self,
         partition: PartitionId,

@@ -25,7 +25,11 @@ pub struct OpenJobs {
 
 impl Router {
     /// Makes one attempt to deliver a batch. Returns `None` if the batch may not have arrived.
-    pub(crate) async fn bring(&self, to: PartitionId, batch: MessageBatch) -> Option<BatchAck> {
+    pub(crate) async fn send_batch(
+        &self,
+        to: PartitionId,
+        batch: MessageBatch,
+    ) -> Option<BatchAck> {
         let leader = self.leader(to).ok()??;
         if leader == self.grid_view.node {
             let components = self.components.as_ref()?;

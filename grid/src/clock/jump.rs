@@ -87,7 +87,7 @@ impl KnownTime {
     }
 
     /// Whether `time` is possible as the current time.
-    fn bears(self, time: Timestamp) -> bool {
+    fn is_possible(self, time: Timestamp) -> bool {
         match self {
             Self::Counted(at) => is_near(at, time),
             _ => self.at().millis_since(time) <= STEP_MAX_MS,
@@ -102,14 +102,14 @@ impl KnownTime {
             Self::Last(_) => is_short,
             Self::Entries(entries) => is_short || entries.due.is_none_or(|due| due > time),
         };
-        is_usual && self.bears(time)
+        is_usual && self.is_possible(time)
     }
 }
 
-/// Chooses the time source when the clocks agree on `said`. `others` holds readings from other machines, and must include one
-/// near `said` only if that is independent confirmation. `past` is `None` on a new disk.
-pub(super) fn judge(
-    said: Timestamp,
+/// Chooses the time source when the clocks agree on `clock_time`. `others` holds readings from other machines, and must include one
+/// near `clock_time` only if that is independent confirmation. `past` is `None` on a new disk.
+pub(super) fn choose_source(
+    clock_time: Timestamp,
     past: Option<KnownTime>,
     others: &[Timestamp],
     gap_max_ms: u64,
@@ -117,17 +117,17 @@ pub(super) fn judge(
     let Some(past) = past else {
         return TimeSource::Clocks;
     };
-    let is_counted = matches!(past, KnownTime::Counted(at) if is_near(at, said));
-    if is_counted || others.iter().any(|other| is_near(*other, said)) {
+    let is_counted = matches!(past, KnownTime::Counted(at) if is_near(at, clock_time));
+    if is_counted || others.iter().any(|other| is_near(*other, clock_time)) {
         return TimeSource::Clocks;
     }
     // Running late is safer than running early, so ignore clocks that are even further ahead.
-    let others = others
-        .iter()
-        .filter(|other| past.bears(**other) && (**other < said || !past.bears(said)));
+    let others = others.iter().filter(|other| {
+        past.is_possible(**other) && (**other < clock_time || !past.is_possible(clock_time))
+    });
     match (others.min(), past) {
         (Some(other), _) => TimeSource::Other(*other),
-        _ if past.allows(said, gap_max_ms) => TimeSource::Clocks,
+        _ if past.allows(clock_time, gap_max_ms) => TimeSource::Clocks,
         (None, KnownTime::Counted(at)) => TimeSource::Other(at),
         (None, _) => TimeSource::Unknown,
     }
@@ -142,13 +142,13 @@ mod tests {
     const DAY: u64 = 24 * HOUR;
     const LAST: Timestamp = Timestamp::from_millis(1_767_225_600_000);
 
-    fn decide(said: Timestamp, past: KnownTime, elsewhere: &[Timestamp]) -> TimeSource {
-        judge(said, Some(past), elsewhere, HOUR)
+    fn decide(clock_time: Timestamp, past: KnownTime, elsewhere: &[Timestamp]) -> TimeSource {
+        choose_source(clock_time, Some(past), elsewhere, HOUR)
     }
 
     #[test]
-    fn a_new_disk_believes_the_clocks() {
-        assert_eq!(judge(LAST, None, &[], HOUR), TimeSource::Clocks);
+    fn a_node_with_a_new_disk_trusts_the_clocks() {
+        assert_eq!(choose_source(LAST, None, &[], HOUR), TimeSource::Clocks);
         assert_eq!(KnownTime::of(None, LogTimes::default()), None);
     }
 
@@ -167,7 +167,7 @@ mod tests {
     }
 
     #[test]
-    fn after_a_start_of_the_machine_a_long_gap_is_asked_about_and_a_short_one_is_not() {
+    fn after_a_reboot_only_a_long_gap_needs_confirmation() {
         let past = KnownTime::Last(LAST);
         for usual in [LAST, LAST + 10 * MINUTE, LAST + HOUR, LAST - 5_000] {
             assert_eq!(decide(usual, past, &[]), TimeSource::Clocks, "{usual}");
@@ -178,7 +178,7 @@ mod tests {
     }
 
     #[test]
-    fn another_machines_clock_settles_it_either_way() {
+    fn another_machines_clock_confirms_or_refutes_a_jump() {
         let past = KnownTime::Last(LAST);
         let after_a_week = LAST + 7 * DAY;
         assert_eq!(
@@ -195,7 +195,7 @@ mod tests {
         assert_eq!(
             decide(LAST + 40 * MINUTE, past, &[soon]),
             TimeSource::Other(soon),
-            "half an hour is no gap that must be asked about, but wrong all the same"
+            "half an hour needs no confirmation, but is still wrong"
         );
         let counted = KnownTime::Counted(LAST);
         assert_eq!(
@@ -206,34 +206,38 @@ mod tests {
     }
 
     #[test]
-    fn a_clock_elsewhere_that_cannot_be_right_settles_nothing() {
-        let said = LAST + 7 * DAY;
+    fn an_impossible_remote_clock_is_ignored() {
+        let clock_time = LAST + 7 * DAY;
         for useless in [LAST + 30 * DAY, LAST - DAY] {
-            let verdict = decide(said, KnownTime::Last(LAST), &[useless]);
+            let verdict = decide(clock_time, KnownTime::Last(LAST), &[useless]);
             assert_eq!(verdict, TimeSource::Unknown, "{useless}");
-            let verdict = decide(said, KnownTime::Counted(LAST), &[useless]);
+            let verdict = decide(clock_time, KnownTime::Counted(LAST), &[useless]);
             assert_eq!(verdict, TimeSource::Other(LAST), "{useless}");
         }
     }
 
     #[test]
-    fn with_entries_alone_only_a_deadline_that_nobody_kept_is_asked_about() {
+    fn without_a_mark_only_a_missed_deadline_needs_confirmation() {
         let due = |due| {
             let newest = LAST;
             KnownTime::of(None, LogTimes { newest, due }).expect("there are entries")
         };
-        let said = LAST + 3 * DAY;
-        assert_eq!(decide(said, due(None), &[]), TimeSource::Clocks);
-        let later = due(Some(said + 1));
-        assert_eq!(decide(said, later, &[]), TimeSource::Clocks, "it ran, idle");
-        let missed = due(Some(said - HOUR));
-        assert_eq!(decide(said, missed, &[]), TimeSource::Unknown);
+        let clock_time = LAST + 3 * DAY;
+        assert_eq!(decide(clock_time, due(None), &[]), TimeSource::Clocks);
+        let later = due(Some(clock_time + 1));
+        assert_eq!(
+            decide(clock_time, later, &[]),
+            TimeSource::Clocks,
+            "it ran, idle"
+        );
+        let missed = due(Some(clock_time - HOUR));
+        assert_eq!(decide(clock_time, missed, &[]), TimeSource::Unknown);
         assert_eq!(decide(LAST + HOUR, missed, &[]), TimeSource::Clocks);
         assert_eq!(decide(LAST - DAY, due(None), &[]), TimeSource::Unknown);
     }
 
     #[test]
-    fn a_log_that_has_moved_on_is_newer_than_what_the_node_noted() {
+    fn newer_log_entries_override_the_clock_mark() {
         let newest = LAST + 30 * DAY;
         let entries = LogTimes { newest, due: None };
         let noted = Some(KnownTime::Counted(LAST));

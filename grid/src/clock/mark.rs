@@ -63,7 +63,7 @@ impl ClockMark {
         match stored {
             Ok(stored) => stored.as_ref().map(Self::of),
             Err(error) => {
-                tracing::warn!(file = %path.display(), error, "the last known time is not known");
+                tracing::warn!(file = %path.display(), error, "the clock mark cannot be read");
                 None
             }
         }
@@ -103,7 +103,7 @@ pub(crate) async fn keep(clock: Arc<GridClock>, directory: PathBuf, stop: Cancel
             let written = platform::blocking(move || mark.write(&directory)).await;
             // The disk may be full. The next interval writes the mark again.
             if let Ok(Err(error)) = written {
-                tracing::debug!(%error, "the time could not be noted");
+                tracing::debug!(%error, "the clock mark cannot be written");
             }
         }
         if is_last {
@@ -150,7 +150,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_noted_is_read_and_garbage_is_nothing() {
+    fn a_written_mark_is_read_back_and_a_corrupt_one_is_ignored() {
         let directory = tempfile::tempdir().expect("temporary directory");
         let read = || ClockMark::read(directory.path());
         assert_eq!(read(), None);

@@ -42,17 +42,17 @@ use crate::node_id::NodeId;
 use crate::platform::{self, Uptime};
 
 pub(crate) use jump::LogTimes;
-use jump::{KnownTime, TimeSource, is_near, judge};
+use jump::{KnownTime, TimeSource, choose_source, is_near};
 pub(crate) use mark::{ClockMark, keep as keep_mark};
-pub(crate) use witnesses::{about, is_of_clock, serve};
+pub(crate) use witnesses::{about, is_clock_service, serve};
 
 /// Older readings are ignored, because the clock may have been corrected since.
 const READING_AGE_MAX: Duration = Duration::from_secs(10);
 /// Caps the node count used for majorities, because more clocks do not make the time more certain.
 const CLOCKS_COUNTED: usize = 9;
-/// After this long without readings from a majority, [`CLOCKS_AFTER_PATIENCE`] readings are enough for an initial time.
-const PATIENCE: Duration = Duration::from_secs(5);
-const CLOCKS_AFTER_PATIENCE: usize = 2;
+/// After this long without readings from a majority, [`CLOCKS_AFTER_TIMEOUT`] readings are enough for an initial time.
+const MAJORITY_TIMEOUT: Duration = Duration::from_secs(5);
+const CLOCKS_AFTER_TIMEOUT: usize = 2;
 /// How long to wait for a remote database's clock after a reboot.
 const DATABASE_WAIT: Duration = Duration::from_secs(10);
 /// Maximum age of a database reading that is still used to report the database's clock offset.
@@ -63,15 +63,15 @@ const OFF_MS: u64 = 5_000;
 /// A wall clock value, and the monotonic instant at which it was read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct ClockReading {
-    said: Timestamp,
+    clock_time: Timestamp,
     at: Instant,
 }
 
 impl ClockReading {
     /// A reading obtained by a request. It is dated at the midpoint of the round trip, which minimises the worst-case error.
-    fn between(said: Timestamp, sent_at: Instant, answered: Instant) -> Self {
+    fn between(clock_time: Timestamp, sent_at: Instant, answered: Instant) -> Self {
         let at = sent_at + answered.saturating_duration_since(sent_at) / 2;
-        Self { said, at }
+        Self { clock_time, at }
     }
 
     fn is_fresh(self, now: Instant) -> bool {
@@ -82,7 +82,7 @@ impl ClockReading {
     fn now(self, now: Instant) -> Timestamp {
         let since = now.saturating_duration_since(self.at).as_millis();
         let since = u64::try_from(since).unwrap_or(u64::MAX);
-        Timestamp::from_millis(self.said.as_millis().saturating_add(since))
+        Timestamp::from_millis(self.clock_time.as_millis().saturating_add(since))
     }
 }
 
@@ -183,11 +183,11 @@ impl GridClock {
     pub(crate) fn note(
         &self,
         peer: NodeId,
-        said: Timestamp,
+        clock_time: Timestamp,
         (sent_at, answered): (Instant, Instant),
         about: AboutPeer,
     ) {
-        let reading = ClockReading::between(said, sent_at, answered);
+        let reading = ClockReading::between(clock_time, sent_at, answered);
         let clock = PeerClock { reading, about };
         self.readings.lock().insert(peer, clock);
     }
@@ -199,8 +199,8 @@ impl GridClock {
     }
 
     /// Records a reading of the remote database's clock.
-    fn observe(&self, said: Timestamp, sent_at: Instant, answered: Instant) {
-        *self.database.lock() = Some(ClockReading::between(said, sent_at, answered));
+    fn observe(&self, clock_time: Timestamp, sent_at: Instant, answered: Instant) {
+        *self.database.lock() = Some(ClockReading::between(clock_time, sent_at, answered));
     }
 
     /// Recomputes the agreed time from all fresh readings. `is_peer` selects the nodes whose readings count, and `entries`
@@ -222,32 +222,40 @@ impl GridClock {
         let before = *self.agreed.borrow();
         let is_settled = clocks.len() >= majority(electorate.members);
         let was_settled = before.is_some_and(|before| before.is_settled);
-        let is_late = now.saturating_duration_since(self.started) >= PATIENCE;
+        let is_late = now.saturating_duration_since(self.started) >= MAJORITY_TIMEOUT;
         let is_usable = clocks.len() >= majority(electorate.sharers)
-            || (is_late && clocks.len() >= CLOCKS_AFTER_PATIENCE);
+            || (is_late && clocks.len() >= CLOCKS_AFTER_TIMEOUT);
         // Keep a time that came from a majority rather than replace it with a minority's readings.
         if !is_settled && (was_settled || !is_usable) {
             return;
         }
         let running = before.filter(|_| was_settled);
         let running = running.map(|running| running.reading.now(now));
-        let said = choose(clocks, electorate.members.min(CLOCKS_COUNTED), running);
-        let others = self.others(said, moment, is_settled);
-        let Some(said) = self.examine(said, moment, &others, entries) else {
+        let clock_time = choose(clocks, electorate.members.min(CLOCKS_COUNTED), running);
+        let others = self.others(clock_time, moment, is_settled);
+        let Some(clock_time) = self.examine(clock_time, moment, &others, entries) else {
             return;
         };
         if self.jump.borrow().is_none() {
-            warn_of_own(wall, said, before.is_none());
+            log_own_offset(wall, clock_time, before.is_none());
         }
-        let reading = ClockReading { said, at: now };
+        let reading = ClockReading {
+            clock_time,
+            at: now,
+        };
         self.agreed.send_replace(Some(AgreedTime {
             reading,
             is_settled,
         }));
     }
 
-    /// Independent readings that confirm or contradict `said`. Confirmation requires the clocks of two machines.
-    fn others(&self, said: Timestamp, moment: MachineTime, is_settled: bool) -> Vec<Timestamp> {
+    /// Independent readings that confirm or contradict `clock_time`. Confirmation requires the clocks of two machines.
+    fn others(
+        &self,
+        clock_time: Timestamp,
+        moment: MachineTime,
+        is_settled: bool,
+    ) -> Vec<Timestamp> {
         let now = moment.at;
         let mut clocks = BTreeMap::from([(Machine::Own, moment.wall)]);
         let readings = self.readings.lock();
@@ -266,54 +274,54 @@ impl GridClock {
         if let Some(reading) = database.filter(|reading| reading.is_fresh(now)) {
             clocks.insert(Machine::Database, reading.now(now));
         }
-        let agreeing = clocks.values().filter(|clock| is_near(**clock, said));
+        let agreeing = clocks.values().filter(|clock| is_near(**clock, clock_time));
         let is_agreed = agreeing.count() > 1;
-        clocks.retain(|machine, clock| match is_near(*clock, said) {
+        clocks.retain(|machine, clock| match is_near(*clock, clock_time) {
             true => is_agreed,
             false => may_object || *machine == Machine::Database,
         });
         // A peer that already uses this time confirms it: the time was verified there, or confirmed by an operator.
-        let gone_by = self.gone_by(now).into_iter();
-        let gone_by = gone_by.filter(|time| is_near(*time, said));
-        clocks.into_values().chain(gone_by).collect()
+        let peer_grid_times = self.peer_grid_times(now).into_iter();
+        let peer_grid_times = peer_grid_times.filter(|time| is_near(*time, clock_time));
+        clocks.into_values().chain(peer_grid_times).collect()
     }
 
     /// The peers' grid times, extrapolated to `now`.
-    fn gone_by(&self, now: Instant) -> Vec<Timestamp> {
+    fn peer_grid_times(&self, now: Instant) -> Vec<Timestamp> {
         let readings = self.readings.lock();
-        let gone_by = readings.values().filter_map(|clock| clock.about.goes_by);
-        gone_by.map(|reading| reading.now(now)).collect()
+        let peer_grid_times = readings.values().filter_map(|clock| clock.about.goes_by);
+        peer_grid_times.map(|reading| reading.now(now)).collect()
     }
 
-    /// The grid time to use when the clocks agree on `said`; `None` while it cannot be determined.
+    /// The grid time to use when the clocks agree on `clock_time`; `None` while it cannot be determined.
     fn examine(
         &self,
-        said: Timestamp,
+        clock_time: Timestamp,
         moment: MachineTime,
         others: &[Timestamp],
         entries: impl FnOnce() -> LogTimes,
     ) -> Option<Timestamp> {
         let mut mark = self.mark.lock();
         // A node with a new disk has no mark, so it uses its peers' grid time instead.
-        let of_peers = || self.gone_by(moment.at).into_iter().min();
+        let of_peers = || self.peer_grid_times(moment.at).into_iter().min();
         let noted = match *mark {
             Some(mark) => Some(mark.past(moment.uptime)),
             None => of_peers().map(KnownTime::Counted),
         };
         let past = match noted {
             // Ignore the log here, because an operator may have confirmed a clock that is behind it.
-            Some(noted) if noted.allows(said, self.gap_max_ms) => Some(noted),
+            Some(noted) if noted.allows(clock_time, self.gap_max_ms) => Some(noted),
             _ => KnownTime::of(noted, entries()),
         };
         let has_database = self.has_database(*mark, moment.at);
-        let is_gap = matches!(past, Some(KnownTime::Last(at)) if !is_near(at, said));
-        let is_spoken_for = others.iter().any(|other| is_near(*other, said));
-        if is_gap && !is_spoken_for && has_database && self.database.lock().is_none() {
+        let is_gap = matches!(past, Some(KnownTime::Last(at)) if !is_near(at, clock_time));
+        let is_corroborated = others.iter().any(|other| is_near(*other, clock_time));
+        if is_gap && !is_corroborated && has_database && self.database.lock().is_none() {
             return None;
         }
-        let verdict = judge(said, past, others, self.gap_max_ms);
+        let verdict = choose_source(clock_time, past, others, self.gap_max_ms);
         let time = match verdict {
-            TimeSource::Clocks => Some(said),
+            TimeSource::Clocks => Some(clock_time),
             TimeSource::Other(time) => Some(time),
             TimeSource::Unknown => None,
         };
@@ -331,9 +339,9 @@ impl GridClock {
             }
             _ => {}
         }
-        let known = time.or(past.map(KnownTime::at)).unwrap_or(said);
+        let known = time.or(past.map(KnownTime::at)).unwrap_or(clock_time);
         self.report_jump((verdict != TimeSource::Clocks).then(|| ClockJump {
-            clock_ms: said.as_millis(),
+            clock_ms: clock_time.as_millis(),
             grid_ms: known.as_millis(),
             waits: time.is_none() && self.agreed.borrow().is_none(),
         }));
@@ -361,7 +369,7 @@ impl GridClock {
         let before = self.jump.send_replace(jump);
         match (before, jump) {
             (None, Some(jump)) => tracing::error!("{jump}"),
-            (Some(_), None) => tracing::info!("the clock is believed again"),
+            (Some(_), None) => tracing::info!("the clock is trusted again"),
             _ => {}
         }
         if let Some(jump) = jump {
@@ -425,7 +433,7 @@ impl GridClock {
     }
 
     /// Waits until a clock jump leaves the node without a grid time. The node may then have to wait long for one.
-    pub(crate) async fn questioned(&self) {
+    pub(crate) async fn time_lost(&self) {
         let mut jump = self.jump.subscribe();
         let waits = |jump: &Option<ClockJump>| jump.is_some_and(|jump| jump.waits);
         if jump.wait_for(waits).await.is_err() {
@@ -453,7 +461,7 @@ fn choose(mut clocks: Vec<Timestamp>, nodes: usize, running: Option<Timestamp>) 
     clocks[place]
 }
 
-fn warn_of_own(wall: Timestamp, agreed: Timestamp, is_first: bool) {
+fn log_own_offset(wall: Timestamp, agreed: Timestamp, is_first: bool) {
     let off_ms = wall.as_millis().abs_diff(agreed.as_millis());
     metrics::gauge!("grid_clock_off_seconds").set(off_ms as f64 / 1_000.0);
     if off_ms < OFF_MS {
@@ -462,12 +470,12 @@ fn warn_of_own(wall: Timestamp, agreed: Timestamp, is_first: bool) {
     if is_first {
         tracing::warn!(
             off_ms,
-            "this node's clock is wrong; the grid goes by the others"
+            "this node's clock is wrong; the grid uses the other nodes' clocks"
         );
     } else {
         tracing::debug!(
             off_ms,
-            "this node's clock is wrong; the grid goes by the others"
+            "this node's clock is wrong; the grid uses the other nodes' clocks"
         );
     }
 }
@@ -518,17 +526,17 @@ mod tests {
         fn round(&mut self, own_off_ms: i64, peers: &[(NodeId, i64)]) {
             let now = self.instant();
             for (peer, off_ms) in peers {
-                let said = self.true_ms().saturating_add_signed(*off_ms);
+                let clock_time = self.true_ms().saturating_add_signed(*off_ms);
                 let machine = match self.is_one_machine {
                     true => OWN_MACHINE,
                     false => u128::from(*peer),
                 };
-                let said = Timestamp::from_millis(said);
+                let clock_time = Timestamp::from_millis(clock_time);
                 let about = AboutPeer {
                     machine: Some(machine),
                     goes_by: None,
                 };
-                self.clock.note(*peer, said, (now, now), about);
+                self.clock.note(*peer, clock_time, (now, now), about);
             }
             let electorate = Electorate {
                 members: self.members,
@@ -562,7 +570,7 @@ mod tests {
     const HOUR: i64 = HOUR_MS as i64;
 
     #[test]
-    fn nothing_is_known_before_a_majority_has_answered() {
+    fn the_time_is_unknown_until_a_majority_has_answered() {
         let mut bench = Bench::new(3);
         bench.round(0, &[]);
         assert_eq!(bench.off_ms(), None);
@@ -595,7 +603,7 @@ mod tests {
     }
 
     #[test]
-    fn of_two_clocks_the_one_that_goes_on_as_before_is_believed() {
+    fn of_two_clocks_the_one_that_did_not_jump_is_trusted() {
         for jump in [HOUR, -HOUR] {
             let mut bench = Bench::new(3);
             bench.round(0, &[(2, 0)]);
@@ -692,11 +700,11 @@ mod tests {
         bench.at_ms = 20_000;
         bench.sharers = 1;
         bench.round(HOUR, &[]);
-        assert_eq!(bench.off_ms(), Some(0), "what most said is kept");
+        assert_eq!(bench.off_ms(), Some(0), "the majority's time is retained");
     }
 
     #[test]
-    fn one_clock_of_all_nodes_that_jumps_is_asked_about_and_time_goes_on() {
+    fn a_jump_of_a_clock_shared_by_all_nodes_is_reported_and_grid_time_continues() {
         const MONTH: i64 = 30 * 24 * HOUR;
         for jump in [MONTH, -MONTH] {
             let mut bench = Bench::new(3);
@@ -719,7 +727,11 @@ mod tests {
             bench.at_ms = 2_000;
             bench.round(jump, &[(2, jump), (3, jump)]);
             assert_eq!((bench.off_ms(), bench.clock.jump()), (Some(jump), None));
-            assert_eq!(bench.clock.confirm(uptime), None, "nobody asks");
+            assert_eq!(
+                bench.clock.confirm(uptime),
+                None,
+                "no confirmation is requested"
+            );
         }
     }
 
@@ -739,12 +751,14 @@ mod tests {
             bench.clock = GridClock::new(bench.begun, Some(last), Duration::from_secs(3_600));
             bench.round(WEEK, &[]);
             assert_eq!(bench.off_ms(), None);
-            assert!(bench.clock.jump().expect("a question").waits);
+            assert!(bench.clock.jump().expect("a reported jump").waits);
             bench
         };
         let observe = |bench: &Bench, off_ms: i64| {
-            let said = Timestamp::from_millis(bench.true_ms().saturating_add_signed(off_ms));
-            bench.clock.observe(said, bench.instant(), bench.instant());
+            let clock_time = Timestamp::from_millis(bench.true_ms().saturating_add_signed(off_ms));
+            bench
+                .clock
+                .observe(clock_time, bench.instant(), bench.instant());
         };
         let mut set_right = restarted();
         set_right.round(0, &[]);
@@ -769,7 +783,7 @@ mod tests {
     }
 
     #[test]
-    fn a_node_that_starts_late_hears_that_the_others_go_by_the_clock_already() {
+    fn a_late_node_learns_that_its_peers_already_trust_the_clock() {
         let mut bench = Bench::new(2);
         let last = ClockMark {
             time: Timestamp::from_millis(EPOCH_MS),
@@ -784,12 +798,15 @@ mod tests {
         bench.round(24 * HOUR, &[(2, 24 * HOUR)]);
         assert_eq!(bench.off_ms(), None);
         let now = bench.instant();
-        let said = Timestamp::from_millis(EPOCH_MS + 24 * HOUR_MS);
+        let clock_time = Timestamp::from_millis(EPOCH_MS + 24 * HOUR_MS);
         let about = AboutPeer {
             machine: Some(OWN_MACHINE),
-            goes_by: Some(ClockReading { said, at: now }),
+            goes_by: Some(ClockReading {
+                clock_time,
+                at: now,
+            }),
         };
-        bench.clock.note(2, said, (now, now), about);
+        bench.clock.note(2, clock_time, (now, now), about);
         bench.round(24 * HOUR, &[]);
         assert_eq!(bench.off_ms(), Some(24 * HOUR));
     }
@@ -800,10 +817,14 @@ mod tests {
         bench.is_one_machine = true;
         bench.round(24 * HOUR, &[(2, 24 * HOUR)]);
         assert_eq!(bench.off_ms(), Some(24 * HOUR), "its guess");
-        assert_eq!(bench.clock.mark(), None, "which it tells nobody");
+        assert_eq!(
+            bench.clock.mark(),
+            None,
+            "the guess is not shared with peers"
+        );
         let now = bench.instant();
         let goes_by = ClockReading {
-            said: Timestamp::from_millis(EPOCH_MS),
+            clock_time: Timestamp::from_millis(EPOCH_MS),
             at: now,
         };
         let about = AboutPeer {
@@ -824,11 +845,11 @@ mod tests {
         };
         alone.round(24 * HOUR, &[]);
         assert_eq!(alone.off_ms(), None, "its log says otherwise");
-        assert!(alone.clock.jump().expect("a question").waits);
+        assert!(alone.clock.jump().expect("a reported jump").waits);
     }
 
     #[test]
-    fn a_database_elsewhere_is_waited_for_where_there_was_one() {
+    fn a_node_waits_for_the_clock_of_a_known_remote_database() {
         let restarted = || {
             let mut bench = Bench::new(1);
             let last = ClockMark {
@@ -845,8 +866,10 @@ mod tests {
             bench
         };
         let mut wrong = restarted();
-        let said = Timestamp::from_millis(EPOCH_MS + 300_000);
-        wrong.clock.observe(said, wrong.instant(), wrong.instant());
+        let clock_time = Timestamp::from_millis(EPOCH_MS + 300_000);
+        wrong
+            .clock
+            .observe(clock_time, wrong.instant(), wrong.instant());
         wrong.round(HOUR / 2, &[]);
         assert_eq!(wrong.off_ms(), Some(300_000));
         assert!(wrong.clock.jump().is_some());
@@ -858,7 +881,7 @@ mod tests {
     }
 
     #[test]
-    fn one_other_machine_whose_clock_is_wrong_is_no_proof_against_what_is_known() {
+    fn one_wrong_remote_clock_does_not_override_the_known_time() {
         let mut bench = Bench::new(3);
         bench.entries.newest = Timestamp::from_millis(EPOCH_MS);
         bench.round(0, &[(2, 0), (3, 0)]);

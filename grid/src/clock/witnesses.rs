@@ -3,7 +3,8 @@
 
 use std::time::{Duration, Instant};
 
-use async_recursion::async_recursion as boxed;
+// Used to box exported futures, so that other crates do not compile them again.
+use async_recursion::async_recursion;
 use grid_core::Timestamp;
 use serde::{Deserialize, Serialize};
 
@@ -43,7 +44,7 @@ impl AboutReply {
 }
 
 /// Whether [`serve`] handles this service.
-pub(crate) fn is_of_clock(service: u8) -> bool {
+pub(crate) fn is_clock_service(service: u8) -> bool {
     matches!(service, SERVICE_ABOUT | SERVICE_CONFIRM)
 }
 
@@ -69,7 +70,7 @@ pub(crate) async fn about(components: &Components, peer: NodeId) -> AboutPeer {
     let Some(AboutReply { machine, goes_by }) = reply.await else {
         return AboutPeer::default();
     };
-    let reading = |said| ClockReading::between(said, sent_at, monotonic_now());
+    let reading = |clock_time| ClockReading::between(clock_time, sent_at, monotonic_now());
     AboutPeer {
         machine,
         goes_by: goes_by.map(reading),
@@ -103,16 +104,16 @@ impl NodeClient {
 
     /// Records a clock reading from a machine that runs no node, such as the database server. For ten seconds, the reading
     /// counts as evidence when the node's own clock is in doubt.
-    pub fn observe_clock(&self, said: Timestamp, sent_at: Instant, answered: Instant) {
+    pub fn observe_clock(&self, clock_time: Timestamp, sent_at: Instant, answered: Instant) {
         self.components
             .opener
             .clock
-            .observe(said, sent_at, answered);
+            .observe(clock_time, sent_at, answered);
     }
 
     /// Confirms to every node that its clock is correct. Returns the time that each node accepted, or `None` for a node that
     /// already trusted its clock. Nodes that do not respond are omitted.
-    #[boxed]
+    #[async_recursion]
     pub async fn confirm_clocks(&self, deadline: Instant) -> Vec<(NodeId, Option<Timestamp>)> {
         let wait = remaining(deadline).min(CONFIRM_WAIT);
         let pending = self.components.nodes().into_iter().map(|node| async move {

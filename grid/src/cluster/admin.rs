@@ -3,7 +3,8 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use async_recursion::async_recursion as boxed;
+// Used to box exported futures, so that other crates do not compile them again.
+use async_recursion::async_recursion;
 use grid_core::PartitionId;
 use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
@@ -130,8 +131,8 @@ pub(super) fn prepare(
 ) -> Result<(MapCommand, Vec<Move>), Rejection> {
     let command = command_for(map, action);
     let mut after = MapSpace::default();
-    after.carry_out(MapCommand::Found(map.clone()))?;
-    after.carry_out(command.clone())?;
+    after.apply_command(MapCommand::Found(map.clone()))?;
+    after.apply_command(command.clone())?;
     let Some(after) = after.map() else {
         return Err(Rejection::NotFounded);
     };
@@ -157,7 +158,7 @@ pub(super) fn prepare(
         if !unlimited.groups.values().any(is_stuck) {
             return Err(Rejection::NoMemory { partitions: stuck });
         }
-        let mut why = conditions.in_words();
+        let mut why = conditions.describe();
         if why.is_empty() {
             "no other node can take a copy".clone_into(&mut why);
         }
@@ -318,7 +319,7 @@ impl NodeClient {
     ///
     /// # Errors
     /// [`GridError::Unavailable`] if no quorum of the meta group responds in time.
-    #[boxed]
+    #[async_recursion]
     pub async fn membership(&self, deadline: Instant) -> Result<MembershipStatus, GridError> {
         match call_meta_leader(&self.components, AdminRequest::Status, deadline).await? {
             AdminReply::Status(status) => Ok(*status),
@@ -330,7 +331,7 @@ impl NodeClient {
     ///
     /// # Errors
     /// [`GridError::Unavailable`] if no leader is known by the deadline.
-    #[boxed]
+    #[async_recursion]
     pub async fn leader_of_map(&self, deadline: Instant) -> Result<NodeId, GridError> {
         let known = self.components.leaderships.get(&META);
         let mut known = known.ok_or(GridError::Unavailable)?.subscribe();
@@ -347,7 +348,7 @@ impl NodeClient {
     /// # Errors
     /// [`GridError::Unavailable`] if no quorum of the meta group responds in time. The change may still have been committed,
     /// and is safe to retry. The inner result carries the grid's [`Rejection`].
-    #[boxed]
+    #[async_recursion]
     pub async fn change_members(
         &self,
         change: MemberChange,
@@ -371,7 +372,7 @@ impl NodeClient {
     /// # Errors
     /// [`GridError::Unavailable`] if no quorum of the meta group responds in time. The change may still have been committed,
     /// and is safe to retry. The inner result may be [`Rejection::OlderNodes`].
-    #[boxed]
+    #[async_recursion]
     pub async fn raise_feature_level(
         &self,
         deadline: Instant,

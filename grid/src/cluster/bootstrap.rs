@@ -111,21 +111,21 @@ impl Bootstrap {
             let reply = match response {
                 Ok(reply) => codec::decode::<IntroductionReply>(&reply).ok(),
                 Err(VisitError::Refused(rejection)) => {
-                    tracing::warn!(address, refusal = %rejection, "a node does not let this one in");
-                    let is_mistaken = matches!(
+                    tracing::warn!(address, refusal = %rejection, "a peer refuses to admit this node");
+                    let is_misconfigured = matches!(
                         rejection.reason,
                         RejectionReason::GridId
                             | RejectionReason::Fingerprint
                             | RejectionReason::Version
                     );
                     // A founding node keeps retrying, because the misconfiguration may be on the other nodes and get fixed.
-                    if is_mistaken && !self.first.contains_key(&own.node) {
+                    if is_misconfigured && !self.first.contains_key(&own.node) {
                         return BootstrapRound::Hopeless(format!("it cannot join: {rejection}"));
                     }
                     None
                 }
                 Err(error) => {
-                    tracing::debug!(%error, "nobody answers");
+                    tracing::debug!(%error, "a peer does not answer");
                     None
                 }
             };
@@ -168,7 +168,7 @@ impl Bootstrap {
         let map = plan::found(blank, self.partitions, self.replicas);
         // Persist the map before publishing it. Otherwise the founder could crash and then found a second grid.
         if let Err(error) = components.storage.directory.store_map(&map) {
-            return BootstrapRound::Hopeless(format!("it cannot keep the cluster map: {error}"));
+            return BootstrapRound::Hopeless(format!("it cannot store the cluster map: {error}"));
         }
         tracing::info!(nodes = self.first.len(), "the grid is founded");
         BootstrapRound::Placed(map)
@@ -192,7 +192,9 @@ async fn join(components: &Arc<Components>, address: &str, started: Instant) -> 
             BootstrapRound::Placed(map)
         }
         Some(JoinReply::Noted(_)) => {
-            tracing::info!("the grid lets go of this node's old disk before it lets this one in");
+            tracing::info!(
+                "the grid removes this node's old disk from its groups before it admits the new one"
+            );
             BootstrapRound::Again
         }
         Some(JoinReply::Refused(Rejection::InUse { .. } | Rejection::NotFounded))

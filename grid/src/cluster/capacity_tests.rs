@@ -45,7 +45,7 @@ fn grown_to(nodes: u64, partitions: u32) -> ClusterMap {
     let mut space = space(&grid(&[""; 3], partitions, 3));
     for node in 4..=nodes {
         space
-            .carry_out(MapCommand::Join(info(node, "")))
+            .apply_command(MapCommand::Join(info(node, "")))
             .expect("joined");
     }
     space.map().expect("founded").clone()

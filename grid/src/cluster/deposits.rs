@@ -43,7 +43,7 @@ pub(crate) struct Deposits(RwLock<Option<mpsc::Sender<Deposit>>>);
 
 impl Deposits {
     /// Queues a deposit for the local consumer.
-    pub(super) fn take_up(&self, gateway: u64, payload: &Bytes, reply: Replier) {
+    pub(super) fn enqueue_remote(&self, gateway: u64, payload: &Bytes, reply: Replier) {
         if payload.len() <= DEPOSIT_BYTES_MAX
             && let Some(taker) = &*self.0.read()
         {
@@ -56,7 +56,7 @@ impl Deposits {
         }
     }
 
-    pub(crate) fn take_over(&self) -> mpsc::Receiver<Deposit> {
+    pub(crate) fn register_consumer(&self) -> mpsc::Receiver<Deposit> {
         let (taker, deposits) = mpsc::channel(DEPOSITS_MAX);
         *self.0.write() = Some(taker);
         deposits

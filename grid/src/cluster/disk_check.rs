@@ -96,7 +96,7 @@ async fn fetch_verdict(components: &Components, peer: NodeId) -> Option<DiskVerd
 /// Reports this node's WAL length to `peers`, and records which of them vouch. Returns the peers with an older build.
 async fn report_to(components: &Components, peers: &[NodeId]) -> Result<Vec<NodeId>, StartError> {
     let pending = peers.iter().map(async |peer| {
-        let word = match fetch_verdict(components, *peer).await {
+        let peer_verdict = match fetch_verdict(components, *peer).await {
             None => return Ok(None),
             Some(DiskVerdict::KnowsMore(known)) => {
                 return Err(StartError::OlderDisk {
@@ -106,10 +106,10 @@ async fn report_to(components: &Components, peers: &[NodeId]) -> Result<Vec<Node
                     forgo: components.storage.directory.forgone_path(),
                 });
             }
-            Some(word) => word,
+            Some(peer_verdict) => peer_verdict,
         };
         components.opener.vouchers.peers.write().insert(*peer);
-        Ok((word == DiskVerdict::IsEarlierBuild).then_some(*peer))
+        Ok((peer_verdict == DiskVerdict::IsEarlierBuild).then_some(*peer))
     });
     // Fail as soon as one peer has seen more records, without waiting for slower peers.
     let earlier = try_join_all(pending).await?;

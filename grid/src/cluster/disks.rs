@@ -91,7 +91,7 @@ impl Disks {
             },
         });
         let known = known.unwrap_or_else(|error| {
-            tracing::warn!(file = %path.display(), error, "what was known of other nodes' disks is lost");
+            tracing::warn!(file = %path.display(), error, "the record of other nodes' disks is lost");
             BTreeMap::new()
         });
         Self {
@@ -143,7 +143,7 @@ impl Disks {
         });
         let stored = storing.await.map_err(std::io::Error::other);
         if let Err(error) = stored.and_then(|stored| stored) {
-            tracing::warn!(%error, "what is known of other nodes' disks cannot be stored");
+            tracing::warn!(%error, "the record of other nodes' disks cannot be stored");
         }
     }
 }
@@ -164,11 +164,15 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn the_most_that_was_heard_of_a_disk_is_remembered() {
+    async fn the_highest_reported_record_count_of_a_disk_is_remembered() {
         let directory = tempfile::tempdir().expect("a directory");
         let path = directory.path().join("disks");
         let disks = Disks::open(path.clone());
-        assert_eq!(disks.record(&report(7, 100)), 100, "the first word counts");
+        assert_eq!(
+            disks.record(&report(7, 100)),
+            100,
+            "the first report counts"
+        );
         assert_eq!(disks.record(&report(7, 300)), 100);
         disks.store().await;
 

@@ -165,18 +165,25 @@ mod tests {
     }
 
     #[test]
-    fn gateways_are_there_while_they_say_so() {
+    fn a_gateway_is_listed_while_it_sends_reports() {
         let gateways = Gateways::default();
         let now = monotonic_now();
         let long_ago = now.checked_sub(2 * PRESENCE).expect("since the start");
         gateways.note(entry(1, "http://gone"), long_ago);
-        assert!(urls(&gateways).is_empty(), "it has said nothing for long");
+        assert!(
+            urls(&gateways).is_empty(),
+            "the gateway's last report has expired"
+        );
         gateways.note(entry(2, "http://b"), now);
         gateways.note(entry(3, "http://a"), now);
         gateways.note(entry(4, "http://b"), now);
         assert_eq!(urls(&gateways), ["http://a", "http://b"]);
         gateways.note(entry(3, ""), now);
-        assert_eq!(urls(&gateways), ["http://b"], "it has said goodbye");
+        assert_eq!(
+            urls(&gateways),
+            ["http://b"],
+            "the gateway has deregistered"
+        );
         gateways.note(entry(5, "http://a b"), now);
         gateways.note(
             entry(6, &format!("http://{}", "x".repeat(URL_BYTES_MAX))),
@@ -186,7 +193,7 @@ mod tests {
     }
 
     #[test]
-    fn strangers_fill_the_table_to_its_bound_and_push_nobody_out() {
+    fn new_gateways_fill_the_table_to_its_bound_and_evict_no_other() {
         let gateways = Gateways::default();
         let now = monotonic_now();
         gateways.note(entry(0, "http://first"), now);

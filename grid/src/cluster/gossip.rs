@@ -33,7 +33,7 @@ const ANNOUNCE_WAIT: Duration = Duration::from_millis(3_000);
 /// Runs the gossip loop until stopped.
 pub(crate) async fn gather(components: Arc<Components>, stop: CancellationToken) {
     let mut turn = 0;
-    look_at_clocks(&components);
+    check_clocks(&components);
     loop {
         let leaderless = components
             .leaderships
@@ -44,14 +44,14 @@ pub(crate) async fn gather(components: Arc<Components>, stop: CancellationToken)
         let is_clockless = clock.now().is_none() && clock.jump().is_none();
         let is_urgent = leaderless || is_clockless;
         let period = if is_urgent { URGENT_PERIOD } else { PERIOD };
-        if !platform::goes_on_after(period, &stop).await {
+        if !platform::sleep_unless_stopped(period, &stop).await {
             return;
         }
         let work = async {
             notice_removal(&components);
             poll_peer(&components, turn).await;
             fetch_revocations(&components, turn).await;
-            look_at_clocks(&components);
+            check_clocks(&components);
             announce(&components).await;
         };
         if stop.run_until_cancelled(work).await.is_none() {
@@ -93,7 +93,7 @@ async fn poll_peer(components: &Components, turn: usize) {
 }
 
 /// Updates the grid time from the known clock readings. This needs the map, which defines the nodes whose clocks count.
-fn look_at_clocks(components: &Components) {
+fn check_clocks(components: &Components) {
     let Some(map) = components.present_map() else {
         return;
     };
@@ -151,11 +151,11 @@ async fn announce(components: &Arc<Components>) {
     }
     let command = MapCommand::Join(components.info.clone());
     match execute_meta(components, &command, monotonic_now() + ANNOUNCE_WAIT).await {
-        Ok(Ok(epoch)) => tracing::info!(epoch, "this node has told the grid its addresses"),
+        Ok(Ok(epoch)) => tracing::info!(epoch, "this node has announced its addresses"),
         Ok(Err(rejection)) => {
-            tracing::error!(refusal = %rejection, "the grid does not take this node's addresses")
+            tracing::error!(refusal = %rejection, "the grid rejects this node's addresses")
         }
-        Err(error) => tracing::debug!(%error, "the grid could not be told this node's addresses"),
+        Err(error) => tracing::debug!(%error, "this node's addresses could not be announced"),
     }
 }
 

@@ -56,7 +56,7 @@ pub(crate) struct Inquiries(RwLock<Option<mpsc::Sender<Inquiry>>>);
 
 impl Inquiries {
     /// Queues an inquiry from another process.
-    pub(super) fn take_up(&self, payload: &Bytes, reply: Replier) {
+    pub(super) fn enqueue_remote(&self, payload: &Bytes, reply: Replier) {
         self.queue(payload, Requester::There(reply));
     }
 
@@ -77,7 +77,7 @@ impl Inquiries {
         }
     }
 
-    pub(crate) fn take_over(&self) -> mpsc::Receiver<Inquiry> {
+    pub(crate) fn register_consumer(&self) -> mpsc::Receiver<Inquiry> {
         let (taker, inquiries) = mpsc::channel(INQUIRIES_MAX);
         *self.0.write() = Some(taker);
         inquiries

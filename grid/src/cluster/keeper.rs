@@ -85,7 +85,7 @@ pub(crate) async fn adopt(
     store(components, map)
         .await
         .map_err(|source| StartError::Io {
-            what: "cannot keep the cluster map".to_owned(),
+            what: "cannot store the cluster map".to_owned(),
             source,
         })?;
     let (node, incarnation) = (components.node, components.info.incarnation);
@@ -136,7 +136,7 @@ async fn store(components: &Components, map: &Arc<ClusterMap>) -> std::io::Resul
                 if error.kind() == std::io::ErrorKind::StorageFull
                     && !components.opener.stop.is_cancelled() =>
             {
-                tracing::warn!("there is no room on the disk to keep the cluster map");
+                tracing::warn!("there is no room on the disk to store the cluster map");
                 tokio::time::sleep(ROOM_RETRY).await;
             }
             stored => return stored,
@@ -264,10 +264,10 @@ fn begin(components: &Arc<Components>, member: &Member, voters: BTreeSet<NodeId>
     let tasks = components.opener.tasks.clone();
     tasks.spawn(async move {
         let beginning = async {
-            let patience = monotonic_now() + FOUNDERS_WAIT;
+            let founders_deadline = monotonic_now() + FOUNDERS_WAIT;
             while !group.is_initialized().await
                 && !has_adopted(&components, &voters).await
-                && monotonic_now() < patience
+                && monotonic_now() < founders_deadline
             {
                 tokio::time::sleep(FOUNDERS_PAUSE).await;
             }
@@ -364,7 +364,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_map_that_came_before_anybody_waited_is_not_missed() {
+    fn a_map_that_arrives_before_the_wait_is_not_missed() {
         let map = |epoch| {
             let mut map = found(Vec::new(), 1, 1);
             map.epoch = epoch;

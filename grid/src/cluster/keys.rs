@@ -120,7 +120,7 @@ mod tests {
         let name = "tickets".to_owned();
         let order = KeyOrder::Introduce;
         let id = [7; 16];
-        let noted = space.carry_out(MapCommand::NoteKey { name, id, order });
+        let noted = space.apply_command(MapCommand::NoteKey { name, id, order });
         noted.expect("the first");
         let slots = space.slots();
         assert_eq!(slots.len(), before + 1);
@@ -133,7 +133,7 @@ mod tests {
         let name = "tickets".to_owned();
         let order = KeyOrder::Compare;
         let id = [8; 16];
-        let other = restored.carry_out(MapCommand::NoteKey { name, id, order });
+        let other = restored.apply_command(MapCommand::NoteKey { name, id, order });
         assert!(
             matches!(other, Err(Rejection::OtherKey { .. })),
             "{other:?}"

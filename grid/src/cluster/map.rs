@@ -271,7 +271,10 @@ impl ClusterMap {
             }
         }
         if let Some((node, _)) = self.members().find(|(_, entry)| entry.rules < self.rules) {
-            return Err(format!("node {node} does not know rules {}", self.rules));
+            return Err(format!(
+                "node {node} does not support feature level {}",
+                self.rules
+            ));
         }
         let moving = self.groups.values().filter(|group| !group.settled).count();
         if moving > 1 {

@@ -45,7 +45,7 @@ pub(super) async fn prepare(
     let opener = &components.opener;
     // The founding placement (epoch 1) has no earlier disks. A replacement disk is admitted only after the group has removed
     // its predecessor, which raises the group's epoch.
-    if group.epoch == 1 || opener.has_past(partition).map_err(failed)? {
+    if group.epoch == 1 || opener.has_history(partition).map_err(failed)? {
         return Ok(true);
     }
     let view = async || {
@@ -61,7 +61,7 @@ pub(super) async fn prepare(
     };
     let response = tokio::time::timeout(LEADER_WAIT, pending).await;
     let Some(end) = response.ok().flatten() else {
-        tracing::debug!(%partition, "a replica waits for a leader to come from");
+        tracing::debug!(%partition, "a new replica waits for its group to have a leader");
         return Ok(false);
     };
     opener.begin_below(partition, end).await.map_err(failed)?;

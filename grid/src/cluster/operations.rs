@@ -4,7 +4,8 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
-use async_recursion::async_recursion as boxed;
+// Used to box exported futures, so that other crates do not compile them again.
+use async_recursion::async_recursion;
 use tokio::sync::watch;
 
 use super::gateways::{RevokeRequest, SERVICE_DEPOSIT, SERVICE_KEY, SERVICE_REVOKE};
@@ -35,7 +36,7 @@ impl Router {
     ///
     /// # Errors
     /// [`GridError::Unavailable`] or [`GridError::OutcomeUnknown`]. The call is safe to retry.
-    #[boxed]
+    #[async_recursion]
     pub async fn revoke(
         &self,
         order: Revocation,
@@ -62,7 +63,7 @@ impl Router {
     ///
     /// # Errors
     /// [`GridError::Unavailable`] or [`GridError::OutcomeUnknown`]. The call is safe to retry.
-    #[boxed]
+    #[async_recursion]
     pub async fn judge_key(
         &self,
         name: &str,
@@ -96,7 +97,7 @@ impl Router {
 
     /// Offers a payload of at most 64 KiB to each node in turn, with `wait` as the timeout per node. Returns whether a node
     /// confirmed storing it. A node may store it without confirming, so the consumer must tolerate duplicates.
-    #[boxed]
+    #[async_recursion]
     pub async fn deposit(&self, payload: &[u8], wait: Duration) -> bool {
         for node in self.grid_view.reachable() {
             let response = self

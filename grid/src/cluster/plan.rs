@@ -101,7 +101,7 @@ impl Conditions {
     }
 
     /// Describes the problems for operators; empty if there are none.
-    pub(super) fn in_words(&self) -> String {
+    pub(super) fn describe(&self) -> String {
         let silent = self.down.iter();
         let silent = silent.map(|node| format!("node {node} does not answer"));
         let unfit = self.disks.iter().map(|(node, problem)| {
@@ -117,7 +117,7 @@ impl Conditions {
 
     /// Conditions with these nodes unreachable and no disk problems.
     #[cfg(test)]
-    pub(crate) fn of_down(down: &BTreeSet<NodeId>) -> Self {
+    pub(crate) fn with_down(down: &BTreeSet<NodeId>) -> Self {
         Self {
             down: down.clone(),
             ..Self::default()

@@ -36,11 +36,11 @@ const CHANGE_WAIT: Duration = Duration::from_millis(6_000);
 /// Timeout of a map command.
 const COMMAND_WAIT: Duration = Duration::from_millis(3_000);
 /// How long a move's target may be unreachable before the move is reverted.
-const TARGET_PATIENCE: Duration = Duration::from_secs(10);
+const TARGET_TIMEOUT: Duration = Duration::from_secs(10);
 /// Timeout for fetching a node's disk status.
 const DISK_WAIT: Duration = Duration::from_millis(500);
 /// How long a drained node may take to disconnect its clients before it is removed anyway.
-const LEAVING_PATIENCE: Duration = Duration::from_secs(15);
+const LEAVING_TIMEOUT: Duration = Duration::from_secs(15);
 /// How long a peer may take to acknowledge a map.
 const PUSH_WAIT: Duration = Duration::from_millis(1_000);
 
@@ -112,7 +112,7 @@ async fn turn(components: &Arc<Components>) -> bool {
     let group = moving.map(|(partition, _)| partition);
     components.local_state.reconciling.lock().note_moving(group);
     if let Some((partition, group)) = moving {
-        return move_on(components, &map, partition, group).await;
+        return advance_move(components, &map, partition, group).await;
     }
     if let Some(command) = housekeeping(components, &map) {
         return command_now(components, &command).await;
@@ -128,7 +128,7 @@ async fn turn(components: &Arc<Components>) -> bool {
             }
             .to_string()
         });
-        let waits = waits.or_else(|| (!conditions.disks.is_empty()).then(|| conditions.in_words()));
+        let waits = waits.or_else(|| (!conditions.disks.is_empty()).then(|| conditions.describe()));
         note(components, waits);
         return false;
     };
@@ -137,7 +137,7 @@ async fn turn(components: &Arc<Components>) -> bool {
     };
     tracing::info!(
         partition = %next.partition, from = next.from, to = next.to, reason = ?next.reason,
-        "a replica is to move"
+        "a replica move is planned"
     );
     let command = MapCommand::Place {
         group: next.partition,
@@ -212,7 +212,7 @@ fn housekeeping(components: &Components, map: &ClusterMap) -> Option<MapCommand>
         let since = known.filter(|(known, _)| *known == node);
         known.insert(since.unwrap_or((node, present))).1
     };
-    let is_late = present.saturating_duration_since(since) >= LEAVING_PATIENCE;
+    let is_late = present.saturating_duration_since(since) >= LEAVING_TIMEOUT;
     (is_late || down(components, map).contains(&node)).then_some(MapCommand::Remove { node })
 }
 
@@ -220,7 +220,7 @@ async fn command_now(components: &Arc<Components>, command: &MapCommand) -> bool
     match execute_meta(components, command, monotonic_now() + COMMAND_WAIT).await {
         Ok(Ok(_)) => true,
         Ok(Err(rejection)) => {
-            tracing::debug!(refusal = %rejection, ?command, "the cluster map refuses");
+            tracing::debug!(refusal = %rejection, ?command, "a change of the cluster map was rejected");
             false
         }
         Err(error) => {
@@ -241,7 +241,7 @@ fn note(components: &Components, activity: Option<String>) {
 }
 
 /// Performs the next step of the current move.
-async fn move_on(
+async fn advance_move(
     components: &Arc<Components>,
     map: &ClusterMap,
     partition: PartitionId,
@@ -335,7 +335,7 @@ fn give_up(
             now
         }
     };
-    if platform::since(since) < TARGET_PATIENCE {
+    if platform::since(since) < TARGET_TIMEOUT {
         return None;
     }
     reconciling.silent = None;
@@ -347,7 +347,7 @@ fn give_up(
     let known = |node: &&NodeId| map.nodes.contains_key(node) && !replicas.contains(node);
     let others: Vec<NodeId> = view.voters.iter().filter(known).copied().collect();
     replicas.extend(others);
-    tracing::warn!(%partition, target, "a move is taken back, its target does not answer or lacks memory");
+    tracing::warn!(%partition, target, "a move is cancelled because its target does not answer or lacks memory");
     Some(MapCommand::Place {
         group: partition,
         replicas,

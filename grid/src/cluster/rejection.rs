@@ -79,7 +79,7 @@ pub enum Rejection {
     },
     /// The node's build does not support the grid's feature level.
     #[error(
-        "node {node} knows the rules up to {known}, the grid follows rules {followed}; start it with a \
+        "node {node} supports feature levels up to {known}, but the grid is at {followed}; start it with a \
          newer build"
     )]
     OlderRules {
@@ -92,7 +92,7 @@ pub enum Rejection {
     },
     /// Some members do not support the requested feature level.
     #[error(
-        "nodes {nodes:?} do not know rules {rules} yet; start them with the newer build, or remove them"
+        "nodes {nodes:?} do not support feature level {rules} yet; start them with the newer build, or remove them"
     )]
     OlderNodes {
         /// The requested feature level.
@@ -112,7 +112,7 @@ pub enum Rejection {
         why: String,
     },
     /// A key differs from the one that the grid uses.
-    #[error("the grid goes by another {name} key")]
+    #[error("the grid uses another {name} key")]
     OtherKey {
         /// The key's name.
         name: String,

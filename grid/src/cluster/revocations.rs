@@ -185,7 +185,7 @@ mod tests {
     }
 
     #[test]
-    fn older_credentials_are_refused_until_they_have_run_out() {
+    fn older_credentials_are_rejected_until_they_expire() {
         let mut list = Revocations::default();
         assert!(!list.refuses(1, 0));
         list.noted(order(1, 50), 50);
@@ -230,7 +230,9 @@ mod tests {
                 order,
                 now_s: 1_000,
             };
-            space.carry_out(command).expect("no revocation is refused");
+            space
+                .apply_command(command)
+                .expect("no revocation is refused");
             space.revocations().len()
         };
         let with = |records: u128| {
@@ -251,7 +253,7 @@ mod tests {
     }
 
     #[test]
-    fn news_bring_another_node_to_the_same_list_piece_by_piece() {
+    fn incremental_updates_give_another_node_the_same_revocations() {
         let update = |serial, subjects: std::ops::Range<usize>| RevocationUpdate {
             serial,
             floor_s: 0,

@@ -13,7 +13,7 @@ fn map_of(space: &MapSpace) -> &ClusterMap {
 }
 
 fn down(nodes: &[u64]) -> Conditions {
-    Conditions::of_down(&nodes.iter().copied().collect())
+    Conditions::with_down(&nodes.iter().copied().collect())
 }
 
 #[test]
@@ -27,7 +27,7 @@ fn the_replica_count_changes_by_one_replica_per_move() {
             .iter()
             .filter(|one| one.from.is_none() != one.to.is_none());
         assert_eq!(resizing.count() as u32, 9 * before.abs_diff(replicas));
-        space.carry_out(command).expect("allowed");
+        space.apply_command(command).expect("allowed");
         assert_eq!(settle_all(&mut space, &down(&[])), moves.len());
         let mut groups = map_of(&space).groups.values();
         assert!(groups.all(|group| group.replicas.len() as u32 == replicas));
@@ -40,7 +40,7 @@ fn lowering_the_count_drops_the_replicas_of_dead_nodes_first() {
     let mut space = space(&grid(&[""; 5], 8, 5));
     let action = MemberAction::SetReplicas { replicas: 3 };
     let (command, _) = prepare(map_of(&space), &action, &down(&[4, 5])).expect("allowed");
-    space.carry_out(command).expect("allowed");
+    space.apply_command(command).expect("allowed");
     settle_all(&mut space, &down(&[4, 5]));
     for group in map_of(&space).groups.values() {
         let holders: BTreeSet<u64> = group.holders().collect();
@@ -104,15 +104,19 @@ fn removed_nodes_do_not_use_up_the_map() {
     let last = 2 * NODES_MAX as u64;
     for node in 4..=last {
         let join = || MapCommand::Join(info(node, ""));
-        if space.carry_out(join()) == Err(Rejection::TooManyNodes) {
+        if space.apply_command(join()) == Err(Rejection::TooManyNodes) {
             // A retry of the command must not drop a second entry.
             for _ in 0..2 {
-                space.carry_out(MapCommand::ForgetRemoved).expect("room");
+                space
+                    .apply_command(MapCommand::ForgetRemoved)
+                    .expect("room");
             }
-            space.carry_out(join()).expect("room");
+            space.apply_command(join()).expect("room");
             assert_eq!(map_of(&space).nodes.len(), NODES_MAX);
         }
-        space.carry_out(MapCommand::Remove { node }).expect("empty");
+        space
+            .apply_command(MapCommand::Remove { node })
+            .expect("empty");
     }
     let map = map_of(&space);
     map.check().expect("sound");
@@ -120,6 +124,6 @@ fn removed_nodes_do_not_use_up_the_map() {
     assert_eq!(map.nodes[&last].state, NodeState::Removed);
 
     let mut full = self::space(&grid(&[""; NODES_MAX], 1, 1));
-    let forgotten = full.carry_out(MapCommand::ForgetRemoved);
+    let forgotten = full.apply_command(MapCommand::ForgetRemoved);
     assert_eq!(forgotten, Err(Rejection::TooManyNodes));
 }

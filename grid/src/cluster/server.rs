@@ -115,8 +115,8 @@ pub(crate) fn serve(
             components.observers.deliver(payload);
             reply_with(reply, &());
         }
-        SERVICE_DEPOSIT => components.deposits.take_up(from, payload, reply),
-        SERVICE_INQUIRY => components.inquiries.take_up(payload, reply),
+        SERVICE_DEPOSIT => components.deposits.enqueue_remote(from, payload, reply),
+        SERVICE_INQUIRY => components.inquiries.enqueue_remote(payload, reply),
         SERVICE_KEY => spawn_decoded(components, payload, async |components, request| {
             // Without a verdict, send no reply. The gateway retries.
             if let Some(verdict) = operations::answer_key(&components, request).await {
@@ -145,7 +145,10 @@ pub(crate) fn serve_visit(
         SERVICE_JOIN => spawn_decoded(components, payload, async |components, info| {
             reply_with(reply, &join(&components, info).await);
         }),
-        _ => tracing::warn!(service, "a guest asked for what guests do not get"),
+        _ => tracing::warn!(
+            service,
+            "a guest requested a service that is not open to guests"
+        ),
     }
 }
 

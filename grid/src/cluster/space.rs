@@ -396,7 +396,7 @@ fn follow(map: &mut ClusterMap, rules: u16) -> Result<(), Rejection> {
 }
 
 impl MapSpace {
-    pub(super) fn carry_out(&mut self, command: MapCommand) -> MapReply {
+    pub(super) fn apply_command(&mut self, command: MapCommand) -> MapReply {
         if let MapCommand::Found(map) = command {
             return Ok(self.map.get_or_insert(map).epoch);
         }
@@ -488,7 +488,7 @@ impl Space for MapSpace {
     type View = Self;
 
     fn apply(&mut self, _context: &mut ApplyContext<'_, ()>, command: MapCommand) -> MapReply {
-        self.carry_out(command)
+        self.apply_command(command)
     }
 
     fn next_deadline(&self) -> Option<Timestamp> {

@@ -218,7 +218,7 @@ mod tests {
     }
 
     #[test]
-    fn nobody_gets_a_vote_who_has_taken_nothing() {
+    fn a_learner_without_entries_is_not_promoted() {
         let mut now = view(1, &[1], &[2]);
         now.last_index = 3;
         let wanted = set(&[1, 2]);
@@ -232,7 +232,7 @@ mod tests {
     }
 
     #[test]
-    fn what_most_voters_have_is_kept() {
+    fn entries_on_a_majority_of_voters_count_as_durable() {
         let mut now = view(1, &[1, 2, 3], &[]);
         now.matched = [(2, 990), (3, 980)].into();
         assert!(now.is_kept(990) && !now.is_kept(991));
@@ -240,7 +240,7 @@ mod tests {
     }
 
     #[test]
-    fn half_a_change_is_finished_first() {
+    fn a_joint_configuration_is_finished_first() {
         let mut now = view(1, &[1, 2, 3, 4], &[]);
         now.is_joint = true;
         assert_eq!(next_step(&set(&[1, 2, 4]), &now, &set(&[])), Step::Flatten);

@@ -34,7 +34,7 @@ pub(super) fn grid(zones: &[&str], partitions: u32, replicas: u32) -> ClusterMap
 pub(super) fn space(map: &ClusterMap) -> MapSpace {
     let mut space = MapSpace::default();
     space
-        .carry_out(MapCommand::Found(map.clone()))
+        .apply_command(MapCommand::Found(map.clone()))
         .expect("there was none");
     space
 }
@@ -63,13 +63,15 @@ pub(super) fn settle_all(space: &mut MapSpace, conditions: &Conditions) -> usize
             replicas,
             epoch: group.epoch,
         };
-        space.carry_out(place).expect("a planned move is allowed");
+        space
+            .apply_command(place)
+            .expect("a planned move is allowed");
         space.map().expect("founded").check().expect("sound");
         let settle = MapCommand::Settle {
             group: next.partition,
             epoch: group.epoch + 1,
         };
-        space.carry_out(settle).expect("it is the moving one");
+        space.apply_command(settle).expect("it is the moving one");
         moves += 1;
         assert!(moves < 4_096, "the moves do not end");
     }
@@ -77,7 +79,7 @@ pub(super) fn settle_all(space: &mut MapSpace, conditions: &Conditions) -> usize
 }
 
 #[test]
-fn a_new_grid_is_even_and_at_rest() {
+fn a_new_grid_is_balanced_and_needs_no_moves() {
     for nodes in 1..8 {
         let map = grid(&vec![""; nodes], 16, 3);
         map.check().expect("sound");
@@ -106,8 +108,8 @@ fn copies_are_kept_in_different_zones() {
 fn a_fourth_node_gets_its_share_with_the_fewest_moves() {
     let mut space = space(&grid(&["", "", ""], 16, 3));
     space
-        .carry_out(MapCommand::Join(info(4, "")))
-        .expect("let in");
+        .apply_command(MapCommand::Join(info(4, "")))
+        .expect("the node is admitted");
     let moves = settle_all(&mut space, &none());
     let map = space.map().expect("founded");
     assert!(spread(&loads(map)) <= 1);
@@ -123,8 +125,8 @@ fn a_full_disk_gets_no_copy_and_a_slow_one_only_where_there_is_no_other() {
     let five = || {
         let mut space = space(&grid(&["", "", ""], 8, 3));
         for node in [4, 5] {
-            let joined = space.carry_out(MapCommand::Join(info(node, "")));
-            joined.expect("let in");
+            let joined = space.apply_command(MapCommand::Join(info(node, "")));
+            joined.expect("the node is admitted");
         }
         space
     };
@@ -135,7 +137,7 @@ fn a_full_disk_gets_no_copy_and_a_slow_one_only_where_there_is_no_other() {
             remove: false,
             replaced_by: None,
         };
-        space.carry_out(drain).expect("four are left");
+        space.apply_command(drain).expect("four are left");
     };
     let load = |space: &MapSpace, node| space.map().expect("founded").load(node);
 
@@ -169,7 +171,7 @@ fn a_full_disk_gets_no_copy_and_a_slow_one_only_where_there_is_no_other() {
 #[test]
 fn a_drained_node_is_emptied_and_may_then_be_removed() {
     let mut space = space(&grid(&["", "", "", ""], 8, 3));
-    let early = space.carry_out(MapCommand::Remove { node: 2 });
+    let early = space.apply_command(MapCommand::Remove { node: 2 });
     assert!(
         matches!(early, Err(Rejection::HoldsReplicas { node: 2, .. })),
         "{early:?}"
@@ -180,28 +182,28 @@ fn a_drained_node_is_emptied_and_may_then_be_removed() {
         remove: false,
         replaced_by: None,
     };
-    space.carry_out(drain).expect("three are left");
+    space.apply_command(drain).expect("three are left");
     let held = space.map().expect("founded").load(2);
     assert_eq!(settle_all(&mut space, &none()), held);
     assert!(!space.map().expect("founded").holds_anything(2));
     space
-        .carry_out(MapCommand::Remove { node: 2 })
+        .apply_command(MapCommand::Remove { node: 2 })
         .expect("empty");
     let map = space.map().expect("founded");
     assert_eq!(map.nodes[&2].state, NodeState::Removed);
     assert!(map.has_removed(2, 20) && !map.admits(2, 20));
-    let back = space.carry_out(MapCommand::Join(info(2, "")));
+    let back = space.apply_command(MapCommand::Join(info(2, "")));
     assert_eq!(back, Err(Rejection::Removed { node: 2 }));
     let mut emptied = info(2, "");
     emptied.incarnation = 21;
     space
-        .carry_out(MapCommand::Join(emptied))
+        .apply_command(MapCommand::Join(emptied))
         .expect("another disk");
     assert!(space.map().expect("founded").admits(2, 21));
 }
 
 #[test]
-fn what_would_lose_copies_is_refused() {
+fn commands_that_would_lose_replicas_are_rejected() {
     let map = grid(&["", "", ""], 4, 3);
     let drain = |node, fewer_copies| MemberAction::Drain { node, fewer_copies };
     let refused = prepare(&map, &drain(1, false), &none());
@@ -225,9 +227,9 @@ fn what_would_lose_copies_is_refused() {
 
     // The only replica of a group cannot be moved off an unreachable node.
     let single = grid(&["", ""], 4, 1);
-    let dead = Conditions::of_down(&BTreeSet::from([2]));
+    let dead = Conditions::with_down(&BTreeSet::from([2]));
     let refused = prepare(&single, &drain(2, false), &dead);
-    let refused = refused.expect_err("nobody has what it holds");
+    let refused = refused.expect_err("no other node has its data");
     assert_eq!(refused.code(), "no_quorum");
     let words = refused.to_string();
     assert!(words.ends_with("node 2 does not answer"), "{words}");
@@ -249,8 +251,8 @@ fn a_successor_takes_the_replicas() {
     let mut map = grid(&["", "", "", "", ""], 8, 3);
     let mut newcomer = space(&map);
     newcomer
-        .carry_out(MapCommand::Join(info(6, "")))
-        .expect("let in");
+        .apply_command(MapCommand::Join(info(6, "")))
+        .expect("the node is admitted");
     map = newcomer.map().expect("founded").clone();
     let replace = MemberAction::Replace { node: 1, with: 6 };
     let (command, moves) = prepare(&map, &replace, &none()).expect("possible");
@@ -261,30 +263,30 @@ fn a_successor_takes_the_replicas() {
     assert_eq!(leaving.len(), map.load(1));
     assert!(leaving.iter().all(|made| made.to == Some(6)));
     let mut space = space(&map);
-    space.carry_out(command).expect("prepared");
+    space.apply_command(command).expect("prepared");
     settle_all(&mut space, &none());
     assert!(!space.map().expect("founded").holds_anything(1));
 }
 
 #[test]
-fn a_disk_that_was_lost_is_let_in_after_every_group_let_go_of_it() {
+fn a_node_with_a_lost_disk_is_readmitted_after_every_group_removed_it() {
     let mut space = space(&grid(&["", "", ""], 4, 3));
     let mut wiped = info(3, "");
     wiped.incarnation = 31;
     space
-        .carry_out(MapCommand::Join(wiped.clone()))
+        .apply_command(MapCommand::Join(wiped.clone()))
         .expect("noted");
     let map = space.map().expect("founded");
     assert!(map.admits(3, 30) && !map.admits(3, 31));
-    let early = space.carry_out(MapCommand::Readmit { node: 3 });
+    let early = space.apply_command(MapCommand::Readmit { node: 3 });
     assert_eq!(early, Err(Rejection::Outdated));
     // The other two nodes form a quorum without node 3.
     assert_eq!(
-        settle_all(&mut space, &Conditions::of_down(&BTreeSet::from([3]))),
+        settle_all(&mut space, &Conditions::with_down(&BTreeSet::from([3]))),
         5
     );
     space
-        .carry_out(MapCommand::Readmit { node: 3 })
+        .apply_command(MapCommand::Readmit { node: 3 })
         .expect("nothing counts on the old disk");
     let map = space.map().expect("founded");
     assert!(!map.admits(3, 30) && map.admits(3, 31));
@@ -303,10 +305,10 @@ fn one_group_moves_at_a_time_and_outdated_commands_are_refused() {
         replicas: vec![1, 2, 4],
         epoch,
     };
-    let stale = space.carry_out(place(0, 7));
+    let stale = space.apply_command(place(0, 7));
     assert_eq!(stale, Err(Rejection::Outdated));
-    space.carry_out(place(0, 1)).expect("at rest");
-    let second = space.carry_out(place(1, 1));
+    space.apply_command(place(0, 1)).expect("at rest");
+    let second = space.apply_command(place(1, 1));
     assert_eq!(second, Err(Rejection::Outdated));
     let group = &space.map().expect("founded").groups[&PartitionId(0)];
     let mut holders: Vec<NodeId> = group.holders().collect();
@@ -319,16 +321,16 @@ fn one_group_moves_at_a_time_and_outdated_commands_are_refused() {
         replicas: before.clone(),
         epoch: 2,
     };
-    space.carry_out(back).expect("the same group");
+    space.apply_command(back).expect("the same group");
     let early = MapCommand::Settle {
         group: PartitionId(0),
         epoch: 2,
     };
-    assert_eq!(space.carry_out(early), Err(Rejection::Outdated));
+    assert_eq!(space.apply_command(early), Err(Rejection::Outdated));
 }
 
 #[test]
-fn what_is_replicated_survives_the_codec() {
+fn the_replicated_state_survives_the_codec() {
     let map = grid(&["a", ""], 2, 3);
     let replies: [super::space::MapReply; 2] = [Ok(3), Err(Rejection::LastNode { node: 1 })];
     for reply in replies {
@@ -348,7 +350,7 @@ proptest! {
     /// For any joins and drains: the moves terminate, every intermediate map is valid, and no move costs a group its reachable
     /// quorum. Afterwards the replicas are complete, spread over zones, and balanced.
     #[test]
-    fn plans_end_sound_even_and_apart(
+    fn plans_end_valid_balanced_and_spread_over_zones(
         zones in proptest::collection::vec(0_u8..4, 1..7),
         partitions in 1_u32..12,
         replicas in prop_oneof![Just(1_u32), Just(3), Just(5)],
@@ -363,11 +365,11 @@ proptest! {
         let mut space = space(&grid(&texts, partitions, replicas));
         for (place, other) in joining.iter().enumerate() {
             let node = (zones.len() + place) as u64 + 1;
-            space.carry_out(MapCommand::Join(info(node, &zone(other)))).expect("let in");
+            space.apply_command(MapCommand::Join(info(node, &zone(other)))).expect("the node is admitted");
         }
         for node in &leaving {
             // Draining the last node or an unknown node is rejected.
-            let _ = space.carry_out(MapCommand::Drain {
+            let _ = space.apply_command(MapCommand::Drain {
                 node: *node,
                 fewer_copies: true,
                 remove: false,
@@ -384,14 +386,14 @@ proptest! {
         let majority = |nodes: &[NodeId]| {
             nodes.iter().filter(|node| !down.contains(node)).count() > nodes.len() / 2
         };
-        for made in plan(&before, &Conditions::of_down(&down)) {
+        for made in plan(&before, &Conditions::with_down(&down)) {
             let present = replicas_now.get_mut(&made.partition).expect("a group of the map");
             prop_assert!(majority(present));
             *present = made.applied_to(present);
             prop_assert!(majority(present));
             prop_assert!(made.to.is_none_or(|node| !down.contains(&node)));
         }
-        settle_all(&mut space, &Conditions::of_down(&down));
+        settle_all(&mut space, &Conditions::with_down(&down));
         let map = space.map().expect("founded");
         map.check().expect("sound");
         for (partition, group) in &map.groups {
@@ -413,7 +415,7 @@ proptest! {
 }
 
 #[test]
-fn newer_rules_are_followed_when_every_member_knows_them_and_never_given_up() {
+fn the_feature_level_rises_once_all_members_support_it_and_never_falls() {
     let mut space = space(&grid(&["", "", ""], 2, 3));
     let knowing = |node, rules| NodeInfo {
         rules,
@@ -421,24 +423,26 @@ fn newer_rules_are_followed_when_every_member_knows_them_and_never_given_up() {
     };
     let follow = MapCommand::Follow { rules: 2 };
     for node in [1, 2] {
-        let known = space.carry_out(MapCommand::Join(knowing(node, 2)));
-        known.expect("a member says what it knows");
+        let known = space.apply_command(MapCommand::Join(knowing(node, 2)));
+        known.expect("a member announces its feature level");
     }
-    let refused = space.carry_out(follow.clone());
+    let refused = space.apply_command(follow.clone());
     let (rules, nodes) = (2, vec![3]);
     assert_eq!(refused, Err(Rejection::OlderNodes { rules, nodes }));
 
-    let known = space.carry_out(MapCommand::Join(knowing(3, 2)));
-    known.expect("a member says what it knows");
-    let epoch = space.carry_out(follow.clone()).expect("all know them");
+    let known = space.apply_command(MapCommand::Join(knowing(3, 2)));
+    known.expect("a member announces its feature level");
+    let epoch = space
+        .apply_command(follow.clone())
+        .expect("all members support the level");
     assert_eq!(space.map().expect("founded").rules, 2);
-    assert_eq!(space.carry_out(follow), Ok(epoch), "nothing is new");
-    let back = space.carry_out(MapCommand::Follow { rules: 1 });
+    assert_eq!(space.apply_command(follow), Ok(epoch), "nothing is new");
+    let back = space.apply_command(MapCommand::Follow { rules: 1 });
     assert_eq!(back, Ok(epoch), "there is no way back");
     assert_eq!(space.map().expect("founded").rules, 2);
 
     for node in [3, 4] {
-        let refused = space.carry_out(MapCommand::Join(knowing(node, 1)));
+        let refused = space.apply_command(MapCommand::Join(knowing(node, 1)));
         let older = Rejection::OlderRules {
             node,
             known: 1,

@@ -330,7 +330,9 @@ async fn next_local(
             RecentChanges::TooOld if source.pace == ReplayPace::Never => {
                 return Err(FeedError::CursorTooOld);
             }
-            RecentChanges::TooOld => return next_of_past(source, replaying, after, present).await,
+            RecentChanges::TooOld => {
+                return next_from_replay(source, replaying, after, present).await;
+            }
             RecentChanges::Nothing => {
                 // A replay that has reached the present must free its slot, even if no further change arrives.
                 *replaying = Replaying::No;
@@ -342,7 +344,7 @@ async fn next_local(
     }
 }
 
-async fn next_of_past(
+async fn next_from_replay(
     source: &FeedSource,
     replaying: &mut Replaying,
     after: u64,

@@ -200,7 +200,7 @@ fn assess_node(report: &NodeReport, partitions: &[PartitionHealth]) -> NodeHealt
     }
     for replica in status.replicas.iter().filter(|replica| !serves(replica)) {
         let partition = replica.partition;
-        let why = why_not(replica);
+        let why = outage_reason(replica);
         note(
             HealthState::Degraded,
             format!("partition {partition} {why}"),
@@ -214,7 +214,7 @@ fn assess_node(report: &NodeReport, partitions: &[PartitionHealth]) -> NodeHealt
     }
 }
 
-fn why_not(replica: &ReplicaStatus) -> String {
+fn outage_reason(replica: &ReplicaStatus) -> String {
     match (&replica.divergence, &replica.fault) {
         (Some(found), _) if found.decided => format!("differs from index {} on", found.index),
         (_, Some(fault)) => format!("has stopped: {fault}"),
@@ -248,7 +248,7 @@ fn assess_partition(reports: &[NodeReport], partition: PartitionId) -> Partition
         .copied();
     let (_, reference) = match leader.or(newest) {
         Some(found) => found,
-        None => return nobody_answers(partition),
+        None => return unreachable_partition(partition),
     };
     let mut found = PartitionHealth {
         partition,
@@ -306,7 +306,7 @@ fn assess_partition(reports: &[NodeReport], partition: PartitionId) -> Partition
     found
 }
 
-fn nobody_answers(partition: PartitionId) -> PartitionHealth {
+fn unreachable_partition(partition: PartitionId) -> PartitionHealth {
     PartitionHealth {
         partition,
         state: HealthState::Unavailable,
@@ -348,7 +348,10 @@ fn note_voter(
     match replica {
         None => degrade(format!("node {voter} does not answer")),
         Some((_, replica)) if !serves(replica) => {
-            degrade(format!("its replica on node {voter} {}", why_not(replica)));
+            degrade(format!(
+                "its replica on node {voter} {}",
+                outage_reason(replica)
+            ));
         }
         Some((_, replica)) if replica.divergence.is_some() => {
             degrade(format!(

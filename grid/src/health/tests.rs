@@ -96,7 +96,7 @@ fn only(health: &GridHealth) -> &PartitionHealth {
 }
 
 #[test]
-fn a_grid_without_a_flaw_is_healthy() {
+fn a_grid_without_faults_is_healthy() {
     let health = assess(&grid(), 1);
     assert_eq!(health.state, HealthState::Healthy, "{health:?}");
     assert_eq!(only(&health).leader, Some(1));
@@ -108,7 +108,7 @@ fn a_grid_without_a_flaw_is_healthy() {
 }
 
 #[test]
-fn a_voter_that_is_away_degrades() {
+fn an_unreachable_voter_degrades_the_grid() {
     let mut reports = grid();
     reports[2].status = None;
     let health = assess(&reports, 1);
@@ -140,7 +140,7 @@ fn a_voter_that_lags_or_differs_degrades() {
 }
 
 #[test]
-fn a_difference_that_is_not_decided_degrades_too() {
+fn an_undecided_divergence_degrades_the_grid() {
     let mut reports = grid();
     status(&mut reports, 1).replicas[0].divergence = Some(Divergence {
         index: 77,
@@ -155,7 +155,7 @@ fn a_difference_that_is_not_decided_degrades_too() {
 }
 
 #[test]
-fn without_a_majority_it_is_read_only() {
+fn a_partition_without_a_majority_is_read_only() {
     let mut reports = grid();
     reports[1].status = None;
     reports[2].status = None;
@@ -174,7 +174,7 @@ fn without_a_majority_it_is_read_only() {
 }
 
 #[test]
-fn a_full_disk_of_the_leader_makes_it_read_only_and_of_a_follower_does_not() {
+fn only_the_leaders_full_disk_makes_a_partition_read_only() {
     let mut reports = grid();
     status(&mut reports, 1).wal.writable = false;
     let health = assess(&reports, 1);
@@ -185,11 +185,11 @@ fn a_full_disk_of_the_leader_makes_it_read_only_and_of_a_follower_does_not() {
     status(&mut reports, 2).wal.writable = false;
     let health = assess(&reports, 1);
     assert_eq!(only(&health).state, HealthState::Healthy);
-    assert_eq!(health.state, HealthState::Degraded, "the node is not well");
+    assert_eq!(health.state, HealthState::Degraded, "the node is unhealthy");
 }
 
 #[test]
-fn with_nobody_to_ask_it_is_unavailable() {
+fn a_partition_without_reachable_replicas_is_unavailable() {
     let mut reports = grid();
     for report in &mut reports {
         report.status = None;
@@ -204,7 +204,7 @@ fn with_nobody_to_ask_it_is_unavailable() {
 }
 
 #[test]
-fn an_election_is_told_from_a_lost_majority() {
+fn an_election_is_distinguished_from_a_lost_majority() {
     let mut reports = grid();
     for node in 1..=3 {
         let replica = &mut status(&mut reports, node).replicas[0];
@@ -217,7 +217,7 @@ fn an_election_is_told_from_a_lost_majority() {
 }
 
 #[test]
-fn a_learner_is_a_move() {
+fn a_learner_is_reported_as_a_move() {
     let mut reports = grid();
     status(&mut reports, 1).replicas[0].learners = vec![4];
     let health = assess(&reports, 1);

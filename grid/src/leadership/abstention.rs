@@ -15,7 +15,7 @@ use crate::platform::{self, monotonic_now};
 
 const PERIOD: Duration = Duration::from_millis(500);
 /// The other voters get this many election timeouts after this node has noticed that a group has no leader.
-const PATIENCE_TIMEOUTS: u32 = 2;
+const GRACE_ELECTION_TIMEOUTS: u32 = 2;
 
 /// Runs until `stop` is cancelled. The task is idle while the node may lead.
 pub(crate) async fn run(components: Arc<Components>, stop: CancellationToken) {
@@ -34,8 +34,8 @@ pub(crate) async fn run(components: Arc<Components>, stop: CancellationToken) {
 
 /// Returns when the node may lead again.
 async fn abstain(components: &Components) {
-    let patience = Duration::from_millis(components.opener.cluster.election_timeout_max_ms)
-        * PATIENCE_TIMEOUTS;
+    let grace_period = Duration::from_millis(components.opener.cluster.election_timeout_max_ms)
+        * GRACE_ELECTION_TIMEOUTS;
     let mut leaderless: BTreeMap<PartitionId, Instant> = BTreeMap::new();
     loop {
         let abstains = components
@@ -56,7 +56,7 @@ async fn abstain(components: &Components) {
                 .get(&partition)
                 .copied()
                 .unwrap_or_else(monotonic_now);
-            if platform::since(since) < patience {
+            if platform::since(since) < grace_period {
                 leaderless.insert(partition, since);
             } else {
                 member.group.campaign_if_wanted().await;

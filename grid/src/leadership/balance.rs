@@ -276,7 +276,7 @@ mod tests {
     }
 
     #[test]
-    fn where_two_nodes_share_no_group_a_third_passes_one_on() {
+    fn leadership_moves_through_a_third_node_if_two_share_no_group() {
         let view = View {
             nodes: BTreeSet::from([1, 2, 3]),
             led: vec![led(0, 1, &[2]), led(1, 1, &[2]), led(2, 2, &[3])],
@@ -285,7 +285,10 @@ mod tests {
         let moves = plan(&view);
         let after = carried_out(&view, &moves).leads();
         assert!(after.values().all(|leads| *leads == 1), "{after:?}");
-        assert_eq!(moves[0].from, 2, "who is to take one gives one first");
+        assert_eq!(
+            moves[0].from, 2,
+            "a node transfers a leadership before it receives one"
+        );
     }
 
     fn views() -> impl Strategy<Value = View> {
@@ -305,7 +308,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn a_plan_can_be_carried_out_and_is_the_last(view in views()) {
+        fn a_plan_is_executable_and_needs_no_second_plan(view in views()) {
             let after = carried_out(&view, &plan(&view));
             prop_assert!(plan(&after).is_empty(), "{after:?}");
             let busiest = |view: &View| view.leads().into_values().max();

@@ -35,7 +35,7 @@ type Rest = Option<(Vec<NodeId>, Instant)>;
 pub(crate) async fn run(client: NodeClient, stop: CancellationToken) {
     let mut rest: Rest = None;
     let mut period = PERIOD;
-    while platform::goes_on_after(period, &stop).await
+    while platform::sleep_unless_stopped(period, &stop).await
         && !client.components.local_state.is_draining()
     {
         let is_busy = turn(&client, &mut rest).await;
@@ -81,7 +81,7 @@ async fn turn(client: &NodeClient, rest: &mut Rest) -> bool {
         _ => monotonic_now(),
     };
     if gives_meta {
-        give_meta(components, &map, &policy, &view).await;
+        transfer_meta_leadership(components, &map, &policy, &view).await;
     }
     let plan = transfers::plan(&view, &map, &policy);
     let demanded = plan
@@ -132,7 +132,12 @@ async fn execute(components: &Components, step: &Transfer) -> bool {
 }
 
 /// The meta group is not balanced, but it follows the preferences.
-async fn give_meta(components: &Components, map: &ClusterMap, policy: &Policy, view: &View) {
+async fn transfer_meta_leadership(
+    components: &Components,
+    map: &ClusterMap,
+    policy: &Policy,
+    view: &View,
+) {
     let Some(meta) = components
         .held
         .meta()

@@ -3,7 +3,7 @@
 //! | problem | begins | ends |
 //! |---|---|---|
 //! | full | free space is below the reserve | free space is 25% above the reserve |
-//! | slow | syncs are slow in [`SLOW_LOOKS`] consecutive checks | syncs are fast in [`WELL_LOOKS`] consecutive checks |
+//! | slow | syncs are slow in [`CHECKS_UNTIL_SLOW`] consecutive checks | syncs are fast in [`CHECKS_UNTIL_RECOVERED`] consecutive checks |
 //!
 //! Syncs are slow if their typical latency exceeds the threshold and is at least [`SLOWER_TIMES`] times another node's.
 //! They are fast if it is below half the threshold.
@@ -18,9 +18,9 @@ use crate::wal::RoomLevel;
 /// A disk counts as slow only if another node's disk is this many times as fast.
 const SLOWER_TIMES: u64 = 4;
 /// Consecutive checks, one per second, before a disk is declared slow.
-const SLOW_LOOKS: u32 = 3;
+const CHECKS_UNTIL_SLOW: u32 = 3;
 /// Consecutive checks before a slow disk is declared healthy again.
-const WELL_LOOKS: u32 = 30;
+const CHECKS_UNTIL_RECOVERED: u32 = 30;
 
 /// Classifies the free space against the reserve. `before` is the previous level, for hysteresis.
 pub(crate) fn room_level(
@@ -68,20 +68,20 @@ fn is_much_faster(other: &NodeStatus, own_sync_us: u64) -> bool {
 
 /// Decides from successive checks of sync latency whether the disk is slow.
 #[derive(Debug)]
-pub(crate) struct SlowJudge {
+pub(crate) struct SlowDiskDetector {
     bound_us: u64,
     is_slow: bool,
     /// Consecutive checks that contradict `is_slow`.
-    looks: u32,
+    contrary_checks: u32,
 }
 
-impl SlowJudge {
+impl SlowDiskDetector {
     /// `bound_ms` is the sync latency threshold; 0 disables the detection.
     pub(crate) fn new(bound_ms: u64) -> Self {
         Self {
             bound_us: bound_ms.saturating_mul(1_000),
             is_slow: false,
-            looks: 0,
+            contrary_checks: 0,
         }
     }
 
@@ -96,17 +96,25 @@ impl SlowJudge {
 
     /// Records one check and returns whether the disk now counts as slow. `own_us` is this node's typical sync latency, and
     /// `is_other_faster` is whether another node's disk is much faster.
-    pub(crate) fn look(&mut self, own_us: Option<u64>, is_other_faster: bool) -> bool {
-        let speaks_against = if self.is_slow {
+    pub(crate) fn record(&mut self, own_us: Option<u64>, is_other_faster: bool) -> bool {
+        let contradicts_verdict = if self.is_slow {
             own_us.is_some_and(|us| us < self.bound_us / 2)
         } else {
             self.is_suspicious(own_us) && is_other_faster
         };
-        self.looks = if speaks_against { self.looks + 1 } else { 0 };
-        let needed = if self.is_slow { WELL_LOOKS } else { SLOW_LOOKS };
-        if self.looks >= needed {
+        self.contrary_checks = if contradicts_verdict {
+            self.contrary_checks + 1
+        } else {
+            0
+        };
+        let needed = if self.is_slow {
+            CHECKS_UNTIL_RECOVERED
+        } else {
+            CHECKS_UNTIL_SLOW
+        };
+        if self.contrary_checks >= needed {
             self.is_slow = !self.is_slow;
-            self.looks = 0;
+            self.contrary_checks = 0;
         }
         self.is_slow
     }
@@ -134,7 +142,7 @@ mod tests {
     }
 
     #[test]
-    fn room_has_levels_that_do_not_flicker() {
+    fn disk_space_levels_have_hysteresis() {
         use RoomLevel::{Low, Plenty, Scarce};
         let level = |before, bytes| room_level(before, free(bytes), 1_000);
         assert_eq!(level(Plenty, 1_000), Plenty);
@@ -150,25 +158,31 @@ mod tests {
     }
 
     #[test]
-    fn a_disk_is_slow_only_for_long_and_only_against_others() {
-        let mut judge = SlowJudge::new(100);
+    fn a_disk_counts_as_slow_only_if_it_stays_slower_than_others() {
+        let mut detector = SlowDiskDetector::new(100);
         let slow = Some(500_000);
-        assert!(!judge.look(slow, true) && !judge.look(slow, true));
-        assert!(!judge.look(Some(2_000), true), "a moment is no trouble");
-        assert!(!judge.look(slow, true) && !judge.look(slow, true));
-        assert!(judge.look(slow, true));
-        for _ in 0..WELL_LOOKS - 1 {
-            assert!(judge.look(Some(1_000), true));
+        assert!(!detector.record(slow, true) && !detector.record(slow, true));
+        assert!(
+            !detector.record(Some(2_000), true),
+            "a brief slowdown does not count"
+        );
+        assert!(!detector.record(slow, true) && !detector.record(slow, true));
+        assert!(detector.record(slow, true));
+        for _ in 0..CHECKS_UNTIL_RECOVERED - 1 {
+            assert!(detector.record(Some(1_000), true));
         }
-        assert!(judge.look(Some(60_000), true), "not well enough");
-        for _ in 0..WELL_LOOKS - 1 {
-            assert!(judge.look(Some(1_000), true));
+        assert!(
+            detector.record(Some(60_000), true),
+            "the disk has not recovered enough"
+        );
+        for _ in 0..CHECKS_UNTIL_RECOVERED - 1 {
+            assert!(detector.record(Some(1_000), true));
         }
-        assert!(!judge.look(Some(1_000), true));
+        assert!(!detector.record(Some(1_000), true));
 
         for _ in 0..10 {
-            assert!(!judge.look(slow, false), "all are slow");
-            assert!(!SlowJudge::new(0).look(slow, true), "switched off");
+            assert!(!detector.record(slow, false), "all are slow");
+            assert!(!SlowDiskDetector::new(0).record(slow, true), "switched off");
         }
     }
 }

@@ -35,7 +35,9 @@ const TURNS_MAX: u32 = 4;
 
 /// Runs until `stop` is cancelled. The task is idle while no connection is lost.
 pub(crate) async fn run(components: Arc<Components>, stop: CancellationToken) {
-    let _ = stop.run_until_cancelled(succeed(&components)).await;
+    let _ = stop
+        .run_until_cancelled(replace_lost_leaders(&components))
+        .await;
 }
 
 /// A leader that this node can no longer reach.
@@ -49,7 +51,7 @@ struct LostLeader {
     due: Instant,
 }
 
-async fn succeed(components: &Components) {
+async fn replace_lost_leaders(components: &Components) {
     let lease = Duration::from_millis(components.opener.cluster.election_timeout_max_ms);
     let mut losses = components.transport.losses();
     // At most one entry per group.
@@ -78,14 +80,14 @@ async fn succeed(components: &Components) {
 /// Campaigns for the groups that still have no new leader. It does not matter whether the old leader is reachable again: a killed
 /// process may have restarted, and then leads no group.
 async fn campaign_in_turns(components: &Components, mut lost: BTreeMap<PartitionId, LostLeader>) {
-    let still = |partition: PartitionId, loss: LostLeader| {
+    let updated = |partition: PartitionId, loss: LostLeader| {
         let held = components.held.group(partition)?;
-        loss.still(&held.leadership.borrow())
+        loss.updated(&held.leadership.borrow())
     };
     for _ in 0..TURNS_MAX {
         lost = lost
             .into_iter()
-            .filter_map(|(partition, loss)| Some((partition, still(partition, loss)?)))
+            .filter_map(|(partition, loss)| Some((partition, updated(partition, loss)?)))
             .collect();
         let Some(last) = lost.values().map(|loss| loss.place).max() else {
             return;
@@ -93,7 +95,7 @@ async fn campaign_in_turns(components: &Components, mut lost: BTreeMap<Partition
         for place in 0..=last {
             for (partition, loss) in lost.iter().filter(|(_, loss)| loss.place == place) {
                 // Otherwise another voter is campaigning or has been elected meanwhile.
-                if still(*partition, *loss) == Some(*loss) {
+                if updated(*partition, *loss) == Some(*loss) {
                     campaign(components, *partition).await;
                 }
             }
@@ -105,7 +107,7 @@ async fn campaign_in_turns(components: &Components, mut lost: BTreeMap<Partition
 impl LostLeader {
     /// Updates the record from the current leadership; `None` if a new leader was elected. After a failed election the record
     /// takes the new term, so the next voter in order campaigns without waiting for a timeout.
-    fn still(self, now: &Leadership) -> Option<Self> {
+    fn updated(self, now: &Leadership) -> Option<Self> {
         match now.leader {
             None => Some(Self {
                 term: now.term,
@@ -169,7 +171,7 @@ fn order(
 }
 
 async fn campaign(components: &Components, partition: PartitionId) {
-    tracing::debug!(%partition, "the leader is out of reach; this replica would lead");
+    tracing::debug!(%partition, "the leader is out of reach; this replica campaigns");
     if let Some(held) = components.held.group(partition) {
         held.group.campaign_if_wanted().await;
     }
@@ -192,17 +194,17 @@ mod tests {
             term,
             ..Leadership::default()
         };
-        assert_eq!(loss.still(&now(Some(1), 7)), Some(loss));
-        let split = loss.still(&now(None, 8));
+        assert_eq!(loss.updated(&now(Some(1), 7)), Some(loss));
+        let split = loss.updated(&now(None, 8));
         assert_eq!(split.map(|loss| loss.term), Some(8));
-        let elected = split.and_then(|loss| loss.still(&now(Some(2), 8)));
+        let elected = split.and_then(|loss| loss.updated(&now(Some(2), 8)));
         assert_eq!(elected, None, "in the term of the split vote");
-        assert_eq!(loss.still(&now(Some(2), 8)), None);
-        assert_eq!(loss.still(&now(Some(1), 8)), None, "elected again");
+        assert_eq!(loss.updated(&now(Some(2), 8)), None);
+        assert_eq!(loss.updated(&now(Some(1), 8)), None, "elected again");
     }
 
     #[test]
-    fn the_voters_stand_in_turns_and_each_begins_somewhere() {
+    fn voters_campaign_in_turn_and_each_is_first_for_some_partition() {
         let voters = [1, 2, 3, 4, 5];
         assert_eq!(order(PartitionId(0), voters, 2), [1, 3, 4, 5]);
         assert_eq!(order(PartitionId(1), voters, 2), [3, 4, 5, 1]);

@@ -32,7 +32,7 @@ const REQUEST_WAIT: Duration = Duration::from_millis(500);
 /// Pause between searches for a candidate; long enough for the followers of a busy group to catch up.
 const CATCH_UP_PAUSE: Duration = Duration::from_millis(50);
 /// How often a draining node retries the search for a candidate, in total over all its groups.
-const LOOKS_MAX: u32 = 40;
+const POLLS_MAX: u32 = 40;
 
 /// The result of transferring a node's leaderships.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -97,7 +97,7 @@ pub(crate) async fn drain(components: &Components, deadline: Instant) -> Handove
     }
     let mut result = Handover::default();
     let mut stuck = BTreeSet::new();
-    let mut looks_left = LOOKS_MAX;
+    let mut polls_left = POLLS_MAX;
     loop {
         let led = led_here(components);
         result.left = led.len() as u32;
@@ -107,7 +107,7 @@ pub(crate) async fn drain(components: &Components, deadline: Instant) -> Handove
         let Some((partition, member)) = next.filter(|_| !remaining(deadline).is_zero()) else {
             break;
         };
-        match choose(components, &member, &mut looks_left).await {
+        match choose(components, &member, &mut polls_left).await {
             Some(to) => {
                 if hand_to(&member, components.node, to).await {
                     result.handed_over += 1;
@@ -123,7 +123,7 @@ pub(crate) async fn drain(components: &Components, deadline: Instant) -> Handove
     }
     // The meta group goes last, so that one leader coordinates any moves during the drain. Clients do not wait for it.
     if let Some(meta) = components.held.meta()
-        && let Some(to) = choose(components, &meta, &mut looks_left).await
+        && let Some(to) = choose(components, &meta, &mut polls_left).await
     {
         hand_to(&meta, components.node, to).await;
     }
@@ -139,7 +139,7 @@ fn led_here(components: &Components) -> Vec<(PartitionId, Arc<Member>)> {
 
 /// Picks the candidate that the policy ranks best, has the fewest leaderships and is not draining. A candidate with a disk
 /// problem is the last resort.
-async fn choose(components: &Components, member: &Member, looks_left: &mut u32) -> Option<NodeId> {
+async fn choose(components: &Components, member: &Member, polls_left: &mut u32) -> Option<NodeId> {
     loop {
         if !member.leadership.borrow().is_local {
             return None;
@@ -164,10 +164,10 @@ async fn choose(components: &Components, member: &Member, looks_left: &mut u32) 
         // Waiting does not help if all candidates are draining, or if the group has no other voter.
         let voters = member.group.state().voters;
         let is_alone = voters.iter().all(|voter| *voter == components.node);
-        if is_anyone_here || is_alone || *looks_left == 0 {
+        if is_anyone_here || is_alone || *polls_left == 0 {
             return None;
         }
-        *looks_left -= 1;
+        *polls_left -= 1;
         tokio::time::sleep(CATCH_UP_PAUSE).await;
     }
 }

@@ -49,7 +49,7 @@ pub(crate) async fn run(components: Arc<Components>, stop: CancellationToken) {
         }
         let room = status.full_bytes().saturating_sub(reading.charged_bytes);
         let pause_ms = (room / GROWTH_BYTES_PER_MS_MAX).clamp(SAMPLE_MS_MIN, SAMPLE_MS_MAX);
-        if !platform::goes_on_after(Duration::from_millis(pause_ms), &stop).await {
+        if !platform::sleep_unless_stopped(Duration::from_millis(pause_ms), &stop).await {
             return;
         }
     }

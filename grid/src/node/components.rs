@@ -112,7 +112,7 @@ impl Components {
                 .attached
                 .read()
                 .iter()
-                .map(|(name, say)| ((*name).to_owned(), say()))
+                .map(|(name, provider)| ((*name).to_owned(), provider()))
                 .collect(),
             replicas: replicas.iter().map(|(_, held)| held.status()).collect(),
             unreachable: self.transport.unreachable(),

@@ -131,7 +131,7 @@ impl NodeDirectory {
         node_id: NodeId,
         partitions: u32,
     ) -> Result<ClaimedDirectory, StartError> {
-        fs::create_dir_all(&self.path).map_err(in_file("cannot make", &self.path))?;
+        fs::create_dir_all(&self.path).map_err(in_file("cannot create", &self.path))?;
         let path = self.path.join("node.json");
         let has_log = has_log(&self.path).map_err(in_file("cannot read", &self.path))?;
         let expected = Identity {
@@ -236,7 +236,7 @@ impl NodeDirectory {
         let number = String::from_utf8_lossy(&text).trim().parse();
         number.map_err(|_| {
             StartError::Options(format!(
-                "{} must hold the number of log records that the node was told, and nothing else",
+                "{} must hold only the number of log records from the node's start-up error",
                 path.display()
             ))
         })
@@ -393,7 +393,7 @@ mod tests {
     }
 
     #[test]
-    fn what_an_operator_forgoes_is_a_number() {
+    fn the_file_of_forgone_records_must_hold_a_number() {
         let temporary = tempfile::tempdir().expect("temporary directory");
         let directory = NodeDirectory::new(temporary.path().to_owned());
         assert_eq!(directory.forgone_records().expect("no file"), 0);

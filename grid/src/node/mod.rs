@@ -19,7 +19,8 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Instant;
 
-use async_recursion::async_recursion as boxed;
+// Used to box exported futures, so that other crates do not compile them again.
+use async_recursion::async_recursion;
 use grid_core::Space;
 
 use crate::client::{GridClient, NodeClient, SpaceClient};
@@ -91,7 +92,7 @@ impl std::fmt::Debug for RunningNode {
 impl RunningNode {
     /// Waits until the node must stop, and returns the reason: its WAL failed, a replica would have diverged, or the grid has
     /// rejected or removed the node.
-    #[boxed]
+    #[async_recursion]
     pub async fn failed(&self) -> String {
         await_reason(self.components.opener.failure.subscribe()).await
     }
@@ -108,7 +109,7 @@ impl RunningNode {
     }
 
     /// Waits until the node is drained and marked for removal. The caller should then disconnect its clients.
-    #[boxed]
+    #[async_recursion]
     pub async fn leaving(&self) {
         self.components.local_state.leaving.wanted().await;
     }
@@ -120,13 +121,13 @@ impl RunningNode {
 
     /// Transfers each leadership in turn to a caught-up follower, and accepts no new ones. Returns when none is left, when no
     /// follower can take the remaining ones, or at the deadline. The node keeps running as a follower until it is stopped.
-    #[boxed]
+    #[async_recursion]
     pub async fn hand_over(&self, deadline: Instant) -> Handover {
         handover::drain(&self.components, deadline).await
     }
 
     /// See [`GridNode::shutdown`].
-    #[boxed]
+    #[async_recursion]
     pub(crate) async fn shutdown(self) {
         let Opener { tasks, stop, .. } = &self.components.opener;
         stop.cancel();

@@ -146,8 +146,8 @@ impl Opener {
     ///
     /// # Errors
     /// If the group's WAL metadata cannot be read.
-    pub(crate) fn has_past(&self, partition: PartitionId) -> std::io::Result<bool> {
-        Ok(self.log_of(partition)?.has_past())
+    pub(crate) fn has_history(&self, partition: PartitionId) -> std::io::Result<bool> {
+        Ok(self.log_of(partition)?.has_history())
     }
 
     /// Stores the voting floor of an empty replica: it may not campaign until its log has reached `floor`.
@@ -233,8 +233,11 @@ impl Opener {
         };
         self.tasks.spawn(proposer.run());
         let (started, ended) = (group.clone(), stop.clone());
-        self.tasks
-            .spawn(async move { ended.run_until_cancelled(started.become_free()).await });
+        self.tasks.spawn(async move {
+            ended
+                .run_until_cancelled(started.clear_startup_obstacles())
+                .await
+        });
         let watched = leadership.subscribe();
         let serving = Arc::new(AtomicBool::new(is_first));
         self.watch(

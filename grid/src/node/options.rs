@@ -54,7 +54,7 @@ impl NodeOptions {
             })?;
         if self.members.is_empty() && self.seeds.is_empty() {
             return Err(StartError::Options(format!(
-                "node {node} is not among the members and knows nobody to join through"
+                "node {node} is not among the members and has no address to join through"
             )));
         }
         Ok(layout)

@@ -4,7 +4,8 @@
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-use async_recursion::async_recursion as boxed;
+// Used to box exported futures, so that other crates do not compile them again.
+use async_recursion::async_recursion;
 use grid_core::SpaceKind;
 use parking_lot::{Mutex, RwLock};
 
@@ -29,7 +30,7 @@ use crate::transport::{Handler, Role, Transport, TransportOptions};
 use crate::wal::RoomLevel;
 
 /// See [`GridNode::start`](super::GridNode::start).
-#[boxed]
+#[async_recursion]
 pub(super) async fn start(
     kind: &'static dyn SpaceKind,
     options: NodeOptions,
@@ -102,7 +103,7 @@ pub(super) async fn start(
     let Opener { tasks, stop, .. } = &components.opener;
     let reserve_bytes = components.opener.settings.disk_reserve_bytes;
     // Check the free disk space before accepting the first command.
-    let level = disk_guard::look_at_room(&components.storage, RoomLevel::Plenty, reserve_bytes);
+    let level = disk_guard::check_disk_space(&components.storage, RoomLevel::Plenty, reserve_bytes);
     services.open(Arc::clone(&components));
 
     let founding = Bootstrap {

@@ -39,7 +39,7 @@ fn spawn(work: impl FnOnce() + Send + 'static) -> io::Result<()> {
         if cfg!(target_os = "linux")
             && let Err(error) = rustix::process::setpriority_process(None, NICENESS)
         {
-            tracing::debug!(%error, "the system does not let a thread give way");
+            tracing::debug!(%error, "the thread's priority cannot be lowered");
         }
         work();
     });

@@ -57,7 +57,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_dropped_or_replaced_is_freed_by_another_thread() {
+    fn a_dropped_or_replaced_value_is_freed_by_another_thread() {
         let (sender, freed) = mpsc::channel();
         let mut held = [DeferredDrop::new(DropProbe(sender.clone()))];
         held[0] = DeferredDrop::new(DropProbe(sender));

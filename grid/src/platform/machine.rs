@@ -22,18 +22,18 @@ pub(crate) mod fs {
     /// Evicts a file's clean pages from the page cache, so that the next read goes to the disk. If the operating system does
     /// not evict them, reads are served from the cache as usual.
     #[cfg(target_os = "linux")]
-    pub(crate) fn forget_cached(file: &File) {
+    pub(crate) fn evict_page_cache(file: &File) {
         use nix::fcntl::{PosixFadviseAdvice, posix_fadvise};
 
         let advice = PosixFadviseAdvice::POSIX_FADV_DONTNEED;
         if let Err(error) = posix_fadvise(file, 0, 0, advice) {
-            tracing::debug!(%error, "the system keeps a file in memory");
+            tracing::debug!(%error, "a file cannot be evicted from the page cache");
         }
     }
 
     /// Scrubbing then finds damage on the disk only once the cache has dropped the file. Writes are synced all the same.
     #[cfg(not(target_os = "linux"))]
-    pub(crate) fn forget_cached(_: &File) {}
+    pub(crate) fn evict_page_cache(_: &File) {}
 
     /// The free and total space of the file system that holds `path`; `None` if the operating system does not report it.
     pub(crate) fn room(path: &Path) -> Option<DiskRoom> {

@@ -84,7 +84,7 @@ pub(crate) fn since(then: Instant) -> Duration {
 }
 
 /// Sleeps between two iterations of a periodic task. Returns `false` if `stop` is cancelled.
-pub(crate) async fn goes_on_after(period: Duration, stop: &CancellationToken) -> bool {
+pub(crate) async fn sleep_unless_stopped(period: Duration, stop: &CancellationToken) -> bool {
     tokio::select! {
         biased;
         () = stop.cancelled() => false,

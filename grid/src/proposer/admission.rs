@@ -8,7 +8,7 @@
 //!
 //! The delay is the time that commands have waited when the proposer takes them, as in the CoDel algorithm for routers. A queue
 //! that absorbs a burst is useful; a queue that stays long only adds latency. Once the delay has exceeded its target for
-//! [`PATIENCE`], new work is rejected until the delay is below the target again. That grace period does not apply for [`RELAPSE`]
+//! [`GRACE_PERIOD`], new work is rejected until the delay is below the target again. That grace period does not apply for [`RELAPSE`]
 //! afterwards. The queue then stays short but never empty, so rejections cost no throughput. If the proposer takes no commands at
 //! all, the time since its last take counts as the delay.
 //!
@@ -23,8 +23,8 @@ use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 
 /// Grace period: how long the delay may exceed its target before new work is rejected.
-const PATIENCE: Duration = Duration::from_millis(500);
-/// For this long after an overload, the next overload causes rejections without the [`PATIENCE`] grace period.
+const GRACE_PERIOD: Duration = Duration::from_millis(500);
+/// For this long after an overload, the next overload causes rejections without the [`GRACE_PERIOD`] grace period.
 const RELAPSE: Duration = Duration::from_millis(2_000);
 /// The queue's capacity divided by this is reserved for draining commands.
 const DRAINING_SHARE_DIVISOR: usize = 8;
@@ -162,7 +162,7 @@ impl Admission {
     /// Whether the proposer has taken no command for so long that the queued commands are late.
     fn is_stuck(&self, state: &State, now: Instant) -> bool {
         state.untouched_since.is_some_and(|since| {
-            now.saturating_duration_since(since) > self.limits.delay_target + PATIENCE
+            now.saturating_duration_since(since) > self.limits.delay_target + GRACE_PERIOD
         })
     }
 
@@ -185,7 +185,7 @@ impl Admission {
         let relapsed = state
             .overloaded_at
             .is_some_and(|at| now.saturating_duration_since(at) < RELAPSE);
-        if relapsed || now.saturating_duration_since(since) >= PATIENCE {
+        if relapsed || now.saturating_duration_since(since) >= GRACE_PERIOD {
             state.refuses_new = true;
         }
     }
@@ -259,7 +259,7 @@ mod tests {
     }
 
     #[test]
-    fn commands_and_bytes_are_bounded_and_a_part_is_kept_for_what_drains() {
+    fn commands_and_bytes_are_bounded_with_a_reserve_for_draining_commands() {
         let now = Instant::now();
         let queue = admission(8, 1_000);
         for _ in 0..7 {
@@ -269,7 +269,7 @@ mod tests {
         assert_eq!(refused.reason, "queue");
         queue
             .admit(CommandClass::Draining, 10, now)
-            .expect("kept for it");
+            .expect("the reserve has room");
         queue
             .admit(CommandClass::Draining, 10, now)
             .expect_err("full for all");
@@ -283,7 +283,7 @@ mod tests {
         queue.admit(CommandClass::New, 200, now).expect_err("kept");
         queue
             .admit(CommandClass::Draining, 200, now)
-            .expect("kept for it");
+            .expect("the reserve has room");
         queue.withdrawn(200);
         queue
             .admit(CommandClass::Draining, 200, now)
@@ -332,11 +332,11 @@ mod tests {
     }
 
     #[test]
-    fn a_queue_from_which_nothing_is_taken_refuses_new_work_and_an_empty_one_nothing() {
+    fn a_stuck_queue_rejects_new_work_and_an_empty_one_does_not() {
         let start = Instant::now();
         let queue = admission(100, 1_000);
         queue.admit(CommandClass::New, 1, start).expect("empty");
-        let late = start + TARGET + PATIENCE + ms(1);
+        let late = start + TARGET + GRACE_PERIOD + ms(1);
         queue.admit(CommandClass::New, 1, late).expect_err("stuck");
         queue
             .admit(CommandClass::Draining, 1, late)

@@ -227,13 +227,13 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_command_alone_waits_for_nothing() {
+    async fn a_single_command_is_proposed_at_once() {
         let (scene, _) = scene(0, None).await;
         assert_eq!(scene.ended().await, (1, ms(0)));
     }
 
     #[tokio::test(start_paused = true)]
-    async fn commands_gather_until_the_flight_has_ended_and_the_distance_is_kept() {
+    async fn commands_gather_until_the_entry_in_flight_and_the_spacing_have_ended() {
         let (scene_, flying) = scene(1, Some(ms(8))).await;
         tokio::time::sleep(ms(3)).await;
         scene_.send(5).await;

@@ -176,7 +176,7 @@ struct EntryBatch {
 
 impl EntryBatch {
     /// Rejects the commands whose deadline has passed, and builds a batch from the other submissions.
-    fn sort_out(taken: Vec<Submission>, present: Instant) -> Self {
+    fn from_unexpired(taken: Vec<Submission>, present: Instant) -> Self {
         let mut batch = Self {
             bodies: Vec::with_capacity(taken.len()),
             waiting: Vec::with_capacity(taken.len()),
@@ -268,7 +268,7 @@ impl Proposer {
                         if taken == 0 {
                             return;
                         }
-                        count_out(&self.admission, &self.metrics, &waiting);
+                        record_dequeued(&self.admission, &self.metrics, &waiting);
                     }
                     () = until_due(&self.clock, due, ticked) => tick = is_due(&self.clock, due),
                 }
@@ -288,13 +288,13 @@ impl Proposer {
                     changed = self.leadership.changed() => if changed.is_err() { return },
                     () = self.clock.known() => {}
                     // A clock in doubt may stay so until an operator checks it.
-                    () = self.clock.questioned() => refuse(waiting.drain(..), || {
+                    () = self.clock.time_lost() => refuse(waiting.drain(..), || {
                         overloaded("clock", CLOCK_RETRY_AFTER_MS)
                     }),
                 }
                 continue;
             }
-            let taken = |taken: &[_]| count_out(&self.admission, &self.metrics, taken);
+            let taken = |taken: &[_]| record_dequeued(&self.admission, &self.metrics, taken);
             let submissions = &mut self.submissions;
             if !gather(submissions, &mut waiting, &in_flight, not_before, taken).await {
                 return;
@@ -342,7 +342,7 @@ impl Proposer {
     async fn propose(&self, batch: Vec<Submission>, permit: tokio::sync::OwnedSemaphorePermit) {
         let present = monotonic_now();
         let is_tick = batch.is_empty();
-        let batch = EntryBatch::sort_out(batch, present);
+        let batch = EntryBatch::from_unexpired(batch, present);
         if batch.is_empty() && !is_tick {
             return;
         }
@@ -438,7 +438,7 @@ fn answer(
             assert_eq!(
                 outcomes.count(),
                 waiting.len(),
-                "partition {partition}: an entry has one outcome a command"
+                "partition {partition}: an entry must have one outcome per command"
             );
 
             for (place, decided) in waiting.into_iter().enumerate() {
@@ -482,7 +482,7 @@ fn refuse(submissions: impl Iterator<Item = Submission>, error: impl Fn() -> Pro
 }
 
 /// Reports the commands that left the queue to admission control.
-fn count_out(admission: &Admission, metrics: &ProposerMetrics, taken: &[Submission]) {
+fn record_dequeued(admission: &Admission, metrics: &ProposerMetrics, taken: &[Submission]) {
     let (mut commands, mut bytes) = (0, 0);
     let mut oldest = None;
     for submission in taken {
@@ -566,7 +566,7 @@ mod tests {
     }
 
     #[test]
-    fn of_commands_whose_callers_have_gone_nothing_is_written() {
+    fn commands_whose_callers_have_gone_are_not_proposed() {
         let present = Instant::now() + Duration::from_secs(10);
         let ago = |seconds| present - Duration::from_secs(seconds);
         let (sender, answers) = mpsc::channel();
@@ -576,15 +576,15 @@ mod tests {
                 sender.send(decision.err()).expect("the test listens");
             })
         };
-        let batch = EntryBatch::sort_out(vec![expired(1), expired(2)], present);
-        assert!(batch.is_empty(), "there would be an entry of nothing");
+        let batch = EntryBatch::from_unexpired(vec![expired(1), expired(2)], present);
+        assert!(batch.is_empty(), "an empty entry would be proposed");
         let refused = Some(ProposalError::NotLeader(None));
         assert_eq!(answers.try_iter().collect::<Vec<_>>(), [refused, refused]);
 
         let later = present + Duration::from_secs(1);
         let waiting = |number, queued| command(number, queued, later, |_| ());
         let taken = vec![waiting(3, ago(1)), expired(4), waiting(5, ago(2))];
-        let batch = EntryBatch::sort_out(taken, present);
+        let batch = EntryBatch::from_unexpired(taken, present);
         let keys: Vec<u128> = batch.bodies.iter().map(|(key, ..)| key.0).collect();
         assert_eq!((keys, batch.oldest), (vec![3, 5], Some(ago(2))));
         assert_eq!(answers.try_iter().count(), 1);
@@ -593,7 +593,7 @@ mod tests {
             index,
             decided: Box::new(|_| ()),
         };
-        let batch = EntryBatch::sort_out(vec![pumped(7), pumped(9), pumped(8)], present);
+        let batch = EntryBatch::from_unexpired(vec![pumped(7), pumped(9), pumped(8)], present);
         assert!(!batch.is_empty());
         assert_eq!(batch.pumped_index, Some(9));
     }

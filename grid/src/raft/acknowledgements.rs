@@ -102,7 +102,7 @@ mod tests {
     }
 
     #[test]
-    fn a_majority_of_every_set_counts_from_when_it_was_asked() {
+    fn acknowledgements_need_a_majority_of_each_voter_set_and_count_from_the_send_time() {
         let acknowledged = Acknowledgements::default();
         let began = Instant::now();
         let holds = |after_ms: u64, voters: &[BTreeSet<u64>]| {
@@ -110,7 +110,7 @@ mod tests {
             acknowledged.are_within(LENGTH, now, (1, 7), voters)
         };
         let three = sets([&[1, 2, 3]]);
-        assert!(holds(0, &sets([&[1]])), "nobody else is needed");
+        assert!(holds(0, &sets([&[1]])), "a single voter needs no peer");
         assert!(!holds(0, &three));
         acknowledged.note(2, 7, began);
         assert!(holds(999, &three) && !holds(1_000, &three));

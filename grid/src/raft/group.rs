@@ -176,13 +176,17 @@ impl Group {
     }
 
     /// If this replica leads, begins a leadership transfer to the most up-to-date other voter.
-    pub(crate) async fn step_aside(&self) {
+    pub(crate) async fn step_down(&self) {
         let state = self.state();
         if state.role != ReplicaRole::Leader {
             return;
         }
         let Some(to) = state.heir() else { return };
-        tracing::warn!(to, group = self.log.group(), "the leadership is given away");
+        tracing::warn!(
+            to,
+            group = self.log.group(),
+            "this replica transfers its leadership"
+        );
         self.begin_handover(to).await;
     }
 
@@ -219,7 +223,7 @@ impl Group {
     /// Triggers a snapshot at the current position. It is written in the background.
     pub(crate) async fn take_snapshot(&self) {
         if let Err(error) = self.raft.trigger().snapshot().await {
-            tracing::warn!(%error, "a snapshot could not be asked for");
+            tracing::warn!(%error, "a snapshot could not be requested");
         }
     }
 
@@ -251,7 +255,7 @@ impl Group {
     /// Stops this group. Other groups keep running.
     pub(crate) async fn shutdown(&self) {
         if let Err(error) = self.raft.shutdown().await {
-            tracing::warn!(%error, "a group ended badly");
+            tracing::warn!(%error, "a Raft group did not shut down cleanly");
         }
     }
 }

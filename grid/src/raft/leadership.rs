@@ -28,7 +28,7 @@ const LEASE_DRIFT_DIVISOR: u32 = 10;
 const CAMPAIGN_SPREAD_DIVISOR: f64 = 3.0;
 
 /// How often a replica that lacks entries checks whether it has caught up.
-const BEHIND_LOOK: Duration = Duration::from_millis(50);
+const CATCH_UP_POLL: Duration = Duration::from_millis(50);
 
 /// The reasons why this replica must not campaign. Each is set and cleared independently.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -177,7 +177,7 @@ impl Group {
     /// Whether this replica accepts a leadership transfer. If it lacks entries, it first waits to catch up: the old leader has
     /// stopped proposing, and in a group of two voters no other replica could lead.
     pub(super) async fn takes_lead(&self) -> bool {
-        let catching_up = self.catch_up_with_past();
+        let catching_up = self.await_log_floor();
         // After a timeout the replica campaigns once it has caught up.
         let _ = tokio::time::timeout(self.lease.promised, catching_up).await;
         !self.lease.obstacles.lock().is_unfit()
@@ -193,7 +193,7 @@ impl Group {
             return;
         }
         if let Err(error) = self.raft.trigger().elect(true).await {
-            tracing::debug!(%error, "a replica that has stopped does not stand for election");
+            tracing::debug!(%error, "a stopped replica does not campaign");
         }
     }
 
@@ -215,17 +215,17 @@ impl Group {
             // This stops proposals even without a successor, because no node has the ID 0.
             self.begin_handover(state.heir().unwrap_or(0)).await;
         }
-        self.catch_up_with_past().await;
+        self.await_log_floor().await;
     }
 
     /// Clears each start-up obstacle to campaigning as soon as it no longer applies.
-    pub(crate) async fn become_free(&self) {
-        tokio::join!(self.keep_promises(), self.catch_up_with_past());
+    pub(crate) async fn clear_startup_obstacles(&self) {
+        tokio::join!(self.await_lease_expiry(), self.await_log_floor());
     }
 
     /// Blocks campaigning until any promise from before the restart has expired. A random extra delay keeps nodes that started
     /// together from campaigning together. A group's only voter campaigns at once.
-    async fn keep_promises(&self) {
+    async fn await_lease_expiry(&self) {
         if self.lease.is_alone {
             return self.campaign_if_wanted().await;
         }
@@ -243,11 +243,11 @@ impl Group {
     /// Blocks campaigning until the log has reached its floor. The floor is this node's last entry when the group left the node,
     /// or the group's last entry when the node joined with an empty log. Other nodes may rely on a leader having those entries,
     /// and an older membership in the log may list this node as the only voter.
-    async fn catch_up_with_past(&self) {
+    async fn await_log_floor(&self) {
         let mut metrics = self.raft.metrics();
         while self.log.is_below_floor() {
             // The metrics can report the last entry before the WAL has it, and then not change again. So poll as well.
-            let changed = tokio::time::timeout(BEHIND_LOOK, metrics.changed()).await;
+            let changed = tokio::time::timeout(CATCH_UP_POLL, metrics.changed()).await;
             if matches!(changed, Ok(Err(_))) {
                 return;
             }
@@ -277,7 +277,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_replica_that_has_voted_before_its_start_is_bound_for_a_while() {
+    async fn a_replica_that_voted_before_a_restart_honours_the_lease() {
         let started = tokio::time::Instant::now();
         Lease::new(1_000, Arc::default(), PriorState::default())
             .until_free()
@@ -300,7 +300,7 @@ mod tests {
     }
 
     #[test]
-    fn only_who_promised_nobody_anything_is_free_from_the_start() {
+    fn only_a_replica_that_granted_no_lease_may_campaign_at_start() {
         assert_eq!(PriorState::new(1, &[], None, false), PriorState::default());
         assert_eq!(
             PriorState::new(1, &[1, 2, 3], None, false),
@@ -321,7 +321,7 @@ mod tests {
     }
 
     #[test]
-    fn whatever_ends_what_else_keeps_a_replica_from_standing_still_does() {
+    fn clearing_one_obstacle_to_campaigning_leaves_the_others() {
         let lease = Lease::new(
             1_000,
             Arc::default(),

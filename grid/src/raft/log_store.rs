@@ -26,7 +26,7 @@ const READ_BYTES_MAX: usize = 4 << 20;
 /// How long a leader's entries wait for free disk space before their append stream ends. Shorter than the sender's timeout.
 const ROOM_WAIT: Duration = Duration::from_millis(1_500);
 /// Polling interval while waiting for disk space.
-const ROOM_LOOK: Duration = Duration::from_millis(100);
+const DISK_SPACE_POLL: Duration = Duration::from_millis(100);
 
 const KIND_BLANK: u8 = 0;
 const KIND_NORMAL: u8 = 1;
@@ -171,7 +171,7 @@ impl LogStore {
     }
 
     /// Whether this node has a record of the entries that other nodes may rely on: entries, a purge marker or a floor.
-    pub(crate) fn has_past(&self) -> bool {
+    pub(crate) fn has_history(&self) -> bool {
         let known = self.known.lock();
         let has_marks = known.purged.is_some() || known.floor.is_some();
         has_marks || self.wal.last_index(self.group).is_some()
@@ -225,7 +225,7 @@ impl LogStore {
             if tokio::time::Instant::now() >= deadline {
                 return false;
             }
-            tokio::time::sleep(ROOM_LOOK).await;
+            tokio::time::sleep(DISK_SPACE_POLL).await;
         }
         true
     }
@@ -519,7 +519,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn who_sends_purged_entries_can_still_read_them() {
+    async fn replication_can_still_read_recently_purged_entries() {
         let directory = tempfile::tempdir().unwrap();
         let mut store = with_entries(directory.path(), 10).await;
         store.purge(at(8)).await.unwrap();
@@ -549,7 +549,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_group_that_left_and_came_back_knows_what_it_had() {
+    async fn a_group_that_left_and_returned_remembers_its_log_position() {
         let directory = tempfile::tempdir().unwrap();
         let mut store = with_entries(directory.path(), 10).await;
         store.save_vote(&Vote::new(2, 3)).await.unwrap();
@@ -588,7 +588,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_mark_of_what_is_committed_counts_only_as_far_as_the_log_goes() {
+    async fn a_stored_commit_index_beyond_the_end_of_the_log_is_ignored() {
         let directory = tempfile::tempdir().unwrap();
         let mut store = with_entries(directory.path(), 10).await;
         store.save_committed(Some(at(7))).await.unwrap();

@@ -63,7 +63,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_place_is_due_when_its_time_is_over_and_takes_older_ones_along() {
+    fn a_purge_is_due_after_its_delay_and_includes_older_ones() {
         let start = Instant::now();
         let mut delay = PurgeDelay::default();
         delay.note(at(10), start);
@@ -80,7 +80,7 @@ mod tests {
     }
 
     #[test]
-    fn no_more_places_are_kept_than_the_bound() {
+    fn the_number_of_delayed_purges_is_bounded() {
         let start = Instant::now();
         let mut delay = PurgeDelay::default();
         for index in 0..2 * PLACES_MAX as u64 {

@@ -154,8 +154,8 @@ impl StateMachine {
         }
         let reply = match entry.payload {
             EntryPayload::Normal(bytes) => {
-                if let Some(kept) = self.replica.awaited_moment().passed_by(&bytes.0) {
-                    self.keep_moment(kept);
+                if let Some(on_written) = self.replica.pending_sync_point().passed_by(&bytes.0) {
+                    self.snapshot_sync_point(on_written);
                 }
                 let outcomes = self.replica.apply(index, &bytes.0);
                 let outcomes = outcomes.map_err(|error| self.stop(error))?;
@@ -179,8 +179,8 @@ impl StateMachine {
         Ok(reply)
     }
 
-    /// Snapshots the current state in the background, and sends its index to `kept` once it is written.
-    fn keep_moment(&self, kept: oneshot::Sender<u64>) {
+    /// Snapshots the current state in the background, and sends its index to `on_written` once it is written.
+    fn snapshot_sync_point(&self, on_written: oneshot::Sender<u64>) {
         let mut builder = self.builder();
         tokio::spawn(async move {
             let position = builder.meta.last_log_id;
@@ -192,7 +192,7 @@ impl StateMachine {
             if let (Ok(written), Some(last)) = (written, position)
                 && written.meta.last_log_id == position
             {
-                let _ = kept.send(last.index);
+                let _ = on_written.send(last.index);
                 drop(builder);
                 tokio::time::sleep(BACKUP_OPEN_WAIT).await;
             }
@@ -426,7 +426,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_snapshot_is_installed_only_ahead_and_where_it_says() {
+    async fn a_snapshot_is_installed_only_if_it_is_newer_and_matches_its_position() {
         let (sender, _directory) = machine_at(5);
         let sent = sender.builder().build_snapshot().await.unwrap();
         let mut elsewhere = sent.meta.clone();

@@ -251,14 +251,14 @@ async fn send(
     receiver: &mut StreamReceiver,
 ) -> io::Result<()> {
     member.check_in_service().map_err(io::Error::other)?;
-    let mut kept = member.snapshots.oldest_from(request.index_min);
-    if kept.is_none() {
+    let mut stored = member.snapshots.oldest_from(request.index_min);
+    if stored.is_none() {
         transfer::keep_alive(sender, KEEP_ALIVE_PERIOD, take_snapshot(member))
             .await
             .map_err(io::Error::other)?;
-        kept = member.snapshots.newest();
+        stored = member.snapshots.newest();
     }
-    let (position, snapshot) = kept.ok_or_else(|| io::Error::other("there is no snapshot"))?;
+    let (position, snapshot) = stored.ok_or_else(|| io::Error::other("there is no snapshot"))?;
     // Retention may remove the file during the transfer. The open handle stays valid.
     let mut file = AsyncFile::open(&snapshot.path).await?;
     let mut left = file.metadata().await?.len();

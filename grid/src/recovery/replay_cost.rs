@@ -56,7 +56,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_snapshot_covers_what_was_applied_before_its_view() {
+    fn a_snapshot_covers_the_entries_applied_before_its_view() {
         let cost = ReplayCost::default();
         cost.applied(1_000, 0);
         let mark = cost.mark();

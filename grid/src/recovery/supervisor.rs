@@ -43,7 +43,7 @@ struct Progress {
 /// Runs until `stop` is cancelled.
 pub(crate) async fn run(components: Arc<Components>, stop: CancellationToken) {
     let mut all: BTreeMap<PartitionId, Progress> = BTreeMap::new();
-    while platform::goes_on_after(PERIOD, &stop).await {
+    while platform::sleep_unless_stopped(PERIOD, &stop).await {
         for (partition, member) in components.held.replicas() {
             let progress = all.entry(partition).or_default();
             stop.run_until_cancelled(supervise(&components, &member, progress))

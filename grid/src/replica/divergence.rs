@@ -92,11 +92,11 @@ fn judge(hashes: &BTreeMap<NodeId, StateHash>) -> HashVerdict {
 /// Runs until `stop` is cancelled.
 pub(crate) async fn run(components: Arc<Components>, stop: CancellationToken) {
     let mut before: BTreeMap<PartitionId, u64> = BTreeMap::new();
-    while platform::goes_on_after(PERIOD, &stop).await {
+    while platform::sleep_unless_stopped(PERIOD, &stop).await {
         for (_, member) in components.held.replicas() {
             if member.replica.has_diverged() {
                 // An earlier leadership transfer may have failed.
-                member.group.step_aside().await;
+                member.group.step_down().await;
             }
         }
         if stop
@@ -221,13 +221,13 @@ async fn act(
     };
     for node in nodes {
         if node == components.node {
-            obey(&member, order).await;
+            execute_order(&member, order).await;
         } else if let Ok(payload) = codec::encode(&order) {
             let confirmed = components
                 .request(node, SERVICE_DIVERGED, payload, ANSWER_WAIT)
                 .await;
             if let Err(error) = confirmed {
-                tracing::warn!(%error, node, %partition, "it could not be told; it will be the next time");
+                tracing::warn!(%error, node, %partition, "the diverged replica could not be notified; the next comparison retries");
             }
         }
     }
@@ -251,7 +251,7 @@ pub(crate) fn answer(components: &Components, request: &HashesRequest) -> Hashes
 }
 
 /// Marks this replica as diverged and stops serving, if its hash really differs from the majority's.
-pub(crate) async fn obey(member: &Member, order: DivergedOrder) {
+pub(crate) async fn execute_order(member: &Member, order: DivergedOrder) {
     let Some(own) = member.replica.hash_at(order.index) else {
         return;
     };
@@ -274,11 +274,11 @@ pub(crate) async fn obey(member: &Member, order: DivergedOrder) {
     );
     metrics::counter!("grid_divergences_total").increment(1);
     if let Err(error) = member.snapshots.mark_diverged(&divergence) {
-        tracing::error!(%error, "that the replica differs could not be written down");
+        tracing::error!(%error, "the replica's divergence could not be stored");
     }
     member.replica.set_divergence(divergence);
     member.group.set_may_lead(false);
-    member.group.step_aside().await;
+    member.group.step_down().await;
 }
 
 #[cfg(test)]
@@ -292,7 +292,7 @@ mod tests {
     }
 
     #[test]
-    fn the_one_that_is_outvoted_is_wrong() {
+    fn the_outvoted_replica_counts_as_diverged() {
         assert_eq!(judge(&hashes(&[7, 7, 7])), HashVerdict::Equal);
         for (values, wrong) in [([7, 7, 9], vec![3]), ([9, 7, 7], vec![1])] {
             let hash = StateHash([7; 32]);
@@ -306,7 +306,7 @@ mod tests {
     }
 
     #[test]
-    fn as_many_against_as_many_decides_nothing() {
+    fn a_tie_between_hashes_is_undecided() {
         assert_eq!(judge(&hashes(&[7, 9])), HashVerdict::Undecided);
         assert_eq!(judge(&hashes(&[7, 8, 9])), HashVerdict::Undecided);
         assert_eq!(judge(&hashes(&[7, 7, 9, 9])), HashVerdict::Undecided);

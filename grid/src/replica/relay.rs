@@ -186,7 +186,7 @@ impl RelayTerm {
                 let (client, to, batch) = (self.client.clone(), *to, queue.batch(self.partition));
                 under_way.push(async move {
                     let after = batch.after;
-                    (to, after, client.bring(to, batch).await)
+                    (to, after, client.send_batch(to, batch).await)
                 });
             }
             tokio::select! {
@@ -267,7 +267,7 @@ impl RelayTerm {
         if is_behind {
             tracing::error!(
                 from = %self.partition, %to, sent = after.number, taken = ack.mark.number,
-                "a partition has not taken the letters that it said it had: one of the two was restored"
+                "a partition lacks messages that it had acknowledged: one of the two was restored"
             );
             queue.messages.clear();
         } else {
@@ -346,7 +346,7 @@ mod tests {
     }
 
     #[test]
-    fn a_parcel_is_bounded_and_never_empty() {
+    fn a_message_batch_is_bounded_and_never_empty() {
         let mut queue = DestinationQueue::default();
         queue
             .messages

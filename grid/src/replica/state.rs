@@ -24,7 +24,7 @@ use crate::platform::{self, DeferredDrop, monotonic_now};
 use crate::recovery::replay_cost::{ReplayCost, ReplayMark};
 use crate::replica::halt::{ApplyFailure, HaltFile, apply_caught};
 use crate::replica::hash_trail::HashTrail;
-use crate::replica::sync_point::AwaitedMoment;
+use crate::replica::sync_point::PendingSyncPoint;
 use crate::trace::ApplyTimes;
 pub(crate) use outage::Outage;
 
@@ -120,7 +120,7 @@ pub(crate) struct ReplicaState {
     messages_sent: watch::Sender<u64>,
     jobs_opened: watch::Sender<u64>,
     fault: Mutex<Option<String>>,
-    awaited_moment: AwaitedMoment,
+    pending_sync_point: PendingSyncPoint,
     trail: Mutex<HashTrail>,
     divergence: Mutex<Option<Divergence>>,
     /// An atomic flag, because every read and submission checks it.
@@ -167,7 +167,7 @@ impl ReplicaState {
             state: RwLock::new(DeferredDrop::new(state)),
             ring: Mutex::new(DeferredDrop::new(ring)),
             fault: Mutex::new(None),
-            awaited_moment: AwaitedMoment::default(),
+            pending_sync_point: PendingSyncPoint::default(),
             apply_times: ApplyTimes::default(),
             commit_delay: SmoothedDelay::of_entries(),
             replay_cost: ReplayCost::default(),
@@ -412,8 +412,8 @@ impl ReplicaState {
     }
 
     /// The slot for a request to snapshot this partition at a given time.
-    pub(crate) fn awaited_moment(&self) -> &AwaitedMoment {
-        &self.awaited_moment
+    pub(crate) fn pending_sync_point(&self) -> &PendingSyncPoint {
+        &self.pending_sync_point
     }
 
     /// The smoothed commit latency of the entries that this replica proposes.
@@ -584,7 +584,7 @@ mod tests {
         };
         assert_eq!(read(0), (vec![1, 2], 2));
         assert_eq!(read(2), (vec![3, 4], 4));
-        assert_eq!(read(4), (vec![5], 9), "what follows has no changes");
+        assert_eq!(read(4), (vec![5], 9), "the later entries have no changes");
 
         ring.batches[2].1 = FEED_READ_BYTES_MAX;
         assert_eq!(ring.after(2).1, 3, "one large batch fills a read");

@@ -15,17 +15,17 @@ pub(crate) static WRITING: Semaphore = Semaphore::const_new(1);
 
 /// A pending request for a snapshot at a given time. A new request replaces the previous one.
 #[derive(Default)]
-pub(crate) struct AwaitedMoment {
+pub(crate) struct PendingSyncPoint {
     /// An atomic flag, because it is checked for every entry.
     is_awaited: AtomicBool,
     awaited: Mutex<Option<(Timestamp, oneshot::Sender<u64>)>>,
 }
 
-impl AwaitedMoment {
+impl PendingSyncPoint {
     /// Requests a snapshot at time `at`. Once it is written, the receiver gets the index of the last entry up to that time.
     pub(crate) fn expect(&self, at: Timestamp) -> oneshot::Receiver<u64> {
-        let (kept, receiver) = oneshot::channel();
-        *self.awaited.lock() = Some((at, kept));
+        let (on_written, receiver) = oneshot::channel();
+        *self.awaited.lock() = Some((at, on_written));
         self.is_awaited.store(true, Ordering::Relaxed);
         receiver
     }
@@ -37,9 +37,9 @@ impl AwaitedMoment {
             return None;
         }
         let now = Entry::decode(entry).ok()?.now;
-        let (_, kept) = self.awaited.lock().take_if(|(at, _)| now > *at)?;
+        let (_, on_written) = self.awaited.lock().take_if(|(at, _)| now > *at)?;
         self.is_awaited.store(false, Ordering::Relaxed);
-        Some(kept)
+        Some(on_written)
     }
 }
 
@@ -53,15 +53,21 @@ mod tests {
     }
 
     #[test]
-    fn the_first_entry_after_a_moment_passes_it_once() {
-        let moment = AwaitedMoment::default();
-        assert!(moment.passed_by(&entry(9)).is_none(), "nobody waits");
-        let mut kept = moment.expect(Timestamp::from_millis(5));
+    fn the_first_entry_after_a_sync_point_triggers_it_once() {
+        let moment = PendingSyncPoint::default();
+        assert!(
+            moment.passed_by(&entry(9)).is_none(),
+            "no request is pending"
+        );
+        let mut on_written = moment.expect(Timestamp::from_millis(5));
         assert!(moment.passed_by(&entry(4)).is_none());
-        assert!(moment.passed_by(&entry(5)).is_none(), "it belongs to it");
+        assert!(
+            moment.passed_by(&entry(5)).is_none(),
+            "an entry at that time is part of the snapshot"
+        );
         let sender = moment.passed_by(&entry(6)).expect("the first one");
         assert!(moment.passed_by(&entry(7)).is_none());
-        sender.send(3).expect("somebody waits");
-        assert_eq!(kept.try_recv(), Ok(3));
+        sender.send(3).expect("the requester is waiting");
+        assert_eq!(on_written.try_recv(), Ok(3));
     }
 }

@@ -52,7 +52,7 @@ pub(super) fn execute(
 }
 
 /// Accepts a batch of cross-partition messages.
-pub(super) async fn bring(components: &Components, payload: &Bytes, reply: Replier) {
+pub(super) async fn receive_batch(components: &Components, payload: &Bytes, reply: Replier) {
     if let Ok((partition, batch)) = codec::decode::<(PartitionId, MessageBatch)>(payload) {
         reply_with(reply, &accept_batch(components, partition, batch).await);
     }

@@ -125,11 +125,11 @@ impl Subscription {
         let follows = |key| self.keys.as_ref().is_none_or(|keys| keys.contains(&key));
         let (mut numbers, mut encoded) = (Vec::new(), Vec::new());
         for batch in batches {
-            let kept = kind
+            let matching = kind
                 .encode_filtered(&**batch, &follows, &mut encoded)
                 .ok()?;
-            if !kept.is_empty() {
-                numbers.push(kept);
+            if !matching.is_empty() {
+                numbers.push(matching);
             }
         }
         if numbers.is_empty() && !is_due {

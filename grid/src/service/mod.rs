@@ -22,7 +22,7 @@ use crate::recovery::rebuild::{self, FetchRequest};
 use crate::replica::divergence::{self, DivergedOrder, HashesRequest};
 use crate::transport::{Handler, Replier, StreamReceiver, StreamSender};
 
-use clients::{bring, execute, feed, query, query_each};
+use clients::{execute, feed, query, query_each, receive_batch};
 use wire::{
     SERVICE_DIGEST, SERVICE_DIVERGED, SERVICE_EXECUTE, SERVICE_EXECUTE_TRACED, SERVICE_FEED,
     SERVICE_FETCH, SERVICE_FILTERED_FEED, SERVICE_FRONTIER, SERVICE_HASHES, SERVICE_LEADER_ORDER,
@@ -63,7 +63,7 @@ impl Handler for Services {
             }
             SERVICE_POST => {
                 let components = Arc::clone(components);
-                tokio::spawn(async move { bring(&components, &payload, reply).await });
+                tokio::spawn(async move { receive_batch(&components, &payload, reply).await });
             }
             SERVICE_RAFT => {
                 let Some((group, request)) = open_envelope(&payload) else {
@@ -106,7 +106,7 @@ impl Handler for Services {
                 &payload,
                 async |components, order: DivergedOrder| {
                     if let Some(member) = components.held.get(order.partition) {
-                        divergence::obey(&member, order).await;
+                        divergence::execute_order(&member, order).await;
                     }
                     reply_with(reply, &());
                 },
@@ -139,10 +139,11 @@ impl Handler for Services {
             }
             SERVICE_LEADER_ORDER => {
                 spawn_decoded(components, &payload, async |components, order| {
-                    reply_with(reply, &leader_orders::obey(&components, order).await);
+                    let result = leader_orders::execute_order(&components, order).await;
+                    reply_with(reply, &result);
                 })
             }
-            service if clock::is_of_clock(service) => clock::serve(components, service, reply),
+            service if clock::is_clock_service(service) => clock::serve(components, service, reply),
             _ => cluster::serve(components, from, service, &payload, reply),
         }
     }

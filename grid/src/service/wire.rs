@@ -340,7 +340,7 @@ mod tests {
     }
 
     #[test]
-    fn a_decided_command_is_told_as_the_codec_tells_the_whole() {
+    fn a_command_reply_encoded_in_parts_matches_the_codec() {
         let outcome = Outcome::Reply {
             reply: "seat 7".to_owned(),
             replayed: true,
@@ -358,7 +358,7 @@ mod tests {
             index: 70_000,
         };
         assert_eq!(bytes, encode(&whole));
-        let (kind, rest) = codec::decode_prefix::<ExecuteReply>(&bytes).expect("its own words");
+        let (kind, rest) = codec::decode_prefix::<ExecuteReply>(&bytes).expect("its own encoding");
         assert_eq!(kind, ExecuteReply::Decided);
         let there = ErasedOutcome(Bytes::copy_from_slice(rest));
         assert_eq!(
@@ -376,7 +376,7 @@ mod tests {
     }
 
     #[test]
-    fn queries_and_answers_are_told_as_the_codec_tells_the_whole() {
+    fn queries_and_answers_encoded_in_parts_match_the_codec() {
         let words = vec!["an".to_owned(), "answer".to_owned()];
         let request = QueryRequest {
             partition: PartitionId(3),
@@ -406,7 +406,7 @@ mod tests {
     }
 
     #[test]
-    fn a_slice_of_the_feed_is_told_as_the_codec_tells_the_whole() {
+    fn a_feed_slice_encoded_in_parts_matches_the_codec() {
         let batch = |index, words: &[&str]| ChangeBatch {
             index,
             at: Timestamp::from_millis(index),

@@ -56,7 +56,7 @@ impl SnapshotCheck {
             Some(input) => input,
             None => {
                 // Drop the cached pages, which could hide corruption on disk.
-                fs::forget_cached(&File::open(path)?);
+                fs::evict_page_cache(&File::open(path)?);
                 let (_, opened) = open(path, self.grid_id, self.partition)?;
                 self.input.insert(opened)
             }

@@ -35,10 +35,10 @@ pub(crate) struct Header {
 }
 
 /// Builds an `InvalidData` error that names the file.
-pub(crate) fn damaged(path: &Path, what: impl std::fmt::Display) -> io::Error {
+pub(crate) fn damaged(path: &Path, detail: impl std::fmt::Display) -> io::Error {
     io::Error::new(
         io::ErrorKind::InvalidData,
-        format!("{}: {what}", path.display()),
+        format!("{}: {detail}", path.display()),
     )
 }
 
@@ -85,11 +85,11 @@ fn read_frames(
             result => result?,
         }
         let [a, b, c, d, e, f, g, h] = prefix;
-        let said = u32::from_le_bytes([a, b, c, d]);
-        let length = if said == CONTINUED {
+        let length_field = u32::from_le_bytes([a, b, c, d]);
+        let length = if length_field == CONTINUED {
             frame_bytes_max
         } else {
-            said as usize
+            length_field as usize
         };
         if length > frame_bytes_max {
             return Err(damaged(path, "a section's length is impossible"));
@@ -103,7 +103,7 @@ fn read_frames(
             true => section = bytes,
             false => section.append(&mut bytes),
         }
-        if said != CONTINUED {
+        if length_field != CONTINUED {
             return Ok(Some(section));
         }
     }

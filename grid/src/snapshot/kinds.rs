@@ -87,7 +87,7 @@ mod tests {
     }
 
     #[test]
-    fn behind_a_snapshot_that_is_old_nothing_is_kept_however_little_it_is() {
+    fn no_log_is_retained_behind_an_old_snapshot() {
         let indexes = [100, 200, 300];
         assert_eq!(aged(&indexes, 500, 9_000, 0), (Some(100), None, Some(300)));
         // The next base is retained until it is old too.
@@ -123,14 +123,17 @@ mod tests {
 
     #[test]
     fn a_base_follows_the_pump_by_steps_of_about_half_the_reach() {
-        let mut kept: Vec<u64> = Vec::new();
+        let mut retained: Vec<u64> = Vec::new();
         for at in (10..1_000).step_by(10) {
-            kept.push(at);
-            let (base, next_base, newest) = kinds(&kept, at, 1_000);
-            kept.retain(|index| [base, next_base, newest].contains(&Some(*index)));
-            assert!(kept.len() <= 3);
+            retained.push(at);
+            let (base, next_base, newest) = kinds(&retained, at, 1_000);
+            retained.retain(|index| [base, next_base, newest].contains(&Some(*index)));
+            assert!(retained.len() <= 3);
             let behind = at - base.unwrap_or(0);
-            assert!(at < 120 || (100..=220).contains(&behind), "{at}: {kept:?}");
+            assert!(
+                at < 120 || (100..=220).contains(&behind),
+                "{at}: {retained:?}"
+            );
         }
     }
 }

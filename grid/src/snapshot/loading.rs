@@ -37,7 +37,7 @@ impl SnapshotStore {
                 Err(error) if error.kind() == io::ErrorKind::OutOfMemory => return Err(error),
                 Err(error) => {
                     set_aside(&file.path, &error);
-                    self.inner.kept.lock().remove(&position.index());
+                    self.inner.retained.lock().remove(&position.index());
                 }
             }
         }
@@ -55,11 +55,11 @@ impl SnapshotStore {
     ) -> io::Result<Box<dyn Partition>> {
         let file = self
             .inner
-            .kept
+            .retained
             .lock()
             .range(..=index)
             .next_back()
-            .map(|(_, kept)| kept.file.clone());
+            .map(|(_, retained)| retained.file.clone());
         match file.map(|file| self.load(&file, memory)) {
             Some(Err(error)) if error.kind() != io::ErrorKind::OutOfMemory => {
                 tracing::error!(%error, "a snapshot could not be read for a replay");

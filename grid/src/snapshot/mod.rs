@@ -91,7 +91,7 @@ struct Inner {
     partition: PartitionId,
     /// The type of space that the partition runs.
     kind: &'static dyn SpaceKind,
-    kept: Mutex<BTreeMap<u64, RetainedSnapshot>>,
+    retained: Mutex<BTreeMap<u64, RetainedSnapshot>>,
     /// A corrupt file that no new snapshot has replaced yet.
     missed: Mutex<Option<PathBuf>>,
     /// The number of failed snapshot writes.
@@ -125,7 +125,7 @@ impl SnapshotStore {
     ) -> io::Result<Self> {
         fs::create_dir_all(&directory)?;
         take_back_sound_files(&directory, grid_id, partition)?;
-        let mut kept = BTreeMap::new();
+        let mut retained = BTreeMap::new();
         for entry in fs::read_dir(&directory)? {
             let path = entry?.path();
             match path.extension().and_then(|extension| extension.to_str()) {
@@ -133,7 +133,7 @@ impl SnapshotStore {
                     Ok((header, _)) => {
                         let position = header.position;
                         let file = SnapshotFile { path };
-                        kept.insert(
+                        retained.insert(
                             position.index(),
                             RetainedSnapshot::new(position, file, false),
                         );
@@ -149,7 +149,7 @@ impl SnapshotStore {
             grid_id,
             partition,
             kind,
-            kept: Mutex::new(kept),
+            retained: Mutex::new(retained),
             missed: Mutex::default(),
             failures: AtomicU64::new(0),
             failure: Mutex::default(),
@@ -239,11 +239,11 @@ impl SnapshotStore {
     /// The size of the newest snapshot; 0 without one.
     pub(crate) fn newest_bytes(&self) -> u64 {
         self.inner
-            .kept
+            .retained
             .lock()
             .values()
             .next_back()
-            .map_or(0, |kept| kept.bytes)
+            .map_or(0, |retained| retained.bytes)
     }
 
     /// The number of failed snapshot writes since the store was opened.
@@ -279,19 +279,19 @@ impl SnapshotStore {
     }
 
     fn note_decoded(&self, index: u64) {
-        if let Some(kept) = self.inner.kept.lock().get_mut(&index) {
-            kept.is_decoded = true;
+        if let Some(retained) = self.inner.retained.lock().get_mut(&index) {
+            retained.is_decoded = true;
         }
     }
 
     /// The snapshots after `purged_index` that were found at startup and have not been decoded yet.
     pub(crate) fn undecoded_after(&self, purged_index: u64) -> Vec<(u64, SnapshotFile)> {
-        let kept = self.inner.kept.lock();
-        let undecoded = kept
+        let retained = self.inner.retained.lock();
+        let undecoded = retained
             .range(purged_index + 1..)
-            .filter(|(_, kept)| !kept.is_decoded);
+            .filter(|(_, retained)| !retained.is_decoded);
         undecoded
-            .map(|(index, kept)| (*index, kept.file.clone()))
+            .map(|(index, retained)| (*index, retained.file.clone()))
             .collect()
     }
 
@@ -305,13 +305,13 @@ impl SnapshotStore {
 
     /// The indexes of the snapshots, oldest first.
     pub(crate) fn indexes(&self) -> Vec<u64> {
-        self.inner.kept.lock().keys().copied().collect()
+        self.inner.retained.lock().keys().copied().collect()
     }
 
     /// Starts verifying the checksums of the snapshot at `index`. `None` if there is no such snapshot.
     pub(crate) fn begin_check(&self, index: u64) -> Option<SnapshotCheck> {
-        let kept = self.inner.kept.lock();
-        let file = kept.get(&index)?.file.clone();
+        let retained = self.inner.retained.lock();
+        let file = retained.get(&index)?.file.clone();
         Some(SnapshotCheck::new(
             file,
             self.inner.grid_id,
@@ -321,11 +321,11 @@ impl SnapshotStore {
 
     /// Takes a corrupt snapshot out of use. Returns `false` if it was no longer in use.
     pub(crate) fn set_aside(&self, index: u64, error: &io::Error) -> bool {
-        let Some(kept) = self.inner.kept.lock().remove(&index) else {
+        let Some(retained) = self.inner.retained.lock().remove(&index) else {
             return false;
         };
-        set_aside(&kept.file.path, error);
-        *self.inner.missed.lock() = Some(kept.file.path);
+        set_aside(&retained.file.path, error);
+        *self.inner.missed.lock() = Some(retained.file.path);
         true
     }
 
@@ -383,28 +383,29 @@ impl SnapshotStore {
 
     /// The snapshots, oldest first.
     pub(crate) fn list(&self) -> Vec<SnapshotStatus> {
-        let kept = self.inner.kept.lock();
-        kept.iter()
-            .map(|(index, kept)| SnapshotStatus {
+        let retained = self.inner.retained.lock();
+        retained
+            .iter()
+            .map(|(index, retained)| SnapshotStatus {
                 index: *index,
-                bytes: kept.bytes,
-                written_at_ms: kept.written_at_ms,
+                bytes: retained.bytes,
+                written_at_ms: retained.written_at_ms,
             })
             .collect()
     }
 
     /// The index of the newest snapshot written before `before_ms` (ms since the Unix epoch), or 0 if there is none.
     pub(crate) fn old_upto(&self, before_ms: u64) -> u64 {
-        let kept = self.inner.kept.lock();
-        let mut old = kept.iter().rev();
-        let old = old.find(|(_, kept)| (1..before_ms).contains(&kept.written_at_ms));
+        let retained = self.inner.retained.lock();
+        let mut old = retained.iter().rev();
+        let old = old.find(|(_, retained)| (1..before_ms).contains(&retained.written_at_ms));
         old.map_or(0, |(index, _)| *index)
     }
 
     /// Whether no snapshot has been written since `before_ms` (ms since the Unix epoch).
     pub(crate) fn is_older_than(&self, before_ms: u64) -> bool {
-        let kept = self.inner.kept.lock();
-        let since_ms = match kept.values().next_back() {
+        let retained = self.inner.retained.lock();
+        let since_ms = match retained.values().next_back() {
             Some(newest) => newest.written_at_ms,
             // Without snapshots, the directory's modification time is normally its creation time.
             None => fs::modified_ms(&self.inner.directory).unwrap_or(0),
@@ -413,25 +414,26 @@ impl SnapshotStore {
     }
 
     pub(crate) fn newest(&self) -> Option<(SnapshotPosition, SnapshotFile)> {
-        let kept = self.inner.kept.lock();
-        kept.values()
+        let retained = self.inner.retained.lock();
+        retained
+            .values()
             .next_back()
-            .map(|kept| (kept.position.clone(), kept.file.clone()))
+            .map(|retained| (retained.position.clone(), retained.file.clone()))
     }
 
     /// Removes the snapshots before `index`. Call it with the log's purged index: a removed file can reappear after a power
     /// failure, and the log no longer continues from it.
     pub(crate) fn forget_before(&self, index: u64) {
-        self.forget(|kept| kept < index);
+        self.forget(|retained| retained < index);
     }
 
     /// Removes the snapshots at and after `index`.
     pub(crate) fn forget_from(&self, index: u64) {
-        self.forget(|kept| kept >= index);
+        self.forget(|retained| retained >= index);
     }
 
     pub(crate) fn newest_index(&self) -> Option<u64> {
-        self.inner.kept.lock().keys().next_back().copied()
+        self.inner.retained.lock().keys().next_back().copied()
     }
 
     pub(crate) fn oldest(&self) -> Option<(SnapshotPosition, SnapshotFile)> {
@@ -440,9 +442,9 @@ impl SnapshotStore {
 
     /// The oldest snapshot at or after `index`.
     pub(crate) fn oldest_from(&self, index: u64) -> Option<(SnapshotPosition, SnapshotFile)> {
-        let kept = self.inner.kept.lock();
-        let (_, kept) = kept.range(index..).next()?;
-        Some((kept.position.clone(), kept.file.clone()))
+        let retained = self.inner.retained.lock();
+        let (_, retained) = retained.range(index..).next()?;
+        Some((retained.position.clone(), retained.file.clone()))
     }
 
     /// Keeps the snapshot at `index` for a backup, even if a newer one is written, until the result is dropped.
@@ -466,8 +468,8 @@ impl SnapshotStore {
     }
 
     fn forget(&self, is_obsolete: impl Fn(u64) -> bool) {
-        let mut kept = self.inner.kept.lock();
-        kept.retain(|index, snapshot| {
+        let mut retained = self.inner.retained.lock();
+        retained.retain(|index, snapshot| {
             let stays = !is_obsolete(*index);
             // Freeing a large file's blocks takes long, and happens when its last handle is closed.
             let _handle =
@@ -487,8 +489,11 @@ impl SnapshotStore {
         fs::rename(temporary, &path)?;
         File::open(&self.inner.directory)?.sync_all()?;
         let file = SnapshotFile { path };
-        let kept = RetainedSnapshot::new(position.clone(), file.clone(), true);
-        self.inner.kept.lock().insert(position.index(), kept);
+        let retained = RetainedSnapshot::new(position.clone(), file.clone(), true);
+        self.inner
+            .retained
+            .lock()
+            .insert(position.index(), retained);
         *self.inner.missed.lock() = None;
         *self.inner.failure.lock() = None;
         Ok(file)
@@ -499,7 +504,7 @@ impl SnapshotStore {
 pub(crate) fn discard(path: &Path) {
     match fs::remove_file(path) {
         Err(error) if error.kind() != io::ErrorKind::NotFound => {
-            tracing::warn!(%error, file = %path.display(), "half a snapshot could not be removed");
+            tracing::warn!(%error, file = %path.display(), "a partial snapshot could not be removed");
         }
         _ => {}
     }

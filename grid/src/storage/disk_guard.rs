@@ -22,7 +22,7 @@ use tokio_util::sync::CancellationToken;
 
 use crate::client::NodeClient;
 use crate::health::status::{DiskProblem, NodeStatus};
-use crate::leadership::disk_fitness::{self, SlowJudge};
+use crate::leadership::disk_fitness::{self, SlowDiskDetector};
 use crate::leadership::handover;
 use crate::node::components::Components;
 use crate::node_id::NodeId;
@@ -35,12 +35,12 @@ const PERIOD: Duration = Duration::from_millis(1_000);
 /// The timeout for status requests to the other nodes.
 const REQUEST_WAIT: Duration = Duration::from_millis(1_000);
 /// The WAL may lack its next segment for this many consecutive checks before the disk counts as full.
-const SHORT_LOOKS_MAX: u32 = 3;
+const LOW_SPACE_CHECKS_MAX: u32 = 3;
 /// The size of the write that measures sync latency.
 const PROBE_BYTES: usize = 4_096;
 
 /// Measures the free disk space and reports the resulting level to the WAL.
-pub(crate) fn look_at_room(storage: &Storage, before: RoomLevel, reserve: u64) -> RoomLevel {
+pub(crate) fn check_disk_space(storage: &Storage, before: RoomLevel, reserve: u64) -> RoomLevel {
     let room = fs::room(storage.directory.path());
     let level = disk_fitness::room_level(before, room, reserve);
     if level != before {
@@ -49,7 +49,7 @@ pub(crate) fn look_at_room(storage: &Storage, before: RoomLevel, reserve: u64) -
             ?level,
             free_bytes,
             reserve,
-            "the room on the disk has changed"
+            "the disk's free space level has changed"
         );
     }
     storage.wal.set_disk_room(level);
@@ -73,18 +73,18 @@ fn probe(directory: &Path) -> Option<u64> {
 pub(crate) async fn run(client: NodeClient, mut level: RoomLevel, stop: CancellationToken) {
     let components = &*client.components;
     let settings = &components.opener.settings;
-    let mut short_looks = 0;
-    let mut judge = SlowJudge::new(settings.slow_sync_ms);
-    while platform::goes_on_after(PERIOD, &stop).await {
-        level = look_at_room(&components.storage, level, settings.disk_reserve_bytes);
-        let (own_us, others) = look_at_syncs(&client, &mut judge).await;
+    let mut low_space_checks = 0;
+    let mut detector = SlowDiskDetector::new(settings.slow_sync_ms);
+    while platform::sleep_unless_stopped(PERIOD, &stop).await {
+        level = check_disk_space(&components.storage, level, settings.disk_reserve_bytes);
+        let (own_us, others) = check_sync_latency(&client, &mut detector).await;
         // A brief shortage is normal while the next segment is being prepared. A lasting one means that it cannot be created.
         let is_short = components.storage.wal.room() > RoomLevel::Plenty;
-        short_looks = if is_short { short_looks + 1 } else { 0 };
-        let problem = if level > RoomLevel::Plenty || short_looks > SHORT_LOOKS_MAX {
+        low_space_checks = if is_short { low_space_checks + 1 } else { 0 };
+        let problem = if level > RoomLevel::Plenty || low_space_checks > LOW_SPACE_CHECKS_MAX {
             Some(DiskProblem::Full)
         } else {
-            judge.is_slow().then_some(DiskProblem::Slow)
+            detector.is_slow().then_some(DiskProblem::Slow)
         };
         let before = std::mem::replace(&mut *components.storage.problem.lock(), problem);
         if before != problem {
@@ -107,30 +107,30 @@ pub(crate) async fn run(client: NodeClient, mut level: RoomLevel, stop: Cancella
             .filter(|other| disk_fitness::is_better(other, problem, own_us.unwrap_or(0)))
             .map(|other| other.node_id)
             .collect();
-        give_away(components, &fit).await;
+        transfer_leaderships(components, &fit).await;
     }
 }
 
 /// Rates this node's sync latency. Queries the other nodes only if the latency is suspicious.
-async fn look_at_syncs(
+async fn check_sync_latency(
     client: &NodeClient,
-    judge: &mut SlowJudge,
+    detector: &mut SlowDiskDetector,
 ) -> (Option<u64>, Option<Vec<NodeStatus>>) {
     let components = &client.components;
     let mut own_us = components.storage.wal.stats().usual_sync_us;
-    if judge.is_slow() && own_us.is_none() {
+    if detector.is_slow() && own_us.is_none() {
         let directory = components.storage.directory.path().to_owned();
         own_us = platform::blocking(move || probe(&directory))
             .await
             .ok()
             .flatten();
     }
-    if !judge.is_suspicious(own_us) {
-        judge.look(own_us, false);
+    if !detector.is_suspicious(own_us) {
+        detector.record(own_us, false);
         return (own_us, None);
     }
     let others = peer_statuses(client).await;
-    judge.look(
+    detector.record(
         own_us,
         disk_fitness::any_much_faster(&others, own_us.unwrap_or(0)),
     );
@@ -152,7 +152,7 @@ fn leads_any(components: &Components) -> bool {
 
 /// Transfers each leadership to the eligible node in `fit` with the fewest leaderships. Stops at the first failed transfer, so
 /// that the next check starts from fresh status.
-async fn give_away(components: &Components, fit: &[NodeId]) {
+async fn transfer_leaderships(components: &Components, fit: &[NodeId]) {
     let mut leads = handover::leads(components);
     for (_, member) in components.held.replicas() {
         let Some(to) = receiver(components, &member, fit, &leads) else {

@@ -121,7 +121,7 @@ pub(crate) async fn run(
     // The groups that have taken a snapshot because of the age limit, and have not purged their log since.
     let aged = Mutex::new(BTreeSet::new());
     let snapshots = async {
-        while platform::goes_on_after(PERIOD, &stop).await {
+        while platform::sleep_unless_stopped(PERIOD, &stop).await {
             let mut pinning = pinning_groups(components);
             for (partition, member) in components.held.all() {
                 if !stop.is_cancelled()
@@ -140,7 +140,7 @@ pub(crate) async fn run(
     };
     let clean_ups = async {
         let mut sealed = LastSeal::default();
-        while platform::goes_on_after(PERIOD, &stop).await {
+        while platform::sleep_unless_stopped(PERIOD, &stop).await {
             let pinning = pinning_groups(components);
             for (partition, member) in components.held.all() {
                 let has_old = member.snapshots.old_upto(old_ms()) > 0;

@@ -98,7 +98,7 @@ impl Scrubber {
         // A segment that was freed during the check is zeroed, renamed or removed. That is not corruption.
         let Err(what) = result else { return };
         if self.storage.wal.has_segment(number) {
-            self.storage.wal.condemn(number);
+            self.storage.wal.mark_corrupt(number);
             self.note(&path.display().to_string(), &what, "log");
         }
     }
@@ -188,7 +188,7 @@ impl Scrubber {
             .filter(|found| found.repaired_at_ms.is_none() && !needed.contains(&found.file));
         for found in open {
             found.repaired_at_ms = Some(wall_now().as_millis());
-            tracing::info!(file = found.file, "a damaged file is needed no more");
+            tracing::info!(file = found.file, "a damaged file is no longer needed");
         }
     }
 

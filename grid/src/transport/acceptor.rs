@@ -64,12 +64,12 @@ pub(super) struct AcceptedConnection {
 }
 
 /// The semaphore that limits guest connections.
-pub(super) fn guest_places() -> Arc<Semaphore> {
+pub(super) fn guest_permits() -> Arc<Semaphore> {
     Arc::new(Semaphore::new(GUESTS_MAX))
 }
 
 /// The semaphore that limits gateway connections.
-pub(super) fn gateway_places() -> Arc<Semaphore> {
+pub(super) fn gateway_permits() -> Arc<Semaphore> {
     Arc::new(Semaphore::new(GATEWAY_CONNECTIONS_MAX))
 }
 
@@ -107,15 +107,15 @@ impl Acceptor {
         let handshake = async {
             let mut wire = wire::accepted(stream, &self.security).await?;
             let identity = wire.identity();
-            let judge = |hello: &Hello| {
+            let authorise = |hello: &Hello| {
                 self.security.check_dialler(&identity, hello)?;
-                self.peers.judge(self.own.from, hello)
+                self.peers.authorise(self.own.from, hello)
             };
-            let hello = receive(&mut wire, &self.own, judge).await?;
+            let hello = receive(&mut wire, &self.own, authorise).await?;
             Ok((hello, wire))
         };
         match timeout(HANDSHAKE_TIMEOUT, handshake).await {
-            Ok(Ok((hello, wire))) if hello.role == Role::Guest => self.entertain(&hello, wire),
+            Ok(Ok((hello, wire))) if hello.role == Role::Guest => self.serve_guest(&hello, wire),
             Ok(Ok((hello, wire))) if hello.role == Role::Gateway => {
                 self.serve_gateway(&hello, wire)
             }
@@ -151,7 +151,7 @@ impl Acceptor {
     }
 
     /// Serves a guest, which may use only the guest services.
-    fn entertain(&self, hello: &Hello, wire: wire::Wire) {
+    fn serve_guest(&self, hello: &Hello, wire: wire::Wire) {
         let Ok(place) = Arc::clone(&self.guests).try_acquire_owned() else {
             self.rejections.dropped("too_many");
             return;
@@ -193,7 +193,7 @@ impl Acceptor {
         self.accepted.lock().retain(|(node, _), accepted| {
             let judged = self
                 .peers
-                .judge_member(self.own.from, *node, accepted.incarnation);
+                .authorise_member(self.own.from, *node, accepted.incarnation);
             if judged.is_err() {
                 accepted.connection.close();
             }

@@ -151,7 +151,7 @@ impl Connection {
     }
 
     /// Queues a frame that must not be dropped. Closes the connection if even the queue's reserve is full.
-    pub(super) fn owe(&self, frame: Frame) {
+    pub(super) fn send_or_close(&self, frame: Frame) {
         if let Err(PushError::Full(_)) = self.outbound.push(frame, OverflowPolicy::Owed) {
             tracing::warn!(
                 peer = self.peer,
@@ -294,7 +294,7 @@ impl Connection {
         );
         stream.end(TransportError::StreamReset);
         self.forget_stream(id);
-        self.owe(Frame::bare(Kind::Reset, id));
+        self.send_or_close(Frame::bare(Kind::Reset, id));
     }
 
     pub(super) fn stream_ended(&self, id: u64, reason: TransportError) {
@@ -381,7 +381,7 @@ impl Replier {
         }
         self.answered = true;
         self.connection
-            .owe(Frame::new(Kind::Reply, self.id, payload));
+            .send_or_close(Frame::new(Kind::Reply, self.id, payload));
     }
 
     /// Whether the caller's connection is gone, so that no reply can reach it.
@@ -394,7 +394,8 @@ impl Replier {
 impl Drop for Replier {
     fn drop(&mut self) {
         if !self.answered {
-            self.connection.owe(Frame::bare(Kind::Reject, self.id));
+            self.connection
+                .send_or_close(Frame::bare(Kind::Reject, self.id));
         }
     }
 }

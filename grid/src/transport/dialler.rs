@@ -55,10 +55,10 @@ impl LaneSlot {
             .cloned()
     }
 
-    /// Closes the connection if `judge` does not accept the peer's incarnation.
-    pub(super) fn dismiss(&self, judge: impl Fn(u64) -> bool) {
+    /// Closes the connection if `authorise` does not accept the peer's incarnation.
+    pub(super) fn dismiss(&self, authorise: impl Fn(u64) -> bool) {
         if let Some(connected) = &*self.current.read()
-            && !judge(connected.incarnation)
+            && !authorise(connected.incarnation)
         {
             connected.connection.close();
         }
@@ -173,7 +173,7 @@ impl Dialler {
             .check(peer)
             .and_then(|()| {
                 self.peers
-                    .judge_member(self.hello.from, peer, answer.incarnation)
+                    .authorise_member(self.hello.from, peer, answer.incarnation)
             })
             .map_err(|rejection| HandshakeError::RefusedHere {
                 rejection,
@@ -214,7 +214,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn pauses_grow_from_none_to_the_longest_and_start_anew() {
+    fn backoff_grows_from_zero_to_its_maximum_and_resets() {
         let mut backoff = Backoff::default();
         assert_eq!(backoff.next(u64::MAX), Duration::ZERO);
         assert_eq!(backoff.next(0), BACKOFF_MIN);

@@ -33,7 +33,7 @@ const MAGIC: [u8; 8] = *b"gridnode";
 /// Incremented whenever the frame format or the handshake body changes.
 pub(super) const PROTOCOL_VERSION: u16 = 3;
 /// The wildcard node ID that a guest or a gateway sends when it does not know the ID of the node it dials.
-pub(super) const WHOEVER: u64 = 0;
+pub(super) const ANY_NODE: u64 = 0;
 /// The wildcard grid ID that a gateway sends when it does not know the grid's ID.
 pub(crate) const WHICHEVER_GRID: u128 = 0;
 const PREFIX_BYTES: usize = 12;
@@ -252,8 +252,8 @@ impl Hello {
                 ),
             );
         }
-        let may_be_whoever = peer.role != Role::Member && peer.to == WHOEVER;
-        let is_meant = peer.to == self.from || may_be_whoever;
+        let accepts_any_node = peer.role != Role::Member && peer.to == ANY_NODE;
+        let is_meant = peer.to == self.from || accepts_any_node;
         if !is_meant || peer.from == self.from {
             return refuse(
                 RejectionReason::WrongNode,
@@ -357,7 +357,7 @@ pub(super) async fn introduce<S: AsyncRead + AsyncWrite + Unpin>(
                 ))
             })?;
             hello.check(&answer).map_err(here)?;
-            if (hello.to != WHOEVER && answer.from != hello.to) || answer.lane != hello.lane {
+            if (hello.to != ANY_NODE && answer.from != hello.to) || answer.lane != hello.lane {
                 return Err(here(HandshakeRejection::new(
                     RejectionReason::WrongNode,
                     format!("node {} answered for node {}", answer.from, hello.to),
@@ -408,12 +408,12 @@ pub(super) async fn refuse_plaintext<S: AsyncRead + AsyncWrite + Unpin>(
     }
 }
 
-/// The accepting side of the handshake: reads the peer's message, validates it and responds. `judge` checks the peer's
+/// The accepting side of the handshake: reads the peer's message, validates it and responds. `authorise` checks the peer's
 /// membership and its authenticated identity.
 pub(super) async fn receive<S: AsyncRead + AsyncWrite + Unpin>(
     socket: &mut S,
     own: &Hello,
-    judge: impl Fn(&Hello) -> Result<(), HandshakeRejection>,
+    authorise: impl Fn(&Hello) -> Result<(), HandshakeRejection>,
 ) -> Result<Hello, HandshakeError> {
     let judged = match read_message(socket).await {
         Ok((version, _)) if version != PROTOCOL_VERSION => Err((version_rejection(version), None)),
@@ -429,7 +429,7 @@ pub(super) async fn receive<S: AsyncRead + AsyncWrite + Unpin>(
                     role: hello.role,
                     ..own.clone()
                 };
-                match own.check(&hello).and_then(|()| judge(&hello)) {
+                match own.check(&hello).and_then(|()| authorise(&hello)) {
                     Err(rejection) => Err((rejection, Some(hello.from))),
                     Ok(()) => Ok((hello, own)),
                 }

@@ -68,10 +68,10 @@ pub use security::{certificate_names, gateway_certificate_name};
 pub(crate) use stream::{StreamReceiver, StreamSender};
 pub(crate) use visit::VisitError;
 
-use acceptor::{Acceptor, gateway_places, guest_places};
+use acceptor::{Acceptor, gateway_permits, guest_permits};
 use connection::Connection;
 use dialler::{Dialler, LaneSlot};
-use handshake::{Hello, WHOEVER};
+use handshake::{ANY_NODE, Hello};
 use peers::Peers;
 use rejection_log::RejectionLog;
 
@@ -160,7 +160,7 @@ impl Transport {
         let own = Hello {
             grid_id,
             from: node_id,
-            to: WHOEVER,
+            to: ANY_NODE,
             incarnation,
             role,
             lane: Lane::Control,
@@ -176,8 +176,8 @@ impl Transport {
             tasks: tasks.clone(),
             stop: stop.clone(),
             accepted: parking_lot::Mutex::default(),
-            guests: guest_places(),
-            gateways: gateway_places(),
+            guests: guest_permits(),
+            gateways: gateway_permits(),
         });
         let weak = Arc::downgrade(&acceptor);
         if let Some(listener) = listener {
@@ -219,7 +219,9 @@ impl Transport {
             }
             for slot in &peer.slots {
                 slot.dismiss(|incarnation| {
-                    let judged = inner.table.judge_member(inner.own.from, *node, incarnation);
+                    let judged = inner
+                        .table
+                        .authorise_member(inner.own.from, *node, incarnation);
                     stays && judged.is_ok()
                 });
             }

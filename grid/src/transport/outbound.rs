@@ -177,12 +177,12 @@ pub(super) enum WriteEnd {
 /// FIN, and the system would retransmit for minutes. Costs nothing while nothing is sent and no stream
 /// is open.
 struct SilenceCheck {
-    patience: WriteTimeouts,
+    timeouts: WriteTimeouts,
     armed: Option<Armed>,
 }
 
 struct Armed {
-    look_at: Instant,
+    check_at: Instant,
     /// The connection's receive counter when the check was armed.
     received: u64,
     /// The timeout runs from the first ping, not from the send, because the write itself may have been slow.
@@ -193,7 +193,7 @@ impl SilenceCheck {
     fn sent(&mut self, received: u64) {
         if self.armed.is_none() {
             self.armed = Some(Armed {
-                look_at: Instant::now() + self.patience.ping_after,
+                check_at: Instant::now() + self.timeouts.ping_after,
                 received,
                 pinged_at: None,
             });
@@ -202,14 +202,14 @@ impl SilenceCheck {
 
     async fn due(&self, is_probed: bool) {
         match &self.armed {
-            Some(armed) => tokio::time::sleep_until(armed.look_at).await,
-            None if is_probed => tokio::time::sleep(self.patience.probe_streams).await,
+            Some(armed) => tokio::time::sleep_until(armed.check_at).await,
+            None if is_probed => tokio::time::sleep(self.timeouts.probe_streams).await,
             None => std::future::pending().await,
         }
     }
 
     /// Runs the check when it is due. Returns `Ok(true)` if a ping should be sent.
-    fn look(&mut self, received: u64) -> Result<bool, WriteEnd> {
+    fn check(&mut self, received: u64) -> Result<bool, WriteEnd> {
         let Some(armed) = self.armed.as_mut() else {
             self.sent(received);
             return Ok(true);
@@ -220,10 +220,10 @@ impl SilenceCheck {
         }
         let now = Instant::now();
         let pinged_at = *armed.pinged_at.get_or_insert(now);
-        if now.duration_since(pinged_at) >= self.patience.silence {
+        if now.duration_since(pinged_at) >= self.timeouts.silence {
             return Err(WriteEnd::Silent);
         }
-        armed.look_at = now + self.patience.ping_after;
+        armed.check_at = now + self.timeouts.ping_after;
         Ok(true)
     }
 }
@@ -232,13 +232,13 @@ impl SilenceCheck {
 pub(super) async fn write_frames<W: AsyncWrite + Unpin>(
     connection: &Connection,
     mut socket: W,
-    patience: WriteTimeouts,
+    timeouts: WriteTimeouts,
 ) -> WriteEnd {
     let outbound = connection.outbound();
     let mut batch: Vec<Frame> = Vec::new();
     let mut gathered = WriteBuffer::default();
     let mut silence = SilenceCheck {
-        patience,
+        timeouts,
         armed: None,
     };
     let closed = connection.closed();
@@ -252,7 +252,7 @@ pub(super) async fn write_frames<W: AsyncWrite + Unpin>(
                 // Other tasks are often about to push too. Yield so that all ready tasks run first and their frames join the
                 // same write.
                 () = outbound.work.notified() => tokio::task::yield_now().await,
-                () = silence.due(connection.is_probed()) => match silence.look(connection.received()) {
+                () = silence.due(connection.is_probed()) => match silence.check(connection.received()) {
                     Ok(true) => connection.probe(Kind::Ping),
                     Ok(false) => {}
                     Err(end) => return end,
@@ -268,12 +268,12 @@ pub(super) async fn write_frames<W: AsyncWrite + Unpin>(
                 gathered.add(frame);
                 if gathered.bytes >= WRITE_BYTES {
                     gathered
-                        .write(&mut socket, patience.write_stall, outbound)
+                        .write(&mut socket, timeouts.write_stall, outbound)
                         .await?;
                 }
             }
             gathered
-                .write(&mut socket, patience.write_stall, outbound)
+                .write(&mut socket, timeouts.write_stall, outbound)
                 .await
         };
         let outcome = tokio::select! {

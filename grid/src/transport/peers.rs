@@ -42,15 +42,15 @@ impl Peers {
     }
 
     /// Checks whether the sender of `hello` may connect to node `own`.
-    pub(super) fn judge(&self, own: u64, hello: &Hello) -> Result<(), HandshakeRejection> {
+    pub(super) fn authorise(&self, own: u64, hello: &Hello) -> Result<(), HandshakeRejection> {
         match hello.role {
             Role::Guest | Role::Gateway => Ok(()),
-            Role::Member => self.judge_member(own, hello.from, hello.incarnation),
+            Role::Member => self.authorise_member(own, hello.from, hello.incarnation),
         }
     }
 
     /// Checks whether a node with this incarnation is a member.
-    pub(super) fn judge_member(
+    pub(super) fn authorise_member(
         &self,
         own: u64,
         node: u64,

@@ -117,7 +117,7 @@ fn serve(connection: &Arc<Connection>, handler: &dyn Handler, frame: Frame) -> R
             }
             let state = StreamState::new(frame.id, Arc::clone(connection));
             if connection.register_stream(frame.id, &state).is_err() {
-                connection.owe(Frame::bare(Kind::Reset, frame.id));
+                connection.send_or_close(Frame::bare(Kind::Reset, frame.id));
                 return Ok(());
             }
             let (sender, receiver) = state.handles();

@@ -20,7 +20,7 @@ pub(super) const FORBIDDEN: &str = "forbidden_to_gateways";
 
 /// Whether this rejection is normal while a node joins, returns or leaves: the two sides learn of the membership change at
 /// different times.
-fn passes_by_itself(rejection: &HandshakeRejection) -> bool {
+fn is_transient(rejection: &HandshakeRejection) -> bool {
     matches!(
         rejection.reason,
         RejectionReason::UnknownNode | RejectionReason::Incarnation | RejectionReason::Removed
@@ -55,7 +55,7 @@ impl RejectionLog {
         if !self.is_due(peer, reason) {
             return;
         }
-        if passes_by_itself(rejection) {
+        if is_transient(rejection) {
             tracing::warn!(?peer, reason, detail = %rejection, "refused a connection of another node");
         } else {
             tracing::error!(?peer, reason, detail = %rejection, "refused a connection of another node");
@@ -69,7 +69,7 @@ impl RejectionLog {
         if !self.is_due(peer, reason) {
             return;
         }
-        if passes_by_itself(rejection) {
+        if is_transient(rejection) {
             tracing::warn!(?peer, reason, detail = %rejection, "another node refuses this one");
         } else {
             tracing::error!(?peer, reason, detail = %rejection, "another node refuses this one");
@@ -80,14 +80,17 @@ impl RejectionLog {
     pub(super) fn dropped(&self, reason: &'static str) {
         self.count(reason);
         if self.is_due(None, reason) {
-            tracing::warn!(reason, "dropped a connection that is not of a node");
+            tracing::warn!(
+                reason,
+                "dropped a connection that does not speak the nodes' protocol"
+            );
         }
     }
 
     /// Logs that a peer's host name does not resolve.
     pub(super) fn unresolved(&self, peer: u64, error: &io::Error) {
         if self.is_due(Some(peer), "unresolved") {
-            tracing::warn!(peer, %error, "a node's name leads nowhere: see to DNS, or to the address it was given");
+            tracing::warn!(peer, %error, "a node's host name does not resolve: check DNS and the node's configured address");
         }
     }
 
@@ -98,7 +101,7 @@ impl RejectionLog {
             tracing::error!(
                 gateway,
                 service,
-                "refused a gateway what only nodes may ask"
+                "rejected a gateway's request for a service that only nodes may use"
             );
         }
     }

@@ -47,7 +47,7 @@ const ANY_NODE: &str = "nodes.spacegrid";
 /// The name that every gateway's certificate has, and no node's.
 const ANY_GATEWAY: &str = "gateways.spacegrid";
 /// The minimum interval between checks for changed files. A check runs when a connection is opened.
-const LOOK_INTERVAL: Duration = Duration::from_secs(1);
+const RELOAD_CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The DNS names that a node's certificate must contain.
 #[must_use]
@@ -84,7 +84,7 @@ pub(crate) enum SecurityError {
     Unusable { path: PathBuf, why: String },
     #[error(
         "{listen} is not a loopback address and there are no certificates: make some with `grid certs`, \
-         or set node.tls_allow_plaintext where nobody else can reach it"
+         or set node.tls_allow_plaintext on a private network"
     )]
     Plaintext { listen: std::net::SocketAddr },
 }
@@ -115,7 +115,7 @@ impl GatewaySecret {
     }
 
     /// The token for a gateway ID: its hash, keyed with the secret.
-    fn word(&self, number: u64) -> Option<blake3::Hash> {
+    fn proof(&self, number: u64) -> Option<blake3::Hash> {
         let key = self.key.as_ref()?;
         Some(blake3::keyed_hash(key, &number.to_le_bytes()))
     }
@@ -136,7 +136,7 @@ struct Files {
 
 #[derive(Debug)]
 struct State {
-    looked_at: Instant,
+    checked_at: Instant,
     stamps: Stamps,
     configs: Configs,
 }
@@ -172,7 +172,7 @@ impl Files {
     fn check_gateway(&self) -> Result<(), SecurityError> {
         let path = &self.certificate;
         let wrong =
-            |error: rustls::Error| unusable(path, format!("not good for a gateway: {error}"));
+            |error: rustls::Error| unusable(path, format!("not valid for a gateway: {error}"));
         let chain = certificates(path)?;
         let (own, rest) = chain
             .split_first()
@@ -201,7 +201,7 @@ impl Files {
             let name = ServerName::try_from(name).map_err(|error| unusable(path, error))?;
             verifier
                 .verify_server_cert(own, rest, &name, &[], UnixTime::now())
-                .map_err(|error| unusable(path, format!("not good for node {node}: {error}")))?;
+                .map_err(|error| unusable(path, format!("not valid for node {node}: {error}")))?;
         }
         Ok(())
     }
@@ -288,7 +288,7 @@ impl Security {
             tls: Some(Tls {
                 files,
                 state: Mutex::new(State {
-                    looked_at: Instant::now(),
+                    checked_at: Instant::now(),
                     stamps,
                     configs,
                 }),
@@ -299,9 +299,10 @@ impl Security {
     }
 
     /// The token that this gateway presents to nodes; empty if there is no secret.
-    pub(crate) fn gateway_word(&self, number: u64) -> String {
-        let word = self.gateways.word(number);
-        word.map(|word| word.to_hex().to_string())
+    pub(crate) fn gateway_proof(&self, number: u64) -> String {
+        let proof = self.gateways.proof(number);
+        proof
+            .map(|proof| proof.to_hex().to_string())
             .unwrap_or_default()
     }
 
@@ -320,12 +321,12 @@ impl Security {
     ) -> Result<(), HandshakeRejection> {
         identity.check_dialler(hello)?;
         let is_bare = matches!(identity, PeerIdentity::Unproven) && hello.role == Role::Gateway;
-        let Some(word) = self.gateways.word(hello.from).filter(|_| is_bare) else {
+        let Some(proof) = self.gateways.proof(hello.from).filter(|_| is_bare) else {
             return Ok(());
         };
         let shown = blake3::Hash::from_hex(&hello.fingerprint);
         // Hashes are compared in constant time.
-        if shown.is_ok_and(|shown| shown == word)
+        if shown.is_ok_and(|shown| shown == proof)
             || !self.gateways.is_demanded.load(Ordering::Relaxed)
         {
             return Ok(());
@@ -385,8 +386,8 @@ impl Tls {
     /// replacement, the previous configurations stay in use.
     fn current(&self) -> Configs {
         let mut state = self.state.lock();
-        if state.looked_at.elapsed() >= LOOK_INTERVAL {
-            state.looked_at = Instant::now();
+        if state.checked_at.elapsed() >= RELOAD_CHECK_INTERVAL {
+            state.checked_at = Instant::now();
             let stamps = self.files.stamps();
             if stamps != state.stamps {
                 state.stamps = stamps;
@@ -480,26 +481,32 @@ mod tests {
     #[test]
     fn without_a_certificate_a_gateway_must_know_the_secret() {
         let node = security(Some(1));
-        let comes = |node: &Security, role, from, word: String| {
-            let hello = hello(role, from, word);
+        let is_admitted = |node: &Security, role, from, proof: String| {
+            let hello = hello(role, from, proof);
             node.check_dialler(&PeerIdentity::Unproven, &hello).is_ok()
         };
-        let word = |secret, number| security(secret).gateway_word(number);
-        assert!(comes(&node, Role::Gateway, 7, word(Some(1), 7)));
+        let proof = |secret, number| security(secret).gateway_proof(number);
+        assert!(is_admitted(&node, Role::Gateway, 7, proof(Some(1), 7)));
         for (from, wrong) in [
-            (7, word(None, 7)),
-            (7, word(Some(2), 7)),
-            (8, word(Some(1), 7)),
+            (7, proof(None, 7)),
+            (7, proof(Some(2), 7)),
+            (8, proof(Some(1), 7)),
             (7, "cluster settings".to_owned()),
         ] {
-            assert!(!comes(&node, Role::Gateway, from, wrong.clone()), "{wrong}");
+            assert!(
+                !is_admitted(&node, Role::Gateway, from, wrong.clone()),
+                "{wrong}"
+            );
         }
-        assert!(comes(&node, Role::Member, 7, String::new()), "it is a node");
+        assert!(
+            is_admitted(&node, Role::Member, 7, String::new()),
+            "it is a node"
+        );
         let trusting = security(None);
-        assert!(comes(&trusting, Role::Gateway, 7, String::new()));
+        assert!(is_admitted(&trusting, Role::Gateway, 7, String::new()));
         node.demand_secret(false);
         assert!(
-            comes(&node, Role::Gateway, 7, String::new()),
+            is_admitted(&node, Role::Gateway, 7, String::new()),
             "of an older build, while an upgrade lasts"
         );
     }

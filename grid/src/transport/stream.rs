@@ -107,7 +107,8 @@ impl StreamState {
     fn close_from_here(&self) {
         if self.end(TransportError::StreamClosed) {
             self.connection.forget_stream(self.id);
-            self.connection.owe(Frame::bare(Kind::Close, self.id));
+            self.connection
+                .send_or_close(Frame::bare(Kind::Close, self.id));
         }
     }
 

@@ -35,13 +35,13 @@ pub(super) fn spawn_tasks(
     });
     let writing = CloseOnDrop(Arc::clone(connection));
     tasks.spawn(async move {
-        let patience = WriteTimeouts {
+        let timeouts = WriteTimeouts {
             write_stall: Duration::from_millis(WRITE_STALL_MS),
             ping_after: Duration::from_millis(PING_AFTER_MS),
             silence: Duration::from_millis(SILENCE_MAX_MS),
             probe_streams: Duration::from_millis(PROBE_STREAMS_MS),
         };
-        let end = write_frames(&writing.0, write, patience).await;
+        let end = write_frames(&writing.0, write, timeouts).await;
         log_end(&writing.0, &end, matches!(end, WriteEnd::Closed));
     });
 }

@@ -21,7 +21,10 @@ pub(super) fn explain(error: io::Error, whom: &str) -> HandshakeError {
     match tls {
         Error::AlertReceived(alert) => HandshakeError::RefusedThere(HandshakeRejection::new(
             RejectionReason::Certificate,
-            format!("{whom} refuses this node's certificate: {}", words(*alert)),
+            format!(
+                "{whom} refuses this node's certificate: {}",
+                describe_alert(*alert)
+            ),
         )),
         Error::InvalidCertificate(why) => here(
             RejectionReason::Certificate,
@@ -43,7 +46,7 @@ pub(super) fn explain(error: io::Error, whom: &str) -> HandshakeError {
 }
 
 /// Describes a TLS alert and how to fix its cause.
-fn words(alert: AlertDescription) -> String {
+fn describe_alert(alert: AlertDescription) -> String {
     match alert {
         AlertDescription::UnknownCA | AlertDescription::DecryptError => {
             "another CA has signed it; use the certificates of one CA on all nodes".to_owned()

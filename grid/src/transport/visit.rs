@@ -11,7 +11,7 @@ use super::Transport;
 use super::connection::Connection;
 use super::error::TransportError;
 use super::handshake::{
-    HANDSHAKE_TIMEOUT, HandshakeError, HandshakeRejection, Hello, Role, WHOEVER, introduce,
+    ANY_NODE, HANDSHAKE_TIMEOUT, HandshakeError, HandshakeRejection, Hello, Role, introduce,
 };
 use super::lane::Lane;
 use super::tasks::spawn_tasks;
@@ -50,7 +50,7 @@ impl Transport {
             why,
         };
         let hello = Hello {
-            to: WHOEVER,
+            to: ANY_NODE,
             role: match self.inner.own.role {
                 Role::Gateway => Role::Gateway,
                 Role::Member | Role::Guest => Role::Guest,
@@ -80,7 +80,7 @@ impl Transport {
                 | HandshakeError::RefusedThere(rejection),
             )) => return Err(VisitError::Refused(rejection)),
             Ok(Err(error)) => return Err(unreachable(error.to_string())),
-            Err(_) => return Err(unreachable("it took too long".to_owned())),
+            Err(_) => return Err(unreachable("the request timed out".to_owned())),
         };
         let connection = Connection::new(answer.from, hello.lane, self.inner.stop.child_token());
         connection.note_guest();

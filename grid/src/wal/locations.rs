@@ -266,7 +266,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn they_are_what_a_plain_list_is(operations in operations()) {
+        fn locations_behave_like_a_plain_list(operations in operations()) {
             let (mut locations, mut model) = (Locations::default(), Vec::<RecordLocation>::new());
             let (mut segment, mut offset, mut purged) = (1, 64_u32, 0);
             for operation in operations {
@@ -302,7 +302,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_not_measured_counts_as_much_as_what_is() {
+    fn unmeasured_entries_are_estimated_from_the_measured_ones() {
         let mut locations = Locations::default();
         for first_index in 1..=10 {
             locations.push(RecordLocation {

@@ -189,7 +189,7 @@ mod tests {
     }
 
     #[test]
-    fn it_says_what_was_noted_last() {
+    fn the_manifest_returns_the_last_written_bounds() {
         let directory = tempfile::tempdir().expect("a directory");
         assert_eq!(read(directory.path()).expect("readable"), None);
         let mut manifest = Manifest::open(directory.path(), bounds(1, 1)).expect("made");
@@ -209,7 +209,7 @@ mod tests {
     }
 
     #[test]
-    fn a_torn_write_leaves_what_was_noted_before_and_rubbish_says_nothing() {
+    fn a_torn_write_leaves_the_previous_bounds_and_garbage_gives_none() {
         let directory = tempfile::tempdir().expect("a directory");
         let mut manifest = Manifest::open(directory.path(), bounds(1, 1)).expect("made");
         manifest.set_newest(2, 4_096).expect("noted");

@@ -119,7 +119,7 @@ impl Wal {
                 source,
             }
         };
-        fs::create_dir_all(&directory).map_err(io("cannot make"))?;
+        fs::create_dir_all(&directory).map_err(io("cannot create"))?;
         let lock = File::create(directory.join("lock")).map_err(io("cannot lock"))?;
         match lock.try_lock() {
             Ok(()) => {}
@@ -435,7 +435,7 @@ impl Wal {
 
     /// Marks a segment as corrupt. The writer rotates away from it, and retention makes its groups take snapshots (see
     /// [`Self::must_unpin`]).
-    pub(crate) fn condemn(&self, segment: u64) {
+    pub(crate) fn mark_corrupt(&self, segment: u64) {
         self.shared.condemned.fetch_max(segment, Ordering::Relaxed);
         let newest = self.shared.segments.lock().keys().next_back().copied();
         if newest == Some(segment) {

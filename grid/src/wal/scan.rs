@@ -114,7 +114,7 @@ fn read_whole(path: &Path, bytes: &mut Vec<u8>, is_last: bool) -> Result<File, W
         .open(path)
         .map_err(io_error("open", path))?;
     if is_last {
-        fs::forget_cached(&file);
+        fs::evict_page_cache(&file);
     }
     bytes.clear();
     file.read_to_end(bytes).map_err(io_error("read", path))?;

@@ -57,8 +57,8 @@ impl SegmentCheck {
         };
         let file = File::open(path).map_err(io("open"))?;
         // Drop the cached pages, which could hide corruption on disk.
-        fs::forget_cached(&file);
-        let bytes = file.metadata().map_err(io("look at"))?.len();
+        fs::evict_page_cache(&file);
+        let bytes = file.metadata().map_err(io("inspect"))?.len();
         let mut header = [0; HEADER_BYTES as usize];
         let read = file.read_exact_at(&mut header, 0);
         read.map_err(io("read"))?;

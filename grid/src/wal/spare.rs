@@ -28,7 +28,7 @@ use crate::platform::wall_now;
 /// The retry interval when the disk is full.
 const SPARE_RETRY: Duration = Duration::from_secs(1);
 /// How often a waiting rotation checks whether the log is closing.
-const CLOSING_LOOK: Duration = Duration::from_millis(200);
+const CLOSING_POLL: Duration = Duration::from_millis(200);
 
 /// State shared by the spare thread, the writer and the log.
 #[derive(Debug, Default)]
@@ -105,7 +105,7 @@ impl Spares {
     pub(super) fn take(&mut self) -> io::Result<PathBuf> {
         let mut has_logged = false;
         loop {
-            match self.receive(CLOSING_LOOK) {
+            match self.receive(CLOSING_POLL) {
                 Err(RecvTimeoutError::Timeout) if !self.state.is_closing() => {
                     if !has_logged {
                         tracing::error!("the log waits for room for its next segment");
@@ -117,24 +117,24 @@ impl Spares {
         }
     }
 
-    /// Takes a spare, and waits for it for at most `patience`.
+    /// Takes a spare, and waits for it for at most `timeout`.
     ///
     /// # Errors
     /// No spare becomes ready in time.
-    pub(super) fn take_within(&mut self, patience: Duration) -> io::Result<PathBuf> {
-        self.receive(patience).map_err(|_| no_room())
+    pub(super) fn take_within(&mut self, timeout: Duration) -> io::Result<PathBuf> {
+        self.receive(timeout).map_err(|_| no_room())
     }
 
-    fn receive(&self, patience: Duration) -> Result<PathBuf, RecvTimeoutError> {
+    fn receive(&self, timeout: Duration) -> Result<PathBuf, RecvTimeoutError> {
         match &self.ready {
-            Some(ready) => ready.recv_timeout(patience),
+            Some(ready) => ready.recv_timeout(timeout),
             None => Err(RecvTimeoutError::Disconnected),
         }
     }
 
     /// Waits briefly for space on a full disk. Returns `false` if the log is closing.
     pub(super) fn wait_for_room(&self) -> bool {
-        park_timeout(CLOSING_LOOK);
+        park_timeout(CLOSING_POLL);
         !self.state.is_closing()
     }
 
@@ -208,7 +208,7 @@ fn prepare(maker: &SpareMaker, state: &SpareState, offer: &SyncSender<PathBuf>) 
                 Err(_) if state.stop.load(Ordering::Relaxed) => return,
                 Err(error) => {
                     if !has_logged {
-                        tracing::error!(%error, "the log's next segment cannot be made; trying on");
+                        tracing::error!(%error, "the log's next segment cannot be created; retrying");
                         has_logged = true;
                     }
                     park_timeout(SPARE_RETRY);

@@ -106,7 +106,7 @@ impl Spares {
     }
 
     /// The same as [`Self::take`], since this version never waits.
-    pub(super) fn take_within(&mut self, _patience: Duration) -> io::Result<PathBuf> {
+    pub(super) fn take_within(&mut self, _timeout: Duration) -> io::Result<PathBuf> {
         self.take()
     }
 

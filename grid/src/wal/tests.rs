@@ -129,7 +129,7 @@ fn assert_corrupt(directory: &Path, segment: u64, at: usize) {
 }
 
 #[test]
-fn the_size_of_a_part_of_the_log_is_told() {
+fn the_size_of_a_log_range_is_reported() {
     let folder = tempfile::tempdir().expect("folder");
     let (wal, _) = open(folder.path());
     assert_eq!(wal.bytes_after(1, 0), 0);

@@ -52,7 +52,7 @@ pub(super) fn remove(path: &Path) {
 pub(super) fn remove_part(path: &Path) {
     match fs::remove_file(path) {
         Err(error) if error.kind() != io::ErrorKind::NotFound => {
-            tracing::warn!(%error, file = %path.display(), "cannot remove half a segment");
+            tracing::warn!(%error, file = %path.display(), "cannot remove a partial segment");
         }
         _ => {}
     }

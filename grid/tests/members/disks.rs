@@ -170,7 +170,7 @@ async fn a_log_that_has_lost_its_manifest_may_have_lost_its_end() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_disk_that_lacks_what_the_database_has_takes_no_commands() {
+async fn a_replica_that_is_behind_the_database_accepts_no_commands() {
     let cluster = Cluster::start(1, 1, NodeSettings::default()).await;
     cluster.founded().await;
     let client = cluster.client(1);

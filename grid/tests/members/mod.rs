@@ -61,7 +61,7 @@ impl Writer {
     /// Waits until some more commands are done.
     async fn progress(&self) {
         let target = self.done.load(Ordering::Relaxed) + 20;
-        until("commands are carried out", || {
+        until("commands are executed", || {
             self.done.load(Ordering::Relaxed) >= target
         })
         .await;
@@ -217,7 +217,7 @@ async fn a_node_joins_and_another_is_drained_and_removed_under_writes() {
     std::fs::write(store.join("left"), "over").expect("written");
     assert!(!are_empty());
     cluster.restart(2).await;
-    until("what was left over is gone", are_empty).await;
+    until("the leftover files are gone", are_empty).await;
 
     let remove = MemberAction::Remove {
         node: 2,
@@ -266,7 +266,7 @@ async fn a_wiped_disk_comes_back_as_a_learner_and_is_rebuilt() {
     assert_eq!(map.nodes[&1].returning, None);
     for group in map.groups.values() {
         assert_eq!(group.replicas.len(), 3);
-        assert!(group.epoch > 1, "each group let go of the old disk");
+        assert!(group.epoch > 1, "each group removed the old disk");
     }
     until("its replicas are open", || {
         cluster.client(1).local_partitions().count() == PARTITIONS as usize
@@ -368,7 +368,7 @@ async fn the_meta_leader_stops_in_the_middle_and_another_goes_on() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_number_in_use_is_not_given_to_another() {
+async fn a_node_id_in_use_is_not_given_to_another_node() {
     let cluster = Cluster::start(3, 1, NodeSettings::default()).await;
     cluster.founded().await;
     let client = cluster.client(1);
@@ -377,7 +377,7 @@ async fn a_number_in_use_is_not_given_to_another() {
     let before = membership(&client).await.map;
     tokio::select! {
         why = second.nodes[&2].failed() => assert!(why.contains("running already"), "{why}"),
-        () = tokio::time::sleep_until(soon().into()) => panic!("it is told so"),
+        () = tokio::time::sleep_until(soon().into()) => panic!("the second node was not rejected in time"),
     }
     second.stop(2).await;
     assert_eq!(membership(&client).await.map, before);

@@ -17,7 +17,7 @@ async fn the_replica_count_is_not_changed_while_older_builds_may_hold_the_map() 
     let mut cluster = Cluster::start(3, 1, NodeSettings::default()).await;
     cluster.founded().await;
     cluster.stop(1).await;
-    let newer = cluster.try_restart::<2>(1).await.expect("it starts");
+    let newer = cluster.try_restart::<2>(1).await.expect("the node starts");
     let changed = newer.client().change_members(set_replicas(1), soon()).await;
     let rejection = changed.expect("answered").expect_err("two nodes are older");
     assert_eq!(rejection.code(), "upgrade_unfinished");
@@ -25,7 +25,7 @@ async fn the_replica_count_is_not_changed_while_older_builds_may_hold_the_map() 
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_follower_that_still_hears_its_leader_reports_the_lost_quorum() {
+async fn a_follower_in_contact_with_its_leader_reports_the_lost_quorum() {
     let mut cluster = Cluster::start(5, 1, NodeSettings::default()).await;
     cluster.founded().await;
     let changed = cluster

@@ -224,7 +224,7 @@ impl Cluster {
         for node in self.nodes.values() {
             let client = node.client();
             let mut map = client.cluster_map();
-            let known = map.wait_for(Option::is_some).await.expect("it runs");
+            let known = map.wait_for(Option::is_some).await.expect("the node runs");
             let groups = known.as_ref().expect("waited for").groups.clone();
             drop(known);
             let held = groups.iter().filter(|(partition, group)| {
@@ -320,7 +320,7 @@ impl Cluster {
 
     /// Shuts a node down and waits until it has stopped.
     pub(crate) async fn stop(&mut self, node: u64) {
-        let stopped = self.nodes.remove(&node).expect("it runs");
+        let stopped = self.nodes.remove(&node).expect("the node runs");
         stopped.shutdown().await;
     }
 
@@ -330,15 +330,15 @@ impl Cluster {
     }
 }
 
-/// Polls until `condition` holds. Panics with `what` on timeout.
-pub(crate) async fn until(what: &str, condition: impl Fn() -> bool) {
+/// Polls until `condition` holds. Panics with `expectation` on timeout.
+pub(crate) async fn until(expectation: &str, condition: impl Fn() -> bool) {
     let wait = async {
         while !condition() {
             tokio::time::sleep(Duration::from_millis(10)).await;
         }
     };
     let waited = tokio::time::timeout_at(soon().into(), wait).await;
-    assert!(waited.is_ok(), "{what}");
+    assert!(waited.is_ok(), "{expectation}");
 }
 
 /// A deadline far beyond what any test takes when it passes.

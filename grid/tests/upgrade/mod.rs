@@ -9,7 +9,7 @@ use crate::support::{Cluster, Command, P0, Sum, request, soon, until};
 /// Adds a number and returns the sum.
 async fn add<const BUILD: u16>(client: &GridClient<Sum<BUILD>>, key: u128, number: u64) -> u64 {
     let added = client.execute(P0, request(key, Command::Add(number)), soon());
-    added.await.expect("carried out").reply
+    added.await.expect("the command is executed").reply
 }
 
 /// A replica's applied index and running state hash.
@@ -24,7 +24,7 @@ async fn agree<const ONE: u16, const OTHER: u16>(
     other: &GridClient<Sum<OTHER>>,
 ) {
     until(
-        "two replicas stand at the same place with the same hash",
+        "two replicas are at the same index with the same hash",
         || {
             let position = position(one);
             position.is_some() && position == self::position(other)
@@ -43,11 +43,14 @@ async fn know_newer<const BUILD: u16>(client: &GridClient<Sum<BUILD>>, nodes: &[
     tokio::time::timeout_at(soon().into(), known)
         .await
         .expect("they say so")
-        .expect("it runs");
+        .expect("the node runs");
 }
 
 async fn newer(cluster: &Cluster, node: u64) -> GridNode<Sum<2>> {
-    cluster.try_restart::<2>(node).await.expect("it starts")
+    cluster
+        .try_restart::<2>(node)
+        .await
+        .expect("the node starts")
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -94,7 +97,7 @@ async fn builds_are_mixed_until_the_upgrade_is_finished_and_each_node_can_go_bac
     assert_eq!(followed.expect("answered"), Ok(2));
     for node in [&first, &second, &third] {
         let client = node.client();
-        until("the node has heard of it", || {
+        until("the node has learnt of the upgrade", || {
             client.status().rules_followed == 2
         })
         .await;

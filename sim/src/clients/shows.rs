@@ -91,10 +91,10 @@ fn order(
     owed: &dyn Fn(EventId) -> Option<OwedRefund>,
 ) -> Command {
     let (event_id, order_id) = (held.event_id, held.hold_id);
-    let look = OrderCommand::LookAgain(RefreshOrder { event_id, order_id });
+    let refresh = OrderCommand::LookAgain(RefreshOrder { event_id, order_id });
     let order = match random.between(0, 19) {
         0..=8 => OrderCommand::Checkout(check_out(random, held, holds)),
-        9..=10 => look,
+        9..=10 => refresh,
         11..=13 => OrderCommand::GiveBack(ReturnTickets {
             event_id,
             order_id,
@@ -120,7 +120,7 @@ fn order(
             Some(OwedRefund { order_id, .. }) => {
                 OrderCommand::RetryRefunds(RetryRefunds { event_id, order_id })
             }
-            None => look,
+            None => refresh,
         },
         _ => OrderCommand::SetPayments(SetPayments {
             event_id,
@@ -272,7 +272,7 @@ impl Shows {
     }
 
     /// A final command for each partition, to check that it is available.
-    pub(super) fn last_words(&self, layout: SlotLayout) -> Vec<(PartitionId, Command)> {
+    pub(super) fn final_commands(&self, layout: SlotLayout) -> Vec<(PartitionId, Command)> {
         let mut at_partition = Vec::new();
         for partition in layout.iter() {
             // A rejection proves availability as well as a success does.

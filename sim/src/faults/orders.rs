@@ -59,7 +59,7 @@ impl Orders {
     }
 
     /// Whether the node's removal or replacement was requested.
-    pub(super) fn has_ordered_out(&self, node: u64) -> bool {
+    pub(super) fn was_removal_requested(&self, node: u64) -> bool {
         self.ordered_out.contains(&node)
     }
 

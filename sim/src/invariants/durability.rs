@@ -31,13 +31,13 @@ impl Invariant for Durability {
                 let first = outcomes.peek().copied();
                 let first = first
                     .ok_or_else(|| format!("{place} was acknowledged and is not in the log"))?;
-                let said = Outcome::Reply {
+                let client_outcome = Outcome::Reply {
                     reply: executed.reply.clone(),
                     replayed: executed.replayed,
                 };
-                if !outcomes.any(|outcome| *outcome == said) {
+                if !outcomes.any(|outcome| *outcome == client_outcome) {
                     return Err(format!(
-                        "{place}: the client was told {said:?}, the log says {first:?}"
+                        "{place}: the client received {client_outcome:?}, the log says {first:?}"
                     ));
                 }
             }
@@ -47,7 +47,7 @@ impl Invariant for Durability {
                     let acknowledged = log.map_or(0, |log| log.acknowledged);
                     if replica.index < acknowledged {
                         return Err(format!(
-                            "{replica:?} has not what was acknowledged up to {acknowledged}"
+                            "{replica:?} lacks entries that were acknowledged up to {acknowledged}"
                         ));
                     }
                 }

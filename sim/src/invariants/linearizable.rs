@@ -123,7 +123,7 @@ impl Invariant for Linearizable {
                 let known = history.get(*partition).map_or(0, Log::last_index);
                 if index > known {
                     return Err(format!(
-                        "partition {partition}: a read is at {index}, which nobody applied"
+                        "partition {partition}: a read is at {index}, which no replica applied"
                     ));
                 }
                 self.compare(*partition, index, query, &answered.answer)

@@ -163,9 +163,9 @@ impl LiveLots {
             _ => lot.accept(None, &now, true),
         };
         let checked = applied.and_then(|()| lot.check_state(&now));
-        checked.map_err(|what| {
+        checked.map_err(|problem| {
             format!(
-                "lot {}: {what}: {command:?} gave {now:?} on {lot:?}",
+                "lot {}: {problem}: {command:?} gave {now:?} on {lot:?}",
                 now.lot
             )
         })
@@ -235,9 +235,9 @@ impl Invariant for LiveLots {
             return Ok(());
         };
         let checked = self.check_entry(entry);
-        checked.map_err(|what| {
+        checked.map_err(|problem| {
             format!(
-                "partition {} entry {}: {what}",
+                "partition {} entry {}: {problem}",
                 entry.partition, entry.index
             )
         })

@@ -58,7 +58,7 @@ impl Money {
         match left == on_its_way {
             true => Ok(on_its_way),
             false => Err(format!(
-                "{left} have left wallets, and {on_its_way} are on their way"
+                "{left} have left wallets, and {on_its_way} are in transit"
             )),
         }
     }

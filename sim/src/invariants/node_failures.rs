@@ -24,7 +24,7 @@ impl Invariant for NodeFailures {
                 error @ (GridError::IdempotencyConflict
                 | GridError::Malformed
                 | GridError::UnknownPartition),
-            ) => Err(format!("a client was told: {error}")),
+            ) => Err(format!("a client received the error: {error}")),
             _ => Ok(()),
         }
     }

@@ -42,9 +42,7 @@ impl Invariant for Once {
             // A key that comes twice in one entry is a retry in the same batch.
             let is_first = first_index == entry.index && carried_out.insert(*key);
             if *replayed == is_first {
-                return Err(format!(
-                    "{place} is carried out again, first at {first_index}"
-                ));
+                return Err(format!("{place} is executed again, first at {first_index}"));
             }
             if reply != before {
                 return Err(format!("{place} says {reply:?}, before {before:?}"));

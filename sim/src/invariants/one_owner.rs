@@ -65,7 +65,7 @@ impl OneOwner {
         };
         replicas.iter().find(is_wrong).map_or(Ok(()), |replica| {
             Err(format!(
-                "at rest {replica:?} is there against the map of epoch {epoch}"
+                "at rest {replica:?} exists contrary to the map of epoch {epoch}"
             ))
         })
     }
@@ -197,7 +197,7 @@ mod tests {
     }
 
     #[test]
-    fn whoever_holds_a_partition_against_the_map_is_found() {
+    fn a_replica_that_the_map_does_not_list_is_found() {
         let first = map(1, &[1, 2, 3]);
         let replica_on = |node: u64| ReplicaState {
             node,

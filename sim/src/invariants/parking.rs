@@ -214,9 +214,9 @@ impl Invariant for Parking {
 
     fn check(&mut self, history: &History, run_event: &RunEvent<'_>) -> Result<(), String> {
         match run_event {
-            RunEvent::Committed(entry) => self.apply(history, entry).map_err(|what| {
+            RunEvent::Committed(entry) => self.apply(history, entry).map_err(|problem| {
                 let (partition, index) = (entry.partition, entry.index);
-                format!("partition {partition} entry {index}: {what}")
+                format!("partition {partition} entry {index}: {problem}")
             }),
             RunEvent::Settled { .. } => self.check_reservations(true),
             _ => Ok(()),

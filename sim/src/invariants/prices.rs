@@ -69,7 +69,7 @@ impl EntryPrices {
             Some((*seat, *price?))
         };
         let prices: Option<SeatPrices> = seats.iter().enumerate().map(price).collect();
-        let prices = prices.ok_or_else(|| format!("nobody asked for hold {hold_id}"))?;
+        let prices = prices.ok_or_else(|| format!("no command requested hold {hold_id}"))?;
         match shown {
             Some(total) if *total != prices.values().sum::<i64>() => Err(format!(
                 "hold {hold_id} costs {total}, and the list says {prices:?}"
@@ -95,7 +95,7 @@ fn is_as_held(holds: &BTreeMap<HoldId, SeatPrices>, hold_id: HoldId, tickets: &[
 impl Prices {
     fn take(
         &mut self,
-        said: &mut EntryPrices,
+        entry_prices: &mut EntryPrices,
         change: &box_office::Change,
         next: Option<&Change>,
     ) -> Result<(), String> {
@@ -114,7 +114,9 @@ impl Prices {
             } => {
                 let list = self.lists.get(&event_id).map_or(&[][..], Vec::as_slice);
                 let is_sold = matches!(next, Some(Change::BoxOffice(C::SeatsSold { hold_id: sold, .. })) if sold == hold_id);
-                if let Some(prices) = said.prices((event_id, *hold_id), (seats, list), is_sold)? {
+                if let Some(prices) =
+                    entry_prices.prices((event_id, *hold_id), (seats, list), is_sold)?
+                {
                     let holds = self.holds.entry((event_id, *buyer)).or_default();
                     holds.insert(*hold_id, prices);
                 }
@@ -130,7 +132,8 @@ impl Prices {
                     .and_then(|holds| holds.get(hold_id))
                     .into_iter()
                     .flatten();
-                said.let_go
+                entry_prices
+                    .let_go
                     .extend(prices.map(|(seat, price)| ((event_id, *seat), *price)));
             }
             C::SeatsSold {
@@ -149,7 +152,7 @@ impl Prices {
                 end: TicketEnd::Moved,
                 ..
             } => {
-                said.moved = tickets.iter().map(|ended| ended.price).collect();
+                entry_prices.moved = tickets.iter().map(|ended| ended.price).collect();
             }
             _ => {}
         }
@@ -169,12 +172,13 @@ impl Invariant for Prices {
         let Some(batch) = &entry.batch else {
             return Ok(());
         };
-        let mut said = EntryPrices::new(entry);
+        let mut entry_prices = EntryPrices::new(entry);
         for (place, change) in batch.changes.iter().enumerate() {
             if let Change::BoxOffice(change) = change {
-                let taken = self.take(&mut said, change, batch.changes.get(place + 1));
+                let taken = self.take(&mut entry_prices, change, batch.changes.get(place + 1));
                 let (partition, index) = (entry.partition, entry.index);
-                taken.map_err(|what| format!("partition {partition} entry {index}: {what}"))?;
+                taken
+                    .map_err(|problem| format!("partition {partition} entry {index}: {problem}"))?;
             }
         }
         Ok(())

@@ -22,7 +22,7 @@ impl Invariant for RejectedCommands {
                 let log = history.get(*partition);
                 if let Some(places) = log.and_then(|log| log.places.get(&key.0)) {
                     return Err(format!(
-                        "partition {partition} key {:032x} was refused for certain and is at {places:?}",
+                        "partition {partition} key {:032x} was definitely rejected and is at {places:?}",
                         key.0
                     ));
                 }
@@ -32,7 +32,7 @@ impl Invariant for RejectedCommands {
                 for (key, _) in &entry.outcomes {
                     if self.refused.contains(&key.0) {
                         return Err(format!(
-                            "partition {} key {:032x} was refused for certain and comes at {}",
+                            "partition {} key {:032x} was definitely rejected and comes at {}",
                             entry.partition, key.0, entry.index
                         ));
                     }

@@ -41,7 +41,7 @@ impl Invariant for ReplicasAgree {
                 }
                 if known.hash != *hash || known.reference_hash != *hash {
                     return Err(format!(
-                        "{place} gives {hash}, node {} had {}, the rules say {}",
+                        "{place} gives {hash}, node {} had {}, the reference state has {}",
                         known.by, known.hash, known.reference_hash
                     ));
                 }

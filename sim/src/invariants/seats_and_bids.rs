@@ -27,9 +27,9 @@ impl Invariant for SeatsAndBids {
             return Ok(());
         };
         let model = self.models.entry(entry.partition).or_default();
-        model.take(batch).map_err(|what| {
+        model.take(batch).map_err(|problem| {
             format!(
-                "partition {} entry {}: {what}",
+                "partition {} entry {}: {problem}",
                 entry.partition, entry.index
             )
         })

@@ -383,7 +383,7 @@ mod tests {
     proptest! {
         /// Old logs replay identically only if both decoders reject the same commands.
         #[test]
-        fn it_accepts_and_rejects_the_same_bytes_as_bincode(
+        fn the_decoder_accepts_and_rejects_the_same_bytes_as_bincode(
             samples in prop::collection::vec(sample(), 1..4),
             damage in any::<[(prop::sample::Index, u8); 32]>(),
         ) {

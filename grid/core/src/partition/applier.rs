@@ -19,7 +19,7 @@ use crate::time::Timestamp;
 use crate::work::{ENTRY_STEPS_MAX, EntryWork};
 
 /// An output buffer shrinks to this capacity, in bytes, after an entry that fits into it.
-const BUFFER_BYTES_KEPT: usize = 64 << 10;
+const BUFFER_BYTES_RETAINED: usize = 64 << 10;
 /// After a larger entry it shrinks to this capacity, because an idle partition may not apply another entry for long.
 const BUFFER_BYTES_KEPT_MAX: usize = 512 << 10;
 
@@ -95,12 +95,12 @@ impl Outputs {
         self.replies.extend_from_slice(&self.changes);
         let hash = hash.chain(index, now.as_millis(), &self.replies);
         for buffer in [&mut self.replies, &mut self.changes] {
-            let kept = match buffer.len() <= BUFFER_BYTES_KEPT {
-                true => BUFFER_BYTES_KEPT,
+            let retained_capacity = match buffer.len() <= BUFFER_BYTES_RETAINED {
+                true => BUFFER_BYTES_RETAINED,
                 false => BUFFER_BYTES_KEPT_MAX,
             };
             buffer.clear();
-            buffer.shrink_to(kept);
+            buffer.shrink_to(retained_capacity);
         }
         (self.changes_encoded, self.heap_bytes) = (0, 0);
         hash

@@ -422,9 +422,9 @@ impl MessageQueues {
                 self.taken = taken.into_iter().collect();
             }
             MessagesSection::Waiting(chunk) => {
-                let first = chunk
-                    .first()
-                    .ok_or_else(|| CodecError::Decode("letters without a letter".to_owned()))?;
+                let first = chunk.first().ok_or_else(|| {
+                    CodecError::Decode("a section of cross-partition messages is empty".to_owned())
+                })?;
                 self.waiting.insert(first.number / CHUNK_NUMBERS, chunk);
             }
         }
@@ -443,12 +443,13 @@ impl MessageQueues {
             ));
         }
         if !all().is_sorted_by(|one, other| one.number < other.number) {
-            return Err("letters are out of order".to_owned());
+            return Err("cross-partition messages are out of order".to_owned());
         }
         match all().last() {
-            Some(last) if last.number > self.counts.sent => {
-                Err(format!("letter {} was never sent", last.number))
-            }
+            Some(last) if last.number > self.counts.sent => Err(format!(
+                "cross-partition message {} was never sent",
+                last.number
+            )),
             _ => Ok(()),
         }
     }
@@ -509,7 +510,7 @@ mod tests {
     }
 
     #[test]
-    fn letters_are_taken_once_and_in_order_however_often_they_are_brought() {
+    fn messages_are_accepted_once_and_in_order_despite_redelivery() {
         let (mut here, mut there) = (MessageQueues::default(), MessageQueues::default());
         for number in 0..600 {
             let to = if number % 3 == 0 { HERE } else { THERE };
@@ -527,7 +528,11 @@ mod tests {
         assert_eq!(here.waiting(), 200, "for this partition itself");
         here.receive(&early);
         assert_eq!(here.acknowledged(THERE).mark, there.taken(HERE).mark);
-        assert_eq!(here.disagreements().count(), 0, "an old receipt is no news");
+        assert_eq!(
+            here.disagreements().count(),
+            0,
+            "an old receipt changes nothing"
+        );
         here.send(Timestamp::ZERO, request(THERE, 7));
         let next = batch(&here, THERE);
         assert_eq!(numbers(&there.take(next)), [601]);
@@ -535,7 +540,7 @@ mod tests {
     }
 
     #[test]
-    fn a_parcel_with_a_gap_or_another_past_is_left_alone() {
+    fn a_batch_with_a_gap_or_a_different_history_is_not_accepted() {
         let (mut here, mut there) = (MessageQueues::default(), MessageQueues::default());
         for number in 0..4 {
             here.send(Timestamp::ZERO, request(THERE, number));
@@ -551,14 +556,14 @@ mod tests {
             [1, 2, 4],
             "up to the one that is late"
         );
-        assert_eq!(there.take(whole), [], "which was another past");
+        assert_eq!(there.take(whole), [], "the histories differ");
         here.receive(&receipt(&there, false));
         assert_eq!(here.disagreements().count(), 1);
         assert_eq!(here.waiting(), 4, "nothing is lost");
     }
 
     #[test]
-    fn one_that_was_restored_to_an_earlier_moment_is_noticed_from_both_sides() {
+    fn sender_and_receiver_detect_a_partition_restored_to_an_earlier_state() {
         let (mut here, mut there) = (MessageQueues::default(), MessageQueues::default());
         here.send(Timestamp::ZERO, request(THERE, 1));
         let before = (here.clone(), there.clone());
@@ -571,19 +576,19 @@ mod tests {
         assert_eq!(
             restored.disagreements().count(),
             1,
-            "they took what was never sent"
+            "the receiver accepted messages that were never sent"
         );
         let (_, restored) = before;
         here.receive(&receipt(&restored, true));
         assert_eq!(
             here.disagreements().count(),
             1,
-            "they forgot what they took"
+            "the receiver lost messages that it had accepted"
         );
     }
 
     #[test]
-    fn settled_partitions_go_on_and_take_nothing_twice() {
+    fn settled_partitions_resume_and_accept_no_message_twice() {
         let (mut here, mut there) = (MessageQueues::default(), MessageQueues::default());
         let send = |here: &mut MessageQueues, number: u64| {
             here.send(
@@ -619,7 +624,7 @@ mod tests {
         send(&mut here, 4);
         let sent = here.sent();
         here.settle(THERE, layout());
-        assert!(here.sent() > sent, "its leader hears of it");
+        assert!(here.sent() > sent, "the leader is notified");
         assert_eq!(bodies(&restored.take(batch(&here, THERE))), [4]);
         here.receive(&receipt(&restored, false));
         assert_eq!((here.waiting(), here.disagreements().count()), (0, 0));
@@ -658,7 +663,7 @@ mod tests {
     }
 
     #[test]
-    fn what_a_snapshot_holds_is_all_there_is() {
+    fn a_snapshot_restores_the_message_queues_completely() {
         let (mut here, mut there) = (MessageQueues::default(), MessageQueues::default());
         for number in 0..700 {
             here.send(Timestamp::ZERO, request(THERE, number));

@@ -223,7 +223,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_errand_ends_once_and_can_be_given_up_and_tried_again() {
+    fn a_job_finishes_once_and_can_be_dead_lettered_and_retried() {
         let mut outbox = Outbox::default();
         for number in 1..=2 {
             let id = Uuid::from_u128(number);
@@ -235,7 +235,7 @@ mod tests {
         };
         let (job, result) = outbox.update(done()).expect("open");
         assert_eq!((job.entity, result), (Uuid::from_u128(1), Some(vec![7])));
-        assert_eq!(outbox.update(done()), None, "it has ended");
+        assert_eq!(outbox.update(done()), None, "the job has finished");
 
         let reason = "ü".repeat(400);
         outbox.update(JobUpdate::GivenUp { number: 2, reason });

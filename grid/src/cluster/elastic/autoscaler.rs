@@ -256,7 +256,7 @@ fn next_removal(
     let Some(&node) = eligible.last().filter(|_| size > target) else {
         return Ok(None);
     };
-    let problems = seen.conditions.in_words();
+    let problems = seen.conditions.describe();
     let obstacle = if !problems.is_empty() {
         problems.as_str()
     } else if !seen.load.is_complete() {

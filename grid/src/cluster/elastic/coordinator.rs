@@ -25,7 +25,7 @@ const COMMIT_WAIT: Duration = Duration::from_secs(3);
 /// Runs until stopped, and is active only while this node leads the meta group.
 pub(crate) async fn run(components: Arc<Components>, stop: CancellationToken) {
     let mut controller = Controller::default();
-    while platform::goes_on_after(PERIOD, &stop).await {
+    while platform::sleep_unless_stopped(PERIOD, &stop).await {
         if stop
             .run_until_cancelled(turn(&components, &mut controller))
             .await

@@ -22,7 +22,7 @@ const ANSWER_WAIT: Duration = Duration::from_secs(1);
 /// Runs on every node until `stop` is cancelled.
 pub(crate) async fn run(components: Arc<Components>, stop: CancellationToken) {
     let mut sampled_at = monotonic_now();
-    while platform::goes_on_after(PERIOD, &stop).await {
+    while platform::sleep_unless_stopped(PERIOD, &stop).await {
         let now = monotonic_now();
         let elapsed = now.saturating_duration_since(std::mem::replace(&mut sampled_at, now));
         let mut report = report_of(&components);

@@ -4,7 +4,8 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
-use async_recursion::async_recursion as boxed;
+// Used to box exported futures, so that other crates do not compile them again.
+use async_recursion::async_recursion;
 use grid_core::PartitionId;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
@@ -275,7 +276,7 @@ async fn placement(
 type Decided<T> = Result<Result<T, Rejection>, GridError>;
 
 impl Router {
-    #[boxed]
+    #[async_recursion]
     async fn ask_about_policy(&self, request: Request, deadline: Instant) -> Decided<Response> {
         let grid_view = &self.grid_view;
         if !grid_view.is_elastic() {
@@ -334,7 +335,7 @@ impl Router {
     ///
     /// # Errors
     /// [`GridError::Unavailable`]; retry with the same token. The inner error is the grid's rejection.
-    #[boxed]
+    #[async_recursion]
     pub async fn reserve_partition(&self, token: Uuid, deadline: Instant) -> Decided<Uuid> {
         let entity = match self
             .ask_about_policy(Request::Reserve { token }, deadline)
@@ -354,7 +355,7 @@ impl NodeClient {
     ///
     /// # Errors
     /// As for [`Self::scale`].
-    #[boxed]
+    #[async_recursion]
     pub async fn resolve_halt(
         &self,
         partition: PartitionId,
@@ -387,7 +388,7 @@ impl NodeClient {
     ///
     /// # Errors
     /// As for [`Self::scale`].
-    #[boxed]
+    #[async_recursion]
     pub async fn release_partition(&self, entity: Uuid, deadline: Instant) -> Decided<bool> {
         let response = self
             .ask_about_policy(Request::Release { entity }, deadline)
@@ -399,7 +400,7 @@ impl NodeClient {
     ///
     /// # Errors
     /// [`GridError::Unavailable`]; the call is safe to retry. The inner error is the grid's rejection.
-    #[boxed]
+    #[async_recursion]
     pub async fn scale(
         &self,
         settings: Option<ScalingSettings>,
@@ -417,7 +418,7 @@ impl NodeClient {
     ///
     /// # Errors
     /// As for [`Self::scale`].
-    #[boxed]
+    #[async_recursion]
     pub async fn placement(
         &self,
         leaders: Option<LeaderPreferences>,

@@ -183,7 +183,7 @@ impl Model {
             let map = self.map();
             for (node, _) in map.members().filter(|(node, _)| map.is_leaving(*node)) {
                 self.space
-                    .carry_out(MapCommand::Remove { node })
+                    .apply_command(MapCommand::Remove { node })
                     .expect("empty");
             }
             self.lead();
@@ -198,7 +198,7 @@ impl Model {
                 fewer_copies: false,
             };
             let (command, _) = prepare(map, &action, &self.conditions()).expect("a safe drain");
-            self.space.carry_out(command).expect("a safe drain");
+            self.space.apply_command(command).expect("a safe drain");
         }
         let status = ScaleStatus {
             policy: self.policy.clone(),
@@ -214,7 +214,7 @@ impl Model {
             let mut joining = info(*node, self.zones[(*node as usize - 1) % self.zones.len()]);
             joining.incarnation = self.now_s;
             self.space
-                .carry_out(MapCommand::Join(joining))
+                .apply_command(MapCommand::Join(joining))
                 .expect("a free ID");
         }
     }
@@ -358,7 +358,7 @@ fn the_grid_grows_ahead_of_an_on_sale_holds_still_while_it_opens_and_shrinks_aft
     let changes = model.changes;
     model
         .space
-        .carry_out(MapCommand::Join(info(7, "a")))
+        .apply_command(MapCommand::Join(info(7, "a")))
         .expect("joins");
     model.run(10);
     assert_eq!(

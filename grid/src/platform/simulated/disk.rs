@@ -362,7 +362,7 @@ mod tests {
     }
 
     #[test]
-    fn a_crash_keeps_what_was_synced_and_nothing_else_is_certain() {
+    fn only_synced_data_is_certain_to_survive_a_crash() {
         let path = Path::new("/node-1/log");
         for loss in [CrashLoss::All, CrashLoss::Some, CrashLoss::Nothing] {
             let mut disk = disk();
@@ -380,7 +380,7 @@ mod tests {
     }
 
     #[test]
-    fn a_name_that_was_not_synced_may_go() {
+    fn an_unsynced_directory_entry_may_be_lost() {
         let mut disk = disk();
         let (part, whole) = (Path::new("/node-1/a.part"), Path::new("/node-1/a"));
         disk.create(part).expect("on").lock().sync();

@@ -217,7 +217,7 @@ impl io::Write for File {
 #[derive(Debug)]
 pub(crate) struct AsyncFile(File);
 
-#[expect(clippy::unused_async, reason = "the machine's waits")]
+#[expect(clippy::unused_async, reason = "the real implementation waits")]
 impl AsyncFile {
     pub(crate) async fn open(path: impl AsRef<Path>) -> io::Result<Self> {
         File::open(path).map(Self)
@@ -260,7 +260,7 @@ pub(crate) mod fs {
     const DISK_BYTES: u64 = 1 << 40;
 
     /// Does nothing: the simulation has no page cache.
-    pub(crate) fn forget_cached(_file: &File) {}
+    pub(crate) fn evict_page_cache(_file: &File) {}
 
     /// The space on a simulated disk, which is either entirely free or full.
     pub(crate) fn room(path: &Path) -> Option<DiskRoom> {

@@ -40,7 +40,7 @@ pub(crate) mod net {
     pub(crate) use super::Listener;
 
     /// Unwraps a bound socket, which is already registered with the runtime.
-    #[expect(clippy::unnecessary_wraps, reason = "the machine's can fail")]
+    #[expect(clippy::unnecessary_wraps, reason = "the real implementation can fail")]
     pub(crate) fn listen(listener: Listener) -> io::Result<TcpListener> {
         Ok(listener.0)
     }

@@ -354,7 +354,7 @@ pub(crate) mod random {
     /// Simulated randomness cannot fail.
     pub(crate) type Error = std::convert::Infallible;
 
-    #[expect(clippy::unnecessary_wraps, reason = "the machine's can fail")]
+    #[expect(clippy::unnecessary_wraps, reason = "the real implementation can fail")]
     pub(crate) fn fill(bytes: &mut [u8]) -> Result<(), Error> {
         for part in bytes.chunks_mut(8) {
             part.copy_from_slice(&super::draw().to_le_bytes()[..part.len()]);
@@ -362,7 +362,7 @@ pub(crate) mod random {
         Ok(())
     }
 
-    #[expect(clippy::unnecessary_wraps, reason = "the machine's can fail")]
+    #[expect(clippy::unnecessary_wraps, reason = "the real implementation can fail")]
     pub(crate) fn u64() -> Result<u64, Error> {
         Ok(super::draw())
     }

@@ -245,7 +245,7 @@ mod tests {
     }
 
     #[test]
-    fn at_the_hard_bound_only_what_drains_is_taken() {
+    fn at_the_hard_bound_only_draining_commands_are_admitted() {
         let backlog = backlog();
         backlog.measured(MAX, 0, 1, 1);
         assert_eq!(backlog.status().state, BacklogState::Refusing);
@@ -266,7 +266,7 @@ mod tests {
     }
 
     #[test]
-    fn no_more_are_delayed_than_the_bound() {
+    fn the_number_of_delayed_commands_is_bounded() {
         let backlog = backlog();
         backlog.allowed_per_s.store(1_000, Ordering::Relaxed);
         let now = Instant::now();

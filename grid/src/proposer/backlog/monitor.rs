@@ -18,12 +18,12 @@ const PERIOD: Duration = Duration::from_millis(500);
 /// Measures until `stop` is cancelled. Must not run if no pump reads the changes.
 pub(crate) async fn run(backlog: Arc<Backlog>, held: Arc<ReplicaTable>, stop: CancellationToken) {
     let mut pumped_before: BTreeMap<PartitionId, u64> = BTreeMap::new();
-    let mut looked_at = platform::monotonic_now();
+    let mut checked_at = platform::monotonic_now();
     let mut before = BacklogState::Open;
-    while platform::goes_on_after(PERIOD, &stop).await {
+    while platform::sleep_unless_stopped(PERIOD, &stop).await {
         let now = platform::monotonic_now();
-        let elapsed = now.saturating_duration_since(looked_at);
-        looked_at = now;
+        let elapsed = now.saturating_duration_since(checked_at);
+        checked_at = now;
         let (mut bytes, mut drained, mut led, mut all) = (0, 0.0, 0, 0);
         for (partition, member) in held.replicas() {
             all += 1;
@@ -53,7 +53,7 @@ pub(crate) async fn run(backlog: Arc<Backlog>, held: Arc<ReplicaTable>, stop: Ca
                 state = ?status.state,
                 bytes,
                 drained_bytes_per_s = status.drained_bytes_per_s,
-                "what waits for the database has passed a bound"
+                "the data pump's backlog has crossed a limit"
             );
             before = status.state;
         }

@@ -67,7 +67,7 @@ impl ReplicaState {
     }
 
     pub(super) fn halt_locked(&self, state: &mut Box<dyn Partition>, mut halt: Halt) {
-        tracing::error!(partition = %self.partition, %halt, "the replica halts; `grid doctor` says what to do");
+        tracing::error!(partition = %self.partition, %halt, "the replica halts; run `grid doctor` for the next steps");
         halt.is_replay |= halt.index <= self.applied_before.load(Ordering::Relaxed);
         let stored = self.halts.update(|record| {
             halt.after_decision = record.decision;

@@ -36,7 +36,7 @@ async fn frames_that_break_the_protocol_end_their_connection_only() {
     };
     for bad in [u32::MAX.to_le_bytes().to_vec(), reply_to_nothing] {
         let mut socket = introduced(&one.address).await;
-        socket.write_all(&bad).await.expect("it listens");
+        socket.write_all(&bad).await.expect("the node listens");
         closed_by_peer(socket).await;
     }
     // The raw sockets claimed to be node 2 and so replaced its connection. Node 2 takes some time to notice.
@@ -80,7 +80,7 @@ async fn a_restarted_peer_is_found_again() {
     two.transport.shutdown().await;
     assert!(queued.1.is_closed());
     drop(queued);
-    assert!(two.handler.upgrade().is_none(), "the handler is let go of");
+    assert!(two.handler.upgrade().is_none(), "the handler is dropped");
     assert_eq!(
         two.call(1, ECHO, &Bytes::new()).await,
         Err(TransportError::ShutDown)
@@ -105,10 +105,10 @@ async fn a_restarted_peer_is_found_again() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_full_queue_refuses_and_room_lets_waiting_senders_go_on() {
+async fn a_full_queue_rejects_frames_and_waiting_senders_resume_when_it_drains() {
     let (one, _address, two) = alone();
     two.set_nonblocking(true).expect("it is a socket");
-    let two = tokio::net::TcpListener::from_std(two).expect("it listens");
+    let two = tokio::net::TcpListener::from_std(two).expect("the node listens");
     let mut peers = Vec::new();
     for _ in Lane::ALL {
         let (mut socket, _) = two.accept().await.expect("node 1 dials");
@@ -141,7 +141,7 @@ async fn a_full_queue_refuses_and_room_lets_waiting_senders_go_on() {
 }
 
 #[tokio::test]
-async fn a_peer_that_stops_reading_or_falls_silent_is_given_up() {
+async fn a_peer_that_stops_reading_or_falls_silent_is_disconnected() {
     let impatient = WriteTimeouts {
         write_stall: Duration::from_millis(20),
         ping_after: Duration::from_millis(5),
@@ -176,7 +176,7 @@ async fn a_peer_that_stops_reading_or_falls_silent_is_given_up() {
 /// A side that waits for a stream's next message sends nothing. A dead peer must not leave it waiting forever.
 #[tokio::test]
 async fn a_stream_that_only_listens_notices_that_its_peer_is_gone() {
-    let patience = WriteTimeouts {
+    let timeouts = WriteTimeouts {
         write_stall: LONG,
         ping_after: Duration::from_millis(5),
         silence: Duration::from_millis(20),
@@ -197,7 +197,7 @@ async fn a_stream_that_only_listens_notices_that_its_peer_is_gone() {
     };
     tokio::select! {
         () = peer => {}
-        end = write_frames(&connection, near, patience) => {
+        end = write_frames(&connection, near, timeouts) => {
             assert!(matches!(end, WriteEnd::Silent), "{end}");
         }
     }

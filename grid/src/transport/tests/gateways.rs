@@ -64,7 +64,7 @@ fn forbidden(node: &Node) -> u64 {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_gateway_is_served_what_gateways_may_ask_and_nothing_else() {
+async fn a_gateway_may_use_only_the_gateway_services() {
     let (mut one, address, _two) = alone();
     let visitor = gateway(&address, WHICHEVER_GRID, plain());
     let seen = visitor
@@ -98,10 +98,10 @@ async fn a_gateway_is_served_what_gateways_may_ask_and_nothing_else() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_gateway_of_another_grid_is_refused_and_one_with_a_nodes_number_replaces_nobody() {
+async fn a_foreign_gateway_is_rejected_and_a_gateway_with_a_nodes_id_replaces_no_node() {
     let (one, two) = pair().await;
     let stranger = gateway(&one.address, GRID + 1, plain());
-    until("it is told why", || {
+    until("the gateway receives the reason", || {
         let rejection = stranger.rejection(1);
         rejection.is_some_and(|rejection| rejection.reason == RejectionReason::GridId)
     })
@@ -138,7 +138,7 @@ async fn a_certificate_makes_a_gateway_or_a_node_and_never_both() {
     assert!(of_node.security().check_gateway().is_err());
     let misused = gateway(&address, GRID, of_node.security());
     for refused in [&posing, &misused] {
-        until("it is told why", || {
+        until("the gateway receives the reason", || {
             let rejection = refused.rejection(1);
             rejection.is_some_and(|rejection| rejection.reason == RejectionReason::Certificate)
         })

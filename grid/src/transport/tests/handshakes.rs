@@ -3,7 +3,7 @@
 use super::*;
 
 #[tokio::test(flavor = "multi_thread")]
-async fn nodes_that_do_not_belong_together_say_why() {
+async fn incompatible_nodes_report_the_reason() {
     for (grid_id, fingerprint, reason) in [
         (GRID + 1, "f", RejectionReason::GridId),
         (GRID, "g", RejectionReason::Fingerprint),
@@ -58,7 +58,7 @@ async fn an_acceptor_names_the_reason_of_its_refusal() {
         socket
             .write_all(&hello_message(version, &hello))
             .await
-            .expect("it listens");
+            .expect("the node listens");
         assert_eq!(read_rejection(&mut socket).await, Some(reason));
         closed_by_peer(socket).await;
     }

@@ -1,6 +1,6 @@
 //! Peers that are added and removed while the transport runs, and guests.
 
-use super::super::handshake::WHOEVER;
+use super::super::handshake::ANY_NODE;
 use super::*;
 
 fn spec(address: &str, incarnation: Option<u64>) -> PeerSpec {
@@ -18,7 +18,7 @@ fn only(peer: u64, spec: PeerSpec) -> PeerTable {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_removed_peer_is_cut_off_and_told_why() {
+async fn a_removed_peer_is_disconnected_with_a_reason() {
     let (one, two) = pair().await;
     // Node 2 connected with incarnation 2, so a table with that incarnation changes nothing.
     let known = only(2, spec(&two.address, Some(2)));
@@ -34,7 +34,7 @@ async fn a_removed_peer_is_cut_off_and_told_why() {
     until("the connection is closed", || before.is_closed()).await;
     let response = one.call(2, ECHO, &Bytes::new()).await;
     assert_eq!(response, Err(TransportError::UnknownPeer { peer: 2 }));
-    until("the other is told", || {
+    until("the removed peer receives the reason", || {
         let rejection = two.transport.rejection(1);
         rejection.is_some_and(|rejection| rejection.reason == RejectionReason::Removed)
     })
@@ -49,7 +49,7 @@ async fn a_removed_peer_is_cut_off_and_told_why() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn another_disk_under_a_known_number_is_refused_by_both_sides() {
+async fn another_disk_under_a_known_node_id_is_rejected_by_both_sides() {
     let (one, two) = pair().await;
     one.transport
         .set_peers(only(2, spec(&two.address, Some(77))));
@@ -79,7 +79,7 @@ async fn a_peer_is_found_at_any_of_its_addresses() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_guest_may_ask_what_guests_may_and_nothing_else() {
+async fn a_guest_may_use_only_the_guest_services() {
     let (one, address, _two) = alone();
     let (listener, own_address) = listen();
     // Node 9 is not a member, and does not know the ID of the node that it dials.
@@ -119,13 +119,13 @@ async fn a_guest_may_ask_what_guests_may_and_nothing_else() {
     // A member may not use the wildcard node ID that guests use.
     let mut socket = dial(&address).await;
     let unsure = Hello {
-        to: WHOEVER,
+        to: ANY_NODE,
         ..hello()
     };
     socket
         .write_all(&hello_message(PROTOCOL_VERSION, &unsure))
         .await
-        .expect("it listens");
+        .expect("the node listens");
     assert_eq!(
         read_rejection(&mut socket).await,
         Some(RejectionReason::WrongNode)

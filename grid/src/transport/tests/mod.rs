@@ -174,14 +174,17 @@ fn start_with(
     }
 }
 
-/// Polls until `condition` holds. Panics with `what` on timeout.
-async fn until(what: &str, condition: impl Fn() -> bool) {
+/// Polls until `condition` holds. Panics with `expectation` on timeout.
+async fn until(expectation: &str, condition: impl Fn() -> bool) {
     let wait = async {
         while !condition() {
             tokio::time::sleep(Duration::from_millis(2)).await;
         }
     };
-    assert!(tokio::time::timeout(LONG, wait).await.is_ok(), "{what}");
+    assert!(
+        tokio::time::timeout(LONG, wait).await.is_ok(),
+        "{expectation}"
+    );
 }
 
 impl Node {
@@ -237,7 +240,7 @@ fn hello() -> Hello {
 }
 
 async fn dial(address: &str) -> TcpStream {
-    TcpStream::connect(address).await.expect("it listens")
+    TcpStream::connect(address).await.expect("the node listens")
 }
 
 async fn introduced(address: &str) -> TcpStream {

@@ -64,7 +64,7 @@ async fn the_largest_payload_passes_and_a_larger_one_is_refused() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_request_that_is_given_up_leaves_nothing_behind() {
+async fn a_cancelled_request_leaves_no_state_behind() {
     let (one, mut two) = pair().await;
     let short = Duration::from_millis(5);
     let timed_out = one
@@ -86,7 +86,7 @@ async fn a_request_that_is_given_up_leaves_nothing_behind() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_dropped_replier_tells_the_caller() {
+async fn a_dropped_replier_fails_the_request() {
     let (one, mut two) = pair().await;
     let rejected = Err(TransportError::Rejected { peer: 2 });
     assert_eq!(one.call(2, DROP, &Bytes::new()).await, rejected);
@@ -111,7 +111,7 @@ async fn a_panic_in_the_handler_is_a_lost_connection() {
 }
 
 #[test]
-fn an_error_says_whether_to_retry_and_what_is_known() {
+fn an_error_states_whether_to_retry_and_whether_the_request_may_have_been_sent() {
     let peer = 2;
     let unsent = [
         TransportError::Unreachable { peer },

@@ -117,8 +117,14 @@ async fn an_overflow_resets_that_stream_only() {
         Err(TransportError::StreamReset)
     );
     for number in 0..STREAM_QUEUE_MAX {
-        let message = far_receiver.recv().await.expect("what had arrived");
-        assert_eq!(&message.expect("is kept")[..], number.to_le_bytes());
+        let message = far_receiver
+            .recv()
+            .await
+            .expect("a message from before the reset");
+        assert_eq!(
+            &message.expect("the message is still delivered")[..],
+            number.to_le_bytes()
+        );
     }
     assert_eq!(
         far_receiver.recv().await,

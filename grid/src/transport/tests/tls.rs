@@ -208,14 +208,14 @@ async fn a_node_with_anothers_certificate_is_refused_on_both_sides() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn plaintext_and_tls_tell_each_other_that_they_differ() {
+async fn a_plaintext_node_and_a_tls_node_both_report_the_mismatch() {
     let authority = Authority::new();
     let (one, two) = pair_of(Files::of(&authority, 1).security(), plaintext());
     both_refuse(&one, &two, RejectionReason::Plaintext).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_client_without_a_certificate_is_told_that_it_needs_one() {
+async fn a_client_without_a_certificate_receives_a_tls_alert() {
     let authority = Authority::new();
     let files = Files::of(&authority, 1);
     let (listener, address) = listen();

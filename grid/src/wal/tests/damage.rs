@@ -30,7 +30,7 @@ fn filled(segments: u64) -> tempfile::TempDir {
 }
 
 #[test]
-fn a_batch_torn_at_any_byte_loses_only_what_was_not_synced() {
+fn a_batch_torn_at_any_byte_loses_only_unsynced_records() {
     let directory = tempfile::tempdir().expect("a directory");
     let (wal, _) = open(directory.path());
     vote(&wal, 1, b"old");

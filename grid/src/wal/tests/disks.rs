@@ -7,7 +7,7 @@ use super::super::{RoomLevel, SegmentCheck};
 use super::*;
 
 /// The timeout for every wait in these tests.
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 
 fn copy_with_manifest(directory: &Path) -> tempfile::TempDir {
     let copied = copy(directory);
@@ -15,10 +15,13 @@ fn copy_with_manifest(directory: &Path) -> tempfile::TempDir {
     copied
 }
 
-fn wait_until(what: &str, mut holds: impl FnMut() -> bool) {
-    let deadline = Instant::now() + PATIENCE;
+fn wait_until(expectation: &str, mut holds: impl FnMut() -> bool) {
+    let deadline = Instant::now() + TIMEOUT;
     while !holds() {
-        assert!(Instant::now() < deadline, "waited in vain: {what}");
+        assert!(
+            Instant::now() < deadline,
+            "timed out waiting for: {expectation}"
+        );
         std::thread::sleep(Duration::from_millis(2));
     }
 }
@@ -166,7 +169,7 @@ fn a_log_without_room_refuses_then_waits_and_goes_on_by_itself() {
     assert!(wal.failure().borrow().is_none());
     fs::remove_dir(&obstacle).expect("removed");
     result
-        .recv_timeout(PATIENCE)
+        .recv_timeout(TIMEOUT)
         .expect("answered")
         .expect("appended");
     voted.recv().expect("answered").expect("voted");
@@ -194,7 +197,7 @@ fn a_log_that_waits_for_room_can_be_closed() {
 }
 
 #[test]
-fn half_a_spare_does_not_keep_the_room() {
+fn a_partial_spare_segment_releases_its_disk_space() {
     let directory = tempfile::tempdir().expect("a directory");
     // No disk has this much free space.
     let (wal, _) = Wal::open(WalOptions {
@@ -232,7 +235,7 @@ fn damaged(wal: &Wal) -> Vec<u64> {
 }
 
 #[test]
-fn reading_again_finds_a_flipped_bit_in_any_record_and_a_lost_or_shortened_file() {
+fn scrubbing_finds_a_flipped_bit_in_any_record_and_a_lost_or_truncated_file() {
     let directory = with_a_group_in_the_first_segment();
     let (wal, _) = open(directory.path());
     let last = last_index(&wal);
@@ -262,7 +265,7 @@ fn reading_again_finds_a_flipped_bit_in_any_record_and_a_lost_or_shortened_file(
 }
 
 #[test]
-fn records_longer_than_what_is_read_at_a_time_are_read_whole() {
+fn records_longer_than_the_read_buffer_are_read_whole() {
     let directory = tempfile::tempdir().expect("a directory");
     let (wal, _) = Wal::open(WalOptions {
         segment_bytes: 8 << 20,
@@ -281,11 +284,11 @@ fn records_longer_than_what_is_read_at_a_time_are_read_whole() {
 }
 
 #[test]
-fn a_damaged_segment_goes_when_its_groups_have_let_go_of_it() {
+fn a_damaged_segment_is_freed_once_no_group_pins_it() {
     let directory = with_a_group_in_the_first_segment();
     let (wal, _) = open(directory.path());
     assert!(wal.must_unpin(usize::MAX).is_empty());
-    wal.condemn(2);
+    wal.mark_corrupt(2);
     assert_eq!(wal.must_unpin(usize::MAX), [1, 9]);
     let last = last_index(&wal);
     purge(&wal, 9, 3);
@@ -294,9 +297,9 @@ fn a_damaged_segment_goes_when_its_groups_have_let_go_of_it() {
     assert!(wal.must_unpin(usize::MAX).is_empty());
     assert!(!wal.has_segment(1) && !wal.has_segment(2) && wal.has_segment(3));
 
-    // Condemning the active segment forces a rotation, so that it can be freed too.
+    // Marking the active segment corrupt forces a rotation, so that it can be freed too.
     append(&wal, 1, entries(last + 1..last + 2, 10));
-    wal.condemn(3);
+    wal.mark_corrupt(3);
     append(&wal, 1, entries(last + 2..last + 3, 10));
     purge(&wal, 1, last + 1);
     vote(&wal, 1, b"vote");

@@ -228,7 +228,7 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 48, ..ProptestConfig::default() })]
 
     #[test]
-    fn the_log_is_what_the_model_says(steps in prop::collection::vec(step(), 1..80)) {
+    fn the_log_matches_its_model(steps in prop::collection::vec(step(), 1..80)) {
         let mut run = Run::new();
         for step in steps {
             run.apply(&step);

@@ -143,7 +143,7 @@ fn many_threads_share_syncs() {
 }
 
 #[test]
-fn what_cannot_be_kept_is_refused_and_the_log_goes_on() {
+fn invalid_appends_are_rejected_and_the_log_stays_usable() {
     let directory = tempfile::tempdir().expect("a directory");
     let (wal, _) = open(directory.path());
     append(&wal, 1, entries(1..2, 10));
@@ -159,7 +159,7 @@ fn what_cannot_be_kept_is_refused_and_the_log_goes_on() {
 }
 
 #[test]
-fn a_close_finishes_what_is_queued_and_later_operations_fail() {
+fn closing_finishes_queued_operations_and_fails_later_ones() {
     let directory = tempfile::tempdir().expect("a directory");
     let (wal, _) = open(directory.path());
     let (waiting, mut results) = (1..50_u64, Vec::new());

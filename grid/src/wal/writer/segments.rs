@@ -65,8 +65,8 @@ impl Writer {
         self.manifest.set_oldest(oldest)?;
         let freed: Vec<PathBuf> = {
             let mut segments = self.shared.segments.lock();
-            let kept = segments.split_off(&oldest);
-            let freed = std::mem::replace(&mut *segments, kept);
+            let retained = segments.split_off(&oldest);
+            let freed = std::mem::replace(&mut *segments, retained);
             freed
                 .into_values()
                 .map(|segment| segment.path.clone())
