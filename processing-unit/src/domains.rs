@@ -186,7 +186,7 @@ macro_rules! states {
                     $($(Ok(Notice::$Message(notice)) => {
                         self.$field.$receive(context, message, notice $(, &mut self.$receive_with)*);
                     })*)*
-                    Err(_) => self.unread.keep(context.now(), message),
+                    Err(_) => self.unread.store(context.now(), message),
                 }
             }
 
@@ -200,7 +200,7 @@ macro_rules! states {
                 let task = read_task(&job.body);
                 if let Some(pack) = task.as_ref().and_then(|task| self.away_of_job(job, task)) {
                     let waiting = Waiting::Errand(job.clone(), result.map(ByteBuf::from));
-                    return self.ended.keep(pack.entity, waiting);
+                    return self.ended.queue_input(pack.entity, waiting);
                 }
                 match task {
                     $($(Some(Task::$Job(task)) => {
@@ -291,7 +291,7 @@ impl Domains {
     }
 
     /// Delivers stored cross-partition messages that have become readable. Returns whether there were any.
-    pub(crate) fn deliver_kept(&mut self, context: Context, limit: usize) -> bool {
+    pub(crate) fn deliver_readable(&mut self, context: Context, limit: usize) -> bool {
         let readable = self
             .unread
             .take(context.feature_level(), context.now(), limit);
@@ -369,8 +369,8 @@ impl Domains {
         let mut all = self.oldest().into_iter().chain(named);
         all.try_for_each(|domain| domain.check_invariants())?;
         let box_office = &self.sales.box_office;
-        self.sales.waiting_rooms.check_beside(box_office)?;
-        self.orders.check_beside(box_office)?;
-        self.ended.check_beside(self.spaces())
+        self.sales.waiting_rooms.check_invariants_with(box_office)?;
+        self.orders.check_invariants_with(box_office)?;
+        self.ended.check_invariants_with(self.spaces())
     }
 }

@@ -14,7 +14,7 @@ const EPOCH_DAYS: u64 = 719_468;
 /// Of 400 years, after which the calendar repeats.
 const ERA_DAYS: u64 = 146_097;
 
-/// A time in the state, written for people as RFC 3339 says.
+/// A time in the state. Its text form is RFC 3339.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Moment(pub Timestamp);
 
@@ -37,7 +37,7 @@ impl Moment {
         Self::from_millis(first_day.map_or(u64::MAX, |day| day.saturating_mul(DAY_MS)))
     }
 
-    /// What is as far from `to` as this is from `from`.
+    /// This moment, shifted by the distance from `from` to `to`.
     #[must_use]
     pub fn shifted(self, from: Timestamp, to: Timestamp) -> Self {
         Self(Timestamp::from_millis(
@@ -91,7 +91,7 @@ impl fmt::Display for Moment {
     }
 }
 
-/// Reads what RFC 3339 allows. What is finer than a millisecond is left out.
+/// Parses RFC 3339, truncating to milliseconds.
 fn read(text: &str) -> Option<Moment> {
     let (clock, rest) = text.split_at_checked(19)?;
     let number = |from: usize, to: usize| clock.get(from..to)?.parse::<u64>().ok();
@@ -146,7 +146,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_moment_is_written_by_the_calendar() {
+    fn a_moment_is_formatted_as_a_calendar_date() {
         for (ms, text) in [
             (0, "1970-01-01T00:00:00.000Z"),
             (951_782_400_000, "2000-02-29T00:00:00.000Z"),
@@ -197,7 +197,7 @@ mod tests {
     }
 
     #[test]
-    fn every_day_of_800_years_comes_back() {
+    fn every_day_of_800_years_round_trips() {
         for day in 0..292_194 {
             assert_eq!(days(date(day)), Some(day));
         }

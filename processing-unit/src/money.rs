@@ -89,7 +89,7 @@ impl Currency {
             .filter_map(|(code, _)| std::str::from_utf8(*code).ok())
     }
 
-    /// The three letters.
+    /// The three-letter ISO 4217 code.
     #[must_use]
     pub fn code(&self) -> &str {
         std::str::from_utf8(&self.0).unwrap_or("???")
@@ -343,7 +343,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn amounts_are_read_exactly_or_refused() {
+    fn amounts_are_parsed_exactly_or_rejected() {
         let eur = Currency::from_code("EUR").expect("known");
         let jpy = Currency::from_code("JPY").expect("known");
         assert_eq!(eur.parse_amount("150.00"), Ok(15_000));
@@ -362,8 +362,8 @@ mod tests {
             (jpy, "12.000"),
         ] {
             let expected = currency.minor_digits();
-            let refused = Err(AmountError::Digits { expected });
-            assert_eq!(currency.parse_amount(text), refused, "{text}");
+            let error = Err(AmountError::Digits { expected });
+            assert_eq!(currency.parse_amount(text), error, "{text}");
         }
         assert_eq!(eur.parse_amount("-1.00"), Err(AmountError::Negative));
         assert_eq!(

@@ -170,7 +170,7 @@ impl Unit {
             Query::Auction(query) => ended.away_for_auction(query),
             Query::BoxOffice(query) => ended.away_for_sale(query),
             Query::WaitingRoom(query) => ended.away_for_room(query),
-            Query::Domain(Named(question)) => self.domains.away_for(question),
+            Query::Domain(Named(domain_query)) => self.domains.away_for(domain_query),
             Query::Prepared(_) => None,
         }
     }
@@ -405,7 +405,7 @@ impl Space for Unit {
             self.domains.reserves.refill();
         }
         // Each call looks at all unread messages, so it takes many whatever the limit.
-        let has_readable = self.domains.deliver_kept(context, TICK_DEADLINES_MAX);
+        let has_readable = self.domains.deliver_readable(context, TICK_DEADLINES_MAX);
         if has_readable && context.feature_level() >= LEVEL_CONTAINMENT {
             // They are the next deadlines now, and the caller must learn their entity first.
             return;
@@ -454,16 +454,16 @@ impl Space for Unit {
                 let answer = sales.waiting_rooms.query(&sales.box_office, query);
                 Part::whole(Answer::WaitingRoom(answer))
             }
-            Query::Domain(Named(question)) => {
-                Part::whole(Answer::Domain(Named(self.domains.query(question))))
+            Query::Domain(Named(domain_query)) => {
+                Part::whole(Answer::Domain(Named(self.domains.query(domain_query))))
             }
             Query::Prepared(_) => Part::whole(Answer::Prepared),
         }
     }
 
     fn slow_answer(&self, query: &Query) -> Option<SlowAnswer<Answer>> {
-        let question = match query {
-            Query::Domain(Named(question)) => question,
+        let domain_query = match query {
+            Query::Domain(Named(domain_query)) => domain_query,
             Query::Prepared(event_id) => {
                 let preparation = self.preparing.of(*event_id)?;
                 return Some(Box::new(move || {
@@ -480,13 +480,13 @@ impl Space for Unit {
             ..
         } = &self.domains;
         let wrapped = |answer| Answer::Domain(Named(answer));
-        match question {
-            domains::DomainQuery::Show(question) => {
-                let answer = ShowSpace::slow_answer(question, sales, orders)?;
+        match domain_query {
+            domains::DomainQuery::Show(domain_query) => {
+                let answer = ShowSpace::slow_answer(domain_query, sales, orders)?;
                 Some(Box::new(move || wrapped(domains::Answer::Show(answer()))))
             }
-            domains::DomainQuery::Ended(question) => {
-                let answer = ended.slow_answer(question, self.domains.spaces())?;
+            domains::DomainQuery::Ended(domain_query) => {
+                let answer = ended.slow_answer(domain_query, self.domains.spaces())?;
                 Some(Box::new(move || wrapped(domains::Answer::Ended(answer()))))
             }
             domains::DomainQuery::Units(query) => {

@@ -1,5 +1,5 @@
-//! What happens at the limits that scripts do not reach: a tick that fires less than is due, the
-//! memory of expired holds, bytes that are no slot, lists of more than one look at the state brings.
+//! Limits that the scripts do not reach: a tick that fires only some due deadlines, the
+//! record of expired holds, damaged slots, and lists that are read in several parts.
 
 use grid_core::entry::LEVEL_FIRST;
 use grid_core::{ApplyContext, Part, PartitionId, Slot, Space as _, SpaceView as _, Timestamp};
@@ -170,7 +170,7 @@ fn a_tick_fires_the_earliest_up_to_its_limit() {
 }
 
 #[test]
-fn a_late_bid_is_refused_before_its_tick_comes() {
+fn a_late_bid_is_rejected_before_its_tick() {
     let mut driver = Driver::default();
     let (auction_id, command) = create_auction(1, 100);
     driver.apply(0, command);
@@ -192,7 +192,7 @@ fn a_late_bid_is_refused_before_its_tick_comes() {
 }
 
 #[test]
-fn an_expired_hold_is_refused_before_its_tick_comes() {
+fn an_expired_hold_is_rejected_before_its_tick() {
     let mut driver = Driver::default();
     driver.apply(0, create_event());
     let hold_id = driver.hold(0, "A-R-1").expect("free");
@@ -213,19 +213,19 @@ fn the_oldest_expired_hold_is_forgotten_first() {
         now_ms += HOLD_MS;
         driver.fire_due(now_ms, 1);
     }
-    let refusal = |reply| match reply {
-        Reply::BoxOffice(Err(refusal)) => refusal,
+    let rejection = |reply| match reply {
+        Reply::BoxOffice(Err(rejection)) => rejection,
         other => panic!("confirmed after expiry: {other:?}"),
     };
-    let first = refusal(driver.confirm(now_ms, holds[0]));
+    let first = rejection(driver.confirm(now_ms, holds[0]));
     assert_eq!(first, box_office::Rejection::HoldNotFound);
-    let second = refusal(driver.confirm(now_ms, holds[1]));
+    let second = rejection(driver.confirm(now_ms, holds[1]));
     assert_eq!(second, box_office::Rejection::HoldExpired);
     assert_eq!(driver.unit.check_invariants(), Ok(()));
 }
 
 #[test]
-fn a_view_does_not_see_what_comes_later() {
+fn a_view_does_not_see_later_changes() {
     let mut driver = Driver::default();
     driver.apply(0, create_event());
     let slot = Slot::of(event_id().0);
@@ -245,7 +245,7 @@ fn a_view_does_not_see_what_comes_later() {
 }
 
 #[test]
-fn bytes_that_are_no_slot_are_refused() {
+fn a_truncated_or_padded_slot_is_rejected_and_a_flipped_bit_never_panics() {
     let mut driver = Driver::default();
     driver.apply(0, create_event());
     driver.hold(0, "A-R-1").expect("free");
@@ -276,7 +276,7 @@ fn bytes_that_are_no_slot_are_refused() {
 }
 
 #[test]
-fn a_bid_by_nobody_is_refused_where_it_is_read() {
+fn a_slot_with_a_bid_by_an_unknown_bidder_is_not_restored() {
     let mut driver = Driver::default();
     let (auction_id, command) = create_auction(1, 100);
     driver.apply(0, command);
@@ -298,10 +298,10 @@ fn a_bid_by_nobody_is_refused_where_it_is_read() {
     // Its bidder's number follows.
     let bidder = &mut bytes[bid_at.expect("written") + 16];
     assert_eq!(std::mem::replace(bidder, 7), 1);
-    let refused = Unit::default().restore_slot(slot, &bytes);
-    let refused = refused.expect_err("nobody has that number").to_string();
+    let rejected = Unit::default().restore_slot(slot, &bytes);
+    let rejected = rejected.expect_err("no bidder has that number").to_string();
     let seen = format!("auction {auction_id}: bid {bid_id} is by bidder 7 of 1");
-    assert!(refused.ends_with(&seen), "{refused}");
+    assert!(rejected.ends_with(&seen), "{rejected}");
 }
 
 /// Auctions of which each hundredth is of glass, and their ids in order.
@@ -350,7 +350,7 @@ fn auctions(text: Option<&str>, status: Option<Status>, limit: usize) -> Query {
 }
 
 #[test]
-fn one_look_at_the_state_is_bounded_and_the_list_is_whole() {
+fn each_part_of_a_query_is_bounded_and_the_list_is_complete() {
     let (mut driver, ids) = many_auctions(2_000);
     let all = auctions(None, None, 1_000);
     let Part {
@@ -358,10 +358,10 @@ fn one_look_at_the_state_is_bounded_and_the_list_is_whole() {
         looked_upto,
     } = driver.unit.query_part(&all, None);
     let begun = listed(&answer);
-    assert!(begun.len() < 500, "{} rows in one look", begun.len());
+    assert!(begun.len() < 500, "{} rows in one part", begun.len());
     assert_eq!(looked_upto, begun.last().map(|id| id.0.as_u128()));
 
-    // Between two looks things happen; what was looked at stays as it was found.
+    // The state changes between two parts. Rows that were already read stay as they were.
     let (late, command) = create_auction(0xffff, 1_000_000);
     driver.apply(1, command);
     let mut part = Part {
@@ -379,17 +379,23 @@ fn one_look_at_the_state_is_bounded_and_the_list_is_whole() {
 }
 
 #[test]
-fn a_search_looks_at_what_it_finds_only() {
+fn a_selective_search_finishes_in_one_part() {
     let (driver, _) = many_auctions(2_000);
-    let one_look = |query: &Query| {
+    let rows_in_one_part = |query: &Query| {
         let part = driver.unit.query_part(query, None);
         assert_eq!(part.looked_upto, None, "{query:?}");
         listed(&part.answer).len()
     };
-    assert_eq!(one_look(&auctions(Some("GLASS"), None, 100)), 20);
-    assert_eq!(one_look(&auctions(Some("glass 1900"), None, 100)), 1);
-    assert_eq!(one_look(&auctions(Some("nothing"), None, 100)), 0);
-    assert_eq!(one_look(&auctions(None, Some(Status::Cancelled), 100)), 0);
+    assert_eq!(rows_in_one_part(&auctions(Some("GLASS"), None, 100)), 20);
+    assert_eq!(
+        rows_in_one_part(&auctions(Some("glass 1900"), None, 100)),
+        1
+    );
+    assert_eq!(rows_in_one_part(&auctions(Some("nothing"), None, 100)), 0);
+    assert_eq!(
+        rows_in_one_part(&auctions(None, Some(Status::Cancelled), 100)),
+        0
+    );
 }
 
 #[test]

@@ -191,10 +191,10 @@ fn configuration() -> ProptestConfig {
     let path = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/properties.regressions");
     let persistence: Box<dyn FailurePersistence> = Box::new(FileFailurePersistence::Direct(path));
     let default = ProptestConfig::default();
-    let is_asked = std::env::var_os("PROPTEST_CASES").is_some();
+    let is_overridden = std::env::var_os("PROPTEST_CASES").is_some();
     ProptestConfig {
         failure_persistence: Some(persistence),
-        cases: if is_asked { default.cases } else { CASES },
+        cases: if is_overridden { default.cases } else { CASES },
         ..default
     }
 }

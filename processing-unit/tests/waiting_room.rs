@@ -98,7 +98,7 @@ impl Naive {
         (self.entries[number].1 == Fate::Waiting).then(|| before.filter(waits).count() as u32)
     }
 
-    /// What the room did by itself: the first who wait are admitted, and no others.
+    /// Follows an automatic admission: exactly the first waiting entries are admitted.
     fn admit(&mut self, passes: u32, until_ms: u64) {
         let line = self.line.clone().unwrap_or_default();
         let mut left = passes;
@@ -239,7 +239,7 @@ impl Driver {
         }
     }
 
-    /// The order from the published list and seed, as anybody would work it out.
+    /// Computes the order from the published list and seed, as an outside auditor would.
     fn draw(&mut self, seed: &lottery::Digest) {
         let mut scored: Vec<_> = (0..self.naive.entries.len())
             .map(|number| (lottery::score(seed, number as u32), number))
@@ -295,9 +295,9 @@ impl Driver {
         };
         // The entry may have ended passes; the model has followed.
         let is_admitted = matches!(fate, Some(Fate::Admitted(until)) if self.now_ms < until);
-        let is_refused = matches!(reply, Err(box_office::Rejection::WaitingRoomRequired));
+        let is_rejected = matches!(reply, Err(box_office::Rejection::WaitingRoomRequired));
         let is_opened_now = matches!(self.naive.fate(buyer), Some(Fate::Admitted(_)));
-        assert_eq!(is_refused, !(is_admitted || is_opened_now), "{fate:?}");
+        assert_eq!(is_rejected, !(is_admitted || is_opened_now), "{fate:?}");
         if let Ok(box_office::Reply::Held { hold_id, .. }) = reply {
             let confirm = box_office::Command::Confirm {
                 event_id: EVENT,
@@ -370,7 +370,7 @@ impl Driver {
         }
     }
 
-    /// Everything that can be seen is as the list says.
+    /// Compares all visible state with the model.
     fn check(&self) -> Result<(), TestCaseError> {
         prop_assert_eq!(self.state.check_invariants(), Ok(()));
         let marker = self.marker();
@@ -395,7 +395,10 @@ impl Driver {
             };
             prop_assert_eq!(Some(fate), self.naive.fate(user));
             if let (Some(rank), Some(ahead)) = (place.rank, place.ahead) {
-                prop_assert!(marker.ahead(rank) >= ahead, "a position is not flattered");
+                prop_assert!(
+                    marker.ahead(rank) >= ahead,
+                    "a position is never understated"
+                );
             }
         }
         Ok(())
@@ -420,7 +423,7 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 60, failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
-    fn a_room_follows_the_list(steps in steps()) {
+    fn a_waiting_room_matches_the_model(steps in steps()) {
         let mut driver = Driver::new();
         for step in &steps {
             driver.step(step);
@@ -434,7 +437,7 @@ proptest! {
     }
 }
 
-/// What a stranger checks, from the published list and the revealed lottery alone.
+/// An outside auditor's check, from the published list and the revealed lottery alone.
 fn verify(room: &RoomView, rows: &[OrderRow]) -> bool {
     let (Some(entropy), Some(revealed)) = (&room.entropy, &room.revealed) else {
         return false;

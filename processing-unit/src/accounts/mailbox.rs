@@ -62,14 +62,14 @@ impl MailboxSpace {
         let now = context.now();
         let known = self.slots.get_mut(Slot::of(mailbox));
         known.retain(|_, one| one.0.sent_within(DAY_MS, now) > 0);
-        let Named(asked) = Arc::make_mut(known.entry(mailbox).or_default());
-        let is_full = asked.sent_within(HOUR_MS, now) >= CODES_AN_HOUR_MAX
-            || asked.sent_within(DAY_MS, now) >= CODES_A_DAY_MAX;
+        let Named(history) = Arc::make_mut(known.entry(mailbox).or_default());
+        let is_full = history.sent_within(HOUR_MS, now) >= CODES_AN_HOUR_MAX
+            || history.sent_within(DAY_MS, now) >= CODES_A_DAY_MAX;
         if is_full {
             return Err(Rejection::TooManyCodes {});
         }
-        asked.codes.retain(|at| now.millis_since(*at) < DAY_MS);
-        asked.codes.push_back(now);
+        history.codes.retain(|at| now.millis_since(*at) < DAY_MS);
+        history.codes.push_back(now);
         Ok(Counted {})
     }
 }

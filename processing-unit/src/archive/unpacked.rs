@@ -149,14 +149,14 @@ impl Unpacked {
         let mut changes = Vec::new();
         let mut context = ApplyContext::new(rules, now, PartitionId(0), 1, 0, &mut changes);
         let reply = self.unit.apply(&mut context, command);
-        let is_refused = matches!(
+        let is_rejected = matches!(
             reply,
             Reply::Auction(Err(_))
                 | Reply::BoxOffice(Err(_))
                 | Reply::WaitingRoom(Err(_))
                 | Reply::Domain(Named(Err(_)))
         );
-        ((is_refused || is_idle) && changes.is_empty()).then_some((reply, self))
+        ((is_rejected || is_idle) && changes.is_empty()).then_some((reply, self))
     }
 
     /// Any user may stop watching a lot that they never watched, which must not reload its sale.

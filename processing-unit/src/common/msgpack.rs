@@ -122,7 +122,7 @@ impl<'de> Decoder<'de> {
     }
 
     /// Bytes that follow their length.
-    fn counted(&mut self, width: usize) -> Result<&'de [u8], Error> {
+    fn length_prefixed(&mut self, width: usize) -> Result<&'de [u8], Error> {
         let length = self.length(width)?;
         self.take(length)
     }
@@ -154,7 +154,7 @@ impl<'de> Decoder<'de> {
             NIL => Token::Nil,
             0xc2 => Token::Bool(false),
             0xc3 => Token::Bool(true),
-            BIN_8..=0xc6 => Token::Binary(self.counted(1 << (marker - BIN_8))?),
+            BIN_8..=0xc6 => Token::Binary(self.length_prefixed(1 << (marker - BIN_8))?),
             0xc7..=0xc9 => {
                 let length = self.length(1 << (marker - 0xc7))?;
                 self.extension(length)?
@@ -170,7 +170,7 @@ impl<'de> Decoder<'de> {
             0xd2 => Token::Signed(i32::from_be_bytes(self.array()?).into()),
             0xd3 => Token::Signed(i64::from_be_bytes(self.array()?)),
             0xd4..=0xd8 => self.extension(1 << (marker - 0xd4))?,
-            0xd9..=0xdb => Token::Text(self.counted(1 << (marker - 0xd9))?),
+            0xd9..=0xdb => Token::Text(self.length_prefixed(1 << (marker - 0xd9))?),
             0xdc..=0xdd => Token::Array(self.length(2 << (marker - 0xdc))?),
             0xde..=0xdf => Token::Map(self.length(2 << (marker - 0xde))?),
             0xe0..=0xff => Token::Signed(marker.cast_signed().into()),
@@ -216,7 +216,7 @@ impl<'de> Decoder<'de> {
     /// A 128-bit integer: an ordinary one, or 16 big-endian bytes.
     fn wide_integer(&mut self) -> Result<i128, Error> {
         if self.skip(BIN_8) {
-            let bytes = self.counted(1)?.try_into();
+            let bytes = self.length_prefixed(1)?.try_into();
             let bytes = bytes.map_err(|_| invalid("a 128-bit integer does not have 16 bytes"))?;
             return Ok(i128::from_be_bytes(bytes));
         }

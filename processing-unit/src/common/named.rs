@@ -163,7 +163,7 @@ mod tests {
     }
 
     #[test]
-    fn nothing_may_follow() {
+    fn trailing_bytes_are_rejected() {
         let bytes = to_bytes(&Old { number: 7 }).expect("plain");
         assert_eq!(from_bytes::<Old>(&bytes).expect("plain").number, 7);
         for byte in 0..=u8::MAX {

@@ -51,14 +51,14 @@ fn all_of(entity: Uuid) -> RangeInclusive<Key> {
 impl<T: Due> Timed<T> {
     pub(crate) fn get(&self, key: Key) -> Option<&T> {
         let slot = self.slots.get(Slot::of(key.0))?;
-        slot.get(&key).map(|kept| &kept.0)
+        slot.get(&key).map(|stored| &stored.0)
     }
 
     /// All of an entity.
     pub(crate) fn of(&self, entity: Uuid) -> impl DoubleEndedIterator<Item = (Key, &T)> {
         let slot = self.slots.get(Slot::of(entity)).into_iter();
         let all = slot.flat_map(move |slot| slot.range(all_of(entity)));
-        all.map(|(key, kept)| (*key, &kept.0))
+        all.map(|(key, stored)| (*key, &stored.0))
     }
 
     /// At most `limit` keys of an entity, from `first` on.
@@ -71,7 +71,7 @@ impl<T: Due> Timed<T> {
     /// All of a slot.
     pub(crate) fn in_slot(&self, slot: Slot) -> impl Iterator<Item = &T> {
         let all = self.slots.get(slot).into_iter().flatten();
-        all.map(|(_, kept)| &kept.0)
+        all.map(|(_, stored)| &stored.0)
     }
 
     /// All of the partition.
@@ -79,7 +79,7 @@ impl<T: Due> Timed<T> {
         self.slots
             .iter()
             .flat_map(|(_, slot)| slot.values())
-            .map(|kept| &kept.0)
+            .map(|stored| &stored.0)
     }
 
     /// Inserts or replaces a value.
@@ -130,10 +130,10 @@ impl<T: Due> Domain for Timed<T> {
     fn restore_slot<'a>(&mut self, slot: Slot, bytes: &'a [u8]) -> Result<&'a [u8], CodecError> {
         let rest = restore_slot(&mut self.slots, slot, bytes)?;
         let all = self.slots.get(slot).into_iter().flatten();
-        let due = all.filter_map(|(key, kept)| Some((kept.0.due()?, *key)));
+        let due = all.filter_map(|(key, stored)| Some((stored.0.due()?, *key)));
         self.due.extend(due);
-        for (key, kept) in self.slots.get(slot).into_iter().flatten() {
-            *self.bytes.get_or_insert_with(key.0, || 0) += weigh(&(key, &kept.0));
+        for (key, stored) in self.slots.get(slot).into_iter().flatten() {
+            *self.bytes.get_or_insert_with(key.0, || 0) += weigh(&(key, &stored.0));
         }
         Ok(rest)
     }

@@ -27,7 +27,7 @@ impl DeskSpace {
     /// Answers a query.
     #[must_use]
     pub(crate) fn query(&self, query: &Query) -> Answer {
-        let (asked, by) = match query {
+        let (staff_query, by) = match query {
             Query::Own { user } => {
                 let requests = self.own(*user);
                 return Answer::Own(OwnRequestList { requests });
@@ -39,42 +39,48 @@ impl DeskSpace {
                     open_text_bytes: index.map_or(0, |index| index.open_text_bytes),
                 });
             }
-            Query::Excerpt { desk_id, asked } => {
+            Query::Excerpt {
+                desk_id,
+                asked: staff_query,
+            } => {
                 let excerpt = self
                     .desk(*desk_id)
-                    .map(|desk| DeskExcerpt::of(*desk_id, desk, asked.as_ref()).encode());
+                    .map(|desk| DeskExcerpt::of(*desk_id, desk, staff_query.as_ref()).encode());
                 return Answer::Excerpt(excerpt.unwrap_or_default().into());
             }
-            Query::Staffed { asked, by } => (asked, *by),
+            Query::Staffed {
+                asked: staff_query,
+                by,
+            } => (staff_query, *by),
         };
         let nothing = Desk::default();
         let desk_id = query.entity(by.user);
         let desk = self.desk(desk_id).unwrap_or(&nothing);
         let role = desk.rules.role(by);
-        match asked {
-            StaffQuery::Request(asked) => {
-                Answer::Request(request_now(desk, by, *asked).map(Box::new))
+        match staff_query {
+            StaffQuery::Request(staff_query) => {
+                Answer::Request(request_now(desk, by, *staff_query).map(Box::new))
             }
-            StaffQuery::Desk(asked) if role.is_some() => Answer::Desk(Box::new(desk_now(
+            StaffQuery::Desk(staff_query) if role.is_some() => Answer::Desk(Box::new(desk_now(
                 (desk, self.index(desk_id)),
                 by.user,
-                *asked,
+                *staff_query,
             ))),
-            StaffQuery::Signals(asked) if role == Some(DeskRole::Lead) => {
+            StaffQuery::Signals(staff_query) if role == Some(DeskRole::Lead) => {
                 let receivers = desk.receivers.iter();
                 let wanted =
-                    receivers.filter(|known| asked.receiver.is_none_or(|id| known.id == id));
-                let receivers = wanted.map(|known| receiver_now(known, asked.before));
+                    receivers.filter(|known| staff_query.receiver.is_none_or(|id| known.id == id));
+                let receivers = wanted.map(|known| receiver_now(known, staff_query.before));
                 Answer::Signals(DeskWebhooks {
                     receivers: receivers.collect(),
                 })
             }
-            StaffQuery::Requests(asked) if role == Some(DeskRole::Lead) => {
-                Answer::Requests(requests(desk, by.user, *asked))
+            StaffQuery::Requests(staff_query) if role == Some(DeskRole::Lead) => {
+                Answer::Requests(requests(desk, by.user, *staff_query))
             }
-            StaffQuery::Figures(asked) if role == Some(DeskRole::Lead) => {
-                Answer::Figures(figures(&desk.rules, *asked, &samples(desk, *asked)))
-            }
+            StaffQuery::Figures(staff_query) if role == Some(DeskRole::Lead) => Answer::Figures(
+                figures(&desk.rules, *staff_query, &samples(desk, *staff_query)),
+            ),
             StaffQuery::Desk(_)
             | StaffQuery::Signals(_)
             | StaffQuery::Requests(_)
@@ -83,7 +89,7 @@ impl DeskSpace {
     }
 }
 
-fn desk_now((desk, index): (&Desk, Option<&DeskIndex>), user: UserId, asked: DeskQuery) -> DeskNow {
+fn desk_now((desk, index): (&Desk, Option<&DeskIndex>), user: UserId, query: DeskQuery) -> DeskNow {
     let held = |user: UserId| index.and_then(|index| index.held.get(&Some(user)));
     let page = |numbers: Option<&BTreeSet<u32>>, after: Option<u32>| {
         let from = after.unwrap_or(0).saturating_add(1);
@@ -92,7 +98,7 @@ fn desk_now((desk, index): (&Desk, Option<&DeskIndex>), user: UserId, asked: Des
             .flat_map(|numbers| numbers.range(from..));
         let found = numbers.filter_map(|number| desk.by_number(*number));
         // A member's own requests are hidden here: they see those only as the client.
-        let found = found.filter(|kept| kept.request.client != user);
+        let found = found.filter(|stored| stored.request.client != user);
         let mut lines: Vec<_> = found
             .take(REQUESTS_LISTED_MAX + 1)
             .map(StoredRequest::line)
@@ -103,9 +109,9 @@ fn desk_now((desk, index): (&Desk, Option<&DeskIndex>), user: UserId, asked: Des
         let next = last.map(|line| line.request.number);
         (lines, next)
     };
-    let (mine, mine_next) = page(held(user).map(|held| &held.requests), asked.mine_after);
+    let (mine, mine_next) = page(held(user).map(|held| &held.requests), query.mine_after);
     let unanswered = index.map(|index| &index.unanswered);
-    let (waiting, waiting_next) = page(unanswered, asked.waiting_after);
+    let (waiting, waiting_next) = page(unanswered, query.waiting_after);
     let staff = desk.rules.staff.iter().map(|(user, member)| StaffNow {
         user: *user,
         name: member.name.clone(),
@@ -126,50 +132,50 @@ fn desk_now((desk, index): (&Desk, Option<&DeskIndex>), user: UserId, asked: Des
     }
 }
 
-fn request_now(desk: &Desk, by: Actor, asked: RequestQuery) -> Option<RequestNow> {
-    let (kept, reader) = desk.seen_by(by, asked.request_id).ok()?;
+fn request_now(desk: &Desk, by: Actor, query: RequestQuery) -> Option<RequestNow> {
+    let (stored, reader) = desk.seen_by(by, query.request_id).ok()?;
     let answers = reader == ChatSide::Desk;
-    let after = asked.after.unwrap_or(0);
-    let later = kept
+    let after = query.after.unwrap_or(0);
+    let later = stored
         .chat
         .seen_by(reader)
         .filter(|(number, _)| *number > after);
-    let told = later
+    let page = later
         .take(MESSAGES_LISTED_MAX)
-        .map(|(number, said)| ChatMessage {
+        .map(|(number, chat_message)| ChatMessage {
             number,
-            at: said.at,
-            from: said.side,
-            by: said.by.filter(|_| answers),
-            name: said.by.and_then(|user| desk.rules.name_of(user)),
-            text: said.text.to_string(),
+            at: chat_message.at,
+            from: chat_message.side,
+            by: chat_message.by.filter(|_| answers),
+            name: chat_message.by.and_then(|user| desk.rules.name_of(user)),
+            text: chat_message.text.to_string(),
         });
-    let messages: Vec<_> = told.collect();
+    let messages: Vec<_> = page.collect();
     let last = messages.last().map(|message| message.number);
     Some(RequestNow {
-        request: kept.own(),
-        subject: kept.chat.subject.to_string(),
-        next: last.filter(|last| *last < kept.chat.position(reader).last),
+        request: stored.own(),
+        subject: stored.chat.subject.to_string(),
+        next: last.filter(|last| *last < stored.chat.position(reader).last),
         messages,
-        desk: answers.then_some(kept.request),
+        desk: answers.then_some(stored.request),
         client_name: None,
     })
 }
 
 fn receiver_now(known: &ReceiverState, before: Option<u64>) -> ReceiverNow {
-    let signals = known.signals.iter().rev().map(|webhook| &webhook.now);
-    let mut earlier = signals.filter(|now| before.is_none_or(|before| now.number < before));
-    let signals: Vec<_> = earlier
+    let webhooks = known.signals.iter().rev().map(|webhook| &webhook.now);
+    let mut earlier = webhooks.filter(|now| before.is_none_or(|before| now.number < before));
+    let webhooks: Vec<_> = earlier
         .by_ref()
         .take(WEBHOOKS_LISTED_MAX)
         .cloned()
         .collect();
-    let last = signals.last().filter(|_| earlier.next().is_some());
+    let last = webhooks.last().filter(|_| earlier.next().is_some());
     ReceiverNow {
         receiver: known.id,
         name: known.name.clone(),
         url: known.url.clone(),
         next: last.map(|last| last.number),
-        signals,
+        signals: webhooks,
     }
 }

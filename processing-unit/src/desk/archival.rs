@@ -35,7 +35,7 @@ pub(crate) struct Packed {
 
 impl Packed {
     fn requests(&self) -> impl DoubleEndedIterator<Item = &StoredRequest> {
-        self.requests.iter().map(|Named(kept)| kept)
+        self.requests.iter().map(|Named(stored)| stored)
     }
 
     pub(crate) const fn desk_id(&self) -> Uuid {
@@ -48,7 +48,7 @@ impl Packed {
     }
 
     pub(crate) fn expires_at(&self) -> Option<Timestamp> {
-        self.requests().filter_map(|kept| kept.due).min()
+        self.requests().filter_map(|stored| stored.due).min()
     }
 
     pub(crate) fn lines(&self) -> Vec<RequestLine> {
@@ -59,7 +59,7 @@ impl Packed {
     pub(crate) fn own_views(&self) -> impl Iterator<Item = (UserId, OwnRequest)> {
         self.requests()
             .rev()
-            .map(|kept| (kept.request.client, kept.own()))
+            .map(|stored| (stored.request.client, stored.own()))
     }
 
     pub(crate) fn recall_copies(&self, context: Context) {
@@ -79,16 +79,16 @@ impl Packed {
     }
 }
 
-fn over_in(desk: &Desk, block: u32) -> impl Iterator<Item = &StoredRequest> {
+fn ended_requests_in(desk: &Desk, block: u32) -> impl Iterator<Item = &StoredRequest> {
     desk.requests
         .in_block(block)
-        .filter(|kept| kept.request.status.is_over())
+        .filter(|stored| stored.request.status.is_over())
 }
 
 /// Only the deadline of its texts records when a request ended. Once they are deleted, its last activity stands in.
-fn ended_at(kept: &StoredRequest) -> Timestamp {
-    let active_at = kept.request.solved_at.unwrap_or(kept.written_at);
-    kept.due.map_or(active_at.0, |due| due - TEXTS_KEPT_MS)
+fn ended_at(stored: &StoredRequest) -> Timestamp {
+    let active_at = stored.request.solved_at.unwrap_or(stored.written_at);
+    stored.due.map_or(active_at.0, |due| due - TEXTS_KEPT_MS)
 }
 
 impl DeskSpace {
@@ -102,7 +102,7 @@ impl DeskSpace {
             .flat_map(|slot| &slot.desks)
         {
             let has_ended = |block: &u32| {
-                over_in(desk, *block)
+                ended_requests_in(desk, *block)
                     .map(ended_at)
                     .max()
                     .is_some_and(|at| at <= by)
@@ -121,7 +121,7 @@ impl DeskSpace {
 
     pub(crate) fn pack(&self, id: Uuid) -> Option<Packed> {
         let (desk_id, desk, block) = self.block_named(id)?;
-        let requests: Vec<_> = over_in(desk, block).cloned().map(Named).collect();
+        let requests: Vec<_> = ended_requests_in(desk, block).cloned().map(Named).collect();
         (!requests.is_empty()).then_some(Packed {
             desk_id,
             block,
@@ -140,8 +140,10 @@ impl DeskSpace {
         let Some(last) = packed.requests().next_back() else {
             return;
         };
-        let with_texts = packed.requests().filter(|kept| !kept.chat.said.is_empty());
-        let clients: BTreeSet<UserId> = with_texts.map(|kept| kept.request.client).collect();
+        let with_texts = packed
+            .requests()
+            .filter(|stored| !stored.chat.said.is_empty());
+        let clients: BTreeSet<UserId> = with_texts.map(|stored| stored.request.client).collect();
         let block = ArchivedBlock {
             pack,
             last: last.request.number,
@@ -149,9 +151,9 @@ impl DeskSpace {
             clients_with_texts: clients.into_iter().collect(),
         };
         self.change(packed.desk_id, |desk, index| {
-            packed.requests().for_each(|kept| index.remove(kept));
+            packed.requests().for_each(|stored| index.remove(stored));
             desk.requests
-                .retain_in(packed.block, |kept| !kept.request.status.is_over());
+                .retain_in(packed.block, |stored| !stored.request.status.is_over());
             desk.archived.insert(packed.block, Arc::new(block));
             desk.rules.archived_blocks += 1;
             desk.rules.archived_requests += packed.requests.len() as u32;
@@ -165,9 +167,9 @@ impl DeskSpace {
                 desk.rules.archived_blocks -= 1;
                 desk.rules.archived_requests -= packed.requests.len() as u32;
             }
-            for Named(kept) in packed.requests {
-                index.add(&kept);
-                desk.requests.insert(kept.request.number, kept);
+            for Named(stored) in packed.requests {
+                index.add(&stored);
+                desk.requests.insert(stored.request.number, stored);
             }
         });
     }
@@ -186,16 +188,16 @@ impl DeskSpace {
     }
 
     /// A pack that a query needs. Lists and statistics name one only if the caller may read them.
-    pub(crate) fn away_for(&self, desk_id: Uuid, asked: &StaffQuery, by: Actor) -> Option<Away> {
+    pub(crate) fn away_for(&self, desk_id: Uuid, query: &StaffQuery, by: Actor) -> Option<Away> {
         let desk = self
             .desk(desk_id)
             .filter(|desk| !desk.archived.is_empty())?;
-        match asked {
-            StaffQuery::Request(asked) => self.away_request(desk_id, asked.request_id),
+        match query {
+            StaffQuery::Request(query) => self.away_request(desk_id, query.request_id),
             StaffQuery::Requests(_) | StaffQuery::Figures(_)
                 if desk.rules.role(by) == Some(DeskRole::Lead) =>
             {
-                DeskExcerpt::of(desk_id, desk, Some(&(*asked, by.user))).next_pack()
+                DeskExcerpt::of(desk_id, desk, Some(&(*query, by.user))).next_pack()
             }
             _ => None,
         }

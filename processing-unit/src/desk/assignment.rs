@@ -28,7 +28,7 @@ use super::work::{PAUSE_MS, Work};
 use crate::ids::UserId;
 
 /// Requests that a round reassigns in one batch. With the pause, that is 1,000 per second.
-pub const GIVEN_AT_A_TIME: usize = 100;
+pub const REASSIGN_BATCH_SIZE: usize = 100;
 
 const MINUTE_MS: u64 = 60_000;
 
@@ -67,21 +67,21 @@ impl<'a> IndexedDesk<'a> {
     }
 
     fn client(self, number: u32) -> Option<UserId> {
-        let kept = self.desk.by_number(number)?;
-        Some(kept.request.client)
+        let stored = self.desk.by_number(number)?;
+        Some(stored.request.client)
     }
 
-    /// The next agent to assign to, excluding `but_not`.
-    fn freest(self, but_not: &[Option<UserId>]) -> Option<UserId> {
+    /// The next agent to assign to, other than those in `excluded`.
+    fn least_loaded(self, excluded: &[Option<UserId>]) -> Option<UserId> {
         let staff = self.desk.rules.staff.iter();
         let present = staff.filter(|(_, member)| member.until.is_some());
-        let may = present.filter(|(user, _)| !but_not.contains(&Some(**user)));
+        let may = present.filter(|(user, _)| !excluded.contains(&Some(**user)));
         let next = may.min_by_key(|(user, member)| (self.load(**user), member.given, **user));
         next.map(|(user, _)| *user)
     }
 
     /// The oldest request that has no present assignee and that a present agent may take.
-    pub(super) fn next_adrift(self) -> Option<u32> {
+    pub(super) fn next_unattended(self) -> Option<u32> {
         let mut present = self.desk.rules.present();
         let (first, _) = present.next()?;
         let only = match present.next() {
@@ -90,16 +90,20 @@ impl<'a> IndexedDesk<'a> {
         };
         // A user has few requests of their own, so the search is short.
         let can_go = |number: &u32| only.is_none() || self.client(*number) != only;
-        let is_adrift =
+        let is_unattended =
             |user: &Option<UserId>| user.is_none_or(|user| !self.desk.rules.is_present(user));
-        let held = self.index.held.iter().filter(|(user, _)| is_adrift(user));
+        let held = self
+            .index
+            .held
+            .iter()
+            .filter(|(user, _)| is_unattended(user));
         let oldest = held.filter_map(|(_, held)| held.requests.iter().copied().find(can_go));
         oldest.min()
     }
 
     /// A request whose reassignment evens out the loads, and its new assignee.
     fn next_move(self) -> Option<(u32, UserId)> {
-        let to = self.freest(&[])?;
+        let to = self.least_loaded(&[])?;
         let least = self.load(to);
         let moves = self.desk.rules.present().filter_map(|(from, _)| {
             let held = self.held(from)?;
@@ -119,14 +123,14 @@ impl<'a> IndexedDesk<'a> {
         let away = rules
             .present()
             .map(|(user, until)| (until, Due::Away(user)));
-        let patience = u64::from(rules.answer_within_minutes) * MINUTE_MS;
+        let timeout_ms = u64::from(rules.answer_within_minutes) * MINUTE_MS;
         // With only one agent present, a request cannot be reassigned.
         let has_others = rules.present().nth(1).is_some();
-        let sat_on = self.index.sat_on.first().filter(|_| has_others);
+        let not_begun = self.index.not_begun.first().filter(|_| has_others);
         let rest = [
-            sat_on.map(|(since, number)| (*since + patience, Due::PassOn(*number))),
+            not_begun.map(|(since, number)| (*since + timeout_ms, Due::PassOn(*number))),
             first(&self.index.closing, Due::Close),
-            first(&self.index.fading, Due::Fade),
+            first(&self.index.text_expiries, Due::Fade),
             rules.round_at.map(|at| (at, Due::Round)),
         ];
         away.chain(rest.into_iter().flatten()).min()
@@ -138,49 +142,49 @@ fn first(set: &BTreeSet<(Timestamp, u32)>, due: fn(u32) -> Due) -> Option<(Times
 }
 
 impl Work<'_, '_> {
-    pub(super) fn look(&self) -> IndexedDesk<'_> {
+    pub(super) fn indexed(&self) -> IndexedDesk<'_> {
         IndexedDesk::new(self.desk, self.index)
     }
 
     /// Assigns a request. `by` is the user who chose the assignee, or `None` for an automatic assignment.
-    pub(super) fn give(&mut self, kept: &mut StoredRequest, to: UserId, by: Option<UserId>) {
-        let load = self.look().load(to);
+    pub(super) fn assign_to(&mut self, stored: &mut StoredRequest, to: UserId, by: Option<UserId>) {
+        let load = self.indexed().load(to);
         let rules = &mut self.desk.rules;
         let present = rules.present().count() as u32;
         rules.given += 1;
         if let Some(member) = rules.staff.get_mut(&to) {
             member.given = rules.given;
         }
-        kept.is_begun = false;
-        kept.request.assigned_to = Some(to);
-        kept.request.assigned_at = Some(self.context.now().into());
-        kept.request.why = Some(Why { load, present, by });
+        stored.is_begun = false;
+        stored.request.assigned_to = Some(to);
+        stored.request.assigned_at = Some(self.context.now().into());
+        stored.request.why = Some(Why { load, present, by });
     }
 
     /// Ensures that an open request is assigned to a present agent, if there is one.
-    pub(super) fn place(&mut self, kept: &mut StoredRequest) {
+    pub(super) fn place(&mut self, stored: &mut StoredRequest) {
         let rules = &self.desk.rules;
-        let has_it = kept.request.assigned_to;
-        if !kept.request.status.is_open() || has_it.is_some_and(|user| rules.is_present(user)) {
+        let assignee = stored.request.assigned_to;
+        if !stored.request.status.is_open() || assignee.is_some_and(|user| rules.is_present(user)) {
             return;
         }
-        if let Some(to) = self.look().freest(&[Some(kept.request.client)]) {
-            self.give(kept, to, None);
+        if let Some(to) = self.indexed().least_loaded(&[Some(stored.request.client)]) {
+            self.assign_to(stored, to, None);
         }
     }
 
     /// Reassigns a request whose assignee has not replied in time.
     pub(super) fn reassign(&mut self, number: u32) {
-        let Some(mut kept) = self.desk.by_number(number).cloned() else {
+        let Some(mut stored) = self.desk.by_number(number).cloned() else {
             return;
         };
-        let but_not = [Some(kept.request.client), kept.request.assigned_to];
-        match self.look().freest(&but_not) {
-            Some(to) => self.give(&mut kept, to, None),
+        let excluded = [Some(stored.request.client), stored.request.assigned_to];
+        match self.indexed().least_loaded(&excluded) {
+            Some(to) => self.assign_to(&mut stored, to, None),
             // No other agent may take it, so the assignee's time limit restarts.
-            None => kept.request.assigned_at = Some(self.context.now().into()),
+            None => stored.request.assigned_at = Some(self.context.now().into()),
         }
-        self.keep(kept);
+        self.store(stored);
     }
 
     /// Schedules a rebalancing round, to run after the other due actions.
@@ -190,17 +194,17 @@ impl Work<'_, '_> {
     }
 
     /// Reassigns a batch of requests: first those without a present assignee, then those that even out the loads.
-    pub(super) fn go_round(&mut self) {
+    pub(super) fn reassign_batch(&mut self) {
         self.desk.rules.round_at = None;
-        for _ in 0..GIVEN_AT_A_TIME {
-            if let Some(number) = self.look().next_adrift() {
-                if let Some(kept) = self.desk.by_number(number).cloned() {
-                    self.keep(kept);
+        for _ in 0..REASSIGN_BATCH_SIZE {
+            if let Some(number) = self.indexed().next_unattended() {
+                if let Some(stored) = self.desk.by_number(number).cloned() {
+                    self.store(stored);
                 }
-            } else if let Some((number, to)) = self.look().next_move() {
-                if let Some(mut kept) = self.desk.by_number(number).cloned() {
-                    self.give(&mut kept, to, None);
-                    self.keep(kept);
+            } else if let Some((number, to)) = self.indexed().next_move() {
+                if let Some(mut stored) = self.desk.by_number(number).cloned() {
+                    self.assign_to(&mut stored, to, None);
+                    self.store(stored);
                 }
             } else {
                 return self.send_waiting();

@@ -48,9 +48,9 @@ impl Chat {
         &self,
         reader: ChatSide,
     ) -> impl Iterator<Item = (u32, &StoredChatMessage)> {
-        let said = self.said.iter();
-        let seen =
-            said.filter(move |said| reader != ChatSide::Client || said.side != ChatSide::Note);
+        let messages = self.said.iter();
+        let seen = messages
+            .filter(move |message| reader != ChatSide::Client || message.side != ChatSide::Note);
         (1..).zip(seen)
     }
 
@@ -60,7 +60,7 @@ impl Chat {
             _ => (self.read_by_desk, ChatSide::Client),
         };
         let unread =
-            |(number, said): &(u32, &StoredChatMessage)| *number > read && said.side == other;
+            |(number, message): &(u32, &StoredChatMessage)| *number > read && message.side == other;
         ChatPosition {
             last: self.seen_by(reader).count() as u32,
             unread: self.seen_by(reader).filter(unread).count() as u32,
@@ -85,7 +85,7 @@ impl Chat {
 
     /// Whether the same author has just sent the same text, regardless of the other side's messages.
     pub(super) fn is_repeated(&self, new: &StoredChatMessage) -> bool {
-        let last = self.said.iter().rfind(|said| said.side == new.side);
+        let last = self.said.iter().rfind(|message| message.side == new.side);
         last.is_some_and(|last| {
             let is_soon = new.at.0.millis_since(last.at.0) < REPEATED_MS;
             is_soon && last.by == new.by && last.text == new.text
@@ -94,7 +94,7 @@ impl Chat {
 }
 
 /// Normalises pasted text and removes control characters. Does not check the length.
-fn shown(text: &str) -> String {
+fn normalise(text: &str) -> String {
     let text = text.replace("\r\n", "\n").replace('\r', "\n");
     let text = text.replace('\t', " ");
     let text = text.replace(|one: char| one.is_control() && one != '\n', "");
@@ -113,12 +113,16 @@ fn checked(field: &str, text: String, bytes_max: usize) -> Result<Arc<str>, Reje
 
 /// Normalises and validates a message.
 pub(super) fn message(text: &str) -> Result<Arc<str>, Rejection> {
-    checked("text", shown(text), MESSAGE_BYTES_MAX)
+    checked("text", normalise(text), MESSAGE_BYTES_MAX)
 }
 
 /// Normalises a subject to one line and validates it.
 pub(super) fn subject(text: &str) -> Result<Arc<str>, Rejection> {
-    checked("subject", shown(text).replace('\n', " "), SUBJECT_BYTES_MAX)
+    checked(
+        "subject",
+        normalise(text).replace('\n', " "),
+        SUBJECT_BYTES_MAX,
+    )
 }
 
 #[cfg(test)]
@@ -126,23 +130,23 @@ mod tests {
     use super::*;
 
     #[test]
-    fn texts_are_kept_as_people_see_them() {
-        for (pasted, kept) in [
+    fn texts_are_normalised_and_their_length_is_checked() {
+        for (pasted, expected) in [
             (" Hello\r\nthere\rand\nhere \n", "Hello\nthere\nand\nhere"),
             ("seat\tA-1-1\0\u{7}\u{1b}[31m", "seat A-1-1[31m"),
             ("<b>bold</b> & \"more\"", "<b>bold</b> & \"more\""),
             ("👩‍👩‍👧 می‌خواهم", "👩‍👩‍👧 می‌خواهم"),
         ] {
-            assert_eq!(message(pasted).as_deref(), Ok(kept));
+            assert_eq!(message(pasted).as_deref(), Ok(expected));
         }
         assert_eq!(subject("one\ntwo").as_deref(), Ok("one two"));
         for empty in ["", " \r\n\t", "\0"] {
             message(empty).expect_err("nothing to read");
         }
         message(&"ü".repeat(MESSAGE_BYTES_MAX / 2)).expect("as long as it may be");
-        let refused = message(&"x".repeat(MESSAGE_BYTES_MAX + 1)).expect_err("too long");
+        let rejection = message(&"x".repeat(MESSAGE_BYTES_MAX + 1)).expect_err("too long");
         assert_eq!(
-            refused.to_string(),
+            rejection.to_string(),
             "text: at most 4000 bytes, and these are 4001"
         );
     }

@@ -19,7 +19,7 @@ impl Work<'_, '_> {
         request_id: Uuid,
         (text, is_note): (&str, bool),
     ) -> Result<Done, Rejection> {
-        let (mut kept, reader) = self.desk.seen_by(by, request_id)?;
+        let (mut stored, reader) = self.desk.seen_by(by, request_id)?;
         let side = match (reader, is_note) {
             (ChatSide::Client, true) => return Err(Rejection::NotStaff {}),
             (_, true) => ChatSide::Note,
@@ -35,50 +35,50 @@ impl Work<'_, '_> {
             true => {
                 // A client also answers a change of status that came without a message.
                 let is_with_desk = matches!(
-                    kept.request.status,
+                    stored.request.status,
                     RequestStatus::New | RequestStatus::Open
                 );
-                kept.chat.repeats_last(&new) && (side != ChatSide::Client || is_with_desk)
+                stored.chat.repeats_last(&new) && (side != ChatSide::Client || is_with_desk)
             }
-            false => kept.chat.is_repeated(&new),
+            false => stored.chat.is_repeated(&new),
         };
         if is_duplicate {
-            return Ok(Done::Chat(kept.chat.position(reader)));
+            return Ok(Done::Chat(stored.chat.position(reader)));
         }
-        if kept.request.status.is_over() {
+        if stored.request.status.is_over() {
             return Err(Rejection::RequestEnded {});
         }
         let same = match is_note {
-            true => kept.request.notes,
-            false => kept.request.messages,
+            true => stored.request.notes,
+            false => stored.request.messages,
         };
         if same as usize >= MESSAGES_MAX {
             return Err(Rejection::ChatFull {});
         }
         let client = (side == ChatSide::Client).then_some(by.user);
         self.make_room(client, new.text.len())?;
-        kept.say(new);
+        stored.add_message(new);
         match side {
-            ChatSide::Client if kept.request.status != RequestStatus::New => {
-                self.change_status(&mut kept, RequestStatus::Open);
+            ChatSide::Client if stored.request.status != RequestStatus::New => {
+                self.change_status(&mut stored, RequestStatus::Open);
             }
-            ChatSide::Desk => self.answer(&mut kept, by.user),
+            ChatSide::Desk => self.answer(&mut stored, by.user),
             ChatSide::Client | ChatSide::Note => {}
         }
-        let position = kept.chat.position(reader);
-        self.keep(kept);
+        let position = stored.chat.position(reader);
+        self.store(stored);
         Ok(Done::Chat(position))
     }
 
     /// Advances the read marker of the caller's side.
-    pub(super) fn mark_read(&mut self, by: Actor, order: MarkRead) -> Result<Done, Rejection> {
-        let (mut kept, reader) = self.desk.seen_by(by, order.request_id)?;
-        Arc::make_mut(&mut kept.chat).read(reader, order.upto);
-        let position = kept.chat.position(reader);
+    pub(super) fn mark_read(&mut self, by: Actor, command: MarkRead) -> Result<Done, Rejection> {
+        let (mut stored, reader) = self.desk.seen_by(by, command.request_id)?;
+        Arc::make_mut(&mut stored.chat).read(reader, command.upto);
+        let position = stored.chat.position(reader);
         if reader == ChatSide::Desk {
-            kept.request.unread = position.unread;
+            stored.request.unread = position.unread;
         }
-        self.keep(kept);
+        self.store(stored);
         Ok(Done::Chat(position))
     }
 }

@@ -43,37 +43,43 @@ enum PartialAnswer {
 }
 
 impl DeskExcerpt {
-    pub(super) fn of(desk_id: Uuid, desk: &Desk, asked: Option<&(StaffQuery, UserId)>) -> Self {
+    pub(super) fn of(desk_id: Uuid, desk: &Desk, query: Option<&(StaffQuery, UserId)>) -> Self {
         let packs_between = |oldest: u32, newest: u32, counts: &dyn Fn(&ArchivedBlock) -> bool| {
             let blocks = desk.archived.range(block_of(oldest)..);
             let blocks = blocks.take_while(|(block, _)| **block <= block_of(newest));
             let blocks = blocks.filter(|(_, block)| block.last >= oldest && counts(block));
             blocks.map(|(_, block)| (block.last, block.pack)).collect()
         };
-        let (packs, partial) = match asked {
-            Some(&(StaffQuery::Requests(asked), caller)) => {
-                let page = requests(desk, caller, asked);
-                let may_match = asked.status.is_none_or(RequestStatus::is_over);
+        let (packs, partial) = match query {
+            Some(&(StaffQuery::Requests(query), caller)) => {
+                let page = requests(desk, caller, query);
+                let may_match = query.status.is_none_or(RequestStatus::is_over);
                 let packs =
-                    packs_between(page.next.unwrap_or(1), asked.newest(desk), &|_| may_match);
+                    packs_between(page.next.unwrap_or(1), query.newest(desk), &|_| may_match);
                 (
                     packs,
                     Some(PartialAnswer::List {
-                        asked,
+                        asked: query,
                         caller,
                         page,
                     }),
                 )
             }
-            Some(&(StaffQuery::Figures(asked), _)) => {
+            Some(&(StaffQuery::Figures(query), _)) => {
                 let oldest = desk.filed().saturating_sub(REQUESTS_COUNTED_MAX as u32);
                 let is_recent =
-                    |block: &ArchivedBlock| days_ago(block.last_filed_at, asked).is_some();
+                    |block: &ArchivedBlock| days_ago(block.last_filed_at, query).is_some();
                 let (packs, samples) = (
                     packs_between(oldest, desk.filed(), &is_recent),
-                    samples(desk, asked),
+                    samples(desk, query),
                 );
-                (packs, Some(PartialAnswer::Figures { asked, samples }))
+                (
+                    packs,
+                    Some(PartialAnswer::Figures {
+                        asked: query,
+                        samples,
+                    }),
+                )
             }
             _ => (Vec::new(), None),
         };
@@ -112,13 +118,13 @@ impl DeskExcerpt {
     pub fn add(&mut self, lines: Vec<RequestLine>) {
         match &mut self.partial {
             Some(PartialAnswer::List {
-                asked,
+                asked: query,
                 caller,
                 page,
             }) => {
                 let oldest = page.next.unwrap_or(1);
                 let is_wanted = |line: &RequestLine| {
-                    line.request.number >= oldest && asked.matches(&line.request, *caller)
+                    line.request.number >= oldest && query.matches(&line.request, *caller)
                 };
                 page.requests.extend(lines.into_iter().filter(is_wanted));
                 page.requests
@@ -128,11 +134,14 @@ impl DeskExcerpt {
                     page.next = Some(last.request.number).filter(|number| *number > 1);
                 }
             }
-            Some(PartialAnswer::Figures { asked, samples }) => {
+            Some(PartialAnswer::Figures {
+                asked: query,
+                samples,
+            }) => {
                 samples.extend(
                     lines
                         .iter()
-                        .filter_map(|line| Sample::of(&line.request, *asked)),
+                        .filter_map(|line| Sample::of(&line.request, *query)),
                 );
             }
             None => {}
@@ -144,9 +153,12 @@ impl DeskExcerpt {
     pub fn into_answer(self) -> Option<Answer> {
         Some(match self.partial? {
             PartialAnswer::List { page, .. } => Answer::Requests(page),
-            PartialAnswer::Figures { asked, mut samples } => {
+            PartialAnswer::Figures {
+                asked: query,
+                mut samples,
+            } => {
                 samples.sort_by_key(|sample| Reverse(sample.number));
-                Answer::Figures(figures(&self.config, asked, &samples))
+                Answer::Figures(figures(&self.config, query, &samples))
             }
         })
     }

@@ -45,7 +45,7 @@ pub(super) struct Sample {
 
 impl Sample {
     /// `None` if the request is too old to count.
-    pub(super) fn of(request: &DeskRequest, asked: FiguresQuery) -> Option<Self> {
+    pub(super) fn of(request: &DeskRequest, query: FiguresQuery) -> Option<Self> {
         let since_filed = |at: Moment| {
             let ms =
                 at.0.as_millis()
@@ -54,7 +54,7 @@ impl Sample {
         };
         Some(Self {
             number: request.number,
-            days_ago: days_ago(request.filed_at, asked)?,
+            days_ago: days_ago(request.filed_at, query)?,
             assigned_to: request.assigned_to,
             answered_s: request.answered_at.map(since_filed),
             solved_s: request.solved_at.map(since_filed),
@@ -63,8 +63,8 @@ impl Sample {
 }
 
 /// `None` before the days that the statistics cover. A request filed after the caller's today counts as today's.
-pub(super) fn days_ago(filed_at: Moment, asked: FiguresQuery) -> Option<usize> {
-    let before = asked
+pub(super) fn days_ago(filed_at: Moment, query: FiguresQuery) -> Option<usize> {
+    let before = query
         .today
         .0
         .as_millis()
@@ -73,10 +73,10 @@ pub(super) fn days_ago(filed_at: Moment, asked: FiguresQuery) -> Option<usize> {
 }
 
 /// The samples of the recent requests in memory, newest first.
-pub(super) fn samples(desk: &Desk, asked: FiguresQuery) -> Vec<Sample> {
+pub(super) fn samples(desk: &Desk, query: FiguresQuery) -> Vec<Sample> {
     let newest = desk.requests.iter().rev().take(REQUESTS_COUNTED_MAX + 1);
     newest
-        .map_while(|kept| Sample::of(&kept.request, asked))
+        .map_while(|stored| Sample::of(&stored.request, query))
         .collect()
 }
 
@@ -92,8 +92,8 @@ fn times(mut all: Vec<u32>) -> Option<Times> {
 }
 
 /// A desk's statistics per day and per agent, from samples that are sorted newest first.
-pub(super) fn figures(config: &DeskConfig, asked: FiguresQuery, recent: &[Sample]) -> DeskFigures {
-    let today = asked.today.0.as_millis();
+pub(super) fn figures(config: &DeskConfig, query: FiguresQuery, recent: &[Sample]) -> DeskFigures {
+    let today = query.today.0.as_millis();
     // If the limit is exceeded, the day at which counting stops is incomplete.
     let last = recent.get(REQUESTS_COUNTED_MAX);
     let mut days: Vec<Tally> = Vec::new();

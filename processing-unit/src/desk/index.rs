@@ -17,11 +17,11 @@ pub(super) struct DeskIndex {
     /// Open requests whose clients are waiting for an answer.
     pub(super) unanswered: BTreeSet<u32>,
     /// The assigned, unanswered requests whose member has not begun to answer, by the time since which the member could have.
-    pub(super) sat_on: BTreeSet<(Timestamp, u32)>,
+    pub(super) not_begun: BTreeSet<(Timestamp, u32)>,
     /// Solved requests, by the time at which they are closed.
     pub(super) closing: BTreeSet<(Timestamp, u32)>,
     /// Ended requests, by the time at which their texts are deleted.
-    pub(super) fading: BTreeSet<(Timestamp, u32)>,
+    pub(super) text_expiries: BTreeSet<(Timestamp, u32)>,
     /// Requests that have texts, by client.
     pub(super) with_texts: BTreeSet<(UserId, u32)>,
     pub(super) text_bytes: u64,
@@ -59,8 +59,8 @@ impl SetOperation {
 impl DeskIndex {
     pub(super) fn new(desk: &Desk) -> Self {
         let mut index = Self::default();
-        for kept in desk.requests.iter() {
-            index.add(kept);
+        for stored in desk.requests.iter() {
+            index.add(stored);
         }
         index
     }
@@ -71,61 +71,63 @@ impl DeskIndex {
         self.with_texts.range(own).map(|(_, number)| *number)
     }
 
-    pub(super) fn add(&mut self, kept: &StoredRequest) {
-        self.put(SetOperation::In, kept);
-        self.text_bytes += kept.text_size();
-        if !kept.request.status.is_over() {
-            self.open_text_bytes += kept.text_size();
+    pub(super) fn add(&mut self, stored: &StoredRequest) {
+        self.put(SetOperation::In, stored);
+        self.text_bytes += stored.text_size();
+        if !stored.request.status.is_over() {
+            self.open_text_bytes += stored.text_size();
         }
-        if kept.request.status.is_open() {
-            self.held_mut(kept).load += u32::from(kept.request.weight);
+        if stored.request.status.is_open() {
+            self.held_mut(stored).load += u32::from(stored.request.weight);
         }
     }
 
     /// Removes a request's old state, before its new state is added.
-    pub(super) fn remove(&mut self, kept: &StoredRequest) {
-        self.put(SetOperation::Out, kept);
-        self.text_bytes -= kept.text_size();
-        if !kept.request.status.is_over() {
-            self.open_text_bytes -= kept.text_size();
+    pub(super) fn remove(&mut self, stored: &StoredRequest) {
+        self.put(SetOperation::Out, stored);
+        self.text_bytes -= stored.text_size();
+        if !stored.request.status.is_over() {
+            self.open_text_bytes -= stored.text_size();
         }
-        if kept.request.status.is_open() {
-            let held = self.held_mut(kept);
-            held.load -= u32::from(kept.request.weight);
+        if stored.request.status.is_open() {
+            let held = self.held_mut(stored);
+            held.load -= u32::from(stored.request.weight);
             if held.requests.is_empty() {
-                self.held.remove(&kept.request.assigned_to);
+                self.held.remove(&stored.request.assigned_to);
             }
         }
     }
 
-    fn held_mut(&mut self, kept: &StoredRequest) -> &mut MemberLoad {
-        self.held.entry(kept.request.assigned_to).or_default()
+    fn held_mut(&mut self, stored: &StoredRequest) -> &mut MemberLoad {
+        self.held.entry(stored.request.assigned_to).or_default()
     }
 
-    fn put(&mut self, way: SetOperation, kept: &StoredRequest) {
-        let request = &kept.request;
+    fn put(&mut self, way: SetOperation, stored: &StoredRequest) {
+        let request = &stored.request;
         let number = request.number;
-        if !kept.chat.said.is_empty() {
+        if !stored.chat.said.is_empty() {
             way.put(&mut self.with_texts, (request.client, number));
         }
-        match (request.status, kept.due) {
+        match (request.status, stored.due) {
             (RequestStatus::Solved, Some(due)) => way.put(&mut self.closing, (due, number)),
-            (status, Some(due)) if status.is_over() => way.put(&mut self.fading, (due, number)),
+            (status, Some(due)) if status.is_over() => {
+                way.put(&mut self.text_expiries, (due, number))
+            }
             _ => {}
         }
         if !request.status.is_open() {
             return;
         }
-        let held = self.held_mut(kept);
+        let held = self.held_mut(stored);
         way.put(&mut held.requests, number);
         let is_chosen = request.why.is_some_and(|why| why.by.is_some());
-        if !kept.is_begun && !is_chosen {
+        if !stored.is_begun && !is_chosen {
             way.put(&mut held.movable, (request.weight, Reverse(number)));
         }
         if let Some(since) = request.waits_since {
             way.put(&mut self.unanswered, number);
-            if let Some(at) = request.assigned_at.filter(|_| !kept.is_begun) {
-                way.put(&mut self.sat_on, (at.max(since).0, number));
+            if let Some(at) = request.assigned_at.filter(|_| !stored.is_begun) {
+                way.put(&mut self.not_begun, (at.max(since).0, number));
             }
         }
     }

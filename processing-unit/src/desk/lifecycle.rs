@@ -28,45 +28,49 @@ pub const REQUESTS_MAX: usize = 250_000;
 
 impl Work<'_, '_> {
     /// Files a new request.
-    pub(super) fn file(&mut self, client: UserId, order: &FileRequest) -> Result<Done, Rejection> {
+    pub(super) fn file(
+        &mut self,
+        client: UserId,
+        command: &FileRequest,
+    ) -> Result<Done, Rejection> {
         let now = self.context.now();
         let number = self
             .desk
             .filed()
             .checked_add(1)
             .ok_or(Rejection::DeskFull {})?;
-        let said = StoredChatMessage {
+        let chat_message = StoredChatMessage {
             side: ChatSide::Client,
             at: now.into(),
             by: Some(client),
-            text: message(&order.text)?,
+            text: message(&command.text)?,
         };
-        let subject = subject(&order.subject)?;
+        let subject = subject(&command.subject)?;
         let own = self.index.with_texts_of(client);
         let own = own.filter_map(|number| self.desk.by_number(number));
         let own: Vec<&StoredRequest> = own.collect();
-        let is_same = |kept: &&&StoredRequest| {
-            let is_open = kept.request.status.is_open();
+        let is_same = |stored: &&&StoredRequest| {
+            let is_open = stored.request.status.is_open();
             let is_same_matter = self.context.feature_level() < LEVEL_TERMS
-                || (kept.request.about == order.about && kept.request.messages == 1);
+                || (stored.request.about == command.about && stored.request.messages == 1);
             is_open
                 && is_same_matter
-                && kept.chat.subject == subject
-                && kept.chat.is_repeated(&said)
+                && stored.chat.subject == subject
+                && stored.chat.is_repeated(&chat_message)
         };
         if let Some(same) = own.last().filter(is_same) {
             return Ok(Done::Own(same.own()));
         }
-        let open = own.iter().filter(|kept| kept.request.status.is_open());
+        let open = own.iter().filter(|stored| stored.request.status.is_open());
         if open.count() >= REQUESTS_OPEN_MAX {
             return Err(Rejection::TooManyRequests {});
         }
         if self.desk.requests.len() >= REQUESTS_MAX {
             return Err(Rejection::DeskFull {});
         }
-        let bytes = said.text.len() + subject.len();
+        let bytes = chat_message.text.len() + subject.len();
         self.make_room(Some(client), bytes)?;
-        let kind = order.about.map_or(AboutKind::Other, |about| about.kind);
+        let kind = command.about.map_or(AboutKind::Other, |about| about.kind);
         let weight = self.desk.rules.weights.get(&kind);
         let id = self.context.mint_id().as_u128();
         let request = DeskRequest {
@@ -74,7 +78,7 @@ impl Work<'_, '_> {
             desk_id: self.desk_id,
             number,
             client,
-            about: order.about,
+            about: command.about,
             status: RequestStatus::New,
             weight: weight.copied().unwrap_or(1),
             assigned_to: None,
@@ -90,80 +94,83 @@ impl Work<'_, '_> {
             unread: 0,
             refunds: Vec::new(),
         };
-        let mut kept = StoredRequest {
+        let mut stored = StoredRequest {
             request,
             chat: Arc::new(Chat::new(subject)),
             written_at: now.into(),
             is_begun: false,
             due: None,
         };
-        kept.say(said);
-        let own = kept.own();
-        self.keep(kept);
+        stored.add_message(chat_message);
+        let own = stored.own();
+        self.store(stored);
         Ok(Done::Own(own))
     }
 
     /// Cancels a request for its client. A request that is no longer open stays unchanged.
     pub(super) fn cancel(&mut self, by: Actor, request_id: Uuid) -> Result<Done, Rejection> {
-        let (mut kept, ChatSide::Client) = self.desk.seen_by(by, request_id)? else {
+        let (mut stored, ChatSide::Client) = self.desk.seen_by(by, request_id)? else {
             return Err(Rejection::NotFound {});
         };
-        if kept.request.status.is_open() {
-            self.change_status(&mut kept, RequestStatus::Cancelled);
+        if stored.request.status.is_open() {
+            self.change_status(&mut stored, RequestStatus::Cancelled);
         }
-        let own = kept.own();
-        self.keep(kept);
+        let own = stored.own();
+        self.store(stored);
         Ok(Done::Own(own))
     }
 
-    pub(super) fn set_status(&mut self, by: Actor, order: SetStatus) -> Result<Done, Rejection> {
-        let mut kept = self.desk.answered_by(by, order.request_id)?;
-        if matches!(order.status, RequestStatus::New | RequestStatus::Cancelled) {
+    pub(super) fn set_status(&mut self, by: Actor, command: SetStatus) -> Result<Done, Rejection> {
+        let mut stored = self.desk.answered_by(by, command.request_id)?;
+        if matches!(
+            command.status,
+            RequestStatus::New | RequestStatus::Cancelled
+        ) {
             let rule = "status: open, waiting, solved or closed";
             return Err(Rejection::Invalid(rule.to_owned()));
         }
-        if kept.request.status != order.status {
-            if kept.request.status.is_over() {
+        if stored.request.status != command.status {
+            if stored.request.status.is_over() {
                 return Err(Rejection::RequestEnded {});
             }
-            self.change_status(&mut kept, order.status);
+            self.change_status(&mut stored, command.status);
         }
-        Ok(Done::Request(Box::new(self.keep(kept))))
+        Ok(Done::Request(Box::new(self.store(stored))))
     }
 
     /// Assigns a request manually.
-    pub(super) fn assign(&mut self, by: Actor, order: Assign) -> Result<Done, Rejection> {
-        let mut kept = self.desk.answered_by(by, order.request_id)?;
-        let to = order.to.unwrap_or(by.user);
-        let has_it = kept.request.assigned_to;
-        let is_taken = kept.is_begun || kept.request.why.is_some_and(|why| why.by.is_some());
+    pub(super) fn assign(&mut self, by: Actor, command: Assign) -> Result<Done, Rejection> {
+        let mut stored = self.desk.answered_by(by, command.request_id)?;
+        let to = command.to.unwrap_or(by.user);
+        let assignee = stored.request.assigned_to;
+        let is_taken = stored.is_begun || stored.request.why.is_some_and(|why| why.by.is_some());
         if self.desk.rules.role(by) != Some(DeskRole::Lead) {
             let is_others = |user: &UserId| *user != to && self.desk.rules.is_present(*user);
-            match has_it.filter(is_others).filter(|_| is_taken) {
+            match assignee.filter(is_others).filter(|_| is_taken) {
                 _ if to != by.user => return Err(Rejection::NotLead {}),
                 Some(by) => return Err(Rejection::AlreadyTaken { by }),
                 None => {}
             }
         }
-        if !kept.request.status.is_open() {
+        if !stored.request.status.is_open() {
             return Err(Rejection::RequestEnded {});
         }
-        if to == kept.request.client {
+        if to == stored.request.client {
             return Err(Rejection::Invalid("to: not its client".to_owned()));
         }
         if !self.desk.rules.is_present(to) {
             return Err(Rejection::NotPresent {});
         }
-        if has_it != Some(to) || !is_taken {
-            self.give(&mut kept, to, Some(by.user));
+        if assignee != Some(to) || !is_taken {
+            self.assign_to(&mut stored, to, Some(by.user));
         }
-        Ok(Done::Request(Box::new(self.keep(kept))))
+        Ok(Done::Request(Box::new(self.store(stored))))
     }
 
     /// Sets a request's status, and updates its timestamps and timer.
-    pub(super) fn change_status(&self, kept: &mut StoredRequest, status: RequestStatus) {
+    pub(super) fn change_status(&self, stored: &mut StoredRequest, status: RequestStatus) {
         let now = self.context.now();
-        let request = &mut kept.request;
+        let request = &mut stored.request;
         let solved_at = request.solved_at.or(Some(now.into()));
         request.status = status;
         request.waits_since = match status {
@@ -174,7 +181,7 @@ impl Work<'_, '_> {
             RequestStatus::Solved | RequestStatus::Closed => solved_at,
             _ => None,
         };
-        kept.due = match status {
+        stored.due = match status {
             RequestStatus::Solved => {
                 let hours = self.desk.rules.close_after_hours;
                 Some(now + u64::from(hours) * HOUR_MS)
@@ -185,36 +192,36 @@ impl Work<'_, '_> {
     }
 
     /// Records a reply to the client. A present agent who starts the conversation becomes the assignee.
-    pub(super) fn answer(&mut self, kept: &mut StoredRequest, by: UserId) {
+    pub(super) fn answer(&mut self, stored: &mut StoredRequest, by: UserId) {
         let now = self.context.now();
-        kept.request.answered_at.get_or_insert(now.into());
-        kept.request.waits_since = None;
-        if !kept.request.status.is_open() {
+        stored.request.answered_at.get_or_insert(now.into());
+        stored.request.waits_since = None;
+        if !stored.request.status.is_open() {
             return;
         }
-        if kept.request.status == RequestStatus::New {
-            kept.request.status = RequestStatus::Open;
+        if stored.request.status == RequestStatus::New {
+            stored.request.status = RequestStatus::Open;
         }
-        let has_it = kept.request.assigned_to == Some(by);
-        if !has_it && !kept.is_begun && self.desk.rules.is_present(by) {
-            self.give(kept, by, Some(by));
+        let is_assignee = stored.request.assigned_to == Some(by);
+        if !is_assignee && !stored.is_begun && self.desk.rules.is_present(by) {
+            self.assign_to(stored, by, Some(by));
         }
-        kept.is_begun |= kept.request.assigned_to == Some(by);
+        stored.is_begun |= stored.request.assigned_to == Some(by);
     }
 
     /// Closes a solved request whose client has not written again.
     pub(super) fn close(&mut self, number: u32) {
-        if let Some(mut kept) = self.desk.by_number(number).cloned() {
-            self.change_status(&mut kept, RequestStatus::Closed);
-            self.keep(kept);
+        if let Some(mut stored) = self.desk.by_number(number).cloned() {
+            self.change_status(&mut stored, RequestStatus::Closed);
+            self.store(stored);
         }
     }
 
     /// Postpones a request's timer briefly.
-    pub(super) fn put_off(&mut self, number: u32) {
-        if let Some(mut kept) = self.desk.by_number(number).cloned() {
-            kept.due = Some(self.context.now() + PAUSE_MS);
-            self.keep(kept);
+    pub(super) fn postpone_timer(&mut self, number: u32) {
+        if let Some(mut stored) = self.desk.by_number(number).cloned() {
+            stored.due = Some(self.context.now() + PAUSE_MS);
+            self.store(stored);
         }
     }
 }

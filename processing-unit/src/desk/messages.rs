@@ -181,7 +181,10 @@ pub struct RefundRequest {
     pub client_moved_in: Vec<UserId>,
 }
 
-#[expect(clippy::trivially_copy_pass_by_ref, reason = "serde wants it so")]
+#[expect(
+    clippy::trivially_copy_pass_by_ref,
+    reason = "serde passes a reference"
+)]
 const fn is_false(value: &bool) -> bool {
     !*value
 }
@@ -323,7 +326,7 @@ impl message::Command for DeskCommand {
 
 /// The reply to a [`DeskCommand`]. It contains no message texts, because replies are kept in idempotency records.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "each is what it holds")]
+#[expect(missing_docs, reason = "each variant is documented by its type")]
 pub enum Done {
     Own(OwnRequest),
     Request(Box<DeskRequest>),
@@ -418,7 +421,7 @@ rejections! {
 
 /// A change event, for SQL and subscribers. It contains no message texts.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[expect(missing_docs, reason = "each is what it holds")]
+#[expect(missing_docs, reason = "each variant is documented by its type")]
 pub enum Change {
     Changed(RequestChanged),
     OwnChanged(OwnRequestChanged),

@@ -48,7 +48,7 @@ mod work;
 
 pub use answers::{MESSAGES_LISTED_MAX, WEBHOOKS_LISTED_MAX};
 pub(crate) use archival::Packed;
-pub use assignment::GIVEN_AT_A_TIME;
+pub use assignment::REASSIGN_BATCH_SIZE;
 pub use blocks::BLOCK_REQUESTS;
 pub use excerpt::DeskExcerpt;
 pub use figures::REQUESTS_COUNTED_MAX;

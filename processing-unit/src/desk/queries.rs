@@ -43,7 +43,7 @@ pub enum Query {
 
 /// The queries of [`Query::Staffed`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "each is what it holds")]
+#[expect(missing_docs, reason = "each variant is documented by its type")]
 pub enum StaffQuery {
     Request(RequestQuery),
     Desk(DeskQuery),
@@ -57,12 +57,12 @@ impl message::Query for Query {
         let named = match self {
             Self::Own { user } => Some(user.0),
             Self::Usage { desk_id } | Self::Excerpt { desk_id, .. } => Some(*desk_id),
-            Self::Staffed { asked, .. } => match asked {
-                StaffQuery::Request(asked) => asked.desk_id,
-                StaffQuery::Desk(asked) => asked.desk_id,
-                StaffQuery::Signals(asked) => asked.desk_id,
-                StaffQuery::Requests(asked) => asked.desk_id,
-                StaffQuery::Figures(asked) => asked.desk_id,
+            Self::Staffed { asked: query, .. } => match query {
+                StaffQuery::Request(query) => query.desk_id,
+                StaffQuery::Desk(query) => query.desk_id,
+                StaffQuery::Signals(query) => query.desk_id,
+                StaffQuery::Requests(query) => query.desk_id,
+                StaffQuery::Figures(query) => query.desk_id,
             },
         };
         named.unwrap_or(DESK_ID)
@@ -75,7 +75,7 @@ impl message::Query for Query {
     }
 }
 
-macro_rules! asked {
+macro_rules! staff_queries {
     ($($Request:ident => $Name:ident),*) => {
         $(impl message::ClientMessage for $Request {
             type Wrapper = Query;
@@ -88,7 +88,7 @@ macro_rules! asked {
     };
 }
 
-asked! {
+staff_queries! {
     RequestQuery => Request,
     DeskQuery => Desk,
     WebhooksQuery => Signals,
@@ -179,7 +179,7 @@ pub struct FiguresQuery {
 
 /// An answer to a [`Query`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "each is what it holds")]
+#[expect(missing_docs, reason = "each variant is documented by its type")]
 pub enum Answer {
     Own(OwnRequestList),
     /// `None` if the request does not exist or the caller may not see it.

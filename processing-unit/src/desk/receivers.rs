@@ -170,8 +170,8 @@ impl ReceiverState {
         if self.under_way.is_some() || self.is_disabled {
             return None;
         }
-        let mut signals = self.signals.iter();
-        let next = signals.find(|webhook| webhook.now.stage == WebhookStage::Waiting)?;
+        let mut webhooks = self.signals.iter();
+        let next = webhooks.find(|webhook| webhook.now.stage == WebhookStage::Waiting)?;
         Some(Webhook {
             receiver: self.id,
             url: self.url.clone(),

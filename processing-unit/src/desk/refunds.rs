@@ -18,50 +18,50 @@ use crate::ticketing::order::messages::{ForRequest, RefundDetail, RefundStage};
 
 impl Work<'_, '_> {
     /// Sends a refund order to the event.
-    pub(super) fn refund(&mut self, by: Actor, order: RefundRequest) -> Result<Done, Rejection> {
-        let kept = self.desk.answered_by(by, order.request_id)?;
-        let names_any = order.tickets.as_ref().is_some_and(|ids| !ids.is_empty());
-        if order.order_id.is_none() && !names_any {
+    pub(super) fn refund(&mut self, by: Actor, command: RefundRequest) -> Result<Done, Rejection> {
+        let stored = self.desk.answered_by(by, command.request_id)?;
+        let names_any = command.tickets.as_ref().is_some_and(|ids| !ids.is_empty());
+        if command.order_id.is_none() && !names_any {
             return Err(Rejection::Invalid("order_id: or some tickets".to_owned()));
         }
-        if kept.request.refunds.len() >= REFUNDS_MAX {
+        if stored.request.refunds.len() >= REFUNDS_MAX {
             return Err(Rejection::Invalid(format!(
                 "request_id: at most {REFUNDS_MAX} orders go back for one request"
             )));
         }
         let mut client_ids = Vec::new();
         if self.context.feature_level() >= LEVEL_ACCESS {
-            client_ids.push(kept.request.client);
-            client_ids.extend(order.client_moved_in);
+            client_ids.push(stored.request.client);
+            client_ids.extend(command.client_moved_in);
         }
-        let asked = DeskRefund {
+        let refund = DeskRefund {
             request: ForRequest {
                 desk_id: self.desk_id,
-                request_id: order.request_id,
+                request_id: command.request_id,
             },
             by: by.user,
-            event_id: order.event_id,
-            order_id: order.order_id,
-            tickets: order.tickets,
-            to_wallet: order.to_wallet,
+            event_id: command.event_id,
+            order_id: command.order_id,
+            tickets: command.tickets,
+            to_wallet: command.to_wallet,
             client_ids,
         };
-        write(self.context, (self.desk_id, order.event_id.0), asked);
-        Ok(Done::Request(Box::new(kept.request)))
+        write(self.context, (self.desk_id, command.event_id.0), refund);
+        Ok(Done::Request(Box::new(stored.request)))
     }
 
     /// Handles the event's report on a refund.
-    pub(super) fn on_refund_update(&mut self, news: DeskRefundUpdate) {
-        let Some(kept) = self.desk.request(news.request_id) else {
+    pub(super) fn on_refund_update(&mut self, update: DeskRefundUpdate) {
+        let Some(stored) = self.desk.request(update.request_id) else {
             return;
         };
-        let mut kept = kept.clone();
-        match news.outcome {
+        let mut stored = stored.clone();
+        match update.outcome {
             RefundOutcome::Refused(rejection) => {
-                self.open_again(&mut kept, &format!("No money goes back: {rejection}."));
+                self.reopen(&mut stored, &format!("No money goes back: {rejection}."));
             }
             RefundOutcome::Stands(refund) => {
-                let refunds = &mut kept.request.refunds;
+                let refunds = &mut stored.request.refunds;
                 let place = refunds
                     .iter()
                     .position(|known| known.order_id == refund.order_id);
@@ -77,17 +77,17 @@ impl Work<'_, '_> {
                     };
                     let (money, order_id) = (refund.money, refund.order_id);
                     let text = format!("{money} of order {order_id} did not go back: {why}.");
-                    self.open_again(&mut kept, &text);
-                } else if is_done && kept.request.status.is_open() {
-                    self.change_status(&mut kept, RequestStatus::Solved);
+                    self.reopen(&mut stored, &text);
+                } else if is_done && stored.request.status.is_open() {
+                    self.change_status(&mut stored, RequestStatus::Solved);
                 }
             }
         }
-        self.keep(kept);
+        self.store(stored);
     }
 
     /// Reopens a request, also one that has ended, and adds a note with the reason.
-    fn open_again(&self, kept: &mut StoredRequest, why: &str) {
+    fn reopen(&self, stored: &mut StoredRequest, why: &str) {
         let note = StoredChatMessage {
             side: ChatSide::Note,
             at: self.context.now().into(),
@@ -96,12 +96,12 @@ impl Work<'_, '_> {
         };
         // Refunds work on a full desk and can be repeated, so their notes need a limit of their own.
         let has_room =
-            (kept.request.notes as usize) < MESSAGES_MAX && !kept.chat.is_repeated(&note);
+            (stored.request.notes as usize) < MESSAGES_MAX && !stored.chat.is_repeated(&note);
         if has_room || self.context.feature_level() < LEVEL_BUDGETS {
-            kept.say(note);
+            stored.add_message(note);
         }
-        if kept.request.status != RequestStatus::New {
-            self.change_status(kept, RequestStatus::Open);
+        if stored.request.status != RequestStatus::New {
+            self.change_status(stored, RequestStatus::Open);
         }
     }
 }

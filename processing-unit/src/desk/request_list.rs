@@ -8,7 +8,7 @@ use crate::ids::UserId;
 /// The page size of request lists.
 pub const REQUESTS_LISTED_MAX: usize = 50;
 /// The maximum number of requests that one query scans.
-const REQUESTS_LOOKED_AT_MAX: usize = 20_000;
+const REQUESTS_SCANNED_MAX: usize = 20_000;
 
 impl RequestsQuery {
     /// The caller's own requests never match, because the caller sees them only as the client.
@@ -28,11 +28,11 @@ impl RequestsQuery {
 }
 
 /// The matching requests, newest first.
-pub(super) fn requests(desk: &Desk, caller: UserId, asked: RequestsQuery) -> RequestLines {
-    let is_wanted = |kept: &&StoredRequest| asked.matches(&kept.request, caller);
+pub(super) fn requests(desk: &Desk, caller: UserId, query: RequestsQuery) -> RequestLines {
+    let is_wanted = |stored: &&StoredRequest| query.matches(&stored.request, caller);
     let mut found = Vec::new();
     let mut last = None;
-    for number in (1..=asked.newest(desk)).rev().take(REQUESTS_LOOKED_AT_MAX) {
+    for number in (1..=query.newest(desk)).rev().take(REQUESTS_SCANNED_MAX) {
         if found.len() == REQUESTS_LISTED_MAX {
             break;
         }

@@ -6,7 +6,7 @@ use grid_core::Timestamp;
 
 use super::messages::Rejection;
 use super::request::RequestStatus;
-use super::state::{SAID_BYTES, StoredRequest};
+use super::state::{MESSAGE_OVERHEAD_BYTES, StoredRequest};
 use super::work::Work;
 use crate::ids::UserId;
 
@@ -23,11 +23,11 @@ pub const TEXT_BYTES_MAX: u64 = 64 << 20;
 
 impl Work<'_, '_> {
     /// Deletes the texts of a request.
-    pub(super) fn fade(&mut self, number: u32) {
-        if let Some(mut kept) = self.desk.by_number(number).cloned() {
-            kept.chat = Arc::default();
-            kept.due = None;
-            self.keep(kept);
+    pub(super) fn delete_texts(&mut self, number: u32) {
+        if let Some(mut stored) = self.desk.by_number(number).cloned() {
+            stored.chat = Arc::default();
+            stored.due = None;
+            self.store(stored);
         }
     }
 
@@ -38,7 +38,7 @@ impl Work<'_, '_> {
         client: Option<UserId>,
         bytes: usize,
     ) -> Result<(), Rejection> {
-        let bytes = bytes as u64 + SAID_BYTES;
+        let bytes = bytes as u64 + MESSAGE_OVERHEAD_BYTES;
         if let Some(client) = client {
             let own: Vec<u32> = self.index.with_texts_of(client).collect();
             let size = |number: &u32| {
@@ -52,9 +52,9 @@ impl Work<'_, '_> {
                 if count < TEXTS_OF_PERSON_MAX && sum <= TEXT_BYTES_OF_PERSON_MAX {
                     break;
                 }
-                let kept = self.desk.by_number(number);
-                if let Some(kept) = kept.filter(|kept| kept.request.status.is_over()) {
-                    (count, sum) = (count - 1, sum - kept.text_size());
+                let stored = self.desk.by_number(number);
+                if let Some(stored) = stored.filter(|stored| stored.request.status.is_over()) {
+                    (count, sum) = (count - 1, sum - stored.text_size());
                     going.push(number);
                 }
             }
@@ -62,13 +62,13 @@ impl Work<'_, '_> {
                 return Err(Rejection::TooMuchText {});
             }
             for number in going {
-                self.fade(number);
+                self.delete_texts(number);
             }
         }
         while self.index.text_bytes + bytes > TEXT_BYTES_MAX {
-            let oldest = self.index.fading.first().copied();
+            let oldest = self.index.text_expiries.first().copied();
             let (_, number) = oldest.ok_or(Rejection::DeskFull {})?;
-            self.fade(number);
+            self.delete_texts(number);
         }
         Ok(())
     }
@@ -77,23 +77,23 @@ impl Work<'_, '_> {
     pub(super) fn forget(&mut self, client: UserId, filed_by: Timestamp) {
         let own: Vec<u32> = self.index.with_texts_of(client).collect();
         for number in own {
-            let kept = self.desk.by_number(number);
-            let Some(mut kept) = kept
-                .filter(|kept| kept.request.filed_at.0 <= filed_by)
+            let stored = self.desk.by_number(number);
+            let Some(mut stored) = stored
+                .filter(|stored| stored.request.filed_at.0 <= filed_by)
                 .cloned()
             else {
                 continue;
             };
-            match kept.request.status {
+            match stored.request.status {
                 status if status.is_open() => {
-                    self.change_status(&mut kept, RequestStatus::Cancelled)
+                    self.change_status(&mut stored, RequestStatus::Cancelled)
                 }
-                RequestStatus::Solved => self.change_status(&mut kept, RequestStatus::Closed),
+                RequestStatus::Solved => self.change_status(&mut stored, RequestStatus::Closed),
                 _ => {}
             }
-            kept.chat = Arc::default();
-            kept.due = None;
-            self.keep(kept);
+            stored.chat = Arc::default();
+            stored.due = None;
+            self.store(stored);
         }
     }
 }

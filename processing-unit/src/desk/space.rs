@@ -74,7 +74,7 @@ impl DeskSpace {
         if writes && !context.may_request() {
             return Err(Rejection::Busy {});
         }
-        let done = self.work(context, desk_id, |work| work.carry_out(by, command));
+        let done = self.work(context, desk_id, |work| work.execute(by, command));
         if is_new && done.is_err() {
             self.slots.get_mut(Slot::of(desk_id)).desks.remove(&desk_id);
             self.indexes.remove(&desk_id);
@@ -129,9 +129,9 @@ impl DeskSpace {
         &mut self,
         context: Context,
         message: &PartitionMessage,
-        news: DeskRefundUpdate,
+        update: DeskRefundUpdate,
     ) {
-        self.work(context, message.to, |work| work.on_refund_update(news));
+        self.work(context, message.to, |work| work.on_refund_update(update));
     }
 
     /// Records the outcome of a webhook delivery, which is `None` if an operator dropped the job.
@@ -153,7 +153,7 @@ impl DeskSpace {
             return;
         };
         self.work(context, desk_id, |work| {
-            if let Some((_, due)) = work.look().next_due() {
+            if let Some((_, due)) = work.indexed().next_due() {
                 work.fire(due);
             }
         });
@@ -172,10 +172,10 @@ impl DeskSpace {
         &mut self,
         context: Context,
         desk_id: Uuid,
-        does: impl FnOnce(&mut Work<'_, '_>) -> T,
+        action: impl FnOnce(&mut Work<'_, '_>) -> T,
     ) -> T {
         self.change(desk_id, |desk, index| {
-            does(&mut Work {
+            action(&mut Work {
                 desk_id,
                 desk,
                 index,
@@ -184,17 +184,17 @@ impl DeskSpace {
         })
     }
 
-    /// Runs `does` on a desk, and updates the desk's next deadline.
+    /// Runs `action` on a desk, and updates the desk's next deadline.
     pub(super) fn change<T>(
         &mut self,
         desk_id: Uuid,
-        does: impl FnOnce(&mut Desk, &mut DeskIndex) -> T,
+        action: impl FnOnce(&mut Desk, &mut DeskIndex) -> T,
     ) -> T {
         let slot = self.slots.get_mut(Slot::of(desk_id));
         let desk = Arc::make_mut(slot.desks.entry(desk_id).or_default());
         let index = self.indexes.entry(desk_id).or_default();
         let before = IndexedDesk::new(desk, index).next_due();
-        let done = does(desk, index);
+        let done = action(desk, index);
         let after = IndexedDesk::new(desk, index).next_due();
         if let Some((at, _)) = before {
             self.due.remove(&(at, desk_id));
@@ -239,8 +239,8 @@ impl Domain for DeskSpace {
             .into_iter()
             .flat_map(|slot| slot.desks.values())
         {
-            for kept in desk.requests.iter() {
-                page.add(|| Record::Request(kept.request.clone()));
+            for stored in desk.requests.iter() {
+                page.add(|| Record::Request(stored.request.clone()));
             }
         }
     }
@@ -249,16 +249,16 @@ impl Domain for DeskSpace {
         let mut due = Deadlines::default();
         let slots = self.slots.iter();
         for (desk_id, desk) in slots.flat_map(|(_, slot)| &slot.desks) {
-            let wrong = |what: &str| Err(format!("desk {desk_id}: {what}"));
+            let wrong = |problem: &str| Err(format!("desk {desk_id}: {problem}"));
             let index = DeskIndex::new(desk);
             if self.indexes.get(desk_id) != Some(&index) {
                 return wrong("the index differs from a recount");
             }
-            let look = IndexedDesk::new(desk, &index);
-            if desk.rules.round_at.is_none() && look.next_adrift().is_some() {
-                return wrong("a request is without somebody, and somebody is there");
+            let indexed = IndexedDesk::new(desk, &index);
+            if desk.rules.round_at.is_none() && indexed.next_unattended().is_some() {
+                return wrong("a request has no present assignee although an agent is available");
             }
-            due.extend(look.next_due().map(|(at, _)| (at, *desk_id)));
+            due.extend(indexed.next_due().map(|(at, _)| (at, *desk_id)));
         }
         match due == self.due {
             true => Ok(()),
@@ -268,35 +268,39 @@ impl Domain for DeskSpace {
 }
 
 impl Work<'_, '_> {
-    fn carry_out(&mut self, by: Actor, command: DeskCommand) -> Result<Done, Rejection> {
+    fn execute(&mut self, by: Actor, command: DeskCommand) -> Result<Done, Rejection> {
         match command {
-            DeskCommand::File(order) => self.file(by.user, &order),
-            DeskCommand::Cancel(order) => self.cancel(by, order.request_id),
-            DeskCommand::Write(order) => self.write(by, order.request_id, (&order.text, false)),
-            DeskCommand::Note(order) => self.write(by, order.request_id, (&order.text, true)),
-            DeskCommand::MarkRead(order) => self.mark_read(by, order),
+            DeskCommand::File(arguments) => self.file(by.user, &arguments),
+            DeskCommand::Cancel(arguments) => self.cancel(by, arguments.request_id),
+            DeskCommand::Write(arguments) => {
+                self.write(by, arguments.request_id, (&arguments.text, false))
+            }
+            DeskCommand::Note(arguments) => {
+                self.write(by, arguments.request_id, (&arguments.text, true))
+            }
+            DeskCommand::MarkRead(arguments) => self.mark_read(by, arguments),
             DeskCommand::BePresent(_) if by.lacks_second_factor => Err(Rejection::NotStaff {}),
-            DeskCommand::BePresent(order) => self.be_present(by.user, &order),
-            DeskCommand::SetStatus(order) => self.set_status(by, order),
-            DeskCommand::Assign(order) => self.assign(by, order),
-            DeskCommand::Refund(order) => self.refund(by, order),
-            DeskCommand::SetDesk(order) => self.set_desk(by, order),
-            DeskCommand::SetReceivers(order) => self.set_receivers(by, order),
-            DeskCommand::SendAgain(order) => self.send_again(by, order),
+            DeskCommand::BePresent(arguments) => self.be_present(by.user, &arguments),
+            DeskCommand::SetStatus(arguments) => self.set_status(by, arguments),
+            DeskCommand::Assign(arguments) => self.assign(by, arguments),
+            DeskCommand::Refund(arguments) => self.refund(by, arguments),
+            DeskCommand::SetDesk(arguments) => self.set_desk(by, arguments),
+            DeskCommand::SetReceivers(arguments) => self.set_receivers(by, arguments),
+            DeskCommand::SendAgain(arguments) => self.send_again(by, arguments),
         }
     }
 
     fn fire(&mut self, due: Due) {
         match due {
-            Due::Away(user) => self.go(user),
+            Due::Away(user) => self.mark_away(user),
             Due::PassOn(number) => self.reassign(number),
             // Postponed, because there is no room for the message to the client.
             Due::Close(number) | Due::Fade(number) if !self.context.may_request() => {
-                self.put_off(number);
+                self.postpone_timer(number);
             }
             Due::Close(number) => self.close(number),
-            Due::Fade(number) => self.fade(number),
-            Due::Round => self.go_round(),
+            Due::Fade(number) => self.delete_texts(number),
+            Due::Round => self.reassign_batch(),
         }
     }
 }

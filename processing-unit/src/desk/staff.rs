@@ -31,10 +31,10 @@ impl Work<'_, '_> {
     pub(super) fn be_present(
         &mut self,
         user: UserId,
-        order: &BePresent,
+        command: &BePresent,
     ) -> Result<Done, Rejection> {
-        let for_s = order.for_s.unwrap_or(PRESENT_S);
-        let name = order.name.as_deref().map(str::trim);
+        let for_s = command.for_s.unwrap_or(PRESENT_S);
+        let name = command.name.as_deref().map(str::trim);
         check_name(name, STAFF_NAME_BYTES_MAX)?;
         check(
             &format!("for_s: at most {PRESENT_S_MAX}"),
@@ -47,7 +47,7 @@ impl Work<'_, '_> {
             member.name = (!name.is_empty()).then(|| name.to_owned());
         }
         if for_s == 0 {
-            self.go(user);
+            self.mark_away(user);
             return Ok(Done::Presence(Presence { until: None }));
         }
         if member.until.replace(until).is_none() {
@@ -58,7 +58,7 @@ impl Work<'_, '_> {
     }
 
     /// Marks an agent as away, so that their requests are reassigned.
-    pub(super) fn go(&mut self, user: UserId) {
+    pub(super) fn mark_away(&mut self, user: UserId) {
         let member = self.desk.rules.staff.get_mut(&user);
         if member.and_then(|member| member.until.take()).is_some() {
             self.emit_presence(user, false);
@@ -76,14 +76,14 @@ impl Work<'_, '_> {
     }
 
     /// Changes the desk's settings.
-    pub(super) fn set_desk(&mut self, by: Actor, order: SetDesk) -> Result<Done, Rejection> {
+    pub(super) fn set_desk(&mut self, by: Actor, command: SetDesk) -> Result<Done, Rejection> {
         let rules = &self.desk.rules;
         if rules.role(by) != Some(DeskRole::Lead) {
             return Err(Rejection::NotLead {});
         }
-        let name = order.name.as_deref().map(str::trim);
+        let name = command.name.as_deref().map(str::trim);
         check_name(name, DESK_NAME_BYTES_MAX)?;
-        let (hours, minutes) = (order.close_after_hours, order.answer_within_minutes);
+        let (hours, minutes) = (command.close_after_hours, command.answer_within_minutes);
         check(
             &format!("close_after_hours: from 1 to {CLOSE_AFTER_HOURS_MAX}"),
             hours.is_none_or(|hours| (1..=CLOSE_AFTER_HOURS_MAX).contains(&hours)),
@@ -92,12 +92,12 @@ impl Work<'_, '_> {
             &format!("answer_within_minutes: from 1 to {ANSWER_WITHIN_MINUTES_MAX}"),
             minutes.is_none_or(|minutes| (1..=ANSWER_WITHIN_MINUTES_MAX).contains(&minutes)),
         )?;
-        let mut weights = order.weights.iter().flat_map(BTreeMap::values);
+        let mut weights = command.weights.iter().flat_map(BTreeMap::values);
         check(
             &format!("weights: from 1 to {WEIGHT_MAX}"),
             weights.all(|weight| (1..=WEIGHT_MAX).contains(weight)),
         )?;
-        if let Some(staff) = &order.staff {
+        if let Some(staff) = &command.staff {
             self.set_staff(staff)?;
         }
         let rules = &mut self.desk.rules;
@@ -106,7 +106,9 @@ impl Work<'_, '_> {
         }
         rules.close_after_hours = hours.unwrap_or(rules.close_after_hours);
         rules.answer_within_minutes = minutes.unwrap_or(rules.answer_within_minutes);
-        rules.weights = order.weights.unwrap_or(std::mem::take(&mut rules.weights));
+        rules.weights = command
+            .weights
+            .unwrap_or(std::mem::take(&mut rules.weights));
         self.emit_settings(by.user);
         Ok(Done::Desk(self.desk.rules.settings()))
     }
@@ -122,7 +124,7 @@ impl Work<'_, '_> {
         let known = self.desk.rules.staff.keys().copied();
         let gone: Vec<UserId> = known.filter(|user| !wanted.contains_key(user)).collect();
         for user in gone {
-            self.go(user);
+            self.mark_away(user);
             self.desk.rules.staff.remove(&user);
         }
         for (user, role) in wanted {

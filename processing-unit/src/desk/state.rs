@@ -27,7 +27,7 @@ const CLOSE_AFTER_HOURS: u16 = 72;
 const ANSWER_WITHIN_MINUTES: u16 = 15;
 
 /// The overhead of a message besides its text: author, time and side.
-pub(super) const SAID_BYTES: u64 = 64;
+pub(super) const MESSAGE_OVERHEAD_BYTES: u64 = 64;
 
 /// The desks of one slot, and its users' copies of their own requests.
 #[derive(Clone, Debug, Default)]
@@ -167,17 +167,17 @@ pub(super) struct StoredRequest {
 
 impl StoredRequest {
     /// Adds a message or note.
-    pub(super) fn say(&mut self, said: StoredChatMessage) {
-        self.request.text_bytes += said.text.len() as u32;
-        match said.side {
+    pub(super) fn add_message(&mut self, message: StoredChatMessage) {
+        self.request.text_bytes += message.text.len() as u32;
+        match message.side {
             ChatSide::Note => self.request.notes += 1,
             side => {
                 self.request.messages += 1;
                 self.request.unread += u32::from(side == ChatSide::Client);
-                self.written_at = said.at;
+                self.written_at = message.at;
             }
         }
-        Arc::make_mut(&mut self.chat).said.push(said);
+        Arc::make_mut(&mut self.chat).said.push(message);
     }
 
     /// The approximate size of its texts, in bytes; 0 once they are deleted.
@@ -190,7 +190,7 @@ impl StoredRequest {
         } = self.request;
         match self.chat.said.is_empty() {
             true => 0,
-            false => u64::from(text_bytes) + SAID_BYTES * u64::from(messages + notes),
+            false => u64::from(text_bytes) + MESSAGE_OVERHEAD_BYTES * u64::from(messages + notes),
         }
     }
 
@@ -223,8 +223,8 @@ impl Desk {
     /// Finds a request by its ID. The ID ends with the request's number, so no index is needed.
     pub(super) fn request(&self, request_id: Uuid) -> Option<&StoredRequest> {
         let number = request_id.as_u128() as u32;
-        let kept = self.by_number(number)?;
-        (kept.request.request_id == request_id).then_some(kept)
+        let stored = self.by_number(number)?;
+        (stored.request.request_id == request_id).then_some(stored)
     }
 
     pub(super) fn by_number(&self, number: u32) -> Option<&StoredRequest> {
@@ -243,12 +243,12 @@ impl Desk {
         by: Actor,
         request_id: Uuid,
     ) -> Result<(StoredRequest, ChatSide), Rejection> {
-        let kept = self.request(request_id).ok_or(Rejection::NotFound {})?;
-        let side = match kept.request.client == by.user {
+        let stored = self.request(request_id).ok_or(Rejection::NotFound {})?;
+        let side = match stored.request.client == by.user {
             true => Some(ChatSide::Client),
             false => self.rules.role(by).map(|_| ChatSide::Desk),
         };
-        Ok((kept.clone(), side.ok_or(Rejection::NotFound {})?))
+        Ok((stored.clone(), side.ok_or(Rejection::NotFound {})?))
     }
 
     /// A request, provided that the caller is on the desk's side of it.
@@ -258,7 +258,7 @@ impl Desk {
         request_id: Uuid,
     ) -> Result<StoredRequest, Rejection> {
         match self.seen_by(by, request_id)? {
-            (kept, ChatSide::Desk) => Ok(kept),
+            (stored, ChatSide::Desk) => Ok(stored),
             _ => Err(Rejection::NotStaff {}),
         }
     }
@@ -281,8 +281,8 @@ impl SlotState for DeskSlot {
         for (desk_id, desk) in &self.desks {
             let counts = (desk.requests.len() as u64, desk.receivers.len() as u64);
             codec::encode_into(&(desk_id, Named(&desk.rules), counts), out)?;
-            for kept in desk.requests.iter() {
-                codec::encode_into(&Named(kept), out)?;
+            for stored in desk.requests.iter() {
+                codec::encode_into(&Named(stored), out)?;
             }
             for receiver in &desk.receivers {
                 codec::encode_into(&Named(&**receiver), out)?;
@@ -309,8 +309,8 @@ impl SlotState for DeskSlot {
                 receivers: receivers.into_iter().map(Arc::new).collect(),
                 ..Desk::default()
             };
-            for kept in requests {
-                desk.requests.insert(kept.request.number, kept);
+            for stored in requests {
+                desk.requests.insert(stored.request.number, stored);
             }
             for block in archived {
                 desk.archived.insert(block_of(block.last), Arc::new(block));

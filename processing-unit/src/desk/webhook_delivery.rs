@@ -74,12 +74,12 @@ impl Work<'_, '_> {
     pub(super) fn set_receivers(
         &mut self,
         by: Actor,
-        order: SetReceivers,
+        command: SetReceivers,
     ) -> Result<Done, Rejection> {
         if !by.is_manager {
             return Err(Rejection::NotManager {});
         }
-        let wanted = order.receivers;
+        let wanted = command.receivers;
         let is_text = |text: &str, bytes_max: usize| {
             let is_long = text.is_empty() || text.len() > bytes_max;
             !is_long && !text.contains(|one: char| one.is_control())
@@ -121,14 +121,14 @@ impl Work<'_, '_> {
     }
 
     /// Retries a failed signal, before the later ones that wait.
-    pub(super) fn send_again(&mut self, by: Actor, order: SendAgain) -> Result<Done, Rejection> {
+    pub(super) fn send_again(&mut self, by: Actor, command: SendAgain) -> Result<Done, Rejection> {
         if self.desk.rules.role(by) != Some(DeskRole::Lead) {
             return Err(Rejection::NotLead {});
         }
         let mut receivers = self.desk.receivers.iter_mut();
-        let receiver = receivers.find(|receiver| receiver.id == order.receiver);
+        let receiver = receivers.find(|receiver| receiver.id == command.receiver);
         let receiver = receiver.ok_or(Rejection::NotGivenUp {})?;
-        let webhook = Arc::make_mut(receiver).retry(order.number);
+        let webhook = Arc::make_mut(receiver).retry(command.number);
         let webhook = webhook.ok_or(Rejection::NotGivenUp {})?;
         self.send_waiting();
         Ok(Done::Signal(webhook))

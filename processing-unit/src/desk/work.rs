@@ -21,14 +21,14 @@ pub(super) struct Work<'a, 'b> {
 
 impl Work<'_, '_> {
     /// Stores a request, assigns it to a present agent if necessary, and publishes the change.
-    pub(super) fn keep(&mut self, mut kept: StoredRequest) -> DeskRequest {
-        self.place(&mut kept);
-        let (request, own) = (kept.request.clone(), kept.own());
-        let before = self.desk.requests.insert(request.number, kept.clone());
+    pub(super) fn store(&mut self, mut stored: StoredRequest) -> DeskRequest {
+        self.place(&mut stored);
+        let (request, own) = (stored.request.clone(), stored.own());
+        let before = self.desk.requests.insert(request.number, stored.clone());
         if let Some(before) = &before {
             self.index.remove(before);
         }
-        self.index.add(&kept);
+        self.index.add(&stored);
         if before.as_ref().map(|before| &before.request) != Some(&request) {
             let request = request.clone();
             self.context.emit(Change::Changed(RequestChanged {

@@ -150,7 +150,7 @@ pub trait Record {
         Self: Sized;
 
     /// The record after a change event, or `None` if the change does not affect it.
-    fn after(fact: &Self::Change) -> Option<Self>
+    fn after(change: &Self::Change) -> Option<Self>
     where
         Self: Sized;
 

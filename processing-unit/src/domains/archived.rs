@@ -71,12 +71,15 @@ impl Domains {
             DomainQuery::Show(request) => ended.away(request.event_id()?.0),
             DomainQuery::Tickets(_) => ended.away(query.entity(ANY_USER)),
             DomainQuery::Saleroom(query) => ended.away_sale(match &query.wanted {
-                saleroom::QueryKind::Find { asked, .. } => asked.sale_id?,
+                saleroom::QueryKind::Find {
+                    asked: arguments, ..
+                } => arguments.sale_id?,
                 wanted => wanted.sale_id()?,
             }),
-            DomainQuery::Desk(desk::Query::Staffed { asked, by }) => {
-                self.desks.away_for(query.entity(ANY_USER), asked, *by)
-            }
+            DomainQuery::Desk(desk::Query::Staffed {
+                asked: arguments,
+                by,
+            }) => self.desks.away_for(query.entity(ANY_USER), arguments, *by),
             _ => None,
         }
     }
@@ -108,7 +111,7 @@ impl Domains {
             Some(Notice::Desk(desk::Notice::Forget {})) => {
                 let (desk_id, client, at) = (message.to, UserId(message.from), context.now());
                 for pack_id in self.desks.take_packs_with_texts(desk_id, client) {
-                    self.ended.keep(
+                    self.ended.queue_input(
                         pack_id,
                         Waiting::Erasure {
                             desk_id,
@@ -123,7 +126,7 @@ impl Domains {
         };
         if let Some(pack) = pack {
             self.ended
-                .keep(pack.entity, Waiting::Letter(message.clone()));
+                .queue_input(pack.entity, Waiting::Letter(message.clone()));
         }
         pack.is_some()
     }

@@ -20,15 +20,15 @@ use crate::domain::Domain;
 use crate::messages::{Notice, UnreadMessages};
 use crate::moment::Moment;
 
-/// They are looked at again this often, in ms. A partition in which nothing happens hears of newer rules by it.
-const AGAIN_MS: u64 = 3_600_000;
+/// The interval between attempts to decode the messages, in ms. Its tick brings a new feature level to an idle partition.
+const RETRY_INTERVAL_MS: u64 = 3_600_000;
 /// The most senders that an answer names.
 const SENDERS_LISTED_MAX: usize = 100;
 
-/// What a letter says to those who follow these rules.
-pub(super) fn read(rules: u16, message: &PartitionMessage) -> Result<Notice, CodecError> {
+/// Decodes a message. Fails if it needs a feature level above `level`.
+pub(super) fn read(level: u16, message: &PartitionMessage) -> Result<Notice, CodecError> {
     let notice: Notice = from_bytes(&message.body)?;
-    match notice.since() <= rules {
+    match notice.since() <= level {
         true => Ok(notice),
         false => Err(CodecError::Decode("of newer rules".to_owned())),
     }
@@ -41,56 +41,56 @@ struct StoredMessage {
     letter: PartitionMessage,
 }
 
-/// Those of one slot's addressees, in the order in which they came.
+/// The messages to one slot's entities, in order of arrival.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct UnreadSlot(Vec<Arc<Named<StoredMessage>>>);
 
-/// All of a partition.
+/// A partition's undecodable messages.
 #[derive(Debug, Default)]
 pub(crate) struct Unread {
     slots: SlotMap<UnreadSlot>,
     count: usize,
-    /// None of them can be read under these rules.
-    tried: u16,
-    again_at: Timestamp,
+    /// A feature level at which none of the messages can be decoded.
+    tried_level: u16,
+    retry_at: Timestamp,
 }
 
 impl Unread {
-    /// Keeps a letter that cannot be read.
-    pub(super) fn keep(&mut self, now: Timestamp, letter: &PartitionMessage) {
+    /// Stores a message that cannot be decoded.
+    pub(super) fn store(&mut self, now: Timestamp, message: &PartitionMessage) {
         if self.count == 0 {
-            self.again_at = now + AGAIN_MS;
+            self.retry_at = now + RETRY_INTERVAL_MS;
         }
         self.count += 1;
-        let kept = StoredMessage {
+        let stored = StoredMessage {
             at: now,
-            letter: letter.clone(),
+            letter: message.clone(),
         };
-        let slot = self.slots.get_mut(Slot::of(letter.to));
-        slot.0.push(Arc::new(Named(kept)));
+        let slot = self.slots.get_mut(Slot::of(message.to));
+        slot.0.push(Arc::new(Named(stored)));
     }
 
-    /// Hands over those that can be read under these rules, at most `limit`.
+    /// Removes and returns up to `limit` messages that can be decoded at this feature level.
     pub(super) fn take(
         &mut self,
-        rules: u16,
+        level: u16,
         now: Timestamp,
         limit: usize,
     ) -> Vec<PartitionMessage> {
         if self.count == 0 {
             return Vec::new();
         }
-        if self.again_at <= now {
-            self.again_at = now + AGAIN_MS;
+        if self.retry_at <= now {
+            self.retry_at = now + RETRY_INTERVAL_MS;
         }
-        if rules <= self.tried {
+        if level <= self.tried_level {
             return Vec::new();
         }
         let mut taken = Vec::new();
         for slot in SlotsView::slots(&self.slots) {
-            self.slots.get_mut(slot).0.retain(|kept| {
-                let message = &kept.0.letter;
-                let is_read = taken.len() < limit && read(rules, message).is_ok();
+            self.slots.get_mut(slot).0.retain(|stored| {
+                let message = &stored.0.letter;
+                let is_read = taken.len() < limit && read(level, message).is_ok();
                 if is_read {
                     taken.push(message.clone());
                 }
@@ -99,24 +99,24 @@ impl Unread {
         }
         self.count -= taken.len();
         match taken.len() < limit {
-            true => self.tried = rules,
+            true => self.tried_level = level,
             // The next entry takes more.
-            false => self.again_at = now + 1,
+            false => self.retry_at = now + 1,
         }
         taken
     }
 
     pub(super) fn next_deadline(&self) -> Option<Timestamp> {
-        (self.count > 0).then_some(self.again_at)
+        (self.count > 0).then_some(self.retry_at)
     }
 
     /// One summary per sender, longest waiting first.
     pub(super) fn by_sender(&self) -> Vec<UnreadMessages> {
         let mut senders: BTreeMap<Uuid, UnreadMessages> = BTreeMap::new();
         let all = self.slots.iter().flat_map(|(_, slot)| &slot.0);
-        for Named(kept) in all.map(|kept| &**kept) {
-            let from = kept.letter.from;
-            let since = Moment(kept.at);
+        for Named(stored) in all.map(|stored| &**stored) {
+            let from = stored.letter.from;
+            let since = Moment(stored.at);
             let of_sender = senders.entry(from).or_insert(UnreadMessages {
                 from,
                 since,
@@ -125,10 +125,10 @@ impl Unread {
             of_sender.since = of_sender.since.min(since);
             of_sender.letters += 1;
         }
-        let mut told: Vec<_> = senders.into_values().collect();
-        told.sort_by_key(|of_sender| (of_sender.since, of_sender.from));
-        told.truncate(SENDERS_LISTED_MAX);
-        told
+        let mut summaries: Vec<_> = senders.into_values().collect();
+        summaries.sort_by_key(|of_sender| (of_sender.since, of_sender.from));
+        summaries.truncate(SENDERS_LISTED_MAX);
+        summaries
     }
 }
 
@@ -139,7 +139,7 @@ impl Domain for Unread {
 
     fn restore_slot<'a>(&mut self, slot: Slot, bytes: &'a [u8]) -> Result<&'a [u8], CodecError> {
         let rest = restore_slot(&mut self.slots, slot, bytes)?;
-        self.count += self.slots.get(slot).map_or(0, |kept| kept.0.len());
+        self.count += self.slots.get(slot).map_or(0, |stored| stored.0.len());
         Ok(rest)
     }
 
@@ -152,19 +152,19 @@ impl Domain for Unread {
 impl SlotState for UnreadSlot {
     fn encode(&self, out: &mut Vec<u8>) -> Result<(), CodecError> {
         codec::encode_into(&(self.0.len() as u64), out)?;
-        let mut letters = self.0.iter();
-        letters.try_for_each(|kept| codec::encode_into(kept, out))
+        let mut messages = self.0.iter();
+        messages.try_for_each(|stored| codec::encode_into(stored, out))
     }
 
     fn decode(bytes: &[u8]) -> Result<(Self, &[u8]), CodecError> {
         let (count, mut rest): (u64, _) = codec::decode_prefix(bytes)?;
-        let mut letters = Vec::new();
+        let mut messages = Vec::new();
         for _ in 0..count {
-            let (kept, after) = codec::decode_prefix(rest)?;
-            letters.push(kept);
+            let (stored, after) = codec::decode_prefix(rest)?;
+            messages.push(stored);
             rest = after;
         }
-        Ok((Self(letters), rest))
+        Ok((Self(messages), rest))
     }
 
     fn is_unused(&self) -> bool {

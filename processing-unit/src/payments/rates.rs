@@ -42,8 +42,8 @@ fn is_date(text: &str) -> bool {
             .all(|(place, byte)| is_digit(place, byte))
 }
 
-/// Whether a day has come, or is about to; `None` where there is none of that name.
-fn has_come(date: &str, now: Timestamp) -> Option<bool> {
+/// Whether a date is at most [`AHEAD_MS_MAX`] ahead; `None` if the date does not exist.
+fn is_past_or_near(date: &str, now: Timestamp) -> Option<bool> {
     let Moment(begins) = Moment::of_day(date)?;
     Some(begins <= now + AHEAD_MS_MAX)
 }
@@ -72,7 +72,7 @@ impl RatesSpace {
         let now = context.now();
         let is_by_calendar = context.feature_level() >= LEVEL_MONEY;
         if is_by_calendar {
-            match has_come(&command.date, now) {
+            match is_past_or_near(&command.date, now) {
                 Some(true) => {}
                 Some(false) if command.anyway => {}
                 Some(false) => {
@@ -101,7 +101,7 @@ impl RatesSpace {
         }
         // Rates with a future or invalid date were a mistake, and must not block their correction.
         let counts =
-            |present: &&Rates| !is_by_calendar || has_come(&present.date, now) == Some(true);
+            |present: &&Rates| !is_by_calendar || is_past_or_near(&present.date, now) == Some(true);
         let present = self.rates().filter(counts);
         if let Some(present) = present.filter(|present| present.date > command.date) {
             return Err(Rejection::OlderRates {

@@ -104,7 +104,7 @@ impl Sales {
     pub(crate) fn expire(&mut self, context: Context, (event_id, hold_id): (EventId, HoldId)) {
         let now = context.now();
         // The new expiry is emitted first, so that subscribers never see a hold expire early.
-        self.box_office.lengthen(context, event_id, hold_id, now);
+        self.box_office.extend_hold(context, event_id, hold_id, now);
         self.box_office.expire(context, event_id, hold_id);
     }
 
@@ -118,11 +118,11 @@ impl Sales {
     ) {
         self.box_office
             .end_tickets(context, (event_id, hold_id), tickets, end);
-        self.count_anew(event_id);
+        self.update_waiting_room(event_id);
     }
 
     /// Updates the waiting room after the number of unsold seats has changed.
-    pub(crate) fn count_anew(&mut self, event_id: EventId) {
+    pub(crate) fn update_waiting_room(&mut self, event_id: EventId) {
         self.waiting_rooms.seats_left(&self.box_office, event_id);
     }
 
@@ -133,7 +133,7 @@ impl Sales {
         event_id: EventId,
         by: UserId,
     ) -> Option<Show> {
-        self.count_anew(event_id);
+        self.update_waiting_room(event_id);
         let terms = self.box_office.file(event_id)?.1.terms(event_id);
         let show = self.box_office.show(event_id)?;
         context.emit(Change::Edited(Box::new(ShowEdited { by, terms })));

@@ -1,7 +1,7 @@
-//! Tickets that people keep in the wallets of their phones, so that those can be told when an event is moved.
+//! Tracks the tickets saved in phone wallets, so that the devices can be notified when an event changes.
 //!
-//! A device is an entity, named by a hash of what it calls itself. Few have more than a handful of passes, and who has
-//! one of an event is looked for only when that is moved or cancelled.
+//! A device is an entity, keyed by a hash of its identifier. Most devices have few passes. There is no index by event,
+//! because an event's passes are searched only when it is moved or cancelled.
 
 pub(crate) mod messages;
 
@@ -19,11 +19,11 @@ use crate::messages::{Context, Rejection};
 
 pub use messages::*;
 
-/// The passes of one device; the one that was added first goes.
+/// The most passes per device. Adding another evicts the oldest.
 pub const PASSES_MAX: usize = 200;
-/// The longest address that a device is told at, in bytes.
+/// The longest push token, in bytes.
 pub const PUSH_BYTES_MAX: usize = 200;
-/// Devices that one answer names.
+/// The number of devices after which an answer takes no further slot.
 const DEVICES_LISTED_MAX: usize = 1_000;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -39,7 +39,7 @@ pub struct PassSpace {
 }
 
 impl PassSpace {
-    /// Carries out an order. What is too long is not kept: whoever asks is a gateway, which has looked.
+    /// Applies a command. A push token that is too long is ignored, because the gateway has already validated it.
     pub(crate) fn apply(
         &mut self,
         _: Context,
@@ -51,24 +51,24 @@ impl PassSpace {
         Ok(match command {
             Command::Keep { push, .. } if push.len() > PUSH_BYTES_MAX => PassesSaved::default(),
             Command::Keep { push, pass, .. } => {
-                let Named(known) = Arc::make_mut(devices.entry(device).or_default());
-                known.push = push;
-                if known.passes.contains(&pass) {
+                let Named(stored) = Arc::make_mut(devices.entry(device).or_default());
+                stored.push = push;
+                if stored.passes.contains(&pass) {
                     return Ok(PassesSaved { is_new: false });
                 }
-                if known.passes.len() >= PASSES_MAX {
-                    known.passes.remove(0);
+                if stored.passes.len() >= PASSES_MAX {
+                    stored.passes.remove(0);
                 }
-                known.passes.push(pass);
+                stored.passes.push(pass);
                 PassesSaved { is_new: true }
             }
             Command::Drop { ticket_id, .. } => {
-                if let Some(known) = devices.get_mut(&device) {
-                    let Named(known) = Arc::make_mut(known);
+                if let Some(stored) = devices.get_mut(&device) {
+                    let Named(stored) = Arc::make_mut(stored);
                     let is_left =
                         |pass: &SavedPass| ticket_id.is_some_and(|id| id != pass.ticket_id);
-                    known.passes.retain(is_left);
-                    if known.passes.is_empty() {
+                    stored.passes.retain(is_left);
+                    if stored.passes.is_empty() {
                         devices.remove(&device);
                     }
                 }
@@ -81,8 +81,8 @@ impl PassSpace {
         match *query {
             Query::OfDevice { device } => {
                 let slot = self.slots.get(Slot::of(device));
-                let known = slot.and_then(|slot| slot.get(&device));
-                Answer::Passes(known.map_or_else(Vec::new, |known| known.0.passes.clone()))
+                let stored = slot.and_then(|slot| slot.get(&device));
+                Answer::Passes(stored.map_or_else(Vec::new, |stored| stored.0.passes.clone()))
             }
             Query::OfEvent { event_id, first } => {
                 let mut devices = Vec::new();
@@ -92,11 +92,11 @@ impl PassSpace {
                         let next = Some(slot.number());
                         return Answer::Devices { devices, next };
                     }
-                    let has_it = |device: &Device| {
+                    let has_event_pass = |device: &Device| {
                         device.passes.iter().any(|pass| pass.event_id == event_id)
                     };
-                    let those = held.iter().filter(|(_, known)| has_it(&known.0));
-                    devices.extend(those.map(|(id, known)| (*id, known.0.push.clone())));
+                    let matching = held.iter().filter(|(_, stored)| has_event_pass(&stored.0));
+                    devices.extend(matching.map(|(id, stored)| (*id, stored.0.push.clone())));
                 }
                 let next = None;
                 Answer::Devices { devices, next }

@@ -66,7 +66,7 @@ pub(crate) fn pack(grid: &mut TestGrid, entity: Uuid) -> Result<(Away, Vec<u8>),
     }
 }
 
-/// Has all rounds take place and all letters arrive, in partitions that are then made again of their snapshots.
+/// Fires all deadlines and delivers all messages, with the partitions restored from their snapshots.
 pub(crate) fn pass_time(grid: &mut TestGrid) {
     grid.partitions = grid.partitions.iter().map(restored).collect();
     for partition in grid.layout.iter() {
@@ -146,14 +146,14 @@ fn after_the_show(others: u32) -> (TestGrid, Order) {
 fn event_queries() -> Vec<Query> {
     use box_office::Query::{Event, Holds, Layout, Overview, Seats, Tickets};
     let (event_id, after, limit) = (EVENT, None, 10);
-    let asked = OrdersQuery {
+    let request = OrdersQuery {
         event_id,
         needing_somebody: false,
         before: None,
     };
     let by = manager();
     let of_orders = [
-        order::Query::OfEvent { asked, by },
+        order::Query::OfEvent { asked: request, by },
         order::Query::Rules { event_id },
         order::Query::About { among: vec![EVENT] },
     ];
@@ -174,9 +174,9 @@ fn event_queries() -> Vec<Query> {
 #[test]
 fn an_event_answers_from_its_pack_and_after_its_return_as_it_did_before() {
     let (mut grid, order) = after_the_show(0);
-    let questions = event_queries();
+    let queries = event_queries();
     let answers = |grid: &mut TestGrid| -> Vec<Answer> {
-        let request = questions.iter();
+        let request = queries.iter();
         request
             .map(|query| query_partition(grid, EVENT.0, query))
             .collect()
@@ -185,11 +185,11 @@ fn an_event_answers_from_its_pack_and_after_its_return_as_it_did_before() {
     let archived = archive(&mut grid, EVENT.0);
     assert_eq!(answers(&mut grid), vec![Answer::Away(archived.0); 9]);
     assert_eq!(own_orders(&mut grid, user(1)), []);
-    let refused = hold(&mut grid, user(3), &[6]);
-    assert_eq!(refused, Err(box_office::Rejection::EventOver));
+    let rejected = hold(&mut grid, user(3), &[6]);
+    assert_eq!(rejected, Err(box_office::Rejection::EventOver));
 
     let unpacked = Unpacked::new(EVENT.0, &archived.1).expect("as packed");
-    let from_pack = questions.iter().map(|query| unpacked.query(query));
+    let from_pack = queries.iter().map(|query| unpacked.query(query));
     assert_eq!(from_pack.collect::<Vec<_>>(), before);
     let PackSummary { listed, people, .. } =
         Unpacked::describe(EVENT.0, &archived.1).expect("as packed");
@@ -206,7 +206,7 @@ fn an_event_answers_from_its_pack_and_after_its_return_as_it_did_before() {
 }
 
 #[test]
-fn nothing_leaves_before_all_is_settled_nor_otherwise_than_it_was_packed() {
+fn an_event_is_archived_only_when_settled_and_unchanged_since_packing() {
     let mut grid = selling(4);
     let bought = buy(&mut grid, user(1), &[1]);
     assert_eq!(pack(&mut grid, EVENT.0), Err(Rejection::NotEnded));
@@ -218,14 +218,14 @@ fn nothing_leaves_before_all_is_settled_nor_otherwise_than_it_was_packed() {
     grid.provide_for(EVENT.0, &TaskResult::Paid);
     let leave = ended::Command::Leave(earlier);
     assert_eq!(order(&mut grid, leave.clone()), Err(Rejection::Changed));
-    let of_anybody = grid.order(host(), leave.into());
-    assert_eq!(of_anybody, Err(Rejection::Forbidden.into()));
+    let by_host = grid.order(host(), leave.into());
+    assert_eq!(by_host, Err(Rejection::Forbidden.into()));
     hold(&mut grid, user(2), &[2]).expect("free");
     assert_eq!(pack(&mut grid, EVENT.0), Err(Rejection::BeingSold));
 }
 
 #[test]
-fn only_its_own_bytes_bring_an_event_back_whoever_brings_them_in_whatever_order() {
+fn a_reload_rejects_altered_bytes_and_tolerates_repeated_or_reordered_pieces() {
     let (mut grid, _) = after_the_show(0);
     let (away, bytes) = archive(&mut grid, EVENT.0);
     let coming = |offset: usize| {
@@ -245,7 +245,7 @@ fn only_its_own_bytes_bring_an_event_back_whoever_brings_them_in_whatever_order(
 }
 
 #[test]
-fn a_refund_is_tried_out_on_the_pack_and_its_buyer_hears_of_it_alone() {
+fn a_refund_is_checked_against_the_pack_and_the_reload_sends_no_other_mail() {
     // So many that the refund comes before the buyer has their copy of the order again.
     let (mut grid, bought) = after_the_show(130);
     let mailed = kinds(&mut grid, user(1));
@@ -264,10 +264,10 @@ fn a_refund_is_tried_out_on_the_pack_and_its_buyer_hears_of_it_alone() {
     let reply = run(&mut grid, EVENT.0, by(host()));
     assert_eq!(reply, Reply::Away(archived.0));
     let unpacked = Unpacked::new(EVENT.0, &archived.1).expect("as packed");
-    let refused = unpacked.check_rejected(by(user(9)), Unit::RULES, now(&grid));
-    let (_, unpacked) = refused.expect("a stranger's");
-    let refused = unpacked.check_rejected(by(host()), Unit::RULES, now(&grid));
-    assert!(refused.is_none(), "the host may");
+    let rejected = unpacked.check_rejected(by(user(9)), Unit::RULES, now(&grid));
+    let (_, unpacked) = rejected.expect("a stranger's");
+    let rejected = unpacked.check_rejected(by(host()), Unit::RULES, now(&grid));
+    assert!(rejected.is_none(), "the host may");
 
     bring_back(&mut grid, &archived);
     let partition = grid.layout.partition_of(EVENT.0);
@@ -278,12 +278,12 @@ fn a_refund_is_tried_out_on_the_pack_and_its_buyer_hears_of_it_alone() {
     pass_time(&mut grid);
     let all = [mailed, vec![MailKind::MoneyBack]].concat();
     assert_eq!(kinds(&mut grid, user(1)), all);
-    let told = own_orders(&mut grid, user(1));
-    assert_eq!(told[0].refunds[0].stage, RefundStage::Sent);
+    let orders = own_orders(&mut grid, user(1));
+    assert_eq!(orders[0].refunds[0].stage, RefundStage::Sent);
 }
 
 #[test]
-fn what_a_desk_asks_of_an_archived_event_waits_for_it() {
+fn a_desk_refund_waits_until_its_archived_event_is_reloaded() {
     let (mut grid, bought) = after_the_show(0);
     let eve = user(50);
     set_staff(&mut grid, &[eve]);
@@ -291,7 +291,7 @@ fn what_a_desk_asks_of_an_archived_event_waits_for_it() {
     let archived = archive(&mut grid, EVENT.0);
     let request_id = file(&mut grid, user(1), "I was ill");
     let refund = crate::desk::refunds_and_webhooks::refund_of(request_id, &bought);
-    at_desk(&mut grid, eve, refund).expect("of the staff");
+    at_desk(&mut grid, eve, refund).expect("the caller is on the staff");
     grid.settle();
     pass_time(&mut grid);
     let wanted = |grid: &mut TestGrid| -> Vec<Away> {
@@ -343,7 +343,7 @@ pub(crate) fn offer(grid: &mut TestGrid, number: u128, item: ItemChoice) -> (Auc
 }
 
 #[test]
-fn an_item_leaves_with_the_last_of_its_auctions_and_is_there_with_any() {
+fn an_item_is_archived_with_its_last_auction_and_reloaded_with_any() {
     let mut grid = TestGrid::new();
     let mut item = vase();
     let mut auctions = Vec::new();
@@ -363,8 +363,8 @@ fn an_item_leaves_with_the_last_of_its_auctions_and_is_there_with_any() {
     }
     let ended_by = |grid: &mut TestGrid, ms| {
         let (kind, by, first) = (Kind::Auction, Moment(Timestamp::from_millis(ms)), 0);
-        let question = ended::Query::Ended { kind, by, first };
-        match query_partition(grid, ITEM.0, &Query::Domain(Named(question.into()))) {
+        let domain_query = ended::Query::Ended { kind, by, first };
+        match query_partition(grid, ITEM.0, &Query::Domain(Named(domain_query.into()))) {
             Answer::Domain(Named(domains::Answer::Ended(ended::Answer::Ended {
                 entities,
                 ..
@@ -395,7 +395,7 @@ fn an_item_leaves_with_the_last_of_its_auctions_and_is_there_with_any() {
 
 /// Packs stay in databases for years.
 #[test]
-fn a_pack_is_what_it_was_when_the_first_were_made() {
+fn the_format_and_digest_of_a_pack_never_change() {
     let (mut grid, _) = after_the_show(0);
     let (away, bytes) = pack(&mut grid, EVENT.0).expect("it has begun");
     assert_eq!(codec::decode_prefix::<u16>(&bytes).expect("a format").0, 1);

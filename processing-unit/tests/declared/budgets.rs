@@ -415,10 +415,10 @@ fn dry_runs_are_queries_with_the_answers_and_rejections_of_the_commands() {
             Err(Rejection::Show(rejection)) => show::Answer::Refused(rejection),
             other => panic!("{other:?}"),
         };
-        let question = DomainQuery::from(show::Query::from(QueryKind::HallPreview {
+        let domain_query = DomainQuery::from(show::Query::from(QueryKind::HallPreview {
             edit: Box::new(edit),
         }));
-        let query = Query::Domain(Named(question.with_caller(Actor::new(by, false))));
+        let query = Query::Domain(Named(domain_query.with_caller(Actor::new(by, false))));
         let space = theatre
             .0
             .state(theatre.0.layout.partition_of(EVENT.0))
@@ -445,13 +445,13 @@ fn dry_runs_are_queries_with_the_answers_and_rejections_of_the_commands() {
             other => panic!("{other:?}"),
         };
         let now = Moment(grid_core::Timestamp::from_millis(theatre.0.now));
-        let question = order::Query::CounterPreview {
+        let domain_query = order::Query::CounterPreview {
             order: Box::new(sale.clone()),
             now,
             by: Actor::NOBODY,
         };
         assert_eq!(
-            theatre.0.query(by, question.into()),
+            theatre.0.query(by, domain_query.into()),
             Answer::Tickets(order::Answer::CounterPreview(expected))
         );
     }

@@ -1,5 +1,5 @@
-//! Partitions that were restored, each to a moment of its own: what is missing is known transfer by transfer, nothing
-//! comes twice, and what is sent afterwards arrives.
+//! Partitions that were restored to different points in time: each lost transfer is identified, none is
+//! delivered twice, and later transfers arrive.
 
 use std::collections::BTreeMap;
 
@@ -51,7 +51,7 @@ fn take(grid: &mut TestGrid, step: &Step, kept: &mut BTreeMap<u32, PartitionStat
     }
 }
 
-/// As a leader: brings what waits, says so where the other side has forgotten what it had, and lets an operator
+/// Acts as the leaders: delivers pending messages, reports any gap at a restored partition, and lets an operator
 /// settle it.
 fn settle(grid: &mut TestGrid) {
     for _ in 0..4 {
@@ -102,7 +102,7 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(24))]
 
     #[test]
-    fn what_a_restore_lost_is_known_to_the_cent(before in steps(), after in steps()) {
+    fn money_lost_by_a_restore_is_accounted_for_to_the_cent(before in steps(), after in steps()) {
         let mut grid = TestGrid::new();
         for person in 0..PEOPLE {
             grid.pay_in(user(person), PAID_IN);

@@ -33,12 +33,12 @@ pub(crate) fn user(number: u128) -> UserId {
     UserId(Uuid::from_u128(number + 1))
 }
 
-/// Partitions as their logs make them, and what a leader would do, a step at a time.
+/// In-process partitions. The test performs the leaders' work, one step at a time.
 pub(crate) struct TestGrid {
     pub(crate) partitions: Vec<PartitionState<Unit>>,
     pub(crate) layout: SlotLayout,
     pub(crate) now: u64,
-    /// What its entries follow.
+    /// The feature level of new entries.
     pub(crate) rules: u16,
     /// Whether all rules are checked after each entry.
     pub(crate) is_checked: bool,
@@ -46,9 +46,9 @@ pub(crate) struct TestGrid {
     pub(crate) keys: u128,
     /// The skips apply only to the next entry.
     pub(crate) directives: Directives,
-    /// What each partition has booked, with the index of the entry.
+    /// Each partition's wallet postings, with the index of their entry.
     pub(crate) postings: Vec<Vec<(u64, wallet::Posted)>>,
-    /// The hash of everything that was stored, if somebody wants to know.
+    /// A running hash of all stored bytes, if the test enables it.
     pub(crate) noted: Option<Sha256>,
 }
 
@@ -111,20 +111,21 @@ impl TestGrid {
         if self.is_checked {
             self.state(partition)
                 .check_invariants()
-                .expect("every rule holds");
+                .expect("the invariants hold");
         }
         let reply = applied.outcomes.pop().map(|outcome| match outcome {
             Outcome::Reply { reply, .. } => reply,
             other => panic!("{other:?}"),
         });
         if self.noted.is_some() {
-            let told = codec::encode(&(&reply, &applied.batch.changes)).expect("plain");
-            self.note(&[bytes, told].concat());
+            let output = codec::encode(&(&reply, &applied.batch.changes)).expect("plain");
+            self.note(&[bytes, output].concat());
         }
         let changes = applied.batch.changes.clone();
         for change in &changes {
-            if let Change::Domain(Named(fact)) = change
-                && let domains::DomainChange::Wallet(wallet::Change::Posted(posted)) = &**fact
+            if let Change::Domain(Named(domain_change)) = change
+                && let domains::DomainChange::Wallet(wallet::Change::Posted(posted)) =
+                    &**domain_change
             {
                 self.postings[partition.0 as usize].push((index, posted.clone()));
             }
@@ -132,15 +133,24 @@ impl TestGrid {
         (reply, changes)
     }
 
-    pub(crate) fn order(&mut self, by: UserId, order: Command) -> Result<Done, Rejection> {
+    pub(crate) fn order(&mut self, by: UserId, command: Command) -> Result<Done, Rejection> {
         let is_manager = false;
-        self.order_as(Actor::new(by, is_manager), order)
+        self.order_as(Actor::new(by, is_manager), command)
     }
 
-    pub(crate) fn order_as(&mut self, by: Actor, order: Command) -> Result<Done, Rejection> {
-        let partition = self.layout.partition_of(order.entity(by.user));
-        let command =
-            processing_unit::Command::of_domain(domains::Issued { by, command: order }, self.rules);
+    pub(crate) fn order_as(
+        &mut self,
+        by: Actor,
+        domain_command: Command,
+    ) -> Result<Done, Rejection> {
+        let partition = self.layout.partition_of(domain_command.entity(by.user));
+        let command = processing_unit::Command::of_domain(
+            domains::Issued {
+                by,
+                command: domain_command,
+            },
+            self.rules,
+        );
         let (reply, _) = self.apply(partition, Some(command), vec![]);
         reply
             .clone()
@@ -157,11 +167,11 @@ impl TestGrid {
     pub(crate) fn query_as(
         &mut self,
         by: Actor,
-        question: domains::DomainQuery,
+        domain_query: domains::DomainQuery,
     ) -> domains::Answer {
-        let partition = self.layout.partition_of(question.entity(by.user));
-        let question = question.with_caller(by);
-        let query = processing_unit::Query::Domain(Named(question));
+        let partition = self.layout.partition_of(domain_query.entity(by.user));
+        let domain_query = domain_query.with_caller(by);
+        let query = processing_unit::Query::Domain(Named(domain_query));
         match self.state(partition).space().query(&query) {
             processing_unit::Answer::Domain(Named(answer)) => answer,
             other => panic!("{other:?}"),
@@ -171,9 +181,9 @@ impl TestGrid {
     pub(crate) fn wallet(
         &mut self,
         by: UserId,
-        order: wallet::Command,
+        command: wallet::Command,
     ) -> Result<wallet::Done, Rejection> {
-        match self.order(by, Command::Wallet(order))? {
+        match self.order(by, Command::Wallet(command))? {
             Done::Wallet(done) => Ok(done),
             other => panic!("{other:?}"),
         }
@@ -185,16 +195,16 @@ impl TestGrid {
         to: UserId,
         minor: i64,
     ) -> Result<wallet::Done, Rejection> {
-        let order = Transfer {
+        let command = Transfer {
             from: None,
             to,
             money: money(minor),
             note: None,
         };
-        self.wallet(from, wallet::Command::Transfer(order))
+        self.wallet(from, wallet::Command::Transfer(command))
     }
 
-    /// Carries out the oldest errand of a person as a provider would.
+    /// Finishes a user's oldest payment job with this result.
     pub(crate) fn provide(&mut self, of: UserId, result: &TaskResult) {
         self.provide_for(of.0, result);
     }
@@ -202,12 +212,12 @@ impl TestGrid {
     /// The same for any entity.
     pub(crate) fn provide_for(&mut self, entity: Uuid, result: &TaskResult) {
         let partition = self.layout.partition_of(entity);
-        let errands = self.state(partition).post().outbox();
+        let jobs = self.state(partition).post().outbox();
         let is_theirs = |job: &OutboxJob| {
             let is_for_phones = matches!(read_task(&job.body), Some(Task::Passes(_)));
             job.entity == entity && !is_for_phones
         };
-        let job = errands.iter().find(|job| is_theirs(job));
+        let job = jobs.iter().find(|job| is_theirs(job));
         let number = job.expect("one is open").number;
         self.provide_number(partition, number, result);
     }
@@ -219,16 +229,16 @@ impl TestGrid {
         result: &TaskResult,
     ) {
         let result = rmp_serde::to_vec_named(result).expect("plain");
-        let news = JobUpdate::Done { number, result };
-        self.apply(partition, None, vec![Delivery::Errand(news)]);
+        let update = JobUpdate::Done { number, result };
+        self.apply(partition, None, vec![Delivery::Errand(update)]);
     }
 
     pub(crate) fn pay_in(&mut self, by: UserId, minor: i64) {
-        let order = TopUp {
+        let command = TopUp {
             money: money(minor),
             quote_id: None,
         };
-        self.wallet(by, wallet::Command::TopUp(order))
+        self.wallet(by, wallet::Command::TopUp(command))
             .expect("begun");
         let opened = TaskResult::Opened {
             reference: "p-1".to_owned(),
@@ -239,7 +249,7 @@ impl TestGrid {
         self.provide(by, &TaskResult::Paid);
     }
 
-    /// What one partition has for another and the other has not said to have.
+    /// The unacknowledged messages from one partition to another.
     pub(crate) fn batch(
         &mut self,
         from: PartitionId,
@@ -247,12 +257,12 @@ impl TestGrid {
         limit: usize,
     ) -> MessageBatch {
         let layout = self.layout;
-        let letters = self.state(from).post().messages();
+        let messages = self.state(from).post().messages();
         let for_them = |sent: &&SentMessage| layout.partition_of(sent.letter.to) == to;
-        let waiting = letters.after(0, usize::MAX).filter(for_them);
+        let waiting = messages.after(0, usize::MAX).filter(for_them);
         MessageBatch {
             from,
-            after: letters.acknowledged(to).mark,
+            after: messages.acknowledged(to).mark,
             letters: waiting.take(limit).cloned().collect(),
         }
     }

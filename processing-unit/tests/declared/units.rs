@@ -125,7 +125,7 @@ impl Recorder {
         let called = self.append(Some((self.log.len() as u128, command)), Vec::new());
         while self.state.post().messages().waiting() > 0 {
             let queues = self.state.post().messages();
-            let (after, letters) = (
+            let (after, messages) = (
                 queues.acknowledged(PARTITION).mark,
                 queues.after(0, usize::MAX).cloned().collect(),
             );
@@ -134,7 +134,7 @@ impl Recorder {
                 vec![Delivery::Parcel(MessageBatch {
                     from: PARTITION,
                     after,
-                    letters,
+                    letters: messages,
                 })],
             );
             let mark = self.state.post().messages().taken(PARTITION).mark;
@@ -232,7 +232,7 @@ fn the_stored_log_gives_the_pinned_fuel_and_hashes() {
 }
 
 #[test]
-fn a_refusal_for_lack_of_a_unit_is_not_remembered_and_a_result_is() {
+fn a_rejection_for_a_missing_unit_is_not_cached_but_a_result_is() {
     let mut grid = Recorder::new();
     let open = || {
         Some((

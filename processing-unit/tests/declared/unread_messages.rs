@@ -13,13 +13,13 @@ fn unread(grid: &mut TestGrid, of: UserId) -> Vec<UnreadMessages> {
     let partition = grid.layout.partition_of(of.0);
     let query = Query::Domain(Named(DomainQuery::Unread));
     match grid_core::Space::query(grid.state(partition).space(), &query) {
-        processing_unit::Answer::Domain(Named(Answer::Unread(letters))) => letters,
+        processing_unit::Answer::Domain(Named(Answer::Unread(messages))) => messages,
         other => panic!("{other:?}"),
     }
 }
 
 #[test]
-fn a_letter_of_newer_rules_is_kept_over_a_restart_and_then_taken() {
+fn a_message_of_a_newer_feature_level_survives_a_restart_and_is_delivered_after_the_upgrade() {
     let (mut grid, mut event) = (TestGrid::new(), Event::new());
     let ann = user(1);
     grid.rules = LEVEL_ORDERS;
@@ -35,7 +35,7 @@ fn a_letter_of_newer_rules_is_kept_over_a_restart_and_then_taken() {
     let body = rmp_serde::to_vec_named(&notice).expect("plain");
     assert_eq!(event.write_bytes(&mut grid, ann, body), None);
     assert_eq!(grid.available(ann, "EUR"), 500);
-    let kept = UnreadMessages {
+    let stored = UnreadMessages {
         from: Event::ID,
         since: Moment(grid.state(partition).clock()),
         letters: 1,
@@ -43,12 +43,12 @@ fn a_letter_of_newer_rules_is_kept_over_a_restart_and_then_taken() {
     let state = grid.state(partition);
     assert_ne!(state.view().digest().expect("encodes"), bytes_before);
     *state = restored(state);
-    assert_eq!(unread(&mut grid, ann), [kept]);
+    assert_eq!(unread(&mut grid, ann), [stored]);
     grid.apply(partition, None, vec![]);
     assert_eq!(
         unread(&mut grid, ann),
-        [kept],
-        "the rules are what they were"
+        [stored],
+        "the feature level is unchanged"
     );
     let again = grid
         .state(partition)
@@ -61,29 +61,29 @@ fn a_letter_of_newer_rules_is_kept_over_a_restart_and_then_taken() {
     grid.apply(partition, None, vec![]);
     assert_eq!(unread(&mut grid, ann), []);
     assert_eq!(grid.available(ann, "EUR"), 200);
-    let told = WalletNotice::Reserved {
+    let expected = WalletNotice::Reserved {
         order_id,
         is_there: true,
     };
-    assert_eq!(answer_after(&mut grid, partition, number), Some(told));
+    assert_eq!(answer_after(&mut grid, partition, number), Some(expected));
     assert_eq!(grid.state(partition).next_deadline(), None);
     let state = grid.state(partition);
     *state = restored(state);
 }
 
 #[test]
-fn what_no_build_here_knows_is_kept_byte_for_byte() {
+fn an_unknown_message_is_stored_byte_for_byte() {
     let (mut grid, mut event) = (TestGrid::new(), Event::new());
     let ann = user(1);
     for number in 0..3 {
         event.write_bytes(&mut grid, ann, vec![0x81, 0xa3, b'N', b'e', b'w', number]);
     }
     grid.apply(grid.layout.partition_of(ann.0), None, vec![]);
-    let kept = unread(&mut grid, ann);
-    assert_eq!((kept[0].from, kept[0].letters), (Event::ID, 3));
+    let stored = unread(&mut grid, ann);
+    assert_eq!((stored[0].from, stored[0].letters), (Event::ID, 3));
     let partition = grid.layout.partition_of(ann.0);
     // Compares the bytes too.
     let state = grid.state(partition);
     *state = restored(state);
-    assert_eq!(unread(&mut grid, ann), kept);
+    assert_eq!(unread(&mut grid, ann), stored);
 }

@@ -1,4 +1,4 @@
-//! Random histories: what may be asked, and with which odds. A small world, so that commands meet.
+//! Random histories: the possible commands and their weights. There are few entities, so that commands conflict.
 
 use std::collections::BTreeMap;
 
@@ -42,14 +42,14 @@ pub(crate) enum Draft {
         hold: usize,
         by: Caller,
     },
-    /// The same by somebody who is trusted with payments.
+    /// A confirmation by a caller who is trusted with payments.
     ConfirmPaid {
         hold: usize,
         seats: Vec<String>,
     },
 }
 
-/// Who asks for something minted.
+/// The caller of a command on a generated ID.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Caller {
     ItsOwner,
@@ -285,7 +285,7 @@ pub(crate) fn entries(
     vec(entry, 1..ENTRIES_MAX)
 }
 
-/// What the grid has minted so far, with its owner.
+/// The IDs that the grid has generated so far, with their owners.
 #[derive(Default)]
 pub(crate) struct Minted {
     bids: Vec<(AuctionId, BidId, UserId)>,

@@ -400,7 +400,7 @@ impl BoxOffice {
                 };
                 Ok(event.hold(context, buyer, &places))
             }
-            Command::Hold { .. } => unreachable!("wishes have their model in Python"),
+            Command::Hold { .. } => unreachable!("seat requests have their model in Python"),
             Command::CreateDraft { .. } => unreachable!("drafts are tested in declared/"),
             Command::Confirm {
                 event_id,

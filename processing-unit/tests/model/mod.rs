@@ -21,7 +21,7 @@ pub(crate) struct Model {
 }
 
 impl Model {
-    /// What an entry with these commands must bring about.
+    /// The expected results of an entry with these commands.
     pub(crate) fn apply(
         &mut self,
         index: u64,

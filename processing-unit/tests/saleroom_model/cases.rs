@@ -1,4 +1,4 @@
-//! The cases that the sequences must reach, and the planted mistakes that they must find.
+//! The cases that the sequences must reach, and the planted bugs that they must find.
 
 macro_rules! listed {
     ($(#[$doc:meta])* $Name:ident { $($Variant:ident,)* }) => {
@@ -46,8 +46,8 @@ listed! {
 }
 
 listed! {
-    /// The mistakes that the model makes on request.
-    Mistake {
+    /// The bugs that can be planted in the model.
+    PlantedBug {
         TiesGoToTheLater,
         LeadersIgnoreTheirLimit,
         WonLotsAreFree,

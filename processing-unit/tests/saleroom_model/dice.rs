@@ -104,7 +104,7 @@ impl Dice {
 
     pub(crate) fn act(&mut self, sale: &Sale<'_>) -> Act {
         if self.is_waiting(sale) {
-            return self.next_look(sale);
+            return self.next_end_check(sale);
         }
         let paddle = 1 + self.below(sale.terms.paddles as usize) as u32;
         let at = self.lot(sale, LotState::Open);
@@ -204,13 +204,15 @@ impl Dice {
             return Act::WaitUntil(until.max(sale.now));
         }
         self.watched_until = until.max(sale.now);
-        self.next_look(sale)
+        self.next_end_check(sale)
     }
 
-    fn next_look(&mut self, sale: &Sale<'_>) -> Act {
+    fn next_end_check(&mut self, sale: &Sale<'_>) -> Act {
         let open = sale.lots.iter().filter(|lot| lot.state == LotState::Open);
-        let first = open.map(|lot| lot.look_after(sale.now)).min();
-        let in_time = first.map_or(u64::MAX, |look| look + self.one_of(&[0, 499, 500, 500]));
+        let first = open.map(|lot| lot.end_check_after(sale.now)).min();
+        let in_time = first.map_or(u64::MAX, |check_at| {
+            check_at + self.one_of(&[0, 499, 500, 500])
+        });
         Act::WaitUntil(in_time.min(self.watched_until))
     }
 }

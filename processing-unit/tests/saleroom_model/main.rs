@@ -14,7 +14,7 @@ use grid_core::Space as _;
 use processing_unit::auctions::saleroom::{Answer, Change, Done, LotNow, Rejection, SaleStage};
 use processing_unit::{Named, domains};
 
-use cases::{Case, Cases, Mistake};
+use cases::{Case, Cases, PlantedBug};
 use dice::Dice;
 use naive::{Sale, Verdict};
 use real::{Effects, Real};
@@ -39,7 +39,7 @@ const fn uncounted(now: LotNow) -> LotNow {
 }
 
 fn check_reply(came: &Effects, verdict: &Verdict) -> Result<(), String> {
-    let said = match &came.reply {
+    let actual = match &came.reply {
         Some(Ok(Done::Bid(taken))) => Ok(ModelReply::Bid {
             now: uncounted(taken.now),
             is_leading: taken.is_leading,
@@ -53,8 +53,8 @@ fn check_reply(came: &Effects, verdict: &Verdict) -> Result<(), String> {
         Some(Err(Rejection::NotFound(_))) => Err(Rejection::NotFound(String::new())),
         Some(Err(rejection)) => Err(rejection.clone()),
     };
-    match (&said, verdict) {
-        (Ok(said), Ok(expected)) if said == expected => Ok(()),
+    match (&actual, verdict) {
+        (Ok(actual), Ok(expected)) if actual == expected => Ok(()),
         (Err(rejection), Err(allowed)) if allowed.contains(rejection) => Ok(()),
         _ => Err(format!(
             "the reply\n  is: {:?}\n not: {verdict:?}",
@@ -67,8 +67,8 @@ fn check_reply(came: &Effects, verdict: &Verdict) -> Result<(), String> {
 fn steps_of(came: &Effects, last_step: &mut Option<u64>) -> Result<Vec<Step>, String> {
     let mut steps = Vec::new();
     for change in &came.changes {
-        if let processing_unit::Change::Domain(Named(fact)) = change
-            && let domains::DomainChange::Saleroom(Change::Step(step)) = &**fact
+        if let processing_unit::Change::Domain(Named(domain_change)) = change
+            && let domains::DomainChange::Saleroom(Change::Step(step)) = &**domain_change
         {
             if let Some(last) = last_step.replace(step.now.step) {
                 same("a step's number", &step.now.step, &(last + 1))?;
@@ -87,7 +87,7 @@ fn steps_of(came: &Effects, last_step: &mut Option<u64>) -> Result<Vec<Step>, St
 
 fn check_limits(real: &Real<'_>, model: &Sale<'_>) -> Result<(), String> {
     let Answer::Paddles(all) = real.paddles() else {
-        return Err("the staff is not told the paddles".to_owned());
+        return Err("the staff cannot query the paddles".to_owned());
     };
     let used = all.paddles.iter().map(|line| line.used.minor);
     let counted = (1..=model.terms.paddles).map(|paddle| model.used(paddle, None));
@@ -96,7 +96,7 @@ fn check_limits(real: &Real<'_>, model: &Sale<'_>) -> Result<(), String> {
 
 fn check_catalogue(real: &Real<'_>, model: &Sale<'_>) -> Result<(), String> {
     let Answer::Catalogue(catalogue) = real.catalogue() else {
-        return Err("the staff is not told the catalogue".to_owned());
+        return Err("the staff cannot query the catalogue".to_owned());
     };
     let has_ended = catalogue.sale.stage != SaleStage::Open;
     same("the sale's end", &has_ended, &model.has_ended())?;
@@ -138,11 +138,11 @@ fn check_secrecy(
         {
             own.is_limited = was.is_limited;
         }
-        same("what came of it", &came, &before)
+        same("the outcome", &came, &before)
             .map_err(|what| format!("with higher maximums at {raised:?}, act {place}: {what}"))?;
     }
     let (answers, before) = (second.all_answers(), first.all_answers());
-    same("what the staff sees of higher maximums", &answers, &before).map(|()| true)
+    same("the staff's view with higher maximums", &answers, &before).map(|()| true)
 }
 
 fn play(
@@ -187,10 +187,10 @@ fn play(
 }
 
 /// A difference, with the sequence that led to it.
-fn run(seed: u64, cases: &mut Cases, mistake: Option<Mistake>) -> Result<(), String> {
+fn run(seed: u64, cases: &mut Cases, planted_bug: Option<PlantedBug>) -> Result<(), String> {
     let mut dice = Dice::new(seed);
     let terms: Terms = dice.terms();
-    let (mut model, mut acts) = (Sale::new(&terms, cases, mistake), Vec::new());
+    let (mut model, mut acts) = (Sale::new(&terms, cases, planted_bug), Vec::new());
     let is_thorough = seed.is_multiple_of(THOROUGH_ONE_IN);
     let seen = play(&mut dice, &mut model, &mut acts, is_thorough).map_err(|what| {
         let acts = acts.iter().enumerate();
@@ -207,7 +207,7 @@ fn variable(name: &str) -> Option<u64> {
 }
 
 #[test]
-fn whole_sales_go_as_the_naive_model_says_and_show_no_maximum() {
+fn whole_sales_match_the_naive_model_and_reveal_no_maximum() {
     let first = variable("TEST_SEED").unwrap_or(0);
     let count = variable("TEST_SEQUENCES").unwrap_or(SEQUENCES_USUAL);
     let mut cases = Cases::default();
@@ -223,12 +223,12 @@ fn whole_sales_go_as_the_naive_model_says_and_show_no_maximum() {
 }
 
 #[test]
-fn every_mistake_that_is_planted_in_the_model_is_found() {
-    for mistake in Mistake::ALL {
-        let fails = |seed, mistake| run(seed, &mut Cases::default(), mistake).is_err();
+fn every_bug_planted_in_the_model_is_found() {
+    for planted_bug in PlantedBug::ALL {
+        let fails = |seed, planted_bug| run(seed, &mut Cases::default(), planted_bug).is_err();
         let mut seeds = 0..SEQUENCES_USUAL;
-        let found = seeds.find(|seed| fails(*seed, Some(*mistake)) && !fails(*seed, None));
-        println!("{mistake:?}: seed {found:?}");
-        assert!(found.is_some(), "{mistake:?} goes unnoticed");
+        let found = seeds.find(|seed| fails(*seed, Some(*planted_bug)) && !fails(*seed, None));
+        println!("{planted_bug:?}: seed {found:?}");
+        assert!(found.is_some(), "{planted_bug:?} goes unnoticed");
     }
 }

@@ -6,7 +6,7 @@ use grid_core::Timestamp;
 use processing_unit::Moment;
 use processing_unit::auctions::saleroom::{LotEvent, LotNow, LotState, PriceReason, Rejection};
 
-use crate::cases::{Case, Cases, Mistake};
+use crate::cases::{Case, Cases, PlantedBug};
 use crate::story::{Act, BEGIN_MS, HOUR_MS, ModelReply, Offer, Step, Terms};
 
 /// Every refusal that applies: the docs give them no order.
@@ -20,7 +20,7 @@ struct Bid {
     /// The leader's maximum; of the others, how far they went.
     most: i64,
     /// The place in the sequence of the act that said `most`.
-    said_at: usize,
+    placed_at: usize,
     is_revived: bool,
 }
 
@@ -58,9 +58,11 @@ impl Lot {
     }
 
     /// When the grid looks at it next, after an entry of that time.
-    pub(crate) fn look_after(&self, at: u64) -> u64 {
-        let mut looks = [self.ends_at - 1_000, self.ends_at - 500].into_iter();
-        looks.find(|look| *look > at).unwrap_or(self.ends_at)
+    pub(crate) fn end_check_after(&self, at: u64) -> u64 {
+        let mut check_times = [self.ends_at - 1_000, self.ends_at - 500].into_iter();
+        check_times
+            .find(|check_at| *check_at > at)
+            .unwrap_or(self.ends_at)
     }
 
     /// Who has a bid here, and how far it goes.
@@ -103,11 +105,15 @@ pub(crate) struct Sale<'a> {
     /// The places of the maximums that were taken, and that no price and no other bid has reached.
     pub(crate) unspent: Vec<usize>,
     cases: &'a mut Cases,
-    mistake: Option<Mistake>,
+    planted_bug: Option<PlantedBug>,
 }
 
 impl<'a> Sale<'a> {
-    pub(crate) fn new(terms: &'a Terms, cases: &'a mut Cases, mistake: Option<Mistake>) -> Self {
+    pub(crate) fn new(
+        terms: &'a Terms,
+        cases: &'a mut Cases,
+        planted_bug: Option<PlantedBug>,
+    ) -> Self {
         let mut sale = Self {
             terms,
             now: BEGIN_MS,
@@ -118,7 +124,7 @@ impl<'a> Sale<'a> {
             steps: Vec::new(),
             unspent: Vec::new(),
             cases,
-            mistake,
+            planted_bug,
         };
         let mut turn = terms.first_end;
         for offer in &terms.lots {
@@ -144,8 +150,8 @@ impl<'a> Sale<'a> {
         });
     }
 
-    fn errs(&self, mistake: Mistake) -> bool {
-        self.mistake == Some(mistake)
+    fn has_bug(&self, planted_bug: PlantedBug) -> bool {
+        self.planted_bug == Some(planted_bug)
     }
 
     pub(crate) fn has_ended(&self) -> bool {
@@ -181,7 +187,7 @@ impl<'a> Sale<'a> {
     pub(crate) fn used(&self, paddle: u32, but: Option<usize>) -> i64 {
         let mut sum = 0;
         for (at, lot) in self.lots.iter().enumerate() {
-            let is_won = lot.state == LotState::Sold && !self.errs(Mistake::WonLotsAreFree);
+            let is_won = lot.state == LotState::Sold && !self.has_bug(PlantedBug::WonLotsAreFree);
             if Some(at) == but {
                 continue;
             } else if lot.offer.is_silent && lot.is_unfinished() {
@@ -207,7 +213,7 @@ impl<'a> Sale<'a> {
     fn leading(&self, at: usize) -> Option<(Bid, i64)> {
         let lead = self.lots[at].lead?;
         let bid = self.lots[at].bid_of(lead.paddle)?;
-        let reach = match self.errs(Mistake::LeadersIgnoreTheirLimit) {
+        let reach = match self.has_bug(PlantedBug::LeadersIgnoreTheirLimit) {
             true => bid.most,
             false => bid.most.min(self.room(lead.paddle, at)),
         };
@@ -230,7 +236,7 @@ impl<'a> Sale<'a> {
         }
         if let Some(reserve) = lot.offer.reserve
             && (price + 1..=reach).contains(&reserve)
-            && !self.errs(Mistake::ReservesLiftNoPrice)
+            && !self.has_bug(PlantedBug::ReservesLiftNoPrice)
         {
             (price, why) = (reserve, PriceReason::Reserve);
         }
@@ -271,7 +277,7 @@ impl<'a> Sale<'a> {
             && let Some(bid) = lot.bid_of(lead.paddle)
             && bid.most <= lead.price
         {
-            self.unspent.retain(|place| *place != bid.said_at);
+            self.unspent.retain(|place| *place != bid.placed_at);
         }
         self.steps.push(step);
     }
@@ -297,7 +303,7 @@ impl<'a> Sale<'a> {
                     paddle,
                     amount: if is_maximum { 0 } else { minor },
                     most: minor,
-                    said_at: place,
+                    placed_at: place,
                     is_revived: false,
                 };
                 self.bid(lot as usize - 1, bid)
@@ -317,7 +323,7 @@ impl<'a> Sale<'a> {
             Act::Run { lot, act, ends_at } => self.run(lot as usize - 1, act, ends_at),
             Act::Add(offer) => self.add(offer),
             Act::Cancel => {
-                self.refuse_unless(!self.has_ended(), Rejection::SaleNotOpen {})?;
+                self.reject_unless(!self.has_ended(), Rejection::SaleNotOpen {})?;
                 for at in 0..self.lots.len() {
                     if self.lots[at].is_unfinished() {
                         self.withdraw_lot(at);
@@ -332,7 +338,7 @@ impl<'a> Sale<'a> {
         }
     }
 
-    fn refuse_unless(&self, is_allowed: bool, rejection: Rejection) -> Result<(), Vec<Rejection>> {
+    fn reject_unless(&self, is_allowed: bool, rejection: Rejection) -> Result<(), Vec<Rejection>> {
         match (is_allowed, self.has_ended()) {
             (true, _) => Ok(()),
             (false, true) => Err(vec![rejection, Rejection::SaleNotOpen {}]),
@@ -346,7 +352,7 @@ impl<'a> Sale<'a> {
         if is_silent && is_maximum {
             return Err(vec![Rejection::Invalid(String::new())]);
         }
-        self.refuse_unless(lot.state == LotState::Open, Rejection::LotNotOpen {})?;
+        self.reject_unless(lot.state == LotState::Open, Rejection::LotNotOpen {})?;
         let leads = !is_silent && lot.leader() == Some(bid.paddle);
         let room = self.room(bid.paddle, at);
         let least = match (lot.bid_of(bid.paddle), lot.price()) {
@@ -354,24 +360,24 @@ impl<'a> Sale<'a> {
             (_, Some(price)) if leads => price,
             _ => self.minimum_bid(at),
         };
-        let mut refusals = Vec::new();
+        let mut rejections = Vec::new();
         if leads && !is_maximum {
-            refusals.push(Rejection::LeadingAlready {});
+            rejections.push(Rejection::LeadingAlready {});
         }
         if bid.most < least {
             let ask = self.terms.money(least);
-            refusals.push(Rejection::BelowAsk { ask });
+            rejections.push(Rejection::BelowAsk { ask });
         }
         if !leads && room < if is_maximum { least } else { bid.amount } {
             self.cases.note(Case::OverLimit);
             let room = self.terms.money(room);
-            refusals.push(Rejection::OverLimit { room });
+            rejections.push(Rejection::OverLimit { room });
         }
-        if !refusals.is_empty() {
-            return Err(refusals);
+        if !rejections.is_empty() {
+            return Err(rejections);
         }
         if is_maximum {
-            self.unspent.push(bid.said_at);
+            self.unspent.push(bid.placed_at);
         }
         let is_step = if is_silent {
             self.lots[at].put(bid);
@@ -417,7 +423,7 @@ impl<'a> Sale<'a> {
         });
         let own = self.lots[at].bid_of_mut(new.paddle);
         own.is_revived &= new.most <= own.most;
-        (own.most, own.said_at) = (new.most, new.said_at);
+        (own.most, own.placed_at) = (new.most, new.placed_at);
         let (_, reach) = self.leading(at).expect("it still leads");
         let lot = &mut self.lots[at];
         let lead = lot.lead.as_mut().expect("it leads");
@@ -442,7 +448,8 @@ impl<'a> Sale<'a> {
         let mut winner = challenger;
         if let Some(leader) = leader {
             let is_tie = leader.1 == challenger.1;
-            let holds = leader.1 > challenger.1 || is_tie && !self.errs(Mistake::TiesGoToTheLater);
+            let holds =
+                leader.1 > challenger.1 || is_tie && !self.has_bug(PlantedBug::TiesGoToTheLater);
             let (loser, reach) = if holds { challenger } else { leader };
             if holds {
                 winner = leader;
@@ -451,7 +458,7 @@ impl<'a> Sale<'a> {
                 self.cases.note(Case::Tie);
             }
             if reach == loser.most {
-                self.unspent.retain(|place| *place != loser.said_at);
+                self.unspent.retain(|place| *place != loser.placed_at);
             } else if !holds {
                 self.cases.note(Case::LeaderStoppedByLimit);
             }
@@ -463,17 +470,17 @@ impl<'a> Sale<'a> {
     fn withdraw_bid(&mut self, at: usize, paddle: u32, by_staff: bool) -> Verdict {
         let lot = &self.lots[at];
         let is_open = lot.state == LotState::Open || by_staff && lot.is_unfinished();
-        let mut refusals =
-            (self.refuse_unless(is_open, Rejection::LotNotOpen {}).err()).unwrap_or_default();
+        let mut rejections =
+            (self.reject_unless(is_open, Rejection::LotNotOpen {}).err()).unwrap_or_default();
         if lot.bid_of(paddle).is_none() {
-            refusals.push(Rejection::NotFound(String::new()));
+            rejections.push(Rejection::NotFound(String::new()));
         }
         let is_free = by_staff || lot.bid_of(paddle).is_some_and(|bid| bid.is_revived);
         if !is_free && !lot.offer.is_silent && self.now + HOUR_MS > lot.ends_at {
-            refusals.push(Rejection::BidBinds {});
+            rejections.push(Rejection::BidBinds {});
         }
-        if !refusals.is_empty() {
-            return Err(refusals);
+        if !rejections.is_empty() {
+            return Err(rejections);
         }
         let led = lot.leader() == Some(paddle);
         self.lots[at].bids.retain(|bid| bid.paddle != paddle);
@@ -482,9 +489,11 @@ impl<'a> Sale<'a> {
         } else if led {
             self.find_next_leader(at);
         } else {
-            let (leader, reach) = self.leading(at).expect("somebody has beaten it");
+            let (leader, reach) = self.leading(at).expect("another bid has beaten it");
             let lead = self.priced(at, leader, reach);
-            if Some(lead.price) < self.lots[at].price() && !self.errs(Mistake::PricesNeverFall) {
+            if Some(lead.price) < self.lots[at].price()
+                && !self.has_bug(PlantedBug::PricesNeverFall)
+            {
                 self.lots[at].lead = Some(lead);
                 self.cases.note(Case::PriceFell);
             }
@@ -498,7 +507,7 @@ impl<'a> Sale<'a> {
         let mut bids = std::mem::take(&mut self.lots[at].bids);
         for bid in &mut bids {
             let room = self.room(bid.paddle, at);
-            if room < bid.most && !self.errs(Mistake::SpentBidsAreNotCut) {
+            if room < bid.most && !self.has_bug(PlantedBug::SpentBidsAreNotCut) {
                 bid.most = room;
                 self.cases.note(Case::SpentBidCut);
             }

@@ -281,8 +281,8 @@ fn while_memory_is_full_growth_waits_in_order_and_other_work_goes_on() {
     call(&mut grid, ANN, "grow_later").done();
     grid.is_memory_full = true;
     assert!(Reply::Called(call(&mut grid, ANN, "open")).is_memory_full());
-    let refused = grid.begin("other", release(&Script::new("other").build()));
-    assert!(Reply::Refused(refused.unwrap_err()).is_memory_full());
+    let rejected = grid.begin("other", release(&Script::new("other").build()));
+    assert!(Reply::Refused(rejected.unwrap_err()).is_memory_full());
     for (entity, name) in [
         (ANN, "grow_shop"),
         (ANN, "pay_shop"),

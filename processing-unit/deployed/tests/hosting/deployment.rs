@@ -153,7 +153,7 @@ fn a_rollback_needs_an_earlier_version_and_the_reverse_migration() {
 }
 
 #[test]
-fn of_two_deployments_at_once_the_second_is_refused() {
+fn the_second_of_two_concurrent_deployments_is_rejected() {
     let mut grid = Grid::new();
     grid.begin_at("parking", 0, release(PARKING_1)).unwrap();
     assert!(

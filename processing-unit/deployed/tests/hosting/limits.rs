@@ -227,12 +227,12 @@ fn commands_that_exhaust_their_fuel_run_about_twice_a_second() {
     let ran = (0..100).filter(|_| {
         grid.run_for(60);
         let called = grid.command(THING, "run", json!({}));
-        let is_refused = matches!(called.outcome, Outcome::Busy(_));
+        let is_rejected = matches!(called.outcome, Outcome::Busy(_));
         assert!(
-            called.wait_ms > 0 && is_refused == (called.fuel == 0),
+            called.wait_ms > 0 && is_rejected == (called.fuel == 0),
             "{called:?}"
         );
-        !is_refused
+        !is_rejected
     });
     assert_eq!(ran.count(), 14);
 }

@@ -9,7 +9,7 @@ use crate::grid::{Expect as _, Grid};
 use crate::script::Script;
 
 #[test]
-fn an_unfit_file_is_refused_with_its_cause() {
+fn an_invalid_module_is_rejected_with_its_cause() {
     let text = |text: &str| wat::parse_str(text).unwrap();
     let with = |extra: &str| Script::new("test").with(extra).build();
     let exports =

@@ -18,7 +18,7 @@ use crate::ticketing::order::OrderSpace;
 /// The period over which the notifications of one lot's followers are spread, in ms.
 const SPREAD_MS: u64 = 4_000;
 /// The retry delay of a notification when the queue of cross-partition messages is full, in ms.
-const AGAIN_MS: u64 = 1_000;
+const RETRY_DELAY_MS: u64 = 1_000;
 /// The batch size for scheduling followers after an auction is ended by hand.
 const WOKEN_AT_A_TIME: usize = 1_000;
 /// The work of waking one, in steps.
@@ -129,7 +129,7 @@ impl FollowSpace {
                 ((auction_id.0, user.0), follower)
             }
             (None, Some(event_id), Some(hold_id)) => {
-                let end = orders.buyers_time(sales, (event_id, hold_id), user, now);
+                let end = orders.payment_deadline(sales, (event_id, hold_id), user, now);
                 let end = end.ok_or(Rejection::NotFound {})?;
                 let follower = Follower {
                     buyer: Some(user),
@@ -163,7 +163,7 @@ impl FollowSpace {
                 let leader = auctions.leader(auction_id);
                 let reply = auctions.apply(context, command)?;
                 if let Some(leader) = leader {
-                    self.overtaken((auction_id.0, leader.0), now);
+                    self.mark_outbid((auction_id.0, leader.0), now);
                 }
                 Ok(reply)
             }
@@ -197,7 +197,7 @@ impl FollowSpace {
         }
     }
 
-    fn overtaken(&mut self, key: Key, now: Timestamp) {
+    fn mark_outbid(&mut self, key: Key, now: Timestamp) {
         if let Some(mut follower) = self.followers.get(key).cloned() {
             follower.is_outbid = true;
             follower.due = follower.due.min(follower.quiet_until.max(now));
@@ -221,7 +221,7 @@ impl FollowSpace {
         }
         let now = context.now();
         if !context.may_request() {
-            follower.due = now + AGAIN_MS;
+            follower.due = now + RETRY_DELAY_MS;
             return self.followers.put(key, follower);
         }
         self.followers.remove(key);
@@ -270,7 +270,7 @@ impl FollowSpace {
         now: Timestamp,
     ) -> Option<Mail> {
         let (event_id, hold_id) = (EventId(key.0), HoldId(key.1));
-        let end = orders.buyers_time(sales, (event_id, hold_id), buyer, now)?;
+        let end = orders.payment_deadline(sales, (event_id, hold_id), buyer, now)?;
         // A check-out has given them more time.
         follower.due = end - HOLD_ENDING_MS;
         if now < follower.due {

@@ -77,8 +77,8 @@ impl GiftSpace {
             Command::Take(take) => self.take(context, by.user, take, wallets),
             Command::Withdraw(wanted) => {
                 let key = (by.user.0, wanted.gift_id);
-                let kept = self.offered(key)?;
-                Ok(self.take_back(context, (key, kept), GiftState::Withdrawn, wallets))
+                let stored = self.offered(key)?;
+                Ok(self.return_to_sender(context, (key, stored), GiftState::Withdrawn, wallets))
             }
         }
     }
@@ -94,8 +94,8 @@ impl GiftSpace {
             Given::Ticket(ticket) => (Some(ticket), None),
             Given::Money(money) => (None, Some(money)),
         };
-        let open = || self.gifts.of(from.0).filter(|(_, kept)| kept.is_open());
-        if ticket.is_some() && open().any(|(_, kept)| kept.gift.ticket == ticket) {
+        let open = || self.gifts.of(from.0).filter(|(_, stored)| stored.is_open());
+        if ticket.is_some() && open().any(|(_, stored)| stored.gift.ticket == ticket) {
             let rule = "ticket: it is offered already; withdraw that first";
             return Err(Rejection::Invalid(rule.to_owned()));
         }
@@ -123,12 +123,15 @@ impl GiftSpace {
             enqueue_job(context, from.0, &Task::Mail(mail));
         }
         let key = (from.0, gift.gift_id);
-        Ok(self.keep(context, (key, StoredGift { gift, to }), GiftState::Offered))
+        Ok(self.store(context, (key, StoredGift { gift, to }), GiftState::Offered))
     }
 
     fn make_room(&mut self, from: UserId) {
-        let ended = self.gifts.of(from.0).filter(|(_, kept)| !kept.is_open());
-        let oldest = ended.min_by_key(|(_, kept)| kept.gift.until);
+        let ended = self
+            .gifts
+            .of(from.0)
+            .filter(|(_, stored)| !stored.is_open());
+        let oldest = ended.min_by_key(|(_, stored)| stored.gift.until);
         let is_full = self.gifts.of(from.0).count() >= GIFTS_KEPT_MAX;
         if let Some((key, _)) = oldest.filter(|_| is_full) {
             self.gifts.remove(key);
@@ -136,9 +139,9 @@ impl GiftSpace {
     }
 
     fn offered(&self, key: Key) -> Result<StoredGift, Rejection> {
-        let kept = self.gifts.get(key).ok_or(Rejection::NotFound {})?;
-        match kept.gift.state {
-            GiftState::Offered => Ok(kept.clone()),
+        let stored = self.gifts.get(key).ok_or(Rejection::NotFound {})?;
+        match stored.gift.state {
+            GiftState::Offered => Ok(stored.clone()),
             state => Err(Rejection::GiftEnded { state }),
         }
     }
@@ -152,7 +155,7 @@ impl GiftSpace {
     ) -> Result<Gift, Rejection> {
         let Take { from, gift_id, .. } = take;
         let key = (from.0, gift_id);
-        let mut kept = self.offered(key)?;
+        let mut stored = self.offered(key)?;
         if to == from {
             let rule = "link: this gift is your own; send the link to somebody else";
             return Err(Rejection::Invalid(rule.to_owned()));
@@ -161,12 +164,12 @@ impl GiftSpace {
             return Err(Rejection::Busy {});
         }
         if take.decline {
-            return Ok(self.take_back(context, (key, kept), GiftState::Declined, wallets));
+            return Ok(self.return_to_sender(context, (key, stored), GiftState::Declined, wallets));
         }
-        kept.gift.taken_by = Some(to);
-        let Some(ticket) = kept.gift.ticket.clone() else {
+        stored.gift.taken_by = Some(to);
+        let Some(ticket) = stored.gift.ticket.clone() else {
             wallets.send_gift(context, (from, to), gift_id);
-            return Ok(self.keep(context, (key, kept), GiftState::Accepted));
+            return Ok(self.store(context, (key, stored), GiftState::Accepted));
         };
         let event = ticket.event_id.0;
         let request = HandOver {
@@ -175,7 +178,7 @@ impl GiftSpace {
             to,
         };
         write(context, (from.0, event), request);
-        Ok(self.keep(context, (key, kept), GiftState::Taking))
+        Ok(self.store(context, (key, stored), GiftState::Taking))
     }
 
     /// Applies an event's response to the transfer of an accepted ticket.
@@ -183,16 +186,16 @@ impl GiftSpace {
         &mut self,
         context: Context,
         message: &PartitionMessage,
-        news: HandedOver,
+        handover: HandedOver,
     ) {
-        let key = (message.to, news.gift_id);
-        let Some(mut kept) = self.gifts.get(key).cloned() else {
+        let key = (message.to, handover.gift_id);
+        let Some(mut stored) = self.gifts.get(key).cloned() else {
             return;
         };
-        if news.state != GiftState::Accepted {
-            kept.gift.taken_by = None;
+        if handover.state != GiftState::Accepted {
+            stored.gift.taken_by = None;
         }
-        let gift = self.keep(context, (key, kept), news.state);
+        let gift = self.store(context, (key, stored), handover.state);
         if gift.state == GiftState::Failed && context.feature_level() >= LEVEL_TERMS {
             let notice = Notice::Tell(mail_about(&gift, MailKind::GiftFailed));
             write(context, (key.0, key.0), notice);
@@ -205,9 +208,9 @@ impl GiftSpace {
         from: UserId,
         matches: impl Fn(&GivenTicket) -> bool,
     ) -> Vec<(Key, StoredGift)> {
-        let open = self.gifts.of(from.0).filter(|(_, kept)| kept.is_open());
-        let found = open.filter(|(_, kept)| kept.gift.ticket.as_ref().is_some_and(&matches));
-        found.map(|(key, kept)| (key, kept.clone())).collect()
+        let open = self.gifts.of(from.0).filter(|(_, stored)| stored.is_open());
+        let found = open.filter(|(_, stored)| stored.gift.ticket.as_ref().is_some_and(&matches));
+        found.map(|(key, stored)| (key, stored.clone())).collect()
     }
 
     /// Moves a holder's gifts to the tickets that replace the offered ones, and fails those whose ticket has ended. The holder's
@@ -219,13 +222,13 @@ impl GiftSpace {
         updates: &[TicketUpdate],
     ) {
         for TicketUpdate { old, new } in updates {
-            for (key, mut kept) in self.offers_of(holder, |ticket| ticket.ticket_id == *old) {
+            for (key, mut stored) in self.offers_of(holder, |ticket| ticket.ticket_id == *old) {
                 if new.is_some() {
-                    kept.gift.ticket.clone_from(new);
-                    let state = kept.gift.state;
-                    self.keep(context, (key, kept), state);
+                    stored.gift.ticket.clone_from(new);
+                    let state = stored.gift.state;
+                    self.store(context, (key, stored), state);
                 } else {
-                    self.fail_offer(context, (key, kept));
+                    self.fail_offer(context, (key, stored));
                 }
             }
         }
@@ -241,7 +244,7 @@ impl GiftSpace {
     /// A gift that was already accepted is left to its event's answer.
     fn fail_offer(&mut self, context: Context, offer: (Key, StoredGift)) {
         if offer.1.gift.state == GiftState::Offered {
-            self.keep(context, offer, GiftState::Failed);
+            self.store(context, offer, GiftState::Failed);
         }
     }
 
@@ -253,46 +256,46 @@ impl GiftSpace {
     pub(crate) fn fire_next(&mut self, context: Context, wallets: &mut WalletSpace) {
         match self.gifts.first_due() {
             Some(due) if due.1.gift.state == GiftState::Offered => {
-                self.take_back(context, due, GiftState::Lapsed, wallets);
+                self.return_to_sender(context, due, GiftState::Lapsed, wallets);
             }
             Some((key, _)) => self.gifts.remove(key),
             None => {}
         }
     }
 
-    fn take_back(
+    fn return_to_sender(
         &mut self,
         context: Context,
-        (key, kept): (Key, StoredGift),
+        (key, stored): (Key, StoredGift),
         state: GiftState,
         wallets: &mut WalletSpace,
     ) -> Gift {
         wallets.release_gift(context, UserId(key.0), key.1);
-        self.keep(context, (key, kept), state)
+        self.store(context, (key, stored), state)
     }
 
     /// Stores a gift's new status, and notifies its sender unless they caused the change.
-    fn keep(
+    fn store(
         &mut self,
         context: Context,
-        (key, mut kept): (Key, StoredGift),
+        (key, mut stored): (Key, StoredGift),
         state: GiftState,
     ) -> Gift {
-        kept.gift.state = state;
-        if !kept.is_open() {
-            kept.to = None;
+        stored.gift.state = state;
+        if !stored.is_open() {
+            stored.to = None;
         }
-        let (from, gift) = (UserId(key.0), kept.gift.clone());
-        let news = match state {
+        let (from, gift) = (UserId(key.0), stored.gift.clone());
+        let mail_kind = match state {
             GiftState::Accepted => Some(MailKind::GiftAccepted),
             GiftState::Declined | GiftState::Lapsed => Some(MailKind::GiftReturned),
             _ => None,
         };
-        if let Some(kind) = news.filter(|_| may_notify(context)) {
+        if let Some(kind) = mail_kind.filter(|_| may_notify(context)) {
             let notice = Notice::Tell(mail_about(&gift, kind));
             write(context, (from.0, from.0), notice);
         }
-        self.gifts.put(key, kept);
+        self.gifts.put(key, stored);
         context.emit(GiftChanged {
             from,
             gift: gift.clone(),
@@ -303,7 +306,9 @@ impl GiftSpace {
     /// Erases the recipients' addresses from a user's gifts. The links stay valid.
     pub(crate) fn forget(&mut self, from: UserId) {
         let all = self.gifts.of(from.0);
-        let all: Vec<_> = all.map(|(key, kept)| (key, kept.gift.clone())).collect();
+        let all: Vec<_> = all
+            .map(|(key, stored)| (key, stored.gift.clone()))
+            .collect();
         for (key, gift) in all {
             self.gifts.put(key, StoredGift { gift, to: None });
         }
@@ -311,11 +316,11 @@ impl GiftSpace {
 
     #[must_use]
     pub(crate) fn query(&self, query: &Query) -> Answer {
-        let told = |(_, kept): (Key, &StoredGift)| {
-            let mail = kept.to.as_ref().map(|to| to.mail.clone());
-            (kept.gift.clone(), mail)
+        let listed = |(_, stored): (Key, &StoredGift)| {
+            let mail = stored.to.as_ref().map(|to| to.mail.clone());
+            (stored.gift.clone(), mail)
         };
-        let mut gifts: Answer = self.gifts.of(query.from.0).map(told).collect();
+        let mut gifts: Answer = self.gifts.of(query.from.0).map(listed).collect();
         gifts.sort_by_key(|(gift, _)| std::cmp::Reverse(gift.until));
         gifts
     }

@@ -75,7 +75,7 @@ impl Due for Handle {
 }
 
 impl Handle {
-    fn drop_what_is_over(&mut self, now: Timestamp) {
+    fn drop_expired(&mut self, now: Timestamp) {
         self.sent.take_if(|sent| sent.until <= now);
         self.tries.take_if(|tries| tries.forgotten_at() <= now);
     }
@@ -112,7 +112,7 @@ impl Handle {
         Ok(())
     }
 
-    fn show_code(&mut self, shown: &Shown, newcomer: UserId) -> Result<(), Rejection> {
+    fn redeem_code(&mut self, shown: &Shown, newcomer: UserId) -> Result<(), Rejection> {
         self.check_code(shown)?;
         self.sent = None;
         self.owner.get_or_insert(newcomer);
@@ -137,7 +137,7 @@ impl Handle {
             Act::SendCode(code) | Act::CountAndSendCode(code) => {
                 return self.send_code(context, handle, code);
             }
-            Act::ShowCode { shown, newcomer } => return self.show_code(&shown, newcomer),
+            Act::ShowCode { shown, newcomer } => return self.redeem_code(&shown, newcomer),
             Act::CheckCode(shown) => return self.check_code(&shown),
             Act::TryPassword {} => return self.try_password(context.now()),
             Act::PasswordWasRight {} => self.tries = None,
@@ -202,7 +202,7 @@ impl HandleSpace {
             counted.map_err(|_| Rejection::TooManyCodes {})?;
         }
         self.change(id, |handle| {
-            handle.drop_what_is_over(now);
+            handle.drop_expired(now);
             handle.act(context, command)?;
             let owner = handle.owner;
             Ok(Owned { owner })
@@ -217,7 +217,7 @@ impl HandleSpace {
     /// Drops the earliest expired code or count of password attempts.
     pub(crate) fn fire_next(&mut self, context: Context) {
         if let Some(((id, _), _)) = self.handles.first_due() {
-            self.change(id, |handle| handle.drop_what_is_over(context.now()));
+            self.change(id, |handle| handle.drop_expired(context.now()));
         }
     }
 

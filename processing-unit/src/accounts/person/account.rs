@@ -100,8 +100,8 @@ impl Account {
     /// Whether a session's login had a second factor, and the account still has one.
     #[must_use]
     pub fn is_verified(&self, session_id: Uuid) -> bool {
-        let is_it = |one: &Session| one.id == session_id && one.has_second_factor;
-        self.has_second_factor() && self.sessions.iter().any(is_it)
+        let is_verified_session = |one: &Session| one.id == session_id && one.has_second_factor;
+        self.has_second_factor() && self.sessions.iter().any(is_verified_session)
     }
 
     /// The sessions that have not expired.
@@ -285,7 +285,7 @@ pub enum Proof {
 
 /// A change to an account. The account must already have claimed the handle of a new identifier.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "each is what it holds")]
+#[expect(missing_docs, reason = "each variant is documented by its type")]
 pub enum AccountChange {
     Mail(Identifier),
     Phone(Option<Identifier>),

@@ -78,7 +78,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_copied_with_an_address_and_is_not_seen_is_left_out() {
+    fn invisible_characters_in_a_pasted_address_are_removed() {
         for text in [
             "\u{200b}ann@example.com\u{feff}",
             "ann@\u{2060}example.com",
@@ -90,7 +90,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_one_address_is_none() {
+    fn text_that_is_not_exactly_one_address_is_rejected() {
         let long = format!("{}@example.com", "a".repeat(65));
         for text in [
             "",

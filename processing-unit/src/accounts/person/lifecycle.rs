@@ -19,7 +19,7 @@ use crate::messages::{Context, write};
 /// Maximum number of previous addresses with a pending change email. At the limit, the address cannot be changed.
 const FORMER_MAX: usize = 8;
 
-fn about_change(part: AccountPart) -> Mail {
+fn account_changed_mail(part: AccountPart) -> Mail {
     Mail {
         change: Some(part),
         ..Mail::of(MailKind::AccountChanged)
@@ -45,15 +45,15 @@ impl Account {
     }
 
     /// Whether a credential matches this account. Consumes a passkey's challenge, to prevent replay.
-    fn takes(&mut self, proof: &Proof) -> bool {
+    fn accepts_proof(&mut self, proof: &Proof) -> bool {
         match proof {
             Proof::Mail(held) => held.handle == self.mail.handle,
             Proof::Handle(handle) => self.handles().any(|known| known == *handle),
             Proof::Password(hash) => self.password.as_ref() == Some(hash),
             Proof::Passkey { id, challenged_at } => {
-                let is_it =
+                let is_matching_passkey =
                     |key: &&mut Passkey| key.id == *id && key.answered_up_to < *challenged_at;
-                let key = self.passkeys.iter_mut().find(is_it);
+                let key = self.passkeys.iter_mut().find(is_matching_passkey);
                 key.map(|key| key.answered_up_to = *challenged_at).is_some()
             }
         }
@@ -101,15 +101,15 @@ impl PersonSpace {
                 for session in account.sessions.iter_mut().filter(|one| one.id == id) {
                     session.seen_at = now;
                 }
-                self.keep_account(user, account);
+                self.store_account(user, account);
             }
             (AccountCommand::EndSession(id), Some(mut account)) => {
                 account.sessions.retain(|one| one.id != id);
-                self.keep_account(user, account);
+                self.store_account(user, account);
             }
             (AccountCommand::EndSessions { but }, Some(mut account)) => {
                 account.sessions.retain(|one| Some(one.id) == but);
-                self.keep_account(user, account);
+                self.store_account(user, account);
                 let browsers = &mut self.person_mut(user).browsers;
                 browsers.retain(|one| one.session_id.is_some());
             }
@@ -127,7 +127,7 @@ impl PersonSpace {
             }
             (AccountCommand::MoveIn(guest), Some(mut account)) => {
                 add_once(&mut account.moved_in, Some(guest));
-                self.keep_account(user, account);
+                self.store_account(user, account);
             }
             (AccountCommand::AcceptTerms(version), Some(_)) => {
                 self.accept_terms(context, user, version);
@@ -137,12 +137,13 @@ impl PersonSpace {
     }
 
     /// Stores an account, and drops the push subscriptions of its ended sessions.
-    pub(super) fn keep_account(&mut self, user: UserId, account: Account) {
-        let kept = self.person_mut(user);
+    pub(super) fn store_account(&mut self, user: UserId, account: Account) {
+        let stored = self.person_mut(user);
         let is_there = |id| account.sessions.iter().any(|session| session.id == id);
-        kept.browsers
+        stored
+            .browsers
             .retain(|browser| browser.session_id.is_none_or(is_there));
-        kept.account = Some(Box::new(account));
+        stored.account = Some(Box::new(account));
     }
 
     fn enter(
@@ -160,7 +161,7 @@ impl PersonSpace {
             (None, Proof::Mail(held)) => Account::new(held.clone()),
             (None, _) => return Err(Rejection::WrongLogin {}),
         };
-        if !account.takes(&enter.proof) {
+        if !account.accepts_proof(&enter.proof) {
             return Err(Rejection::WrongLogin {});
         }
         // Gateways of older builds do not ask for the second factor, and the app may have been added since the gateway checked.
@@ -179,16 +180,16 @@ impl PersonSpace {
         add_once(&mut account.moved_in, enter.moves_in);
         add_once(&mut account.linked, enter.links);
         let address = account.mail.text.clone();
-        self.keep_account(user, account);
-        let kept = self.person_mut(user);
-        kept.name = kept.name.take().or(name);
-        kept.language = kept.language.take().or(language);
+        self.store_account(user, account);
+        let stored = self.person_mut(user);
+        stored.name = stored.name.take().or(name);
+        stored.language = stored.language.take().or(language);
         if matches!(enter.proof, Proof::Mail(_)) {
-            kept.mail_unknown = false;
+            stored.mail_unknown = false;
         }
         if is_new {
             // Codes and links sent to the guest must not give access to the account.
-            (kept.access, kept.links_ended) = (None, kept.links_ended + 1);
+            (stored.access, stored.links_ended) = (None, stored.links_ended + 1);
             self.take_address(context, user, address);
             changed(context, user, vec!["account".to_owned()]);
         } else if is_reset {
@@ -202,12 +203,12 @@ impl PersonSpace {
 
     /// Sets a verified address, and sends the emails that waited for one.
     fn take_address(&mut self, context: Context, user: UserId, address: String) {
-        let kept = self.person_mut(user);
-        kept.mail = Some(address);
-        (kept.mail_since, kept.mail_unknown) = (Some(context.now()), false);
-        let waiting = kept.new_mail.take().map(|new| new.waiting);
+        let stored = self.person_mut(user);
+        stored.mail = Some(address);
+        (stored.mail_since, stored.mail_unknown) = (Some(context.now()), false);
+        let waiting = stored.new_mail.take().map(|new| new.waiting);
         for mail in waiting.into_iter().flatten() {
-            self.write_to(context, user, mail);
+            self.send_mail(context, user, mail);
         }
     }
 
@@ -222,7 +223,7 @@ impl PersonSpace {
         if !before.is_fresh(session_id, now) {
             return Err(Rejection::LoginNeeded {});
         }
-        let waiting = self.person(user).map_or(0, |kept| kept.former.len());
+        let waiting = self.person(user).map_or(0, |stored| stored.former.len());
         let has_room = !matches!(change, AccountChange::Mail(_)) || waiting < FORMER_MAX;
         if !has_room || !context.may_request() || !context.may_open_job() {
             return Err(Rejection::Busy {});
@@ -283,7 +284,7 @@ impl PersonSpace {
             return Ok(());
         }
         for handle in before.handles() {
-            if account.handles().all(|kept| kept != handle) {
+            if account.handles().all(|remaining| remaining != handle) {
                 write(context, (user.0, handle), Release {});
             }
         }
@@ -296,12 +297,12 @@ impl PersonSpace {
                 user,
                 Mail {
                     about,
-                    ..about_change(part)
+                    ..account_changed_mail(part)
                 },
             );
             self.take_address(context, user, account.mail.text.clone());
         }
-        self.keep_account(user, account);
+        self.store_account(user, account);
         changed(context, user, vec![part.as_str().to_owned()]);
         self.notify_of_change(context, user, part);
         Ok(())
@@ -318,14 +319,14 @@ impl PersonSpace {
             // Drop expired sessions: the longer lifetime of an account without roles would revive them.
             account.sessions = account.sessions_at(context.now()).cloned().collect();
             account.roles.clone_from(&roles);
-            self.keep_account(user, account);
+            self.store_account(user, account);
             context.emit(Change::RolesSet(RolesSet { user, roles, by }));
             self.notify_of_change(context, user, AccountPart::Roles);
         }
     }
 
     pub(super) fn notify_of_change(&mut self, context: Context, user: UserId, part: AccountPart) {
-        self.notify(context, user, about_change(part));
+        self.notify(context, user, account_changed_mail(part));
     }
 
     /// Releases an account's handles and erases its merged user IDs, before the owner is erased.

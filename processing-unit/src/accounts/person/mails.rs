@@ -151,7 +151,7 @@ impl Addressee {
 /// The part of an account that changed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
-#[expect(missing_docs, reason = "each is what it is called")]
+#[expect(missing_docs, reason = "the names are self-explanatory")]
 pub enum AccountPart {
     Name,
     Mail,

@@ -308,10 +308,10 @@ impl Person {
     /// The name printed on the user's ticket for a seat.
     #[must_use]
     pub fn name_at(&self, event_id: EventId, seat: &str) -> Option<&String> {
-        let has_it = |one: &&TicketName| {
+        let is_for_seat = |one: &&TicketName| {
             one.event_id == event_id && one.seats.iter().any(|known| known == seat)
         };
-        let bought = self.ticket_names.iter().rfind(has_it);
+        let bought = self.ticket_names.iter().rfind(is_for_seat);
         bought.map(|one| &one.name).or(self.name.as_ref())
     }
 }
@@ -403,7 +403,7 @@ pub struct Consent {
 
 /// A change event for the log and SQL. None contains a name or an email address.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[expect(missing_docs, reason = "each is what it holds")]
+#[expect(missing_docs, reason = "each variant is documented by its type")]
 pub enum Change {
     Changed(PersonChanged),
     Consented(Consented),
@@ -591,7 +591,7 @@ pub struct PersonQuery {
 
 /// The response to a [`Query`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "each is what it holds")]
+#[expect(missing_docs, reason = "each variant is documented by its type")]
 pub enum Answer {
     Person(Person),
     Addressee(Option<Addressee>),

@@ -21,7 +21,7 @@ const WAITING_MAX: usize = 16;
 /// Notifications kept per user; the oldest is dropped.
 const NOTIFICATIONS_MAX: usize = 50;
 /// Transient notifications sent by email or push per hour. Further ones appear only in the app.
-const PASSING_AN_HOUR_MAX: usize = 6;
+const TRANSIENT_PER_HOUR_MAX: usize = 6;
 /// The lots per hour whose first outbid notification is sent regardless of that limit.
 const OUTBID_LOTS_AN_HOUR_MAX: usize = 100;
 const HOUR_MS: u64 = 3_600_000;
@@ -65,18 +65,21 @@ impl PersonSpace {
             return;
         }
         if context.feature_level() >= LEVEL_PEOPLE {
-            let kept = self.person_mut(user);
-            kept.note_name(&mail);
-            if let Some(news) = kept.add_notification(context.now().into(), &mail) {
-                context.emit(Change::NewsCame(NotificationAdded { user, news }));
+            let stored = self.person_mut(user);
+            stored.note_name(&mail);
+            if let Some(notification) = stored.add_notification(context.now().into(), &mail) {
+                context.emit(Change::NewsCame(NotificationAdded {
+                    user,
+                    news: notification,
+                }));
             }
             if mail.kind.is_passing()
                 && !binds(context, &mail)
-                && !kept.may_be_disturbed(context, &mail)
+                && !stored.admit_transient(context, &mail)
             {
                 return;
             }
-            for browser in kept.browsers_for(&mail) {
+            for browser in stored.browsers_for(&mail) {
                 if has_backlog(context) || context.may_open_minor_job() {
                     let says = mail.clone();
                     self.enqueue(
@@ -88,7 +91,7 @@ impl PersonSpace {
                 }
             }
         }
-        self.write_to(context, user, mail);
+        self.send_mail(context, user, mail);
     }
 
     /// Returns `false` if the outbox and the backlog are both full.
@@ -113,11 +116,11 @@ impl PersonSpace {
     }
 
     /// Emails a user, if they have an address and have not muted the topic.
-    pub(super) fn write_to(&mut self, context: Context, user: UserId, mail: Mail) {
-        let Some(kept) = self.person(user) else {
+    pub(super) fn send_mail(&mut self, context: Context, user: UserId, mail: Mail) {
+        let Some(stored) = self.person(user) else {
             return;
         };
-        if !kept.wants_mail(&mail) {
+        if !stored.wants_mail(&mail) {
             return;
         }
         let binds = binds(context, &mail);
@@ -127,14 +130,14 @@ impl PersonSpace {
             MailKind::AccountChanged => context.may_open_job(),
             _ => context.may_open_minor_job(),
         };
-        let (may_reach, is_unknown) = (reaches_buyers(context), kept.mail_unknown);
-        if kept.mail.is_some() {
+        let (may_reach, is_unknown) = (reaches_buyers(context), stored.mail_unknown);
+        if stored.mail.is_some() {
             if may_send && !is_unknown {
                 self.enqueue_mail(context, user, &mail);
             }
             return;
         }
-        let Some(new) = kept
+        let Some(new) = stored
             .new_mail
             .as_ref()
             .filter(|_| binds || !mail.kind.is_passing())
@@ -172,15 +175,15 @@ impl PersonSpace {
         (event_id, at): (EventId, Moment),
         kind: MailKind,
     ) {
-        let is_told = |kept: &StoredUser| kept.told.contains(&(event_id, at));
-        if self.person(user).is_none_or(is_told) {
+        let is_notified = |stored: &StoredUser| stored.told.contains(&(event_id, at));
+        if self.person(user).is_none_or(is_notified) {
             return;
         }
-        let kept = self.person_mut(user);
-        if kept.told.len() >= NOTIFIED_MAX {
-            kept.told.pop_front();
+        let stored = self.person_mut(user);
+        if stored.told.len() >= NOTIFIED_MAX {
+            stored.told.pop_front();
         }
-        kept.told.push_back((event_id, at));
+        stored.told.push_back((event_id, at));
         let mail = Mail {
             event_id: Some(event_id),
             ..Mail::of(kind)
@@ -192,11 +195,11 @@ impl PersonSpace {
     pub(super) fn names(&self, among: &[UserId], text: &str) -> Vec<BuyerName> {
         let text = crate::fold(text);
         let named = |user: &UserId| {
-            let kept = self.person(*user)?;
+            let stored = self.person(*user)?;
             let person = BuyerName {
                 user: *user,
-                name: kept.name.clone(),
-                mail: kept.address().cloned(),
+                name: stored.name.clone(),
+                mail: stored.address().cloned(),
             };
             person.has_words(&text).then_some(person)
         };
@@ -231,7 +234,8 @@ impl PersonSpace {
             Some(MailOutcome::Unknown) if !reaches_buyers(context) => MailOutcome::Refused,
             outcome => *outcome.unwrap_or(&MailOutcome::Refused),
         };
-        let is_of_address = |kept: &StoredUser| kept.mail_since.is_none_or(|since| since <= job.at);
+        let is_of_address =
+            |stored: &StoredUser| stored.mail_since.is_none_or(|since| since <= job.at);
         if outcome == MailOutcome::Unknown && self.person(user).is_some_and(is_of_address) {
             self.person_mut(user).mail_unknown = true;
         }
@@ -244,36 +248,36 @@ impl PersonSpace {
         kind: MailKind,
         about: Option<Uuid>,
     ) -> Option<Addressee> {
-        let kept = self.person(user)?;
+        let stored = self.person(user)?;
         let (mail, code) = match kind {
             MailKind::Code => {
-                let new = kept.new_mail.as_ref()?;
+                let new = stored.new_mail.as_ref()?;
                 (&new.mail, Some(new.code.clone()))
             }
             MailKind::AccessCode => {
-                let access = kept.access.as_ref()?;
-                (kept.address()?, Some(access.code.clone()))
+                let access = stored.access.as_ref()?;
+                (stored.address()?, Some(access.code.clone()))
             }
             MailKind::AccountChanged if about.is_some() => {
-                let (_, former) = kept.former.iter().find(|(id, _)| Some(*id) == about)?;
+                let (_, former) = stored.former.iter().find(|(id, _)| Some(*id) == about)?;
                 (former, None)
             }
-            _ if kind.follows_purchase() || kind.binds() => (kept.address()?, None),
-            _ => (kept.mail.as_ref()?, None),
+            _ if kind.follows_purchase() || kind.binds() => (stored.address()?, None),
+            _ => (stored.mail.as_ref()?, None),
         };
         Some(Addressee {
-            name: kept.name.clone(),
+            name: stored.name.clone(),
             mail: mail.clone(),
-            language: kept.language.clone(),
+            language: stored.language.clone(),
             code,
-            is_unproven: kept.mail.as_ref() != Some(mail),
+            is_unproven: stored.mail.as_ref() != Some(mail),
         })
     }
 
     pub(super) fn mark_notifications_read(&mut self, user: UserId, up_to: u64) -> PersonSaved {
         if self.person(user).is_some() {
-            for news in &mut self.person_mut(user).news {
-                news.is_read |= news.number <= up_to;
+            for notification in &mut self.person_mut(user).news {
+                notification.is_read |= notification.number <= up_to;
             }
         }
         PersonSaved::default()
@@ -311,9 +315,9 @@ impl PersonSpace {
     }
 
     pub(super) fn browser(&self, user: UserId, id: Uuid) -> Option<(Subscription, Option<String>)> {
-        let kept = self.person(user)?;
-        let browser = kept.browsers.iter().find(|known| known.id == id)?;
-        Some((browser.subscription.clone(), kept.language.clone()))
+        let stored = self.person(user)?;
+        let browser = stored.browsers.iter().find(|known| known.id == id)?;
+        Some((browser.subscription.clone(), stored.language.clone()))
     }
 }
 
@@ -342,12 +346,12 @@ impl StoredUser {
     fn add_notification(&mut self, at: Moment, mail: &Mail) -> Option<Notification> {
         self.account.as_ref()?;
         let number = self.news.back().map_or(1, |last| last.number + 1);
-        let news = Notification::of(mail.clone(), number, at);
+        let notification = Notification::of(mail.clone(), number, at);
         if self.news.len() >= NOTIFICATIONS_MAX {
             self.news.pop_front();
         }
-        self.news.push_back(news.clone());
-        Some(news)
+        self.news.push_back(notification.clone());
+        Some(notification)
     }
 
     fn wants_push(&self, mail: &Mail) -> bool {
@@ -362,14 +366,14 @@ impl StoredUser {
 
     /// Counts a transient notification against the rate limit. Returns false if no channel would deliver it or
     /// the limit is reached.
-    fn may_be_disturbed(&mut self, context: Context, mail: &Mail) -> bool {
+    fn admit_transient(&mut self, context: Context, mail: &Mail) -> bool {
         let now = context.now();
         self.disturbed.retain(|at| now.millis_since(*at) < HOUR_MS);
         let is_wanted = self.wants_push(mail) || (self.wants_mail(mail) && self.mail.is_some());
         if is_wanted && self.is_first_outbid(context, mail) {
             return true;
         }
-        let may = is_wanted && self.disturbed.len() < PASSING_AN_HOUR_MAX;
+        let may = is_wanted && self.disturbed.len() < TRANSIENT_PER_HOUR_MAX;
         if may {
             self.disturbed.push(now);
         }

@@ -23,7 +23,7 @@ impl PersonSpace {
             return Err(Rejection::SlowDown { wait_s });
         }
         let is_accepted = totp.consume(attempt, context.now());
-        self.keep_account(user, account);
+        self.store_account(user, account);
         if !is_accepted {
             return Err(Rejection::WrongSecondFactor {});
         }
@@ -50,7 +50,7 @@ impl PersonSpace {
         account.totp = None;
         account.passkeys.clear();
         account.sessions.clear();
-        self.keep_account(user, account);
+        self.store_account(user, account);
         let part = AccountPart::SecondFactorReset;
         changed(context, user, vec![part.as_str().to_owned()]);
         context.emit(Change::SecondFactorReset(SecondFactorReset { user, by }));

@@ -131,18 +131,23 @@ impl PersonSpace {
         desks: &mut DeskSpace,
         gifts: &mut GiftSpace,
     ) -> Result<PersonSaved, Rejection> {
-        let reached = self.person(by.user).and_then(StoredUser::reached).cloned();
+        let reached = self
+            .person(by.user)
+            .and_then(StoredUser::link_address)
+            .cloned();
         let forgotten = command.forgets(by.user);
-        let done = self.carry_out(context, by, command)?;
+        let done = self.execute(context, by, command)?;
         if let Some(user) = forgotten {
             desks.forget(context, user);
             gifts.forget(user);
         }
-        let kept = self.person(by.user);
+        let stored = self.person(by.user);
         let is_elsewhere =
-            reached.is_some() && kept.and_then(StoredUser::reached) != reached.as_ref();
+            reached.is_some() && stored.and_then(StoredUser::link_address) != reached.as_ref();
         // Revoke the links sent to the old address, so that its reader loses access.
-        if is_elsewhere && reaches_buyers(context) && kept.is_some_and(|kept| !kept.is_forgotten())
+        if is_elsewhere
+            && reaches_buyers(context)
+            && stored.is_some_and(|stored| !stored.is_forgotten())
         {
             self.person_mut(by.user).links_ended += 1;
         }
@@ -171,7 +176,7 @@ impl PersonSpace {
         }
     }
 
-    fn carry_out(
+    fn execute(
         &mut self,
         context: Context,
         by: Actor,
@@ -197,10 +202,10 @@ impl PersonSpace {
             Command::Mute(command) if command.user != by.user => Err(Rejection::Forbidden {}),
             Command::Mute(command) => {
                 if self.person(command.user).is_some() {
-                    let kept = self.person_mut(command.user);
+                    let stored = self.person_mut(command.user);
                     match command.is_of_push {
-                        true => kept.muted_push.insert(command.subject),
-                        false => kept.muted.insert(command.subject),
+                        true => stored.muted_push.insert(command.subject),
+                        false => stored.muted.insert(command.subject),
                     };
                     changed(context, command.user, vec!["muted".to_owned()]);
                 }
@@ -215,68 +220,68 @@ impl PersonSpace {
         user: UserId,
         command: SetPerson,
     ) -> Result<PersonSaved, Rejection> {
-        let mut kept = self.person(user).cloned().unwrap_or_default();
-        let before = kept.clone();
+        let mut stored = self.person(user).cloned().unwrap_or_default();
+        let before = stored.clone();
         if let Some(name) = &command.name {
-            kept.name = line("name", name, NAME_BYTES_MAX)?;
+            stored.name = line("name", name, NAME_BYTES_MAX)?;
         }
         if let Some(language) = &command.language {
-            kept.language = read_language(language)?;
+            stored.language = read_language(language)?;
         }
         if let Some(muted) = command.muted {
-            kept.muted = muted;
+            stored.muted = muted;
         }
         if let Some(muted) = command.muted_push {
-            kept.muted_push = muted;
+            stored.muted_push = muted;
         }
-        if kept.name.is_none() {
-            kept.ticket_names.clear();
+        if stored.name.is_none() {
+            stored.ticket_names.clear();
         }
         let is_renamed =
-            kept.account.is_some() && before.name.is_some() && kept.name != before.name;
+            stored.account.is_some() && before.name.is_some() && stored.name != before.name;
         let mut needs_code = false;
         let mut again = Vec::new();
         match command.mail.as_deref().map(str::trim) {
             None => {}
-            Some(text) if kept.account.is_some() => {
+            Some(text) if stored.account.is_some() => {
                 let lower = |mail: &String| mail.to_lowercase();
-                if read_address(text).as_ref().map(lower) != kept.mail.as_ref().map(lower) {
+                if read_address(text).as_ref().map(lower) != stored.mail.as_ref().map(lower) {
                     return Err(invalid(
                         "mail: that of an account is changed by change_account",
                     ));
                 }
             }
             Some("") => {
-                kept.mail = None;
-                kept.new_mail = None;
+                stored.mail = None;
+                stored.new_mail = None;
             }
             Some(text) => {
                 let mail = read_mail(text)?;
-                if command.is_proven == Some(true) || kept.mail.as_ref() == Some(&mail) {
-                    kept.mail = Some(mail);
-                    let waiting = kept.new_mail.take().map(|new| new.waiting);
-                    self.keep(user, kept.clone());
+                if command.is_proven == Some(true) || stored.mail.as_ref() == Some(&mail) {
+                    stored.mail = Some(mail);
+                    let waiting = stored.new_mail.take().map(|new| new.waiting);
+                    self.store(user, stored.clone());
                     for mail in waiting.into_iter().flatten() {
-                        self.write_to(context, user, mail);
+                        self.send_mail(context, user, mail);
                     }
                 } else {
                     needs_code = true;
-                    again = self.send_confirmation_code(context, user, &mut kept, mail)?;
+                    again = self.send_confirmation_code(context, user, &mut stored, mail)?;
                 }
             }
         }
         let is_typed = command.mail.is_some_and(|mail| !mail.trim().is_empty());
         if is_typed && reaches_buyers(context) {
-            kept.mail_since = Some(context.now());
-            kept.mail_unknown = false;
+            stored.mail_since = Some(context.now());
+            stored.mail_unknown = false;
         }
         let fields = [
-            ("name", kept.name != before.name),
-            ("mail", kept.mail != before.mail),
-            ("language", kept.language != before.language),
+            ("name", stored.name != before.name),
+            ("mail", stored.mail != before.mail),
+            ("language", stored.language != before.language),
             (
                 "muted",
-                kept.muted != before.muted || kept.muted_push != before.muted_push,
+                stored.muted != before.muted || stored.muted_push != before.muted_push,
             ),
         ];
         let fields: Vec<String> = fields
@@ -284,12 +289,12 @@ impl PersonSpace {
             .filter(|(_, is_other)| *is_other)
             .map(|(field, _)| field.to_owned())
             .collect();
-        self.keep(user, kept);
+        self.store(user, stored);
         if !fields.is_empty() {
             changed(context, user, fields);
         }
         for mail in again {
-            self.write_to(context, user, mail);
+            self.send_mail(context, user, mail);
         }
         if is_renamed {
             self.notify_of_change(context, user, AccountPart::Name);
@@ -303,18 +308,18 @@ impl PersonSpace {
         &mut self,
         context: Context,
         user: UserId,
-        kept: &mut StoredUser,
+        stored: &mut StoredUser,
         mail: String,
     ) -> Result<Vec<Mail>, Rejection> {
         if !context.may_open_job() {
             return Err(Rejection::Busy {});
         }
         let now = context.now();
-        if !kept.may_send_code(now) {
+        if !stored.may_send_code(now) {
             return Err(Rejection::TooManyCodes {});
         }
-        let before = kept.new_mail.take();
-        let is_same = |before: &NewMail| before.mail == mail && !kept.mail_unknown;
+        let before = stored.new_mail.take();
+        let is_same = |before: &NewMail| before.mail == mail && !stored.mail_unknown;
         let is_same = before.as_ref().is_some_and(is_same);
         let (waiting, sent) = before
             .map(|before| (before.waiting, before.sent))
@@ -323,7 +328,7 @@ impl PersonSpace {
             true => (sent, Vec::new()),
             false => (Vec::new(), sent),
         };
-        kept.new_mail = Some(NewMail {
+        stored.new_mail = Some(NewMail {
             mail,
             code: draw_code(context),
             until: now + CODE_MS,
@@ -342,22 +347,22 @@ impl PersonSpace {
         user: UserId,
     ) -> Result<PersonSaved, Rejection> {
         // An account is accessible only through its own login methods.
-        let kept = self
+        let stored = self
             .person(user)
-            .filter(|kept| kept.address().is_some() && kept.account.is_none());
-        let mut kept = kept.cloned().ok_or(Rejection::NoAddress {})?;
+            .filter(|stored| stored.address().is_some() && stored.account.is_none());
+        let mut stored = stored.cloned().ok_or(Rejection::NoAddress {})?;
         if !context.may_open_job() {
             return Err(Rejection::Busy {});
         }
-        if !kept.may_send_code(context.now()) {
+        if !stored.may_send_code(context.now()) {
             return Err(Rejection::TooManyCodes {});
         }
-        kept.access = Some(AccessCode {
+        stored.access = Some(AccessCode {
             code: draw_code(context),
             until: context.now() + CODE_MS,
             tries_left: CODE_TRIES,
         });
-        self.keep(user, kept);
+        self.store(user, stored);
         send(context, user, Mail::of(MailKind::AccessCode));
         Ok(PersonSaved { needs_code: true })
     }
@@ -371,18 +376,18 @@ impl PersonSpace {
         code: &str,
     ) -> Result<PersonSaved, Rejection> {
         let now = context.now();
-        let kept = self.person(user).and_then(|kept| kept.access.as_ref());
-        let is_good = |access: &&AccessCode| now < access.until && access.tries_left > 0;
-        let request = kept.filter(is_good).ok_or(Rejection::WrongCode {})?;
+        let pending = self.person(user).and_then(|stored| stored.access.as_ref());
+        let is_valid = |access: &&AccessCode| now < access.until && access.tries_left > 0;
+        let request = pending.filter(is_valid).ok_or(Rejection::WrongCode {})?;
         if request.code != digits(code) {
             if let Some(access) = &mut self.person_mut(user).access {
                 access.tries_left -= 1;
             }
             return Err(Rejection::WrongCode {});
         }
-        let kept = self.person_mut(user);
-        kept.access = None;
-        let new = kept.new_mail.take_if(|_| kept.mail.is_none());
+        let stored = self.person_mut(user);
+        stored.access = None;
+        let new = stored.new_mail.take_if(|_| stored.mail.is_none());
         if let Some(new) = new {
             self.count_mail(context, user, new);
         }
@@ -394,7 +399,7 @@ impl PersonSpace {
         self.person_mut(user).mail = Some(new.mail);
         changed(context, user, vec!["mail".to_owned()]);
         for mail in new.waiting {
-            self.write_to(context, user, mail);
+            self.send_mail(context, user, mail);
         }
     }
 
@@ -405,13 +410,13 @@ impl PersonSpace {
         code: &str,
     ) -> Result<PersonSaved, Rejection> {
         let now = context.now();
-        let is_asked =
-            |kept: &&StoredUser| kept.new_mail.as_ref().is_some_and(|new| now < new.until);
-        if self.person(user).filter(is_asked).is_none() {
+        let awaits_confirmation =
+            |stored: &&StoredUser| stored.new_mail.as_ref().is_some_and(|new| now < new.until);
+        if self.person(user).filter(awaits_confirmation).is_none() {
             return Err(Rejection::WrongCode {});
         }
-        let kept = self.person_mut(user);
-        let Some(mut new) = kept.new_mail.take() else {
+        let stored = self.person_mut(user);
+        let Some(mut new) = stored.new_mail.take() else {
             return Err(Rejection::WrongCode {});
         };
         if new.code != digits(code) {
@@ -420,7 +425,7 @@ impl PersonSpace {
                 // Expire the code but keep the address, so that a new code can be sent.
                 new.until = now;
             }
-            kept.new_mail = Some(new);
+            stored.new_mail = Some(new);
             return Err(Rejection::WrongCode {});
         }
         self.count_mail(context, user, new);
@@ -442,7 +447,7 @@ impl PersonSpace {
             )));
         }
         let at = context.now().into();
-        let consents = self.person(user).map(|kept| kept.consents.clone());
+        let consents = self.person(user).map(|stored| stored.consents.clone());
         let mut consents = consents.unwrap_or_default();
         let place = consents.iter().position(|known| known.purpose == purpose);
         if place.is_some_and(|place| consents[place].is_given == is_given) {
@@ -487,14 +492,14 @@ impl PersonSpace {
     fn erase(&mut self, context: Context, user: UserId, by: UserId) {
         self.backlog.erase(user);
         let leaves_trace = reaches_buyers(context);
-        let kept = self.person(user);
-        if let Some(kept) = kept.filter(|kept| !leaves_trace || !kept.is_forgotten()) {
+        let stored = self.person(user);
+        if let Some(stored) = stored.filter(|stored| !leaves_trace || !stored.is_forgotten()) {
             // Keep the counters: otherwise erasure would reset the limit on codes and make old links valid again.
-            let left = leaves_trace.then(|| kept.forgotten());
+            let left = leaves_trace.then(|| stored.forgotten());
             let slot = self.slots.get_mut(Slot::of(user.0));
             slot.remove(&user);
             if let Some(left) = left {
-                self.keep(user, left);
+                self.store(user, left);
             }
             context.emit(Change::Forgotten(PersonForgotten { user, by }));
         }
@@ -502,7 +507,7 @@ impl PersonSpace {
 
     pub(super) fn person(&self, user: UserId) -> Option<&StoredUser> {
         let slot = self.slots.get(Slot::of(user.0))?;
-        slot.get(&user).map(|kept| &kept.0)
+        slot.get(&user).map(|stored| &stored.0)
     }
 
     /// Creates the user if missing.
@@ -511,8 +516,8 @@ impl PersonSpace {
         &mut Arc::make_mut(slot.entry(user).or_default()).0
     }
 
-    pub(super) fn keep(&mut self, user: UserId, kept: StoredUser) {
-        *self.person_mut(user) = kept;
+    pub(super) fn store(&mut self, user: UserId, stored: StoredUser) {
+        *self.person_mut(user) = stored;
     }
 
     #[must_use]
@@ -532,16 +537,21 @@ impl PersonSpace {
             }),
             Query::Account { user } => Answer::Account(self.account(*user).cloned().map(Box::new)),
             Query::News { user } => {
-                let all = self.person(*user).into_iter().flat_map(|kept| &kept.news);
-                let news = all.rev().cloned().collect();
-                Answer::News(OwnNotifications { news })
+                let all = self
+                    .person(*user)
+                    .into_iter()
+                    .flat_map(|stored| &stored.news);
+                let notifications = all.rev().cloned().collect();
+                Answer::News(OwnNotifications {
+                    news: notifications,
+                })
             }
             Query::Browser { user, browser } => Answer::Browser(self.browser(*user, *browser)),
             Query::Names { among, text } => Answer::Names(self.names(among, text)),
             Query::Payer { user } => Answer::Addressee(self.payer(*user)),
             Query::LinksEnded { user } => {
-                let kept = self.person(*user);
-                Answer::LinksEnded(kept.map_or(0, |kept| kept.links_ended))
+                let stored = self.person(*user);
+                Answer::LinksEnded(stored.map_or(0, |stored| stored.links_ended))
             }
         }
     }
@@ -559,13 +569,13 @@ impl PersonSpace {
     }
 
     fn payer(&self, user: UserId) -> Option<Addressee> {
-        let kept = self.person(user)?;
+        let stored = self.person(user)?;
         Some(Addressee {
             name: None,
-            mail: kept.address()?.clone(),
+            mail: stored.address()?.clone(),
             language: None,
             code: None,
-            is_unproven: kept.mail.is_none(),
+            is_unproven: stored.mail.is_none(),
         })
     }
 }

@@ -132,7 +132,7 @@ impl StoredUser {
     }
 
     /// The address that has received emails with links.
-    pub(super) fn reached(&self) -> Option<&String> {
+    pub(super) fn link_address(&self) -> Option<&String> {
         let typed = self.new_mail.as_ref().filter(|new| !new.sent.is_empty());
         self.mail.as_ref().or(typed.map(|new| &new.mail))
     }

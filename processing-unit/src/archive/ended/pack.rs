@@ -96,7 +96,7 @@ pub(super) fn ended(
         Kind::Sale => saleroom.ended_in(slot, by).collect(),
         Kind::Requests => desks.ended_in(slot, by),
         Kind::Event => {
-            let events = sales.box_office.beginnings_in(slot);
+            let events = sales.box_office.start_times_in(slot);
             let over = events.filter(|(id, starts_at)| orders.is_over(*id, *starts_at, by));
             over.map(|(id, _)| id.0).collect()
         }
@@ -175,7 +175,11 @@ impl Pack {
 
     /// Whether the entity has not changed between the two.
     pub(super) fn is_same(&self, other: &Self) -> bool {
-        fn both<T>(one: &Option<T>, other: &Option<T>, is_same: fn(&T, &T) -> bool) -> bool {
+        fn are_same_options<T>(
+            one: &Option<T>,
+            other: &Option<T>,
+            is_same: fn(&T, &T) -> bool,
+        ) -> bool {
             match (one, other) {
                 (Some(one), Some(other)) => is_same(one, other),
                 _ => one.is_none() && other.is_none(),
@@ -192,8 +196,8 @@ impl Pack {
                 },
             ) => {
                 sale.is_same(other_sale)
-                    && both(room, other_room, waiting_room::Packed::is_same)
-                    && both(orders, other_orders, order::Packed::is_same)
+                    && are_same_options(room, other_room, waiting_room::Packed::is_same)
+                    && are_same_options(orders, other_orders, order::Packed::is_same)
             }
             (Self::Sale(one), Self::Sale(other)) => one.is_same(other),
             (Self::Requests(one), Self::Requests(other)) => one == other,

@@ -88,8 +88,10 @@ impl Arrival {
 
     fn decoded(&self) -> &Mutex<Option<IndexedPack>> {
         self.decoded.get_or_init(|| {
-            let is_it = Digest::of(&self.bytes) == self.digest;
-            let pack = is_it.then(|| Pack::decode(&self.bytes).ok()).flatten();
+            let has_expected_digest = Digest::of(&self.bytes) == self.digest;
+            let pack = has_expected_digest
+                .then(|| Pack::decode(&self.bytes).ok())
+                .flatten();
             Mutex::new(pack.map(Pack::indexed))
         })
     }

@@ -13,7 +13,7 @@ use super::messages::{
 };
 use super::pack::{self, IndexedPack, Pack, Spaces, SpacesRef};
 use super::preparation::{Arrival, Departure};
-use super::state::{EndedSlot, Remains, Round, Unfinished, Waiting};
+use super::state::{EndedSlot, Round, Tombstone, Unfinished, Waiting};
 use super::tombstones::{EndedView, Tombstones};
 use crate::archive::pack_id;
 use crate::auctions::auction::AuctionSpace;
@@ -112,7 +112,7 @@ impl EndedSpace {
     pub(crate) fn away_item(&self, item_id: ItemId) -> Option<Away> {
         let mut all = self.tombstones.in_slot(Slot::of(item_id.0));
         let with_it = all.find(|remains| remains.item == Some(item_id));
-        with_it.map(Remains::away)
+        with_it.map(Tombstone::away)
     }
 
     /// The pack of an archived sale, or of the archived invoice of the single auction with this ID.
@@ -121,7 +121,7 @@ impl EndedSpace {
         let mut sales = all.filter(|remains| remains.is_away && remains.kind == Kind::Sale);
         let found = sales
             .find(|sale| sale.entity == sale_id || pack_id::is_of_invoice(sale.entity, sale_id));
-        found.map(Remains::away)
+        found.map(Tombstone::away)
     }
 
     /// The packs that must be reloaded so that a due deadline can delete personal data, the longest overdue first.
@@ -160,7 +160,7 @@ impl EndedSpace {
     }
 
     /// Queues input for an archived entity.
-    pub(crate) fn keep(&mut self, entity: Uuid, waiting: Waiting) {
+    pub(crate) fn queue_input(&mut self, entity: Uuid, waiting: Waiting) {
         self.change(entity, |unfinished| unfinished.waiting.push(waiting));
     }
 
@@ -225,7 +225,7 @@ impl EndedSpace {
             desks,
         };
         match command {
-            Command::Leave(pack) => self.leave(context, spaces, pack),
+            Command::Leave(pack) => self.evict(context, spaces, pack),
             Command::Prepare { entity } => {
                 let pack = pack_at_level(context, spaces, entity)?;
                 if self.departure_of(&pack).is_none() {
@@ -240,7 +240,7 @@ impl EndedSpace {
                 length,
                 offset,
                 piece,
-            } => self.bring(context, spaces, (pack, length), (offset, &piece)),
+            } => self.reload_piece(context, spaces, (pack, length), (offset, &piece)),
         }
     }
 
@@ -250,13 +250,13 @@ impl EndedSpace {
             .filter(|departure| departure.pack.is_same(pack))
     }
 
-    fn leave(
+    fn evict(
         &mut self,
         context: Context,
         spaces: &mut Spaces<'_>,
-        as_it: Away,
+        expected: Away,
     ) -> Result<Done, Rejection> {
-        let Away { entity, digest } = as_it;
+        let Away { entity, digest } = expected;
         if self.away(entity).is_some() {
             return Ok(Done::Left);
         }
@@ -287,12 +287,12 @@ impl EndedSpace {
         if let Some(at) = pack.expires_at() {
             self.add_expiry(at, entity);
         }
-        let remains = Remains {
+        let remains = Tombstone {
             entity,
             kind: pack.kind(),
             digest,
             is_away: true,
-            item: pack.take_out(spaces, as_it),
+            item: pack.take_out(spaces, expected),
         };
         self.tombstones.put(remains);
         self.free_if_idle(Slot::of(entity));
@@ -300,7 +300,7 @@ impl EndedSpace {
         Ok(Done::Left)
     }
 
-    fn bring(
+    fn reload_piece(
         &mut self,
         context: Context,
         spaces: &mut Spaces<'_>,
@@ -325,19 +325,19 @@ impl EndedSpace {
         let waits = context.feature_level() >= LEVEL_BUDGETS
             && length > SMALL_BYTES_MAX
             && !piece.is_empty();
-        let (bytes, is_news) = self.change(entity, |Unfinished { brought, .. }| {
+        let (bytes, is_next_piece) = self.change(entity, |Unfinished { brought, .. }| {
             // Two pumps may bring the same pack at a time.
-            let is_news = offset == brought.len() as u64 && !piece.is_empty();
-            if is_news {
+            let is_next_piece = offset == brought.len() as u64 && !piece.is_empty();
+            if is_next_piece {
                 Arc::make_mut(brought).extend_from_slice(piece);
             }
             match waits || (brought.len() as u64) < length {
-                true => (Arc::clone(brought), is_news),
-                false => (std::mem::take(brought), is_news),
+                true => (Arc::clone(brought), is_next_piece),
+                false => (std::mem::take(brought), is_next_piece),
             }
         });
         let offset = bytes.len() as u64;
-        if waits && is_news && offset >= length {
+        if waits && is_next_piece && offset >= length {
             let arrival = Arc::new(Arrival::new(bytes, pack.digest));
             self.arrival = Some(Arc::clone(&arrival));
             context.prepare(move || arrival.decode());
@@ -359,7 +359,7 @@ impl EndedSpace {
         self.tombstones.put(remains);
         let neighbours = self.tombstones.in_slot(Slot::of(entity)).copied();
         for other in Vec::from_iter(neighbours.filter(|other| other.item == item)) {
-            self.tombstones.put(Remains {
+            self.tombstones.put(Tombstone {
                 item: None,
                 ..other
             });
@@ -490,7 +490,7 @@ impl EndedSpace {
     ///
     /// # Errors
     /// The first entity that is in both places, or in neither.
-    pub(crate) fn check_beside(&self, seen: SpacesRef<'_>) -> Result<(), String> {
+    pub(crate) fn check_invariants_with(&self, seen: SpacesRef<'_>) -> Result<(), String> {
         for (_, remains) in self.tombstones.iter() {
             let is_evicted = match remains.kind {
                 Kind::Requests => seen.desks.has_archived(remains.away()),

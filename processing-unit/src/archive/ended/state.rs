@@ -16,7 +16,7 @@ use crate::ids::{ItemId, UserId};
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct EndedSlot {
     /// Sorted by entity.
-    pub(super) remains: Vec<Remains>,
+    pub(super) remains: Vec<Tombstone>,
     /// Only the entities that have pending work.
     pub(super) unfinished: BTreeMap<Uuid, Unfinished>,
     /// The archived entities that hold personal data, each with the time at which the first of that data must be deleted.
@@ -26,7 +26,7 @@ pub(crate) struct EndedSlot {
 
 /// The tombstone of an entity that was archived.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
-pub(super) struct Remains {
+pub(super) struct Tombstone {
     pub(super) entity: Uuid,
     pub(super) kind: Kind,
     pub(super) digest: Digest,
@@ -36,7 +36,7 @@ pub(super) struct Remains {
     pub(super) item: Option<ItemId>,
 }
 
-impl Remains {
+impl Tombstone {
     pub(super) const fn away(&self) -> Away {
         Away {
             entity: self.entity,

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use grid_core::{CodecError, Slot, SlotMap};
 use uuid::Uuid;
 
-use super::state::{EndedSlot, Remains};
+use super::state::{EndedSlot, Tombstone};
 use crate::common::named::Named;
 use crate::common::slots::{SlotState as _, SlotsView};
 
@@ -17,28 +17,28 @@ const SLOTS_PER_ARRAY: u16 = 64;
 
 /// Each array is sorted by slot, then by entity, and is shared with views until it is written.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Tombstones(Vec<Arc<Vec<(Slot, Remains)>>>);
+pub(super) struct Tombstones(Vec<Arc<Vec<(Slot, Tombstone)>>>);
 
 fn array_of(slot: Slot) -> usize {
     usize::from(slot.number() / SLOTS_PER_ARRAY)
 }
 
-fn search(array: &[(Slot, Remains)], key: (Slot, Uuid)) -> Result<usize, usize> {
+fn search(array: &[(Slot, Tombstone)], key: (Slot, Uuid)) -> Result<usize, usize> {
     array.binary_search_by_key(&key, |(slot, remains)| (*slot, remains.entity))
 }
 
 impl Tombstones {
-    fn array(&self, slot: Slot) -> &[(Slot, Remains)] {
+    fn array(&self, slot: Slot) -> &[(Slot, Tombstone)] {
         self.0.get(array_of(slot)).map_or(&[], |array| array)
     }
 
-    pub(super) fn get(&self, entity: Uuid) -> Option<&Remains> {
+    pub(super) fn get(&self, entity: Uuid) -> Option<&Tombstone> {
         let slot = Slot::of(entity);
         let array = self.array(slot);
         Some(&array[search(array, (slot, entity)).ok()?].1)
     }
 
-    pub(super) fn in_slot(&self, slot: Slot) -> impl Iterator<Item = &Remains> {
+    pub(super) fn in_slot(&self, slot: Slot) -> impl Iterator<Item = &Tombstone> {
         let array = self.array(slot);
         let from_first = array[array.partition_point(|(other, _)| *other < slot)..].iter();
         from_first.map_while(move |(other, remains)| (*other == slot).then_some(remains))
@@ -48,12 +48,12 @@ impl Tombstones {
         self.in_slot(slot).next().is_some()
     }
 
-    pub(super) fn iter(&self) -> impl Iterator<Item = &(Slot, Remains)> {
+    pub(super) fn iter(&self) -> impl Iterator<Item = &(Slot, Tombstone)> {
         self.0.iter().flat_map(|array| array.iter())
     }
 
     /// Adds an entity's tombstone, or replaces it.
-    pub(super) fn put(&mut self, remains: Remains) {
+    pub(super) fn put(&mut self, remains: Tombstone) {
         let slot = Slot::of(remains.entity);
         if self.0.len() <= array_of(slot) {
             self.0.resize(array_of(slot) + 1, Arc::default());
@@ -117,7 +117,7 @@ mod tests {
                 view = tombstones.clone();
             }
             let (entity, is_away) = (Uuid::from_u128(number * 7 % 10_000), number < 10_000);
-            tombstones.put(Remains {
+            tombstones.put(Tombstone {
                 entity,
                 kind: Kind::Event,
                 digest: Digest([0; 32]),

@@ -17,7 +17,7 @@ pub(super) fn increment_at(table: &[IncrementStep], price: i64) -> i64 {
 
 /// Checks a table of new terms.
 pub(super) fn check(table: &[IncrementStep]) -> Result<(), Rejection> {
-    let invalid = |what: String| Err(Rejection::Invalid(format!("increments: {what}")));
+    let invalid = |rule: String| Err(Rejection::Invalid(format!("increments: {rule}")));
     if table.is_empty() || table.len() > INCREMENT_STEPS_MAX {
         return invalid(format!("between 1 and {INCREMENT_STEPS_MAX} steps"));
     }

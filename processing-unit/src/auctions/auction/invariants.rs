@@ -21,7 +21,7 @@ impl AuctionSpace {
                 return Err(format!("item {item_id} is in slot {slot}, not its own"));
             }
             for (auction_id, auction) in &state.auctions {
-                let wrong = |what: String| format!("auction {auction_id}: {what}");
+                let wrong = |problem: String| format!("auction {auction_id}: {problem}");
                 if Slot::of(auction_id.0) != slot {
                     return Err(wrong(format!("is in slot {slot}, not its own")));
                 }
@@ -65,7 +65,10 @@ impl Auction {
         if (self.status == Status::Ended) != self.outcome.is_some() {
             return Err("an outcome without an end, or an end without an outcome".to_owned());
         }
-        if self.outcome.is_some_and(|kept| kept != self.outcome_now()) {
+        if self
+            .outcome
+            .is_some_and(|stored| stored != self.outcome_now())
+        {
             return Err(format!("ended as {:?}, against the rule", self.outcome));
         }
         if self.end_time < self.terms.end_time {
@@ -124,7 +127,10 @@ impl Auction {
             highest = Some((place, bid.amount));
         }
         if standing != self.standing {
-            return Err(format!("{} bids stand, counted {standing}", self.standing));
+            return Err(format!(
+                "the count of valid bids is {}, but a recount gives {standing}",
+                self.standing
+            ));
         }
         if aliases as usize != self.bidders.len() {
             return Err("a bidder without a bid".to_owned());

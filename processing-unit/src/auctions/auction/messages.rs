@@ -200,7 +200,7 @@ pub struct NewAuction {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[expect(
     missing_docs,
-    reason = "the variants are named for what they do; fields as in NewAuction"
+    reason = "the variants are named after their actions; fields as in NewAuction"
 )]
 pub enum Command {
     CreateItem {
@@ -282,7 +282,7 @@ pub enum Reply {
 
 /// Why a command was rejected. Each variant maps to one stable error code of the client protocol.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the messages say it")]
+#[expect(missing_docs, reason = "the messages document the variants")]
 pub enum Rejection {
     #[error("there is no such auction")]
     AuctionNotFound,
@@ -360,7 +360,7 @@ pub enum Status {
 
 /// A change event of the auction space, emitted in log order.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the variants are named for what happened")]
+#[expect(missing_docs, reason = "the variants are named after their events")]
 pub enum Change {
     ItemCreated {
         owner: UserId,

@@ -105,7 +105,7 @@ impl Domain for AuctionSpace {
             return Ok(rest);
         }
         for (auction_id, auction) in &state.auctions {
-            let wrong = |what| CodecError::Decode(format!("auction {auction_id}: {what}"));
+            let wrong = |problem| CodecError::Decode(format!("auction {auction_id}: {problem}"));
             auction.check_references().map_err(wrong)?;
             self.index.add(*auction_id, auction);
         }

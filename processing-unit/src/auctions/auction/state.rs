@@ -120,8 +120,8 @@ impl Auction {
     /// A description of the broken reference.
     pub(super) fn check_references(&self) -> Result<(), String> {
         let (bids, bidders) = (self.bids.len(), self.bidders.len());
-        let is_nobodys = |bid: &&Bid| self.bidder(bid.alias).is_none();
-        if let Some(bid) = self.bids.iter().find(is_nobodys) {
+        let has_unknown_bidder = |bid: &&Bid| self.bidder(bid.alias).is_none();
+        if let Some(bid) = self.bids.iter().find(has_unknown_bidder) {
             let Bid { bid_id, alias, .. } = bid;
             return Err(format!("bid {bid_id} is by bidder {alias} of {bidders}"));
         }

@@ -100,7 +100,7 @@ impl ReputationSpace {
             objection: Some(objection),
             ..mark.clone()
         };
-        self.keep(context, mark.clone());
+        self.store(context, mark.clone());
         Ok(Some(mark))
     }
 
@@ -147,7 +147,7 @@ impl ReputationSpace {
         if carried.is_for_handle {
             self.marks.put(mark.key(), mark);
         } else if self.marks.get(mark.key()).is_none() {
-            self.keep(context, mark);
+            self.store(context, mark);
         }
     }
 
@@ -156,32 +156,32 @@ impl ReputationSpace {
         &mut self,
         context: Context,
         message: &PartitionMessage,
-        deed: BidderActivity,
+        activity: BidderActivity,
     ) {
-        if deed.is_retraction {
-            return self.retract(context, UserId(message.to), &deed);
+        if activity.is_retraction {
+            return self.retract(context, UserId(message.to), &activity);
         }
         let mark = Mark {
             user: UserId(message.to),
             mark_id: context.mint_id(),
-            deed,
+            deed: activity,
             at: context.now().into(),
             until: (context.now() + MARK_MS).into(),
             objection: None,
         };
-        self.keep(context, mark);
+        self.store(context, mark);
     }
 
     /// Lets a mark expire now. If its invoice was replaced since, the mark has an earlier number.
     fn retract(&mut self, context: Context, user: UserId, activity: &BidderActivity) {
-        let marks = self
-            .marks
-            .of(user.0)
-            .map(|(_, mark)| mark)
-            .filter(|Mark { deed, .. }| {
-                (deed.sale_id, deed.kind) == (activity.sale_id, activity.kind)
-                    && deed.number <= activity.number
-            });
+        let marks =
+            self.marks
+                .of(user.0)
+                .map(|(_, mark)| mark)
+                .filter(|Mark { deed: marked, .. }| {
+                    (marked.sale_id, marked.kind) == (activity.sale_id, activity.kind)
+                        && marked.number <= activity.number
+                });
         if let Some(mut mark) = marks.max_by_key(|mark| mark.deed.number).cloned() {
             mark.until = context.now().into();
             self.forget(mark.key());
@@ -189,7 +189,7 @@ impl ReputationSpace {
         }
     }
 
-    fn keep(&mut self, context: Context, mark: Mark) {
+    fn store(&mut self, context: Context, mark: Mark) {
         self.forget(mark.key());
         self.waiting.extend(mark.waiting());
         self.marks.put(mark.key(), mark.clone());
@@ -211,7 +211,7 @@ impl ReputationSpace {
         match &mut mark.objection {
             Some(objection) if context.now() < mark.until.0 => {
                 objection.state = ObjectionState::Struck;
-                self.keep(context, mark);
+                self.store(context, mark);
             }
             _ => self.forget(key),
         }

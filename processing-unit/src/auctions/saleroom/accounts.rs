@@ -14,7 +14,7 @@ use crate::common::named::is_default;
 use crate::ids::UserId;
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub(super) struct KeptInvoice {
+pub(super) struct StoredInvoice {
     pub(super) invoice: Invoice,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) billing: Option<Party>,

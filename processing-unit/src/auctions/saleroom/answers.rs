@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use uuid::Uuid;
 
-use super::accounts::KeptInvoice;
+use super::accounts::StoredInvoice;
 use super::checks::amount;
 use super::cost::Pricing;
 use super::messages::{
@@ -29,9 +29,9 @@ const PAGE_BYTES_MAX: u64 = 8 << 20;
 
 /// The logical size that an answer has taken so far.
 #[derive(Debug, Default)]
-pub(super) struct PageRoom(u64);
+pub(super) struct PageBudget(u64);
 
-impl PageRoom {
+impl PageBudget {
     pub(super) const fn has_some(&self) -> bool {
         self.0 < PAGE_BYTES_MAX
     }
@@ -55,10 +55,10 @@ impl Sale {
             }
             QueryKind::Lot(request) => Answer::Lot(Box::new(self.lot_page(by, request.lot)?)),
             QueryKind::Cost(request) => Answer::Cost(self.cost(by.user, request)?),
-            QueryKind::Own(_) => Answer::Own(Box::new(self.own(by, &mut PageRoom::default()))),
+            QueryKind::Own(_) => Answer::Own(Box::new(self.own(by, &mut PageBudget::default()))),
             QueryKind::Invoice(request) => {
-                let kept = self.invoice_for(by, request.number)?;
-                Answer::Invoice(Box::new(self.invoice_page(by.user, kept)))
+                let stored = self.invoice_for(by, request.number)?;
+                Answer::Invoice(Box::new(self.invoice_page(by.user, stored)))
             }
             QueryKind::Draws(request) => Answer::Draws(Box::new(self.draws_after(request.after))),
             QueryKind::Paddles(request) => {
@@ -67,14 +67,16 @@ impl Sale {
             }
             QueryKind::Invoices(request) => {
                 self.check_staff(by)?;
-                let mut room = PageRoom::default();
+                let mut room = PageBudget::default();
                 let page = self
                     .invoices
                     .iter()
                     .skip(request.after as usize)
                     .take(ROWS_MAX as usize)
-                    .take_while(|kept| room.take(&kept.invoice));
-                let invoices = page.map(|kept| self.invoice_page(by.user, kept)).collect();
+                    .take_while(|stored| room.take(&stored.invoice));
+                let invoices = page
+                    .map(|stored| self.invoice_page(by.user, stored))
+                    .collect();
                 Answer::Invoices(SaleInvoices {
                     total: self.invoices.len() as u32,
                     invoices,
@@ -269,7 +271,7 @@ impl Sale {
         self.charges.get(&payment_id?)?.url.clone()
     }
 
-    pub(super) fn own(&self, by: Actor, room: &mut PageRoom) -> OwnSale {
+    pub(super) fn own(&self, by: Actor, room: &mut PageBudget) -> OwnSale {
         let user = by.user;
         let paddle = self.paddles.get(&user).copied();
         let bidder = paddle.map(|paddle| self.bidder(paddle));
@@ -311,7 +313,7 @@ impl Sale {
         let newest = invoices
             .iter()
             .rev()
-            .take_while(|number| room.take(&self.kept(**number).invoice));
+            .take_while(|number| room.take(&self.stored_invoice(**number).invoice));
         let (earlier, invoices) = invoices.split_at(invoices.len() - newest.count());
         room.take(&lots);
         OwnSale {
@@ -324,7 +326,7 @@ impl Sale {
             earlier_invoices: earlier.to_vec(),
             invoices: invoices
                 .iter()
-                .map(|number| self.kept(*number).invoice.clone())
+                .map(|number| self.stored_invoice(*number).invoice.clone())
                 .collect(),
             selling: self.sellers.get(&user).copied().unwrap_or(0),
             contact: bidder
@@ -334,10 +336,12 @@ impl Sale {
         }
     }
 
-    fn invoice_page(&self, user: UserId, kept: &KeptInvoice) -> InvoicePage {
-        let invoice = &kept.invoice;
+    fn invoice_page(&self, user: UserId, stored: &StoredInvoice) -> InvoicePage {
+        let invoice = &stored.invoice;
         // A credit note names the parties of the invoice that it corrects.
-        let original = invoice.corrects.map_or(kept, |number| self.kept(number));
+        let original = invoice
+            .corrects
+            .map_or(stored, |number| self.stored_invoice(number));
         let (issuer, tax_note) = self.issuer_of(original.invoice.number);
         let is_open = invoice.state == InvoiceState::Open;
         let some = |minor| (minor > 0).then(|| self.money(minor));
@@ -348,18 +352,18 @@ impl Sale {
             tax_note: tax_note.clone(),
             bank: self.terms.bank.clone().filter(|_| is_open),
             deposit: some(self.usable_deposit(invoice.paddle)).filter(|_| is_open),
-            from_deposit: some(kept.prepayments.deposit),
-            payments: kept.prepayments.log.clone(),
-            contact: kept.contact.clone(),
+            from_deposit: some(stored.prepayments.deposit),
+            payments: stored.prepayments.log.clone(),
+            contact: stored.contact.clone(),
             invoice: invoice.clone(),
             sale_title: self.terms.title.clone(),
             place: self.terms.place.clone(),
             is_single: self.is_single,
             issuer: issuer.clone(),
-            billing: kept.billing.clone(),
-            tracking: kept.tracking.clone(),
-            payment: kept.payment,
-            url: self.url_of(kept.charge.filter(|_| kept.invoice.buyer == user)),
+            billing: stored.billing.clone(),
+            tracking: stored.tracking.clone(),
+            payment: stored.payment,
+            url: self.url_of(stored.charge.filter(|_| stored.invoice.buyer == user)),
         }
     }
 

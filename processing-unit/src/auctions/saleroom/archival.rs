@@ -8,12 +8,12 @@ use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use super::accounts::{Charge, ChargeStage, Consignor, RefundStage, Review};
-use super::answers::PageRoom;
+use super::answers::PageBudget;
 use super::consignors::payable;
 use super::messages::{DepositState, InvoiceState, OwnSale, SaleHead, SaleStage};
 use super::space::SaleroomSpace;
 use super::state::{Sale, Turn};
-use super::words::{folded, more_of_lot};
+use super::words::{extra_words_of_lot, folded};
 use crate::archive::ended::messages::Rejection;
 use crate::archive::pack_id;
 use crate::common::named::Named;
@@ -118,7 +118,7 @@ impl Packed {
         let (mut invoices, mut accounts) = (sale.invoices.iter(), sale.consignors.iter());
         if !sale.is_over() && !sale.is_discarded() {
             Err(Rejection::NotEnded)
-        } else if invoices.any(|kept| kept.invoice.state == InvoiceState::Open) {
+        } else if invoices.any(|stored| stored.invoice.state == InvoiceState::Open) {
             Err(Rejection::InvoiceOpen)
         } else if sale.turns.iter().any(|(_, turn)| sale.is_pending(*turn)) {
             Err(Rejection::WorkPending)
@@ -150,7 +150,7 @@ impl Packed {
         let sale = Some(self.sale()).filter(|sale| !sale.is_single && !sale.is_discarded())?;
         let mut texts = vec![folded(sale.terms.place.as_deref().unwrap_or_default())];
         for lot in &sale.lots {
-            texts.extend([lot.words.to_string(), more_of_lot(&lot.about)]);
+            texts.extend([lot.words.to_string(), extra_words_of_lot(&lot.about)]);
         }
         let words: BTreeSet<&str> = texts.iter().flat_map(|text| text.split(' ')).collect();
         Some(Vec::from_iter(words).join(" "))
@@ -173,7 +173,7 @@ impl Packed {
                 lacks_second_factor: true,
                 ..Actor::new(user, false)
             };
-            (user, sale.own(by, &mut PageRoom::default()))
+            (user, sale.own(by, &mut PageBudget::default()))
         })
     }
 }

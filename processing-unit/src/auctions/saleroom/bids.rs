@@ -140,7 +140,7 @@ impl Sale {
             return invalid("lot", "the auctioneer has opened it: bid with bid_live");
         }
         let paddle = self.paddle_for(user, number)?;
-        let (leader, is_limited) = (lot.leader(), most > self.room(paddle, lot));
+        let (leader, is_limited) = (lot.leader(), most > self.available_limit(paddle, lot));
         let is_step = match lot.is_silent() {
             true => self.bid_silently(number, paddle, most).map(|()| true),
             false => self.bid_timed(number, paddle, most, bid.amount.is_some()),
@@ -275,10 +275,10 @@ impl Sale {
             if self.has_consignment_rules && !self.lot(number).is_silent() {
                 let offer = self.lot_mut(number).offers.entry(leader);
                 offer.and_modify(|offer| offer.is_revocable = true);
-                self.nudge(context, leader);
+                self.refresh_bidder_pages(context, leader);
             }
-            let news = self.lot_notification(MailKind::LeadingAgain, number);
-            self.notify(context, self.bidder(leader).user, news);
+            let notification = self.lot_notification(MailKind::LeadingAgain, number);
+            self.notify(context, self.bidder(leader).user, notification);
         }
         Ok(())
     }

@@ -54,10 +54,12 @@ impl Sale {
                         self.bidder(at).user,
                         self.lot_notification(kind, number),
                     );
-                    self.nudge(context, at);
+                    self.refresh_bidder_pages(context, at);
                 }
                 Recipients::Paddles => self.notify(context, self.bidder(at).user, about_sale),
-                Recipients::Debtors if self.kept(at).invoice.state == InvoiceState::Open => {
+                Recipients::Debtors
+                    if self.stored_invoice(at).invoice.state == InvoiceState::Open =>
+                {
                     self.notify_buyer(context, at, kind);
                 }
                 Recipients::Sellers => {

@@ -14,7 +14,7 @@ use super::messages::{
 use super::notifications::check_room;
 use super::sizes::lot_bytes;
 use super::state::{Lot, PROMOTER, Sale, Turn};
-use super::words::{more_of_lot, of_lot};
+use super::words::{extra_words_of_lot, of_lot};
 use crate::feature_level::LEVEL_CONSIGNMENT;
 use crate::ids::UserId;
 use crate::messages::Context;
@@ -228,7 +228,7 @@ impl Sale {
         *self.sellers.entry(new_seller).or_default() += 1;
         let consignor = self.count_lot(about.consignor.as_deref(), consignor_before);
         let lot = self.lot_mut(number);
-        (lot.words, lot.more_words) = (of_lot(&about).into(), more_of_lot(&about).into());
+        (lot.words, lot.more_words) = (of_lot(&about).into(), extra_words_of_lot(&about).into());
         (lot.about, lot.consignor) = (Arc::new(about), consignor);
         if corrects && self.stage != SaleStage::Draft {
             let fields =
@@ -264,7 +264,7 @@ impl Sale {
         self.content_bytes += lot_bytes(&about);
         self.lots.push(Arc::new(Lot {
             words: of_lot(&about).into(),
-            more_words: more_of_lot(&about).into(),
+            more_words: extra_words_of_lot(&about).into(),
             about: Arc::new(about),
             state: LotState::Open,
             step: 0,
@@ -348,7 +348,7 @@ impl Sale {
             .retain(|(_, turn)| !matches!(turn, Turn::Soon(..) | Turn::Draw));
         for number in 1..=self.lots.len() as u32 {
             if self.lot(number).is_unfinished() {
-                self.plan_look(number, Some(context.now()));
+                self.schedule_end_check(number, Some(context.now()));
             }
         }
         if self.unfinished == 0 {

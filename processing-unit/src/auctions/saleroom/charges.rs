@@ -38,7 +38,9 @@ impl Sale {
 
     pub(super) fn note_of(&self, invoice: Option<u32>) -> String {
         invoice
-            .map_or(NOTE, |number| &self.kept(number).invoice.reference)
+            .map_or(NOTE, |number| {
+                &self.stored_invoice(number).invoice.reference
+            })
             .to_owned()
     }
 
@@ -106,7 +108,7 @@ impl Sale {
     }
 
     /// Enqueues a task for a payment at the stage `from`, and moves it to the stage `to`.
-    fn go_on(
+    fn advance_charge(
         &mut self,
         context: Context,
         payment_id: Uuid,
@@ -130,7 +132,7 @@ impl Sale {
                 payment_id,
                 reference,
             };
-            self.go_on(
+            self.advance_charge(
                 context,
                 payment_id,
                 (ChargeStage::Open, ChargeStage::Open),
@@ -144,7 +146,7 @@ impl Sale {
             payment_id,
             reference,
         };
-        self.go_on(
+        self.advance_charge(
             context,
             payment_id,
             (ChargeStage::Held, ChargeStage::Capturing),
@@ -157,7 +159,7 @@ impl Sale {
             payment_id,
             reference,
         };
-        self.go_on(
+        self.advance_charge(
             context,
             payment_id,
             (ChargeStage::Held, ChargeStage::Releasing),
@@ -166,13 +168,13 @@ impl Sale {
     }
 
     /// Requests the second receipt, if the law requires one when a paid invoice's lots are handed over.
-    pub(super) fn give_receipt(&self, context: Context, number: u32) {
-        let kept = self.kept(number);
+    pub(super) fn request_receipt(&self, context: Context, number: u32) {
+        let stored = self.stored_invoice(number);
         let last = OnlinePayment {
-            minor: sum(&self.uncredited_lines(number)) - kept.prepayments.sum(),
-            charge: kept.charge,
+            minor: sum(&self.uncredited_lines(number)) - stored.prepayments.sum(),
+            charge: stored.charge,
         };
-        for &OnlinePayment { minor, charge } in kept.prepayments.online.iter().chain([&last]) {
+        for &OnlinePayment { minor, charge } in stored.prepayments.online.iter().chain([&last]) {
             let known = charge.and_then(|payment_id| self.charges.get_key_value(&payment_id));
             let Some((&payment_id, charge)) = known.filter(|(_, it)| it.receipt_due) else {
                 continue;
@@ -180,7 +182,7 @@ impl Sale {
             let receipt = Task::Receipt {
                 payment_id,
                 reference: charge.reference.clone().unwrap_or_default(),
-                buyer: kept.invoice.buyer,
+                buyer: stored.invoice.buyer,
                 money: self.money(minor),
                 items: self.items(Some(number), minor),
             };
@@ -189,10 +191,10 @@ impl Sale {
     }
 
     /// Whether its deposit or invoice waits for just this payment.
-    fn wants(&self, payment_id: Uuid, charge: &Charge) -> bool {
-        match charge.invoice.map(|number| self.kept(number)) {
-            Some(kept) => {
-                kept.charge == Some(payment_id) && kept.invoice.state == InvoiceState::Open
+    fn awaits_payment(&self, payment_id: Uuid, charge: &Charge) -> bool {
+        match charge.invoice.map(|number| self.stored_invoice(number)) {
+            Some(stored) => {
+                stored.charge == Some(payment_id) && stored.invoice.state == InvoiceState::Open
             }
             None => self.bidder(charge.paddle).charge == Some(payment_id),
         }
@@ -213,7 +215,7 @@ impl Sale {
         };
         let (is_open, is_wanted) = (
             charge.stage == ChargeStage::Open,
-            self.wants(payment_id, &charge),
+            self.awaits_payment(payment_id, &charge),
         );
         match (task, result) {
             (Task::Refund { refund_id, .. } | Task::Follow { refund_id, .. }, _) => {
@@ -234,7 +236,7 @@ impl Sale {
                 }
                 self.watch_charge(context, payment_id, (reference, Some(url)), (*until, false));
                 match is_wanted {
-                    true => self.nudge(context, charge.paddle),
+                    true => self.refresh_bidder_pages(context, charge.paddle),
                     false => self.close_page(context, Some(payment_id)),
                 }
             }
@@ -266,7 +268,7 @@ impl Sale {
                     Some(number) if is_promised => {
                         self.note_payment(context, number, InvoicePayment::Promised)
                     }
-                    _ if is_promised => self.nudge(context, charge.paddle),
+                    _ if is_promised => self.refresh_bidder_pages(context, charge.paddle),
                     _ => self.not_paid(context, &charge),
                 }
             }
@@ -313,7 +315,7 @@ impl Sale {
 
     fn not_paid(&mut self, context: Context, charge: &Charge) {
         if let Some(number) = charge.invoice {
-            self.kept_mut(number).charge = None;
+            self.stored_invoice_mut(number).charge = None;
             return self.note_payment(context, number, InvoicePayment::Declined);
         }
         self.bidder_mut(charge.paddle).charge = None;
@@ -329,14 +331,14 @@ impl Sale {
         match charge.invoice {
             // This includes an abandoned page, because the buyer has paid the amount due.
             Some(number) if self.is_due(number, charge.minor) => {
-                let other = self.kept_mut(number).charge.replace(payment_id);
+                let other = self.stored_invoice_mut(number).charge.replace(payment_id);
                 self.close_page(context, other);
                 self.settle(context, number, PaidWith::Provider);
             }
-            None if self.wants(payment_id, charge) => {
+            None if self.awaits_payment(payment_id, charge) => {
                 self.set_deposit(context, charge.paddle, DepositState::Charged);
             }
-            _ => self.send_back(context, payment_id, charge.minor),
+            _ => self.refund_charge(context, payment_id, charge.minor),
         }
     }
 }

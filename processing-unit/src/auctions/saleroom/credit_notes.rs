@@ -28,11 +28,11 @@ impl Sale {
     pub(super) fn lapse(&mut self, context: Context, number: u32) {
         let (lines, paddle) = (
             self.uncredited_lines(number),
-            self.kept(number).invoice.paddle,
+            self.stored_invoice(number).invoice.paddle,
         );
-        let kept = self.kept_mut(number);
-        let forfeited = std::mem::take(&mut kept.prepayments.deposit);
-        kept.invoice.prepaid = None;
+        let stored = self.stored_invoice_mut(number);
+        let forfeited = std::mem::take(&mut stored.prepayments.deposit);
+        stored.invoice.prepaid = None;
         self.forfeited += forfeited;
         self.book(context, (Account::Fees, -forfeited), NOTE);
         self.bidder_mut(paddle).defaulted += sum(&lines);
@@ -46,13 +46,13 @@ impl Sale {
     }
 
     pub(super) fn addressed_as(&self, number: u32) -> InvoiceRecipient {
-        let kept = self.kept(number);
+        let stored = self.stored_invoice(number);
         InvoiceRecipient {
-            paddle: kept.invoice.paddle,
-            billing: kept.billing.clone(),
-            handover: kept.invoice.handover,
-            contact: kept.contact.clone(),
-            exemption: kept.invoice.exemption,
+            paddle: stored.invoice.paddle,
+            billing: stored.billing.clone(),
+            handover: stored.invoice.handover,
+            contact: stored.contact.clone(),
+            exemption: stored.invoice.exemption,
         }
     }
 
@@ -63,8 +63,8 @@ impl Sale {
         lines: &[InvoiceLine],
         reason: CreditReason,
     ) -> u32 {
-        let kept = self.kept_mut(of);
-        let invoice = &mut kept.invoice;
+        let stored = self.stored_invoice_mut(of);
+        let invoice = &mut stored.invoice;
         invoice.credited.extend(lines.iter().map(|line| line.lot));
         invoice.credited.sort_unstable();
         let was_open = invoice.state == InvoiceState::Open;
@@ -73,13 +73,13 @@ impl Sale {
         }
         if was_open {
             invoice.due.minor = (invoice.due.minor - sum(lines)).max(0);
-            kept.payment = None;
-            let page = kept.charge.take();
+            stored.payment = None;
+            let page = stored.charge.take();
             self.close_page(context, page);
         }
         self.emit_invoice(context, of);
         let number = self.file(context, self.addressed_as(of), lines.to_vec());
-        let note = &mut self.kept_mut(number).invoice;
+        let note = &mut self.stored_invoice_mut(number).invoice;
         (note.state, note.corrects, note.reason) =
             (InvoiceState::CreditNote, Some(of), Some(reason));
         self.emit_invoice(context, number);
@@ -115,14 +115,14 @@ impl Sale {
         by: Actor,
         request: CorrectInvoice,
     ) -> Result<u32, Rejection> {
-        let (number, kept) = (request.number, self.invoice_for(by, request.number)?);
+        let (number, stored) = (request.number, self.invoice_for(by, request.number)?);
         if let Some(billing) = &request.billing {
             checks::party("billing", billing)?;
         }
         let is_office = self.is_staff(by) && context.feature_level() >= LEVEL_CONSIGNMENT;
-        let is_paid = is_office && kept.invoice.state == InvoiceState::Paid;
+        let is_paid = is_office && stored.invoice.state == InvoiceState::Paid;
         if !is_paid {
-            kept.check_open()?;
+            stored.check_open()?;
         }
         check_room(context)?;
         let before = self.addressed_as(number);
@@ -132,7 +132,7 @@ impl Sale {
             ..before.clone()
         };
         let is_outdated = self.issuer_of(number) != self.issuer_of(u32::MAX)
-            || kept.sellers != self.sellers_for(&kept.invoice.lines);
+            || stored.sellers != self.sellers_for(&stored.invoice.lines);
         if to == before && !(is_office && is_outdated) {
             return Ok(number);
         }
@@ -169,7 +169,7 @@ impl Sale {
         by: Actor,
         number: u32,
     ) -> Result<(), Rejection> {
-        let invoice = &self.kept(number).invoice;
+        let invoice = &self.stored_invoice(number).invoice;
         // Each correction gets new reminders, so late corrections could postpone the lapse for ever.
         let is_in_time = invoice.due_at.is_some_and(|at| context.now() < at.0);
         let has_few = self.bidder(invoice.paddle).invoices.len() < OWN_DOCUMENTS_MAX;
@@ -191,9 +191,9 @@ impl Sale {
         issue: impl FnOnce(&mut Self, Context, Vec<InvoiceLine>) -> u32,
     ) -> u32 {
         let lines = self.uncredited_lines(number);
-        let prepayments = self.change_invoice(number, |kept| {
-            (kept.invoice.prepaid, kept.invoice.refund_due) = (None, None);
-            std::mem::take(&mut kept.prepayments)
+        let prepayments = self.change_invoice(number, |stored| {
+            (stored.invoice.prepaid, stored.invoice.refund_due) = (None, None);
+            std::mem::take(&mut stored.prepayments)
         });
         self.write_credit_note(context, number, &lines, CreditReason::Corrected);
         let new = issue(self, context, lines);
@@ -202,13 +202,13 @@ impl Sale {
                 charge.invoice = Some(new);
             }
         }
-        self.change_invoice(new, |kept| kept.prepayments = prepayments);
+        self.change_invoice(new, |stored| stored.prepayments = prepayments);
         self.show_prepayments(new);
         new
     }
 
     fn replace_open(&mut self, context: Context, number: u32, to: InvoiceRecipient) -> u32 {
-        let (paddle, due_at) = (to.paddle, self.kept(number).invoice.due_at);
+        let (paddle, due_at) = (to.paddle, self.stored_invoice(number).invoice.due_at);
         let new = self.replace(context, number, |sale, context, lines| {
             let lots: Vec<u32> = lines.iter().map(|line| line.lot).collect();
             sale.write_invoice(context, to, &lots, due_at)
@@ -217,8 +217,8 @@ impl Sale {
             self.bidder_mut(paddle).deposit_for = Some(new);
         }
         // An invoice whose payment was reversed can be open after its handover.
-        if let Some(at) = self.kept(number).invoice.handed_over_at {
-            self.kept_mut(new).invoice.handed_over_at = Some(at);
+        if let Some(at) = self.stored_invoice(number).invoice.handed_over_at {
+            self.stored_invoice_mut(new).invoice.handed_over_at = Some(at);
             self.emit_invoice(context, new);
         }
         self.follow_lower_total(context, new);
@@ -227,20 +227,20 @@ impl Sale {
 
     /// Replaces a paid invoice with one that has the same lines and payments. No money moves.
     fn replace_paid(&mut self, context: Context, number: u32, to: InvoiceRecipient) -> u32 {
-        let old = self.kept(number).clone();
+        let old = self.stored_invoice(number).clone();
         let new = self.replace(context, number, |sale, context, lines| {
             sale.file(context, to, lines)
         });
-        self.kept_mut(number).charge = None;
+        self.stored_invoice_mut(number).charge = None;
         if let Some(charge) = old
             .charge
             .and_then(|payment_id| self.charge_mut(payment_id))
         {
             charge.invoice = Some(new);
         }
-        let kept = self.kept_mut(new);
-        (kept.charge, kept.tracking) = (old.charge, old.tracking);
-        let (invoice, old) = (&mut kept.invoice, old.invoice);
+        let stored = self.stored_invoice_mut(new);
+        (stored.charge, stored.tracking) = (old.charge, old.tracking);
+        let (invoice, old) = (&mut stored.invoice, old.invoice);
         (
             invoice.state,
             invoice.due_at,
@@ -265,16 +265,17 @@ impl Sale {
         let (paddle, bidder) = (request.paddle, self.named_bidder(request.paddle)?);
         let rule = "this sale was published before buyers could be exempt";
         require(self.has_consignment_rules, "exemption", rule)?;
-        let is_open = |number: &u32| self.kept(*number).invoice.state == InvoiceState::Open;
+        let is_open =
+            |number: &u32| self.stored_invoice(*number).invoice.state == InvoiceState::Open;
         let open: Vec<u32> = bidder.invoices.iter().copied().filter(is_open).collect();
         open.iter()
-            .try_for_each(|number| self.kept(*number).check_open())?;
+            .try_for_each(|number| self.stored_invoice(*number).check_open())?;
         let rule = "the bidder has no open invoice, and a paid invoice keeps its amounts";
         require(!bidder.is_reckoned || !open.is_empty(), "paddle", rule)?;
         if request.exemption == Some(Exemption::IntraCommunity) {
             let mut billings = open
                 .iter()
-                .flat_map(|number| &self.kept(*number).billing)
+                .flat_map(|number| &self.stored_invoice(*number).billing)
                 .chain(&bidder.billing);
             let has_tax_ids = self.terms.issuer.tax_id.is_some()
                 && billings.all(|billing| billing.tax_id.is_some());
@@ -341,7 +342,7 @@ impl Sale {
         invoice: u32,
         named: &[u32],
     ) -> Result<u32, Rejection> {
-        let is_paid = self.kept(invoice).check_refundable(by)?;
+        let is_paid = self.stored_invoice(invoice).check_refundable(by)?;
         check_room(context)?;
         let mut lines = self.uncredited_lines(invoice);
         if !named.is_empty() {
@@ -360,7 +361,7 @@ impl Sale {
 
     /// Compares an unpaid invoice's prepayments with its remaining lines, which they may now cover or exceed.
     fn follow_lower_total(&mut self, context: Context, number: u32) {
-        let prepayments = &self.kept(number).prepayments;
+        let prepayments = &self.stored_invoice(number).prepayments;
         let paid_with = match (prepayments.recorded, prepayments.online.last()) {
             (0, Some(online)) if online.charge.is_some() => PaidWith::Provider,
             (0, Some(_)) => PaidWith::Wallet,

@@ -15,23 +15,23 @@ use crate::messages::Context;
 const LATE_MS: u64 = 500;
 /// How long before its end a lot is checked, in ms. A leader change that completes just before the end has still delayed bids,
 /// and in an otherwise idle partition only these checks detect it.
-const LOOKS_MS: [u64; 3] = [1_000, 500, 0];
+const END_CHECKS_MS: [u64; 3] = [1_000, 500, 0];
 /// How long a lot is extended after a late deadline, in ms.
-const GOES_ON_MS: u64 = 30_000;
+const LATE_EXTENSION_MS: u64 = 30_000;
 /// The maximum number of such extensions.
 const LATE_MAX: u32 = 10;
 /// A lot that is still held back, or a live lot that is not closed, this long after its planned end is withdrawn, in ms.
 const HELD_BACK_MS_MAX: u64 = 7 * 86_400_000;
 /// The delay before retrying a turn that found no room for its cross-partition messages or outbox jobs, in ms.
-pub(super) const AGAIN_MS: u64 = 1_000;
+pub(super) const RETRY_DELAY_MS: u64 = 1_000;
 /// The number of a lot's watchers that one turn notifies.
 const WATCHERS_A_TURN: usize = 64;
 
 /// The time of a lot's next check.
-fn next_look(lot: &Lot, now: Timestamp) -> Option<Timestamp> {
+fn next_end_check(lot: &Lot, now: Timestamp) -> Option<Timestamp> {
     let before = |end: Timestamp| {
-        let mut looks = LOOKS_MS.into_iter().map(|before| end - before);
-        looks.find(|at| *at > now).unwrap_or(end)
+        let mut check_times = END_CHECKS_MS.into_iter().map(|before| end - before);
+        check_times.find(|at| *at > now).unwrap_or(end)
     };
     match (lot.state, lot.grace_end()) {
         (LotState::Open, Some(end)) => Some(before(end)),
@@ -50,11 +50,11 @@ impl Sale {
         change: impl FnOnce(&mut Lot),
     ) {
         change(self.lot_mut(number));
-        let at = next_look(self.lot(number), now).filter(|_| self.stage == SaleStage::Open);
-        self.plan_look(number, at);
+        let at = next_end_check(self.lot(number), now).filter(|_| self.stage == SaleStage::Open);
+        self.schedule_end_check(number, at);
     }
 
-    pub(super) fn plan_look(&mut self, number: u32, at: Option<Timestamp>) {
+    pub(super) fn schedule_end_check(&mut self, number: u32, at: Option<Timestamp>) {
         if let Some(before) = std::mem::replace(&mut self.lot_mut(number).look_at, at) {
             self.turns.remove(&(before, Turn::End(number)));
         }
@@ -77,24 +77,25 @@ impl Sale {
             return;
         };
         match turn {
-            Turn::End(number) => self.look_at_lot(context, number, at),
+            Turn::End(number) => self.run_end_check(context, number, at),
             Turn::Draw => self.draw(context, at),
-            Turn::Forget(number) => self.change_invoice(number, |kept| {
-                (kept.billing, kept.tracking, kept.contact) = (None, None, Contact::default());
-                kept.sellers.clear();
-                let payments = kept.prepayments.log.iter_mut();
+            Turn::Forget(number) => self.change_invoice(number, |stored| {
+                (stored.billing, stored.tracking, stored.contact) =
+                    (None, None, Contact::default());
+                stored.sellers.clear();
+                let payments = stored.prepayments.log.iter_mut();
                 payments.for_each(|payment| payment.reference = None);
             }),
             Turn::EndSale => self.end_if_finished(context),
             Turn::ForgetBidder(paddle) => self.forget_bidder(paddle),
             Turn::ForgetConsignors => self.forget_consignors(context),
             _ if check_room(context).is_err() => {
-                self.turns.insert((context.now() + AGAIN_MS, turn));
+                self.turns.insert((context.now() + RETRY_DELAY_MS, turn));
             }
             Turn::Soon(number, first) => self.notify_watchers(context, number, first),
             Turn::Outbid(number, paddle) => self.send_deferred_outbid(context, number, paddle),
-            Turn::Reckon(paddle) => self.reckon(context, paddle),
-            Turn::Invoice(number) => self.press(context, number),
+            Turn::Reckon(paddle) => self.close_paddle(context, paddle),
+            Turn::Invoice(number) => self.remind_or_lapse(context, number),
             Turn::Capture(payment_id) => self.capture(context, payment_id),
             Turn::Review(payment_id) => self.review(context, payment_id),
             Turn::Notify(kind, to, first) => self.notify_batch(context, kind, to, first),
@@ -103,7 +104,7 @@ impl Sale {
         }
     }
 
-    fn look_at_lot(&mut self, context: Context, number: u32, at: Timestamp) {
+    fn run_end_check(&mut self, context: Context, number: u32, at: Timestamp) {
         let (now, lot) = (context.now(), self.lot(number));
         let is_late = now.millis_since(at) > LATE_MS && lot.late < LATE_MAX;
         if let Some(end) = lot.grace_end().filter(|_| !self.is_cancelled) {
@@ -118,13 +119,13 @@ impl Sale {
         }
         if is_late {
             self.change_end(number, now, |lot| {
-                (lot.ends_at, lot.late) = (now + GOES_ON_MS, lot.late + 1);
+                (lot.ends_at, lot.late) = (now + LATE_EXTENSION_MS, lot.late + 1);
             });
             return self.step(context, number, LotEvent::EndedLate, None);
         }
         if at < lot.ends_at {
             // Scheduled even if it is already due, so that lots end in the order of their end times.
-            return self.plan_look(number, next_look(lot, now));
+            return self.schedule_end_check(number, next_end_check(lot, now));
         }
         let reserve = lot.reserve();
         let state = match lot.lead {
@@ -136,8 +137,8 @@ impl Sale {
 
     pub(super) fn withdraw_lot(&mut self, context: Context, number: u32) {
         if let Some(leader) = self.lot(number).leader() {
-            let news = self.lot_notification(MailKind::LotWithdrawn, number);
-            self.notify(context, self.bidder(leader).user, news);
+            let notification = self.lot_notification(MailKind::LotWithdrawn, number);
+            self.notify(context, self.bidder(leader).user, notification);
         }
         let was_sold = self.lot(number).state == LotState::Sold;
         self.finish(context, number, LotState::Withdrawn, LotEvent::Withdrawn);
@@ -154,7 +155,7 @@ impl Sale {
         event: LotEvent,
     ) {
         self.unfinished -= u32::from(self.lot(number).is_unfinished());
-        self.plan_look(number, None);
+        self.schedule_end_check(number, None);
         self.change_lot(number, |lot| {
             // A live lot can be reopened until the sale ends.
             if !lot.is_live() {
@@ -214,10 +215,10 @@ impl Sale {
         if lot.state != LotState::Open || lot.ends_at > now + LOT_SOON_MS {
             return;
         }
-        let news = self.lot_notification(MailKind::LotSoon, number);
+        let notification = self.lot_notification(MailKind::LotSoon, number);
         let mut watchers = lot.watchers.range(first..).copied();
         for user in watchers.by_ref().take(WATCHERS_A_TURN) {
-            self.notify(context, user, news.clone());
+            self.notify(context, user, notification.clone());
         }
         // A millisecond later, so that notifications delay no lot's end.
         let next = watchers

@@ -65,7 +65,7 @@ impl Sale {
         self.bidder_mut(paddle).deposit = state;
         self.emit_paddle(context, paddle);
         if let Some(number) = self.bidder_mut(paddle).deposit_for.take()
-            && self.kept(number).check_open().is_ok()
+            && self.stored_invoice(number).check_open().is_ok()
         {
             self.apply_deposit(context, number);
         }
@@ -78,7 +78,7 @@ impl Sale {
 
         let bidder = self.bidder(paddle);
         // A wallet that is paying an invoice may release the deposit for it.
-        let is_collecting = |number: &u32| self.kept(*number).is_collecting;
+        let is_collecting = |number: &u32| self.stored_invoice(*number).is_collecting;
         let is_usable = self.has_consignment_rules
             && matches!(bidder.deposit, InWallet | OnCard | Charged)
             && bidder.defaulted == 0
@@ -93,9 +93,9 @@ impl Sale {
         by: Actor,
         number: u32,
     ) -> Result<(), Rejection> {
-        let kept = self.invoice_for(by, number)?;
-        kept.check_open()?;
-        let has_deposit = self.usable_deposit(kept.invoice.paddle) > 0;
+        let stored = self.invoice_for(by, number)?;
+        stored.check_open()?;
+        let has_deposit = self.usable_deposit(stored.invoice.paddle) > 0;
         require(
             has_deposit,
             "number",
@@ -108,7 +108,7 @@ impl Sale {
 
     /// Pays an open invoice from the deposit as far as that goes, and returns the rest. A hold on a card is charged first.
     pub(super) fn apply_deposit(&mut self, context: Context, number: u32) {
-        let invoice = &self.kept(number).invoice;
+        let invoice = &self.stored_invoice(number).invoice;
         let (paddle, deposit) = (invoice.paddle, self.usable_deposit(invoice.paddle));
         let (take, bidder) = (deposit.min(invoice.due.minor), self.bidder(paddle));
         let charge = bidder.charge;
@@ -119,7 +119,7 @@ impl Sale {
                 return self.capture(context, payment_id);
             }
             (DepositState::Charged, Some(payment_id)) => {
-                self.send_back(context, payment_id, deposit - take)
+                self.refund_charge(context, payment_id, deposit - take)
             }
             (DepositState::InWallet, _) => {
                 self.send_to_wallet(context, bidder.user, SaleMoney::EndDeposit { take });
@@ -130,13 +130,14 @@ impl Sale {
         let bidder = self.bidder_mut(paddle);
         (bidder.deposit, bidder.charge) = (DepositState::Applied, None);
         self.emit_paddle(context, paddle);
-        let prepayments = &mut self.kept_mut(number).prepayments;
+        let prepayments = &mut self.stored_invoice_mut(number).prepayments;
         (prepayments.deposit, prepayments.deposit_charge) = (take, charge);
         self.update_due(context, number, PaidWith::Deposit);
     }
 
     pub(super) fn open_invoices(&self, paddle: u32) -> usize {
-        let is_open = |number: &&u32| self.kept(**number).invoice.state == InvoiceState::Open;
+        let is_open =
+            |number: &&u32| self.stored_invoice(**number).invoice.state == InvoiceState::Open;
         self.bidder(paddle).invoices.iter().filter(is_open).count()
     }
 
@@ -162,7 +163,7 @@ impl Sale {
                 self.escrow += take;
             }
             (DepositState::Charged, Some(payment_id)) => {
-                self.send_back(context, payment_id, deposit - keep)
+                self.refund_charge(context, payment_id, deposit - keep)
             }
             (DepositState::OnCard, Some(payment_id)) => {
                 let stage = self.charges.get(&payment_id).map(|charge| charge.stage);

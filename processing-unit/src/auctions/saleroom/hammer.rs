@@ -235,7 +235,7 @@ impl Sale {
         let affected = before.offers.last().map(|(paddle, _)| *paddle);
         self.step(context, number, LotEvent::Undone, None);
         if let Some(paddle) = affected {
-            self.nudge(context, paddle);
+            self.refresh_bidder_pages(context, paddle);
             if was_bid {
                 self.notify_paddle(context, paddle, MailKind::BidCancelled, number);
             }

@@ -8,19 +8,19 @@ use super::invoices::sum;
 use super::messages::{DepositState, InvoiceState, LotState, SaleStage};
 use super::state::{Lot, PROMOTER, Sale, Turn};
 
-fn holds(is_so: bool, broken: impl FnOnce() -> String) -> Result<(), String> {
-    is_so.then_some(()).ok_or_else(broken)
+fn ensure(condition: bool, violation: impl FnOnce() -> String) -> Result<(), String> {
+    condition.then_some(()).ok_or_else(violation)
 }
 
 impl Sale {
     /// # Errors
     /// The first invariant that is violated.
     pub(super) fn check_invariants(&self) -> Result<(), String> {
-        holds(self.content_bytes == self.count_content_bytes(), || {
+        ensure(self.content_bytes == self.count_content_bytes(), || {
             "its size is miscounted".to_owned()
         })?;
         let unfinished = self.lots.iter().filter(|lot| lot.is_unfinished()).count();
-        holds(unfinished == self.unfinished as usize, || {
+        ensure(unfinished == self.unfinished as usize, || {
             "lots are miscounted".to_owned()
         })?;
         let ends = self
@@ -33,41 +33,41 @@ impl Sale {
         } else {
             unfinished
         };
-        holds(ends == to_end, || format!("{ends} ends for {to_end} lots"))?;
+        ensure(ends == to_end, || format!("{ends} ends for {to_end} lots"))?;
         let mut used: BTreeMap<u32, i64> = self.paddles_from(PROMOTER).map(|it| (it, 0)).collect();
         for (number, lot) in (1..).zip(&self.lots) {
-            holds(is_led_by_its_best(lot), || {
+            ensure(is_led_by_its_best(lot), || {
                 format!("lot {number} is not led by its best bid")
             })?;
             let is_current = lot.state == LotState::Open
                 && lot.ring().and_then(|ring| self.latest_lot(ring)) == Some(number);
-            holds(!lot.is_called() || is_current, || {
+            ensure(!lot.is_called() || is_current, || {
                 format!("lot {number} is called outside its ring")
             })?;
             let is_unnamed = lot.state == LotState::Sold && lot.leader() == self.room_paddle;
-            holds(!is_unnamed, || format!("lot {number} is sold to no bidder"))?;
+            ensure(!is_unnamed, || format!("lot {number} is sold to no bidder"))?;
             lot.each_share(|paddle, share| *used.entry(paddle).or_default() += share);
         }
         let counted = self.all_bidders().map(|bidder| bidder.used);
-        holds(self.is_over() || counted.eq(used.into_values()), || {
+        ensure(self.is_over() || counted.eq(used.into_values()), || {
             "limits are miscounted".to_owned()
         })?;
-        for (number, kept) in (1..).zip(&self.invoices) {
-            let invoice = &kept.invoice;
+        for (number, stored) in (1..).zip(&self.invoices) {
+            let invoice = &stored.invoice;
             let is_open = invoice.state == InvoiceState::Open;
             let due = if is_open {
-                sum(&self.uncredited_lines(number)) - kept.prepayments.sum()
+                sum(&self.uncredited_lines(number)) - stored.prepayments.sum()
             } else {
                 0
             };
             let adds_up = invoice.number == number
                 && invoice.total.minor == sum(&invoice.lines)
                 && invoice.due.minor == due;
-            holds(adds_up, || format!("invoice {number} does not add up"))?;
+            ensure(adds_up, || format!("invoice {number} does not add up"))?;
         }
         self.check_consignors()?;
         let (escrow, owed) = (self.escrow, self.owed());
-        holds(escrow == owed, || {
+        ensure(escrow == owed, || {
             format!("{escrow} are in escrow, and {owed} should be")
         })
     }
@@ -88,7 +88,7 @@ impl Sale {
                 .iter()
                 .map(|payout| payout.amount.minor)
                 .sum();
-            holds(
+            ensure(
                 paid + account.balance + payable(&account.unstated) == proceeds,
                 || "a consignor's account does not add up".to_owned(),
             )?;
@@ -111,11 +111,11 @@ impl Sale {
             .iter()
             .filter(|lot| lot.state == LotState::Sold && lot.valid_settlement().is_none());
         let gifts = unpaid
-            .map(|lot| lot.gift())
+            .map(|lot| lot.promotion_minor())
             .filter(|_| self.bidder(PROMOTER).is_reckoned);
-        let prepaid = self.invoices.iter().map(|kept| {
-            let is_open = kept.invoice.state == InvoiceState::Open;
-            kept.prepayments.refund_due + if is_open { kept.prepayments.sum() } else { 0 }
+        let prepaid = self.invoices.iter().map(|stored| {
+            let is_open = stored.invoice.state == InvoiceState::Open;
+            stored.prepayments.refund_due + if is_open { stored.prepayments.sum() } else { 0 }
         });
         deposits
             + prepaid.sum::<i64>()

@@ -17,23 +17,23 @@ impl Sale {
         user: UserId,
         request: PayInvoice,
     ) -> Result<u32, Rejection> {
-        let (number, kept) = (request.number, self.named_invoice(request.number)?);
-        if kept.invoice.buyer != user {
+        let (number, stored) = (request.number, self.named_invoice(request.number)?);
+        if stored.invoice.buyer != user {
             return Err(Rejection::NotFound("invoice".to_owned()));
         }
-        if kept.is_collecting {
+        if stored.is_collecting {
             return Ok(number);
         }
-        kept.check_open()?;
+        stored.check_open()?;
         check_room(context)?;
-        let (paddle, money, page) = (kept.invoice.paddle, kept.invoice.due, kept.charge);
+        let (paddle, money, page) = (stored.invoice.paddle, stored.invoice.due, stored.charge);
         match request.pay_with {
             PayWith::Provider if page.is_some() => return Ok(number),
             PayWith::Provider => {
                 self.check_charges(paddle)?;
                 let payment_id =
                     self.open_charge(context, (paddle, Some(number)), money.minor, false);
-                self.kept_mut(number).charge = Some(payment_id);
+                self.stored_invoice_mut(number).charge = Some(payment_id);
             }
             PayWith::Wallet => {
                 let bidder = self.bidder(paddle);
@@ -41,7 +41,7 @@ impl Sale {
                     && bidder.defaulted == 0
                     && bidder.is_reckoned
                     && self.open_invoices(paddle) == 1;
-                let note = kept.invoice.reference.clone();
+                let note = stored.invoice.reference.clone();
                 self.send_to_wallet(
                     context,
                     user,
@@ -52,22 +52,22 @@ impl Sale {
                         may_use_deposit,
                     },
                 );
-                self.kept_mut(number).is_collecting = true;
+                self.stored_invoice_mut(number).is_collecting = true;
             }
         }
-        if self.kept(number).payment != Some(InvoicePayment::Promised) {
-            self.kept_mut(number).payment = Some(InvoicePayment::UnderWay);
+        if self.stored_invoice(number).payment != Some(InvoicePayment::Promised) {
+            self.stored_invoice_mut(number).payment = Some(InvoicePayment::UnderWay);
         }
         Ok(number)
     }
 
     pub(super) fn note_payment(&mut self, context: Context, number: u32, payment: InvoicePayment) {
-        self.kept_mut(number).payment = Some(payment);
-        self.nudge(context, self.kept(number).invoice.paddle);
+        self.stored_invoice_mut(number).payment = Some(payment);
+        self.refresh_bidder_pages(context, self.stored_invoice(number).invoice.paddle);
     }
 
     pub(super) fn is_due(&self, number: u32, minor: i64) -> bool {
-        let invoice = &self.kept(number).invoice;
+        let invoice = &self.stored_invoice(number).invoice;
         invoice.state == InvoiceState::Open && invoice.due.minor == minor
     }
 
@@ -79,17 +79,17 @@ impl Sale {
         paid: Option<Money>,
         used_deposit: bool,
     ) {
-        let Ok(kept) = self.named_invoice(number) else {
+        let Ok(stored) = self.named_invoice(number) else {
             return;
         };
         let (paddle, buyer, note) = (
-            kept.invoice.paddle,
-            kept.invoice.buyer,
-            kept.invoice.reference.clone(),
+            stored.invoice.paddle,
+            stored.invoice.buyer,
+            stored.invoice.reference.clone(),
         );
-        let is_awaited = kept.invoice.state == InvoiceState::Open
-            && kept.payment != Some(InvoicePayment::Promised);
-        self.kept_mut(number).is_collecting = false;
+        let is_awaited = stored.invoice.state == InvoiceState::Open
+            && stored.payment != Some(InvoicePayment::Promised);
+        self.stored_invoice_mut(number).is_collecting = false;
         if used_deposit {
             self.set_deposit(context, paddle, DepositState::Returned);
         }
@@ -103,7 +103,7 @@ impl Sale {
         if !self.is_due(number, minor) {
             return self.pay_out(context, buyer, (Movement::SaleRefunded, minor), &note);
         }
-        let page = self.kept_mut(number).charge.take();
+        let page = self.stored_invoice_mut(number).charge.take();
         self.close_page(context, page);
         self.settle(context, number, PaidWith::Wallet);
     }

@@ -5,10 +5,10 @@ use std::sync::Arc;
 
 use grid_core::Timestamp;
 
-use super::accounts::{KeptInvoice, Prepayments};
+use super::accounts::{Prepayments, StoredInvoice};
 use super::checks::{self, LINE_BYTES_MAX, invalid};
 use super::cost::Pricing;
-use super::deadlines::AGAIN_MS;
+use super::deadlines::RETRY_DELAY_MS;
 use super::messages::{
     Contact, CorrectionKind, Exemption, Handover, Invoice, InvoiceLine, InvoicePayment,
     InvoiceSeller, InvoiceState, LotState, NoteInvoice, Party, Rejection, SaleStage, TaxDebtor,
@@ -50,7 +50,7 @@ impl InvoiceRecipient {
 
 impl Sale {
     /// Invoices a paddle or releases its deposit, after the sale's end.
-    pub(super) fn reckon(&mut self, context: Context, paddle: u32) {
+    pub(super) fn close_paddle(&mut self, context: Context, paddle: u32) {
         let next = self.paddles_from(paddle + 1).next();
         self.turns
             .extend(next.map(|next| (context.now(), Turn::Reckon(next))));
@@ -147,7 +147,7 @@ impl Sale {
         }
         // The promoter pays its part when the sale ends, so a doubled bid waits for that.
         let mut won = self.uninvoiced_lots(paddle);
-        won.retain(|number| self.lot(*number).gift() == 0);
+        won.retain(|number| self.lot(*number).promotion_minor() == 0);
         won
     }
 
@@ -189,7 +189,7 @@ impl Sale {
         let lines = self.lines_for(&to, lots);
         let due_at = due_at.map_or(context.now() + 2 * self.half_ms(), |at| at.0);
         let (now, number) = (context.now(), self.file(context, to, lines));
-        let invoice = &mut self.kept_mut(number).invoice;
+        let invoice = &mut self.stored_invoice_mut(number).invoice;
         invoice.due = invoice.total;
         self.set_due(number, due_at, now);
         self.emit_invoice(context, number);
@@ -199,22 +199,23 @@ impl Sale {
 
     /// Sets an open invoice's due date, and schedules its first reminder.
     pub(super) fn set_due(&mut self, number: u32, due_at: Timestamp, now: Timestamp) {
-        let first = (due_at - self.half_ms()).max(now + AGAIN_MS);
+        let first = (due_at - self.half_ms()).max(now + RETRY_DELAY_MS);
         self.turns.insert((first, Turn::Invoice(number)));
-        self.kept_mut(number).invoice.due_at = Some(due_at.into());
+        self.stored_invoice_mut(number).invoice.due_at = Some(due_at.into());
     }
 
     pub(super) fn lines_for(&self, to: &InvoiceRecipient, lots: &[u32]) -> Vec<InvoiceLine> {
         let mut pricing = Pricing::new(&self.terms, to.handover, to.valid_exemption());
         let line = |number: &u32| {
             let lot = self.lot(*number);
-            let own = lot.lead.map_or(0, |lead| lead.price) - lot.gift();
+            let own = lot.lead.map_or(0, |lead| lead.price) - lot.promotion_minor();
             InvoiceLine {
                 lot: *number,
                 label: lot.about.label.clone(),
                 title: lot.about.title.clone(),
                 cost: pricing.line_by_rules(&lot.about, own, self.has_consignment_rules),
-                promoter: Some(self.money(lot.gift())).filter(|gift| gift.minor > 0),
+                promoter: Some(self.money(lot.promotion_minor()))
+                    .filter(|promotion| promotion.minor > 0),
             }
         };
         lots.iter().map(line).collect()
@@ -294,7 +295,7 @@ impl Sale {
             exemption: to.valid_exemption(),
         };
         let sellers = self.sellers_for(&invoice.lines);
-        self.invoices.push(Arc::new(KeptInvoice {
+        self.invoices.push(Arc::new(StoredInvoice {
             invoice,
             billing: to.billing,
             tracking: None,
@@ -305,14 +306,14 @@ impl Sale {
             sellers,
             prepayments: Prepayments::default(),
         }));
-        self.content_bytes += self.kept(number).bytes();
+        self.content_bytes += self.stored_invoice(number).bytes();
         self.bidder_mut(to.paddle).invoices.push(number);
         self.turns.insert((kept_until.0, Turn::Forget(number)));
         number
     }
 
     pub(super) fn notify_buyer(&self, context: Context, number: u32, kind: MailKind) {
-        let invoice = &self.kept(number).invoice;
+        let invoice = &self.stored_invoice(number).invoice;
         let minor = match invoice.state {
             InvoiceState::Open => invoice.due.minor,
             _ => sum(&self.uncredited_lines(number)),
@@ -326,42 +327,42 @@ impl Sale {
 
     /// The lines that are not credited.
     pub(super) fn uncredited_lines(&self, number: u32) -> Vec<InvoiceLine> {
-        let invoice = &self.kept(number).invoice;
+        let invoice = &self.stored_invoice(number).invoice;
         let is_valid = |line: &&InvoiceLine| invoice.credited.binary_search(&line.lot).is_err();
         invoice.lines.iter().filter(is_valid).cloned().collect()
     }
 
     /// Sends the next reminder for an open invoice, or lets it lapse.
-    pub(super) fn press(&mut self, context: Context, number: u32) {
-        let (now, kept) = (context.now(), self.kept(number));
-        let Some(due_at) = kept
+    pub(super) fn remind_or_lapse(&mut self, context: Context, number: u32) {
+        let (now, stored) = (context.now(), self.stored_invoice(number));
+        let Some(due_at) = stored
             .invoice
             .due_at
-            .filter(|_| kept.invoice.state == InvoiceState::Open)
+            .filter(|_| stored.invoice.state == InvoiceState::Open)
         else {
             return;
         };
-        let (reminders, paddle) = (kept.invoice.reminders, kept.invoice.paddle);
+        let (reminders, paddle) = (stored.invoice.reminders, stored.invoice.paddle);
         let is_covered = due_at.0 <= now
-            && kept.invoice.due.minor <= self.usable_deposit(paddle)
+            && stored.invoice.due.minor <= self.usable_deposit(paddle)
             && self.bidder(paddle).deposit_for.is_none();
-        let next = if kept.is_collecting {
-            now + AGAIN_MS
-        } else if kept.payment == Some(InvoicePayment::Promised) {
+        let next = if stored.is_collecting {
+            now + RETRY_DELAY_MS
+        } else if stored.payment == Some(InvoicePayment::Promised) {
             now + PROMISED_MS
         } else if is_covered {
             // A hold on a card is charged first, and may fail.
             self.apply_deposit(context, number);
             now + self.half_ms() / 2
         } else if reminders < REMINDERS {
-            self.kept_mut(number).invoice.reminders += 1;
+            self.stored_invoice_mut(number).invoice.reminders += 1;
             self.emit_invoice(context, number);
             self.notify_buyer(context, number, MailKind::InvoiceReminder);
             // Even after the grid was down for days, an invoice does not lapse right after its reminder.
             let planned = due_at.0 + u64::from(reminders) * self.half_ms();
             planned.max(now + self.half_ms() / 2)
-        } else if kept.prepayments.sum() > kept.prepayments.deposit
-            || kept.invoice.handed_over_at.is_some()
+        } else if stored.prepayments.sum() > stored.prepayments.deposit
+            || stored.invoice.handed_over_at.is_some()
         {
             // The buyer has paid a part, or has the lots, so the staff decides.
             return;
@@ -372,17 +373,17 @@ impl Sale {
     }
 
     /// Looks up an invoice, if the caller is its buyer or staff of the sale.
-    pub(super) fn invoice_for(&self, by: Actor, number: u32) -> Result<&KeptInvoice, Rejection> {
-        let kept = self.named_invoice(number)?;
-        match kept.invoice.buyer == by.user || self.is_staff(by) {
-            true => Ok(kept),
+    pub(super) fn invoice_for(&self, by: Actor, number: u32) -> Result<&StoredInvoice, Rejection> {
+        let stored = self.named_invoice(number)?;
+        match stored.invoice.buyer == by.user || self.is_staff(by) {
+            true => Ok(stored),
             false => Err(Rejection::NotFound("invoice".to_owned())),
         }
     }
 
     /// Records once that the payment of an invoice is disputed.
     pub(super) fn dispute(&mut self, context: Context, number: u32) {
-        let invoice = &mut self.kept_mut(number).invoice;
+        let invoice = &mut self.stored_invoice_mut(number).invoice;
         let paddle = invoice.paddle;
         if !std::mem::replace(&mut invoice.is_disputed, true) {
             self.mark(context, paddle, MarkKind::Disputed, number);
@@ -401,22 +402,22 @@ impl Sale {
         if noted.is_disputed {
             self.dispute(context, number);
         }
-        if noted.is_handed_over && self.kept(number).invoice.handed_over_at.is_none() {
-            self.give_receipt(context, number);
+        if noted.is_handed_over && self.stored_invoice(number).invoice.handed_over_at.is_none() {
+            self.request_receipt(context, number);
         }
-        let kept = self.kept_mut(number);
+        let stored = self.stored_invoice_mut(number);
         if noted.is_handed_over {
-            kept.invoice.handed_over_at.get_or_insert(now.into());
+            stored.invoice.handed_over_at.get_or_insert(now.into());
         }
-        if noted.tracking.is_some() && now < kept.invoice.kept_until.0 {
-            kept.tracking = noted.tracking;
+        if noted.tracking.is_some() && now < stored.invoice.kept_until.0 {
+            stored.tracking = noted.tracking;
         }
         self.emit_invoice(context, number);
         Ok(number)
     }
 }
 
-impl KeptInvoice {
+impl StoredInvoice {
     /// Checks that the caller may send the invoice's money back to its buyer, and returns whether it is paid.
     pub(super) fn check_refundable(&self, by: Actor) -> Result<bool, Rejection> {
         match self.invoice.state {

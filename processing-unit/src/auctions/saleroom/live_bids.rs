@@ -149,7 +149,7 @@ impl Sale {
         paddle: u32,
         minor: i64,
     ) -> Result<(), Rejection> {
-        let room = self.room(paddle, self.lot(number));
+        let room = self.available_limit(paddle, self.lot(number));
         match minor <= room {
             true => Ok(()),
             false => Err(Rejection::OverLimit {

@@ -142,17 +142,17 @@ impl Sale {
             return self.emit_sale(context);
         }
         context.emit(Change::Paddle(self.paddle(paddle)));
-        self.nudge(context, paddle);
+        self.refresh_bidder_pages(context, paddle);
     }
 
     pub(super) fn emit_invoice(&self, context: Context, number: u32) {
-        let invoice = &self.kept(number).invoice;
+        let invoice = &self.stored_invoice(number).invoice;
         context.emit(Change::Invoice(Box::new(invoice.clone())));
-        self.nudge(context, invoice.paddle);
+        self.refresh_bidder_pages(context, invoice.paddle);
     }
 
     /// Makes a bidder's open pages refresh.
-    pub(super) fn nudge(&self, context: Context, paddle: u32) {
+    pub(super) fn refresh_bidder_pages(&self, context: Context, paddle: u32) {
         if context.may_request() {
             write(
                 context,
@@ -196,7 +196,7 @@ impl Sale {
     pub(super) fn retract_mark(&self, context: Context, kind: MarkKind, number: u32) {
         self.send_mark(
             context,
-            self.kept(number).invoice.paddle,
+            self.stored_invoice(number).invoice.paddle,
             (kind, number),
             true,
         );

@@ -103,7 +103,8 @@ impl Sale {
         let has_debt = account.is_some_and(|number| self.consignor(number).due() < 0);
         let is_bound = |paddle: &u32| {
             let bidder = self.bidder(*paddle);
-            let is_open = |number: &u32| self.kept(*number).invoice.state == InvoiceState::Open;
+            let is_open =
+                |number: &u32| self.stored_invoice(*number).invoice.state == InvoiceState::Open;
             let is_live = |number: &u32| {
                 self.lot(*number).is_unfinished() && self.lot(*number).share(*paddle) > 0
             };

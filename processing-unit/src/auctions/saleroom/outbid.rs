@@ -1,7 +1,7 @@
 //! Outbid notifications. The first is sent at once. If the same paddle is outbid on the same lot again within [`QUIET_MS`], one
 //! notification with the latest price follows at the end of that time, unless the paddle leads again by then.
 
-use super::deadlines::AGAIN_MS;
+use super::deadlines::RETRY_DELAY_MS;
 use super::state::{OutbidNotice, Sale, Turn};
 use crate::accounts::person::messages::MailKind;
 use crate::feature_level::{LEVEL_COMPACT, LEVEL_REPAIRS};
@@ -38,7 +38,7 @@ impl Sale {
             _ if is_full => {
                 offer.outbid = Some(OutbidNotice::Deferred);
                 self.turns
-                    .insert((context.now() + AGAIN_MS, Turn::Outbid(number, paddle)));
+                    .insert((context.now() + RETRY_DELAY_MS, Turn::Outbid(number, paddle)));
                 true
             }
             Some(OutbidNotice::Sent(at)) if !is_urgent && context.now() < at + QUIET_MS => {

@@ -27,7 +27,7 @@ use crate::messages::Context;
 const DRAWS_MAX: usize = 100;
 
 /// The place that a draw picks, if it doubles a bid.
-fn lucky(seed: &[u8; 32], draw: u32, one_in: u32, bids: usize) -> Option<usize> {
+fn drawn_place(seed: &[u8; 32], draw: u32, one_in: u32, bids: usize) -> Option<usize> {
     let hasher = Sha256::new_with_prefix("spacegrid promoter").chain_update(seed);
     let hash = hasher.chain_update(draw.to_be_bytes()).finalize();
     let number = |bytes: &[u8]| {
@@ -91,7 +91,7 @@ impl Sale {
             Some(*sum)
         });
         let places = ends.clone().last().unwrap_or(0);
-        let place = lucky(&self.seed, number, promoter.one_in, places);
+        let place = drawn_place(&self.seed, number, promoter.one_in, places);
         let place = place.and_then(|place| ends.position(|end| place < end));
         if place.is_none() || self.terms.promoter_weights.is_empty() {
             weights = Vec::new();
@@ -122,10 +122,10 @@ impl Sale {
         self.raise_silent(number, paddle, (own, own));
         self.step(context, number, LotEvent::Doubled, Some(paddle));
         self.notify_outbid(context, number, leader);
-        let news = Mail {
+        let notification = Mail {
             money: Some(self.money(2 * own)),
             ..self.lot_notification(MailKind::BidDoubled, number)
         };
-        self.notify(context, self.bidder(paddle).user, news);
+        self.notify(context, self.bidder(paddle).user, notification);
     }
 }

@@ -3,7 +3,7 @@
 //! A recorded payment is only the staff's word. It must never become money in a wallet, which could be withdrawn at the provider:
 //! its refunds are recorded by hand too, and its proceeds go to the payout list.
 
-use super::accounts::{KeptInvoice, OnlinePayment, paid_back};
+use super::accounts::{OnlinePayment, StoredInvoice, paid_back};
 use super::checks::{self, CODE_BYTES_MAX, amount, require};
 use super::corrections::MOVE_MS_MAX;
 use super::invoices::sum;
@@ -25,17 +25,20 @@ const PAYMENTS_MAX: usize = 50;
 /// The highest amount that a request can book on an invoice.
 fn amount_max(
     context: Context,
-    kept: &KeptInvoice,
+    stored: &StoredInvoice,
     request: &RecordPayment,
 ) -> Result<i64, Rejection> {
-    let (paid, is_open) = (&kept.prepayments, kept.invoice.state == InvoiceState::Open);
+    let (paid, is_open) = (
+        &stored.prepayments,
+        stored.invoice.state == InvoiceState::Open,
+    );
     if is_open || !(request.is_refund || request.is_reversal) {
-        kept.check_open()?;
+        stored.check_open()?;
     }
     // A mistyped amount for a refund that is due must not reopen the invoice.
     let may_reopen = context.feature_level() >= LEVEL_REPAIRS && paid.refund_due == 0;
     let most = match (request.is_refund, request.is_reversal) {
-        (false, false) => kept.invoice.due.minor,
+        (false, false) => stored.invoice.due.minor,
         (true, false) if !is_open && !may_reopen => paid.refund_due,
         (true, false) | (false, true) => paid.refund_due + paid.recorded,
         (true, true) => paid_back(&paid.log),
@@ -60,10 +63,13 @@ impl Sale {
         by: UserId,
         request: RecordPayment,
     ) -> Result<(), Rejection> {
-        let (number, kept) = (request.number, self.named_invoice(request.number)?);
+        let (number, stored) = (request.number, self.named_invoice(request.number)?);
         checks::text("reference", request.reference.as_ref(), CODE_BYTES_MAX)?;
-        let (paid, is_open) = (&kept.prepayments, kept.invoice.state == InvoiceState::Open);
-        let most = amount_max(context, kept, &request)?;
+        let (paid, is_open) = (
+            &stored.prepayments,
+            stored.invoice.state == InvoiceState::Open,
+        );
+        let most = amount_max(context, stored, &request)?;
         let minor = amount("amount", (request.amount, self.terms.currency), 1..=most)?;
         let (is_reversal, is_outgoing) = (
             request.is_reversal,
@@ -75,7 +81,7 @@ impl Sale {
             format!("the invoice has {PAYMENTS_MAX} recorded payments: record the whole rest");
         require(is_last || paid.log.len() < PAYMENTS_MAX, "amount", &rule)?;
         check_room(context)?;
-        let (paddle, note) = (kept.invoice.paddle, kept.invoice.reference.clone());
+        let (paddle, note) = (stored.invoice.paddle, stored.invoice.reference.clone());
         if raises_due && !is_open {
             self.reopen_invoice(context, number);
         }
@@ -88,11 +94,11 @@ impl Sale {
             reference: request.reference,
             is_reversal,
         };
-        self.change_invoice(number, |kept| {
-            let paid = &mut kept.prepayments;
+        self.change_invoice(number, |stored| {
+            let paid = &mut stored.prepayments;
             let repaid = match is_reversal && !is_outgoing {
                 // The mistaken refund may have raised the amount due. Only the rest is owed to the buyer.
-                true => (kept.invoice.due.minor - minor).min(0),
+                true => (stored.invoice.due.minor - minor).min(0),
                 false => (-signed).clamp(0, paid.refund_due),
             };
             (paid.refund_due, paid.recorded) =
@@ -106,7 +112,7 @@ impl Sale {
         };
         self.log(context, by, (kind, Some(number)), Vec::new());
         self.update_due(context, number, PaidWith::Recorded);
-        let invoice = &self.kept(number).invoice;
+        let invoice = &self.stored_invoice(number).invoice;
         match invoice.state {
             InvoiceState::Open if is_outgoing => {
                 self.restart_reminders(context, number);
@@ -125,20 +131,23 @@ impl Sale {
 
     /// Copies an invoice's prepayments into its public fields.
     pub(super) fn show_prepayments(&mut self, number: u32) {
-        let (none, kept) = (self.money(0), self.kept_mut(number));
+        let (none, stored) = (self.money(0), self.stored_invoice_mut(number));
         let some = |minor| (minor > 0).then(|| none.with(minor));
-        kept.invoice.prepaid = some(kept.prepayments.sum());
-        kept.invoice.refund_due = some(kept.prepayments.refund_due);
+        stored.invoice.prepaid = some(stored.prepayments.sum());
+        stored.invoice.refund_due = some(stored.prepayments.refund_due);
     }
 
     /// Recomputes the amount due after the prepayments changed, and settles the invoice if they cover it.
     pub(super) fn update_due(&mut self, context: Context, number: u32, paid_with: PaidWith) {
         self.show_prepayments(number);
-        let (total, kept) = (sum(&self.uncredited_lines(number)), self.kept_mut(number));
-        if kept.invoice.state == InvoiceState::Open {
-            (kept.invoice.due.minor, kept.payment) = (total - kept.prepayments.sum(), None);
+        let (total, stored) = (
+            sum(&self.uncredited_lines(number)),
+            self.stored_invoice_mut(number),
+        );
+        if stored.invoice.state == InvoiceState::Open {
+            (stored.invoice.due.minor, stored.payment) = (total - stored.prepayments.sum(), None);
             // An open payment page is for the previous amount.
-            let (page, is_covered) = (kept.charge.take(), kept.invoice.due.minor == 0);
+            let (page, is_covered) = (stored.charge.take(), stored.invoice.due.minor == 0);
             self.close_page(context, page);
             if is_covered {
                 return self.settle(context, number, paid_with);
@@ -149,8 +158,11 @@ impl Sale {
 
     /// Returns the prepayments that exceed an invoice's remaining lines: online payments first, then the deposit. Returns their sum.
     pub(super) fn return_excess(&mut self, context: Context, number: u32) -> i64 {
-        let (total, kept) = (sum(&self.uncredited_lines(number)), self.kept_mut(number));
-        let paid = &mut kept.prepayments;
+        let (total, stored) = (
+            sum(&self.uncredited_lines(number)),
+            self.stored_invoice_mut(number),
+        );
+        let paid = &mut stored.prepayments;
         let excess = (paid.sum() - total).max(0);
         let (mut rest, mut refunds) = (excess, Vec::new());
         let online = paid.online.iter_mut().map(|it| (&mut it.minor, it.charge));
@@ -174,9 +186,12 @@ impl Sale {
         number: u32,
         OnlinePayment { minor, charge }: OnlinePayment,
     ) {
-        let (buyer, note) = (self.kept(number).invoice.buyer, self.note_of(Some(number)));
+        let (buyer, note) = (
+            self.stored_invoice(number).invoice.buyer,
+            self.note_of(Some(number)),
+        );
         match charge {
-            Some(payment_id) => self.send_back(context, payment_id, minor),
+            Some(payment_id) => self.refund_charge(context, payment_id, minor),
             None => self.pay_out(context, buyer, (Movement::SaleRefunded, minor), &note),
         }
     }
@@ -187,14 +202,14 @@ impl Sale {
         by: UserId,
         request: SetDueDate,
     ) -> Result<(), Rejection> {
-        let (number, kept) = (request.number, self.named_invoice(request.number)?);
-        kept.check_open()?;
+        let (number, stored) = (request.number, self.named_invoice(request.number)?);
+        stored.check_open()?;
         let (now, due_at) = (context.now(), request.due_at.0);
-        let is_later = kept.invoice.due_at.map_or(now, |at| at.0.max(now)) < due_at;
+        let is_later = stored.invoice.due_at.map_or(now, |at| at.0.max(now)) < due_at;
         let rule = "later than now and than the current due date, and at most a year from now";
         require(is_later && due_at <= now + MOVE_MS_MAX, "due_at", rule)?;
         check_room(context)?;
-        self.kept_mut(number).invoice.due_at = Some(request.due_at);
+        self.stored_invoice_mut(number).invoice.due_at = Some(request.due_at);
         self.restart_reminders(context, number);
         self.notify_buyer(context, number, MailKind::DueDateMoved);
         self.log(
@@ -210,7 +225,7 @@ impl Sale {
         context.spend(self.turns.len() as u64);
         self.turns
             .retain(|(_, turn)| *turn != Turn::Invoice(number));
-        let (now, invoice) = (context.now(), &mut self.kept_mut(number).invoice);
+        let (now, invoice) = (context.now(), &mut self.stored_invoice_mut(number).invoice);
         invoice.reminders = 0;
         let due_at = invoice.due_at.map_or(now, |at| at.0);
         self.set_due(number, due_at, now);

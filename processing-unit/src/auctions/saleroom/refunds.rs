@@ -35,7 +35,7 @@ fn lost(gone: &Gone) -> i64 {
 }
 
 impl Sale {
-    pub(super) fn send_back(&mut self, context: Context, payment_id: Uuid, minor: i64) {
+    pub(super) fn refund_charge(&mut self, context: Context, payment_id: Uuid, minor: i64) {
         if let Some(charge) = self.charge_mut(payment_id).filter(|_| minor > 0) {
             let (refund_id, stage) = (context.mint_id(), RefundStage::UnderWay);
             charge.refunds.insert(refund_id, Refund { minor, stage });
@@ -193,10 +193,10 @@ impl Sale {
                 .insert((context.now() + DISPUTE_PAUSE_MS, Turn::Review(payment_id)));
         }
         let has_paid_it = |number: &u32| {
-            let kept = self.kept(*number);
-            let earlier = kept.prepayments.online.iter().map(|it| it.charge);
+            let stored = self.stored_invoice(*number);
+            let earlier = stored.prepayments.online.iter().map(|it| it.charge);
             earlier
-                .chain([kept.charge])
+                .chain([stored.charge])
                 .any(|it| it == Some(payment_id))
         };
         if let Some(number) = invoice

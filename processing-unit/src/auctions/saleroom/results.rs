@@ -35,7 +35,7 @@ impl Sale {
             "it is already the lot's buyer",
         )?;
         require(
-            lot.gift() == 0,
+            lot.promotion_minor() == 0,
             "lot",
             "its bid has a promotion: take the lot back, then use sell_lot",
         )?;
@@ -93,7 +93,7 @@ impl Sale {
         )?;
         let price = match (request.price, lot.lead) {
             (Some(price), _) => amount("price", (price, self.terms.currency), 1..=BID_MINOR_MAX)?,
-            (None, Some(lead)) => lead.price - lot.gift(),
+            (None, Some(lead)) => lead.price - lot.promotion_minor(),
             (None, None) => return invalid("price", "required for a lot without bids"),
         };
         let is_below_reserve = price < lot.reserve();
@@ -169,7 +169,7 @@ impl Sale {
             .iter()
             .copied()
             .rfind(|number| {
-                let invoice = &self.kept(*number).invoice;
+                let invoice = &self.stored_invoice(*number).invoice;
                 matches!(invoice.state, InvoiceState::Open | InvoiceState::Paid)
                     && invoice.credited.binary_search(&lot).is_err()
                     && invoice.lines.iter().any(|line| line.lot == lot)
@@ -239,7 +239,7 @@ impl Sale {
             let mut mail = self.lot_notification(kind, number);
             mail.money.take_if(|_| kind != MailKind::LotAwarded);
             self.notify(context, bidder.user, mail);
-            self.nudge(context, paddle);
+            self.refresh_bidder_pages(context, paddle);
         }
     }
 

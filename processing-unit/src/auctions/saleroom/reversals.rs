@@ -18,14 +18,15 @@ impl Sale {
     pub(super) fn reopen_invoice(&mut self, context: Context, number: u32) {
         let lines = self.uncredited_lines(number);
         self.recover_proceeds(context, &lines, &self.note_of(Some(number)));
-        self.change_invoice(number, |kept| {
-            let (minor, charge) = (sum(&lines) - kept.prepayments.sum(), kept.charge.take());
+        self.change_invoice(number, |stored| {
+            let (minor, charge) = (sum(&lines) - stored.prepayments.sum(), stored.charge.take());
             if minor > 0 {
-                kept.prepayments
+                stored
+                    .prepayments
                     .online
                     .push(OnlinePayment { minor, charge });
             }
-            let invoice = &mut kept.invoice;
+            let invoice = &mut stored.invoice;
             (invoice.state, invoice.paid_at, invoice.paid_with) = (InvoiceState::Open, None, None);
         });
         self.retract_mark(context, MarkKind::Paid, number);
@@ -39,23 +40,23 @@ impl Sale {
         number: u32,
     ) -> Result<(), Rejection> {
         self.check_staff(by)?;
-        let kept = self.named_invoice(number)?;
+        let stored = self.named_invoice(number)?;
         let (paddle, minor, charge) = (
-            kept.invoice.paddle,
-            kept.prepayments.deposit,
-            kept.prepayments.deposit_charge,
+            stored.invoice.paddle,
+            stored.prepayments.deposit,
+            stored.prepayments.deposit_charge,
         );
         require(
             minor > 0,
             "number",
             "no deposit counts towards this invoice",
         )?;
-        let is_paid = kept.check_refundable(by)?;
+        let is_paid = stored.check_refundable(by)?;
         check_room(context)?;
         if is_paid {
             self.reopen_invoice(context, number);
         }
-        self.kept_mut(number).prepayments.deposit = 0;
+        self.stored_invoice_mut(number).prepayments.deposit = 0;
         self.refund_buyer(context, number, OnlinePayment { minor, charge });
         // While the sale is open, the bidder can leave a deposit again.
         self.bidder_mut(paddle).deposit = match self.is_over() {
@@ -104,15 +105,15 @@ impl Sale {
             "no dispute is recorded",
         )?;
         check_room(context)?;
-        let (paddle, kept) = (invoice.paddle, self.kept_mut(number));
+        let (paddle, stored) = (invoice.paddle, self.stored_invoice_mut(number));
         if request.is_handed_over {
-            (kept.invoice.handed_over_at, kept.tracking) = (None, None);
+            (stored.invoice.handed_over_at, stored.tracking) = (None, None);
         }
         if request.is_disputed {
-            kept.invoice.is_disputed = false;
+            stored.invoice.is_disputed = false;
             self.retract_mark(context, MarkKind::Disputed, number);
         }
-        match self.kept(number).invoice.state {
+        match self.stored_invoice(number).invoice.state {
             // The handover may have kept the invoice from lapsing.
             InvoiceState::Open if request.is_handed_over => self.restart_reminders(context, number),
             _ => self.emit_invoice(context, number),

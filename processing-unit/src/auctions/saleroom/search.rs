@@ -24,7 +24,7 @@ const CATEGORIES_MAX: usize = 100;
 /// A search, with its results so far.
 #[derive(Debug)]
 pub struct Search<'a> {
-    asked: &'a FindLots,
+    request: &'a FindLots,
     words: Vec<SearchWord>,
     /// The lot number that the query consists of.
     label: Option<String>,
@@ -40,7 +40,7 @@ impl<'a> Search<'a> {
     ///
     /// # Errors
     /// The query exceeds a limit.
-    pub fn new(asked: &'a FindLots) -> Result<Self, Rejection> {
+    pub fn new(request: &'a FindLots) -> Result<Self, Rejection> {
         let typed = |field, text: &Option<String>| {
             let text = text.as_deref().unwrap_or_default();
             let rule = format!("at most {WORDS_MAX} words and {LINE_BYTES_MAX} bytes");
@@ -49,15 +49,15 @@ impl<'a> Search<'a> {
             require(words.len() <= WORDS_MAX, field, &rule).map(|()| words)
         };
         require(
-            asked.skip < FOUND_MAX,
+            request.skip < FOUND_MAX,
             "skip",
             &format!("below {FOUND_MAX}: narrow the search"),
         )?;
         Ok(Self {
-            asked,
-            words: typed("q", &asked.q)?,
-            label: asked.q.as_deref().and_then(label_in),
-            place: typed("place", &asked.place)?,
+            request,
+            words: typed("q", &request.q)?,
+            label: request.q.as_deref().and_then(label_in),
+            place: typed("place", &request.place)?,
             total: 0,
             categories: BTreeMap::new(),
             lots: Vec::new(),
@@ -82,7 +82,7 @@ impl<'a> Search<'a> {
         price: Money,
         ends_at: Moment,
     ) -> Option<u32> {
-        let (request, unit) = (self.asked, 10_i128.pow(price.currency.minor_digits()));
+        let (request, unit) = (self.request, 10_i128.pow(price.currency.minor_digits()));
         let (minor, code) = (i128::from(price.minor), price.currency.code());
         let fits = request
             .currency
@@ -107,7 +107,7 @@ impl<'a> Search<'a> {
         let typos = |word: &SearchWord| {
             word.is_among(more)
                 .then_some(0)
-                .or_else(|| word.mistakes(words))
+                .or_else(|| word.typos(words))
         };
         fits.then(|| self.words.iter().map(typos).sum())?
     }
@@ -125,13 +125,14 @@ impl<'a> Search<'a> {
             self.count(LotGroup { name, lots: 1 });
         }
         let lower = |name: &Option<String>| name.as_ref().map(|name| name.to_lowercase());
-        if self.asked.category.is_none() || lower(&self.asked.category) == lower(&lot.category) {
+        if self.request.category.is_none() || lower(&self.request.category) == lower(&lot.category)
+        {
             self.total += 1;
             self.lots.push(lot);
         }
     }
 
-    /// Looks at a single auction.
+    /// Adds a single auction to the results if it matches.
     pub fn look_at(&mut self, auction: &AuctionView) {
         let terms = &auction.terms;
         let minor = auction.current_price.unwrap_or(terms.starting_price);
@@ -143,8 +144,8 @@ impl<'a> Search<'a> {
             auction.end_time.into(),
         );
         let words = folded(&format!("{} {}", terms.title, terms.category));
-        let may_fit = self.place.is_empty() && self.asked.sale_id.is_none();
-        let Some(mistakes) = self
+        let may_fit = self.place.is_empty() && self.request.sale_id.is_none();
+        let Some(typos) = self
             .fit(("", &words, ""), price, ends_at)
             .filter(|_| may_fit)
         else {
@@ -167,17 +168,17 @@ impl<'a> Search<'a> {
                 None if auction.status == Status::Cancelled => LotState::Withdrawn,
                 None => LotState::Open,
             },
-            mistakes,
+            mistakes: typos,
             live: None,
         });
     }
 
     fn may_have(&self, sale: &Sale) -> bool {
         let is_there = |word: &SearchWord| {
-            word.mistakes(&folded(sale.terms.place.as_deref().unwrap_or_default()))
+            word.typos(&folded(sale.terms.place.as_deref().unwrap_or_default()))
                 .is_some()
         };
-        let has_such = match self.asked.ended {
+        let has_such = match self.request.ended {
             true => sale.lots.len() > sale.unfinished as usize,
             false => sale.unfinished > 0,
         };
@@ -187,15 +188,15 @@ impl<'a> Search<'a> {
             && self.place.iter().all(is_there)
     }
 
-    fn look_at_lot(&mut self, sale: &Sale, number: u32) {
+    fn consider_lot(&mut self, sale: &Sale, number: u32) {
         let lot = sale.lot(number);
-        if lot.is_unfinished() == self.asked.ended || lot.state == LotState::Withdrawn {
+        if lot.is_unfinished() == self.request.ended || lot.state == LotState::Withdrawn {
             return;
         }
         let price = lot
             .lead
             .map_or(lot.about.start, |lead| sale.money(lead.price));
-        if let Some(mistakes) = self.fit(
+        if let Some(typos) = self.fit(
             (&lot.about.label, &lot.words, &lot.more_words),
             price,
             lot.ends_at.into(),
@@ -212,19 +213,19 @@ impl<'a> Search<'a> {
                 bids: lot.bids,
                 ends_at: lot.ends_at.into(),
                 state: lot.state,
-                mistakes,
+                mistakes: typos,
                 live: lot.live_status(),
             });
         }
     }
 
     /// Searches a batch of lots of these sales, skipping `seen` of the first. Returns where to continue.
-    pub(super) fn look_in<'s>(
+    pub(super) fn search_sales<'s>(
         &mut self,
         sales: impl Iterator<Item = &'s Sale>,
         mut seen: u32,
     ) -> Option<LookFrom> {
-        let (mut reads, only) = (0, self.asked.sale_id);
+        let (mut reads, only) = (0, self.request.sale_id);
         for sale in sales.take_while(|sale| only.is_none_or(|id| id == sale.sale_id)) {
             let lots = if self.may_have(sale) {
                 sale.lots.len() as u32
@@ -238,23 +239,23 @@ impl<'a> Search<'a> {
                 }
                 reads += 1;
                 if number < lots {
-                    self.look_at_lot(sale, number + 1);
+                    self.consider_lot(sale, number + 1);
                 }
             }
         }
-        self.asked
+        self.request
             .sale_id
             .is_none()
             .then_some(LookFrom::Auctions(None))
     }
 
-    /// The same among single auctions.
-    pub(super) fn look_among(
+    /// Searches a batch of single auctions. Returns where to continue.
+    pub(super) fn search_auctions(
         &mut self,
         auctions: &AuctionSpace,
         after: Option<AuctionId>,
     ) -> Option<LookFrom> {
-        let status = Some(if self.asked.ended {
+        let status = Some(if self.request.ended {
             Status::Ended
         } else {
             Status::Open
@@ -291,7 +292,7 @@ impl<'a> Search<'a> {
 
     /// Keeps those up to the end of the page that is asked for, in their order.
     fn keep_best(&mut self) {
-        let request = self.asked;
+        let request = self.request;
         self.lots.sort_by_cached_key(|lot| {
             let end = i128::from(lot.ends_at.0.as_millis());
             // In thousandths of a unit, whatever the currency's digits.
@@ -324,7 +325,7 @@ impl<'a> Search<'a> {
     /// The page that was asked for.
     #[must_use]
     pub fn page(self) -> FoundLots {
-        let skip = self.asked.skip as usize;
+        let skip = self.request.skip as usize;
         let mut found = self.part();
         found.lots.drain(..skip.min(found.lots.len()));
         found.categories.sort_by_key(|group| Reverse(group.lots));

@@ -17,7 +17,7 @@ use crate::messages::Context;
 /// The maximum number of bidders to whom a lot is offered, one after another.
 const SECOND_OFFERS_MAX: u32 = 3;
 /// The time to answer an offer, in seconds, unless the payment period of invoices is shorter.
-const THINKING_S: u32 = 2 * 86_400;
+const ANSWER_PERIOD_S: u32 = 2 * 86_400;
 
 impl Sale {
     /// Offers a lot to the best bidder who has not had their chance, and has left nothing unpaid in this sale.
@@ -26,13 +26,13 @@ impl Sale {
         if lot.offered_price.take().is_some() {
             // The bidder on a passed lot keeps their bid, so that the staff can make another offer.
             if let Some((paddle, _)) = lot.offered.take() {
-                self.nudge(context, paddle);
+                self.refresh_bidder_pages(context, paddle);
             }
             return;
         }
         if let Some((paddle, _)) = lot.offered.take() {
             lot.offers.remove(&paddle);
-            self.nudge(context, paddle);
+            self.refresh_bidder_pages(context, paddle);
         }
         let lot = self.lot(number);
         let reserve = lot.reserve();
@@ -79,7 +79,7 @@ impl Sale {
         require(lot.second_offers < SECOND_OFFERS_MAX, "lot", &rule)?;
         let read = |price| amount("price", (price, self.terms.currency), 1..=BID_MINOR_MAX);
         let price = request.price.map(read).transpose()?;
-        let price = price.unwrap_or(lead.price - lot.gift());
+        let price = price.unwrap_or(lead.price - lot.promotion_minor());
         check_room(context)?;
         self.lot_mut(number).offered_price = Some(price);
         self.make_offer(
@@ -104,16 +104,16 @@ impl Sale {
         kind: MailKind,
         price: i64,
     ) {
-        let until = context.now() + u64::from(self.terms.pay_s.min(THINKING_S)) * 1_000;
+        let until = context.now() + u64::from(self.terms.pay_s.min(ANSWER_PERIOD_S)) * 1_000;
         self.turns.insert((until, Turn::SecondOffer(number)));
         let lot = self.lot_mut(number);
         (lot.offered, lot.second_offers) = (Some((paddle, until)), lot.second_offers + 1);
-        let news = Mail {
+        let notification = Mail {
             money: Some(self.money(price)),
             ..self.lot_notification(kind, number)
         };
-        self.notify(context, self.bidder(paddle).user, news);
-        self.nudge(context, paddle);
+        self.notify(context, self.bidder(paddle).user, notification);
+        self.refresh_bidder_pages(context, paddle);
     }
 
     pub(super) fn expire_second_offer(&mut self, context: Context, number: u32) {

@@ -93,7 +93,7 @@ impl Sale {
                     &self.terms,
                     &lot.about,
                     own,
-                    self.kept(number).invoice.handover,
+                    self.stored_invoice(number).invoice.handover,
                 )
                 .1
             },
@@ -151,8 +151,8 @@ impl Sale {
         };
         if let Some(consignor) = reversed.consignor {
             self.change_consignor(consignor, |account| {
-                let is_it = |it: &Settlement| it.lot == number && !it.is_reversed;
-                match account.unstated.iter().rposition(is_it) {
+                let is_of_lot = |it: &Settlement| it.lot == number && !it.is_reversed;
+                match account.unstated.iter().rposition(is_of_lot) {
                     Some(place) => drop(account.unstated.remove(place)),
                     None => account.unstated.push(reversed),
                 }
@@ -201,12 +201,12 @@ impl Sale {
 
     /// Distributes the money of an invoice, all of which is in escrow.
     pub(super) fn settle(&mut self, context: Context, number: u32, paid_with: PaidWith) {
-        let kept = self.kept_mut(number);
-        let invoice = &mut kept.invoice;
-        (invoice.state, invoice.due.minor, kept.payment) = (InvoiceState::Paid, 0, None);
+        let stored = self.stored_invoice_mut(number);
+        let invoice = &mut stored.invoice;
+        (invoice.state, invoice.due.minor, stored.payment) = (InvoiceState::Paid, 0, None);
         (invoice.paid_at, invoice.paid_with) = (Some(context.now().into()), Some(paid_with));
         let (paddle, note) = (invoice.paddle, invoice.reference.clone());
-        let is_payable = kept.prepayments.recorded > 0;
+        let is_payable = stored.prepayments.recorded > 0;
         self.emit_invoice(context, number);
         let mut proceeds = Proceeds::default();
         for line in &self.uncredited_lines(number) {
@@ -249,19 +249,19 @@ impl Sale {
         (number, credit_note): (u32, u32),
         lines: &[InvoiceLine],
     ) {
-        let note = self.kept(credit_note).invoice.reference.clone();
+        let note = self.stored_invoice(credit_note).invoice.reference.clone();
         self.recover_proceeds(context, lines, &note);
         let prepaid = self.return_excess(context, number);
         if prepaid > 0 {
             self.show_prepayments(number);
             self.emit_invoice(context, number);
         }
-        let (kept, minor) = (self.kept(number), sum(lines) - prepaid);
-        match kept.charge {
-            Some(payment_id) => self.send_back(context, payment_id, minor),
+        let (stored, minor) = (self.stored_invoice(number), sum(lines) - prepaid);
+        match stored.charge {
+            Some(payment_id) => self.refund_charge(context, payment_id, minor),
             None => self.pay_out(
                 context,
-                kept.invoice.buyer,
+                stored.invoice.buyer,
                 (Movement::SaleRefunded, minor),
                 &note,
             ),
@@ -273,7 +273,7 @@ impl Sale {
         let Some(before) = self.lot(lot).valid_settlement() else {
             return;
         };
-        let invoice = &self.kept(before.invoice).invoice;
+        let invoice = &self.stored_invoice(before.invoice).invoice;
         let Some(line) = invoice.lines.iter().find(|line| line.lot == lot).cloned() else {
             return;
         };

@@ -28,7 +28,7 @@ impl Sale {
         let own = lot.offers.get(&paddle);
         let (ask, room) = (
             own.map_or(self.minimum_bid(lot), |own| own.most + 1),
-            self.room(paddle, lot),
+            self.available_limit(paddle, lot),
         );
         if most < ask {
             return Err(Rejection::BelowAsk {

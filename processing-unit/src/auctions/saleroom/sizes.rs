@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use super::SaleTerms;
-use super::accounts::{Consignor, KeptInvoice, StoredStatement};
+use super::accounts::{Consignor, StoredInvoice, StoredStatement};
 use super::messages::{Contact, NewLot};
 use super::state::Sale;
 use crate::common::weight::{times, weigh};
@@ -65,7 +65,7 @@ pub(super) const fn draw_bytes(bids: usize) -> u64 {
     times(bids, DRAWN_BYTES)
 }
 
-impl KeptInvoice {
+impl StoredInvoice {
     pub(super) fn bytes(&self) -> u64 {
         INVOICE_BYTES + weigh(&self.invoice.lines) + self.changing_bytes()
     }
@@ -98,7 +98,10 @@ impl Sale {
         let addresses = self
             .all_bidders()
             .map(|bidder| billing_bytes(bidder.billing.as_ref()) + contact_bytes(&bidder.contact));
-        let invoices = self.invoices.iter().map(|kept| kept.bytes());
+        let invoices = self
+            .invoices
+            .iter()
+            .map(|stored_invoice| stored_invoice.bytes());
         let draws = self.draws.iter().map(|drawn| draw_bytes(drawn.among.len()));
         let consignors = self.consignors.iter().map(|consignor| consignor.bytes());
         let statements = self.statements.iter().map(|stored| stored.bytes());
@@ -117,11 +120,12 @@ impl Sale {
     pub(super) fn change_invoice<T>(
         &mut self,
         number: u32,
-        change: impl FnOnce(&mut KeptInvoice) -> T,
+        change: impl FnOnce(&mut StoredInvoice) -> T,
     ) -> T {
-        let before = self.kept(number).changing_bytes();
-        let result = change(self.kept_mut(number));
-        self.content_bytes = self.content_bytes - before + self.kept(number).changing_bytes();
+        let before = self.stored_invoice(number).changing_bytes();
+        let result = change(self.stored_invoice_mut(number));
+        self.content_bytes =
+            self.content_bytes - before + self.stored_invoice(number).changing_bytes();
         result
     }
 

@@ -8,7 +8,7 @@ use grid_core::relay::outbox::OutboxJob;
 use grid_core::{CodecError, PartitionMessage, Slot, SlotMap, Timestamp};
 use uuid::Uuid;
 
-use super::answers::PageRoom;
+use super::answers::PageBudget;
 use super::checks::{self, invalid};
 use super::messages::{
     Answer, BidOnLot, Change, Command, Done, InvoiceStatus, LookFrom, LotBidTaken, LotStatus,
@@ -19,7 +19,7 @@ use super::notifications::check_room;
 use super::search::Search;
 use super::singles;
 use super::state::Sale;
-use super::words::more_of_lot;
+use super::words::extra_words_of_lot;
 use crate::auctions::auction::AuctionSpace;
 use crate::common::deadlines::{Deadlines, scheduled_by};
 use crate::common::named::Named;
@@ -55,7 +55,7 @@ fn lot(sale: &Sale, number: u32) -> Done {
 }
 
 fn invoice(sale: &Sale, number: u32) -> Done {
-    let state = sale.kept(number).invoice.state;
+    let state = sale.stored_invoice(number).invoice.state;
     Done::Invoice(InvoiceStatus { number, state })
 }
 
@@ -237,13 +237,13 @@ impl SaleroomSpace {
             QueryKind::Head { sale_id } => {
                 self.seen_by(Actor::NOBODY, *sale_id)?.answer(*by, wanted)
             }
-            QueryKind::Sales { asked } => Ok(Answer::Sales(self.list(*by, asked))),
+            QueryKind::Sales { asked: request } => Ok(Answer::Sales(self.list(*by, request))),
             QueryKind::OwnSales {} => {
                 let is_theirs =
                     |sale: &&Sale| sale.stage != SaleStage::Draft && sale.concerns(by.user);
                 let mut sales: Vec<_> = self.sales_from(Uuid::nil()).filter(is_theirs).collect();
                 sales.sort_by_key(|sale| Reverse(sale.last_end));
-                let mut room = PageRoom::default();
+                let mut room = PageBudget::default();
                 let sales = sales.into_iter().take(SALES_LISTED_MAX);
                 let sales =
                     sales.map_while(|sale| room.has_some().then(|| sale.own(*by, &mut room)));
@@ -260,11 +260,16 @@ impl SaleroomSpace {
                     .map(|sale| sale.terms.title.clone());
                 Ok(Answer::Obligations(titles.collect()))
             }
-            QueryKind::Find { asked, from } => {
-                let mut search = Search::new(asked)?;
+            QueryKind::Find {
+                asked: request,
+                from,
+            } => {
+                let mut search = Search::new(request)?;
                 let next = match *from {
-                    LookFrom::Sale(first, seen) => search.look_in(self.sales_from(first), seen),
-                    LookFrom::Auctions(after) => search.look_among(auctions, after),
+                    LookFrom::Sale(first, seen) => {
+                        search.search_sales(self.sales_from(first), seen)
+                    }
+                    LookFrom::Auctions(after) => search.search_auctions(auctions, after),
                 };
                 Ok(Answer::Found(search.part(), next))
             }
@@ -299,7 +304,7 @@ impl Sale {
     pub(super) fn rebuild_derived(&mut self) {
         self.content_bytes = self.count_content_bytes();
         for lot in self.lots.iter_mut().map(Arc::make_mut) {
-            lot.more_words = more_of_lot(&lot.about).into();
+            lot.more_words = extra_words_of_lot(&lot.about).into();
         }
     }
 
@@ -459,8 +464,8 @@ impl Sale {
         for paddle in self.paddles.values() {
             page.add(|| Record::Paddle(self.paddle(*paddle)));
         }
-        for kept in &self.invoices {
-            page.add(|| Record::Invoice(kept.invoice.clone()));
+        for stored_invoice in &self.invoices {
+            page.add(|| Record::Invoice(stored_invoice.invoice.clone()));
         }
         for stored in &self.statements {
             page.add(|| Record::Statement(stored.statement.clone()));
@@ -506,7 +511,7 @@ impl Domain for SaleroomSpace {
 
     fn check_invariants(&self) -> Result<(), String> {
         self.sales_from(Uuid::nil()).try_for_each(|sale| {
-            let place = |what| format!("sale {}: {what}", sale.sale_id);
+            let place = |problem| format!("sale {}: {problem}", sale.sale_id);
             sale.check_invariants().map_err(place)
         })
     }

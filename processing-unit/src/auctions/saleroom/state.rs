@@ -9,7 +9,7 @@ use grid_core::Timestamp;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
-use super::accounts::{Charge, Consignor, KeptInvoice, StoredStatement};
+use super::accounts::{Charge, Consignor, StoredInvoice, StoredStatement};
 use super::live_state::{EarlierBid, LiveState, Ring};
 use super::messages::{
     Channel, Closing, Contact, Correction, DepositState, DrawnAmong, Exemption, Handover,
@@ -57,7 +57,7 @@ pub(super) struct Sale {
     pub(super) watches: BTreeSet<(UserId, u32)>,
     pub(super) draws: Vec<Arc<DrawnAmong>>,
     /// Indexed by number minus one.
-    pub(super) invoices: Vec<Arc<KeptInvoice>>,
+    pub(super) invoices: Vec<Arc<StoredInvoice>>,
     pub(super) charges: BTreeMap<Uuid, Arc<Charge>>,
     pub(super) escrow: i64,
     pub(super) forfeited: i64,
@@ -164,7 +164,7 @@ pub(super) struct Lot {
     pub(super) about: Arc<NewLot>,
     /// See [`words::folded`](super::words::folded).
     pub(super) words: Arc<str>,
-    /// Derived: see [`words::more_of_lot`](super::words::more_of_lot).
+    /// Derived: see [`words::extra_words_of_lot`](super::words::more_of_lot).
     #[serde(skip)]
     pub(super) more_words: Arc<str>,
     pub(super) state: LotState,
@@ -329,7 +329,7 @@ impl Lot {
     }
 
     /// The amount that the promoter adds to the leader's bid.
-    pub(super) fn gift(&self) -> i64 {
+    pub(super) fn promotion_minor(&self) -> i64 {
         let offer = self.leader().and_then(|paddle| self.offers.get(&paddle));
         offer.map_or(0, |offer| offer.gift)
     }
@@ -357,7 +357,7 @@ impl Lot {
         }
         let binds = self.is_unfinished() || self.state == LotState::Sold;
         let lead = self.lead.filter(|lead| binds && lead.paddle == paddle);
-        lead.map_or(0, |lead| lead.price - self.gift())
+        lead.map_or(0, |lead| lead.price - self.promotion_minor())
     }
 
     /// Visits each paddle's share in this lot, including the promoter's.
@@ -371,7 +371,7 @@ impl Lot {
             && let share @ 1.. = self.share(paddle)
         {
             visit(paddle, share);
-            visit(PROMOTER, self.gift());
+            visit(PROMOTER, self.promotion_minor());
         }
     }
 }
@@ -491,26 +491,26 @@ impl Sale {
 
     /// Looks up a lot by an unvalidated number.
     pub(super) fn named_lot(&self, number: u32) -> Result<&Lot, Rejection> {
-        counted(&self.lots, number, "lot")
+        by_number(&self.lots, number, "lot")
     }
 
-    pub(super) fn named_invoice(&self, number: u32) -> Result<&KeptInvoice, Rejection> {
-        counted(&self.invoices, number, "invoice")
+    pub(super) fn named_invoice(&self, number: u32) -> Result<&StoredInvoice, Rejection> {
+        by_number(&self.invoices, number, "invoice")
     }
 
     pub(super) fn named_bidder(&self, paddle: u32) -> Result<&Bidder, Rejection> {
         match self.sparse_bidders.get(&paddle) {
             Some(bidder) => Ok(bidder),
-            None => counted(&self.bidders[1..], paddle, "paddle"),
+            None => by_number(&self.bidders[1..], paddle, "paddle"),
         }
     }
 
     pub(super) fn named_statement(&self, number: u32) -> Result<&StoredStatement, Rejection> {
-        counted(&self.statements, number, "statement")
+        by_number(&self.statements, number, "statement")
     }
 
     pub(super) fn named_consignor(&self, number: u32) -> Result<&Consignor, Rejection> {
-        counted(&self.consignors, number, "consignor")
+        by_number(&self.consignors, number, "consignor")
     }
 
     pub(super) fn consignor(&self, number: u32) -> &Consignor {
@@ -548,16 +548,16 @@ impl Sale {
         bidder_in(&mut self.bidders, &mut self.sparse_bidders, paddle)
     }
 
-    pub(super) fn kept(&self, number: u32) -> &KeptInvoice {
+    pub(super) fn stored_invoice(&self, number: u32) -> &StoredInvoice {
         &self.invoices[number as usize - 1]
     }
 
-    pub(super) fn kept_mut(&mut self, number: u32) -> &mut KeptInvoice {
+    pub(super) fn stored_invoice_mut(&mut self, number: u32) -> &mut StoredInvoice {
         Arc::make_mut(&mut self.invoices[number as usize - 1])
     }
 
     /// The part of a paddle's limit that is available for a lot, including its current share in that lot.
-    pub(super) fn room(&self, paddle: u32, lot: &Lot) -> i64 {
+    pub(super) fn available_limit(&self, paddle: u32, lot: &Lot) -> i64 {
         let bidder = self.bidder(paddle);
         let limit = bidder.limit.unwrap_or(LIMIT_MINOR_MAX);
         match bidder.may_bid() {
@@ -601,8 +601,8 @@ fn bidder_in<'a>(
     Arc::make_mut(found.expect("paddles are validated where they enter"))
 }
 
-fn counted<'a, T>(all: &'a [Arc<T>], number: u32, what: &str) -> Result<&'a T, Rejection> {
+fn by_number<'a, T>(all: &'a [Arc<T>], number: u32, noun: &str) -> Result<&'a T, Rejection> {
     let found = (number as usize).checked_sub(1).and_then(|at| all.get(at));
     let found = found.map(|one| &**one);
-    found.ok_or_else(|| Rejection::NotFound(what.to_owned()))
+    found.ok_or_else(|| Rejection::NotFound(noun.to_owned()))
 }

@@ -18,7 +18,7 @@ impl Sale {
     fn holder(&self, lot: &Lot) -> Option<Contender> {
         let Lead { paddle, price, .. } = lot.lead?;
         let offer = lot.offers.get(&paddle)?;
-        let reach = offer.most.min(self.room(paddle, lot)).max(price);
+        let reach = offer.most.min(self.available_limit(paddle, lot)).max(price);
         Some(Contender {
             paddle,
             least: offer.least,
@@ -65,7 +65,7 @@ impl Sale {
                 false => self.change_maximum(number, lead, most),
             };
         }
-        let (ask, room) = (self.minimum_bid(lot), self.room(paddle, lot));
+        let (ask, room) = (self.minimum_bid(lot), self.available_limit(paddle, lot));
         if most < ask {
             return Err(Rejection::BelowAsk {
                 ask: self.money(ask),
@@ -96,7 +96,7 @@ impl Sale {
         let new = Contender {
             paddle,
             least: offer.least,
-            reach: offer.most.min(self.room(paddle, lot)),
+            reach: offer.most.min(self.available_limit(paddle, lot)),
         };
         let (leader, beaten) = match self.holder(lot).filter(|holder| holder.paddle != paddle) {
             Some(holder) if holder.reach >= new.reach => (holder, Some(new)),
@@ -124,7 +124,8 @@ impl Sale {
         }
         let lot = self.lot(number);
         let reserve = lot.reserve();
-        let reaches = lead.price < reserve && reserve <= most.min(self.room(lead.paddle, lot));
+        let reaches =
+            lead.price < reserve && reserve <= most.min(self.available_limit(lead.paddle, lot));
         self.change_lot(number, |lot| {
             lot.offers.entry(lead.paddle).and_modify(|offer| {
                 // A higher maximum confirms the bid.
@@ -171,7 +172,7 @@ impl Sale {
         let leader = holder.or_else(|| {
             // Outbid paddles may have used their limits on other lots since.
             left.offers.retain(|paddle, offer| {
-                offer.most = offer.most.min(self.room(*paddle, lot));
+                offer.most = offer.most.min(self.available_limit(*paddle, lot));
                 offer.most >= offer.least.max(lot.start())
             });
             let (paddle, offer) = left.best(|_, _| true)?;

@@ -73,7 +73,7 @@ pub(super) fn of_lot(lot: &NewLot) -> String {
 }
 
 /// The further words of a lot: the rest of its description, and the other spellings of its label and of codes such as `MS-65`.
-pub(super) fn more_of_lot(lot: &NewLot) -> String {
+pub(super) fn extra_words_of_lot(lot: &NewLot) -> String {
     let text = plain(&format!(
         "{}. {}",
         lot.title,
@@ -140,24 +140,25 @@ impl SearchWord {
         let is_number = self.is_number();
         // Compounds, and scripts without spaces, have words within words.
         let may_be_within = self.text.len() >= 4 && !is_number;
-        let is_it = |word: &str| word == self.text || (!is_number && word.starts_with(&self.text));
-        words.contains(&self.text) && (may_be_within || words.split(' ').any(is_it))
+        let is_match =
+            |word: &str| word == self.text || (!is_number && word.starts_with(&self.text));
+        words.contains(&self.text) && (may_be_within || words.split(' ').any(is_match))
     }
 
     /// The fewest typos with which it is among folded words, if that many are tolerated.
-    pub(super) fn mistakes(&self, words: &str) -> Option<u32> {
+    pub(super) fn typos(&self, words: &str) -> Option<u32> {
         if self.is_among(words) {
             return Some(0);
         }
-        let forgiven = (self.letters.len() / 4).min(2) * usize::from(!self.is_number());
+        let tolerated = (self.letters.len() / 4).min(2) * usize::from(!self.is_number());
         let is_long_enough =
-            |word: &&str| forgiven > 0 && word.len() + forgiven >= self.letters.len();
+            |word: &&str| tolerated > 0 && word.len() + tolerated >= self.letters.len();
         let distances = words.split(' ').filter(is_long_enough);
-        let distances = distances.filter_map(|word| self.distance(word, forgiven));
-        distances.min().map(|mistakes| mistakes as u32)
+        let distances = distances.filter_map(|word| self.distance(word, tolerated));
+        distances.min().map(|typos| typos as u32)
     }
 
-    /// Letters that are missing, too many, wrong or swapped, to a word; from six letters on, or to its beginning.
+    /// The edit distance (insertions, deletions, substitutions, swaps) to a word or, from six letters on, to its prefix.
     fn distance(&self, word: &str, most: usize) -> Option<usize> {
         let typed = &self.letters;
         let mut rows = [[0; WORD_LETTERS_MAX + 1]; 3];
@@ -180,7 +181,7 @@ impl SearchWord {
             } else {
                 new[typed.len()]
             };
-            if new[..=typed.len()].iter().all(|mistakes| *mistakes > most) {
+            if new[..=typed.len()].iter().all(|typos| *typos > most) {
                 break;
             }
             rows.rotate_left(1);
@@ -195,7 +196,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn mistakes_are_forgiven_by_the_length_of_a_word() {
+    fn longer_words_tolerate_more_typos() {
         let words =
             folded("Meißen porcelain VASE, Cafe\u{301} Müller, Standuhr 1921, Ёлочная игрушка");
         let cases = [
@@ -213,12 +214,12 @@ mod tests {
             ("1922", None),
             ("192", None),
         ];
-        for (typed, mistakes) in cases {
+        for (typed, typos) in cases {
             let found = SearchWord::all_of(typed)
                 .iter()
-                .map(|word| word.mistakes(&words))
+                .map(|word| word.typos(&words))
                 .sum();
-            assert_eq!(mistakes, found, "{typed}");
+            assert_eq!(typos, found, "{typed}");
         }
     }
 }

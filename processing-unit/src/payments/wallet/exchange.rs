@@ -68,7 +68,7 @@ mod tests {
     }
 
     #[test]
-    fn what_comes_back_is_rounded_down_and_never_nothing() {
+    fn an_exchanged_amount_is_rounded_down_and_never_zero() {
         let dollar = 108_430_000;
         assert_eq!(
             for_euros("10.00", "USD", dollar, 0).as_deref(),
@@ -93,7 +93,7 @@ mod tests {
     }
 
     #[test]
-    fn there_and_back_nobody_gains() {
+    fn exchanging_there_and_back_never_gains_money() {
         let dollar = Currency::from_code("USD").expect("known");
         for cents in 1..2_000 {
             let given = Money {

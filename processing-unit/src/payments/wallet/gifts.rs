@@ -59,7 +59,7 @@ impl WalletSpace {
     }
 
     fn take_offered(&mut self, from: UserId, gift_id: Uuid) -> Option<Money> {
-        self.known(from)?;
+        self.find_person(from)?;
         self.person(from).offered.remove(&gift_id)
     }
 }

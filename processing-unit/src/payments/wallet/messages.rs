@@ -133,7 +133,7 @@ impl message::Command for Command {
 
 /// The result of a wallet command.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "each is what it holds")]
+#[expect(missing_docs, reason = "each variant is documented by its type")]
 pub enum Done {
     Moved(Moved),
     Payment(Payment),
@@ -305,7 +305,7 @@ pub enum Movement {
 
 /// A change event of a wallet, for the log, SQL and subscribers.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[expect(missing_docs, reason = "each is what it holds")]
+#[expect(missing_docs, reason = "each variant is documented by its type")]
 pub enum Change {
     Posted(Posted),
     PaymentChanged(PaymentChanged),
@@ -404,7 +404,7 @@ impl message::Query for Query {
 
 /// An answer to a [`Query`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "each is what it holds")]
+#[expect(missing_docs, reason = "each variant is documented by its type")]
 pub enum Answer {
     Wallets(Wallets),
 }

@@ -19,7 +19,7 @@ use super::messages::{
     PaymentChanged, PaymentDetail, PaymentStage, Rejection, TopUp, Withdraw,
 };
 use super::space::{Booking, WalletSpace, check_amount, invalid};
-use super::state::KeptPayment;
+use super::state::StoredPayment;
 use crate::feature_level::{LEVEL_MONEY, LEVEL_TERMS};
 use crate::ids::UserId;
 use crate::messages::{self, Context};
@@ -52,7 +52,7 @@ impl WalletSpace {
             may_take_days: is_followed,
             is_hold: false,
         };
-        Ok(self.go_on(context, by, (payment, quote_id), task))
+        Ok(self.store_and_enqueue(context, by, (payment, quote_id), task))
     }
 
     pub(super) fn withdraw(
@@ -78,7 +78,7 @@ impl WalletSpace {
             user: by,
             money,
         };
-        Ok(self.go_on(context, by, (payment, None), task))
+        Ok(self.store_and_enqueue(context, by, (payment, None), task))
     }
 
     /// Creates a payment, if the user's limits allow another.
@@ -89,9 +89,11 @@ impl WalletSpace {
         money: Money,
         stage: PaymentStage,
     ) -> Result<Payment, Rejection> {
-        let payments = self.known(by).map(|person| person.payments.as_slice());
+        let payments = self
+            .find_person(by)
+            .map(|person| person.payments.as_slice());
         let payments = payments.unwrap_or_default();
-        if payments.iter().filter(|kept| kept.counts()).count() >= PAYMENTS_OPEN_MAX {
+        if payments.iter().filter(|stored| stored.counts()).count() >= PAYMENTS_OPEN_MAX {
             return Err(Rejection::TooManyPayments {});
         }
         if payments.len() >= PAYMENTS_KEPT_MAX || !context.may_open_job() {
@@ -107,19 +109,19 @@ impl WalletSpace {
     }
 
     /// Stores a new payment, and enqueues its job for the provider.
-    fn go_on(
+    fn store_and_enqueue(
         &mut self,
         context: Context,
         by: UserId,
         (payment, quote_id): (Payment, Option<Uuid>),
         task: Task,
     ) -> Done {
-        let kept = KeptPayment {
+        let stored = StoredPayment {
             payment: payment.clone(),
             quote_id,
             reference: None,
         };
-        self.person(by).payments.push(kept);
+        self.person(by).payments.push(stored);
         enqueue_job(context, by, task);
         emit_payment(context, by, payment.clone());
         Done::Payment(payment)
@@ -133,18 +135,18 @@ impl WalletSpace {
         payment_id: Uuid,
     ) -> Result<Done, Rejection> {
         let place = self.place(by, payment_id).ok_or(Rejection::NotFound {})?;
-        let kept = &mut self.person(by).payments[place];
-        if kept.payment.stage == PaymentStage::PayingOut {
+        let stored = &mut self.person(by).payments[place];
+        if stored.payment.stage == PaymentStage::PayingOut {
             return Err(invalid("payment_id: money is being paid out by it"));
         }
-        if kept.counts() {
+        if stored.counts() {
             if !context.may_open_job() {
                 return Err(Rejection::Busy {});
             }
-            kept.payment.detail = Some(PaymentDetail::Ended);
-            kept.payment.url = None;
-            let reference = kept.reference.clone();
-            let payment = kept.payment.clone();
+            stored.payment.detail = Some(PaymentDetail::Ended);
+            stored.payment.url = None;
+            let reference = stored.reference.clone();
+            let payment = stored.payment.clone();
             if let Some(reference) = reference {
                 close(context, by, payment_id, reference);
             }
@@ -156,8 +158,8 @@ impl WalletSpace {
     }
 
     fn place(&self, user: UserId, payment_id: Uuid) -> Option<usize> {
-        let is_it = |kept: &KeptPayment| kept.payment.payment_id == payment_id;
-        self.known(user)?.payments.iter().position(is_it)
+        let has_id = |stored: &StoredPayment| stored.payment.payment_id == payment_id;
+        self.find_person(user)?.payments.iter().position(has_id)
     }
 
     /// Handles a provider's result, which is `None` if an operator dropped the job.
@@ -185,11 +187,11 @@ impl WalletSpace {
                 (Task::Close { .. }, _) => return,
                 (Task::Watch { reference, .. }, Some(TaskResult::Promised)) => {
                     let detail = PaymentDetail::Promised;
-                    return self.watch_on(context, (user, place), reference, detail);
+                    return self.keep_polling(context, (user, place), reference, detail);
                 }
                 (Task::Watch { reference, .. }, Some(TaskResult::Left | TaskResult::NotYet)) => {
                     let detail = PaymentDetail::Left;
-                    return self.watch_on(context, (user, place), reference, detail);
+                    return self.keep_polling(context, (user, place), reference, detail);
                 }
                 _ => {}
             }
@@ -205,14 +207,14 @@ impl WalletSpace {
         (reference, url): (String, String),
         until: Option<Timestamp>,
     ) {
-        let kept = &mut self.person(user).payments[place];
-        let is_wanted = kept.counts();
-        kept.payment.stage = PaymentStage::Open;
-        kept.payment.url = Some(url).filter(|_| is_wanted);
+        let stored = &mut self.person(user).payments[place];
+        let is_wanted = stored.counts();
+        stored.payment.stage = PaymentStage::Open;
+        stored.payment.url = Some(url).filter(|_| is_wanted);
         if context.feature_level() >= LEVEL_MONEY {
-            kept.reference = Some(reference.clone());
+            stored.reference = Some(reference.clone());
         }
-        let payment = kept.payment.clone();
+        let payment = stored.payment.clone();
         let payment_id = payment.payment_id;
         let watch = Task::Watch {
             payment_id,
@@ -228,7 +230,7 @@ impl WalletSpace {
     }
 
     /// Keeps polling a payment that is overdue or pending, without a deadline.
-    fn watch_on(
+    fn keep_polling(
         &mut self,
         context: Context,
         (user, place): (UserId, usize),
@@ -259,7 +261,7 @@ impl WalletSpace {
         task: &Task,
         result: Option<&TaskResult>,
     ) {
-        let KeptPayment {
+        let StoredPayment {
             mut payment,
             quote_id,
             ..

@@ -5,7 +5,7 @@ use uuid::Uuid;
 use super::books::Account;
 use super::messages::{Done, Moved, Movement, QUOTE_MS, QUOTES_MAX, Quote, Quoted, Rejection};
 use super::space::{Booking, WalletSpace, check_amount, invalid};
-use super::state::{KeptPayment, KeptQuote};
+use super::state::{StoredPayment, StoredQuote};
 use crate::feature_level::LEVEL_MONEY;
 use crate::ids::UserId;
 use crate::messages::Context;
@@ -28,7 +28,7 @@ impl WalletSpace {
                 "sell: an amount that is worth something, and not too much",
             ));
         };
-        let gives_way = self.oldest_unused(context, by)?;
+        let evicted = self.oldest_unused(context, by)?;
         let quoted = Quoted {
             quote_id: context.mint_id(),
             sell,
@@ -37,9 +37,9 @@ impl WalletSpace {
         };
         let now = context.now().into();
         let quotes = &mut self.person(by).quotes;
-        let stays = |kept: &KeptQuote| Some(kept.quoted.quote_id) != gives_way;
-        quotes.retain(|kept| kept.quoted.expires_at > now && stays(kept));
-        quotes.push(KeptQuote {
+        let stays = |stored: &StoredQuote| Some(stored.quoted.quote_id) != evicted;
+        quotes.retain(|stored| stored.quoted.expires_at > now && stays(stored));
+        quotes.push(StoredQuote {
             quoted: quoted.clone(),
             rate,
         });
@@ -48,7 +48,7 @@ impl WalletSpace {
 
     /// The quote to replace if the user has the maximum number.
     fn oldest_unused(&self, context: Context, by: UserId) -> Result<Option<Uuid>, Rejection> {
-        let Some(person) = self.known(by) else {
+        let Some(person) = self.find_person(by) else {
             return Ok(None);
         };
         let now = context.now().into();
@@ -56,16 +56,17 @@ impl WalletSpace {
             person
                 .quotes
                 .iter()
-                .filter(|kept| kept.quoted.expires_at > now)
+                .filter(|stored| stored.quoted.expires_at > now)
         };
         if holding().count() < QUOTES_MAX {
             return Ok(None);
         }
         let is_free = |quote_id: &Uuid| {
-            let relies = |kept: &KeptPayment| kept.counts() && kept.quote_id == Some(*quote_id);
+            let relies =
+                |stored: &StoredPayment| stored.counts() && stored.quote_id == Some(*quote_id);
             context.feature_level() < LEVEL_MONEY || !person.payments.iter().any(relies)
         };
-        let free = holding().map(|kept| kept.quoted.quote_id).find(is_free);
+        let free = holding().map(|stored| stored.quoted.quote_id).find(is_free);
         free.map(Some).ok_or_else(|| {
             invalid(
                 "sell: your open payments rely on all the quotes that you may have: end one of them, or ask again in \
@@ -82,9 +83,10 @@ impl WalletSpace {
         quote_id: Uuid,
     ) -> Result<usize, Rejection> {
         let now = context.now().into();
-        let holds =
-            |kept: &KeptQuote| kept.quoted.quote_id == quote_id && kept.quoted.expires_at > now;
-        let quotes = self.known(by).map(|person| person.quotes.as_slice());
+        let holds = |stored: &StoredQuote| {
+            stored.quoted.quote_id == quote_id && stored.quoted.expires_at > now
+        };
+        let quotes = self.find_person(by).map(|person| person.quotes.as_slice());
         let place = quotes.and_then(|quotes| quotes.iter().position(holds));
         place.ok_or(Rejection::QuoteEnded {})
     }
@@ -97,7 +99,7 @@ impl WalletSpace {
         quote_id: Uuid,
     ) -> Result<Done, Rejection> {
         let place = self.valid_quote(context, by, quote_id)?;
-        let KeptQuote { quoted, rate } = self.person(by).quotes[place].clone();
+        let StoredQuote { quoted, rate } = self.person(by).quotes[place].clone();
         self.check_funds(by, quoted.sell)?;
         if !self.has_room(by, quoted.buy) {
             return Err(invalid("quote_id: the wallet cannot hold that much"));

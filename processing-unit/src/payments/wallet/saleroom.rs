@@ -29,7 +29,9 @@ impl WalletSpace {
         let user = UserId(message.to);
         match request {
             SaleMoney::HoldDeposit { money } => {
-                let held = self.known(user).map_or(0, |person| person.deposits.len());
+                let held = self
+                    .find_person(user)
+                    .map_or(0, |person| person.deposits.len());
                 let is_there = held < DEPOSITS_MAX
                     && self.deposit(message).is_none()
                     && self.check_funds(user, money).is_ok();
@@ -123,7 +125,7 @@ impl WalletSpace {
     }
 
     fn deposit(&self, message: &PartitionMessage) -> Option<Money> {
-        let person = self.known(UserId(message.to))?;
+        let person = self.find_person(UserId(message.to))?;
         person.deposits.get(&message.from).copied()
     }
 

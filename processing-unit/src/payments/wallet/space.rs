@@ -11,7 +11,7 @@ use super::messages::{
     Answer, Balance, Change, Command, Done, Holding, Moved, Movement, NOTE_BYTES_MAX, Notice,
     Posted, Query, Rejection, Transfer, WalletView, Wallets,
 };
-use super::state::{KeptEntry, Person, Wallet, WalletSlot};
+use super::state::{Person, StoredEntry, Wallet, WalletSlot};
 use crate::common::named::Named;
 use crate::common::slots::{SlotsView, bytes_in, restore_slot};
 use crate::domain::Domain;
@@ -198,13 +198,13 @@ impl WalletSpace {
         let (from, to) = booking.accounts;
         let minor = booking.money.minor;
         let slot = self.slots.get_mut(Slot::of(user.0));
-        let mut nobodys = Wallet::default();
+        let mut placeholder = Wallet::default();
         let wallet = match from.is_personal() || to.is_personal() {
             true => {
                 let Named(person) = Arc::make_mut(slot.people.entry(user).or_default());
                 person.wallets.entry(currency).or_default()
             }
-            false => &mut nobodys,
+            false => &mut placeholder,
         };
         let mut change = 0;
         for (account, minor) in [(from, -minor), (to, minor)] {
@@ -218,7 +218,7 @@ impl WalletSpace {
             }
         }
         if change != 0 {
-            wallet.remember(KeptEntry {
+            wallet.remember(StoredEntry {
                 movement_id: booking.movement_id,
                 at: context.now(),
                 movement: booking.movement,
@@ -250,14 +250,14 @@ impl WalletSpace {
         &mut Arc::make_mut(slot.people.entry(user).or_default()).0
     }
 
-    pub(super) fn known(&self, user: UserId) -> Option<&Person> {
+    pub(super) fn find_person(&self, user: UserId) -> Option<&Person> {
         let slot = self.slots.get(Slot::of(user.0))?;
         slot.people.get(&user).map(|person| &person.0)
     }
 
     pub(super) fn balance(&self, user: UserId, currency: Currency) -> Balance {
         let wallet = self
-            .known(user)
+            .find_person(user)
             .and_then(|person| person.wallets.get(&currency));
         wallet.unwrap_or(&Wallet::default()).balance(currency)
     }
@@ -280,7 +280,7 @@ impl WalletSpace {
     #[must_use]
     pub fn query(&self, query: &Query) -> Answer {
         let Query::Wallets { user } = query;
-        let person = || self.known(*user).into_iter();
+        let person = || self.find_person(*user).into_iter();
         let view = |(currency, wallet): (&Currency, &Wallet)| WalletView {
             balance: wallet.balance(*currency),
             movements: wallet.movements,
@@ -297,7 +297,7 @@ impl WalletSpace {
                 .flat_map(|person| &person.wallets)
                 .map(view)
                 .collect(),
-            payments: payments.map(|kept| kept.payment.clone()).collect(),
+            payments: payments.map(|stored| stored.payment.clone()).collect(),
         })
     }
 
@@ -343,7 +343,7 @@ impl Domain for WalletSpace {
 
     fn check_invariants(&self) -> Result<(), String> {
         self.slots.iter().try_for_each(|(slot, state)| {
-            let place = |what| format!("slot {slot}: {what}");
+            let place = |problem| format!("slot {slot}: {problem}");
             state.check_invariants().map_err(place)
         })
     }

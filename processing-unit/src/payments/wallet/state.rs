@@ -29,10 +29,10 @@ pub(super) struct Person {
     pub(super) wallets: BTreeMap<Currency, Wallet>,
     /// Oldest first.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub(super) quotes: Vec<KeptQuote>,
+    pub(super) quotes: Vec<StoredQuote>,
     /// Unfinished payments.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub(super) payments: Vec<KeptPayment>,
+    pub(super) payments: Vec<StoredPayment>,
     /// Money held for ticket orders.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(super) reserved: Vec<Reserved>,
@@ -58,7 +58,7 @@ pub(super) struct Wallet {
     pub(super) held: i64,
     pub(super) movements: u64,
     /// Oldest first.
-    pub(super) newest: VecDeque<KeptEntry>,
+    pub(super) newest: VecDeque<StoredEntry>,
     /// Reversed proceeds that the balance did not cover. Since feature level 20.
     #[serde(default, skip_serializing_if = "is_default")]
     pub(super) owed: i64,
@@ -66,7 +66,7 @@ pub(super) struct Wallet {
 
 /// A movement, in some seventy bytes.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub(super) struct KeptEntry {
+pub(super) struct StoredEntry {
     pub(super) movement_id: Uuid,
     pub(super) at: Timestamp,
     pub(super) movement: Movement,
@@ -78,13 +78,13 @@ pub(super) struct KeptEntry {
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub(super) struct KeptQuote {
+pub(super) struct StoredQuote {
     pub(super) quoted: Quoted,
     pub(super) rate: Rate,
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub(super) struct KeptPayment {
+pub(super) struct StoredPayment {
     pub(super) payment: Payment,
     /// For the exchange that follows it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -94,7 +94,7 @@ pub(super) struct KeptPayment {
     pub(super) reference: Option<String>,
 }
 
-impl KeptPayment {
+impl StoredPayment {
     /// Whether it is one of those of which there may be only a few.
     pub(super) fn counts(&self) -> bool {
         self.payment.detail.is_none()
@@ -104,7 +104,7 @@ impl KeptPayment {
 impl Person {
     /// The sum of all holds in a currency.
     fn set_aside(&self, currency: Currency) -> i64 {
-        let paid_out = self.payments.iter().map(|kept| &kept.payment);
+        let paid_out = self.payments.iter().map(|stored| &stored.payment);
         let paid_out = paid_out.filter(|payment| payment.stage == PaymentStage::PayingOut);
         let all = paid_out.map(|payment| payment.money);
         let all = all.chain(self.reserved.iter().map(|reserved| reserved.money));
@@ -124,7 +124,7 @@ impl Wallet {
         }
     }
 
-    pub(super) fn remember(&mut self, entry: KeptEntry) {
+    pub(super) fn remember(&mut self, entry: StoredEntry) {
         self.movements += 1;
         if self.newest.len() >= ENTRIES_LISTED_MAX {
             self.newest.pop_front();
@@ -136,16 +136,16 @@ impl Wallet {
     pub(super) fn entries(&self, currency: Currency) -> Vec<Entry> {
         let newest = self.newest.iter().rev();
         newest
-            .map(|kept| Entry {
-                movement_id: kept.movement_id,
-                at: kept.at.into(),
-                movement: kept.movement,
+            .map(|stored| Entry {
+                movement_id: stored.movement_id,
+                at: stored.at.into(),
+                movement: stored.movement,
                 change: Money {
-                    minor: kept.minor,
+                    minor: stored.minor,
                     currency,
                 },
-                with: kept.with,
-                note: kept.note.as_deref().map(str::to_owned),
+                with: stored.with,
+                note: stored.note.as_deref().map(str::to_owned),
             })
             .collect()
     }
@@ -172,12 +172,12 @@ impl WalletSlot {
             let Named(person) = &**person;
             let below = |wallet: &Wallet| wallet.available < 0 || wallet.held < 0;
             if let Some((currency, _)) = person.wallets.iter().find(|(_, wallet)| below(wallet)) {
-                return Err(format!("{user} has less than nothing in {currency}"));
+                return Err(format!("{user} has a negative balance in {currency}"));
             }
             let is_off = |currency, held| person.set_aside(currency) != held;
             if let Some((currency, _)) = person.wallets.iter().find(|(c, w)| is_off(**c, w.held)) {
                 return Err(format!(
-                    "{user} has money set aside for nothing in {currency}"
+                    "{user} has a held balance that differs from their reservations in {currency}"
                 ));
             }
         }

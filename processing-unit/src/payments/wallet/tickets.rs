@@ -31,7 +31,9 @@ impl WalletSpace {
         money: Money,
     ) {
         let user = UserId(message.to);
-        let reserved = self.known(user).map_or(0, |person| person.reserved.len());
+        let reserved = self
+            .find_person(user)
+            .map_or(0, |person| person.reserved.len());
         let is_there = reserved < ORDERS_RESERVED_MAX
             && check_amount("money", money).is_ok()
             && self.check_funds(user, money).is_ok();
@@ -69,7 +71,7 @@ impl WalletSpace {
     fn take_reserved(&mut self, user: UserId, order_id: HoldId, money: Money) -> i64 {
         let is_for_it =
             |one: &Reserved| one.order_id == order_id && one.money.currency == money.currency;
-        let known = self.known(user);
+        let known = self.find_person(user);
         if !known.is_some_and(|person| person.reserved.iter().any(is_for_it)) {
             return 0;
         }

@@ -60,7 +60,7 @@ impl Packed {
 
 impl BoxOfficeSpace {
     /// The events of a slot, with their start times.
-    pub(crate) fn beginnings_in(&self, slot: Slot) -> impl Iterator<Item = (EventId, Timestamp)> {
+    pub(crate) fn start_times_in(&self, slot: Slot) -> impl Iterator<Item = (EventId, Timestamp)> {
         let events = self.slots.get(slot).into_iter().flatten();
         events.map(|(event_id, event)| (*event_id, event.terms.starts_at))
     }

@@ -93,26 +93,30 @@ pub(super) fn choose(
     let mut passes = [Progress::default(); 2];
     let pass_count = 1 + usize::from(index.layout.has_poor_view);
     while size > 0 {
-        let shunned = if wheelchairs > 0 {
+        let excluded_marks = if wheelchairs > 0 {
             0
         } else {
             ACCESSIBLE | COMPANION
         };
-        let searches = passes.iter_mut().zip([shunned | POOR_VIEW, shunned]);
-        let found = searches.take(pass_count).find_map(|(progress, shunned)| {
-            let mut search = Search {
-                index,
-                seats,
-                party,
-                size,
-                wheelchairs,
-                shunned,
-                chosen: &chosen,
-                progress,
-                effort,
-            };
-            search.best()
-        });
+        let searches = passes
+            .iter_mut()
+            .zip([excluded_marks | POOR_VIEW, excluded_marks]);
+        let found = searches
+            .take(pass_count)
+            .find_map(|(progress, excluded_marks)| {
+                let mut search = Search {
+                    index,
+                    seats,
+                    party,
+                    size,
+                    wheelchairs,
+                    excluded_marks,
+                    chosen: &chosen,
+                    progress,
+                    effort,
+                };
+                search.best()
+            });
         let searched = (size, wheelchairs);
         match found {
             Some(found) if size == party.size => return Some(found),
@@ -165,7 +169,7 @@ struct Search<'a> {
     size: u32,
     wheelchairs: u32,
     /// Seats with one of these marks count as taken.
-    shunned: u8,
+    excluded_marks: u8,
     /// So do the seats of the party's earlier pieces, ascending.
     chosen: &'a [SeatIndex],
     progress: &'a mut Progress,
@@ -264,7 +268,7 @@ impl<'a> Search<'a> {
             *prices.start() <= seats.price_max && seats.price_min <= *prices.end()
         };
         let suits = (self.wheelchairs == 0 || seats.has_accessible)
-            && (self.shunned & POOR_VIEW == 0 || seats.has_good_view)
+            && (self.excluded_marks & POOR_VIEW == 0 || seats.has_good_view)
             && self.party.prices.as_ref().is_none_or(is_priced);
         if suits { seats.longest } else { 0 }
     }
@@ -448,7 +452,7 @@ impl<'a> Search<'a> {
     fn suits(&self, row_number: usize, seat: SeatIndex, chosen: &[SeatIndex]) -> bool {
         let layout = &self.index.layout;
         let prices = self.party.prices.as_ref();
-        layout.marks(seat) & self.shunned == 0
+        layout.marks(seat) & self.excluded_marks == 0
             && prices.is_none_or(|prices| prices.contains(&layout.price_in(row_number, seat)))
             && chosen.binary_search(&seat).is_err()
     }

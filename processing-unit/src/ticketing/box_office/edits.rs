@@ -60,9 +60,9 @@ impl BoxOfficeSpace {
         index.sizes.file = file_bytes(&file);
         *event.file_mut() = file;
         if is_other {
-            let kept = Arc::make_mut(&mut event.terms);
-            let sections = std::mem::take(&mut kept.sections);
-            *kept = NewEvent { sections, ..terms };
+            let stored_terms = Arc::make_mut(&mut event.terms);
+            let sections = std::mem::take(&mut stored_terms.sections);
+            *stored_terms = NewEvent { sections, ..terms };
             event.emit_terms(context, Box::default());
             let terms = Arc::clone(&event.terms);
             self.listed.change_marks(event_id, terms.marks());
@@ -134,7 +134,7 @@ impl BoxOfficeSpace {
             return;
         };
         let old = &index.layout;
-        let (mut priced, mut kept) = (Vec::new(), Vec::new());
+        let (mut priced, mut stored_terms) = (Vec::new(), Vec::new());
         let old_prices = old.all_prices();
         for (seat, price) in (0..).zip(new.all_prices().iter()) {
             let is_new = seat >= old.seats();
@@ -146,7 +146,7 @@ impl BoxOfficeSpace {
             }
             let seat_use = new.use_of(seat);
             if seat_use != old.use_of(seat) && !event.is_occupied(seat) {
-                kept.push((seat, seat_use));
+                stored_terms.push((seat, seat_use));
                 if let Some(state) = event.seats.get_mut(seat as usize) {
                     *state = if seat_use == SeatUse::OnSale {
                         Seat::FREE
@@ -165,7 +165,7 @@ impl BoxOfficeSpace {
         index.set_layout(event, new);
         index.sizes.hall = bytes;
         event.emit_terms(context, priced.into());
-        event.emit_off_sale_seats(context, &kept);
+        event.emit_off_sale_seats(context, &stored_terms);
     }
 }
 

@@ -30,11 +30,11 @@ pub(super) fn choose(
     let mut with_orphan = None;
     for section in sections {
         let place = index.layout.parts.get(section as usize)?;
-        if !may_help(&index.part_runs[section as usize], quantity, with_orphan) {
+        if !may_improve(&index.part_runs[section as usize], quantity, with_orphan) {
             continue;
         }
         for row_number in place.rows.clone() {
-            if !may_help(&index.row_runs[row_number as usize], quantity, with_orphan) {
+            if !may_improve(&index.row_runs[row_number as usize], quantity, with_orphan) {
                 continue;
             }
             let row = &index.layout.rows[row_number as usize].seats;
@@ -49,7 +49,7 @@ pub(super) fn choose(
 }
 
 /// Whether these runs may have a placement better than the one found so far.
-fn may_help(runs: &FreeRuns, quantity: u32, with_orphan: Option<SeatIndex>) -> bool {
+fn may_improve(runs: &FreeRuns, quantity: u32, with_orphan: Option<SeatIndex>) -> bool {
     runs.may_seat_without_orphan(quantity) || with_orphan.is_none() && runs.may_seat(quantity)
 }
 

@@ -72,7 +72,7 @@ impl BoxOfficeSpace {
         let number = event.holds.next_number();
         let mut labels = Vec::with_capacity(seats.len());
         let mut total = 0;
-        event.free_kept(context, index, &seats);
+        event.free_off_sale(context, index, &seats);
         for (place, seat) in seats.iter().enumerate() {
             match pricing {
                 Pricing::Usual if event.has_fixed_prices() => {

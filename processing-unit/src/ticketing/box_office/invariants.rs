@@ -25,7 +25,7 @@ impl BoxOfficeSpace {
         let mut invoice_erasures = Deadlines::default();
         for (slot, state) in self.slots.iter() {
             for (event_id, event) in state {
-                let wrong = |what: String| format!("event {event_id}: {what}");
+                let wrong = |problem: String| format!("event {event_id}: {problem}");
                 if Slot::of(event_id.0) != slot {
                     return Err(wrong(format!("is in slot {slot}, not its own")));
                 }
@@ -40,7 +40,7 @@ impl BoxOfficeSpace {
                 };
                 let recounted = EventIndex::new(event);
                 index.check_equals(&recounted).map_err(wrong)?;
-                event.check_kept(&recounted).map_err(wrong)?;
+                event.check_off_sale(&recounted).map_err(wrong)?;
                 let limit = event.terms.max_seats_per_buyer;
                 // An edit may have lowered the limit, and counter sales are exempt from it.
                 if event.file().version == 0
@@ -72,13 +72,15 @@ impl Event {
     }
 
     /// Checks that the kept seats are exactly the unoccupied seats that are not on sale.
-    fn check_kept(&self, index: &EventIndex) -> Result<(), String> {
+    fn check_off_sale(&self, index: &EventIndex) -> Result<(), String> {
         let is_wrong = |(seat, state): &(u32, &Seat)| match index.layout.use_of(*seat) {
             SeatUse::OnSale => **state == Seat::KEPT,
             SeatUse::HeldBack | SeatUse::TakenOut => state.is_free(),
         };
         match (0..).zip(self.seats.iter()).find(is_wrong) {
-            Some((seat, _)) => Err(format!("seat {seat} is not as the hall says")),
+            Some((seat, _)) => Err(format!(
+                "seat {seat} has a state that contradicts the seating plan"
+            )),
             None => Ok(()),
         }
     }

@@ -259,7 +259,7 @@ pub struct TicketView {
 
 /// Why a command was rejected. Each variant maps to one stable code of the client protocol.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the messages say it")]
+#[expect(missing_docs, reason = "the messages document the variants")]
 pub enum Rejection {
     #[error("there is no such event")]
     EventNotFound,

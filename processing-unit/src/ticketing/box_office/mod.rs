@@ -70,4 +70,4 @@ pub use totals::SaleTotals;
 
 pub(crate) use best_available::Effort;
 pub(crate) use organiser::{Occupant, Offer};
-pub(crate) use returns::{GoodTicket, SaleOfPayment};
+pub(crate) use returns::{SaleOfPayment, ValidTicket};

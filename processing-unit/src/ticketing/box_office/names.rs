@@ -308,7 +308,7 @@ mod tests {
     }
 
     #[test]
-    fn names_whose_hashes_collide_are_told_apart() {
+    fn names_whose_hashes_collide_stay_distinct() {
         let row = |number: u32| Row {
             name: format!("r{}", number.wrapping_mul(2_654_435_761)),
             seats: RowSeats::Count(1),

@@ -11,25 +11,25 @@ use crate::messages::Context;
 
 impl Event {
     /// Marks as kept those of `seats` that are free and not on sale.
-    pub(super) fn keep(
+    pub(super) fn mark_off_sale(
         &mut self,
         context: Context,
         index: &mut EventIndex,
         seats: impl Iterator<Item = SeatIndex>,
     ) {
-        let mut kept = Vec::new();
+        let mut off_sale = Vec::new();
         for seat in seats {
             let seat_use = index.layout.use_of(seat);
             if seat_use != SeatUse::OnSale && self.occupancy(seat) == Some(Occupancy::Free) {
-                self.turn(index, seat, (Seat::KEPT, SeatMove::FreeToKept));
-                kept.push((seat, seat_use));
+                self.set_seat_state(index, seat, (Seat::KEPT, SeatMove::FreeToKept));
+                off_sale.push((seat, seat_use));
             }
         }
-        self.emit_off_sale_seats(context, &kept);
+        self.emit_off_sale_seats(context, &off_sale);
     }
 
     /// Frees those of `seats` that are kept, for a hold that follows immediately.
-    pub(super) fn free_kept(
+    pub(super) fn free_off_sale(
         &mut self,
         context: Context,
         index: &mut EventIndex,
@@ -40,7 +40,7 @@ impl Event {
             if index.layout.use_of(*seat) != SeatUse::OnSale
                 && self.occupancy(*seat) == Some(Occupancy::Kept)
             {
-                self.turn(index, *seat, (Seat::FREE, SeatMove::KeptToFree));
+                self.set_seat_state(index, *seat, (Seat::FREE, SeatMove::KeptToFree));
                 freed.push((*seat, SeatUse::OnSale));
             }
         }
@@ -48,7 +48,7 @@ impl Event {
     }
 
     /// Sets a seat's state and updates the counters.
-    pub(super) fn turn(
+    pub(super) fn set_seat_state(
         &mut self,
         index: &mut EventIndex,
         seat: SeatIndex,
@@ -65,8 +65,8 @@ impl Event {
             return;
         }
         for seat_use in [SeatUse::OnSale, SeatUse::HeldBack, SeatUse::TakenOut] {
-            let those = seats.iter().filter(|(_, own)| *own == seat_use);
-            let seats: Box<[SeatIndex]> = those.map(|(seat, _)| *seat).collect();
+            let matching = seats.iter().filter(|(_, own)| *own == seat_use);
+            let seats: Box<[SeatIndex]> = matching.map(|(seat, _)| *seat).collect();
             if !seats.is_empty() {
                 let event_id = self.terms.event_id;
                 context.emit(Change::SeatsKept {

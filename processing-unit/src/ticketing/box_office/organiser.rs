@@ -12,7 +12,7 @@ use super::messages::{
 };
 use super::pricing::{AT_COUNTER, Pricing};
 use super::query::hold_view;
-use super::returns::GoodTicket;
+use super::returns::ValidTicket;
 use super::sale::find_open;
 use super::seat::Occupancy;
 use super::space::{BoxOfficeSpace, EventWriter};
@@ -39,7 +39,7 @@ pub(crate) enum Occupant {
     /// The hold, with all its seats.
     Hold(UserId, HoldView),
     /// The tickets of one confirmed hold whose seats are removed.
-    Tickets(Vec<GoodTicket>),
+    Tickets(Vec<ValidTicket>),
 }
 
 impl BoxOfficeSpace {
@@ -187,7 +187,7 @@ impl BoxOfficeSpace {
             .and_then(|number| event.holds.get(*number));
         let seats = hold.map(|hold| hold.seats.clone()).unwrap_or_default();
         for (seat, agreed) in seats.into_iter().zip(prices) {
-            event.agree_anew(index, seat, agreed);
+            event.reprice(index, seat, agreed);
         }
     }
 
@@ -213,14 +213,14 @@ impl BoxOfficeSpace {
                     .tickets
                     .iter()
                     .filter(|ticket| is_out(ticket.seat));
-                let good = tickets.filter_map(|ticket| {
+                let valid = tickets.filter_map(|ticket| {
                     self.ticket(
                         event_id,
                         &index.layout.label(&event.terms, ticket.seat),
                         ticket.ticket_id,
                     )
                 });
-                Occupant::Tickets(good.collect())
+                Occupant::Tickets(valid.collect())
             }
             Occupancy::Free | Occupancy::Kept => return None,
         };
@@ -241,13 +241,13 @@ impl BoxOfficeSpace {
     pub(crate) fn equal_seats(
         &self,
         event_id: EventId,
-        tickets: &[GoodTicket],
+        tickets: &[ValidTicket],
     ) -> Option<Vec<String>> {
         let (event, index) = self.event(event_id)?;
         let layout = &index.layout;
         let seats = tickets
             .iter()
-            .map(|good| layout.seat(&event.terms, &good.ticket.seat));
+            .map(|valid| layout.seat(&event.terms, &valid.ticket.seat));
         let seats: Vec<SeatIndex> = seats.collect::<Option<_>>()?;
         let price = seats.iter().map(|seat| layout.price(*seat)).max()?;
         let chosen = [price, i64::MAX].into_iter().find_map(|most| {
@@ -269,8 +269,8 @@ impl BoxOfficeSpace {
             best_available::choose(index, &event.seats, &party, &mut effort)
         })?;
         let is_worse = |marks: u8| marks & POOR_VIEW != 0;
-        let had_it = seats.iter().all(|seat| is_worse(layout.marks(*seat)));
-        let is_equal = had_it || !chosen.iter().any(|seat| is_worse(layout.marks(*seat)));
+        let were_all_worse = seats.iter().all(|seat| is_worse(layout.marks(*seat)));
+        let is_equal = were_all_worse || !chosen.iter().any(|seat| is_worse(layout.marks(*seat)));
         is_equal.then(|| {
             chosen
                 .iter()
@@ -288,7 +288,7 @@ impl BoxOfficeSpace {
         &mut self,
         context: Context,
         event_id: EventId,
-        old: &[GoodTicket],
+        old: &[ValidTicket],
         to: &[String],
     ) -> Result<(HoldId, Vec<TicketView>), Rejection> {
         let (event, index) = self.event(event_id).ok_or(Rejection::EventNotFound)?;
@@ -298,14 +298,14 @@ impl BoxOfficeSpace {
         event.check_free(index, Requester::Organiser, &seats)?;
         let had = old
             .iter()
-            .filter_map(|good| index.layout.seat(&event.terms, &good.ticket.seat));
+            .filter_map(|valid| index.layout.seat(&event.terms, &valid.ticket.seat));
         let original_buyers = had.clone().map(|seat| event.original_buyer(seat));
         let original_buyers: Vec<_> = seats.iter().copied().zip(original_buyers).collect();
         let agreed: Vec<_> = had.map(|seat| event.agreed(&index.layout, seat)).collect();
         if let Some(EventWriter { event, index, .. }) = self.writer(event_id) {
             event.fix_prices(&index.layout);
         }
-        let ids: Vec<_> = old.iter().map(|good| good.ticket.ticket_id).collect();
+        let ids: Vec<_> = old.iter().map(|valid| valid.ticket.ticket_id).collect();
         self.end_tickets(context, (event_id, first.hold_id), &ids, TicketEnd::Moved);
         let reference = first.payment_reference.clone();
         let (held, tickets) = self.sell(

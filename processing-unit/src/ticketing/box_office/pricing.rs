@@ -65,12 +65,12 @@ impl Event {
         }
     }
 
-    fn noted(&self, seat: SeatIndex) -> Option<&AgreedPrice> {
+    fn recorded_price(&self, seat: SeatIndex) -> Option<&AgreedPrice> {
         self.head.extras.as_ref()?.agreed.get(seat as usize)
     }
 
     pub(super) fn agreed(&self, layout: &Layout, seat: SeatIndex) -> AgreedPrice {
-        self.noted(seat)
+        self.recorded_price(seat)
             .copied()
             .unwrap_or_else(|| AgreedPrice::at(layout.price(seat)))
     }
@@ -82,12 +82,12 @@ impl Event {
 
     /// Like `price`, for a seat whose row is known.
     pub(super) fn price_in(&self, layout: &Layout, row_number: usize, seat: SeatIndex) -> i64 {
-        self.noted(seat)
+        self.recorded_price(seat)
             .map_or_else(|| layout.price_in(row_number, seat), |agreed| agreed.price)
     }
 
     pub(super) fn code_of(&self, seat: SeatIndex) -> u16 {
-        self.noted(seat).map_or(0, |agreed| agreed.code)
+        self.recorded_price(seat).map_or(0, |agreed| agreed.code)
     }
 
     /// Starts storing a price per seat, so that held and sold seats keep their price when the price list changes.
@@ -102,7 +102,7 @@ impl Event {
     }
 
     pub(super) fn has_fixed_prices(&self) -> bool {
-        self.noted(0).is_some()
+        self.recorded_price(0).is_some()
     }
 
     pub(super) fn agree(&mut self, seat: SeatIndex, agreed: AgreedPrice) {
@@ -113,12 +113,7 @@ impl Event {
     }
 
     /// Like `agree`, for a held or sold seat: also updates the usage counts of codes.
-    pub(super) fn agree_anew(
-        &mut self,
-        index: &mut EventIndex,
-        seat: SeatIndex,
-        agreed: AgreedPrice,
-    ) {
+    pub(super) fn reprice(&mut self, index: &mut EventIndex, seat: SeatIndex, agreed: AgreedPrice) {
         count_code(&mut index.code_uses, self.code_of(seat), false);
         self.agree(seat, agreed);
         count_code(&mut index.code_uses, self.code_of(seat), true);
@@ -207,7 +202,7 @@ impl Event {
 
     /// Prices seats that were paid for after their hold ended. They keep their previous prices, unless another buyer has
     /// since held them at different prices. In that case the amount paid is split in proportion to the list prices.
-    pub(super) fn shared_out(
+    pub(super) fn late_payment_prices(
         &self,
         layout: &Layout,
         seats: &[SeatIndex],

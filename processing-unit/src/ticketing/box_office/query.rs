@@ -17,7 +17,7 @@ use crate::common::signatures::Mark;
 use crate::ids::{EventId, UserId};
 
 /// The rows found by earlier parts of a query, and the key after which to continue.
-fn begun<T>(
+fn earlier_rows<T>(
     before: Option<Part<Answer>>,
     rows: impl FnOnce(Answer) -> Option<Vec<T>>,
 ) -> (Vec<T>, Option<u128>) {
@@ -106,7 +106,7 @@ impl BoxOfficeSpace {
         limit: usize,
         before: Option<Part<Answer>>,
     ) -> Part<Answer> {
-        let (mut rows, looked_upto) = begun(before, |answer| match answer {
+        let (mut rows, looked_upto) = earlier_rows(before, |answer| match answer {
             Answer::Events(rows) => Some(rows),
             _ => None,
         });
@@ -134,7 +134,7 @@ impl BoxOfficeSpace {
     }
 
     fn holds_of(&self, buyer: UserId, limit: usize, before: Option<Part<Answer>>) -> Part<Answer> {
-        let (mut rows, looked_upto) = begun(before, |answer| match answer {
+        let (mut rows, looked_upto) = earlier_rows(before, |answer| match answer {
             Answer::HoldsOf(rows) => Some(rows),
             _ => None,
         });
@@ -162,7 +162,7 @@ impl BoxOfficeSpace {
         limit: usize,
         before: Option<Part<Answer>>,
     ) -> Part<Answer> {
-        let (mut rows, looked_upto) = begun(before, |answer| match answer {
+        let (mut rows, looked_upto) = earlier_rows(before, |answer| match answer {
             Answer::TicketsOf(rows) => Some(rows),
             _ => None,
         });
@@ -327,7 +327,7 @@ fn ticket_rows(
     limit: usize,
     before: Option<Part<Answer>>,
 ) -> Part<Answer> {
-    let before = begun(before, |answer| match answer {
+    let before = earlier_rows(before, |answer| match answer {
         Answer::Tickets(rows) => rows,
         _ => None,
     });
@@ -358,7 +358,7 @@ fn hold_rows(
     limit: usize,
     before: Option<Part<Answer>>,
 ) -> Part<Answer> {
-    let before = begun(before, |answer| match answer {
+    let before = earlier_rows(before, |answer| match answer {
         Answer::Holds(rows) => rows,
         _ => None,
     });

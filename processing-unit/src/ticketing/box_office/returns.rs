@@ -27,7 +27,7 @@ const TRANSFERRED: &str = "passed on";
 
 /// A valid ticket.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct GoodTicket {
+pub(crate) struct ValidTicket {
     pub(crate) hold_id: HoldId,
     pub(crate) buyer: UserId,
     pub(crate) payment_reference: String,
@@ -194,7 +194,7 @@ impl BoxOfficeSpace {
     }
 
     /// Sets a new expiry for an open hold.
-    pub(crate) fn lengthen(
+    pub(crate) fn extend_hold(
         &mut self,
         context: Context,
         event_id: EventId,
@@ -231,18 +231,18 @@ impl BoxOfficeSpace {
         event_id: EventId,
         seat: &str,
         ticket_id: TicketId,
-    ) -> Option<GoodTicket> {
+    ) -> Option<ValidTicket> {
         let (event, index) = self.event(event_id)?;
         let seat = index.layout.seat(&event.terms, seat)?;
         let Occupancy::Sold(number) = event.seats.get(seat as usize)?.occupancy() else {
             return None;
         };
         let sale = event.sales.get(number as usize)?;
-        let is_it = sale
+        let is_valid = sale
             .tickets
             .iter()
             .any(|ticket| ticket.ticket_id == ticket_id);
-        is_it.then(|| GoodTicket {
+        is_valid.then(|| ValidTicket {
             hold_id: sale.hold_id,
             buyer: sale.buyer,
             payment_reference: sale.payment_reference.to_string(),
@@ -288,7 +288,7 @@ impl BoxOfficeSpace {
         }
         for ticket in &mut ended {
             ticket.price = event.price(&index.layout, ticket.seat);
-            event.turn(index, ticket.seat, (Seat::FREE, SeatMove::SoldToFree));
+            event.set_seat_state(index, ticket.seat, (Seat::FREE, SeatMove::SoldToFree));
             event.clear_original_buyer(index, ticket.seat);
         }
         index.buyers.take_back(buyer, ended.len() as u32);
@@ -301,7 +301,7 @@ impl BoxOfficeSpace {
             end,
             left,
         });
-        event.keep(context, index, ended.iter().map(|ticket| ticket.seat));
+        event.mark_off_sale(context, index, ended.iter().map(|ticket| ticket.seat));
         ids
     }
 
@@ -313,20 +313,20 @@ impl BoxOfficeSpace {
         &mut self,
         context: Context,
         event_id: EventId,
-        good: &GoodTicket,
+        valid: &ValidTicket,
         to: UserId,
     ) -> Result<(HoldId, TicketView), Rejection> {
         let (event, index) = self.event(event_id).ok_or(Rejection::EventNotFound)?;
         event.check_limit(index.buyers.seats_of(to), 1)?;
-        let seat = index.layout.seat(&event.terms, &good.ticket.seat);
+        let seat = index.layout.seat(&event.terms, &valid.ticket.seat);
         let seat = seat.ok_or(Rejection::HoldNotFound)?;
-        let original_buyer = event.original_buyer(seat).unwrap_or(good.buyer);
-        let (ticket_id, end) = (good.ticket.ticket_id, TicketEnd::PassedOn);
-        self.end_tickets(context, (event_id, good.hold_id), &[ticket_id], end);
+        let original_buyer = event.original_buyer(seat).unwrap_or(valid.buyer);
+        let (ticket_id, end) = (valid.ticket.ticket_id, TicketEnd::PassedOn);
+        self.end_tickets(context, (event_id, valid.hold_id), &[ticket_id], end);
         // The payment reference belongs to the original buyer, so the recipient does not get it.
         let reference = match context.feature_level() >= LEVEL_TICKETS {
             true => TRANSFERRED.to_owned(),
-            false => good.payment_reference.clone(),
+            false => valid.payment_reference.clone(),
         };
         let seats = (SmallVec::from_slice(&[seat]), Pricing::AsBefore);
         let (held, mut tickets) = self.sell(context, (event_id, to), seats, reference)?;

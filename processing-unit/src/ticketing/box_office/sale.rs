@@ -70,12 +70,12 @@ impl BoxOfficeSpace {
         check_quantity("seats", labels.len())?;
         let seats = find_seats(event, index, labels)?;
         let sale = seats.first().and_then(|seat| event.sale_at(*seat));
-        let is_it = |sale: &&Sale| {
+        let is_same_sale = |sale: &&Sale| {
             sale.buyer == buyer
                 && *sale.payment_reference == *payment_reference
                 && sale.tickets.iter().map(|ticket| ticket.seat).eq(seats)
         };
-        if let Some(sale) = sale.filter(is_it) {
+        if let Some(sale) = sale.filter(is_same_sale) {
             return Ok(Reply::AlreadyConfirmed(sale_view(event, index, sale)));
         }
         let seat_request = SeatRequest {
@@ -91,7 +91,7 @@ impl BoxOfficeSpace {
             Requester::Buyer(buyer),
             &seat_request,
         )?;
-        let agreed = event.shared_out(&index.layout, &seats, paid);
+        let agreed = event.late_payment_prices(&index.layout, &seats, paid);
         if context.feature_level() >= LEVEL_TERMS {
             // The expired hold no longer counted towards its code's limit.
             event.check_code_seats(index, agreed.iter().map(|agreed| agreed.code))?;
@@ -236,7 +236,7 @@ impl EventWriter<'_> {
         self.index.remove_hold(number, &hold);
         for seat in &hold.seats {
             self.event
-                .turn(self.index, *seat, (Seat::FREE, SeatMove::HeldToFree));
+                .set_seat_state(self.index, *seat, (Seat::FREE, SeatMove::HeldToFree));
         }
         if reason == ReleaseReason::Expired {
             let forgotten = self.event.expired.remember(hold.hold_id, hold.buyer);
@@ -253,7 +253,8 @@ impl EventWriter<'_> {
             seats: hold.seats.clone(),
             reason,
         });
-        self.event.keep(context, self.index, hold.seats.into_iter());
+        self.event
+            .mark_off_sale(context, self.index, hold.seats.into_iter());
         Some(returned)
     }
 }

@@ -81,11 +81,11 @@ impl BoxOfficeSpace {
                 buyer,
                 seats,
             } => {
-                let wish = SeatRequest {
+                let request = SeatRequest {
                     seats,
                     ..SeatRequest::default()
                 };
-                self.hold_requested(context, event_id, buyer, &wish)
+                self.hold_requested(context, event_id, buyer, &request)
                     .map(Reply::from)
             }
             Command::HoldBestAvailable {
@@ -94,20 +94,20 @@ impl BoxOfficeSpace {
                 section,
                 quantity,
             } => {
-                let wish = SeatRequest {
+                let request = SeatRequest {
                     section,
                     quantity: Some(quantity),
                     ..SeatRequest::default()
                 };
-                self.hold_requested(context, event_id, buyer, &wish)
+                self.hold_requested(context, event_id, buyer, &request)
                     .map(Reply::from)
             }
             Command::Hold {
                 event_id,
                 buyer,
-                wish,
+                wish: request,
             } => self
-                .hold_requested(context, event_id, buyer, &wish)
+                .hold_requested(context, event_id, buyer, &request)
                 .map(Reply::from),
             Command::Confirm {
                 event_id,
@@ -169,7 +169,7 @@ impl BoxOfficeSpace {
         let slot = self.slots.get_mut(Slot::of(event_id.0));
         slot.insert(event_id, Arc::new(event));
         if let Some(EventWriter { event, index, .. }) = self.writer(event_id) {
-            event.keep(context, index, 0..seats as u32);
+            event.mark_off_sale(context, index, 0..seats as u32);
         }
         Ok(Reply::EventCreated {
             event_id,

@@ -180,7 +180,7 @@ fn check_row(row: &Row, repeat: Option<u32>) -> Result<(), Rejection> {
 fn check_plan(plan: &RowPlan) -> Result<(), Rejection> {
     if ![plan.labels.len(), plan.points.len()]
         .iter()
-        .all(|said| [0, plan.count as usize].contains(said))
+        .all(|length| [0, plan.count as usize].contains(length))
     {
         return Err(invalid("rows.points", "one for each seat"));
     }

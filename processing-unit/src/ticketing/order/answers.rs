@@ -15,7 +15,7 @@ use crate::ticketing::show::model::Right;
 /// The page size of a list of orders.
 const ORDERS_LISTED_MAX: usize = 100;
 /// The most orders that one query scans.
-const LOOKED_MAX: usize = 20_000;
+const ORDERS_SCANNED_MAX: usize = 20_000;
 /// The most seats in [`Query::SeatKinds`].
 const SEAT_KINDS_MAX: usize = 1_000;
 
@@ -51,16 +51,16 @@ impl OrderSpace {
                 let ended = among.iter().copied();
                 Answer::Cancelled(ended.filter(|event| self.is_cancelled(*event)).collect())
             }
-            Query::OfEvent { asked, by } => {
-                let may = |right| sales.may(asked.event_id, *by, right);
+            Query::OfEvent { asked: request, by } => {
+                let may = |right| sales.may(request.event_id, *by, right);
                 if !by.is_manager && !may(Right::Orders) && !may(Right::Refunds) {
                     return Answer::Forbidden {};
                 }
-                let mut told = self.of_event(*asked);
-                let orders = told.orders.into_iter();
+                let mut page = self.of_event(*request);
+                let orders = page.orders.into_iter();
                 let seen = orders.map(|order| order.seen_by_host());
-                told.orders = seen.collect();
-                Answer::OfEvent(told)
+                page.orders = seen.collect();
+                Answer::OfEvent(page)
             }
             Query::About { among } => Answer::About(
                 among
@@ -73,10 +73,10 @@ impl OrderSpace {
                 seat,
                 ticket_id,
             } => {
-                let good = sales.ticket(*event_id, seat, *ticket_id);
-                Answer::Ticket(good.map(|good| TicketHolder {
-                    holder: good.buyer,
-                    price: good.ticket.price,
+                let valid = sales.ticket(*event_id, seat, *ticket_id);
+                Answer::Ticket(valid.map(|valid| TicketHolder {
+                    holder: valid.buyer,
+                    price: valid.ticket.price,
                     group: sales.group_of(*event_id, seat),
                     kind: sales.kind_of(*event_id, seat).unwrap_or_default(),
                 }))
@@ -105,14 +105,14 @@ impl OrderSpace {
         let newest = event.orders.last().map(|Named(order)| order.ordered_at.0);
         let mut next = request.before.unwrap_or(total).min(total);
         let mut orders = Vec::new();
-        let mut looked = 0;
-        while next > 0 && orders.len() < ORDERS_LISTED_MAX && looked < LOOKED_MAX {
+        let mut scanned = 0;
+        while next > 0 && orders.len() < ORDERS_LISTED_MAX && scanned < ORDERS_SCANNED_MAX {
             next -= 1;
-            looked += 1;
+            scanned += 1;
             let Some(Named(order)) = event.orders.get(next as usize) else {
                 break;
             };
-            if !request.needing_somebody || order.needs_somebody(newest.unwrap_or_default()) {
+            if !request.needing_somebody || order.needs_attention(newest.unwrap_or_default()) {
                 orders.push((**order).clone());
             }
         }

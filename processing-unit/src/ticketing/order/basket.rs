@@ -213,7 +213,7 @@ impl OrderSpace {
                 }
                 None
             }
-            false => Some(self.hold_anew(context, sales, (buyer, &hold), &seats)?),
+            false => Some(self.move_to_new_hold(context, sales, (buyer, &hold), &seats)?),
         };
         Ok(Done::Left(match rest {
             None => SeatsLeft::default(),
@@ -226,7 +226,7 @@ impl OrderSpace {
     }
 
     /// Moves a hold's seats, except `without`, to a new hold with the same expiry, and ends the old hold's order.
-    fn hold_anew(
+    fn move_to_new_hold(
         &mut self,
         context: Context,
         sales: &mut Sales,
@@ -245,7 +245,7 @@ impl OrderSpace {
                 .join_holds(context, event_id, &[hold.hold_id], buyer, without)?;
         sales
             .box_office
-            .lengthen(context, event_id, joined.hold_id, until);
+            .extend_hold(context, event_id, joined.hold_id, until);
         if let Some(number) = number {
             self.replace(context, (event_id, number), Some(joined.hold_id));
         }
@@ -277,7 +277,7 @@ impl OrderSpace {
                 if !context.may_open_job() || !context.may_request() {
                     return Err(Rejection::Busy {});
                 }
-                hold = self.hold_anew(context, sales, (buyer, &hold), &[])?;
+                hold = self.move_to_new_hold(context, sales, (buyer, &hold), &[])?;
             }
             sales
                 .box_office
@@ -334,7 +334,7 @@ impl OrderSpace {
             enqueue_job(context, order.event_id, close);
         }
         self.end_paying(context, &mut order, Stage::Lapsed);
-        self.keep(context, number, &order);
+        self.store(context, number, &order);
     }
 }
 

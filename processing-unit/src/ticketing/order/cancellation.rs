@@ -50,10 +50,16 @@ impl OrderSpace {
         match order.filter(|(_, order)| order.stage == Stage::Paid) {
             Some((number, order)) => {
                 let order = order.clone();
-                let those = order.tickets.iter();
-                let those = those.filter(|ticket| tickets.contains(&ticket.ticket_id));
-                let those: Vec<_> = those.cloned().collect();
-                self.end(context, sales, (order, number), &those, ((100, end), false));
+                let matching = order.tickets.iter();
+                let matching = matching.filter(|ticket| tickets.contains(&ticket.ticket_id));
+                let matching: Vec<_> = matching.cloned().collect();
+                self.end(
+                    context,
+                    sales,
+                    (order, number),
+                    &matching,
+                    ((100, end), false),
+                );
             }
             None => {
                 sales.end_tickets(context, (event_id, hold_id), tickets, end);

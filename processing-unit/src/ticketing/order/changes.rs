@@ -42,7 +42,7 @@ pub struct Admission {
 
 /// A change event of an event's orders, for the log, SQL and subscribers.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[expect(missing_docs, reason = "each is what it holds")]
+#[expect(missing_docs, reason = "each variant is documented by its type")]
 pub enum Change {
     Changed(OrderChanged),
     OwnChanged(OrderChanged),
@@ -61,8 +61,8 @@ impl message::ChangeEvent for Change {
                 ChangeKind::personal("own_order_changed", changed.order.buyer)
             }
             Self::TicketCame(came) => ChangeKind::personal("ticket_came", came.user),
-            Self::LetIn(let_in) => ChangeKind::logged("let_in", let_in.event_id.0),
-            Self::LetInUndone(let_in) => ChangeKind::logged("let_in_undone", let_in.event_id.0),
+            Self::LetIn(check_in) => ChangeKind::logged("let_in", check_in.event_id.0),
+            Self::LetInUndone(check_in) => ChangeKind::logged("let_in_undone", check_in.event_id.0),
             Self::TermsReplaced(terms) => ChangeKind::logged("terms_replaced", terms.event_id.0),
             Self::RulesSet(set) => {
                 ChangeKind::public("sale_rules_set", (LEVEL_TOPIC, set.event_id.0))
@@ -178,7 +178,7 @@ pub struct RulesSet {
 
 /// A cross-partition message from an event to a user.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "each is what it holds")]
+#[expect(missing_docs, reason = "each variant is documented by its type")]
 pub enum Notice {
     Changed(Arc<Order>),
     TicketCame(TicketCame),

@@ -9,7 +9,7 @@ use grid_core::{PartitionMessage, Timestamp};
 use super::messages::{ANSWER_MS, Done, RefreshOrder, Rejection, WalletNotice};
 use super::model::{Order, OrderTicket, Stage};
 use super::space::{OrderSpace, follows_money, keeps_terms};
-use super::state::once_more;
+use super::state::requery_marker;
 use crate::ids::{EventId, HoldId, UserId};
 use crate::messages::{self, Context};
 use crate::money::Money;
@@ -25,18 +25,18 @@ const BY_WALLET: &str = "wallet";
 /// The task for an unscheduled query to the provider: the status of a payment, or of its refunds.
 fn provider_query(context: Context, order: &Order) -> Option<Task> {
     let (payment_id, reference) = (order.order_id.0, order.payment_reference.clone()?);
-    let look = Task::Look {
+    let status_query = Task::Look {
         payment_id,
         reference: reference.clone(),
     };
     match order.stage {
-        Stage::Open => Some(look),
+        Stage::Open => Some(status_query),
         _ if !follows_money(context) => None,
         Stage::Paid | Stage::TooLate => Some(Task::Review {
             payment_id,
             reference,
         }),
-        _ => Some(look),
+        _ => Some(status_query),
     }
 }
 
@@ -63,16 +63,16 @@ impl OrderSpace {
             };
             sales
                 .box_office
-                .lengthen(context, event_id, order_id, held_until);
+                .extend_hold(context, event_id, order_id, held_until);
             match order.from_wallet {
                 Some(money) => {
                     let reserve = wallet::Notice::Reserve { order_id, money };
-                    write_to_wallet(context, &order, reserve);
+                    send_to_wallet(context, &order, reserve);
                 }
                 None => self.open_page(context, sales, &order),
             }
         }
-        self.keep(context, number, &order);
+        self.store(context, number, &order);
         Ok(Done::Order(Box::new(order)))
     }
 
@@ -109,11 +109,11 @@ impl OrderSpace {
     pub(super) fn refresh_order(
         &mut self,
         context: Context,
-        (by, runs_it): (UserId, bool),
+        (by, runs_event): (UserId, bool),
         RefreshOrder { event_id, order_id }: RefreshOrder,
     ) -> Result<Done, Rejection> {
         let known = self.order(event_id, order_id);
-        let known = known.filter(|(_, order)| order.buyer == by || runs_it);
+        let known = known.filter(|(_, order)| order.buyer == by || runs_event);
         let (_, order) = known.ok_or(Rejection::NotFound {})?;
         let order = order.clone();
         let Some(task) = provider_query(context, &order) else {
@@ -122,12 +122,12 @@ impl OrderSpace {
         if !context.may_open_job() {
             return Err(Rejection::Busy {});
         }
-        let looked_at = &mut self.event_mut(event_id).looked_at;
-        if looked_at.insert(order_id) {
+        let queried = &mut self.event_mut(event_id).looked_at;
+        if queried.insert(order_id) {
             enqueue_job(context, event_id, task);
         } else if follows_money(context) {
             // The response to the running query may predate the change that prompted this one.
-            looked_at.insert(once_more(order_id));
+            queried.insert(requery_marker(order_id));
         }
         Ok(Done::Order(Box::new(order)))
     }
@@ -143,17 +143,17 @@ impl OrderSpace {
     ) {
         let event_id = EventId(job.entity);
         let order_id = HoldId(task.payment_id());
-        let mut is_asked_again = false;
+        let mut needs_requery = false;
         if let Task::Look { .. } | Task::Review { .. } = task {
-            let looked_at = &mut self.event_mut(event_id).looked_at;
-            looked_at.remove(&order_id);
-            is_asked_again = looked_at.remove(&once_more(order_id));
+            let queried = &mut self.event_mut(event_id).looked_at;
+            queried.remove(&order_id);
+            needs_requery = queried.remove(&requery_marker(order_id));
         }
         let Some((number, order)) = self.order(event_id, order_id) else {
             return;
         };
-        self.take_answer(context, sales, (number, order.clone()), (task, result));
-        if is_asked_again
+        self.apply_provider_result(context, sales, (number, order.clone()), (task, result));
+        if needs_requery
             && let Some((_, order)) = self.order(event_id, order_id)
             && let Some(query) = provider_query(context, order)
         {
@@ -162,7 +162,7 @@ impl OrderSpace {
         }
     }
 
-    fn take_answer(
+    fn apply_provider_result(
         &mut self,
         context: Context,
         sales: &mut Sales,
@@ -198,7 +198,7 @@ impl OrderSpace {
                     }
                 };
                 if after != order {
-                    self.keep(context, number, &after);
+                    self.store(context, number, &after);
                 }
             }
         }
@@ -231,8 +231,8 @@ impl OrderSpace {
         match result {
             Some(TaskResult::Paid) => match order.stage {
                 Stage::Paid | Stage::TooLate if is_present => {}
-                _ if is_present => self.take_money(context, sales, &mut order),
-                _ => self.return_second(context, &mut order, reference),
+                _ if is_present => self.fulfil_or_refund(context, sales, &mut order),
+                _ => self.refund_duplicate(context, &mut order, reference),
             },
             Some(TaskResult::Left) if is_watch => {
                 if is_present && order.stage.is_open() {
@@ -250,7 +250,7 @@ impl OrderSpace {
                     let held_until = until + ANSWER_MS;
                     sales
                         .box_office
-                        .lengthen(context, event_id, order.order_id, held_until);
+                        .extend_hold(context, event_id, order.order_id, held_until);
                 }
                 if is_watch {
                     let until = order.pay_until.map(|until| until.0);
@@ -287,7 +287,7 @@ impl OrderSpace {
             (Task::Open { .. }, Some(TaskResult::Opened { .. })) => {
                 self.on_page_result(context, sales, &mut order, result);
             }
-            (_, Some(TaskResult::Paid)) => self.take_money(context, sales, &mut order),
+            (_, Some(TaskResult::Paid)) => self.fulfil_or_refund(context, sales, &mut order),
             (_, Some(TaskResult::Lapsed)) => {
                 self.free_seats(context, sales, &mut order, Stage::Lapsed);
             }
@@ -377,9 +377,9 @@ impl OrderSpace {
             WalletNotice::Reserved { .. } if order.at_provider().minor > 0 => {
                 return self.open_page(context, sales, &order);
             }
-            WalletNotice::Reserved { .. } => self.take_money(context, sales, &mut order),
+            WalletNotice::Reserved { .. } => self.fulfil_or_refund(context, sales, &mut order),
         }
-        self.keep(context, number, &order);
+        self.store(context, number, &order);
     }
 
     /// Handles a declined payment. The seats stay on hold for another attempt until the payment deadline.
@@ -395,7 +395,7 @@ impl OrderSpace {
         };
         sales
             .box_office
-            .lengthen(context, event_id, order_id, until.0);
+            .extend_hold(context, event_id, order_id, until.0);
         self.end_paying(context, order, Stage::Declined);
         order.pay_until = Some(until);
     }
@@ -419,7 +419,7 @@ impl OrderSpace {
     pub(super) fn end_paying(&self, context: Context, order: &mut Order, stage: Stage) {
         let order_id = order.order_id;
         if let Some(money) = order.from_wallet.filter(|_| order.stage.is_open()) {
-            write_to_wallet(context, order, wallet::Notice::Release { order_id, money });
+            send_to_wallet(context, order, wallet::Notice::Release { order_id, money });
         }
         order.stage = stage;
         order.url = None;
@@ -427,7 +427,7 @@ impl OrderSpace {
     }
 
     /// Issues the tickets of a paid order, or refunds the payment if the seats are gone.
-    fn take_money(&mut self, context: Context, sales: &mut Sales, order: &mut Order) {
+    fn fulfil_or_refund(&mut self, context: Context, sales: &mut Sales, order: &mut Order) {
         let (event_id, order_id) = (order.event_id, order.order_id);
         let reference = order.payment_reference.clone();
         let reference = reference.unwrap_or_else(|| match order.from_wallet {
@@ -452,10 +452,10 @@ impl OrderSpace {
             order.tickets = sales.own_tickets(context, event_id, tickets, order.total);
             self.notify_of_missed_move(context, order);
             if let Some(money) = order.from_wallet {
-                write_to_wallet(context, order, wallet::Notice::Take { order_id, money });
+                send_to_wallet(context, order, wallet::Notice::Take { order_id, money });
             }
             if order.receipt_due {
-                self.await_beginning(sales, event_id);
+                self.schedule_receipts(sales, event_id);
             }
             return;
         }
@@ -464,7 +464,7 @@ impl OrderSpace {
             0 => self.end_paying(context, order, Stage::Lapsed),
             _ => {
                 self.end_paying(context, order, Stage::TooLate);
-                self.send_back(context, order, (paid, Vec::new()), false);
+                self.refund_amount(context, order, (paid, Vec::new()), false);
             }
         }
     }
@@ -516,6 +516,6 @@ pub(super) fn enqueue_job(context: Context, event_id: EventId, task: Task) {
 }
 
 /// Writes to the wallet of an order's buyer.
-pub(super) fn write_to_wallet(context: Context, order: &Order, notice: wallet::Notice) {
+pub(super) fn send_to_wallet(context: Context, order: &Order, notice: wallet::Notice) {
     messages::write(context, (order.event_id.0, order.buyer.0), notice);
 }

@@ -89,7 +89,7 @@ impl OrderSpace {
         let (hold, tickets) = sales
             .box_office
             .sell_offer(context, event_id, buyer, offer)?;
-        sales.count_anew(event_id);
+        sales.update_waiting_room(event_id);
         let order = Order {
             stage: Stage::Paid,
             tickets: sales.own_tickets(context, event_id, tickets, total),

@@ -54,8 +54,8 @@ impl OrderSpace {
         let (Some(ticket_id), Some(seat)) = (ticket_id, seat) else {
             return Err(invalid("code: what was scanned"));
         };
-        let good = sales.box_office.ticket(event_id, &seat, ticket_id);
-        let good = good.ok_or(Rejection::TicketEnded {})?;
+        let valid = sales.box_office.ticket(event_id, &seat, ticket_id);
+        let valid = valid.ok_or(Rejection::TicketEnded {})?;
         // Tickets stay in the box office until the cancellation's batches reach them.
         if keeps_terms(context) && self.is_cancelled(event_id) {
             return Err(Rejection::EventCancelled {});
@@ -88,12 +88,12 @@ impl OrderSpace {
             index.admitted.insert(ticket_id, number);
             index.bytes += admission_bytes(&admission);
         }
-        let let_in = CheckedIn {
+        let check_in = CheckedIn {
             event_id,
             admission: admission.clone(),
         };
-        context.emit(Change::LetIn(let_in));
-        self.note_admission(context, (event_id, Some(good.hold_id)), &admission);
+        context.emit(Change::LetIn(check_in));
+        self.note_admission(context, (event_id, Some(valid.hold_id)), &admission);
         Ok(Done::Admission(admission))
     }
 
@@ -125,7 +125,7 @@ impl OrderSpace {
             ticket.let_in = ticket.let_in.filter(|at| !self.has_lapsed(event_id, *at));
         }
         if cleared != *order {
-            self.keep(context, number, &cleared);
+            self.store(context, number, &cleared);
         }
     }
 
@@ -133,27 +133,27 @@ impl OrderSpace {
     pub(super) fn undo_check_in(
         &mut self,
         context: Context,
-        (by, runs_it): (UserId, bool),
+        (by, runs_event): (UserId, bool),
         UndoCheckIn {
             event_id,
             ticket_id,
         }: UndoCheckIn,
     ) -> Result<Done, Rejection> {
-        let let_in = self.admission(event_id, ticket_id);
-        let let_in = let_in.ok_or(Rejection::NotLetIn {})?;
-        if !runs_it && let_in.by != Some(by) {
+        let check_in = self.admission(event_id, ticket_id);
+        let check_in = check_in.ok_or(Rejection::NotLetIn {})?;
+        if !runs_event && check_in.by != Some(by) {
             return Err(Rejection::Forbidden {});
         }
         let index = self.indexes.get_mut(&event_id);
         let number = index.and_then(|index| index.admitted.remove(&ticket_id));
         let admission = Admission {
             undone: true,
-            ..let_in
+            ..check_in
         };
         let event = self.event_mut(event_id);
-        let kept = number.and_then(|number| event.admissions.get_mut(number as usize));
-        if let Some(Named(kept)) = kept {
-            *kept = admission.clone();
+        let stored = number.and_then(|number| event.admissions.get_mut(number as usize));
+        if let Some(Named(stored)) = stored {
+            *stored = admission.clone();
         }
         let undone = CheckedIn {
             event_id,
@@ -186,7 +186,7 @@ impl OrderSpace {
             && context.may_request()
         {
             ticket.let_in = (!admission.undone).then_some(admission.at);
-            self.keep(context, number, &order);
+            self.store(context, number, &order);
         }
     }
 }

@@ -110,16 +110,16 @@ impl OrderSpace {
             .filter(|order| order.stage == Stage::Paid)
             .collect();
         let way = |way| {
-            let those = || {
+            let matching = || {
                 paid.iter().filter(move |order| {
                     order.counter.map_or(PaidBy::Online, |counter| counter.way) == way
                 })
             };
             WayFigures {
                 way,
-                orders: those().count() as u32,
-                paid: money(sum(those().map(|order| order.total.minor))),
-                gone_back: money(sum(those().map(|order| order.gone_back()))),
+                orders: matching().count() as u32,
+                paid: money(sum(matching().map(|order| order.total.minor))),
+                gone_back: money(sum(matching().map(|order| order.gone_back()))),
             }
         };
         let sales: Vec<_> = paid
@@ -155,7 +155,7 @@ impl OrderSpace {
                 .map_or(0, |index| index.open.len() as u32),
             needing_somebody: self
                 .all_of(event_id)
-                .filter(|order| order.needs_somebody(newest))
+                .filter(|order| order.needs_attention(newest))
                 .count() as u32,
             settlement: self.settlement(
                 (event_id, file),

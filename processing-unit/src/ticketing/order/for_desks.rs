@@ -31,41 +31,41 @@ impl OrderSpace {
         &mut self,
         context: Context,
         message: &PartitionMessage,
-        asked: DeskRefund,
+        request: DeskRefund,
         sales: &mut Sales,
     ) {
-        let request_id = asked.request.request_id;
-        let outcome = match self.try_refund(context, sales, asked) {
+        let request_id = request.request.request_id;
+        let outcome = match self.try_refund(context, sales, request) {
             Ok(refund) => RefundOutcome::Stands(refund),
             Err(rejection) => RefundOutcome::Refused(rejection),
         };
-        let news = DeskRefundUpdate {
+        let update = DeskRefundUpdate {
             request_id,
             outcome,
         };
-        answer(context, message, news);
+        answer(context, message, update);
     }
 
     fn try_refund(
         &mut self,
         context: Context,
         sales: &mut Sales,
-        asked: DeskRefund,
+        request: DeskRefund,
     ) -> Result<RequestRefund, Rejection> {
-        let event_id = asked.event_id;
-        let first = asked.tickets.iter().flatten().next();
-        let order = match (asked.order_id, first) {
+        let event_id = request.event_id;
+        let first = request.tickets.iter().flatten().next();
+        let order = match (request.order_id, first) {
             (Some(order_id), _) => self.order(event_id, order_id),
             (None, Some(ticket_id)) => self.order_of(event_id, *ticket_id),
             (None, None) => None,
         };
         let (_, order) = order.ok_or(Rejection::NotFound {})?;
-        if order.buyer == asked.by {
+        if order.buyer == request.by {
             return Err(Rejection::Invalid(
                 "nobody gives their own money back".to_owned(),
             ));
         }
-        if !asked.client_ids.is_empty() && !asked.client_ids.contains(&order.buyer) {
+        if !request.client_ids.is_empty() && !request.client_ids.contains(&order.buyer) {
             return Err(Rejection::Invalid(
                 "the client of this request did not buy this order".to_owned(),
             ));
@@ -74,13 +74,13 @@ impl OrderSpace {
         let wanted = ReturnTickets {
             event_id,
             order_id,
-            tickets: asked.tickets,
-            to_wallet: asked.to_wallet,
+            tickets: request.tickets,
+            to_wallet: request.to_wallet,
         };
-        let by = (asked.by, true);
-        self.return_tickets(context, sales, by, (&wanted, Some(asked.request)))?;
+        let by = (request.by, true);
+        self.return_tickets(context, sales, by, (&wanted, Some(request.request)))?;
         let order = self.order(event_id, order_id);
-        let refund = order.and_then(|(_, order)| refund_status(order, asked.request));
+        let refund = order.and_then(|(_, order)| refund_status(order, request.request));
         Ok(refund.unwrap_or(RequestRefund {
             event_id,
             order_id,
@@ -104,11 +104,11 @@ impl OrderSpace {
             let Some(refund) = now.filter(|_| now != was) else {
                 continue;
             };
-            let news = DeskRefundUpdate {
+            let update = DeskRefundUpdate {
                 request_id: request.request_id,
                 outcome: RefundOutcome::Stands(refund),
             };
-            write(context, (order.event_id.0, request.desk_id), news);
+            write(context, (order.event_id.0, request.desk_id), update);
         }
     }
 }

@@ -40,25 +40,25 @@ impl OrderSpace {
             };
             for number in 0..sale.tickets.len() {
                 if !note_holder(order, &sale, number) {
-                    let given_back = [sale.tickets[number].0];
+                    let returned_ids = [sale.tickets[number].0];
                     let sold = (event_id, sale.hold_id);
-                    sales.end_tickets(context, sold, &given_back, TicketEnd::Returned);
+                    sales.end_tickets(context, sold, &returned_ids, TicketEnd::Returned);
                 }
             }
         }
         for (number, order) in paid.into_values() {
             let is_gone = |ticket: &&OrderTicket| {
-                let good = sales
+                let valid = sales
                     .box_office
                     .ticket(event_id, &ticket.seat, ticket.ticket_id);
-                good.is_none()
+                valid.is_none()
             };
             let gone: Vec<OrderTicket> = order.tickets.iter().filter(is_gone).cloned().collect();
             if !gone.is_empty() {
                 let end = ((100, TicketEnd::Cancelled), false);
                 self.end(context, sales, (order, number), &gone, end);
             } else if self.by_number(event_id, number) != Some(&order) {
-                self.keep(context, number, &order);
+                self.store(context, number, &order);
             }
         }
     }

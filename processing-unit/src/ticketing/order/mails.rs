@@ -53,7 +53,7 @@ fn of_stage(order: &Order) -> Option<MailKind> {
 
 /// The emails about changed refunds. Each step is reported once: sent, and later arrived or returned by the bank.
 fn of_refunds(before: &[Refund], refunds: &[Refund]) -> RefundMails {
-    let mut news = RefundMails::new();
+    let mut mails = RefundMails::new();
     for refund in refunds {
         let mut known = before.iter();
         let known = known.find(|known| known.refund_id == refund.refund_id);
@@ -61,9 +61,9 @@ fn of_refunds(before: &[Refund], refunds: &[Refund]) -> RefundMails {
             continue;
         };
         let seats = refund.seats.iter().cloned();
-        match news.get_mut(&kind) {
+        match mails.get_mut(&kind) {
             None => {
-                news.insert(kind, (seats.collect(), refund.money));
+                mails.insert(kind, (seats.collect(), refund.money));
             }
             Some((all, money)) => {
                 all.extend(seats);
@@ -71,7 +71,7 @@ fn of_refunds(before: &[Refund], refunds: &[Refund]) -> RefundMails {
             }
         }
     }
-    news
+    mails
 }
 
 fn of_refund(before: Option<&Refund>, refund: &Refund) -> Option<MailKind> {
@@ -148,17 +148,17 @@ mod tests {
     /// The mails of a refund that goes through these states.
     fn mails_for(states: &[(RefundStage, Option<RefundDetail>)]) -> Vec<MailKind> {
         let mut before = Vec::new();
-        let mut told = Vec::new();
+        let mut kinds = Vec::new();
         for state in states {
             let refunds = vec![refund(1, *state)];
-            told.extend(of_refunds(&before, &refunds).into_keys());
+            kinds.extend(of_refunds(&before, &refunds).into_keys());
             before = refunds;
         }
-        told
+        kinds
     }
 
     #[test]
-    fn each_step_of_money_that_goes_back_is_told_once() {
+    fn each_stage_of_a_refund_is_mailed_once() {
         use RefundDetail::{ByHand, CameBack, Elsewhere, NoFunds, ToWallet, WithBank};
         use RefundStage::{Failed, Sent, UnderWay};
         let (begun, with_bank) = ((UnderWay, None), (UnderWay, Some(WithBank)));
@@ -176,7 +176,7 @@ mod tests {
             [MailKind::MoneyBack, MailKind::MoneyCameBack]
         );
         let waiting = [begun, (UnderWay, Some(NoFunds)), (Failed, None)];
-        assert_eq!(mails_for(&waiting), [], "nothing to tell the buyer so far");
+        assert_eq!(mails_for(&waiting), [], "a waiting refund causes no email");
         let to_wallet = [(UnderWay, Some(ToWallet)), (Sent, Some(ToWallet))];
         assert_eq!(mails_for(&to_wallet), [MailKind::MoneyInWallet]);
         assert_eq!(mails_for(&[(Sent, Some(Elsewhere))]), [MailKind::MoneyBack]);
@@ -185,13 +185,13 @@ mod tests {
     #[test]
     fn refunds_of_one_kind_are_one_mail() {
         let sent = (RefundStage::Sent, None);
-        let news = of_refunds(&[], &[refund(1, sent), refund(2, sent)]);
+        let mails = of_refunds(&[], &[refund(1, sent), refund(2, sent)]);
         let seats = vec!["A-1-1".to_owned(), "A-1-2".to_owned()];
-        assert_eq!(news[&MailKind::MoneyBack], (seats, money(3_000)));
+        assert_eq!(mails[&MailKind::MoneyBack], (seats, money(3_000)));
     }
 
     #[test]
-    fn buyers_know_that_doors_are_closed_to_them_and_when_they_open_again() {
+    fn buyers_are_mailed_when_a_dispute_opens_and_when_it_is_won() {
         let dispute = |state| Dispute {
             reference: "dp_1".to_owned(),
             money: money(1_500),
@@ -208,7 +208,11 @@ mod tests {
             mail_for(std::slice::from_ref(&open), &won),
             Some(MailKind::DisputeOver)
         );
-        assert_eq!(mail_for(&[], &won), None, "nobody was told of it");
+        assert_eq!(
+            mail_for(&[], &won),
+            None,
+            "the buyer got no email about this dispute"
+        );
         let lost = dispute(DisputeState::Lost);
         assert_eq!(mail_for(&[open], &lost), None);
     }

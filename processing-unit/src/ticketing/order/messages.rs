@@ -467,7 +467,7 @@ impl message::Command for OrderCommand {
 
 /// The reply to an [`OrderCommand`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "each is what it holds")]
+#[expect(missing_docs, reason = "each variant is documented by its type")]
 pub enum Done {
     Order(Box<Order>),
     GivenBack(TicketsReturned),

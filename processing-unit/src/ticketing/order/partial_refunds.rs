@@ -40,11 +40,11 @@ impl OrderSpace {
             return Err(Rejection::Busy {});
         }
         let known = order.refunds.len();
-        self.send_back(context, &mut order, (wanted.money, Vec::new()), false);
+        self.refund_amount(context, &mut order, (wanted.money, Vec::new()), false);
         for refund in &mut order.refunds[known..] {
             refund.is_partial = true;
         }
-        self.keep(context, number, &order);
+        self.store(context, number, &order);
         Ok(Done::Order(Box::new(order)))
     }
 }

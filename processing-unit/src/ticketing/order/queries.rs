@@ -156,7 +156,7 @@ pub struct OrdersQuery {
 
 /// An answer to a [`Query`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "each is what it holds")]
+#[expect(missing_docs, reason = "each variant is documented by its type")]
 pub enum Answer {
     Own(OwnOrders),
     Rules(SaleRules),
@@ -240,7 +240,7 @@ impl message::Query for Query {
             | Self::Ticket { event_id, .. }
             | Self::SeatKinds { event_id, .. } => event_id.0,
             Self::ReturnTerms { query, .. } => query.event_id.0,
-            Self::OfEvent { asked, .. } => asked.event_id.0,
+            Self::OfEvent { asked: request, .. } => request.event_id.0,
             Self::CounterPreview { order, .. } => order.event_id.0,
             Self::Cancelled { .. } | Self::About { .. } => by.0,
         }
@@ -266,7 +266,7 @@ impl message::ClientMessage for OrdersQuery {
     type Wrapper = Query;
 
     fn wrapped(self) -> Query {
-        let (asked, by) = (self, Actor::NOBODY);
-        Query::OfEvent { asked, by }
+        let (request, by) = (self, Actor::NOBODY);
+        Query::OfEvent { asked: request, by }
     }
 }

@@ -13,7 +13,7 @@
 use grid_core::Timestamp;
 use uuid::Uuid;
 
-use super::checkout::{enqueue_job, write_to_wallet};
+use super::checkout::{enqueue_job, send_to_wallet};
 use super::holders::notify_of_end;
 use super::messages::{Done, Rejection, SettleRefund};
 use super::model::{Dispute, Order, Refund, RefundDetail, RefundStage};
@@ -55,7 +55,7 @@ fn new_refund(
 
 impl OrderSpace {
     /// Refunds an amount of an order: to the original payment methods, or entirely to the buyer's wallet.
-    pub(super) fn send_back(
+    pub(super) fn refund_amount(
         &mut self,
         context: Context,
         order: &mut Order,
@@ -93,7 +93,12 @@ impl OrderSpace {
     }
 
     /// Refunds a duplicate payment for an order that is already paid.
-    pub(super) fn return_second(&mut self, context: Context, order: &mut Order, reference: &str) {
+    pub(super) fn refund_duplicate(
+        &mut self,
+        context: Context,
+        order: &mut Order,
+        reference: &str,
+    ) {
         let mut refunds = order.refunds.iter();
         if refunds.any(|refund| refund.payment_reference.as_deref() == Some(reference)) {
             return;
@@ -120,7 +125,7 @@ impl OrderSpace {
                 refund_id,
                 money,
             };
-            return write_to_wallet(context, order, pay_back);
+            return send_to_wallet(context, order, pay_back);
         }
         if not_before.is_none() {
             self.event_mut(order.event_id).refunds_under_way += 1;
@@ -205,7 +210,7 @@ impl OrderSpace {
         }
         // Refunds that wait for funds are retried hourly; an unchanged one emits no change event.
         if refund != before || !follows_money(context) {
-            self.keep(context, number, &order);
+            self.store(context, number, &order);
         }
     }
 
@@ -238,7 +243,7 @@ impl OrderSpace {
                 self.order_refund(context, &order, &refund, None);
             }
         }
-        self.keep(context, number, &order);
+        self.store(context, number, &order);
         Ok(Done::Order(Box::new(order)))
     }
 
@@ -280,7 +285,7 @@ impl OrderSpace {
                 ));
             }
         };
-        self.keep(context, number, &order);
+        self.store(context, number, &order);
         Ok(Done::Order(Box::new(order)))
     }
 
@@ -313,7 +318,7 @@ impl OrderSpace {
             self.end(context, sales, (after, number), &tickets, (end, false));
             return;
         }
-        self.keep(context, number, &after);
+        self.store(context, number, &after);
     }
 
     fn note_refund(&mut self, context: Context, order: &mut Order, sent: &SentBack) {
@@ -349,27 +354,27 @@ impl OrderSpace {
                 refund.provider_reference = Some(sent.reference.clone());
             }
         }
-        let what = (rest, stage, RefundDetail::Elsewhere);
-        note_gone(context, order, what, &sent.reference);
+        let external = (rest, stage, RefundDetail::Elsewhere);
+        record_external_refund(context, order, external, &sent.reference);
     }
 
-    fn note_dispute(&mut self, context: Context, order: &mut Order, told: &Disputed) {
+    fn note_dispute(&mut self, context: Context, order: &mut Order, reported: &Disputed) {
         let mut known = order.disputes.iter_mut();
-        match known.find(|known| known.reference == told.reference) {
-            Some(known) if known.state == told.state => return,
-            Some(known) => known.state = told.state,
+        match known.find(|known| known.reference == reported.reference) {
+            Some(known) if known.state == reported.state => return,
+            Some(known) => known.state = reported.state,
             None => order.disputes.push(Dispute {
-                reference: told.reference.clone(),
-                money: told.money,
+                reference: reported.reference.clone(),
+                money: reported.money,
                 since: context.now().into(),
-                state: told.state,
+                state: reported.state,
             }),
         }
-        if told.state == DisputeState::Open {
+        if reported.state == DisputeState::Open {
             return;
         }
-        let is_lost = told.state == DisputeState::Lost;
-        let mut rest = told.money.minor;
+        let is_lost = reported.state == DisputeState::Lost;
+        let mut rest = reported.money.minor;
         for place in 0..order.refunds.len() {
             let refund = &mut order.refunds[place];
             let waits = refund.stage == RefundStage::UnderWay;
@@ -387,8 +392,8 @@ impl OrderSpace {
         }
         if is_lost {
             rest -= settle_by_chargebacks(context, order);
-            let what = (rest, RefundStage::Sent, RefundDetail::Disputed);
-            note_gone(context, order, what, &told.reference);
+            let external = (rest, RefundStage::Sent, RefundDetail::Disputed);
+            record_external_refund(context, order, external, &reported.reference);
         }
     }
 }
@@ -438,7 +443,7 @@ fn follow(refund: &mut Refund, state: SentBackState) {
 }
 
 /// Records money that was returned outside the grid, capped at the order's unrefunded amount.
-fn note_gone(
+fn record_external_refund(
     context: Context,
     order: &mut Order,
     (minor, stage, detail): (i64, RefundStage, RefundDetail),
@@ -485,7 +490,7 @@ pub(super) fn left_at_provider(order: &Order) -> i64 {
 
 impl Order {
     /// Whether the order's payment or refunds need staff attention.
-    pub(super) fn needs_somebody(&self, newest: Timestamp) -> bool {
+    pub(super) fn needs_attention(&self, newest: Timestamp) -> bool {
         /// A refund that is pending for longer than this needs attention, in ms.
         const LATE_MS: u64 = 600_000;
         let is_stuck = |refund: &Refund| match (refund.stage, refund.detail) {

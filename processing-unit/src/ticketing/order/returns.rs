@@ -18,7 +18,7 @@ impl OrderSpace {
         &mut self,
         context: Context,
         sales: &mut Sales,
-        (by, runs_it): (UserId, bool),
+        (by, runs_event): (UserId, bool),
         (wanted, request): (&ReturnTickets, Option<ForRequest>),
     ) -> Result<Done, Rejection> {
         let event_id = wanted.event_id;
@@ -26,14 +26,14 @@ impl OrderSpace {
             return Err(invalid("tickets: at least one"));
         }
         let Some((number, order)) = self.order(event_id, wanted.order_id) else {
-            return match runs_it {
+            return match runs_event {
                 true => end_shops_tickets(context, sales, by, wanted),
                 false => Err(Rejection::NotFound {}),
             };
         };
         let is_held = |ticket: &OrderTicket| ticket.holder(order.buyer) == by;
         let is_holder = keeps_terms(context) && order.tickets.iter().any(is_held);
-        let acts_for_payer = order.buyer == by || runs_it;
+        let acts_for_payer = order.buyer == by || runs_event;
         if order.stage != Stage::Paid || !(acts_for_payer || is_holder) {
             return Err(Rejection::NotFound {});
         }
@@ -43,8 +43,8 @@ impl OrderSpace {
         if order.is_disputed() {
             return Err(Rejection::PaymentDisputed {});
         }
-        let chosen = self.chosen(order, wanted, (by, runs_it));
-        let percent = match runs_it {
+        let chosen = self.chosen(order, wanted, (by, runs_event));
+        let percent = match runs_event {
             true => 100,
             false if keeps_terms(context) => {
                 let tickets = (order, chosen.as_deref().map_err(Rejection::clone)?);
@@ -78,7 +78,7 @@ impl OrderSpace {
         let event_id = order.event_id;
         let starts_at = sales.box_office.starts_at(event_id).unwrap_or_default();
         let left_ms = starts_at.millis_since(context.now());
-        if left_ms > 0 && is_of_moved(order, wanted) {
+        if left_ms > 0 && includes_reseated(order, wanted) {
             return Ok(100);
         }
         let moved = self.event(event_id).and_then(|event| event.rules.0.moved);
@@ -99,14 +99,15 @@ impl OrderSpace {
         &self,
         order: &Order,
         wanted: &ReturnTickets,
-        (by, runs_it): (UserId, bool),
+        (by, runs_event): (UserId, bool),
     ) -> Result<Vec<OrderTicket>, Rejection> {
-        let is_let_in = |ticket: &OrderTicket| {
+        let is_checked_in = |ticket: &OrderTicket| {
             let index = self.indexes.get(&order.event_id);
             index.is_some_and(|index| index.admitted.get(&ticket.ticket_id).is_some())
         };
-        let has_it = |ticket: &OrderTicket| ticket.holder(order.buyer) == by;
-        let may = |ticket: &OrderTicket| runs_it || (has_it(ticket) && !is_let_in(ticket));
+        let is_holder = |ticket: &OrderTicket| ticket.holder(order.buyer) == by;
+        let may =
+            |ticket: &OrderTicket| runs_event || (is_holder(ticket) && !is_checked_in(ticket));
         let chosen: Vec<OrderTicket> = match &wanted.tickets {
             None => order
                 .tickets
@@ -161,10 +162,10 @@ impl OrderSpace {
             let mut hold_id = noted.unwrap_or(order.order_id);
             if follows {
                 // Tickets that were paid for late are under a hold that no order names.
-                let good = sales
+                let valid = sales
                     .box_office
                     .ticket(event_id, &ticket.seat, ticket.ticket_id);
-                hold_id = good.map_or(hold_id, |good| good.hold_id);
+                hold_id = valid.map_or(hold_id, |valid| valid.hold_id);
             }
             sales.end_tickets(context, (event_id, hold_id), &[ticket.ticket_id], end);
         }
@@ -182,12 +183,12 @@ impl OrderSpace {
         let seats: Vec<String> = which.iter().map(|ticket| ticket.seat.clone()).collect();
         if money.minor > 0 && order.has_payment() {
             let known = order.refunds.len();
-            self.send_back(context, &mut order, (money, seats.clone()), to_wallet);
+            self.refund_amount(context, &mut order, (money, seats.clone()), to_wallet);
             for refund in &mut order.refunds[known..] {
                 refund.request = request;
             }
         }
-        self.keep(context, number, &order);
+        self.store(context, number, &order);
         TicketsReturned {
             seats,
             money: Some(money),
@@ -196,7 +197,7 @@ impl OrderSpace {
 }
 
 /// Whether the requested tickets include one whose seat the organiser has replaced. The whole party may then return theirs.
-fn is_of_moved(order: &Order, wanted: &ReturnTickets) -> bool {
+fn includes_reseated(order: &Order, wanted: &ReturnTickets) -> bool {
     let mut moved = order
         .tickets
         .iter()

@@ -33,14 +33,14 @@ impl OrderSpace {
         &mut self,
         event_id: EventId,
         at: Timestamp,
-        news: EventNotification,
+        notification: EventNotification,
         unaffected_from: Option<u16>,
     ) {
         let next_sale = 0;
         let round = Round {
             next_sale,
             at,
-            news,
+            news: notification,
             unaffected_from,
         };
         let earlier = self.event_mut(event_id).round.replace(Named(round));
@@ -60,11 +60,11 @@ impl OrderSpace {
         };
         if round.news == EventNotification::Begun && self.is_early(sales, event_id, context.now()) {
             // The event was postponed.
-            return self.await_beginning(sales, event_id);
+            return self.schedule_receipts(sales, event_id);
         }
         if round.news == EventNotification::Cancelled && self.close_pages(context, sales, event_id)
         {
-            return self.go_on(event_id, context.now() + PAUSE_MS, round);
+            return self.schedule_round(event_id, context.now() + PAUSE_MS, round);
         }
         let next = match self.has_room(context, event_id) {
             false => Some(round.next_sale),
@@ -82,9 +82,11 @@ impl OrderSpace {
         match next {
             Some(next_sale) => {
                 let round = Round { next_sale, ..round };
-                self.go_on(event_id, context.now() + PAUSE_MS, round);
+                self.schedule_round(event_id, context.now() + PAUSE_MS, round);
             }
-            None if round.news == EventNotification::Moved => self.await_beginning(sales, event_id),
+            None if round.news == EventNotification::Moved => {
+                self.schedule_receipts(sales, event_id)
+            }
             None => {}
         }
     }
@@ -97,7 +99,7 @@ impl OrderSpace {
         under_way < REFUNDS_UNDER_WAY_MAX && context.may_open_job() && context.may_request()
     }
 
-    fn go_on(&mut self, event_id: EventId, at: Timestamp, round: Round) {
+    fn schedule_round(&mut self, event_id: EventId, at: Timestamp, round: Round) {
         self.event_mut(event_id).round = Some(Named(Round { at, ..round }));
         self.due.insert((at, event_id));
     }
@@ -129,7 +131,7 @@ impl OrderSpace {
     }
 
     /// Schedules the fiscal receipts that are due when an event starts, unless another round is running.
-    pub(super) fn await_beginning(&mut self, sales: &Sales, event_id: EventId) {
+    pub(super) fn schedule_receipts(&mut self, sales: &Sales, event_id: EventId) {
         let index = self.indexes.get(&event_id);
         let is_due = index.is_some_and(|index| index.receipts_due > 0);
         let is_free = self
@@ -144,7 +146,7 @@ impl OrderSpace {
     }
 
     /// Issues an order's second fiscal receipt when the round reaches its first ticket.
-    fn give_receipt(&self, context: Context, event_id: EventId, ticket_id: TicketId) {
+    fn issue_receipt(&self, context: Context, event_id: EventId, ticket_id: TicketId) {
         let Some((_, order)) = self.order_of(event_id, ticket_id) else {
             return;
         };
@@ -175,8 +177,12 @@ impl OrderSpace {
         if let Some(moved) = moved.filter(|moved| order.ordered_at < moved.at)
             && keeps_terms(context)
         {
-            let (at, news) = (moved.at, EventNotification::Moved);
-            let changed = Notice::EventChanged(EventChanged { event_id, at, news });
+            let (at, notification) = (moved.at, EventNotification::Moved);
+            let changed = Notice::EventChanged(EventChanged {
+                event_id,
+                at,
+                news: notification,
+            });
             write(context, (event_id.0, order.buyer.0), changed);
         }
     }
@@ -189,7 +195,7 @@ impl OrderSpace {
         (hold_id, buyer): (HoldId, UserId),
         tickets: &[TicketId],
     ) {
-        let news = round.news;
+        let notification = round.news;
         if let (Some(version), Some(ticket_id)) = (round.unaffected_from, tickets.first()) {
             let order = self.order_of(event_id, *ticket_id);
             if order.is_some_and(|(_, order)| order.terms_version >= version) {
@@ -197,14 +203,14 @@ impl OrderSpace {
             }
             self.clear_lapsed_check_ins(context, event_id, *ticket_id);
         }
-        if news == EventNotification::Begun {
+        if notification == EventNotification::Begun {
             for ticket_id in tickets {
-                self.give_receipt(context, event_id, *ticket_id);
+                self.issue_receipt(context, event_id, *ticket_id);
             }
             return;
         }
         let rules = self.rules(event_id);
-        let since = match news {
+        let since = match notification {
             EventNotification::Begun => None,
             EventNotification::Cancelled => rules.cancelled.map(|cancelled| cancelled.at),
             EventNotification::Moved => rules.moved.map(|moved| moved.at),
@@ -212,11 +218,15 @@ impl OrderSpace {
         let mut at = since.unwrap_or_default();
         // Recipients drop a second notification with the same time.
         let is_moved_then = rules.moved.is_some_and(|moved| moved.at == at);
-        if news == EventNotification::Cancelled && is_moved_then && keeps_terms(context) {
+        if notification == EventNotification::Cancelled && is_moved_then && keeps_terms(context) {
             at = (at.0 + 1).into();
         }
-        let changed = EventChanged { event_id, at, news };
-        if news == EventNotification::Cancelled {
+        let changed = EventChanged {
+            event_id,
+            at,
+            news: notification,
+        };
+        if notification == EventNotification::Cancelled {
             self.end_sale(
                 context,
                 sales,

@@ -35,7 +35,7 @@ impl Order {
 }
 
 /// Normalises a typed label: case, accents and the separators between its parts are ignored.
-fn loosely(label: &str) -> String {
+fn normalise_label(label: &str) -> String {
     let parts = crate::fold(label);
     parts
         .split(['-', ' ', ',', '/'])
@@ -53,7 +53,7 @@ impl OrderSpace {
         orders.map(|Named(order)| &**order)
     }
 
-    pub(crate) fn known(&self, event_id: EventId, order_id: HoldId) -> Option<&Order> {
+    pub(crate) fn order_by_id(&self, event_id: EventId, order_id: HoldId) -> Option<&Order> {
         self.order(event_id, order_id).map(|(_, order)| order)
     }
 
@@ -71,7 +71,7 @@ impl OrderSpace {
         (text, people, customers): (&str, &BTreeSet<UserId>, &BTreeSet<UserId>),
         (sees_all, before): (bool, Option<HoldId>),
     ) -> Vec<Order> {
-        let (words, number) = (loosely(text), crate::fold(text));
+        let (words, number) = (normalise_label(text), crate::fold(text));
         let may_be_number = number.len() >= 4
             && number
                 .bytes()
@@ -83,7 +83,7 @@ impl OrderSpace {
                 || order
                     .seats
                     .iter()
-                    .any(|seat| loosely(seat).contains(&words))
+                    .any(|seat| normalise_label(seat).contains(&words))
         };
         let older = before.and_then(|order_id| self.order(event_id, order_id));
         let newer = older
@@ -107,7 +107,7 @@ impl OrderSpace {
         SendTickets { event_id, order_id }: SendTickets,
     ) -> Result<Done, Rejection> {
         let order = self
-            .known(event_id, order_id)
+            .order_by_id(event_id, order_id)
             .filter(|order| order.stage == Stage::Paid);
         let order = order.ok_or(Rejection::NotFound {})?;
         let tickets = order.tickets.iter();
@@ -136,7 +136,7 @@ impl OrderSpace {
                 invoice: Some(invoice),
                 ..order.clone()
             };
-            self.keep(context, number, &order);
+            self.store(context, number, &order);
         }
     }
 }

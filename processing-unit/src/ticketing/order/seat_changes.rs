@@ -8,7 +8,7 @@ use crate::accounts::gift::messages::{GivenTicket, TicketUpdate};
 use crate::accounts::person::messages::MailKind;
 use crate::ids::{EventId, HoldId, TicketId, UserId};
 use crate::messages::Context;
-use crate::ticketing::box_office::{GoodTicket, Occupant, SeatIndex, TicketEnd, TicketView};
+use crate::ticketing::box_office::{Occupant, SeatIndex, TicketEnd, TicketView, ValidTicket};
 use crate::ticketing::on_sale::Sales;
 use crate::ticketing::show::commands::Displaced;
 
@@ -74,13 +74,13 @@ impl OrderSpace {
         context: Context,
         sales: &mut Sales,
         event_id: EventId,
-        old: &[GoodTicket],
+        old: &[ValidTicket],
         notices: &mut HolderNotices,
     ) {
         let Some(first) = old.first() else {
             return;
         };
-        let ids: Vec<TicketId> = old.iter().map(|good| good.ticket.ticket_id).collect();
+        let ids: Vec<TicketId> = old.iter().map(|valid| valid.ticket.ticket_id).collect();
         let order_id = self.own_order(event_id, first);
         self.end_sale(
             context,
@@ -88,15 +88,15 @@ impl OrderSpace {
             (event_id, first.hold_id),
             (&ids, TicketEnd::TakenOut),
         );
-        let seats = old.iter().map(|good| good.ticket.seat.clone()).collect();
+        let seats = old.iter().map(|valid| valid.ticket.seat.clone()).collect();
         let mail = about_seats(MailKind::SeatsTakenOut, (event_id, order_id), seats);
         notices.add(context, (event_id, first.buyer), mail, ended(ids));
     }
 
     /// The order of a ticket whose holder has bought it.
-    fn own_order(&self, event_id: EventId, good: &GoodTicket) -> Option<HoldId> {
-        let (_, order) = self.order_of(event_id, good.ticket.ticket_id)?;
-        (order.buyer == good.buyer).then_some(order.order_id)
+    fn own_order(&self, event_id: EventId, valid: &ValidTicket) -> Option<HoldId> {
+        let (_, order) = self.order_of(event_id, valid.ticket.ticket_id)?;
+        (order.buyer == valid.buyer).then_some(order.order_id)
     }
 
     pub(super) fn move_ticket(
@@ -106,10 +106,10 @@ impl OrderSpace {
         wanted: &MoveTicket,
     ) -> Result<Done, Rejection> {
         let event_id = wanted.event_id;
-        let good = sales
+        let valid = sales
             .box_office
             .ticket(event_id, &wanted.seat, wanted.ticket_id);
-        let good = good.ok_or(Rejection::TicketEnded {})?;
+        let valid = valid.ok_or(Rejection::TicketEnded {})?;
         if self.is_cancelled(event_id) {
             return Err(Rejection::EventCancelled {});
         }
@@ -117,7 +117,7 @@ impl OrderSpace {
             return Err(Rejection::Busy {});
         }
         let which = (
-            std::slice::from_ref(&good),
+            std::slice::from_ref(&valid),
             std::slice::from_ref(&wanted.to),
         );
         let mut notices = HolderNotices::default();
@@ -131,7 +131,7 @@ impl OrderSpace {
         Ok(Done::PassedOn(TicketTransferred {
             ticket_id,
             seat,
-            to: good.buyer,
+            to: valid.buyer,
         }))
     }
 
@@ -141,14 +141,14 @@ impl OrderSpace {
         context: Context,
         sales: &mut Sales,
         (event_id, is_forced): (EventId, bool),
-        (old, to): (&[GoodTicket], &[String]),
+        (old, to): (&[ValidTicket], &[String]),
         notices: &mut HolderNotices,
     ) -> Result<Vec<TicketView>, Rejection> {
         let first = old.first().ok_or(Rejection::TicketEnded {})?;
         let order_id = self.own_order(event_id, first);
         let (hold_id, new) = sales.box_office.reseat(context, event_id, old, to)?;
-        sales.count_anew(event_id);
-        let pairs = || old.iter().map(|good| &good.ticket).zip(&new);
+        sales.update_waiting_room(event_id);
+        let pairs = || old.iter().map(|valid| &valid.ticket).zip(&new);
         if let Some((number, order)) = self.order_of(event_id, first.ticket.ticket_id) {
             let mut order = order.clone();
             for ticket in &mut order.tickets {
@@ -169,7 +169,7 @@ impl OrderSpace {
                     holder.hold_id = hold_id;
                 }
             }
-            self.keep(context, number, &order);
+            self.store(context, number, &order);
         }
         for (old, new) in pairs() {
             self.carry_admission(context, sales, event_id, (old.ticket_id, new));

@@ -98,13 +98,13 @@ impl OrderSpace {
         let rights = sales.box_office.rights(event_id, by);
         let rights = rights.ok_or(crate::ticketing::box_office::Rejection::EventNotFound)?;
         let (right, is_for_all) = right_for(&command);
-        let runs_it = rights.contains(&right);
-        if !is_for_all && !runs_it {
+        let runs_event = rights.contains(&right);
+        if !is_for_all && !runs_event {
             return Err(Rejection::Forbidden {});
         }
         let kind =
-            activity_of(&command).filter(|_| runs_it && context.feature_level() >= LEVEL_HALLS);
-        let done = self.execute(context, sales, (by, runs_it), command)?;
+            activity_of(&command).filter(|_| runs_event && context.feature_level() >= LEVEL_HALLS);
+        let done = self.execute(context, sales, (by, runs_event), command)?;
         let seats = match &done {
             Done::GivenBack(given) => given.seats.len() as u32,
             _ => 0,
@@ -129,20 +129,20 @@ impl OrderSpace {
         &mut self,
         context: Context,
         sales: &mut Sales,
-        (actor, runs_it): (Actor, bool),
+        (actor, runs_event): (Actor, bool),
         command: OrderCommand,
     ) -> Result<Done, Rejection> {
         let (event_id, by) = (command.event_id(), actor.user);
         match command {
             OrderCommand::Checkout(order) => self.check_out(context, sales, by, &order),
             OrderCommand::GiveBack(order) => {
-                self.return_tickets(context, sales, (by, runs_it), (&order, None))
+                self.return_tickets(context, sales, (by, runs_event), (&order, None))
             }
             OrderCommand::PassOn(order) => {
-                self.transfer_ticket(context, sales, (by, runs_it), (&order, false))
+                self.transfer_ticket(context, sales, (by, runs_event), (&order, false))
             }
             OrderCommand::LetIn(order) => self.check_in(context, sales, by, order),
-            OrderCommand::UndoLetIn(order) => self.undo_check_in(context, (by, runs_it), order),
+            OrderCommand::UndoLetIn(order) => self.undo_check_in(context, (by, runs_event), order),
             OrderCommand::SetReturns(order) => self.set_returns(context, sales, order),
             OrderCommand::Cancel(order) => self.cancel(context, order),
             OrderCommand::Move(order) => self.move_event(context, sales, (by, None), order),
@@ -152,7 +152,7 @@ impl OrderSpace {
             OrderCommand::RetryRefunds(order) => {
                 self.retry_refunds(context, order.event_id, order.order_id)
             }
-            OrderCommand::LookAgain(order) => self.refresh_order(context, (by, runs_it), order),
+            OrderCommand::LookAgain(order) => self.refresh_order(context, (by, runs_event), order),
             OrderCommand::Leave(order) => self.leave_seats(context, sales, by, order),
             OrderCommand::SettleRefund(order) => self.settle_refund(context, order),
             OrderCommand::SetPayments(order) => self.set_payments(context, order),
@@ -183,7 +183,7 @@ impl OrderSpace {
         let to = UserId(message.to);
         match notice {
             Notice::Changed(order) => {
-                let before = self.person(to).keep(Arc::clone(&order));
+                let before = self.person(to).store(Arc::clone(&order));
                 for mail in mails::about(before.as_deref(), &order) {
                     people.notify(context, to, mail);
                 }
@@ -194,7 +194,7 @@ impl OrderSpace {
                 self.drop_copies(to, event_id);
                 people.drop_ticket_names(context, to, event_id);
             }
-            Notice::Returned(order) => self.person(to).keep_unless_known(order),
+            Notice::Returned(order) => self.person(to).insert_if_absent(order),
             Notice::TicketCame(came) => {
                 people.notify(context, to, mails::about_ticket(&came));
                 context.emit(Change::TicketCame(came));
@@ -272,12 +272,12 @@ impl OrderSpace {
     }
 
     /// Stores and emits an order's new state.
-    pub(super) fn keep(&mut self, context: Context, number: u32, order: &Order) {
+    pub(super) fn store(&mut self, context: Context, number: u32, order: &Order) {
         let event_id = order.event_id;
         // The state and the change event share one copy.
         let order = &Arc::new(order.clone());
-        let kept = self.event_mut(event_id).orders.get_mut(number as usize);
-        let before = kept.map(|Named(kept)| std::mem::replace(kept, Arc::clone(order)));
+        let stored = self.event_mut(event_id).orders.get_mut(number as usize);
+        let before = stored.map(|Named(stored)| std::mem::replace(stored, Arc::clone(order)));
         if let (Some(before), Some(index)) = (&before, self.indexes.get_mut(&event_id)) {
             index.remove(number, before);
             index.add(number, order);
@@ -359,7 +359,7 @@ impl OrderSpace {
 
     /// The payment deadline of a hold; `None` if its buyer has nothing left to do. The seats are held longer, for the provider's
     /// response.
-    pub(crate) fn buyers_time(
+    pub(crate) fn payment_deadline(
         &self,
         sales: &Sales,
         (event_id, hold_id): (EventId, HoldId),
@@ -422,17 +422,17 @@ impl OrderSpace {
     ///
     /// # Errors
     /// The first violated invariant.
-    pub(crate) fn check_beside(&self, box_office: &BoxOfficeSpace) -> Result<(), String> {
+    pub(crate) fn check_invariants_with(&self, box_office: &BoxOfficeSpace) -> Result<(), String> {
         let mut due = Deadlines::default();
         for (_, slot) in self.slots.iter() {
             for (event_id, event) in &slot.events {
-                let wrong = |what: &str| format!("orders of event {event_id}: {what}");
+                let wrong = |problem: &str| format!("orders of event {event_id}: {problem}");
                 if self.indexes.get(event_id) != Some(&EventIndex::new(event)) {
                     return Err(wrong("the index differs from a recount"));
                 }
                 due.extend(event.round.iter().map(|Named(one)| (one.at, *event_id)));
                 for Named(order) in event.orders.iter() {
-                    check(box_office, order).map_err(|what| wrong(&what))?;
+                    check(box_office, order).map_err(|problem| wrong(&problem))?;
                 }
             }
         }
@@ -494,10 +494,10 @@ impl Domain for OrderSpace {
 }
 
 fn check(box_office: &BoxOfficeSpace, order: &Order) -> Result<(), String> {
-    let wrong = |what: &str| Err(format!("{} {what}", order.order_id));
+    let wrong = |problem: &str| Err(format!("{} {problem}", order.order_id));
     for ticket in &order.tickets {
-        let good = box_office.ticket(order.event_id, &ticket.seat, ticket.ticket_id);
-        if good.is_none_or(|good| good.buyer != ticket.holder(order.buyer)) {
+        let valid = box_office.ticket(order.event_id, &ticket.seat, ticket.ticket_id);
+        if valid.is_none_or(|valid| valid.buyer != ticket.holder(order.buyer)) {
             return wrong("has an invalid ticket");
         }
         if ticket.worth().minor < 0 {
@@ -506,10 +506,10 @@ fn check(box_office: &BoxOfficeSpace, order: &Order) -> Result<(), String> {
     }
     let back = order.gone_back();
     if back > order.total.minor {
-        return wrong("gives more back than was paid");
+        return wrong("has refunds above the amount paid");
     }
     if back > 0 && !order.has_payment() {
-        return wrong("gives back what nobody paid");
+        return wrong("has a refund but no payment");
     }
     Ok(())
 }

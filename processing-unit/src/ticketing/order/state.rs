@@ -32,7 +32,7 @@ pub(super) struct EventState {
     /// Refunds that are with a payment provider.
     pub(super) refunds_under_way: u32,
     /// Orders with a running unscheduled query to the provider. Each has at most one, however many webhooks arrive. Its
-    /// [`once_more`] marker means that another webhook arrived meanwhile.
+    /// [`requery_marker`] marker means that another webhook arrived meanwhile.
     pub(super) looked_at: BTreeSet<HoldId>,
 }
 
@@ -84,7 +84,7 @@ impl EventState {
 }
 
 /// The marker in [`EventState::looked_at`] for an order that needs another query.
-pub(super) fn once_more(order_id: HoldId) -> HoldId {
+pub(super) fn requery_marker(order_id: HoldId) -> HoldId {
     HoldId(uuid::Uuid::from_u128(!order_id.0.as_u128()))
 }
 
@@ -109,7 +109,7 @@ pub(super) struct PersonState {
 
 impl PersonState {
     /// Inserts an order by its checkout time, unless it is already there.
-    pub(super) fn keep_unless_known(&mut self, order: Arc<Order>) {
+    pub(super) fn insert_if_absent(&mut self, order: Arc<Order>) {
         let orders = &mut self.orders;
         if orders
             .iter()
@@ -126,7 +126,7 @@ impl PersonState {
     }
 
     /// Stores an order's new state, and returns the previous one.
-    pub(super) fn keep(&mut self, order: Arc<Order>) -> Option<Arc<Order>> {
+    pub(super) fn store(&mut self, order: Arc<Order>) -> Option<Arc<Order>> {
         let known = self.orders.iter_mut();
         let known = known.rev().find(|known| known.0.order_id == order.order_id);
         match known {

@@ -16,7 +16,7 @@ impl OrderSpace {
         &mut self,
         context: Context,
         sales: &mut Sales,
-        (by, runs_it): (UserId, bool),
+        (by, runs_event): (UserId, bool),
         (wanted, is_accepted): (&TransferTicket, bool),
     ) -> Result<Done, Rejection> {
         let TransferTicket {
@@ -26,10 +26,10 @@ impl OrderSpace {
             to,
         } = wanted;
         let (event_id, to) = (*event_id, *to);
-        let good = sales.box_office.ticket(event_id, seat, *ticket_id);
-        let good = good.filter(|good| good.buyer == by || runs_it);
-        let good = good.ok_or(Rejection::TicketEnded {})?;
-        if to.0.is_nil() || to == good.buyer {
+        let valid = sales.box_office.ticket(event_id, seat, *ticket_id);
+        let valid = valid.filter(|valid| valid.buyer == by || runs_event);
+        let valid = valid.ok_or(Rejection::TicketEnded {})?;
+        if to.0.is_nil() || to == valid.buyer {
             return Err(invalid("to: somebody else"));
         }
         if let Some(first) = self.admission(event_id, *ticket_id) {
@@ -44,17 +44,17 @@ impl OrderSpace {
         }
         let (hold_id, ticket) = sales
             .box_office
-            .transfer_ticket(context, event_id, &good, to)?;
+            .transfer_ticket(context, event_id, &valid, to)?;
         let passed_to = PassedTo {
             user: to,
             hold_id,
             is_accepted: is_accepted && context.feature_level() >= LEVEL_ACCESS,
         };
         let new = (ticket.ticket_id, passed_to);
-        self.follow(context, (event_id, *ticket_id), good.hold_id, new);
+        self.follow(context, (event_id, *ticket_id), valid.hold_id, new);
         let came = TicketCame {
             user: to,
-            from: good.buyer,
+            from: valid.buyer,
             event_id,
             ticket_id: ticket.ticket_id,
             seat: ticket.seat.clone(),
@@ -64,7 +64,7 @@ impl OrderSpace {
         if !is_accepted {
             let seats = vec![ticket.seat.clone()];
             let mail = about_seats(MailKind::TicketTransferred, (event_id, None), seats);
-            notify_holder(context, (event_id, good.buyer), mail, ended([*ticket_id]));
+            notify_holder(context, (event_id, valid.buyer), mail, ended([*ticket_id]));
         }
         Ok(Done::PassedOn(TicketTransferred {
             ticket_id: ticket.ticket_id,
@@ -110,6 +110,6 @@ impl OrderSpace {
                 false => {}
             }
         }
-        self.keep(context, number, &order);
+        self.store(context, number, &order);
     }
 }

@@ -1,4 +1,4 @@
-//! What goes into and comes out of the passes.
+//! The commands and queries of wallet passes.
 
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
@@ -7,7 +7,7 @@ use crate::domain::message;
 use crate::feature_level::LEVEL_TICKETS;
 use crate::ids::{EventId, TicketId, UserId};
 
-/// A ticket that somebody keeps in their phone's wallet.
+/// A ticket saved in a phone's wallet.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[expect(missing_docs, reason = "plain names")]
 pub struct SavedPass {
@@ -16,29 +16,29 @@ pub struct SavedPass {
     pub seat: String,
 }
 
-/// What a device wants.
+/// A change to a device's registrations.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Command {
-    /// To be told of changes.
+    /// Registers a device for updates of a pass.
     Keep {
-        /// Which device.
+        /// The hash of the device's identifier.
         device: Uuid,
-        /// Where it is told.
+        /// The device's push token.
         push: String,
-        /// Of what.
+        /// The pass to register.
         pass: SavedPass,
     },
-    /// Not to be told any more.
+    /// Unregisters a device from updates.
     Drop {
-        /// Which device.
+        /// The hash of the device's identifier.
         device: Uuid,
-        /// Of what; of nothing at all where it cannot be reached any more.
+        /// The pass's ticket; `None` removes all passes of an unreachable device.
         ticket_id: Option<TicketId>,
     },
 }
 
 impl Command {
-    /// Whose slot decides it.
+    /// The device, which is the command's partition key.
     #[must_use]
     pub const fn device(&self) -> Uuid {
         match self {
@@ -61,26 +61,26 @@ impl message::Command for Command {
     }
 }
 
-/// What was done.
+/// The reply to a command.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PassesSaved {
-    /// Whether there is a pass more than before.
+    /// Whether the command added a pass.
     pub is_new: bool,
 }
 
-/// A question.
+/// A query about registered passes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Query {
     /// The passes of a device.
     OfDevice {
-        /// Which.
+        /// The hash of the device's identifier.
         device: Uuid,
     },
-    /// The devices of a partition that have passes of an event, some at a time.
+    /// One page of the partition's devices that have a pass for an event.
     OfEvent {
-        /// Which event.
+        /// The event of the passes.
         event_id: EventId,
-        /// The slot to go on with.
+        /// The slot at which the page starts.
         first: u16,
     },
 }
@@ -99,11 +99,11 @@ impl message::Query for Query {
 pub enum Answer {
     /// The passes, in the order in which they were added.
     Passes(Vec<SavedPass>),
-    /// Who is to be told.
+    /// The devices to notify.
     Devices {
-        /// Each with where it is told.
+        /// Each device with its push token.
         devices: Vec<(Uuid, String)>,
-        /// The slot to go on with, if that is not all.
+        /// The slot at which the next page starts, if there is one.
         next: Option<u16>,
     },
 }

@@ -44,7 +44,7 @@ fn reduction(field: &str, off: Reduction, currency: Currency) -> Result<(), Inva
     amount(&format!("{field}.off.amount"), off.amount, currency)
 }
 
-fn once_each<T: Ord>(field: &str, all: impl Iterator<Item = T>) -> Result<(), InvalidField> {
+fn require_unique<T: Ord>(field: &str, all: impl Iterator<Item = T>) -> Result<(), InvalidField> {
     let mut seen = BTreeSet::new();
     require(
         all.into_iter().all(|one| seen.insert(one)),
@@ -108,18 +108,18 @@ pub(super) fn file(file: &ShowFile, currency: Currency) -> Result<(), InvalidFie
         file.names.len(),
         NAMES_MAX,
     )?;
-    once_each("phases.until", file.phases.iter().map(|phase| phase.until))?;
+    require_unique("phases.until", file.phases.iter().map(|phase| phase.until))?;
     for phase in &file.phases {
         text("phases.name", Some(&phase.name), NAME_BYTES_MAX)?;
         reduction("phases", phase.off, currency)?;
     }
-    once_each("groups.name", file.groups.iter().map(|group| &group.name))?;
+    require_unique("groups.name", file.groups.iter().map(|group| &group.name))?;
     for group in &file.groups {
         text("groups.name", Some(&group.name), NAME_BYTES_MAX)?;
         text("groups.proof", group.proof.as_ref(), LINE_BYTES_MAX)?;
         reduction("groups", group.off, currency)?;
     }
-    once_each("codes.code", file.codes.iter().map(|code| &code.code))?;
+    require_unique("codes.code", file.codes.iter().map(|code| &code.code))?;
     for code in &file.codes {
         text("codes.code", Some(&code.code), NAME_BYTES_MAX)?;
         require(
@@ -136,7 +136,7 @@ pub(super) fn file(file: &ShowFile, currency: Currency) -> Result<(), InvalidFie
     let keep_years = file.billing.keep_years.unwrap_or_default();
     at_most("billing.keep_years", keep_years as usize, KEEP_YEARS_MAX)?;
     amount("share.fee", file.share.fee, currency)?;
-    once_each("staff.user", file.staff.iter().map(|member| member.user))?;
+    require_unique("staff.user", file.staff.iter().map(|member| member.user))?;
     for member in &file.staff {
         require(!member.user.0.is_nil(), "staff.user", "somebody")?;
         require(

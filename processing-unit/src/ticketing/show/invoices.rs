@@ -38,7 +38,7 @@ fn paid_order<'a>(
             || rights.contains(&Right::Orders)
             || order.counter.is_some() && rights.contains(&Right::Counter)
     };
-    let order = orders.known(event_id, order_id).filter(may);
+    let order = orders.order_by_id(event_id, order_id).filter(may);
     order
         .filter(|order| order.stage == Stage::Paid)
         .ok_or_else(|| not_found("paid order"))
@@ -110,7 +110,7 @@ pub(super) fn issue(
             write(context, (event_id.0, buyer.0), Notice::Tell(mail));
         }
     }
-    let mut invoice = sheet((events, orders), which, by)?;
+    let mut invoice = current_invoice((events, orders), which, by)?;
     // Replies go into the state hash, and older builds do not have this field.
     invoice.event = invoice.event.filter(|_| keeps_terms);
     // The reply is stored for retries, where no erasure reaches it. The gateway adds the recipients again.
@@ -196,7 +196,7 @@ fn with_credit_notes(
 }
 
 /// An order's current invoice, with the invoices that it replaced.
-pub(super) fn sheet(
+pub(super) fn current_invoice(
     (events, orders): (&BoxOfficeSpace, &OrderSpace),
     (event_id, order_id): (EventId, HoldId),
     by: Actor,

@@ -65,10 +65,10 @@ const fn clearing_key(event_id: EventId) -> Key {
 /// Artists, and the progress of clearing seats that were taken out of halls.
 #[derive(Debug, Default)]
 pub struct ShowSpace {
-    kept: Timed<StoredEntity>,
+    entities: Timed<StoredEntity>,
 }
 
-scheduled_by!(ShowSpace.kept.due);
+scheduled_by!(ShowSpace.entities.due);
 
 impl ShowSpace {
     /// Applies a command.
@@ -107,7 +107,7 @@ impl ShowSpace {
                         next_seat: 0,
                         buyers,
                     };
-                    self.kept
+                    self.entities
                         .put(clearing_key(event_id), StoredEntity::Clearing(clearing));
                 }
                 Done::Hall(effect)
@@ -118,7 +118,7 @@ impl ShowSpace {
             Command::TransferCodeSeats(transfer) => Done::CodeSeats(
                 code_commands::transfer_code_seats(context, sales, by, &transfer)?,
             ),
-            Command::KeepArtist(wanted) => Done::Artist(self.keep_artist(context, by, wanted)?),
+            Command::KeepArtist(wanted) => Done::Artist(self.save_artist(context, by, wanted)?),
             Command::Invoice(wanted) => Done::Invoice(Box::new(invoices::issue(
                 context,
                 (&mut sales.box_office, orders),
@@ -129,17 +129,17 @@ impl ShowSpace {
     }
 
     fn clearing(&self, event_id: EventId) -> Option<Clearing> {
-        match self.kept.get(clearing_key(event_id))? {
+        match self.entities.get(clearing_key(event_id))? {
             StoredEntity::Clearing(clearing) => Some(*clearing),
             StoredEntity::Artist(_) => None,
         }
     }
 
     fn artist(&self, artist_id: Uuid) -> Option<&Artist> {
-        self.kept.get(artist_key(artist_id))?.artist()
+        self.entities.get(artist_key(artist_id))?.artist()
     }
 
-    fn keep_artist(
+    fn save_artist(
         &mut self,
         context: Context,
         by: Actor,
@@ -166,7 +166,7 @@ impl ShowSpace {
             version: known.map_or(1, |known| known.version + 1),
             about,
         });
-        self.kept
+        self.entities
             .put(artist_key(artist_id), StoredEntity::Artist(artist.clone()));
         context.emit(Change::Artist(artist.clone()));
         Ok(artist)
@@ -187,7 +187,7 @@ impl ShowSpace {
                 version: known.version + 1,
                 ..known.clone()
             });
-            self.kept
+            self.entities
                 .put(artist_key(artist_id), StoredEntity::Artist(artist.clone()));
             context.emit(Change::Artist(artist));
         }
@@ -201,7 +201,7 @@ impl ShowSpace {
         sales: &mut Sales,
         orders: &mut OrderSpace,
     ) {
-        let Some((key, StoredEntity::Clearing(clearing))) = self.kept.first_due() else {
+        let Some((key, StoredEntity::Clearing(clearing))) = self.entities.first_due() else {
             return;
         };
         match orders.clear_seats(
@@ -212,7 +212,7 @@ impl ShowSpace {
         ) {
             Some(next_seat) => {
                 let at = context.now() + PAUSE_MS;
-                self.kept.put(
+                self.entities.put(
                     key,
                     StoredEntity::Clearing(Clearing {
                         at,
@@ -221,7 +221,7 @@ impl ShowSpace {
                     }),
                 );
             }
-            None => self.kept.remove(key),
+            None => self.entities.remove(key),
         }
     }
 
@@ -293,7 +293,7 @@ impl ShowSpace {
                 Answer::CodeSeats(events.code_seats(*event_id, code)?)
             }
             QueryKind::Artists(request) => Answer::Artists(self.artists(request)),
-            QueryKind::Invoice(request) => Answer::Invoice(Box::new(invoices::sheet(
+            QueryKind::Invoice(request) => Answer::Invoice(Box::new(invoices::current_invoice(
                 (events, orders),
                 (request.event_id, request.order_id),
                 by,
@@ -339,7 +339,7 @@ impl ShowSpace {
 
     fn artists(&self, request: &ArtistsQuery) -> Vec<Artist> {
         let part = crate::fold(request.q.as_deref().unwrap_or_default());
-        let all = self.kept.all().filter_map(StoredEntity::artist);
+        let all = self.entities.all().filter_map(StoredEntity::artist);
         let named = all.map(|artist| (crate::fold(&artist.about.name), artist));
         let mut found: Vec<_> = named.filter(|(name, _)| name.contains(&part)).collect();
         found.sort_by(|(one, _), (other, _)| one.cmp(other));
@@ -353,19 +353,19 @@ impl ShowSpace {
 
 impl Domain for ShowSpace {
     fn view(&self) -> Box<dyn SlotsView> {
-        self.kept.view()
+        self.entities.view()
     }
 
     fn restore_slot<'a>(&mut self, slot: Slot, bytes: &'a [u8]) -> Result<&'a [u8], CodecError> {
-        self.kept.restore_slot(slot, bytes)
+        self.entities.restore_slot(slot, bytes)
     }
 
     fn bytes_of(&self, slot: Slot, entity: Uuid) -> u64 {
-        self.kept.bytes_of(slot, entity)
+        self.entities.bytes_of(slot, entity)
     }
 
     fn records(&self, slot: Slot, page: &mut RecordPage) {
-        for artist in self.kept.in_slot(slot).filter_map(StoredEntity::artist) {
+        for artist in self.entities.in_slot(slot).filter_map(StoredEntity::artist) {
             page.add(|| Record::Artist(artist.clone()));
         }
     }

@@ -18,12 +18,12 @@ impl WaitingRoomSpace {
     ///
     /// # Errors
     /// The first broken invariant, in words.
-    pub(crate) fn check_beside(&self, sales: &BoxOfficeSpace) -> Result<(), String> {
+    pub(crate) fn check_invariants_with(&self, sales: &BoxOfficeSpace) -> Result<(), String> {
         let mut deadlines = Deadlines::default();
         let mut rooms = 0;
         for (slot, state) in self.slots.iter() {
             for (event_id, room) in state {
-                let wrong = |what: String| format!("room of {event_id}: {what}");
+                let wrong = |problem: String| format!("room of {event_id}: {problem}");
                 if Slot::of(event_id.0) != slot {
                     return Err(wrong(format!("is in slot {slot}, not its own")));
                 }
@@ -80,17 +80,17 @@ impl Room {
             ));
         }
         if self.entries.len() > self.entries_max as usize {
-            return Err("more entries than it may have".to_owned());
+            return Err("the room exceeds its limit of entries".to_owned());
         }
         let is_open = self.phase == Phase::Open;
         let drawn = if is_open { self.lottery.early } else { 0 };
         if self.lottery.order.len() != drawn as usize || self.lottery.seed.is_some() != is_open {
-            return Err("the lottery is not as far as the room".to_owned());
+            return Err("the lottery's state does not match the room's phase".to_owned());
         }
         if self.lottery.entropy.is_some() == (self.phase == Phase::Gathering)
             || self.lottery.early as usize > self.entries.len()
         {
-            return Err("the list is not as far as the room".to_owned());
+            return Err("the list's state does not match the room's phase".to_owned());
         }
         self.check_batches()?;
         if !is_open {
@@ -132,7 +132,7 @@ impl Room {
             }
         }
         if next_rank != self.next_rank || passes != self.counts.admitted {
-            return Err("the batches do not make up what was admitted".to_owned());
+            return Err("the batches do not add up to the admitted count".to_owned());
         }
         if self.batches_expired as usize > self.batches.len() {
             return Err("more batches expired than there are".to_owned());

@@ -106,7 +106,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn everybody_gets_one_rank_and_another_seed_gives_another_order() {
+    fn each_entry_gets_one_rank_and_another_seed_gives_another_order() {
         let first = order(&[1; 32], 1_000);
         let mut sorted = first.clone();
         sorted.sort_unstable();

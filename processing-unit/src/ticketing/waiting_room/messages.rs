@@ -60,7 +60,7 @@ pub struct NewRoom {
 
 /// A command to a waiting room.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the variants are named for what they do")]
+#[expect(missing_docs, reason = "the variants are named after their actions")]
 pub enum Command {
     Create {
         by: Actor,
@@ -116,7 +116,7 @@ pub enum Reply {
 
 /// Why nothing was done. Each maps to one stable code of the client protocol.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the messages say it")]
+#[expect(missing_docs, reason = "the messages document the variants")]
 pub enum Rejection {
     #[error("there is no such event")]
     EventNotFound,
@@ -160,7 +160,7 @@ pub enum Phase {
 
 /// A waiting room's change event. None contains the salt, or the secret before it is revealed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the variants are named for what happened")]
+#[expect(missing_docs, reason = "the variants are named after their events")]
 pub enum Change {
     RoomCreated {
         event_id: EventId,

@@ -286,7 +286,8 @@ impl Domain for WaitingRoomSpace {
             return Ok(rest);
         }
         for (event_id, room) in &rooms {
-            let wrong = |what: String| CodecError::Decode(format!("room of {event_id}: {what}"));
+            let wrong =
+                |problem: String| CodecError::Decode(format!("room of {event_id}: {problem}"));
             room.check().map_err(wrong)?;
             self.indexes.insert(*event_id, RoomIndex::new(room));
         }

@@ -19,7 +19,7 @@ use crate::ticketing::orders::{buy, return_tickets, selling, selling_under};
 const OTHER: &str = "ann@example.org";
 const HOUR_MS: u64 = 3_600_000;
 
-/// How often somebody's links were taken back.
+/// How often a user's links were revoked.
 fn links_ended(grid: &mut TestGrid, of: UserId) -> u32 {
     let query = DomainQuery::Person(person::Query::LinksEnded { user: of });
     match grid.query(of, query) {
@@ -50,7 +50,7 @@ fn show(code: &str) -> person::Command {
 }
 
 #[test]
-fn what_was_bought_goes_to_an_address_that_nobody_has_confirmed() {
+fn tickets_are_mailed_to_an_unconfirmed_address_and_again_to_its_correction() {
     let mut grid = selling(4);
     let ann = user(1);
     set(&mut grid, ann, OTHER).expect("an address");
@@ -80,7 +80,7 @@ fn what_was_bought_goes_to_an_address_that_nobody_has_confirmed() {
 }
 
 #[test]
-fn so_many_mails_go_to_an_unconfirmed_address_and_the_others_wait_for_its_code() {
+fn mails_to_an_unconfirmed_address_are_limited_and_the_rest_wait_for_its_confirmation() {
     let mut grid = selling(4);
     let ann = user(1);
     set(&mut grid, ann, MAIL).expect("an address");
@@ -109,7 +109,7 @@ fn so_many_mails_go_to_an_unconfirmed_address_and_the_others_wait_for_its_code()
 }
 
 #[test]
-fn under_older_rules_tickets_wait_for_the_code() {
+fn at_an_older_feature_level_ticket_mails_wait_for_a_confirmed_address() {
     let mut grid = selling_under(LEVEL_MONEY, 4);
     let ann = user(1);
     set(&mut grid, ann, MAIL).expect("an address");
@@ -119,7 +119,7 @@ fn under_older_rules_tickets_wait_for_the_code() {
 }
 
 #[test]
-fn whoever_comes_by_a_link_shows_a_code_to_do_more() {
+fn an_access_code_works_once_for_its_own_user_and_confirms_the_address() {
     let mut grid = selling(4);
     let (ann, ben) = (user(1), user(2));
     let request_code = || person::Command::AskAccessCode {};
@@ -141,14 +141,18 @@ fn whoever_comes_by_a_link_shows_a_code_to_do_more() {
     assert_eq!(
         person_order(&mut grid, ann, show(&code)),
         Err("wrong_code"),
-        "it was good once"
+        "a code works only once"
     );
     let person = shown(&mut grid, ann, None).expect("one's own");
-    assert_eq!(person.mail.as_deref(), Some(MAIL), "who reads there has it");
+    assert_eq!(
+        person.mail.as_deref(),
+        Some(MAIL),
+        "the access code confirms the address"
+    );
 }
 
 #[test]
-fn links_end_with_a_new_address_by_order_and_by_forgetting() {
+fn links_are_revoked_by_a_new_address_a_command_or_erasure() {
     let mut grid = selling(4);
     let (ann, ben) = (user(1), user(2));
     set(&mut grid, ann, MAIL).expect("an address");
@@ -174,7 +178,7 @@ fn links_end_with_a_new_address_by_order_and_by_forgetting() {
 }
 
 #[test]
-fn forgetting_does_not_have_more_codes_sent() {
+fn erasure_does_not_reset_the_limit_on_codes() {
     let mut grid = TestGrid::new();
     let ann = user(1);
     let forget = || person::Command::Forget(ForgetPerson { user: None });
@@ -182,12 +186,12 @@ fn forgetting_does_not_have_more_codes_sent() {
         set(&mut grid, ann, MAIL).expect("within the limit");
         person_order(&mut grid, ann, forget()).expect("her own");
     }
-    let refused = set(&mut grid, ann, MAIL).expect_err("one more");
-    assert_eq!(refused, person::Rejection::TooManyCodes {});
+    let rejected = set(&mut grid, ann, MAIL).expect_err("one more");
+    assert_eq!(rejected, person::Rejection::TooManyCodes {});
 }
 
 #[test]
-fn an_address_gets_so_many_codes_whoever_asks_for_them() {
+fn codes_per_address_are_limited_across_all_users() {
     let mut grid = TestGrid::new();
     let mailbox = Uuid::from_u128(0xabc);
     let mut asker = 0;
@@ -215,14 +219,14 @@ fn an_address_gets_so_many_codes_whoever_asks_for_them() {
 }
 
 #[test]
-fn an_address_that_does_not_exist_is_shown_to_its_owner_and_written_to_no_more() {
+fn a_bounced_address_is_flagged_and_gets_no_more_mail() {
     let mut grid = selling(4);
     let ann = user(1);
     let fail = |grid: &mut TestGrid, number| {
         let partition = grid.layout.partition_of(ann.0);
         let result = write_result(&MailOutcome::Unknown);
-        let news = Delivery::Errand(JobUpdate::Done { number, result });
-        grid.apply(partition, None, vec![news]);
+        let update = Delivery::Errand(JobUpdate::Done { number, result });
+        grid.apply(partition, None, vec![update]);
     };
     set(&mut grid, ann, OTHER).expect("an address");
     let (number, _) = mails(&mut grid, ann).remove(0);
@@ -230,7 +234,7 @@ fn an_address_that_does_not_exist_is_shown_to_its_owner_and_written_to_no_more()
     assert!(shown(&mut grid, ann, None).expect("hers").mail_unknown);
     buy(&mut grid, ann, &[1]);
     grid.settle();
-    assert_eq!(mails(&mut grid, ann), [], "nobody reads there");
+    assert_eq!(mails(&mut grid, ann), [], "a bounced address gets no mail");
     set(&mut grid, ann, MAIL).expect("the right one");
     assert!(!shown(&mut grid, ann, None).expect("hers").mail_unknown);
     assert_eq!(

@@ -39,7 +39,7 @@ fn gifts(grid: &mut TestGrid, from: UserId) -> gift::Answer {
 }
 
 #[test]
-fn what_nobody_accepts_comes_back_and_nothing_of_it_stays() {
+fn an_unaccepted_gift_is_returned_then_deleted_and_open_gifts_are_limited() {
     let (mut grid, ann) = (TestGrid::new(), user(1));
     enter(&mut grid, ann, SESSION);
     grid.pay_in(ann, 1_000);
@@ -60,8 +60,8 @@ fn what_nobody_accepts_comes_back_and_nothing_of_it_stays() {
     for _ in 0..GIFTS_OPEN_MAX {
         offer(&mut grid, ann, Given::Money(money(1))).expect("offered");
     }
-    let refused = offer(&mut grid, ann, Given::Money(money(1)));
-    assert_eq!(refused, Err(gift::Rejection::TooManyGifts {}.into()));
+    let rejected = offer(&mut grid, ann, Given::Money(money(1)));
+    assert_eq!(rejected, Err(gift::Rejection::TooManyGifts {}.into()));
     grid.order(ann, ForgetPerson { user: None }.into())
         .expect("forgotten");
     assert!(
@@ -72,7 +72,7 @@ fn what_nobody_accepts_comes_back_and_nothing_of_it_stays() {
 }
 
 #[test]
-fn a_ticket_that_has_gone_elsewhere_meanwhile_is_not_given_again() {
+fn a_gift_fails_if_its_ticket_was_transferred_meanwhile() {
     let (mut grid, ann) = (selling(4), user(1));
     let bought = buy(&mut grid, ann, &[1]).tickets.remove(0);
     let (ticket_id, seat) = (bought.ticket_id, bought.seat);
@@ -122,7 +122,7 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(8))]
 
     #[test]
-    fn wallets_have_what_a_naive_list_of_gifts_says(steps in prop::collection::vec((0..6_u8, 0..3_usize, 1..500_i64), 1..40)) {
+    fn wallet_balances_match_a_model_of_gifts(steps in prop::collection::vec((0..6_u8, 0..3_usize, 1..500_i64), 1..40)) {
         let mut grid = TestGrid::new();
         let people = [user(1), user(2), user(3)];
         grid.is_checked = false;
@@ -132,18 +132,18 @@ proptest! {
         }
         // Sender, id, amount, and whether it is offered.
         let mut all: Vec<(usize, uuid::Uuid, i64, bool)> = Vec::new();
-        for (what, who, amount) in steps {
+        for (action, who, amount) in steps {
             let place = usize::try_from(amount).expect("small") % all.len().max(1);
-            match (what, all.get_mut(place)) {
+            match (action, all.get_mut(place)) {
                 (2..=4, Some((from, gift_id, minor, is_offered))) => {
-                    let (gift_id, withdraws) = (*gift_id, what == 4);
+                    let (gift_id, withdraws) = (*gift_id, action == 4);
                     let done = match withdraws {
                         true => grid.order(people[who], WithdrawGift { gift_id }.into()),
-                        false => grid.order(people[who], Take { from: people[*from], gift_id, decline: what == 3 }.into()),
+                        false => grid.order(people[who], Take { from: people[*from], gift_id, decline: action == 3 }.into()),
                     };
                     prop_assert_eq!(done.is_ok(), *is_offered && (who == *from) == withdraws);
                     if done.is_ok() {
-                        has[if what == 2 { who } else { *from }] += *minor;
+                        has[if action == 2 { who } else { *from }] += *minor;
                         *is_offered = false;
                     }
                 }

@@ -92,7 +92,7 @@ pub(crate) fn wait(grid: &mut TestGrid, ms: u64) {
 }
 
 #[test]
-fn a_code_typed_a_minute_late_is_said_to_have_run_out_and_its_address_is_gone() {
+fn an_expired_login_code_is_rejected_and_its_address_is_deleted() {
     let mut grid = TestGrid::new();
     let send = Act::SendCode(Code {
         to: MAIL.to_owned(),
@@ -118,22 +118,22 @@ fn a_code_typed_a_minute_late_is_said_to_have_run_out_and_its_address_is_gone() 
 }
 
 #[test]
-fn of_ten_thousand_wrong_passwords_a_few_are_looked_at_and_the_wait_has_an_end() {
+fn password_attempts_are_throttled_with_a_bounded_wait() {
     let mut grid = TestGrid::new();
     grid.is_checked = false;
-    let mut looked_at = 0;
+    let mut admitted = 0;
     // Ten a second, for a quarter of an hour and more.
     for _ in 0..10_000 {
         grid.now += 99;
         match act(&mut grid, Act::TryPassword {}) {
-            Ok(_) => looked_at += 1,
+            Ok(_) => admitted += 1,
             Err(handle::Rejection::SlowDown { wait_s }) => {
                 assert!(wait_s * 1_000 <= PASSWORD_PAUSE_MS_MAX)
             }
             Err(other) => panic!("{other}"),
         }
     }
-    assert_eq!(looked_at, 19);
+    assert_eq!(admitted, 19);
     act(&mut grid, Act::PasswordWasRight {}).expect("noted");
     assert_eq!(act(&mut grid, Act::TryPassword {}), Ok(None));
 }
@@ -141,17 +141,19 @@ fn of_ten_thousand_wrong_passwords_a_few_are_looked_at_and_the_wait_has_an_end()
 #[test]
 fn sessions_end_when_idle_when_old_and_when_there_are_too_many() {
     let ann = user(1);
-    let goes_on = |grid: &mut TestGrid, after_ms| {
+    let is_active_after = |grid: &mut TestGrid, after_ms| {
         grid.now += after_ms;
         order(grid, ann, AccountCommand::Seen(SESSION)).is_ok()
     };
     let mut grid = TestGrid::new();
     enter(&mut grid, ann, SESSION);
-    assert!(!goes_on(&mut grid, SESSION_IDLE_MS));
+    assert!(!is_active_after(&mut grid, SESSION_IDLE_MS));
 
     enter(&mut grid, ann, SESSION);
     let step_ms = SESSION_IDLE_MS / 2;
-    let steps = (0..).take_while(|_| goes_on(&mut grid, step_ms)).count() as u64;
+    let steps = (0..)
+        .take_while(|_| is_active_after(&mut grid, step_ms))
+        .count() as u64;
     assert_eq!(steps + 1, SESSION_MS_MAX / step_ms);
 
     enter(&mut grid, ann, SESSION);
@@ -160,16 +162,19 @@ fn sessions_end_when_idle_when_old_and_when_there_are_too_many() {
         by: user(9),
     };
     order(&mut grid, ann, roles(&[StaffRole::Host])).expect("given");
-    assert!(!goes_on(&mut grid, STAFF_SESSION_MS_MAX));
+    assert!(!is_active_after(&mut grid, STAFF_SESSION_MS_MAX));
     order(&mut grid, ann, roles(&[])).expect("taken");
-    assert!(!goes_on(&mut grid, 0), "what has ended stays so");
+    assert!(
+        !is_active_after(&mut grid, 0),
+        "an ended session stays ended"
+    );
 
     enter(&mut grid, ann, SESSION);
     for other in 0..SESSIONS_MAX {
         enter(&mut grid, ann, Uuid::from_u128(other as u128));
     }
     assert_eq!(account(&mut grid, ann).sessions.len(), SESSIONS_MAX);
-    assert!(!goes_on(&mut grid, 0));
+    assert!(!is_active_after(&mut grid, 0));
 }
 
 #[test]
@@ -185,13 +190,13 @@ fn a_change_needs_a_fresh_login_and_its_mails_outlast_the_leader() {
         }),
     };
     grid.now += FRESH_LOGIN_MS;
-    let refused = order(&mut grid, ann, change.clone());
-    assert_eq!(refused, Err(person::Rejection::LoginNeeded {}.into()));
+    let rejected = order(&mut grid, ann, change.clone());
+    assert_eq!(rejected, Err(person::Rejection::LoginNeeded {}.into()));
     enter(&mut grid, ann, SESSION);
     order(&mut grid, ann, change).expect("changed");
 
     wait(&mut grid, 1_000);
-    let mut told = Vec::new();
+    let mut recipients = Vec::new();
     for (_, mail) in mails(&mut grid, ann) {
         assert_eq!(mail.kind, MailKind::AccountChanged);
         let (kind, about) = (mail.kind, mail.about);
@@ -201,15 +206,15 @@ fn a_change_needs_a_fresh_login_and_its_mails_outlast_the_leader() {
             about,
         });
         if let Answer::Person(person::Answer::Addressee(Some(to))) = grid.query(ann, query) {
-            told.push(to.mail);
+            recipients.push(to.mail);
         }
     }
-    assert_eq!(told, [MAIL, "new@example.com"]);
+    assert_eq!(recipients, [MAIL, "new@example.com"]);
     assert_eq!(handle(&mut grid).owner, None, "the old address is free");
 }
 
 #[test]
-fn a_grid_in_the_middle_of_its_upgrade_takes_none_of_it() {
+fn account_commands_are_unknown_below_their_feature_level() {
     let by = processing_unit::auctions::auction::Actor::new(user(1), false);
     let muted = |subject| person::SetPerson {
         muted: Some([subject].into()),

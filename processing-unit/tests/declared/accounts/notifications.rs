@@ -91,7 +91,7 @@ fn bid(grid: &mut TestGrid, auction_id: AuctionId, bidders: &[UserId]) {
     wait(grid, 1);
 }
 
-/// What stands on somebody's page, the oldest first.
+/// The kinds of a user's in-app notifications, oldest first.
 fn notifications(grid: &mut TestGrid, user: UserId) -> Vec<MailKind> {
     match grid.query(user, person::Query::News { user }.into()) {
         Answer::Person(person::Answer::News(own)) => {
@@ -110,7 +110,7 @@ fn with_accounts<const COUNT: usize>(mut grid: TestGrid) -> (TestGrid, [UserId; 
 }
 
 #[test]
-fn a_lot_tells_each_follower_what_concerns_them_once() {
+fn each_follower_of_a_lot_gets_their_own_notifications_once() {
     let (mut grid, [ann, ben, watcher, other]) = with_accounts(TestGrid::new());
     let lot = lot(&mut grid, 1, &[ann, ben, watcher]);
     bid(&mut grid, lot, &[ann, other]);
@@ -119,7 +119,7 @@ fn a_lot_tells_each_follower_what_concerns_them_once() {
     assert_eq!(
         notifications(&mut grid, ann),
         [Outbid],
-        "she has just been told"
+        "she was notified within the pause"
     );
     wait(&mut grid, OUTBID_PAUSE_MS);
     assert_eq!(
@@ -179,7 +179,7 @@ fn outbid_mails_are_limited_per_hour_and_a_won_lot_is_always_mailed() {
 }
 
 #[test]
-fn a_browser_gets_what_is_wanted_until_its_service_or_its_session_is_gone() {
+fn a_browser_gets_unmuted_pushes_until_its_subscription_or_session_ends() {
     let (mut grid, [ann, ben]) = with_accounts(TestGrid::new());
     let partition = grid.layout.partition_of(ann.0);
     let mut lots = 0;
@@ -187,8 +187,8 @@ fn a_browser_gets_what_is_wanted_until_its_service_or_its_session_is_gone() {
         lots += 1;
         let lot = lot(grid, lots, &[ann]);
         bid(grid, lot, &[ann, ben]);
-        let errands = grid.state(partition).post().outbox().iter();
-        let pushes = errands.filter(|job| matches!(read_task(&job.body), Some(Task::Push(_))));
+        let jobs = grid.state(partition).post().outbox().iter();
+        let pushes = jobs.filter(|job| matches!(read_task(&job.body), Some(Task::Push(_))));
         let numbers: Vec<u64> = pushes.map(|job| job.number).collect();
         for number in numbers.iter().copied() {
             let result = write_result(&MailOutcome::Unknown);
@@ -222,14 +222,18 @@ fn a_browser_gets_what_is_wanted_until_its_service_or_its_session_is_gone() {
     assert_eq!(outbid(&mut grid), 0);
     grid.order(ann, mute(&[]).into()).expect("wanted");
     assert_eq!(outbid(&mut grid), 1);
-    assert_eq!(outbid(&mut grid), 0, "its service knows it no more");
+    assert_eq!(
+        outbid(&mut grid),
+        0,
+        "the push service has dropped the subscription"
+    );
     grid.order(ann, subscribe.into()).expect("kept");
     order(&mut grid, ann, AccountCommand::EndSession(SESSION)).expect("ended");
     assert_eq!(outbid(&mut grid), 0);
 }
 
 #[test]
-fn a_hold_that_is_left_alone_is_told_to_end_and_a_ticket_keeps_its_name() {
+fn a_buyer_is_warned_before_a_hold_expires_and_a_ticket_keeps_its_name() {
     let (mut grid, [ann]) = with_accounts(selling(4));
     let bought = buy(&mut grid, ann, &[1]);
     let hold_id = hold(&mut grid, ann, &[2]).expect("held");

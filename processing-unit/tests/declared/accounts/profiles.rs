@@ -34,11 +34,11 @@ pub(crate) fn set(grid: &mut TestGrid, who: UserId, mail: &str) -> Result<bool, 
     }
 }
 
-/// The mails that wait to be sent to somebody, with their numbers.
+/// A user's emails in the outbox, with their job numbers.
 pub(crate) fn mails(grid: &mut TestGrid, to: UserId) -> Vec<(u64, Mail)> {
     let partition = grid.layout.partition_of(to.0);
-    let errands = grid.state(partition).post().outbox().iter();
-    let own = errands.filter(|job| job.entity == to.0);
+    let jobs = grid.state(partition).post().outbox().iter();
+    let own = jobs.filter(|job| job.entity == to.0);
     own.filter_map(|job| match read_task(&job.body)? {
         Task::Mail(mail) => Some((job.number, mail)),
         _ => None,
@@ -80,7 +80,7 @@ pub(crate) fn confirm(grid: &mut TestGrid, who: UserId, code: &str) -> bool {
     }
 }
 
-/// Gives somebody an address that counts, as their login would.
+/// Gives a user a confirmed address, as a login would.
 pub(crate) fn introduce(grid: &mut TestGrid, who: UserId) {
     let order = SetPerson {
         mail: Some(MAIL.to_owned()),
@@ -123,7 +123,7 @@ fn a_new_address_counts_once_its_code_was_typed() {
         (person.mail.as_deref(), person.new_mail),
         (Some(MAIL), None)
     );
-    assert!(!confirm(&mut grid, ann, &code), "it was good once");
+    assert!(!confirm(&mut grid, ann, &code), "a code works only once");
     assert_eq!(set(&mut grid, ann, MAIL), Ok(false), "nothing new");
 
     assert_eq!(
@@ -136,7 +136,7 @@ fn a_new_address_counts_once_its_code_was_typed() {
 }
 
 #[test]
-fn codes_cannot_be_guessed_nor_sent_without_end() {
+fn confirmation_codes_expire_and_their_attempts_and_sends_are_limited() {
     let mut grid = TestGrid::new();
     let ann = user(1);
     set(&mut grid, ann, MAIL).expect("set");
@@ -152,8 +152,8 @@ fn codes_cannot_be_guessed_nor_sent_without_end() {
     for _ in 1..CODES_MAX {
         set(&mut grid, ann, MAIL).expect("another one");
     }
-    let refused = set(&mut grid, ann, MAIL).expect_err("too many");
-    assert_eq!(refused, person::Rejection::TooManyCodes {});
+    let rejected = set(&mut grid, ann, MAIL).expect_err("too many");
+    assert_eq!(rejected, person::Rejection::TooManyCodes {});
     grid.now += person::CODE_MS;
     let late = code(&mut grid);
     assert!(!confirm(&mut grid, ann, &late), "it has run out");
@@ -163,21 +163,21 @@ fn codes_cannot_be_guessed_nor_sent_without_end() {
 }
 
 #[test]
-fn a_mail_is_sent_once_and_what_became_of_it_is_written_down() {
+fn the_outcome_of_a_mail_is_recorded_once() {
     let mut grid = TestGrid::new();
     let ann = user(1);
     set(&mut grid, ann, MAIL).expect("set");
     let (number, _) = mails(&mut grid, ann)[0];
     let partition = grid.layout.partition_of(ann.0);
     let result = write_result(&MailOutcome::Sent);
-    let mut told = Vec::new();
+    let mut changes = Vec::new();
     for _ in 0..2 {
         let result = result.clone();
-        let news = Delivery::Errand(JobUpdate::Done { number, result });
-        told.extend(grid.apply(partition, None, vec![news]).1);
+        let update = Delivery::Errand(JobUpdate::Done { number, result });
+        changes.extend(grid.apply(partition, None, vec![update]).1);
     }
-    let [Change::Domain(Named(change))] = &told[..] else {
-        panic!("{told:?}");
+    let [Change::Domain(Named(change))] = &changes[..] else {
+        panic!("{changes:?}");
     };
     let DomainChange::Person(person::Change::Mailed(mailed)) = &**change else {
         panic!("{change:?}");
@@ -189,10 +189,10 @@ fn a_mail_is_sent_once_and_what_became_of_it_is_written_down() {
 }
 
 #[test]
-fn whoever_is_forgotten_is_in_no_state_fact_or_letter() {
+fn an_erased_users_name_and_address_are_in_neither_state_nor_changes() {
     let mut grid = TestGrid::new();
     let (ann, ben) = (user(1), user(2));
-    let mut facts = Vec::new();
+    let mut changes = Vec::new();
     let partition = grid.layout.partition_of(ann.0);
     let by = Actor::new(ann, false);
     let orders: [Command; 4] = [
@@ -218,37 +218,37 @@ fn whoever_is_forgotten_is_in_no_state_fact_or_letter() {
     for order in orders {
         let command = processing_unit::domains::Issued { by, command: order };
         let command = processing_unit::Command::Domain(Named(command));
-        facts.extend(grid.apply(partition, Some(command), vec![]).1);
+        changes.extend(grid.apply(partition, Some(command), vec![]).1);
         restored(grid.state(partition));
     }
-    assert_eq!(facts.len(), 4, "{facts:?}");
-    let written = codec::encode(&facts).expect("plain");
+    assert_eq!(changes.len(), 4, "{changes:?}");
+    let written = codec::encode(&changes).expect("plain");
     let state = grid.state(partition).view();
-    let mut kept = Vec::new();
+    let mut snapshot = Vec::new();
     let sections = state.write_sections(|section| {
-        kept.extend_from_slice(section);
+        snapshot.extend_from_slice(section);
         Ok::<(), codec::CodecError>(())
     });
     sections.expect("encodes");
-    for (what, bytes) in [("facts", written), ("state", kept)] {
+    for (place, bytes) in [("changes", written), ("state", snapshot)] {
         for trace in ["Ann Lee", MAIL] {
             let is_there = bytes
                 .windows(trace.len())
                 .any(|part| part == trace.as_bytes());
-            assert!(!is_there, "{trace} is in the {what}");
+            assert!(!is_there, "{trace} is in the {place}");
         }
     }
     assert_eq!(shown(&mut grid, ann, None), Some(Person::default()));
 
     let other = ForgetPerson { user: Some(ann) };
-    let refused = grid.order(ben, other.into()).expect_err("a stranger");
-    assert_eq!(refused.code(), "forbidden");
+    let rejected = grid.order(ben, other.into()).expect_err("a stranger");
+    assert_eq!(rejected.code(), "forbidden");
     let manager = Actor::new(ben, true);
     grid.order_as(manager, other.into()).expect("a manager");
 }
 
 #[test]
-fn nobody_is_told_what_they_do_not_want_to_hear() {
+fn muted_subjects_are_stored_and_leave_the_address_unchanged() {
     let mut grid = TestGrid::new();
     let ann = user(1);
     introduce(&mut grid, ann);
@@ -259,15 +259,19 @@ fn nobody_is_told_what_they_do_not_want_to_hear() {
     grid.order(ann, order.into()).expect("set");
     let person = shown(&mut grid, ann, None).expect("one's own");
     assert_eq!(person.muted.len(), 2);
-    assert_eq!(person.mail.as_deref(), Some(MAIL), "what is left out stays");
+    assert_eq!(
+        person.mail.as_deref(),
+        Some(MAIL),
+        "an omitted field is unchanged"
+    );
 }
 
 #[test]
-fn buyers_are_told_of_their_tickets_their_money_and_their_event_once() {
+fn buyers_are_mailed_once_about_tickets_refunds_and_a_moved_event() {
     let mut grid = selling(4);
     let (ann, ben) = (user(1), user(2));
     introduce(&mut grid, ann);
-    // An address that nobody has proven gets what was bought with it, and the rest once it is.
+    // An unconfirmed address gets the emails about its purchases. Other emails wait for its confirmation.
     set(&mut grid, ben, MAIL).expect("set");
     let (first, second) = (buy(&mut grid, ann, &[1]), buy(&mut grid, ann, &[2]));
     grid.settle();
@@ -306,17 +310,17 @@ fn buyers_are_told_of_their_tickets_their_money_and_their_event_once() {
     };
     grid.order(host(), moved.into()).expect("the host may");
     grid.settle();
-    let told = [
+    let expected = [
         ready,
         ready,
         MailKind::TicketTransferred,
         MailKind::EventMoved,
     ];
-    assert_eq!(kinds(&mut grid, ann), told, "once, for two orders");
+    assert_eq!(kinds(&mut grid, ann), expected, "once, for two orders");
 
     return_tickets(&mut grid, ann, &second).expect("for two weeks");
     grid.settle();
-    let returned = kinds(&mut grid, ann).split_off(told.len());
+    let returned = kinds(&mut grid, ann).split_off(expected.len());
     assert_eq!(
         returned,
         [MailKind::TicketsReturned],

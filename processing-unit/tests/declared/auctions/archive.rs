@@ -34,7 +34,7 @@ fn paid_sale() -> Room {
     room.bid(1, 1, 10_000);
     room.end();
     room.does(1, "Pay", json!({"number": 1, "pay_with": "provider"}));
-    room.provider_says("Watch", TaskResult::Paid);
+    room.finish_provider_job("Watch", TaskResult::Paid);
     room
 }
 
@@ -44,7 +44,7 @@ fn a_sale_stays_in_memory_until_all_its_money_is_settled() {
     let reason = |room: &mut Room| pack(&mut room.grid, SALE).err();
     room.with_wallet(1, 50_000);
     room.register(2, "provider");
-    room.provider_says("Watch", TaskResult::Held);
+    room.finish_provider_job("Watch", TaskResult::Held);
     room.bid(1, 1, 10_000);
     assert_eq!(reason(&mut room), Some(Rejection::NotEnded));
     room.end();
@@ -55,7 +55,7 @@ fn a_sale_stays_in_memory_until_all_its_money_is_settled() {
         Some(Rejection::PaymentOpen),
         "a card still holds a deposit"
     );
-    room.provider_says("Release", TaskResult::Lapsed);
+    room.finish_provider_job("Release", TaskResult::Lapsed);
     assert_eq!(reason(&mut room), Some(Rejection::ConsignorUnpaid));
     room.does(HOST, "IssueStatements", json!({"codes": ["C1"]}));
     assert_eq!(reason(&mut room), Some(Rejection::ConsignorUnpaid));
@@ -132,7 +132,7 @@ fn a_sale_answers_from_its_pack_and_only_a_real_change_reloads_it() {
     bring_back(&mut room.grid, &archived);
     assert_eq!(answers(&mut room), before);
     room.does(MANAGER, "Credit", credit);
-    room.provider_says("Refund", TaskResult::Paid);
+    room.finish_provider_job("Refund", TaskResult::Paid);
     assert_eq!(room.invoice(2)["invoice"]["corrects"], 1);
     room.check_settled();
 }
@@ -142,7 +142,7 @@ fn a_job_result_and_the_end_of_retention_each_reload_a_sale() {
     let mut room = paid_sale();
     room.does(HOST, "Note", json!({"number": 1, "is_handed_over": true}));
     let archived = archive(&mut room.grid, SALE);
-    room.provider_says("Receipt", TaskResult::Paid);
+    room.finish_provider_job("Receipt", TaskResult::Paid);
     assert_eq!(to_reload(&room.grid), [archived.0]);
     bring_back(&mut room.grid, &archived);
 

@@ -567,7 +567,7 @@ impl CarelessClerk<'_> {
 }
 
 #[test]
-fn a_sale_with_corrected_slips_ends_as_the_clean_one() {
+fn a_sale_with_corrected_clerk_errors_ends_as_the_clean_one() {
     let first: u64 = std::env::var("TEST_SEED").map_or(0, |seed| seed.parse().expect("a number"));
     let mut seen = BTreeSet::new();
     for seed in first..first + if is_full() { 400 } else { 20 } {

@@ -145,7 +145,7 @@ fn a_deposit_that_covers_the_invoice_pays_it_when_it_is_due() {
 fn a_deposit_on_a_card_is_charged_for_the_invoice_and_forfeited_if_the_rest_stays_unpaid() {
     let mut room = Room::new(&json!({}), &[json!({})]);
     room.register(1, "provider");
-    room.provider_says("Watch", TaskResult::Held);
+    room.finish_provider_job("Watch", TaskResult::Held);
     room.bid(1, 1, 10_000);
     room.end();
     assert_eq!(
@@ -153,7 +153,7 @@ fn a_deposit_on_a_card_is_charged_for_the_invoice_and_forfeited_if_the_rest_stay
         Err("not_found")
     );
     room.does(1, "UseDeposit", json!({"number": 1}));
-    room.provider_says("Capture", TaskResult::Paid);
+    room.finish_provider_job("Capture", TaskResult::Paid);
     assert_eq!(room.invoice(1)["invoice"]["due"], json!(money(7_975)));
     assert_eq!(
         room.tries(1, "UseDeposit", json!({"number": 1})),

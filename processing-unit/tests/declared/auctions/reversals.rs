@@ -70,7 +70,7 @@ fn an_online_payment_still_counts_after_a_reversal_and_goes_back_the_way_it_came
     let mut room = won(&json!({"deposit": null}), 1);
     room.transfer(1, 10_000);
     room.does(1, "Pay", json!({"number": 1, "pay_with": "provider"}));
-    room.provider_says("Watch", TaskResult::Paid);
+    room.finish_provider_job("Watch", TaskResult::Paid);
     room.does(HOST, "RecordPayment", reversed(payment(1, 10_000)));
     weeks_pass(&mut room);
     assert_eq!(
@@ -85,7 +85,7 @@ fn an_online_payment_still_counts_after_a_reversal_and_goes_back_the_way_it_came
     );
     assert_eq!(status(&mut room, 3), json!(["open", 10_000, 0]));
     room.does(HOST, "Credit", json!({"number": 3}));
-    room.provider_says("Refund", TaskResult::Paid);
+    room.finish_provider_job("Refund", TaskResult::Paid);
     assert_eq!((room.cash, room.has(1), books(&room)), (0, 50_000, [0; 4]));
     room.check_settled();
 }

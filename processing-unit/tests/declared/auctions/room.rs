@@ -100,33 +100,33 @@ impl Room {
     pub(crate) fn tries(
         &mut self,
         who: u128,
-        what: &str,
+        variant: &str,
         mut fields: Value,
     ) -> Result<Value, &'static str> {
-        if what != "BidLive" {
+        if variant != "BidLive" {
             fields["sale_id"] = json!(SALE);
         }
-        if what == "Enrol" {
+        if variant == "Enrol" {
             let reputation = self.reputation(who)["counts"].clone();
             fields = json!({"sent": fields, "reputation": reputation});
         }
         let command =
-            serde_json::from_value(json!({"Saleroom": {what: fields}})).expect("a command");
+            serde_json::from_value(json!({"Saleroom": {variant: fields}})).expect("a command");
         let done = self.grid.order_as(actor(who), command);
         done.map(|done| inner(&done))
             .map_err(|rejection| rejection.code())
     }
 
     #[track_caller]
-    pub(crate) fn does(&mut self, who: u128, what: &str, fields: Value) -> Value {
-        let done = self.tries(who, what, fields).expect(what);
+    pub(crate) fn does(&mut self, who: u128, variant: &str, fields: Value) -> Value {
+        let done = self.tries(who, variant, fields).expect(variant);
         self.post();
         done
     }
 
-    pub(crate) fn query(&mut self, who: u128, what: &str, mut fields: Value) -> Value {
+    pub(crate) fn query(&mut self, who: u128, variant: &str, mut fields: Value) -> Value {
         fields["sale_id"] = json!(SALE);
-        let request = json!({"Saleroom": {"by": actor(who), "wanted": {what: fields}}});
+        let request = json!({"Saleroom": {"by": actor(who), "wanted": {variant: fields}}});
         let request = serde_json::from_value(request).expect("a question");
         inner(&self.grid.query_as(actor(who), request))
     }
@@ -188,8 +188,8 @@ impl Room {
     }
 
     pub(super) fn tasks(&mut self) -> Vec<(u64, payment::Task)> {
-        let errands = self.grid.state(self.partition()).post().outbox().iter();
-        let tasks = errands.filter_map(|job| match read_task(&job.body)? {
+        let jobs = self.grid.state(self.partition()).post().outbox().iter();
+        let tasks = jobs.filter_map(|job| match read_task(&job.body)? {
             Task::Saleroom(task) => Some((job.number, task)),
             _ => None,
         });
@@ -250,7 +250,7 @@ impl Room {
 
     /// Opens the pages that are asked for, then answers the oldest task, which must be of this kind.
     #[track_caller]
-    pub(super) fn provider_says(&mut self, kind: &str, result: TaskResult) {
+    pub(super) fn finish_provider_job(&mut self, kind: &str, result: TaskResult) {
         while let Some(open) = self
             .tasks()
             .into_iter()

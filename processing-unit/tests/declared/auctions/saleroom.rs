@@ -27,12 +27,12 @@ fn one_invoice_has_all_lots_of_a_buyer_each_taxed_by_its_rule_and_pays_seller_ho
     room.with_wallet(2, 5_000);
     room.bid(2, 1, 10_000);
     (1..=4).for_each(|lot| room.bid(1, lot, 30_000));
-    let told = room.query(1, "Cost", json!({"lot": 2, "amount": "300"}));
+    let estimate = room.query(1, "Cost", json!({"lot": 2, "amount": "300"}));
     room.end();
     assert_eq!((room.has(2), room.deposit(2)), (5_000, json!("returned")));
 
     let invoice = room.invoice(1)["invoice"].clone();
-    assert_eq!(invoice["lines"][1]["cost"], told);
+    assert_eq!(invoice["lines"][1]["cost"], estimate);
     let parts = |line: usize| {
         ["premium", "shipping", "tax", "total"]
             .map(|part| invoice["lines"][line]["cost"][part]["amount"].clone())
@@ -64,7 +64,7 @@ fn one_invoice_has_all_lots_of_a_buyer_each_taxed_by_its_rule_and_pays_seller_ho
 }
 
 #[test]
-fn an_invoice_paid_twice_and_a_deposit_charged_late_go_back() {
+fn a_duplicate_invoice_payment_and_a_late_deposit_are_refunded() {
     let mut room = Room::new(&json!({}), &[json!({})]);
     room.with_wallet(1, 50_000);
     room.register(2, "provider");
@@ -72,23 +72,23 @@ fn an_invoice_paid_twice_and_a_deposit_charged_late_go_back() {
         room.tries(2, "Bid", json!({"lot": 1, "amount": money(10_000)})),
         Err("paddle_needed")
     );
-    room.provider_says("Watch", TaskResult::Left);
+    room.finish_provider_job("Watch", TaskResult::Left);
     room.bid(1, 1, 10_000);
     room.end();
-    room.provider_says("Watch", TaskResult::Paid);
-    room.provider_says("Refund", TaskResult::Paid);
+    room.finish_provider_job("Watch", TaskResult::Paid);
+    room.finish_provider_job("Refund", TaskResult::Paid);
 
     room.does(1, "Pay", json!({"number": 1, "pay_with": "provider"}));
     room.tries(1, "Pay", json!({"number": 1})).expect("asked");
     let open = room.tasks().remove(0);
     room.provide(&open, TaskResult::Paid);
-    room.provider_says("Watch", TaskResult::Paid);
+    room.finish_provider_job("Watch", TaskResult::Paid);
     assert_eq!((room.has(1), room.cash), (50_000, 12_975));
     assert_eq!(room.invoice(1)["invoice"]["paid_with"], "provider");
     for _ in 0..2 {
         room.does(HOST, "Note", json!({"number": 1, "is_handed_over": true}));
     }
-    room.provider_says("Receipt", TaskResult::Paid);
+    room.finish_provider_job("Receipt", TaskResult::Paid);
     room.check_settled();
 }
 
@@ -101,23 +101,19 @@ fn a_card_holds_a_deposit_for_four_days_and_is_then_charged() {
             room.tasks()[0].1,
             payment::Task::Open { is_hold: true, .. }
         ));
-        room.provider_says("Watch", TaskResult::Held);
+        room.finish_provider_job("Watch", TaskResult::Held);
     }
     room.bid(1, 1, 10_000);
     room.end();
-    room.provider_says("Release", TaskResult::Lapsed);
+    room.finish_provider_job("Release", TaskResult::Lapsed);
     wait(&mut room.grid, 4 * DAY_MS);
-    room.provider_says("Capture", TaskResult::Paid);
+    room.finish_provider_job("Capture", TaskResult::Paid);
     assert_eq!([1, 2].map(|who| room.deposit(who)), ["charged", "returned"]);
     room.grid.pay_in(user(1), 12_975);
     room.does(1, "Pay", json!({"number": 1}));
-    room.provider_says("Refund", TaskResult::Declined);
-    room.provider_says("Review", TaskResult::Reviewed(Gone::default()));
-    assert_eq!(
-        room.has(1),
-        5_000,
-        "what no bank takes goes into the wallet"
-    );
+    room.finish_provider_job("Refund", TaskResult::Declined);
+    room.finish_provider_job("Review", TaskResult::Reviewed(Gone::default()));
+    assert_eq!(room.has(1), 5_000, "a declined refund goes into the wallet");
     room.check_settled();
 
     let later = Moment(grid_core::Timestamp::from_millis(5 * DAY_MS));
@@ -130,14 +126,14 @@ fn a_card_holds_a_deposit_for_four_days_and_is_then_charged() {
 }
 
 #[test]
-fn whose_bank_takes_a_payment_back_gets_it_no_second_time() {
+fn a_charged_back_payment_is_not_refunded_again() {
     let mut room = Room::new(&json!({}), &[json!({})]);
     room.with_wallet(1, 5_000);
     room.bid(1, 1, 10_000);
     room.end();
     room.does(1, "Pay", json!({"number": 1, "pay_with": "provider"}));
     let payment_id = room.tasks()[0].1.payment_id();
-    room.provider_says("Watch", TaskResult::Paid);
+    room.finish_provider_job("Watch", TaskResult::Paid);
     let dispute = |state| {
         let (reference, money) = ("d-1".to_owned(), money(12_975));
         let disputes = vec![Disputed {
@@ -151,24 +147,24 @@ fn whose_bank_takes_a_payment_back_gets_it_no_second_time() {
         })
     };
     room.does(MANAGER, "Review", json!({"payment_id": payment_id}));
-    room.provider_says("Review", dispute(DisputeState::Open));
+    room.finish_provider_job("Review", dispute(DisputeState::Open));
     room.does(MANAGER, "Credit", json!({"number": 1}));
-    room.provider_says("Refund", TaskResult::Declined);
-    room.provider_says("Review", dispute(DisputeState::Open));
+    room.finish_provider_job("Refund", TaskResult::Declined);
+    room.finish_provider_job("Review", dispute(DisputeState::Open));
     wait(&mut room.grid, DAY_MS);
-    room.provider_says("Review", dispute(DisputeState::Lost));
+    room.finish_provider_job("Review", dispute(DisputeState::Lost));
     assert_eq!(room.reputation(1)["counts"]["disputed"], 1);
     assert_eq!((room.has(1), room.booked(Account::Owed)), (5_000, 0));
     assert_eq!(
         room.booked(Account::Cash),
         -105_000,
-        "what wallets were paid"
+        "only the wallets' top-ups remain"
     );
     room.check_settled();
 }
 
 #[test]
-fn who_does_not_pay_loses_lot_and_deposit_and_may_object_to_the_mark() {
+fn a_defaulting_buyer_loses_lot_and_deposit_and_may_object_to_the_mark() {
     let mut room = Room::new(&json!({"least_reputation": {"paid": 1}}), &[json!({})]);
     for (who, minor) in [(3, 10_000), (2, 20_000), (1, 30_000)] {
         room.with_wallet(who, 50_000);
@@ -279,7 +275,7 @@ fn an_invoice_changes_by_credit_notes_alone_and_outlives_its_buyer_for_as_long_a
 }
 
 #[test]
-fn the_promoter_pays_what_it_added_if_the_bid_wins_and_is_paid() {
+fn the_promoter_pays_a_promotion_only_if_the_bid_wins_and_is_paid() {
     let promoter =
         json!({"every_s": 60, "one_in": 1, "most": money(15_000), "budget": money(25_000)});
     let silent = json!({"closing": "silent"});
@@ -310,7 +306,7 @@ fn the_promoter_pays_what_it_added_if_the_bid_wins_and_is_paid() {
 }
 
 #[test]
-fn a_lot_goes_on_if_its_last_second_had_no_leader_though_its_end_is_on_time() {
+fn a_lot_is_extended_if_its_partition_had_no_leader_in_its_last_second() {
     let mut room = Room::new(&json!({}), &[json!({})]);
     room.with_wallet(1, 5_000);
     room.grid.now = 2 * HOUR_MS - 1_000;
@@ -323,7 +319,7 @@ fn a_lot_goes_on_if_its_last_second_had_no_leader_though_its_end_is_on_time() {
 }
 
 #[test]
-fn what_cannot_be_is_refused_with_its_cause() {
+fn invalid_commands_are_rejected_with_their_error_codes() {
     let mut room = Room::new(&json!({"staff": [user(9)]}), &[json!({})]);
     room.with_wallet(1, 5_000);
     room.with_wallet(SELLER, 5_000);
@@ -372,11 +368,11 @@ fn what_cannot_be_is_refused_with_its_cause() {
         (9, "SetLots", lot(&"x".repeat(301), 10_000), "bad_request"),
         (1, "Pay", json!({"number": u32::MAX}), "not_found"),
     ];
-    for (who, what, fields, code) in cases {
+    for (who, variant, fields, code) in cases {
         assert_eq!(
-            room.tries(who, what, fields.clone()),
+            room.tries(who, variant, fields.clone()),
             Err(code),
-            "{what} {fields}"
+            "{variant} {fields}"
         );
     }
     room.does(9, "Cancel", json!({}));
@@ -509,20 +505,20 @@ impl Room {
             return;
         }
         let task = tasks.swap_remove(dice.roll(tasks.len() as u64) as usize);
-        let wishes = match task.1 {
+        let outcomes = match task.1 {
             payment::Task::Watch { .. } => vec![Paid, Lapsed, Held, Held, Left, Promised, Declined],
             payment::Task::Refund { .. } => vec![Paid, Declined, WithBank, NoFunds],
             payment::Task::Review { .. } => vec![TaskResult::Reviewed(Gone::default()), Declined],
             payment::Task::Release { .. } => vec![Lapsed, Lapsed, Lapsed, Paid],
             _ => vec![Paid, Lapsed],
         };
-        let count = if is_final { 2 } else { wishes.len() as u64 };
-        self.provide(&task, wishes[dice.roll(count) as usize].clone());
+        let count = if is_final { 2 } else { outcomes.len() as u64 };
+        self.provide(&task, outcomes[dice.roll(count) as usize].clone());
     }
 }
 
 #[test]
-fn whatever_happens_in_whichever_order_no_money_is_left_behind() {
+fn random_command_sequences_end_with_all_money_settled() {
     let seeds =
         std::env::var("GRID_SALE_SEEDS").map_or(30, |seeds| seeds.parse().expect("a number"));
     let mut seen = std::collections::BTreeSet::new();

@@ -45,7 +45,7 @@ fn a_maximum_answers_by_the_clerks_increment_up_to_five_published_ones() {
 }
 
 #[test]
-fn an_undone_step_keeps_its_number_and_hides_what_it_drew_from_a_maximum() {
+fn an_undone_step_keeps_its_number_and_hides_the_proxy_bid_that_it_triggered() {
     let mut room = sale_of(1);
     room.maximum(1, 1, 487_000);
     room.act("open");
@@ -69,7 +69,7 @@ fn an_undone_step_keeps_its_number_and_hides_what_it_drew_from_a_maximum() {
 }
 
 #[test]
-fn a_withdrawn_bid_hides_what_it_drew_and_the_price_returns_despite_a_new_increment() {
+fn a_withdrawn_bid_hides_its_proxy_bid_and_the_price_returns_despite_a_new_increment() {
     let mut room = sale_of(1);
     room.maximum(1, 1, 487_000);
     room.act("open");
@@ -84,7 +84,7 @@ fn a_withdrawn_bid_hides_what_it_drew_and_the_price_returns_despite_a_new_increm
 }
 
 #[test]
-fn a_withdrawal_takes_one_bid_and_the_earlier_ones_stand() {
+fn a_withdrawal_removes_one_bid_and_the_earlier_ones_stay_valid() {
     let mut room = sale_of(1);
     room.maximum(1, 1, 15_000);
     room.act("open");

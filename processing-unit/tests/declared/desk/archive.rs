@@ -46,10 +46,10 @@ fn of_desk(answer: Answer) -> desk::Answer {
 }
 
 /// Answers a query as a gateway and a pump do together.
-fn ask(grid: &mut TestGrid, packs: &Packs, caller: UserId, asked: StaffQuery) -> desk::Answer {
+fn ask(grid: &mut TestGrid, packs: &Packs, caller: UserId, request: StaffQuery) -> desk::Answer {
     let wrapped = |query: desk::Query| Query::Domain(Named(query.into()));
     let query = wrapped(desk::Query::Staffed {
-        asked,
+        asked: request,
         by: Actor::new(caller, false),
     });
     let pack = match query_partition(grid, DESK_ID, &query) {
@@ -58,13 +58,13 @@ fn ask(grid: &mut TestGrid, packs: &Packs, caller: UserId, asked: StaffQuery) ->
     };
     let for_excerpt = wrapped(desk::Query::Excerpt {
         desk_id: DESK_ID,
-        asked: Some((asked, caller)),
+        asked: Some((request, caller)),
     });
     let desk::Answer::Excerpt(bytes) = of_desk(query_partition(grid, DESK_ID, &for_excerpt)) else {
         panic!("no excerpt");
     };
     let mut excerpt = DeskExcerpt::decode(&bytes).expect("as encoded");
-    if let StaffQuery::Request(_) = asked {
+    if let StaffQuery::Request(_) = request {
         let mut unpacked = Unpacked::new(pack, &packs[&pack]).expect("as packed");
         unpacked.configure(excerpt);
         return of_desk(unpacked.query(&query));
@@ -115,7 +115,7 @@ fn pages_and_statistics_are_the_same_whichever_blocks_are_archived() {
     let answers = |grid: &mut TestGrid, packs: &Packs| -> Vec<_> {
         queries
             .iter()
-            .map(|asked| ask(grid, packs, LEAD, *asked))
+            .map(|request| ask(grid, packs, LEAD, *request))
             .collect()
     };
     let mut packs = Packs::new();
@@ -156,12 +156,12 @@ fn the_client_and_the_current_staff_read_an_archived_request() {
 
     set_staff(&mut grid, &[successor]);
     let packs = Packs::from([(archived.0.entity, archived.1.clone())]);
-    let asked = StaffQuery::Request(RequestQuery {
+    let request = StaffQuery::Request(RequestQuery {
         desk_id: None,
         request_id,
         after: None,
     });
-    let mut read = |caller| ask(&mut grid, &packs, caller, asked);
+    let mut read = |caller| ask(&mut grid, &packs, caller, request);
     assert_eq!(read(successor), desk::Answer::Request(before.map(Box::new)));
     assert_eq!(read(LEAD), desk::Answer::Request(None));
     assert_ne!(read(user(1)), desk::Answer::Request(None));

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use processing_unit::UserId;
 use processing_unit::desk::{
-    Assign, BePresent, DESK_ID, FileRequest, GIVEN_AT_A_TIME, RequestStatus, SetDesk,
+    Assign, BePresent, DESK_ID, FileRequest, REASSIGN_BATCH_SIZE, RequestStatus, SetDesk,
 };
 use proptest::prelude::*;
 use uuid::Uuid;
@@ -14,7 +14,7 @@ use crate::desk::requests::{
 };
 use crate::test_grid::{TestGrid, restored, user};
 
-const PATIENCE_MS: u64 = 15 * MINUTE_MS;
+const ANSWER_TIMEOUT_MS: u64 = 15 * MINUTE_MS;
 const PRESENT_MS: u64 = 600_000;
 /// Some of them answer, some ask, some do both.
 const PEOPLE: u128 = 8;
@@ -52,10 +52,10 @@ fn steps() -> impl Strategy<Value = Vec<Step>> {
 
 #[derive(Clone, Debug, Default)]
 struct ModelRequest {
-    client: UserIdOrNobody,
+    client: OptionalUser,
     weight: u32,
     is_open: bool,
-    has_it: UserIdOrNobody,
+    assignee: OptionalUser,
     /// Whether they have answered, or were chosen by hand.
     is_begun: bool,
     is_chosen: bool,
@@ -63,7 +63,7 @@ struct ModelRequest {
     waits_since: Option<u64>,
 }
 
-type UserIdOrNobody = Option<UserId>;
+type OptionalUser = Option<UserId>;
 
 /// The rule by hand.
 #[derive(Debug, Default)]
@@ -76,7 +76,7 @@ struct Model {
 }
 
 impl Model {
-    fn is_here(&self, who: UserIdOrNobody) -> bool {
+    fn is_here(&self, who: OptionalUser) -> bool {
         who.is_some_and(|who| self.staff[&who].0.is_some())
     }
 
@@ -86,12 +86,12 @@ impl Model {
     }
 
     fn load(&self, who: UserId) -> u32 {
-        let open = self.requests.iter().filter(|asked| asked.is_open);
-        let theirs = open.filter(|asked| asked.has_it == Some(who));
-        theirs.map(|asked| asked.weight).sum()
+        let open = self.requests.iter().filter(|modelled| modelled.is_open);
+        let theirs = open.filter(|modelled| modelled.assignee == Some(who));
+        theirs.map(|modelled| modelled.weight).sum()
     }
 
-    fn freest(&self, but_not: &[UserIdOrNobody]) -> UserIdOrNobody {
+    fn least_loaded(&self, but_not: &[OptionalUser]) -> OptionalUser {
         let here = self.here().into_iter();
         let may = here.filter(|who| !but_not.contains(&Some(*who)));
         may.min_by_key(|who| (self.load(*who), self.staff[who].1, *who))
@@ -99,17 +99,20 @@ impl Model {
 
     fn give(&mut self, place: usize, to: UserId, now: u64, is_chosen: bool) {
         self.given += 1;
-        self.staff.get_mut(&to).expect("of the staff").1 = self.given;
-        let asked = &mut self.requests[place];
-        (asked.has_it, asked.given_at) = (Some(to), now);
-        (asked.is_begun, asked.is_chosen) = (false, is_chosen);
+        self.staff
+            .get_mut(&to)
+            .expect("the caller is on the staff")
+            .1 = self.given;
+        let modelled = &mut self.requests[place];
+        (modelled.assignee, modelled.given_at) = (Some(to), now);
+        (modelled.is_begun, modelled.is_chosen) = (false, is_chosen);
     }
 
     fn place(&mut self, place: usize, now: u64) {
-        let asked = &self.requests[place];
-        if asked.is_open
-            && !self.is_here(asked.has_it)
-            && let Some(to) = self.freest(&[asked.client])
+        let modelled = &self.requests[place];
+        if modelled.is_open
+            && !self.is_here(modelled.assignee)
+            && let Some(to) = self.least_loaded(&[modelled.client])
         {
             self.give(place, to, now, false);
         }
@@ -117,21 +120,22 @@ impl Model {
 
     /// A request that may go from the most loaded to the least.
     fn move_(&self) -> Option<(usize, UserId)> {
-        let to = self.freest(&[])?;
+        let to = self.least_loaded(&[])?;
         let mut best = None;
         for from in self.here() {
-            let may = |asked: &&(usize, &ModelRequest)| {
-                let (_, asked) = asked;
-                let is_free = asked.is_open && !asked.is_begun && !asked.is_chosen;
-                is_free && asked.has_it == Some(from) && asked.client != Some(to)
+            let may = |modelled: &&(usize, &ModelRequest)| {
+                let (_, modelled) = modelled;
+                let is_free = modelled.is_open && !modelled.is_begun && !modelled.is_chosen;
+                is_free && modelled.assignee == Some(from) && modelled.client != Some(to)
             };
             let requests = self.requests.iter().enumerate();
             let requests: Vec<_> = requests.collect();
             let lightest = requests.iter().filter(may);
-            let lightest = lightest.min_by_key(|(place, asked)| (asked.weight, usize::MAX - place));
+            let lightest =
+                lightest.min_by_key(|(place, modelled)| (modelled.weight, usize::MAX - place));
             let load = self.load(from);
-            if let Some((place, asked)) = lightest
-                && load > self.load(to) + asked.weight
+            if let Some((place, modelled)) = lightest
+                && load > self.load(to) + modelled.weight
                 && best.is_none_or(|(most, _)| load > most)
             {
                 best = Some((load, *place));
@@ -149,12 +153,12 @@ impl Model {
                 .filter_map(|(who, (until, _))| Some(((*until)?, *who)));
             let away = away.min().filter(|(at, _)| *at <= now);
             let has_others = self.here().len() > 1;
-            let sits = |(place, asked): (usize, &ModelRequest)| {
-                let waits = asked
+            let sits = |(place, modelled): (usize, &ModelRequest)| {
+                let waits = modelled
                     .waits_since
-                    .filter(|_| asked.is_open && !asked.is_begun)?;
-                asked.has_it?;
-                Some((waits.max(asked.given_at) + PATIENCE_MS, place))
+                    .filter(|_| modelled.is_open && !modelled.is_begun)?;
+                modelled.assignee?;
+                Some((waits.max(modelled.given_at) + ANSWER_TIMEOUT_MS, place))
             };
             let late = self.requests.iter().enumerate().filter_map(sits).min();
             let late = late.filter(|(at, _)| *at <= now && has_others);
@@ -164,11 +168,14 @@ impl Model {
                 return;
             };
             if let Some((_, who)) = away.filter(|(at, _)| *at == first) {
-                self.staff.get_mut(&who).expect("of the staff").0 = None;
+                self.staff
+                    .get_mut(&who)
+                    .expect("the caller is on the staff")
+                    .0 = None;
                 self.round_at = Some(now);
             } else if let Some((_, place)) = late.filter(|(at, _)| *at == first) {
-                let asked = &self.requests[place];
-                match self.freest(&[asked.client, asked.has_it]) {
+                let modelled = &self.requests[place];
+                match self.least_loaded(&[modelled.client, modelled.assignee]) {
                     Some(to) => self.give(place, to, now, false),
                     None => self.requests[place].given_at = now,
                 }
@@ -185,8 +192,8 @@ impl Model {
     }
 }
 
-/// Who has each open request, as the log has it.
-fn held(grid: &mut TestGrid) -> Vec<UserIdOrNobody> {
+/// The assignee of each open request, from the replicated state.
+fn held(grid: &mut TestGrid) -> Vec<OptionalUser> {
     let requests = requests(grid).into_iter();
     let of = requests.map(|request| request.assigned_to.filter(|_| request.status.is_open()));
     of.collect()
@@ -202,9 +209,9 @@ fn present(for_s: u32) -> BePresent {
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(48))]
 
-    /// The house checks after each entry that no request is without somebody while anybody is there who could have it.
+    /// The test grid checks after each entry that no request is unassigned while an eligible agent is present.
     #[test]
-    fn requests_go_to_whom_the_rule_says(steps in steps()) {
+    fn requests_are_assigned_as_in_the_model(steps in steps()) {
         let staff: Vec<UserId> = (FIRST_OF_STAFF..PEOPLE).map(user).collect();
         let mut grid = staffed(&staff);
         let weights = [(processing_unit::desk::AboutKind::Payment, 3)];
@@ -243,16 +250,16 @@ proptest! {
                 }
                 Step::Come(who) => {
                     model.tick(now);
-                    at_desk(&mut grid, user(who), present(600)).expect("of the staff");
-                    let until = &mut model.staff.get_mut(&user(who)).expect("of the staff").0;
+                    at_desk(&mut grid, user(who), present(600)).expect("the caller is on the staff");
+                    let until = &mut model.staff.get_mut(&user(who)).expect("the caller is on the staff").0;
                     if until.replace(now + PRESENT_MS).is_none() {
                         model.round_at = Some(now);
                     }
                 }
                 Step::Go(who) => {
                     model.tick(now);
-                    at_desk(&mut grid, user(who), present(0)).expect("of the staff");
-                    if model.staff.get_mut(&user(who)).expect("of the staff").0.take().is_some() {
+                    at_desk(&mut grid, user(who), present(0)).expect("the caller is on the staff");
+                    if model.staff.get_mut(&user(who)).expect("the caller is on the staff").0.take().is_some() {
                         model.round_at = Some(now);
                     }
                 }
@@ -262,32 +269,32 @@ proptest! {
                     let done = write(&mut grid, who, ids[place], &text);
                     if model.requests[place].client == Some(who) {
                         // Then they have only asked again.
-                        let asked = &mut model.requests[place];
-                        asked.is_open = true;
-                        asked.waits_since.get_or_insert(now);
+                        let modelled = &mut model.requests[place];
+                        modelled.is_open = true;
+                        modelled.waits_since.get_or_insert(now);
                         model.place(place, now);
                         continue;
                     }
-                    done.expect("of the staff");
-                    let asked = &mut model.requests[place];
-                    asked.waits_since = None;
-                    if asked.is_open {
-                        let (has_it, is_begun) = (asked.has_it == Some(who), asked.is_begun);
-                        if !has_it && !is_begun && model.is_here(Some(who)) {
+                    done.expect("the caller is on the staff");
+                    let modelled = &mut model.requests[place];
+                    modelled.waits_since = None;
+                    if modelled.is_open {
+                        let (is_assignee, is_begun) = (modelled.assignee == Some(who), modelled.is_begun);
+                        if !is_assignee && !is_begun && model.is_here(Some(who)) {
                             model.give(place, who, now, true);
                         }
-                        let asked = &mut model.requests[place];
-                        asked.is_begun |= asked.has_it == Some(who);
+                        let modelled = &mut model.requests[place];
+                        modelled.is_begun |= modelled.assignee == Some(who);
                         model.place(place, now);
                     }
                 },
                 Step::Write(which) => if let Some(place) = nth(which) {
                     model.tick(now);
-                    let asked = &mut model.requests[place];
-                    let client = asked.client.expect("somebody asked");
+                    let modelled = &mut model.requests[place];
+                    let client = modelled.client.expect("a request has a client");
                     write(&mut grid, client, ids[place], &text).expect("their own");
-                    asked.is_open = true;
-                    asked.waits_since.get_or_insert(now);
+                    modelled.is_open = true;
+                    modelled.waits_since.get_or_insert(now);
                     model.place(place, now);
                 },
                 Step::Solve(which) => if let Some(place) = nth(which) {
@@ -296,19 +303,19 @@ proptest! {
                     let is_own = model.requests[place].client == Some(lead);
                     let solved = set_status(&mut grid, lead, ids[place], RequestStatus::Solved);
                     if !is_own {
-                        solved.expect("of the staff");
-                        let asked = &mut model.requests[place];
-                        (asked.is_open, asked.waits_since) = (false, None);
+                        solved.expect("the caller is on the staff");
+                        let modelled = &mut model.requests[place];
+                        (modelled.is_open, modelled.waits_since) = (false, None);
                     }
                 },
                 Step::Take(who, which) => if let Some(place) = nth(which) {
                     model.tick(now);
                     let assign = Assign { desk_id: None, request_id: ids[place], to: None };
                     if at_desk(&mut grid, user(who), assign).is_ok() {
-                        let asked = &model.requests[place];
-                        prop_assert!(asked.is_open && asked.client != Some(user(who)));
-                        let is_taken = asked.is_begun || asked.is_chosen;
-                        if asked.has_it != Some(user(who)) || !is_taken {
+                        let modelled = &model.requests[place];
+                        prop_assert!(modelled.is_open && modelled.client != Some(user(who)));
+                        let is_taken = modelled.is_begun || modelled.is_chosen;
+                        if modelled.assignee != Some(user(who)) || !is_taken {
                             model.give(place, user(who), now, true);
                         }
                     }
@@ -334,7 +341,7 @@ proptest! {
                 model.tick(grid.now);
             }
             let of_model = model.requests.iter();
-            let of_model: Vec<_> = of_model.map(|asked| asked.has_it.filter(|_| asked.is_open)).collect();
+            let of_model: Vec<_> = of_model.map(|modelled| modelled.assignee.filter(|_| modelled.is_open)).collect();
             prop_assert_eq!(held(&mut grid), of_model, "after {:?}", step);
             if is_evened {
                 prop_assert_eq!(model.move_(), None, "the loads are no more than one request apart");
@@ -345,7 +352,7 @@ proptest! {
 
 /// Ten thousand open requests, and fifty people who come and go: every entry does a bounded part of the work.
 #[test]
-fn a_full_desk_is_shared_out_a_part_at_a_time() {
+fn a_full_desk_is_reassigned_in_batches() {
     const CLIENTS: u128 = 250;
     const EACH: u128 = 40;
     let staff: Vec<UserId> = (1_000..1_050).map(user).collect();
@@ -365,7 +372,7 @@ fn a_full_desk_is_shared_out_a_part_at_a_time() {
             grid.now = grid.now.max(due.as_millis());
             let (_, changes) = grid.apply(partition, None, vec![]);
             assert!(
-                changes.len() <= GIVEN_AT_A_TIME + staff.len(),
+                changes.len() <= REASSIGN_BATCH_SIZE + staff.len(),
                 "{}",
                 changes.len()
             );
@@ -374,23 +381,23 @@ fn a_full_desk_is_shared_out_a_part_at_a_time() {
         entries
     };
     let loads = |grid: &mut TestGrid| {
-        let mut loads: BTreeMap<UserIdOrNobody, u128> = BTreeMap::new();
+        let mut loads: BTreeMap<OptionalUser, u128> = BTreeMap::new();
         for who in held(grid) {
             *loads.entry(who).or_default() += 1;
         }
         loads
     };
     for who in &staff {
-        at_desk(&mut grid, *who, present(600)).expect("of the staff");
+        at_desk(&mut grid, *who, present(600)).expect("the caller is on the staff");
     }
-    assert!(settle(&mut grid) as u128 >= CLIENTS * EACH / GIVEN_AT_A_TIME as u128);
+    assert!(settle(&mut grid) as u128 >= CLIENTS * EACH / REASSIGN_BATCH_SIZE as u128);
     let each = CLIENTS * EACH / staff.len() as u128;
     let all = loads(&mut grid);
     assert_eq!(all.len(), staff.len());
     assert!(all.values().all(|load| *load == each), "{all:?}");
 
     for who in &staff[1..] {
-        at_desk(&mut grid, *who, present(0)).expect("of the staff");
+        at_desk(&mut grid, *who, present(0)).expect("the caller is on the staff");
     }
     settle(&mut grid);
     let all = loads(&mut grid);
@@ -398,11 +405,11 @@ fn a_full_desk_is_shared_out_a_part_at_a_time() {
         all.into_iter().collect::<Vec<_>>(),
         [(Some(staff[0]), CLIENTS * EACH)]
     );
-    at_desk(&mut grid, staff[7], present(600)).expect("of the staff");
+    at_desk(&mut grid, staff[7], present(600)).expect("the caller is on the staff");
     settle(&mut grid);
     let half = CLIENTS * EACH / 2;
     assert!(loads(&mut grid).values().all(|load| *load == half));
     grid.state(partition)
         .check_invariants()
-        .expect("every rule holds");
+        .expect("the invariants hold");
 }

@@ -13,15 +13,15 @@ use crate::test_grid::{TestGrid, user};
 
 const DAY_MS: u64 = 24 * 60 * MINUTE_MS;
 
-fn query(grid: &mut TestGrid, by: UserId, asked: impl Into<DomainQuery>) -> Answer {
-    match grid.query(by, asked.into()) {
+fn query(grid: &mut TestGrid, by: UserId, request: impl Into<DomainQuery>) -> Answer {
+    match grid.query(by, request.into()) {
         domains::Answer::Desk(answer) => answer,
         other => panic!("{other:?}"),
     }
 }
 
-fn listed(grid: &mut TestGrid, by: UserId, asked: RequestsQuery) -> (Vec<u32>, Option<u32>) {
-    match query(grid, by, asked) {
+fn listed(grid: &mut TestGrid, by: UserId, request: RequestsQuery) -> (Vec<u32>, Option<u32>) {
+    match query(grid, by, request) {
         Answer::Requests(RequestLines { requests, next }) => {
             let numbers = requests.iter().map(|line| line.request.number);
             (numbers.collect(), next)
@@ -84,7 +84,7 @@ fn leads_find_every_request_but_their_own() {
 }
 
 #[test]
-fn figures_are_of_the_day_on_which_somebody_asked() {
+fn statistics_count_a_request_on_the_day_it_was_filed() {
     let (ann, eve, zoe) = (user(1), user(50), user(51));
     let mut grid = staffed(&[eve, zoe]);
     let named = BePresent {
@@ -92,7 +92,7 @@ fn figures_are_of_the_day_on_which_somebody_asked() {
         name: Some(" Zoe ".to_owned()),
         ..BePresent::default()
     };
-    at_desk(&mut grid, zoe, named).expect("of the staff");
+    at_desk(&mut grid, zoe, named).expect("the caller is on the staff");
     let yesterday = grid.now;
     // Answered after one to ten seconds, and two of them solved a minute later.
     for seconds in 1..=10 {
@@ -104,8 +104,8 @@ fn figures_are_of_the_day_on_which_somebody_asked() {
             grid.now = filed_at + MINUTE_MS;
             set_status(&mut grid, zoe, id, RequestStatus::Solved).expect("hers");
         }
-        let said = shown(&mut grid, ann, id).expect("her own").messages;
-        assert_eq!(said[1].name.as_deref(), Some("Zoe"), "clients may know");
+        let messages = shown(&mut grid, ann, id).expect("her own").messages;
+        assert_eq!(messages[1].name.as_deref(), Some("Zoe"), "clients may know");
     }
     let today = yesterday + DAY_MS;
     grid.now = today + 1;
@@ -115,11 +115,11 @@ fn figures_are_of_the_day_on_which_somebody_asked() {
 
     let figures = |grid: &mut TestGrid, today: u64| {
         let today = grid_core::Timestamp::from_millis(today).into();
-        let asked = FiguresQuery {
+        let request = FiguresQuery {
             desk_id: None,
             today,
         };
-        match query(grid, eve, asked) {
+        match query(grid, eve, request) {
             Answer::Figures(figures) => figures,
             other => panic!("{other:?}"),
         }

@@ -17,7 +17,7 @@ use crate::desk::requests::{
 use crate::test_grid::{TestGrid, restored, user};
 use crate::ticketing::orders::{EVENT, PRICE, buy, host, selling};
 
-/// A house that sells seats and has somebody at its desk.
+/// A grid with an event on sale and an agent at its desk.
 fn selling_and_answering(eve: processing_unit::UserId) -> TestGrid {
     let mut grid = selling(4);
     set_staff(&mut grid, &[eve]);
@@ -37,18 +37,18 @@ pub(crate) fn refund_of(request_id: Uuid, order: &Order) -> RefundRequest {
     }
 }
 
-/// Answers the event's oldest errand, and has everybody hear of it.
+/// Finishes the event's oldest outbox job, and delivers the resulting messages.
 fn provide(grid: &mut TestGrid, result: &TaskResult) {
     grid.provide_for(EVENT.0, result);
     grid.settle();
 }
 
 /// The newest note of a request.
-fn noted(grid: &mut TestGrid, request_id: Uuid) -> String {
-    let seen = shown(grid, user(50), request_id).expect("of the staff");
+fn last_note(grid: &mut TestGrid, request_id: Uuid) -> String {
+    let seen = shown(grid, user(50), request_id).expect("the caller is on the staff");
     let mut notes = seen.messages.into_iter();
-    let last = notes.rfind(|said| said.from == desk::ChatSide::Note);
-    last.map(|said| said.text).unwrap_or_default()
+    let last = notes.rfind(|message| message.from == desk::ChatSide::Note);
+    last.map(|message| message.text).unwrap_or_default()
 }
 
 #[test]
@@ -65,7 +65,7 @@ fn a_request_is_solved_once_its_money_is_on_its_way() {
     wanted.tickets = Some(vec![order.tickets[0].ticket_id]);
     let hers = at_desk(&mut grid, ann, wanted.clone());
     assert_eq!(hers, Err(Rejection::NotStaff {}));
-    at_desk(&mut grid, eve, wanted).expect("of the staff");
+    at_desk(&mut grid, eve, wanted).expect("the caller is on the staff");
     grid.settle();
     let request = current_request(&mut grid, id);
     assert_eq!(request.status, RequestStatus::New, "nothing has gone yet");
@@ -76,22 +76,22 @@ fn a_request_is_solved_once_its_money_is_on_its_way() {
     assert_eq!(request.status, RequestStatus::Solved);
     assert_eq!(request.refunds[0].stage, RefundStage::Sent);
     assert_eq!(own(&mut grid, ann)[0].status, RequestStatus::Solved);
-    let kept = crate::ticketing::orders::current_order(&mut grid, order.order_id);
-    assert_eq!(kept.tickets, order.tickets[1..]);
+    let stored = crate::ticketing::orders::current_order(&mut grid, order.order_id);
+    assert_eq!(stored.tickets, order.tickets[1..]);
 
     // The bank sends it back days later.
-    let refund = &kept.refunds[0];
+    let refund = &stored.refunds[0];
     let came_back = SentBack {
         reference: "re-1".to_owned(),
         refund_id: Some(refund.refund_id),
         money: refund.money,
         state: SentBackState::Failed,
     };
-    let look = processing_unit::ticketing::order::RefreshOrder {
+    let refresh = processing_unit::ticketing::order::RefreshOrder {
         event_id: EVENT,
         order_id: order.order_id,
     };
-    grid.order(host(), look.into()).expect("the host");
+    grid.order(host(), refresh.into()).expect("the host");
     let gone = Gone {
         refunds: vec![came_back],
         disputes: vec![],
@@ -100,7 +100,7 @@ fn a_request_is_solved_once_its_money_is_on_its_way() {
     let request = current_request(&mut grid, id);
     assert_eq!(request.status, RequestStatus::Open);
     assert_eq!(request.refunds[0].detail, Some(RefundDetail::CameBack));
-    assert!(noted(&mut grid, id).contains("the buyer's bank sent it back"));
+    assert!(last_note(&mut grid, id).contains("the buyer's bank sent it back"));
     let seen = shown(&mut grid, ann, id).expect("her own");
     assert_eq!(seen.messages.len(), 1, "the note is the desk's");
 
@@ -119,28 +119,28 @@ fn a_refund_that_fails_leaves_the_request_open_and_says_why() {
     let mut grid = selling_and_answering(eve);
     let order = buy(&mut grid, ann, &[1]);
     let id = file(&mut grid, ann, "I am ill");
-    at_desk(&mut grid, eve, refund_of(id, &order)).expect("of the staff");
-    set_status(&mut grid, eve, id, RequestStatus::Waiting).expect("of the staff");
+    at_desk(&mut grid, eve, refund_of(id, &order)).expect("the caller is on the staff");
+    set_status(&mut grid, eve, id, RequestStatus::Waiting).expect("the caller is on the staff");
     grid.settle();
     provide(&mut grid, &TaskResult::Declined);
     let request = current_request(&mut grid, id);
     assert_eq!(request.status, RequestStatus::Open);
     assert_eq!(request.refunds[0].stage, RefundStage::Failed);
-    assert!(noted(&mut grid, id).contains("could not be sent"));
+    assert!(last_note(&mut grid, id).contains("could not be sent"));
 
     provide(&mut grid, &TaskResult::Reviewed(Gone::default()));
 
-    // The tickets have ended; and what the desk's own people bought is for others to give back.
-    at_desk(&mut grid, eve, refund_of(id, &order)).expect("of the staff");
+    // These tickets have already ended. And an agent cannot refund their own order.
+    at_desk(&mut grid, eve, refund_of(id, &order)).expect("the caller is on the staff");
     grid.settle();
-    assert!(noted(&mut grid, id).contains("this ticket is not good"));
+    assert!(last_note(&mut grid, id).contains("this ticket is not good"));
     let hers = buy(&mut grid, eve, &[2]);
     let other = file(&mut grid, ben, "A favour");
-    at_desk(&mut grid, eve, refund_of(other, &hers)).expect("of the staff");
+    at_desk(&mut grid, eve, refund_of(other, &hers)).expect("the caller is on the staff");
     grid.settle();
-    assert!(noted(&mut grid, other).contains("nobody gives their own money back"));
-    let kept = crate::ticketing::orders::current_order(&mut grid, hers.order_id);
-    assert_eq!(kept.tickets, hers.tickets);
+    assert!(last_note(&mut grid, other).contains("nobody gives their own money back"));
+    let stored = crate::ticketing::orders::current_order(&mut grid, hers.order_id);
+    assert_eq!(stored.tickets, hers.tickets);
     let partition = grid.layout.partition_of(DESK_ID);
     *grid.state(partition) = restored(grid.state(partition));
 }
@@ -160,11 +160,11 @@ fn receivers(grid: &mut TestGrid, named: &[(&str, &str)]) -> Vec<Uuid> {
     }
 }
 
-/// Signals that wait to be sent, with the numbers of their errands.
+/// The webhooks in the outbox, with their job numbers.
 fn pending_webhooks(grid: &mut TestGrid) -> Vec<(u64, Webhook)> {
     let partition = grid.layout.partition_of(DESK_ID);
-    let errands = grid.state(partition).post().outbox().iter();
-    let own = errands.filter(|job| job.entity == DESK_ID);
+    let jobs = grid.state(partition).post().outbox().iter();
+    let own = jobs.filter(|job| job.entity == DESK_ID);
     own.filter_map(|job| match read_task(&job.body)? {
         Task::Signal(webhook) => Some((job.number, webhook)),
         _ => None,
@@ -181,7 +181,7 @@ fn receiver_statuses(grid: &mut TestGrid) -> Vec<ReceiverNow> {
 
 const TAKEN: WebhookOutcome = WebhookOutcome::Taken { status: 204 };
 
-fn refused(status: Option<u16>) -> WebhookOutcome {
+fn failed_delivery(status: Option<u16>) -> WebhookOutcome {
     WebhookOutcome::Refused {
         status,
         reason: "no".repeat(200),
@@ -189,7 +189,7 @@ fn refused(status: Option<u16>) -> WebhookOutcome {
 }
 
 #[test]
-fn each_receiver_hears_everything_in_order_one_at_a_time() {
+fn each_receiver_gets_every_webhook_in_order_one_at_a_time() {
     let (ann, eve) = (user(1), user(50));
     let mut grid = staffed(&[eve]);
     let id = file(&mut grid, ann, "Hello?");
@@ -200,19 +200,19 @@ fn each_receiver_hears_everything_in_order_one_at_a_time() {
             ("crm", "https://crm.example"),
         ],
     );
-    set_status(&mut grid, eve, id, RequestStatus::Solved).expect("of the staff");
+    set_status(&mut grid, eve, id, RequestStatus::Solved).expect("the caller is on the staff");
     let message = WriteMessage {
         desk_id: None,
         request_id: id,
         text: "One more thing".to_owned(),
     };
     at_desk(&mut grid, ann, message).expect("in time");
-    set_status(&mut grid, eve, id, RequestStatus::Closed).expect("of the staff");
+    set_status(&mut grid, eve, id, RequestStatus::Closed).expect("the caller is on the staff");
 
     let first = pending_webhooks(&mut grid);
-    let kinds = |signals: &[(u64, Webhook)]| -> Vec<(Uuid, u64, String)> {
-        let signals = signals.iter();
-        signals
+    let kinds = |webhooks: &[(u64, Webhook)]| -> Vec<(Uuid, u64, String)> {
+        let webhooks = webhooks.iter();
+        webhooks
             .map(|(_, webhook)| (webhook.receiver, webhook.number, webhook.kind.clone()))
             .collect()
     };
@@ -226,7 +226,7 @@ fn each_receiver_hears_everything_in_order_one_at_a_time() {
     assert_eq!(first[0].1.body, expected);
     assert_eq!(request.status, RequestStatus::Closed);
 
-    finish(&mut grid, first[0].0, &refused(Some(500)));
+    finish(&mut grid, first[0].0, &failed_delivery(Some(500)));
     let next = pending_webhooks(&mut grid);
     let reopened = (known[0], 2, "request.reopened".to_owned());
     assert_eq!(kinds(&next), [solved(1), reopened]);
@@ -252,14 +252,14 @@ fn each_receiver_hears_everything_in_order_one_at_a_time() {
     };
     at_desk(&mut grid, eve, again(1)).expect("she leads");
     for number in [1, 2, 9] {
-        let refused = at_desk(&mut grid, eve, again(number));
-        assert_eq!(refused, Err(Rejection::NotGivenUp {}), "{number}");
+        let rejected = at_desk(&mut grid, eve, again(number));
+        assert_eq!(rejected, Err(Rejection::NotGivenUp {}), "{number}");
     }
     finish(&mut grid, last.0, &TAKEN);
     let sent = pending_webhooks(&mut grid).remove(1);
     assert_eq!(sent.1, first[0].1, "word for word");
 
-    // A new address gets what was on its way to the old one.
+    // A new URL gets the webhook that was in flight to the old one.
     let partition = grid.layout.partition_of(DESK_ID);
     *grid.state(partition) = restored(grid.state(partition));
     assert_eq!(
@@ -268,7 +268,7 @@ fn each_receiver_hears_everything_in_order_one_at_a_time() {
     );
     let moved = pending_webhooks(&mut grid).pop().expect("one is under way");
     assert_eq!((&*moved.1.url, moved.1.number), ("https://new.example", 1));
-    finish(&mut grid, sent.0, &refused(None));
+    finish(&mut grid, sent.0, &failed_delivery(None));
     assert_eq!(
         receiver_statuses(&mut grid)[0].signals[2].stage,
         WebhookStage::Waiting
@@ -281,7 +281,7 @@ fn each_receiver_hears_everything_in_order_one_at_a_time() {
 }
 
 #[test]
-fn of_a_receiver_that_is_away_the_newest_signals_are_kept() {
+fn an_unreachable_receiver_keeps_only_its_newest_webhooks() {
     let (ann, eve) = (user(1), user(50));
     let mut grid = staffed(&[eve]);
     grid.is_checked = false;
@@ -292,7 +292,7 @@ fn of_a_receiver_that_is_away_the_newest_signals_are_kept() {
             0 => RequestStatus::Solved,
             _ => RequestStatus::Open,
         };
-        set_status(&mut grid, eve, id, status).expect("of the staff");
+        set_status(&mut grid, eve, id, status).expect("the caller is on the staff");
     }
     let first = pending_webhooks(&mut grid);
     assert_eq!((first.len(), first[0].1.number), (1, 1));
@@ -304,15 +304,15 @@ fn of_a_receiver_that_is_away_the_newest_signals_are_kept() {
     );
     let (mut before, mut count) = (None, 0);
     loop {
-        let asked = WebhooksQuery {
+        let request = WebhooksQuery {
             before,
             ..WebhooksQuery::default()
         };
-        let answer = grid.query_as(manager(), asked.into());
-        let Answer::Desk(desk::Answer::Signals(mut told)) = answer else {
+        let answer = grid.query_as(manager(), request.into());
+        let Answer::Desk(desk::Answer::Signals(mut page)) = answer else {
             panic!("{answer:?}");
         };
-        let shop = told.receivers.remove(0);
+        let shop = page.receivers.remove(0);
         count += shop.signals.len();
         before = shop.next;
         if before.is_none() {
@@ -336,11 +336,11 @@ fn a_receiver_that_answers_410_gets_nothing_until_it_is_enabled_again() {
         finish(grid, job, outcome);
         webhook.number
     };
-    set_status(&mut grid, eve, id, RequestStatus::Solved).expect("of the staff");
-    assert_eq!(answer(&mut grid, &refused(Some(410))), 1);
+    set_status(&mut grid, eve, id, RequestStatus::Solved).expect("the caller is on the staff");
+    assert_eq!(answer(&mut grid, &failed_delivery(Some(410))), 1);
     let partition = grid.layout.partition_of(DESK_ID);
     *grid.state(partition) = restored(grid.state(partition));
-    set_status(&mut grid, eve, id, RequestStatus::Closed).expect("of the staff");
+    set_status(&mut grid, eve, id, RequestStatus::Closed).expect("the caller is on the staff");
     assert_eq!(pending_webhooks(&mut grid), []);
 
     let again = SendAgain {
@@ -349,7 +349,7 @@ fn a_receiver_that_answers_410_gets_nothing_until_it_is_enabled_again() {
         number: 1,
     };
     at_desk(&mut grid, eve, again).expect("she leads");
-    assert_eq!(answer(&mut grid, &refused(Some(410))), 1);
+    assert_eq!(answer(&mut grid, &failed_delivery(Some(410))), 1);
     assert_eq!(pending_webhooks(&mut grid), []);
     receivers(&mut grid, &shop);
     assert_eq!(answer(&mut grid, &TAKEN), 2);

@@ -23,7 +23,7 @@ pub(crate) fn manager() -> Actor {
     Actor::new(user(900), true)
 }
 
-/// A house whose desk has some people, the first of whom leads it.
+/// A grid whose desk has these agents. The first is its lead.
 pub(crate) fn staffed(staff: &[UserId]) -> TestGrid {
     let mut grid = TestGrid::new();
     set_staff(&mut grid, staff);
@@ -63,7 +63,7 @@ pub(crate) fn come(grid: &mut TestGrid, who: UserId) {
         for_s: Some(600),
         ..BePresent::default()
     };
-    at_desk(grid, who, present).expect("of the staff");
+    at_desk(grid, who, present).expect("the caller is on the staff");
     rounds(grid);
 }
 
@@ -72,7 +72,7 @@ pub(crate) fn go(grid: &mut TestGrid, who: UserId) {
         for_s: Some(0),
         ..BePresent::default()
     };
-    at_desk(grid, who, gone).expect("of the staff");
+    at_desk(grid, who, gone).expect("the caller is on the staff");
     rounds(grid);
 }
 
@@ -169,12 +169,12 @@ pub(crate) fn requests(grid: &mut TestGrid) -> Vec<DeskRequest> {
 }
 
 pub(crate) fn shown(grid: &mut TestGrid, by: UserId, request_id: Uuid) -> Option<RequestNow> {
-    let asked = RequestQuery {
+    let request = RequestQuery {
         desk_id: None,
         request_id,
         after: None,
     };
-    match grid.query(by, asked.into()) {
+    match grid.query(by, request.into()) {
         domains::Answer::Desk(Answer::Request(now)) => now.map(|now| *now),
         other => panic!("{other:?}"),
     }
@@ -187,7 +187,7 @@ fn desk_now(grid: &mut TestGrid, by: UserId) -> DeskNow {
     }
 }
 
-/// What a person is told of their own requests, once all letters are there.
+/// A user's list of their own requests, after all messages are delivered.
 pub(crate) fn own(grid: &mut TestGrid, user: UserId) -> Vec<OwnRequest> {
     grid.settle();
     match grid.query(user, DomainQuery::Own { user }) {
@@ -197,7 +197,7 @@ pub(crate) fn own(grid: &mut TestGrid, user: UserId) -> Vec<OwnRequest> {
 }
 
 #[test]
-fn whoever_asks_is_answered_and_can_ask_again() {
+fn a_request_is_answered_solved_reopened_closed_and_finally_loses_its_texts() {
     let (ann, eve, zoe) = (user(1), user(50), user(51));
     let mut grid = staffed(&[eve, zoe]);
     come(&mut grid, eve);
@@ -215,14 +215,14 @@ fn whoever_asks_is_answered_and_can_ask_again() {
     let id = filed.request_id;
     let request = current_request(&mut grid, id);
     assert_eq!(request.assigned_to, Some(eve));
-    let why = request.why.expect("somebody was there");
+    let why = request.why.expect("an agent was present");
     assert_eq!((why.load, why.present, why.by), (0, 1, None));
     assert_eq!(own(&mut grid, ann), [filed]);
 
     let answered = write(&mut grid, eve, id, "Behind row 2.").expect("it is hers");
     assert_eq!((answered.last, answered.unread), (2, 1));
-    let told = own(&mut grid, ann)[0];
-    assert_eq!((told.status, told.unread), (RequestStatus::Open, 1));
+    let listed = own(&mut grid, ann)[0];
+    assert_eq!((listed.status, listed.unread), (RequestStatus::Open, 1));
     let read = MarkRead {
         desk_id: None,
         request_id: id,
@@ -234,19 +234,19 @@ fn whoever_asks_is_answered_and_can_ask_again() {
     assert_eq!(current_request(&mut grid, id).unread, 0);
 
     let shown = shown(&mut grid, ann, id).expect("her own");
-    let said = shown.messages.iter();
-    let said: Vec<_> = said
-        .map(|said| (said.number, said.from, &*said.text))
+    let messages = shown.messages.iter();
+    let messages: Vec<_> = messages
+        .map(|message| (message.number, message.from, &*message.text))
         .collect();
     let expected = [
         (1, ChatSide::Client, "Where is row 3?"),
         (2, ChatSide::Desk, "Behind row 2."),
     ];
-    assert_eq!(said, expected);
+    assert_eq!(messages, expected);
     assert!(shown.desk.is_none() && shown.messages[1].by.is_none());
 
     let solved = RequestStatus::Solved;
-    set_status(&mut grid, eve, id, solved).expect("of the staff");
+    set_status(&mut grid, eve, id, solved).expect("the caller is on the staff");
     assert_eq!(own(&mut grid, ann)[0].status, solved);
     let first = current_request(&mut grid, id).answered_at;
     assert!(current_request(&mut grid, id).solved_at.is_some());
@@ -261,7 +261,7 @@ fn whoever_asks_is_answered_and_can_ask_again() {
         (Some(eve), first)
     );
 
-    set_status(&mut grid, eve, id, solved).expect("of the staff");
+    set_status(&mut grid, eve, id, solved).expect("the caller is on the staff");
     wait(&mut grid, 3 * DAY_MS);
     assert_eq!(current_request(&mut grid, id).status, RequestStatus::Closed);
     let late = write(&mut grid, ann, id, "And row 5?");
@@ -270,24 +270,24 @@ fn whoever_asks_is_answered_and_can_ask_again() {
     assert_eq!(again, Err(Rejection::RequestEnded {}));
     let before = current_request(&mut grid, id);
     wait(&mut grid, TEXTS_KEPT_MS);
-    let shown = self::shown(&mut grid, ann, id).expect("what is left");
+    let shown = self::shown(&mut grid, ann, id).expect("the request outlives its texts");
     assert_eq!((&*shown.subject, shown.messages.len()), ("", 0));
     assert_eq!(current_request(&mut grid, id), before, "as SQL has it");
 }
 
-/// Everything that leaves the desk: facts, letters, replies and errands.
-fn said_outside(grid: &mut TestGrid, changes: &[Change]) -> Vec<u8> {
-    let mut said = codec::encode(&changes).expect("plain");
+/// The encoded changes and cross-partition messages.
+fn published_bytes(grid: &mut TestGrid, changes: &[Change]) -> Vec<u8> {
+    let mut bytes = codec::encode(&changes).expect("plain");
     for partition in grid.layout.iter() {
-        let letters = grid.state(partition).post().messages().after(0, usize::MAX);
-        let letters: Vec<_> = letters.cloned().collect();
-        said.extend(codec::encode(&letters).expect("plain"));
+        let messages = grid.state(partition).post().messages().after(0, usize::MAX);
+        let messages: Vec<_> = messages.cloned().collect();
+        bytes.extend(codec::encode(&messages).expect("plain"));
     }
-    said
+    bytes
 }
 
 #[test]
-fn what_the_desk_notes_for_itself_leaves_no_trace_with_the_client() {
+fn internal_notes_are_invisible_to_the_client() {
     let (ann, ben, eve) = (user(1), user(2), user(50));
     let mut grid = staffed(&[eve]);
     come(&mut grid, eve);
@@ -303,19 +303,23 @@ fn what_the_desk_notes_for_itself_leaves_no_trace_with_the_client() {
     let next = write(&mut grid, eve, id, "It is found").expect("hers");
     assert_eq!(next.last, 4, "as the desk counts");
     let shown = shown(&mut grid, ann, id).expect("her own");
-    let numbers: Vec<u32> = shown.messages.iter().map(|said| said.number).collect();
+    let numbers: Vec<u32> = shown
+        .messages
+        .iter()
+        .map(|message| message.number)
+        .collect();
     assert_eq!(numbers, [1, 2, 3], "as she does");
-    let refused = note(&mut grid, ann, id, "I am the desk");
-    assert_eq!(refused, Err(Rejection::NotStaff {}));
+    let rejected = note(&mut grid, ann, id, "I am the desk");
+    assert_eq!(rejected, Err(Rejection::NotStaff {}));
     assert_eq!(self::shown(&mut grid, ben, id), None, "a stranger");
     let stranger = write(&mut grid, ben, id, "Hello");
     assert_eq!(stranger, Err(Rejection::NotFound {}));
 
-    // Whoever answers others is a client in what they ask themselves.
+    // In a request of their own, an agent is only a client.
     let zoe = user(51);
     set_staff(&mut grid, &[eve, zoe]);
     let hers = file(&mut grid, zoe, "My own seats");
-    note(&mut grid, eve, hers, "A colleague").expect("of the staff");
+    note(&mut grid, eve, hers, "A colleague").expect("the caller is on the staff");
     let shown = self::shown(&mut grid, zoe, hers).expect("her own");
     assert_eq!((shown.messages.len(), shown.desk), (1, None));
     let is_listed = |grid: &mut TestGrid, by| {
@@ -324,12 +328,12 @@ fn what_the_desk_notes_for_itself_leaves_no_trace_with_the_client() {
         ids.any(|id| id == hers)
     };
     assert!(is_listed(&mut grid, eve) && !is_listed(&mut grid, zoe));
-    let refused = set_status(&mut grid, zoe, hers, RequestStatus::Solved);
-    assert_eq!(refused, Err(Rejection::NotStaff {}));
+    let rejected = set_status(&mut grid, zoe, hers, RequestStatus::Solved);
+    assert_eq!(rejected, Err(Rejection::NotStaff {}));
 }
 
 #[test]
-fn texts_are_nowhere_but_at_the_desk_and_go_with_whoever_is_forgotten() {
+fn texts_stay_at_the_desk_and_are_erased_with_their_client() {
     let (ann, eve) = (user(1), user(50));
     let mut grid = staffed(&[eve]);
     let partition = grid.layout.partition_of(DESK_ID);
@@ -345,7 +349,7 @@ fn texts_are_nowhere_but_at_the_desk_and_go_with_whoever_is_forgotten() {
         (ann, message("Marzipan three").into()),
         (eve, message("Marzipan four").into()),
     ];
-    let mut facts = Vec::new();
+    let mut all_changes = Vec::new();
     for (user, order) in orders {
         let by = by(user);
         let command =
@@ -353,12 +357,12 @@ fn texts_are_nowhere_but_at_the_desk_and_go_with_whoever_is_forgotten() {
         let (reply, changes) = grid.apply(partition, Some(command), vec![]);
         let reply = codec::encode(&reply).expect("plain");
         assert!(!has_marzipan(&reply), "replies are remembered");
-        facts.extend(changes);
+        all_changes.extend(changes);
     }
-    assert!(!has_marzipan(&said_outside(&mut grid, &facts)));
+    assert!(!has_marzipan(&published_bytes(&mut grid, &all_changes)));
     assert!(has_marzipan(&state(&mut grid, partition)));
 
-    // The letter about a first request may still be under way.
+    // The cross-partition message about a first request may still be in flight.
     grid.order(ann, ForgetPerson { user: None }.into())
         .expect("herself");
     grid.settle();
@@ -372,11 +376,11 @@ fn texts_are_nowhere_but_at_the_desk_and_go_with_whoever_is_forgotten() {
     grid.settle();
     assert!(
         has_marzipan(&state(&mut grid, partition)),
-        "what came later is new"
+        "a request filed after the erasure is stored"
     );
 }
 
-/// What a snapshot of a partition holds.
+/// The bytes of a partition's snapshot.
 fn state(grid: &mut TestGrid, partition: PartitionId) -> Vec<u8> {
     let mut kept = Vec::new();
     let sections = grid.state(partition).view().write_sections(|section| {
@@ -397,7 +401,7 @@ fn has_marzipan(bytes: &[u8]) -> bool {
 }
 
 #[test]
-fn the_last_one_goes_home_and_the_next_one_finds_everything() {
+fn requests_wait_while_all_agents_are_away_and_go_to_the_next_one_present() {
     let (ann, eve, zoe) = (user(1), user(50), user(51));
     let mut grid = staffed(&[eve, zoe]);
     let early = file(&mut grid, ann, "Is anybody there?");
@@ -405,7 +409,7 @@ fn the_last_one_goes_home_and_the_next_one_finds_everything() {
     come(&mut grid, eve);
     assert_eq!(current_request(&mut grid, early).assigned_to, Some(eve));
     write(&mut grid, eve, early, "Now I am").expect("hers");
-    // Her page does not say again that she is there.
+    // Her page stops renewing her presence.
     wait(&mut grid, 600_000);
     assert!(!desk_now(&mut grid, eve).staff[0].is_present);
     let late = file(&mut grid, ann, "Good night");
@@ -427,14 +431,14 @@ fn the_last_one_goes_home_and_the_next_one_finds_everything() {
         "begun"
     );
     let is_shared = current_request(&mut grid, late).assigned_to;
-    assert_eq!(is_shared, Some(eve), "nobody had begun");
+    assert_eq!(is_shared, Some(eve), "no agent had answered");
     let now = desk_now(&mut grid, zoe);
     assert_eq!((now.mine.len(), now.waiting.len()), (1, 1));
     assert_eq!((now.staff[1].load, &*now.mine[0].subject), (1, "My seats"));
 }
 
 #[test]
-fn who_sits_on_a_request_gives_it_to_another() {
+fn an_unanswered_request_is_reassigned_after_the_timeout() {
     let (ann, eve, zoe) = (user(1), user(50), user(51));
     let mut grid = staffed(&[eve, zoe]);
     come(&mut grid, eve);
@@ -466,7 +470,7 @@ fn who_sits_on_a_request_gives_it_to_another() {
 }
 
 #[test]
-fn of_two_who_take_one_request_in_one_moment_one_has_it_and_the_other_knows() {
+fn only_the_first_of_two_agents_takes_a_request() {
     let (ann, eve, zoe, kim) = (user(1), user(50), user(51), user(52));
     let mut grid = staffed(&[eve, zoe, kim]);
     for who in [eve, zoe, kim] {
@@ -479,34 +483,37 @@ fn of_two_who_take_one_request_in_one_moment_one_has_it_and_the_other_knows() {
         request_id: id,
         to,
     };
-    at_desk(&mut grid, zoe, assign(None)).expect("nobody has begun");
+    at_desk(&mut grid, zoe, assign(None)).expect("no agent has answered");
     let late = at_desk(&mut grid, kim, assign(None));
     assert_eq!(late, Err(Rejection::AlreadyTaken { by: zoe }));
     let why = current_request(&mut grid, id).why.expect("given");
     assert_eq!(why.by, Some(zoe));
-    let refused = at_desk(&mut grid, zoe, assign(Some(kim)));
-    assert_eq!(refused, Err(Rejection::NotLead {}));
+    let rejected = at_desk(&mut grid, zoe, assign(Some(kim)));
+    assert_eq!(rejected, Err(Rejection::NotLead {}));
     at_desk(&mut grid, eve, assign(Some(kim))).expect("she leads");
     assert_eq!(current_request(&mut grid, id).assigned_to, Some(kim));
-    let refused = at_desk(&mut grid, eve, assign(Some(ann)));
-    assert!(matches!(refused, Err(Rejection::Invalid(_))), "{refused:?}");
+    let rejected = at_desk(&mut grid, eve, assign(Some(ann)));
+    assert!(
+        matches!(rejected, Err(Rejection::Invalid(_))),
+        "{rejected:?}"
+    );
     go(&mut grid, zoe);
-    let refused = at_desk(&mut grid, eve, assign(Some(zoe)));
-    assert_eq!(refused, Err(Rejection::NotPresent {}));
+    let rejected = at_desk(&mut grid, eve, assign(Some(zoe)));
+    assert_eq!(rejected, Err(Rejection::NotPresent {}));
 
-    // Whoever answers first has it, too.
+    // The first agent to answer also becomes the assignee.
     let other = file(&mut grid, ann, "Anybody?");
-    let (has_it, answers) = match current_request(&mut grid, other).assigned_to {
+    let (assignee, answers) = match current_request(&mut grid, other).assigned_to {
         Some(user) if user == eve => (eve, kim),
         _ => (kim, eve),
     };
-    write(&mut grid, answers, other, "I am here").expect("of the staff");
-    write(&mut grid, has_it, other, "So am I").expect("of the staff");
+    write(&mut grid, answers, other, "I am here").expect("the caller is on the staff");
+    write(&mut grid, assignee, other, "So am I").expect("the caller is on the staff");
     assert_eq!(current_request(&mut grid, other).assigned_to, Some(answers));
 }
 
 #[test]
-fn what_is_sent_twice_is_there_once() {
+fn repeated_requests_messages_and_cancellations_count_once() {
     let (ann, eve) = (user(1), user(50));
     let mut grid = staffed(&[eve]);
     let id = file(&mut grid, ann, "Hello?");
@@ -572,23 +579,23 @@ fn the_same_text_about_two_orders_is_two_requests() {
 }
 
 #[test]
-fn nobody_asks_without_end() {
+fn a_clients_requests_messages_and_text_are_limited_and_need_an_existing_desk() {
     let (ann, eve) = (user(1), user(50));
     let mut grid = staffed(&[eve]);
     let ids: Vec<Uuid> = (0..REQUESTS_OPEN_MAX)
         .map(|number| file(&mut grid, ann, &format!("Number {number}")))
         .collect();
-    let refused = at_desk(&mut grid, ann, new_request("One more"));
-    assert_eq!(refused, Err(Rejection::TooManyRequests {}));
-    set_status(&mut grid, eve, ids[0], RequestStatus::Solved).expect("of the staff");
+    let rejected = at_desk(&mut grid, ann, new_request("One more"));
+    assert_eq!(rejected, Err(Rejection::TooManyRequests {}));
+    set_status(&mut grid, eve, ids[0], RequestStatus::Solved).expect("the caller is on the staff");
     file(&mut grid, ann, "One more");
 
     grid.is_checked = false;
     for number in 1..MESSAGES_MAX {
         write(&mut grid, ann, ids[1], &format!("Also {number}")).expect("her own");
     }
-    let refused = write(&mut grid, ann, ids[1], "One more");
-    assert_eq!(refused, Err(Rejection::ChatFull {}));
+    let rejected = write(&mut grid, ann, ids[1], "One more");
+    assert_eq!(rejected, Err(Rejection::ChatFull {}));
     note(&mut grid, eve, ids[1], "Oh dear").expect("notes are counted by themselves");
     // A megabyte of one person.
     let long = |number: usize| format!("{number} {}", "x".repeat(3_900));
@@ -605,25 +612,25 @@ fn nobody_asks_without_end() {
         desk_id: Some(other),
         ..new_request("Hello?")
     };
-    let refused = at_desk(&mut grid, ann, elsewhere.clone());
-    assert_eq!(refused, Err(Rejection::NoDesk {}));
+    let rejected = at_desk(&mut grid, ann, elsewhere.clone());
+    assert_eq!(rejected, Err(Rejection::NoDesk {}));
     let open = SetDesk {
         desk_id: Some(other),
         name: Some("Lost and found".to_owned()),
         ..SetDesk::default()
     };
-    let refused = at_desk(&mut grid, eve, open.clone());
-    assert_eq!(refused, Err(Rejection::NoDesk {}), "she leads another one");
+    let rejected = at_desk(&mut grid, eve, open.clone());
+    assert_eq!(rejected, Err(Rejection::NoDesk {}), "she leads another one");
     grid.order_as(manager(), open.into()).expect("a manager");
     at_desk(&mut grid, ann, elsewhere).expect("it is open");
     grid.state(partition)
         .check_invariants()
-        .expect("every rule holds");
+        .expect("the invariants hold");
     *grid.state(partition) = restored(grid.state(partition));
 }
 
 #[test]
-fn under_older_rules_there_are_no_desks() {
+fn desks_do_not_exist_below_their_feature_level() {
     let mut grid = TestGrid::new();
     grid.rules = LEVEL_TICKETS;
     let ann = user(1);
@@ -637,10 +644,10 @@ fn under_older_rules_there_are_no_desks() {
     assert!(!has_text(&state(&mut grid, partition), "desks"));
 }
 
-/// Tells a partition what came of an errand.
+/// Delivers the result of an outbox job.
 pub(crate) fn finish(grid: &mut TestGrid, number: u64, result: &impl serde::Serialize) {
     let partition = grid.layout.partition_of(DESK_ID);
     let result = domains::write_result(result);
-    let news = JobUpdate::Done { number, result };
-    grid.apply(partition, None, vec![Delivery::Errand(news)]);
+    let update = JobUpdate::Done { number, result };
+    grid.apply(partition, None, vec![Delivery::Errand(update)]);
 }

@@ -26,13 +26,13 @@ fn set(grid: &mut TestGrid, date: &str, anyway: bool) -> Result<String, String> 
 }
 
 #[test]
-fn a_day_to_come_wants_a_yes_and_blocks_nothing() {
+fn rates_with_a_future_date_need_confirmation_and_block_no_correction() {
     let mut grid = TestGrid::new();
     grid.now = FRIDAY_MS;
     set(&mut grid, "2026-12-17", false).expect("yesterday's");
     set(&mut grid, "2026-12-19", false).expect("tomorrow's, as some banks set them");
-    let refused = set(&mut grid, "2036-12-18", false).expect_err("in ten years");
-    assert!(refused.contains("anyway"), "{refused}");
+    let rejected = set(&mut grid, "2036-12-18", false).expect_err("in ten years");
+    assert!(rejected.contains("anyway"), "{rejected}");
     for no_day in ["9999-99-99", "2026-02-30"] {
         set(&mut grid, no_day, true).expect_err(no_day);
     }
@@ -45,7 +45,7 @@ fn a_day_to_come_wants_a_yes_and_blocks_nothing() {
 }
 
 #[test]
-fn a_wrong_day_of_older_rules_blocks_nothing_any_more() {
+fn an_invalid_date_from_an_older_feature_level_blocks_no_new_rates() {
     let mut grid = TestGrid::new();
     grid.now = FRIDAY_MS;
     grid.rules = LEVEL_ORDERS;

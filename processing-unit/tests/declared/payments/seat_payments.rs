@@ -26,7 +26,7 @@ impl Event {
         Self { taken }
     }
 
-    /// Writes to a person, and returns what is answered.
+    /// Sends a cross-partition message to a user, and returns the reply.
     pub(crate) fn write_bytes(
         &mut self,
         grid: &mut TestGrid,
@@ -35,7 +35,7 @@ impl Event {
     ) -> Option<WalletNotice> {
         let partition = grid.layout.partition_of(to.0);
         let after = self.taken.entry(partition).or_default();
-        let letter = PartitionMessage {
+        let message = PartitionMessage {
             from: Self::ID,
             to: to.0,
             is_answer: false,
@@ -44,7 +44,7 @@ impl Event {
         let sent = SentMessage {
             number: after.number + 1,
             at: Timestamp::ZERO,
-            letter,
+            letter: message,
         };
         let batch = MessageBatch {
             from: PartitionId(99),
@@ -68,15 +68,15 @@ impl Event {
     }
 }
 
-/// What a partition has told the event since a letter of a number.
+/// A partition's first reply to the event after the message with this number.
 pub(crate) fn answer_after(
     grid: &mut TestGrid,
     partition: PartitionId,
     number: u64,
 ) -> Option<WalletNotice> {
-    let letters = grid.state(partition).post().messages();
-    let mut told = letters.after(number, usize::MAX);
-    let sent = told.next()?;
+    let messages = grid.state(partition).post().messages();
+    let mut later = messages.after(number, usize::MAX);
+    let sent = later.next()?;
     assert!(sent.letter.is_answer && sent.letter.to == Event::ID);
     match rmp_serde::from_slice(&sent.letter.body) {
         Ok(Notice::Sale(notice)) => Some(notice),
@@ -95,19 +95,19 @@ enum Step {
 }
 
 fn steps() -> impl Strategy<Value = Vec<Step>> {
-    let letter = || (0..3_u128, 0..4_u128, -5..400_i64);
+    let arguments = || (0..3_u128, 0..4_u128, -5..400_i64);
     let step = prop_oneof![
         1 => (0..3_u128, 1..1_000_i64).prop_map(|(who, minor)| Step::PayIn(who, minor)),
-        3 => letter().prop_map(|(who, order, minor)| Step::Reserve(who, order, minor)),
-        2 => letter().prop_map(|(who, order, minor)| Step::Take(who, order, minor)),
-        2 => letter().prop_map(|(who, order, minor)| Step::Release(who, order, minor)),
-        1 => letter().prop_map(|(who, order, minor)| Step::PayBack(who, order, minor)),
+        3 => arguments().prop_map(|(who, order, minor)| Step::Reserve(who, order, minor)),
+        2 => arguments().prop_map(|(who, order, minor)| Step::Take(who, order, minor)),
+        2 => arguments().prop_map(|(who, order, minor)| Step::Release(who, order, minor)),
+        1 => arguments().prop_map(|(who, order, minor)| Step::PayBack(who, order, minor)),
         1 => (0..3_u128).prop_map(Step::Restart),
     ];
     prop::collection::vec(step, 1..80)
 }
 
-/// What is there by hand.
+/// The reference model of the wallets.
 #[derive(Default)]
 struct Model {
     available: BTreeMap<u128, i64>,
@@ -131,9 +131,9 @@ fn order(number: u128) -> HoldId {
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(64))]
 
-    /// Whatever events write, and in whatever order, no wallet has less than nothing, and the books are zero.
+    /// For any sequence of messages from events, no balance is negative and the ledgers sum to zero.
     #[test]
-    fn money_for_seats_is_where_the_model_says(steps in steps()) {
+    fn wallet_payments_for_seats_match_the_model(steps in steps()) {
         let (mut grid, mut event) = (TestGrid::new(), Event::new());
         let mut model = Model::default();
         for step in steps {
@@ -177,8 +177,8 @@ proptest! {
                         *model.available.entry(who).or_default() += minor;
                         model.sales -= minor;
                     }
-                    let told = WalletNotice::PaidBack { order_id, refund_id, is_taken };
-                    prop_assert_eq!(answer, Some(told));
+                    let expected = WalletNotice::PaidBack { order_id, refund_id, is_taken };
+                    prop_assert_eq!(answer, Some(expected));
                 }
                 Step::Restart(who) => {
                     let partition = grid.layout.partition_of(user(who).0);
@@ -198,7 +198,7 @@ proptest! {
 }
 
 #[test]
-fn a_full_wallet_takes_nothing_back() {
+fn a_full_wallet_rejects_a_refund() {
     let (mut grid, mut event) = (TestGrid::new(), Event::new());
     grid.pay_in(user(1), processing_unit::money::AMOUNT_MINOR_MAX);
     let (order_id, refund_id) = (order(1), Uuid::from_u128(9));
@@ -207,18 +207,18 @@ fn a_full_wallet_takes_nothing_back() {
         refund_id,
         money: money(1),
     };
-    let told = WalletNotice::PaidBack {
+    let expected = WalletNotice::PaidBack {
         order_id,
         refund_id,
         is_taken: false,
     };
-    assert_eq!(event.write(&mut grid, user(1), notice), Some(told));
+    assert_eq!(event.write(&mut grid, user(1), notice), Some(expected));
     grid.books().check().expect("zero");
 }
 
-/// What a person reads of it: only what they gained or lost, and what is set aside in the meantime.
+/// A reservation shows as a held balance. Only the purchase changes the wallet's total.
 #[test]
-fn a_wallet_tells_what_its_tickets_cost() {
+fn a_wallet_posts_the_reservation_and_the_purchase_of_tickets() {
     let (mut grid, mut event) = (TestGrid::new(), Event::new());
     let ann = user(1);
     grid.pay_in(ann, 5_000);
@@ -236,11 +236,11 @@ fn a_wallet_tells_what_its_tickets_cost() {
     event.write(&mut grid, ann, wallet::Notice::Take { order_id, money });
     assert_eq!(balance(&mut grid), (money.with(2_000), money.with(0)));
     let postings = grid.postings.concat();
-    let told: Vec<_> = postings
+    let movements: Vec<_> = postings
         .iter()
         .map(|(_, posted)| (posted.movement, posted.change.minor, posted.movement_id))
         .collect();
     let held = (wallet::Movement::TicketsHeld, 0, order_id.0);
     let bought = (wallet::Movement::TicketsBought, -3_000, order_id.0);
-    assert_eq!(told[1..], [held, bought]);
+    assert_eq!(movements[1..], [held, bought]);
 }

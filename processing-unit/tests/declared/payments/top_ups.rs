@@ -30,11 +30,11 @@ fn end(grid: &mut TestGrid, by: UserId, payment: &Payment) -> Result<Payment, Re
     }
 }
 
-/// What providers are asked for a person, oldest first.
+/// A user's open payment jobs, oldest first.
 fn tasks(grid: &mut TestGrid, of: UserId) -> Vec<(u64, payment::Task)> {
     let partition = grid.layout.partition_of(of.0);
-    let errands = grid.state(partition).post().outbox();
-    let own = errands.iter().filter(|job| job.entity == of.0);
+    let jobs = grid.state(partition).post().outbox();
+    let own = jobs.iter().filter(|job| job.entity == of.0);
     own.map(|job| match rmp_serde::from_slice(&job.body) {
         Ok(Task::Wallet(task)) => (job.number, task),
         other => panic!("{other:?}"),
@@ -42,8 +42,8 @@ fn tasks(grid: &mut TestGrid, of: UserId) -> Vec<(u64, payment::Task)> {
     .collect()
 }
 
-/// Has the provider say something about the newest errand for a person.
-fn say(grid: &mut TestGrid, of: UserId, result: &TaskResult) {
+/// Finishes a user's newest payment job with this result.
+fn finish_newest_job(grid: &mut TestGrid, of: UserId, result: &TaskResult) {
     let (number, _) = tasks(grid, of).pop().expect("one is open");
     let partition = grid.layout.partition_of(of.0);
     grid.provide_number(partition, number, result);
@@ -65,11 +65,11 @@ fn payments(grid: &mut TestGrid, of: UserId) -> Vec<Payment> {
 }
 
 #[test]
-fn whoever_has_forgotten_eight_pages_ends_one_and_goes_on() {
+fn ending_an_open_payment_makes_room_for_another_and_late_money_is_booked_once() {
     let mut grid = TestGrid::new();
     let ann = user(1);
     let first = top_up(&mut grid, ann, None).expect("begun");
-    say(&mut grid, ann, &opened());
+    finish_newest_job(&mut grid, ann, &opened());
     for _ in 1..PAYMENTS_OPEN_MAX {
         top_up(&mut grid, ann, None).expect("begun");
     }
@@ -110,7 +110,7 @@ fn a_payment_that_was_ended_before_it_had_a_page_is_closed_then() {
     let ann = user(1);
     let payment = top_up(&mut grid, ann, None).expect("begun");
     end(&mut grid, ann, &payment).expect("hers");
-    say(&mut grid, ann, &opened());
+    finish_newest_job(&mut grid, ann, &opened());
     let request: Vec<_> = tasks(&mut grid, ann)
         .into_iter()
         .map(|(_, task)| task)
@@ -123,7 +123,7 @@ fn a_payment_that_was_ended_before_it_had_a_page_is_closed_then() {
         "{request:?}"
     );
     assert_eq!(payments(&mut grid, ann)[0].url, None);
-    say(&mut grid, ann, &TaskResult::Left);
+    finish_newest_job(&mut grid, ann, &TaskResult::Left);
     assert_eq!(payments(&mut grid, ann).len(), 1, "its page is still there");
     grid.provide(ann, &TaskResult::Lapsed);
     assert_eq!(payments(&mut grid, ann), []);
@@ -141,12 +141,16 @@ fn pages_are_open_for_an_hour_and_late_money_is_booked() {
         }
         other => panic!("{other:?}"),
     };
-    let asked = |grid: &mut TestGrid| tasks(grid, ann).pop().expect("one is open").1;
-    assert_eq!(until(&asked(&mut grid)), Some(until_ms));
-    say(&mut grid, ann, &opened());
-    assert_eq!(until(&asked(&mut grid)), Some(until_ms));
-    say(&mut grid, ann, &TaskResult::Left);
-    assert_eq!(until(&asked(&mut grid)), None, "it is watched all the same");
+    let newest_task = |grid: &mut TestGrid| tasks(grid, ann).pop().expect("one is open").1;
+    assert_eq!(until(&newest_task(&mut grid)), Some(until_ms));
+    finish_newest_job(&mut grid, ann, &opened());
+    assert_eq!(until(&newest_task(&mut grid)), Some(until_ms));
+    finish_newest_job(&mut grid, ann, &TaskResult::Left);
+    assert_eq!(
+        until(&newest_task(&mut grid)),
+        None,
+        "it is watched all the same"
+    );
     assert_eq!(
         payments(&mut grid, ann)[0].detail,
         Some(PaymentDetail::Left)
@@ -154,24 +158,24 @@ fn pages_are_open_for_an_hour_and_late_money_is_booked() {
     let partition = grid.layout.partition_of(ann.0);
     let state = grid.state(partition);
     *state = restored(state);
-    say(&mut grid, ann, &TaskResult::Promised);
+    finish_newest_job(&mut grid, ann, &TaskResult::Promised);
     let promised = payments(&mut grid, ann).remove(0);
     let shown = (promised.stage, promised.detail);
     assert_eq!(shown, (PaymentStage::Open, Some(PaymentDetail::Promised)));
     assert!(matches!(
-        asked(&mut grid),
+        newest_task(&mut grid),
         payment::Task::Watch {
             is_promised: true,
             ..
         }
     ));
-    say(&mut grid, ann, &TaskResult::Paid);
+    finish_newest_job(&mut grid, ann, &TaskResult::Paid);
     assert_eq!(grid.available(ann, "EUR"), 2_000);
     assert_eq!(payments(&mut grid, ann), []);
 }
 
 #[test]
-fn what_was_ended_and_is_not_over_is_bounded_too() {
+fn ended_payments_that_await_the_provider_are_limited_too() {
     let mut grid = TestGrid::new();
     let ann = user(1);
     for _ in 0..PAYMENTS_KEPT_MAX {
@@ -209,8 +213,8 @@ fn a_quote_that_a_payment_relies_on_stays() {
     for _ in 0..QUOTES_MAX {
         quote(&mut grid).expect("an unused one makes room");
     }
-    say(&mut grid, ann, &opened());
-    say(&mut grid, ann, &TaskResult::Paid);
+    finish_newest_job(&mut grid, ann, &opened());
+    finish_newest_job(&mut grid, ann, &TaskResult::Paid);
     assert_eq!(grid.available(ann, "USD"), 4_000, "as it was quoted");
 
     let mut last = None;
@@ -218,8 +222,8 @@ fn a_quote_that_a_payment_relies_on_stays() {
         let quote_id = quote(&mut grid).expect("quoted");
         last = Some(top_up(&mut grid, ann, Some(quote_id)).expect("begun"));
     }
-    let refused = quote(&mut grid).expect_err("payments rely on all of them");
-    assert!(refused.to_string().contains("end one"), "{refused}");
+    let rejected = quote(&mut grid).expect_err("payments rely on all of them");
+    assert!(rejected.to_string().contains("end one"), "{rejected}");
     end(&mut grid, ann, &last.expect("begun")).expect("hers");
     quote(&mut grid).expect("there is room again");
 }
@@ -237,7 +241,7 @@ fn a_top_up_with_a_quote_that_has_ended_is_rejected_before_the_user_pays() {
 }
 
 #[test]
-fn under_older_rules_providers_are_asked_as_before() {
+fn an_older_feature_level_keeps_its_form_of_the_payment_job() {
     let mut grid = TestGrid::new();
     grid.rules = LEVEL_ORDERS;
     let ann = user(1);

@@ -51,9 +51,9 @@ fn steps() -> impl Strategy<Value = Vec<Step>> {
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(32))]
 
-    /// However late, often or partly letters are brought: money is neither made nor lost, at any step.
+    /// Money is conserved at every step, even if messages are delayed, repeated or delivered in parts.
     #[test]
-    fn money_is_where_the_books_say(steps in steps()) {
+    fn money_is_conserved_under_any_delivery_of_messages(steps in steps()) {
         let mut grid = TestGrid::new();
         let mut owned: BTreeMap<u128, i64> = BTreeMap::new();
         for step in steps {
@@ -88,7 +88,7 @@ proptest! {
 }
 
 #[test]
-fn nobody_sends_what_they_do_not_have_or_to_themselves_or_to_nobody() {
+fn a_transfer_needs_funds_a_positive_amount_and_another_user() {
     let mut grid = TestGrid::new();
     let (ann, ben) = (user(1), user(2));
     grid.pay_in(ann, 500);
@@ -96,17 +96,17 @@ fn nobody_sends_what_they_do_not_have_or_to_themselves_or_to_nobody() {
     let poor = Rejection::Wallet(wallet::Rejection::InsufficientFunds { balance: available });
     assert_eq!(grid.transfer(ann, ben, 501), Err(poor));
     for (to, minor) in [(ann, 1), (UserId(Uuid::nil()), 1), (ben, 0), (ben, -5)] {
-        let refused = grid.transfer(ann, to, minor).expect_err("senseless");
+        let rejected = grid.transfer(ann, to, minor).expect_err("senseless");
         assert!(
-            matches!(refused, Rejection::Wallet(wallet::Rejection::Invalid(_))),
-            "{refused}"
+            matches!(rejected, Rejection::Wallet(wallet::Rejection::Invalid(_))),
+            "{rejected}"
         );
     }
     assert_eq!(grid.available(ann, "EUR"), 500);
 }
 
 #[test]
-fn only_managers_send_what_is_anothers() {
+fn only_managers_transfer_from_another_users_wallet() {
     let mut grid = TestGrid::new();
     let (ann, ben) = (user(1), user(2));
     grid.pay_in(ann, 500);
@@ -117,9 +117,9 @@ fn only_managers_send_what_is_anothers() {
         note: None,
     };
     let order = Command::Wallet(wallet::Command::Transfer(order));
-    let refused = grid.order(ben, order.clone());
+    let rejected = grid.order(ben, order.clone());
     assert_eq!(
-        refused,
+        rejected,
         Err(Rejection::Wallet(wallet::Rejection::Forbidden {}))
     );
     let by = Actor::new(ben, true);
@@ -130,7 +130,7 @@ fn only_managers_send_what_is_anothers() {
 }
 
 #[test]
-fn what_a_wallet_cannot_hold_comes_back() {
+fn a_transfer_to_a_full_wallet_is_returned() {
     let mut grid = TestGrid::new();
     let (rich, ann) = (user(1), user(2));
     let most = processing_unit::money::AMOUNT_MINOR_MAX;
@@ -220,7 +220,7 @@ fn money_is_paid_out_or_comes_back() {
     grid.provide(ann, &TaskResult::Paid);
     assert_eq!(grid.available(ann, "EUR"), 300);
     let cash = grid.books().0[&(euro(), Account::Cash)];
-    assert_eq!(cash, -300, "what is left of what was paid in");
+    assert_eq!(cash, -300, "the top-up less the payout");
     grid.check();
 }
 
@@ -252,7 +252,7 @@ fn each_domain_alone_in_a_slot_is_restored() {
 }
 
 #[test]
-fn under_older_rules_there_are_no_such_commands() {
+fn wallet_commands_are_malformed_below_their_feature_level() {
     let mut state: PartitionState<Unit> = PartitionState::new(PartitionId(0));
     let by = Actor::new(user(1), false);
     let order = Command::Wallet(wallet::Command::Withdraw(Withdraw { money: money(1) }));
@@ -273,9 +273,9 @@ fn under_older_rules_there_are_no_such_commands() {
     }
 }
 
-/// What an errand asks for is read by whoever runs it.
+/// The outbox runner must be able to decode the job.
 #[test]
-fn an_errand_says_what_to_pay() {
+fn a_top_up_enqueues_a_job_with_its_amount() {
     let mut grid = TestGrid::new();
     let ann = user(1);
     let order = TopUp {
@@ -287,13 +287,13 @@ fn an_errand_says_what_to_pay() {
     let partition = grid.layout.partition_of(ann.0);
     let run_by = Delivery::Errand(JobUpdate::RunBy { grid: GRID });
     grid.apply(partition, None, vec![run_by]);
-    let errands = grid.state(partition).post().outbox().clone();
-    assert_eq!(errands.grid(), Some(GRID));
-    let job = errands.iter().next().expect("open");
+    let jobs = grid.state(partition).post().outbox().clone();
+    assert_eq!(jobs.grid(), Some(GRID));
+    let job = jobs.iter().next().expect("open");
     let Ok(Task::Wallet(task)) = rmp_serde::from_slice(&job.body) else {
         panic!("another domain's task");
     };
     assert!(
-        matches!(task, processing_unit::payments::payment::Task::Open { money: asked, .. } if asked == money(250))
+        matches!(task, processing_unit::payments::payment::Task::Open { money: amount, .. } if amount == money(250))
     );
 }

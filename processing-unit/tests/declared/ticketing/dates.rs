@@ -253,7 +253,7 @@ fn listed(hall: &mut Theatre) -> [usize; 3] {
         after: None,
         limit: 9,
     };
-    let box_office::Answer::Events(events) = hall.look(query) else {
+    let box_office::Answer::Events(events) = hall.query_box_office(query) else {
         panic!("a list");
     };
     let partition = hall.0.layout.partition_of(EVENT.0);
@@ -278,7 +278,7 @@ fn listed(hall: &mut Theatre) -> [usize; 3] {
 #[test]
 fn a_draft_is_hidden_and_sells_nothing_until_it_is_published() {
     let box_office::Answer::Layout(Some(event)) =
-        hall().look(box_office::Query::Layout { event_id: EVENT })
+        hall().query_box_office(box_office::Query::Layout { event_id: EVENT })
     else {
         panic!("a layout");
     };

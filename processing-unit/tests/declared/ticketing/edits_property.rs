@@ -205,13 +205,13 @@ impl Model {
 
     /// Buys the best seats, unless the hall, the buyer's limit or the date prevents it.
     fn buy(&mut self, buyer: UserId, quantity: u32, way: u8) {
-        let (hall, mut wish) = (&mut self.hall, json!({"quantity": quantity}));
+        let (hall, mut seat_request) = (&mut self.hall, json!({"quantity": quantity}));
         if way == 1 {
-            let sent = json!({"buyer": buyer, "way": "cash", "wish": wish});
+            let sent = json!({"buyer": buyer, "way": "cash", "wish": seat_request});
             let _ = hall.order::<CounterOrder>(host(), sent);
         } else {
-            wish["code"] = json!((way == 2).then_some("GUEST"));
-            match hall.hold(buyer, wish) {
+            seat_request["code"] = json!((way == 2).then_some("GUEST"));
+            match hall.hold(buyer, seat_request) {
                 Ok((hold_id, _, 0)) => {
                     let order = hall.order::<Checkout>(buyer, json!({"hold_id": hold_id}));
                     assert_eq!(order.expect("free")["stage"], "paid");

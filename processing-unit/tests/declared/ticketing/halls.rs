@@ -57,7 +57,7 @@ fn a_party_sits_in_front_and_leaves_no_lone_seat_where_an_equal_row_has_room() {
         .sell(command);
     assert!(
         matches!(held, Ok(box_office::Reply::Held { total: 4_000, .. })),
-        "older logs mean what they meant"
+        "older logs replay unchanged"
     );
 
     let side = |name, count| {
@@ -100,13 +100,13 @@ fn standing_has_no_neighbours_and_a_table_is_sold_whole() {
         json!({"hold_id": hold_id, "seats": ["Tables-T1-1"]}),
     );
     assert!(
-        left.expect_err("nor by the back door")
+        left.expect_err("leaving a seat cannot split a table")
             .contains("WholeTable")
     );
 }
 
 #[test]
-fn places_for_wheelchairs_go_to_who_asks_and_a_poor_view_comes_last() {
+fn wheelchair_places_are_given_only_on_request_and_a_poor_view_comes_last() {
     let front = row(
         "1",
         6,
@@ -140,21 +140,21 @@ fn a_hyphen_is_understood_however_it_is_typed() {
 }
 
 #[test]
-fn halls_that_make_no_sense_are_refused() {
+fn invalid_halls_are_rejected() {
     for (plan, why) in [
         (json!({"aisles_after": [4]}), "own seats"),
         (json!({"points": [[0, 0]]}), "one for each"),
         (json!({"kind": "standing", "prices": {"1": 5}}), "all alike"),
         (json!({"prices": {"1": -5}}), "negative"),
     ] {
-        let refused = Theatre::on_grid(
+        let rejected = Theatre::on_grid(
             TestGrid::new(),
             vec![section("A", 1, vec![row("1", 4, plan)])],
         )
         .err();
         assert!(
-            matches!(&refused, Some(Rejection::Invalid(rule)) if rule.contains(why)),
-            "{refused:?}"
+            matches!(&rejected, Some(Rejection::Invalid(rule)) if rule.contains(why)),
+            "{rejected:?}"
         );
     }
     let mut hall = Theatre::new(vec![block("A", 30, &[4])]);
@@ -204,7 +204,7 @@ fn a_seat_that_is_held_back_is_the_counters_until_it_is_released() {
 }
 
 #[test]
-fn nobody_loses_a_seat_in_silence_when_a_row_is_taken_out() {
+fn taking_out_a_row_reseats_or_refunds_and_notifies_every_holder() {
     let mut hall = Theatre::new(vec![block("A", 50, &[8, 2]), block("B", 20, &[8])]);
     let [ann, bob, cat, dan] = [1, 2, 3, 4].map(user);
     let anns = hall.buy(ann, &["A-1-1", "A-1-2"]);
@@ -234,7 +234,7 @@ fn nobody_loses_a_seat_in_silence_when_a_row_is_taken_out() {
     assert_eq!(hall.states("A"), "sssshhaaaa");
     let more = hall.edit_hall(json!({"edit": edit, "tickets_max": 3}));
     assert!(
-        more.expect_err("not what was agreed to")
+        more.expect_err("more tickets than tickets_max")
             .contains("MoreConcerned")
     );
     hall.edit_hall(json!({"edit": edit, "tickets_max": 4}))
@@ -345,9 +345,9 @@ fn changes() -> impl Strategy<Value = Value> {
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(40))]
 
-    /// The house checks its counters and who has which seat after every entry.
+    /// The test grid checks the counters and the seats' holders after every entry.
     #[test]
-    fn whatever_is_edited_a_buyer_pays_what_their_hold_said(steps in prop::collection::vec((0..8_u8, 1..4_u32, changes()), 1..40)) {
+    fn a_buyer_pays_the_price_of_their_hold_after_any_edit(steps in prop::collection::vec((0..8_u8, 1..4_u32, changes()), 1..40)) {
         let seats = vec![row("1", 8, json!({"aisles_after": [2]})), row("2", 8, json!({"poor_view": [0]}))];
         let mut hall = Theatre::new(vec![section("A", 50, seats), section("B", 20, vec![row("GA", 8, json!({"kind": "standing"}))])]);
         hall.edit(json!({"codes": [{"code": "HALF", "off": {"percent": 50}, "seats_max": 5}]}));

@@ -22,7 +22,7 @@ enum Step {
     /// With another hold of the same buyer's, or without.
     CheckOut(usize, Option<usize>),
     Leave(usize),
-    /// What a provider says of one of its tasks.
+    /// The provider's result for one of its jobs.
     Provide(usize, u8),
     GiveBack(usize, bool),
     PassOn(usize, u128),
@@ -47,7 +47,7 @@ fn steps() -> impl Strategy<Value = Vec<Step>> {
     prop::collection::vec(step, 1..150)
 }
 
-/// The provider's book. What became of a payment or a refund stays so.
+/// The provider's records. The outcome of a payment or refund is final.
 #[derive(Debug, Default)]
 struct Provider {
     /// By reference: whose it is, how much, and how it ended.
@@ -143,15 +143,15 @@ fn nth<T: Clone>(all: &[T], which: usize) -> Option<T> {
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(48))]
 
-    /// The house checks all rules after each entry.
+    /// The test grid checks all invariants after each entry.
     #[test]
-    fn money_buys_seats_or_comes_back(steps in steps()) {
+    fn every_payment_buys_seats_or_is_refunded(steps in steps()) {
         let mut grid = selling(7);
         let partition = grid.layout.partition_of(EVENT.0);
         let mut holds: Vec<(UserId, HoldId)> = Vec::new();
         let mut provider = Provider::default();
         for step in steps {
-            // What an order is under now, since its buyer may have chosen other seats.
+            // The order's current ID, which changes when its buyer chooses other seats.
             let known = orders(&mut grid);
             for order in &known {
                 if !holds.contains(&(order.buyer, order.order_id)) {

@@ -147,7 +147,7 @@ impl TwoDates {
         let added = ids.find(|id| layout.partition_of(*id) != layout.partition_of(EVENT.0));
         let added = EventId(added.expect("there are three partitions"));
         let box_office::Answer::Layout(Some(event)) =
-            hall.look(box_office::Query::Layout { event_id: EVENT })
+            hall.query_box_office(box_office::Query::Layout { event_id: EVENT })
         else {
             panic!("a layout");
         };
@@ -197,14 +197,14 @@ impl TwoDates {
     }
 
     fn hold(&mut self, event_id: EventId, quantity: u32) -> Result<(), Rejection> {
-        let wish = serde_json::from_value(json!({"quantity": quantity, "code": "raffle"}))
+        let seat_request = serde_json::from_value(json!({"quantity": quantity, "code": "raffle"}))
             .expect("a request");
         self.sell(
             event_id,
             box_office::Command::Hold {
                 event_id,
                 buyer: user(1),
-                wish,
+                wish: seat_request,
             },
         )
     }

@@ -28,7 +28,7 @@ pub(crate) fn host() -> UserId {
     user(1_000)
 }
 
-/// A house that sells an event of one row.
+/// A grid that sells an event of one row.
 pub(crate) fn selling(seats: u32) -> TestGrid {
     selling_under(Unit::RULES, seats)
 }
@@ -105,17 +105,16 @@ pub(crate) fn check_out(grid: &mut TestGrid, buyer: UserId, hold_id: HoldId) -> 
     }
 }
 
-/// What is open at payment providers for the event.
+/// The event's open payment jobs.
 pub(crate) fn tasks(grid: &mut TestGrid) -> Vec<(u64, payment::Task)> {
     let partition = grid.layout.partition_of(EVENT.0);
-    let errands = grid.state(partition).post().outbox().iter();
+    let jobs = grid.state(partition).post().outbox().iter();
     let task = |body: &[u8]| match read_task(body) {
         Some(Task::Order(task)) => Some(task),
         Some(Task::Passes(_) | Task::Mail(_)) => None,
         other => panic!("{other:?}"),
     };
-    errands
-        .filter_map(|job| Some((job.number, task(&job.body)?)))
+    jobs.filter_map(|job| Some((job.number, task(&job.body)?)))
         .collect()
 }
 
@@ -139,7 +138,7 @@ pub(crate) fn current_order(grid: &mut TestGrid, order_id: HoldId) -> Order {
     ));
     let stranger = grid.query(user(1), request.into());
     assert_eq!(stranger, Answer::Tickets(order::Answer::Forbidden {}));
-    // As the log has it: whoever asks sees less.
+    // Read from the state, because queries hide some fields.
     let partition = grid.layout.partition_of(EVENT.0);
     let orders = &grid.state(partition).space().domains().orders;
     let mut found = orders.in_slot(Slot::of(EVENT.0));
@@ -157,7 +156,7 @@ pub(crate) fn buy(grid: &mut TestGrid, buyer: UserId, seats: &[u32]) -> Order {
     order
 }
 
-pub(crate) fn refused(done: Result<Done, Rejection>) -> order::Rejection {
+pub(crate) fn rejection_of(done: Result<Done, Rejection>) -> order::Rejection {
     match done {
         Err(Rejection::Tickets(rejection)) => rejection,
         other => panic!("{other:?}"),
@@ -177,12 +176,12 @@ pub(crate) fn return_tickets(
     };
     match grid.order(by, wanted.into()) {
         Ok(Done::Tickets(order::Done::GivenBack(given))) => Ok(given),
-        other => Err(refused(other)),
+        other => Err(rejection_of(other)),
     }
 }
 
 #[test]
-fn what_is_paid_for_is_sold_in_the_same_entry_and_its_buyer_hears_of_it() {
+fn a_payment_sells_the_seats_in_the_same_entry_and_the_buyer_gets_the_order() {
     let mut grid = selling(4);
     let ann = user(1);
     let hold_id = hold(&mut grid, ann, &[1, 2]).expect("free");
@@ -214,7 +213,7 @@ fn what_is_paid_for_is_sold_in_the_same_entry_and_its_buyer_hears_of_it() {
 }
 
 #[test]
-fn what_is_held_in_parts_is_paid_in_one_go() {
+fn several_holds_are_paid_as_one_order() {
     let mut grid = selling(4);
     let (ann, ben) = (user(1), user(2));
     let first = hold(&mut grid, ann, &[3]).expect("free");
@@ -231,7 +230,7 @@ fn what_is_held_in_parts_is_paid_in_one_go() {
         grid.order(ann, checkout.into())
     };
     for wrong in [vec![other], vec![first], vec![second, second]] {
-        refused(pay(wrong));
+        rejection_of(pay(wrong));
     }
     let order = match pay(vec![second]) {
         Ok(Done::Tickets(order::Done::Order(order))) => *order,
@@ -245,7 +244,7 @@ fn what_is_held_in_parts_is_paid_in_one_go() {
 }
 
 #[test]
-fn seats_that_nobody_pays_for_are_free_at_once() {
+fn seats_of_a_failed_payment_are_freed_at_once() {
     for (result, stage, rules) in [
         (TaskResult::Declined, Stage::Declined, LEVEL_ORDERS),
         (TaskResult::Lapsed, Stage::Lapsed, LEVEL_ORDERS),
@@ -262,7 +261,7 @@ fn seats_that_nobody_pays_for_are_free_at_once() {
 }
 
 #[test]
-fn who_pays_late_gets_the_same_seats_or_the_money_back() {
+fn a_late_payment_buys_the_same_seats_or_is_refunded() {
     let mut grid = selling(2);
     let (ann, ben) = (user(1), user(2));
     let begun = [ann, ben].map(|buyer| {
@@ -298,7 +297,7 @@ fn who_pays_late_gets_the_same_seats_or_the_money_back() {
         order_id: begun[1],
     };
     assert_eq!(
-        refused(grid.order(ben, retry.into())),
+        rejection_of(grid.order(ben, retry.into())),
         order::Rejection::Forbidden {}
     );
     let nothing = payment::Gone::default();
@@ -310,7 +309,7 @@ fn who_pays_late_gets_the_same_seats_or_the_money_back() {
 }
 
 #[test]
-fn tickets_are_given_back_by_the_rules_of_the_event() {
+fn returns_follow_the_events_policy() {
     let mut grid = selling(3);
     let ann = user(1);
     let order = buy(&mut grid, ann, &[1, 2]);
@@ -326,7 +325,7 @@ fn tickets_are_given_back_by_the_rules_of_the_event() {
         event_id: EVENT,
         steps: vec![step(10, 30), step(48, 90)],
     };
-    let forbidden = refused(grid.order(ann, rules.clone().into()));
+    let forbidden = rejection_of(grid.order(ann, rules.clone().into()));
     assert_eq!(forbidden, order::Rejection::Forbidden {});
     grid.order(host(), rules.into()).expect("the host may");
     let stranger = return_tickets(&mut grid, user(2), &order);
@@ -340,7 +339,7 @@ fn tickets_are_given_back_by_the_rules_of_the_event() {
     };
     grid.order(ann, one.clone().into())
         .expect("two days before");
-    let again = refused(grid.order(ann, one.into()));
+    let again = rejection_of(grid.order(ann, one.into()));
     assert_eq!(again, order::Rejection::TicketEnded {});
     hold(&mut grid, user(2), &[1]).expect("free again");
     grid.now = STARTS_MS - 11 * 3_600_000;
@@ -352,7 +351,7 @@ fn tickets_are_given_back_by_the_rules_of_the_event() {
 }
 
 #[test]
-fn a_ticket_passes_on_in_a_full_house_and_lets_one_person_in() {
+fn a_ticket_of_a_sold_out_event_is_transferred_and_checked_in_once() {
     let mut grid = selling(1);
     let (ann, ben, cat) = (user(1), user(2), user(3));
     let order = buy(&mut grid, ann, &[1]);
@@ -365,7 +364,7 @@ fn a_ticket_passes_on_in_a_full_house_and_lets_one_person_in() {
         };
         match grid.order(by, wanted.into()) {
             Ok(Done::Tickets(order::Done::PassedOn(passed))) => Ok(passed.ticket_id),
-            other => Err(refused(other)),
+            other => Err(rejection_of(other)),
         }
     };
     let old = order.tickets[0].ticket_id;
@@ -387,7 +386,7 @@ fn a_ticket_passes_on_in_a_full_house_and_lets_one_person_in() {
         };
         match grid.order(host(), scanned.into()) {
             Ok(Done::Tickets(order::Done::Admission(admission))) => Ok(admission),
-            other => Err(refused(other)),
+            other => Err(rejection_of(other)),
         }
     };
     assert_eq!(
@@ -396,8 +395,8 @@ fn a_ticket_passes_on_in_a_full_house_and_lets_one_person_in() {
     );
     let first = scan(&mut grid, newest, "North").expect("a good ticket");
     let again = scan(&mut grid, newest, "South");
-    let told = current_order(&mut grid, order.order_id).tickets[0].let_in;
-    assert_eq!(told, Some(first.at), "its buyer sees it");
+    let checked_in_at = current_order(&mut grid, order.order_id).tickets[0].let_in;
+    assert_eq!(checked_in_at, Some(first.at), "its buyer sees it");
     assert_eq!(again, Err(order::Rejection::AlreadyLetIn { first }));
     let used = pass(&mut grid, cat, newest, ann);
     assert!(
@@ -407,7 +406,7 @@ fn a_ticket_passes_on_in_a_full_house_and_lets_one_person_in() {
 }
 
 #[test]
-fn a_cancelled_event_pays_everybody_back_once() {
+fn a_cancelled_event_refunds_every_order_once() {
     const SEATS: u32 = 200;
     let mut grid = selling(SEATS);
     for seat in 1..=SEATS {
@@ -426,7 +425,7 @@ fn a_cancelled_event_pays_everybody_back_once() {
         let orders = changes.iter().filter(|change| {
             matches!(
                 change,
-                Change::Domain(Named(fact)) if matches!(**fact, DomainChange::Tickets(order::Change::Changed(_)))
+                Change::Domain(Named(domain_change)) if matches!(**domain_change, DomainChange::Tickets(order::Change::Changed(_)))
             )
         });
         assert!(orders.count() <= 64, "other buyers wait");
@@ -445,13 +444,13 @@ fn a_cancelled_event_pays_everybody_back_once() {
         .collect();
     assert_eq!(paid_back.len(), SEATS as usize);
     assert!(paid_back.values().all(|minor| *minor == PRICE));
-    let refused = hold(&mut grid, user(5_000), &[1]);
-    assert_eq!(refused, Err(box_office::Rejection::EventCancelled));
+    let rejected = hold(&mut grid, user(5_000), &[1]);
+    assert_eq!(rejected, Err(box_office::Rejection::EventCancelled));
 }
 
-/// What a shop has sold by itself ends as well; the money is the shop's matter.
+/// An external shop's tickets end too, but the shop makes the refund.
 #[test]
-fn the_host_takes_back_what_a_shop_has_sold() {
+fn the_host_returns_an_external_shops_ticket_without_a_refund() {
     let mut grid = selling(1);
     let ann = user(1);
     let hold_id = hold(&mut grid, ann, &[1]).expect("free");
@@ -468,7 +467,7 @@ fn the_host_takes_back_what_a_shop_has_sold() {
         tickets: None,
         to_wallet: false,
     };
-    let hers = refused(grid.order(ann, wanted.clone().into()));
+    let hers = rejection_of(grid.order(ann, wanted.clone().into()));
     assert_eq!(hers, order::Rejection::NotFound {});
     match grid.order(host(), wanted.into()) {
         Ok(Done::Tickets(order::Done::GivenBack(given))) => assert_eq!(given.money, None),
@@ -478,7 +477,7 @@ fn the_host_takes_back_what_a_shop_has_sold() {
 }
 
 #[test]
-fn a_moved_event_keeps_its_tickets_and_takes_them_back_for_everything() {
+fn a_moved_event_keeps_its_tickets_and_refunds_returns_in_full_for_two_weeks() {
     let mut grid = selling(4);
     let (ann, ben) = (user(1), user(2));
     let (hers, his) = (buy(&mut grid, ann, &[1]), buy(&mut grid, ben, &[2]));
@@ -490,14 +489,14 @@ fn a_moved_event_keeps_its_tickets_and_takes_them_back_for_everything() {
         time_zone: None,
         return_until: None,
     };
-    let forbidden = refused(grid.order(ann, moved.clone().into()));
+    let forbidden = rejection_of(grid.order(ann, moved.clone().into()));
     assert_eq!(forbidden, order::Rejection::Forbidden {});
     let past = MoveEvent {
         starts_at: Timestamp::from_millis(grid.now).into(),
         ..moved.clone()
     };
     assert!(matches!(
-        refused(grid.order(host(), past.into())),
+        rejection_of(grid.order(host(), past.into())),
         order::Rejection::Invalid(_)
     ));
     grid.order(host(), moved.into()).expect("the host may");
@@ -512,7 +511,7 @@ fn a_moved_event_keeps_its_tickets_and_takes_them_back_for_everything() {
 }
 
 #[test]
-fn however_much_news_comes_a_provider_is_asked_once_at_a_time() {
+fn repeated_refreshes_keep_one_provider_query_in_flight() {
     let mut grid = selling(1);
     let ann = user(1);
     let order_id = hold(&mut grid, ann, &[1]).expect("free");
@@ -527,11 +526,11 @@ fn however_much_news_comes_a_provider_is_asked_once_at_a_time() {
             grid.order(ann, again.into()).expect("it is hers");
         }
         let open = tasks(&mut grid).into_iter();
-        let looks = open.filter(|(_, task)| matches!(task, payment::Task::Look { .. }));
-        let looks: Vec<u64> = looks.map(|(number, _)| number).collect();
-        assert_eq!(looks.len(), 1);
+        let status_queries = open.filter(|(_, task)| matches!(task, payment::Task::Look { .. }));
+        let status_queries: Vec<u64> = status_queries.map(|(number, _)| number).collect();
+        assert_eq!(status_queries.len(), 1);
         let partition = grid.layout.partition_of(EVENT.0);
-        grid.provide_number(partition, looks[0], &TaskResult::NotYet);
+        grid.provide_number(partition, status_queries[0], &TaskResult::NotYet);
     }
     assert_eq!(current_order(&mut grid, order_id).stage, Stage::Open);
 }

@@ -14,14 +14,14 @@ use processing_unit::{HoldId, LEVEL_ACCESS, LEVEL_MONEY, LEVEL_ORDERS, UserId};
 
 use crate::test_grid::{TestGrid, money, user};
 use crate::ticketing::orders::{
-    EVENT, HOLD_MS, PRICE, buy, check_out, current_order, hold, host, opened, refused,
+    EVENT, HOLD_MS, PRICE, buy, check_out, current_order, hold, host, opened, rejection_of,
     return_tickets, selling, selling_under, tasks,
 };
 
 const DAY_MS: u64 = 24 * 3_600_000;
 
-fn do_it(grid: &mut TestGrid, by: UserId, what: impl Into<Ordered>) -> Done {
-    grid.order(by, what.into()).expect("it is allowed")
+fn execute(grid: &mut TestGrid, by: UserId, command: impl Into<Ordered>) -> Done {
+    grid.order(by, command.into()).expect("it is allowed")
 }
 
 fn ordered(done: Done) -> Order {
@@ -64,7 +64,7 @@ fn rounds(grid: &mut TestGrid) {
     }
 }
 
-/// Somebody whose hold had run out when the payment came, and who got the seat all the same.
+/// An order whose payment arrived after its hold had expired, and that still got the seat.
 fn bought_late(grid: &mut TestGrid, buyer: UserId, seat: u32) -> Order {
     let order_id = hold(grid, buyer, &[seat]).expect("free");
     check_out(grid, buyer, order_id);
@@ -92,7 +92,7 @@ fn scan(grid: &mut TestGrid, ticket: &order::OrderTicket) -> Result<(), order::R
     };
     match grid.order(host(), scanned.into()) {
         Ok(_) => Ok(()),
-        other => Err(refused(other)),
+        other => Err(rejection_of(other)),
     }
 }
 
@@ -104,7 +104,7 @@ fn transfer_ticket(grid: &mut TestGrid, order: &Order, to: UserId) {
         seat: ticket.seat.clone(),
         to,
     };
-    do_it(grid, order.buyer, wanted);
+    execute(grid, order.buyer, wanted);
 }
 
 fn cancel(grid: &mut TestGrid) {
@@ -112,12 +112,12 @@ fn cancel(grid: &mut TestGrid) {
         event_id: EVENT,
         reason: None,
     };
-    do_it(grid, host(), cancel);
+    execute(grid, host(), cancel);
     rounds(grid);
 }
 
-/// What an order has sent back or is about to.
-fn back(grid: &mut TestGrid, order: &Order) -> i64 {
+/// The sum of an order's completed and pending refunds.
+fn refunded_minor(grid: &mut TestGrid, order: &Order) -> i64 {
     current_order(grid, order.order_id).gone_back()
 }
 
@@ -145,14 +145,14 @@ fn tickets_that_were_paid_for_late_end_when_their_money_goes_back() {
 
     cancel(&mut grid);
     for order in [returned, passed, kept] {
-        assert_eq!(back(&mut grid, &order), PRICE);
+        assert_eq!(refunded_minor(&mut grid, &order), PRICE);
         assert_eq!(current_order(&mut grid, order.order_id).tickets, []);
     }
 }
 
-/// What older rules have left: money back and a good ticket, no ticket and no money back.
+/// An older feature level could leave a refunded ticket valid, or an ended ticket unrefunded.
 #[test]
-fn late_payments_of_older_rules_are_put_right_when_newer_ones_begin() {
+fn late_payments_from_an_older_feature_level_are_repaired_at_the_upgrade() {
     let mut grid = selling_under(LEVEL_ORDERS, 4);
     let returned = bought_late(&mut grid, user(1), 1);
     let passed = bought_late(&mut grid, user(2), 2);
@@ -168,14 +168,14 @@ fn late_payments_of_older_rules_are_put_right_when_newer_ones_begin() {
     rounds(&mut grid);
     let at_door = scan(&mut grid, &returned.tickets[0]);
     assert_eq!(at_door, Err(order::Rejection::TicketEnded {}));
-    assert_eq!(back(&mut grid, &returned), PRICE);
+    assert_eq!(refunded_minor(&mut grid, &returned), PRICE);
     let now = current_order(&mut grid, passed.order_id);
     assert_eq!(now.tickets[0].passed_to.map(|to| to.user), Some(user(4)));
     assert_eq!(current_order(&mut grid, kept.order_id), kept);
 }
 
 #[test]
-fn a_cancelled_event_of_older_rules_pays_late_payers_back_when_newer_ones_begin() {
+fn an_event_cancelled_at_an_older_feature_level_refunds_late_payers_at_the_upgrade() {
     let mut grid = selling_under(LEVEL_ORDERS, 2);
     let late = bought_late(&mut grid, user(1), 1);
     grid.is_checked = false;
@@ -183,7 +183,7 @@ fn a_cancelled_event_of_older_rules_pays_late_payers_back_when_newer_ones_begin(
     grid.rules = LEVEL_MONEY;
     grid.is_checked = true;
     rounds(&mut grid);
-    assert_eq!(back(&mut grid, &late), PRICE);
+    assert_eq!(refunded_minor(&mut grid, &late), PRICE);
     assert_eq!(current_order(&mut grid, late.order_id).tickets, []);
 }
 
@@ -228,9 +228,12 @@ fn a_payment_is_for_the_seats_that_the_buyer_has_chosen_last() {
         let second = hold(&mut grid, ann, &[2]).expect("free");
         let pick = |id| if id == hold_id { first } else { second };
         let both = both(pick(hold_id), pick(with));
-        assert_eq!(ordered(do_it(&mut grid, ann, both)).total.minor, 2 * PRICE);
+        assert_eq!(
+            ordered(execute(&mut grid, ann, both)).total.minor,
+            2 * PRICE
+        );
     }
-    let order = ordered(do_it(&mut grid, ann, both(first, second)));
+    let order = ordered(execute(&mut grid, ann, both(first, second)));
     assert_eq!((order.seats.len(), order.total.minor), (2, 2 * PRICE));
     assert_eq!(order.pay_until, until, "once a basket");
     let before = current_order(&mut grid, first);
@@ -264,7 +267,7 @@ fn both(hold_id: HoldId, with: HoldId) -> Checkout {
 }
 
 #[test]
-fn a_page_asks_for_what_the_wallet_is_not_to_pay() {
+fn changing_the_wallets_part_replaces_the_order_and_closes_its_page() {
     let mut grid = selling(2);
     let ann = user(1);
     let first = hold(&mut grid, ann, &[1]).expect("free");
@@ -277,7 +280,7 @@ fn a_page_asks_for_what_the_wallet_is_not_to_pay() {
         from_wallet,
     };
     let part = Some(money(PRICE / 5));
-    let order = ordered(do_it(&mut grid, ann, with(first, part)));
+    let order = ordered(execute(&mut grid, ann, with(first, part)));
     assert_eq!((order.from_wallet, order.seats.len()), (part, 1));
     let before = current_order(&mut grid, first);
     assert_eq!(before.stage, Stage::Lapsed);
@@ -287,7 +290,7 @@ fn a_page_asks_for_what_the_wallet_is_not_to_pay() {
         |task| matches!(task, Task::Close { .. }),
         &TaskResult::Lapsed,
     );
-    let again = ordered(do_it(&mut grid, ann, with(order.order_id, part)));
+    let again = ordered(execute(&mut grid, ann, with(order.order_id, part)));
     assert_eq!(again.order_id, order.order_id, "the same once more");
 }
 
@@ -303,15 +306,18 @@ fn seats_are_left_and_their_page_is_closed_at_once() {
         seats: seats.iter().map(|seat| (*seat).to_owned()).collect(),
     };
     let unknown = grid.order(ann, leave(first, &["A-1-4"]).into());
-    assert!(matches!(refused(unknown), order::Rejection::Invalid(_)));
-    let left = match do_it(&mut grid, ann, leave(first, &["A-1-2"])) {
+    assert!(matches!(
+        rejection_of(unknown),
+        order::Rejection::Invalid(_)
+    ));
+    let left = match execute(&mut grid, ann, leave(first, &["A-1-2"])) {
         Done::Tickets(order::Done::Left(left)) => left,
         other => panic!("{other:?}"),
     };
     assert_eq!((left.seats.len(), left.expires_at), (2, until));
     hold(&mut grid, user(2), &[2]).expect("free again");
 
-    // The page comes when nobody wants it any more.
+    // The payment page opens after its order has ended.
     grid.provide_for(EVENT.0, &page("one"));
     let watch = answer(
         &mut grid,
@@ -325,7 +331,7 @@ fn seats_are_left_and_their_page_is_closed_at_once() {
     let order = check_out(&mut grid, ann, rest);
     assert_eq!(order.total.minor, 2 * PRICE);
     grid.provide_for(EVENT.0, &page("two"));
-    do_it(&mut grid, ann, leave(rest, &["A-1-1", "A-1-3"]));
+    execute(&mut grid, ann, leave(rest, &["A-1-1", "A-1-3"]));
     let close = answer(
         &mut grid,
         |task| matches!(task, Task::Close { .. }),
@@ -363,7 +369,7 @@ fn a_refund_is_followed_until_the_buyer_has_the_money() {
     assert_eq!(refund(&mut grid, &order), came_back);
 
     let (event_id, order_id) = (EVENT, order.order_id);
-    do_it(&mut grid, host(), RetryRefunds { event_id, order_id });
+    execute(&mut grid, host(), RetryRefunds { event_id, order_id });
     answer(&mut grid, is_refund, &TaskResult::Declined);
     assert_eq!(refund(&mut grid, &order), (RefundStage::Failed, None));
     let refund_id = current_order(&mut grid, order_id).refunds[0].refund_id;
@@ -374,8 +380,8 @@ fn a_refund_is_followed_until_the_buyer_has_the_money() {
         is_reversal: false,
     };
     let hers = grid.order(order.buyer, settle.into());
-    assert_eq!(refused(hers), order::Rejection::Forbidden {});
-    do_it(&mut grid, host(), settle);
+    assert_eq!(rejection_of(hers), order::Rejection::Forbidden {});
+    execute(&mut grid, host(), settle);
     let by_hand = (RefundStage::Sent, Some(RefundDetail::ByHand));
     assert_eq!(refund(&mut grid, &order), by_hand);
 
@@ -383,9 +389,9 @@ fn a_refund_is_followed_until_the_buyer_has_the_money() {
         is_reversal: true,
         ..settle
     };
-    do_it(&mut grid, host(), reversal);
+    execute(&mut grid, host(), reversal);
     assert_eq!(refund(&mut grid, &order), (RefundStage::Failed, None));
-    do_it(&mut grid, host(), RetryRefunds { event_id, order_id });
+    execute(&mut grid, host(), RetryRefunds { event_id, order_id });
     answer(&mut grid, is_refund, &TaskResult::Paid);
     assert_eq!(refund(&mut grid, &order), (RefundStage::Sent, None));
 }
@@ -396,10 +402,10 @@ fn is_review(task: &Task) -> bool {
 
 fn refresh_order(grid: &mut TestGrid, order: &Order) {
     let (event_id, order_id) = (EVENT, order.order_id);
-    do_it(grid, order.buyer, RefreshOrder { event_id, order_id });
+    execute(grid, order.buyer, RefreshOrder { event_id, order_id });
 }
 
-/// Has the provider say what has gone back of an order's payment.
+/// Has the provider report the refunds and disputes of an order's payment.
 fn review(grid: &mut TestGrid, order: &Order, gone: &Gone) {
     refresh_order(grid, order);
     answer(grid, is_review, &TaskResult::Reviewed(gone.clone()));
@@ -419,7 +425,7 @@ fn sent_back(minor: i64, state: SentBackState) -> Gone {
 }
 
 #[test]
-fn no_door_takes_tickets_whose_money_went_back_at_the_provider_and_it_goes_back_once() {
+fn tickets_refunded_at_the_provider_fail_check_in_and_are_not_refunded_again() {
     let mut grid = selling(4);
     let order = buy(&mut grid, user(1), &[1, 2]);
     let half = sent_back(PRICE, SentBackState::Sent);
@@ -428,7 +434,7 @@ fn no_door_takes_tickets_whose_money_went_back_at_the_provider_and_it_goes_back_
         let now = current_order(&mut grid, order.order_id);
         assert_eq!((now.gone_back(), now.tickets.len()), (PRICE, 2));
     }
-    // It answers the first news when it has sent the second: so it is asked once more.
+    // A second provider webhook arrives while the first query is in flight, so the provider is queried again.
     refresh_order(&mut grid, &order);
     review(&mut grid, &order, &half);
     let all = TaskResult::Reviewed(sent_back(2 * PRICE, SentBackState::Sent));
@@ -454,7 +460,7 @@ fn a_refund_that_was_made_at_the_provider_already_counts_as_made() {
     answer(&mut grid, is_review, &TaskResult::Reviewed(gone));
     let elsewhere = (RefundStage::Sent, Some(RefundDetail::Elsewhere));
     assert_eq!(refund(&mut grid, &order), elsewhere);
-    assert_eq!(back(&mut grid, &order), PRICE);
+    assert_eq!(refunded_minor(&mut grid, &order), PRICE);
 }
 
 fn disputed(state: DisputeState) -> Gone {
@@ -470,7 +476,7 @@ fn disputed(state: DisputeState) -> Gone {
 }
 
 #[test]
-fn a_disputed_payment_lets_nobody_in_until_the_bank_has_decided() {
+fn a_disputed_payment_blocks_check_in_until_the_bank_has_decided() {
     for (end, has_ticket) in [(DisputeState::Won, true), (DisputeState::Lost, false)] {
         let mut grid = selling(2);
         let order = buy(&mut grid, user(1), &[1]);
@@ -486,7 +492,7 @@ fn a_disputed_payment_lets_nobody_in_until_the_bank_has_decided() {
         review(&mut grid, &order, &disputed(end));
         assert_eq!(scan(&mut grid, &order.tickets[0]).is_ok(), has_ticket);
         let money = if has_ticket { 0 } else { PRICE };
-        assert_eq!(back(&mut grid, &order), money);
+        assert_eq!(refunded_minor(&mut grid, &order), money);
         assert_eq!(tasks(&mut grid), []);
     }
 }
@@ -501,7 +507,7 @@ fn a_cancelled_event_pays_a_disputed_payment_back_unless_the_bank_does() {
         assert_eq!(tasks(&mut grid), []);
         review(&mut grid, &order, &disputed(end));
         assert_eq!(tasks(&mut grid).len(), refunds);
-        assert_eq!(back(&mut grid, &order), PRICE);
+        assert_eq!(refunded_minor(&mut grid, &order), PRICE);
     }
 }
 
@@ -522,7 +528,7 @@ fn a_lost_dispute_settles_a_refund_that_the_provider_rejected() {
                 tickets: Some(vec![order.tickets[0].ticket_id]),
                 to_wallet: false,
             };
-            do_it(&mut grid, host(), one_ticket);
+            execute(&mut grid, host(), one_ticket);
             let mut whole_payment = disputed(outcome);
             whole_payment.disputes[0].money = order.total;
             if is_rejected_first {
@@ -551,7 +557,7 @@ fn seats_wait_for_a_bank_that_takes_days_where_the_host_allows_it() {
             event_id: EVENT,
             bank_days,
         };
-        do_it(&mut grid, host(), payments);
+        execute(&mut grid, host(), payments);
         let order_id = hold(&mut grid, user(1), &[1]).expect("free");
         check_out(&mut grid, user(1), order_id);
         let open = tasks(&mut grid)[0].1.clone();
@@ -583,7 +589,7 @@ fn seats_wait_for_a_bank_that_takes_days_where_the_host_allows_it() {
         event_id: EVENT,
         bank_days: 3,
     };
-    do_it(&mut grid, host(), payments);
+    execute(&mut grid, host(), payments);
     let order_id = hold(&mut grid, user(1), &[1]).expect("free");
     check_out(&mut grid, user(1), order_id);
     grid.provide_for(EVENT.0, &page("one"));
@@ -594,20 +600,20 @@ fn seats_wait_for_a_bank_that_takes_days_where_the_host_allows_it() {
 }
 
 #[test]
-fn whoever_paid_in_time_keeps_the_seats_while_the_provider_is_away() {
+fn a_timely_payment_keeps_its_seats_while_the_provider_is_unreachable() {
     let mut grid = selling(2);
     let order_id = hold(&mut grid, user(1), &[1]).expect("free");
     check_out(&mut grid, user(1), order_id);
     grid.provide_for(EVENT.0, &opened());
     grid.now += HOLD_MS + PAYING_MS + ANSWER_MS - 10_000;
-    hold(&mut grid, user(2), &[1]).expect_err("nobody knows yet");
+    hold(&mut grid, user(2), &[1]).expect_err("the provider has not answered yet");
     grid.provide_for(EVENT.0, &TaskResult::Paid);
     assert_eq!(current_order(&mut grid, order_id).stage, Stage::Paid);
 }
 
-/// A page that cannot be closed holds no seats, and whoever pays there later has paid late.
+/// A page that cannot be closed holds no seats, and a later payment there counts as late.
 #[test]
-fn a_page_that_stays_open_is_watched_on() {
+fn a_page_that_cannot_be_closed_is_still_polled() {
     for (is_taken, stage) in [(false, Stage::Paid), (true, Stage::TooLate)] {
         let mut grid = selling(2);
         let order_id = hold(&mut grid, user(1), &[1]).expect("free");
@@ -647,7 +653,7 @@ fn a_cancelled_event_closes_the_pages_that_are_open() {
 }
 
 #[test]
-fn half_of_an_odd_price_is_rounded_in_favour_of_who_gets_it() {
+fn half_of_an_odd_price_is_rounded_up() {
     let share = |text: &str, code: &str| {
         let currency = processing_unit::Currency::from_code(code).expect("known");
         let minor = currency.parse_amount(text).expect("an amount");

@@ -29,7 +29,7 @@ fn hall() -> Theatre {
 }
 
 #[test]
-fn a_buyer_pays_what_was_shown_whatever_the_list_says_by_then() {
+fn a_hold_keeps_its_price_after_a_price_change() {
     let (mut hall, ann) = (hall(), user(1));
     let (hold_id, ..) = hall
         .hold(
@@ -89,10 +89,7 @@ fn the_date_a_group_and_a_code_each_take_their_share_off() {
         "codes": [{"code": "Fan club", "off": {"amount": euros(5)}, "seats_max": 3, "early": true}],
     }));
     assert_eq!(show["phases"][0]["prices"], json!([euros(40)]));
-    assert!(
-        !show.to_string().contains("FAN"),
-        "codes are nobody's to hear"
-    );
+    assert!(!show.to_string().contains("FAN"), "codes are secret");
     assert!(
         hall.gets(json!({"quantity": 1}))
             .starts_with("OnSaleClosed")
@@ -130,11 +127,11 @@ fn the_date_a_group_and_a_code_each_take_their_share_off() {
     );
     let child = &order.tickets[0];
     assert_eq!((order.total, child.price), (money(5_000), money(1_500)));
-    let let_in = hall.order::<CheckIn>(
+    let admission = hall.order::<CheckIn>(
         host(),
         json!({"ticket_id": child.ticket_id, "seat": child.seat}),
     );
-    assert_eq!(let_in.expect("in")["group"], "Child");
+    assert_eq!(admission.expect("in")["group"], "Child");
     assert_eq!(
         hall.hold(user(2), json!({"quantity": 1}))
             .expect("on sale")
@@ -144,7 +141,7 @@ fn the_date_a_group_and_a_code_each_take_their_share_off() {
 }
 
 #[test]
-fn a_sale_ends_but_not_at_the_counter_nor_for_events_from_before() {
+fn an_on_sale_ends_except_at_the_counter_and_for_older_events() {
     let mut hall = hall();
     hall.edit(json!({"sale": "close"}));
     assert!(hall.gets(json!({"quantity": 1})).starts_with("OffSale"));
@@ -163,7 +160,7 @@ fn a_sale_ends_but_not_at_the_counter_nor_for_events_from_before() {
 }
 
 #[test]
-fn an_edit_overwrites_nobody_and_unchanged_data_does_nothing() {
+fn a_stale_edit_is_rejected_and_an_unchanged_edit_has_no_effect() {
     let mut hall = hall();
     hall.buy(user(1), &["A-1-1"]);
     let about = json!({"doors_at": at(STARTS_MS - 1_000)});
@@ -192,7 +189,7 @@ fn an_edit_overwrites_nobody_and_unchanged_data_does_nothing() {
         json!([show["version"], show["about"]["doors_at"]]),
         json!([2, at(STARTS_MS + 4_000)])
     );
-    let box_office::Answer::Events(found) = hall.look(box_office::Query::Events {
+    let box_office::Answer::Events(found) = hall.query_box_office(box_office::Query::Events {
         text: Some("gala".to_owned()),
         after: None,
         limit: 9,
@@ -203,7 +200,7 @@ fn an_edit_overwrites_nobody_and_unchanged_data_does_nothing() {
 }
 
 #[test]
-fn staff_may_what_they_were_given() {
+fn staff_have_only_their_granted_rights() {
     let (mut hall, clerk, editor) = (hall(), user(7), user(8));
     let order = hall.buy(user(1), &["A-1-1"]);
     hall.edit(json!({"staff": [{"user": clerk, "may": ["counter", "orders"]}, {"user": editor, "may": ["edit"]}]}));
@@ -249,9 +246,9 @@ fn staff_may_what_they_were_given() {
         hall.mailed_seats(user(1), MailKind::TicketsAgain),
         ["A-1-10"]
     );
-    let deeds = &hall.query::<OfficeQuery>(editor, json!({}))["deeds"];
+    let activity = &hall.query::<OfficeQuery>(editor, json!({}))["deeds"];
     assert_eq!(
-        json!([deeds[0]["kind"], deeds[0]["by"], deeds[1]["kind"]]),
+        json!([activity[0]["kind"], activity[0]["by"], activity[1]["kind"]]),
         json!(["tickets_sent", clerk, "tickets_moved"])
     );
 }

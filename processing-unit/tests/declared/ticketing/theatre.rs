@@ -49,7 +49,7 @@ pub(crate) fn block(name: &str, whole: i64, rows: &[u32]) -> Section {
 
 fn of_event<T: DeserializeOwned>(mut sent: Value) -> T {
     sent["event_id"] = json!(EVENT);
-    serde_json::from_value(sent).expect("what it is said to be")
+    serde_json::from_value(sent).expect("the JSON fits the type")
 }
 
 /// Without the names of the variants around it.
@@ -117,7 +117,7 @@ impl Theatre {
         }
     }
 
-    pub(crate) fn look(&mut self, query: box_office::Query) -> box_office::Answer {
+    pub(crate) fn query_box_office(&mut self, query: box_office::Query) -> box_office::Answer {
         use grid_core::Space as _;
         let partition = self.0.layout.partition_of(EVENT.0);
         match self
@@ -135,13 +135,13 @@ impl Theatre {
     pub(crate) fn hold(
         &mut self,
         buyer: UserId,
-        wish: Value,
+        seat_request: Value,
     ) -> Result<(HoldId, String, i64), box_office::Rejection> {
-        let wish = serde_json::from_value(wish).expect("a wish");
+        let seat_request = serde_json::from_value(seat_request).expect("a seat request");
         match self.sell(box_office::Command::Hold {
             event_id: EVENT,
             buyer,
-            wish,
+            wish: seat_request,
         })? {
             box_office::Reply::Held {
                 hold_id,
@@ -160,7 +160,7 @@ impl Theatre {
             .map_or_else(|rejection| format!("{rejection:?}"), |(_, seats, _)| seats)
     }
 
-    /// Has the provider say something of an order's payment.
+    /// Delivers the provider's result for an order's payment.
     pub(crate) fn provider(&mut self, order_id: HoldId, result: &TaskResult) {
         let open = tasks(&mut self.0);
         let (number, _) = open
@@ -187,7 +187,7 @@ impl Theatre {
         self.pay(buyer, hold_id)
     }
 
-    /// What was done, or the refusal as it is debugged.
+    /// Applies a command. Returns its reply, or the `Debug` text of its rejection.
     pub(crate) fn order<T: DeserializeOwned + Into<Command>>(
         &mut self,
         by: UserId,
@@ -227,7 +227,7 @@ impl Theatre {
         self.order::<order::CounterOrder>(host(), sent)
     }
 
-    /// Lets time pass in the event's partition, and letters arrive.
+    /// Lets time pass in the event's partition, and delivers cross-partition messages.
     pub(crate) fn wait(&mut self, ms: u64) {
         self.0.now += ms;
         let partition = self.0.layout.partition_of(EVENT.0);
@@ -243,7 +243,7 @@ impl Theatre {
 
     pub(crate) fn states(&mut self, section: &str) -> String {
         let section = Some(section.to_owned());
-        match self.look(box_office::Query::Seats {
+        match self.query_box_office(box_office::Query::Seats {
             event_id: EVENT,
             section,
         }) {
@@ -254,7 +254,7 @@ impl Theatre {
         }
     }
 
-    /// The seats that somebody's mails of a kind name.
+    /// The seats named in a user's emails of one kind.
     pub(crate) fn mailed_seats(&mut self, to: UserId, kind: MailKind) -> Vec<String> {
         let all = mails(&mut self.0, to)
             .into_iter()

@@ -11,9 +11,9 @@ use processing_unit::{TicketId, UserId};
 use uuid::Uuid;
 
 use crate::test_grid::{TestGrid, restored, user};
-use crate::ticketing::orders::{EVENT, buy, host, refused, selling};
+use crate::ticketing::orders::{EVENT, buy, host, rejection_of, selling};
 
-/// Gives a ticket to somebody else; returns the new one.
+/// Transfers a ticket, and returns its new ID.
 fn transfer_ticket(grid: &mut TestGrid, from: UserId, ticket_id: TicketId, to: UserId) -> TicketId {
     let wanted = TransferTicket {
         event_id: EVENT,
@@ -40,7 +40,7 @@ pub(crate) fn check_in(
         door: Some("North".to_owned()),
         at: None,
     };
-    // Whoever has the role is let do so everywhere.
+    // The role permits check-ins at every event.
     let steward = Actor::new(by, true);
     match grid.order_as(steward, scanned.into()) {
         Ok(Done::Tickets(order::Done::Admission(admission))) => Ok(admission),
@@ -58,7 +58,7 @@ fn own_ticket(grid: &mut TestGrid, of: UserId) -> order::OrderTicket {
 }
 
 #[test]
-fn whoever_gave_a_ticket_away_does_not_follow_it_further() {
+fn a_buyer_does_not_see_later_transfers_or_check_ins_of_a_transferred_ticket() {
     let mut grid = selling(4);
     let (ann, ben, cem) = (user(1), user(2), user(3));
     let first = buy(&mut grid, ann, &[1]).tickets[0].ticket_id;
@@ -69,20 +69,24 @@ fn whoever_gave_a_ticket_away_does_not_follow_it_further() {
 
     let cems = transfer_ticket(&mut grid, ben, bens, cem);
     check_in(&mut grid, host(), cems).expect("it is good");
-    assert_eq!(own_ticket(&mut grid, ann), seen, "she sees what she saw");
+    assert_eq!(
+        own_ticket(&mut grid, ann),
+        seen,
+        "the buyer's view is unchanged"
+    );
     let request = OrdersQuery {
         event_id: EVENT,
         needing_somebody: false,
         before: None,
     };
-    let Answer::Tickets(order::Answer::OfEvent(told)) = grid.query(host(), request.into()) else {
+    let Answer::Tickets(order::Answer::OfEvent(page)) = grid.query(host(), request.into()) else {
         panic!("the host may");
     };
-    let order = &told.orders[0];
+    let order = &page.orders[0];
     let there = &order.tickets[0];
     assert_eq!((there.ticket_id, holder(there)), (cems, Some(cem)));
     assert!(there.let_in.is_some() && there.given.is_none());
-    // Where buyers pay, and what their payments are known by, is not the host's.
+    // The host sees neither the payment's URL nor its reference.
     assert_eq!((&order.url, &order.payment_reference), (&None, &None));
 
     // Back with her it is hers again.
@@ -95,7 +99,7 @@ fn whoever_gave_a_ticket_away_does_not_follow_it_further() {
 }
 
 #[test]
-fn who_let_somebody_in_by_mistake_takes_it_back() {
+fn a_check_in_is_undone_only_by_its_steward_or_the_host() {
     let mut grid = selling(4);
     let (ann, steward, other) = (user(1), user(7), user(8));
     let ticket_id = buy(&mut grid, ann, &[1]).tickets[0].ticket_id;
@@ -104,7 +108,7 @@ fn who_let_somebody_in_by_mistake_takes_it_back() {
         ticket_id,
     };
     assert_eq!(
-        refused(grid.order(steward, undo.into())),
+        rejection_of(grid.order(steward, undo.into())),
         order::Rejection::NotLetIn {}
     );
     let admission = check_in(&mut grid, steward, ticket_id).expect("good");
@@ -112,18 +116,19 @@ fn who_let_somebody_in_by_mistake_takes_it_back() {
     assert!(own_ticket(&mut grid, ann).let_in.is_some());
     for stranger in [other, ann] {
         assert_eq!(
-            refused(grid.order(stranger, undo.into())),
+            rejection_of(grid.order(stranger, undo.into())),
             order::Rejection::Forbidden {}
         );
     }
-    grid.order(steward, undo.into()).expect("who let them in");
+    grid.order(steward, undo.into())
+        .expect("the steward who checked it in");
     assert_eq!(own_ticket(&mut grid, ann).let_in, None);
     let partition = grid.layout.partition_of(EVENT.0);
     restored(grid.state(partition));
     check_in(&mut grid, other, ticket_id).expect("good again");
     let again = check_in(&mut grid, steward, ticket_id).expect_err("used");
     assert_eq!(Rejection::from(again).code(), "already_let_in");
-    grid.order(host(), undo.into()).expect("who runs the event");
+    grid.order(host(), undo.into()).expect("the host may");
     // It can be given away like one that was never scanned.
     transfer_ticket(&mut grid, ann, ticket_id, other);
 }
@@ -136,7 +141,7 @@ fn an_event_has_the_time_zone_of_its_hall() {
         time_zone: Some("America/New_York".to_owned()),
     };
     assert_eq!(
-        refused(grid.order(user(1), set.clone().into())),
+        rejection_of(grid.order(user(1), set.clone().into())),
         order::Rejection::Forbidden {}
     );
     grid.order(host(), set.into()).expect("the host may");
@@ -164,7 +169,7 @@ fn an_event_has_the_time_zone_of_its_hall() {
 }
 
 #[test]
-fn phones_that_keep_a_ticket_are_found_when_its_event_is_moved() {
+fn devices_are_listed_by_event_until_their_passes_are_dropped() {
     let mut grid = TestGrid::new();
     let (device, other) = (Uuid::from_u128(1), Uuid::from_u128(2));
     let pass = |number| SavedPass {
@@ -186,9 +191,9 @@ fn phones_that_keep_a_ticket_are_found_when_its_event_is_moved() {
     let devices = |grid: &TestGrid, event_id| {
         let mut devices = Vec::new();
         for state in &grid.partitions {
-            let question = passes::Query::OfEvent { event_id, first: 0 };
+            let domain_query = passes::Query::OfEvent { event_id, first: 0 };
             let query = processing_unit::Query::Domain(processing_unit::Named(
-                DomainQuery::Passes(question),
+                DomainQuery::Passes(domain_query),
             ));
             let answer = grid_core::Space::query(state.space(), &query);
             let processing_unit::Answer::Domain(processing_unit::Named(Answer::Passes(

@@ -3,7 +3,7 @@
 use processing_unit::auctions::saleroom::{LotAct, LotEvent, LotState, Rejection};
 
 use super::{Lot, Sale, Verdict};
-use crate::cases::{Case, Mistake};
+use crate::cases::{Case, PlantedBug};
 use crate::story::{ModelReply, Offer, Terms, WEEK_MS};
 
 const LATE_MS: u64 = 500;
@@ -68,7 +68,7 @@ impl Sale<'_> {
             LotState::Open => Rejection::Invalid(String::new()),
             _ => Rejection::LotNotOpen {},
         };
-        self.refuse_unless(is_allowed, rejection)?;
+        self.reject_unless(is_allowed, rejection)?;
         match act {
             LotAct::Withdraw if self.lots[at].is_invoiced => {
                 self.cases.note(Case::InvoicedEarly);
@@ -97,7 +97,7 @@ impl Sale<'_> {
     }
 
     pub(super) fn add(&mut self, offer: Offer) -> Verdict {
-        self.refuse_unless(!self.has_ended(), Rejection::SaleNotOpen {})?;
+        self.reject_unless(!self.has_ended(), Rejection::SaleNotOpen {})?;
         let beside = offer.after.map(|lot| self.lots[lot as usize - 1].ends_at);
         let wanted = offer.ends_at.or(beside.filter(|end| *end > self.now));
         self.list(offer, wanted.unwrap_or_else(|| self.end_of_an_added_lot()));
@@ -108,10 +108,10 @@ impl Sale<'_> {
 
     pub(super) fn wait_until(&mut self, now: u64) {
         let before = std::mem::replace(&mut self.now, now);
-        let late_ms = LATE_MS - u64::from(self.errs(Mistake::LateComesSooner));
+        let late_ms = LATE_MS - u64::from(self.has_bug(PlantedBug::LateComesSooner));
         for at in 0..self.lots.len() {
             let lot = &mut self.lots[at];
-            let is_late = now > lot.look_after(before) + late_ms;
+            let is_late = now > lot.end_check_after(before) + late_ms;
             if lot.state == LotState::HeldBack && lot.ends_at + WEEK_MS <= now {
                 self.cases.note(Case::HeldBackForAWeek);
                 self.withdraw_lot(at);
