@@ -5,6 +5,7 @@
 //! pump's start. The running pump installs it later.
 
 mod migrations;
+pub(crate) mod months;
 #[cfg(test)]
 mod tests;
 mod turn;

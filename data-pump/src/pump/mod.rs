@@ -20,6 +20,8 @@ mod error;
 mod error_kind;
 mod months;
 mod pacing;
+mod pack_copies;
+mod pack_copy_store;
 mod partition_writer;
 mod pause;
 mod pending;
@@ -55,16 +57,16 @@ use tokio::task::{JoinHandle, JoinSet};
 use uuid::Uuid;
 
 use crate::archive::{ArchiveKey, Seal};
-use crate::audit::AuditKey;
+use crate::audit::{AuditKey, from_hex};
 use connections::Connections;
 pub use control::{OperatorError, PartitionControl, PumpOperator};
 pub use dead_letters::{
     ChangePlace, DeadLetterFilter, DeadLetteredChange, DeadLetteredEntity, Dropped, RejectedChange,
     RetryOutcome,
 };
-use ended::copies::{self, Copies};
 pub use error::WriteError;
 pub use error_kind::WriterErrorKind;
+use pack_copies::Copies;
 use partition_writer::PartitionWriter;
 pub use purchases::Purchase;
 pub use resync::{EntityKind, ResyncOutcome};
@@ -151,7 +153,7 @@ impl Pump {
             options.settings.connections_max,
         )
         .map_err(PumpError::Url)?;
-        let earlier_keys = ended::earlier_keys(&options.settings.earlier_ticket_key_files);
+        let earlier_keys = read_earlier_keys(&options.settings.earlier_ticket_key_files);
         let (stop, stopped) = watch::channel(false);
         let layout = options.client.layout();
         let shared = Arc::new(Shared {
@@ -189,12 +191,7 @@ impl Pump {
             Arc::clone(&shared),
             deposits,
         ));
-        let inquiries = options.client.inquiries();
-        writers.spawn(ended::answer(Arc::clone(&shared), inquiries));
-        writers.spawn(ended::archive_by_age(Arc::clone(&shared)));
-        writers.spawn(ended::bring_wanted_back(Arc::clone(&shared)));
-        writers.spawn(ended::purge_replaced_packs(Arc::clone(&shared)));
-        writers.spawn(copies::maintain(Arc::clone(&shared)));
+        ended::spawn_tasks(&shared, &mut writers);
         let statuses = Statuses {
             client: options.client,
             writers: Arc::new(receivers),
@@ -254,7 +251,7 @@ impl Pump {
     /// this before a drained node stops or is removed.
     #[boxed]
     pub async fn hand_over(&self) {
-        copies::hand_over(&self.shared).await;
+        ended::hand_over_copies(&self.shared).await;
     }
 
     /// Gives the writers a few seconds to flush pending changes, then closes the connections.
@@ -359,4 +356,18 @@ async fn publish_lag(statuses: Statuses) {
                 .set(f64::from(u8::from(status.paused)));
         }
     }
+}
+
+/// Reads the keys in these files. An unreadable key is logged and skipped, so that old packs cannot stop the pump.
+fn read_earlier_keys(files: &[PathBuf]) -> Vec<ArchiveKey> {
+    let read = |file: &PathBuf| {
+        let text = std::fs::read_to_string(file).map_err(|error| error.to_string());
+        let digits = || "it has not 64 hexadecimal digits".to_owned();
+        let key = text.and_then(|text| from_hex(text.trim()).ok_or_else(digits));
+        let file = file.display();
+        key.inspect_err(|why| tracing::error!(%file, why, "an earlier ticket key cannot be read"))
+            .ok()
+    };
+    let keys = files.iter().filter_map(read);
+    keys.map(|key| ArchiveKey::of(&key)).collect()
 }

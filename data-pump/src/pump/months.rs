@@ -1,25 +1,14 @@
-//! Creates the monthly tables of `changes` in advance, and drops them after the retention period.
-//!
-//! Every node with a working pump runs this maintenance periodically, and an advisory lock admits one at a time. One transaction
-//! drops a month with its part of the audit trail, and records a signed cut. If a reader is using a table, the run gives up and
-//! the next one retries.
-//!
-//! The first months are created with the schema, before any row is written. Rows without a monthly table go to `changes_default`,
-//! and moving them later gets more expensive the longer it takes to lock that table.
-//!
-//! Only `changes` is partitioned by month, because it grows with all activity. `bids` and `tickets` have one row per bid or seat,
-//! and are kept. Their keys, which rule out a second ticket for a seat, do not include the time. The same run deletes expired
-//! rows from `served_requests` and `purchases`.
+//! The periodic task that maintains the [monthly tables](crate::schema::months) of `changes`, and deletes expired rows from
+//! `served_requests` and `purchases`.
 
 use std::sync::Arc;
 use std::time::Duration;
 
-use sqlx::{AssertSqlSafe, Connection, PgConnection};
+use sqlx::PgConnection;
 
 use super::shared::{Shared, acquire};
-use crate::audit::AuditKey;
-use crate::audit::cut::{CutError, cut_before};
-use crate::reports::YIELD_TO_READERS;
+use crate::audit::cut::CutError;
+use crate::schema::months::look_once;
 
 /// The interval between maintenance runs.
 const LOOK_INTERVAL: Duration = Duration::from_secs(3_600);
@@ -27,28 +16,10 @@ const LOOK_INTERVAL: Duration = Duration::from_secs(3_600);
 const RETRY_INTERVAL: Duration = Duration::from_secs(30);
 /// The timeout for one run. Finding the end of a month scans its whole table.
 const LOOK_WAIT: Duration = Duration::from_secs(600);
-/// The advisory lock's key. It is arbitrary, but must be unique.
-const MONTHS_LOCK: i64 = 0x5370_6163_654d_6f6e;
-/// The number of future months that have tables.
-const MONTHS_AHEAD: i32 = 2;
-/// The lock timeout is short, so that writers do not queue for long behind a pending lock. A running autovacuum yields
-/// after one second.
-const SESSION: &str = "SET LOCAL lock_timeout = '3s'; SET LOCAL statement_timeout = '600s'; \
-     SET LOCAL enable_seqscan = on; SET LOCAL enable_hashjoin = on";
-const DAY_MS: i64 = 86_400_000;
 /// Statements that delete request statistics and purchase records older than `$1` days.
 pub(super) const SERVED: &str =
     "DELETE FROM served_requests WHERE hour < now() - $1 * interval '1 day'";
 const PURCHASES: &str = "DELETE FROM purchases WHERE at < now() - $1 * interval '1 day'";
-
-/// The result of one maintenance run.
-#[derive(Debug, Default, PartialEq, Eq)]
-pub(super) struct MonthChanges {
-    /// The number of tables created.
-    pub(super) made: u64,
-    /// The names of the dropped tables.
-    pub(super) dropped: Vec<String>,
-}
 
 /// Runs maintenance periodically until the pump stops.
 pub(super) async fn keep_months(shared: Arc<Shared>) {
@@ -119,93 +90,4 @@ async fn look(shared: &Shared) -> bool {
             false
         }
     }
-}
-
-/// Creates the first monthly tables, unless `changes_default` already has rows. Moving those could exceed a partition writer's
-/// startup timeout, so it is left to the next maintenance run.
-pub(super) async fn make_first_months(connection: &mut PgConnection) -> Result<(), sqlx::Error> {
-    let do_facts_wait: bool = sqlx::query_scalar("SELECT EXISTS (SELECT FROM changes_default)")
-        .fetch_one(&mut *connection)
-        .await?;
-    if !do_facts_wait {
-        make_months(connection).await?;
-    }
-    Ok(())
-}
-
-/// Waits for the tables' writers and for autovacuum, with a lock that admits readers. Later locks yield to readers.
-async fn lock_out_writers(transaction: &mut PgConnection, tables: &str) -> Result<(), sqlx::Error> {
-    let sql = format!("LOCK TABLE {tables} IN EXCLUSIVE MODE; {YIELD_TO_READERS}");
-    sqlx::raw_sql(AssertSqlSafe(sql))
-        .execute(transaction)
-        .await
-        .map(drop)
-}
-
-/// Creates the tables for the current and upcoming months, unless another node holds the lock. Returns the number created.
-async fn make_months(connection: &mut PgConnection) -> Result<u64, sqlx::Error> {
-    let mut transaction = connection.begin().await?;
-    sqlx::raw_sql(SESSION).execute(&mut *transaction).await?;
-    let missing: Vec<String> = sqlx::query_scalar(
-        "SELECT to_char(month, 'YYYY-MM-DD')
-         FROM generate_series(0, $1) AS ahead,
-              date_trunc('month', now() AT TIME ZONE 'UTC' + ahead * interval '1 month') AS month
-         WHERE to_regclass('changes_' || to_char(month, 'YYYY_MM')) IS NULL AND pg_try_advisory_xact_lock($2)",
-    )
-    .bind(MONTHS_AHEAD)
-    .bind(MONTHS_LOCK)
-    .fetch_all(&mut *transaction)
-    .await?;
-    if !missing.is_empty() {
-        lock_out_writers(&mut transaction, "changes_default").await?;
-    }
-    let made: i64 = sqlx::query_scalar(
-        "SELECT count(*) FILTER (WHERE make_changes_month(month::date)) FROM unnest($1::text[]) AS month",
-    )
-    .bind(missing)
-    .fetch_one(&mut *transaction)
-    .await?;
-    transaction.commit().await?;
-    Ok(u64::try_from(made).unwrap_or(0))
-}
-
-/// Creates the upcoming months, and drops those that ended at least `retention_days` ago. Zero keeps all months.
-pub(super) async fn look_once(
-    connection: &mut PgConnection,
-    retention_days: u32,
-    key: Option<&AuditKey>,
-) -> Result<MonthChanges, CutError> {
-    let mut kept = MonthChanges {
-        made: make_months(connection).await?,
-        ..MonthChanges::default()
-    };
-    if retention_days == 0 {
-        return Ok(kept);
-    }
-
-    let mut transaction = connection.begin().await?;
-    sqlx::raw_sql(SESSION).execute(&mut *transaction).await?;
-    let old: Vec<(String, i64)> = sqlx::query_as(
-        "SELECT name, (extract(epoch FROM upto) * 1000)::bigint FROM changes_months()
-         WHERE pg_try_advisory_xact_lock($1) AND upto <= now() - $2 * interval '1 millisecond'
-         ORDER BY upto",
-    )
-    .bind(MONTHS_LOCK)
-    .bind(i64::from(retention_days) * DAY_MS)
-    .fetch_all(&mut *transaction)
-    .await?;
-    let Some((_, dropped_before_ms)) = old.last() else {
-        return Ok(kept);
-    };
-    cut_before(&mut transaction, *dropped_before_ms, key).await?;
-    // Safe to interpolate: the names come from the database's catalog.
-    let quoted = |(name, _): &(String, i64)| format!("\"{}\"", name.replace('"', "\"\""));
-    let tables = old.iter().map(quoted).collect::<Vec<_>>().join(", ");
-    lock_out_writers(&mut transaction, &format!("ONLY changes, {tables}")).await?;
-    sqlx::query(AssertSqlSafe(format!("DROP TABLE {tables}")))
-        .execute(&mut *transaction)
-        .await?;
-    transaction.commit().await?;
-    kept.dropped = old.into_iter().map(|(name, _)| name).collect();
-    Ok(kept)
 }

@@ -11,13 +11,13 @@ use tokio::sync::{Mutex, Notify, watch};
 use uuid::Uuid;
 
 use super::connections::{ACQUIRE_WAIT, Connections, Lease, WRITE_WAIT};
-use super::ended::copies::Copies;
 use super::error::WriteError;
-use super::months::make_first_months;
 use super::pacing::NodeBacklog;
+use super::pack_copies::Copies;
 use crate::archive::{DrainedPlaces, Passage, Seal};
 use crate::audit::AuditKey;
 use crate::database::within;
+use crate::schema::months::make_first_months;
 use crate::schema::{self, SchemaError};
 
 /// One instance per pump, used by all its tasks.

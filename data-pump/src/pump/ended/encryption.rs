@@ -1,7 +1,5 @@
 //! Compresses and encrypts the contents of the pack tables. Each value is bound to its row, and decrypts in no other.
 
-use std::path::PathBuf;
-
 use processing_unit::archive::ended::{Away, Digest};
 use processing_unit::archive::inquiry::Listed;
 use processing_unit::auctions::saleroom::SaleStage;
@@ -10,8 +8,7 @@ use uuid::Uuid;
 use zstd::bulk::Compressor;
 
 use super::tables::{HoldingRow, PackRow, SaleColumns};
-use crate::archive::{ArchiveKey, Seal};
-use crate::audit::from_hex;
+use crate::archive::Seal;
 
 /// The fastest level is enough: IDs do not compress at any level.
 const COMPRESSION_LEVEL: i32 = 1;
@@ -34,20 +31,6 @@ impl Part {
         };
         [b"pack", &pack.entity.as_bytes()[..], &pack.digest.0, name].concat()
     }
-}
-
-/// Reads the keys in these files. An unreadable key is logged and skipped, so that old packs cannot stop the pump.
-pub(in crate::pump) fn earlier_keys(files: &[PathBuf]) -> Vec<ArchiveKey> {
-    let read = |file: &PathBuf| {
-        let text = std::fs::read_to_string(file).map_err(|error| error.to_string());
-        let digits = || "it has not 64 hexadecimal digits".to_owned();
-        let key = text.and_then(|text| from_hex(text.trim()).ok_or_else(digits));
-        let file = file.display();
-        key.inspect_err(|why| tracing::error!(%file, why, "an earlier ticket key cannot be read"))
-            .ok()
-    };
-    let keys = files.iter().filter_map(read);
-    keys.map(|key| ArchiveKey::of(&key)).collect()
 }
 
 /// Builds a pack's encrypted rows. Returns `None` if the pack cannot be decoded or the system's random source fails.

@@ -176,7 +176,7 @@ pub(super) async fn catches_up(
 }
 
 /// Periodically archives old entities in the partitions that this node leads, until the pump stops.
-pub(in crate::pump) async fn archive_by_age(shared: Arc<Shared>) {
+pub(super) async fn archive_by_age(shared: Arc<Shared>) {
     let days = shared.settings.archive_ended_after_days;
     if days == 0 {
         return;

@@ -15,7 +15,7 @@
 //! Pictures are never in the grid's memory, but are stored and read through this module too.
 
 mod commands;
-pub(super) mod copies;
+mod copies;
 mod desks;
 mod encryption;
 mod error;
@@ -35,12 +35,8 @@ use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 
 use super::shared::Shared;
-pub(super) use encryption::earlier_keys;
 use error::PackError;
-pub(super) use eviction::archive_by_age;
-pub(super) use purge::purge_replaced_packs;
 use reader::Reader;
-pub(super) use reload::bring_wanted_back;
 
 /// The most archive requests that a node handles concurrently. Further requests go to another node.
 const ORDERS_MAX: usize = 2;
@@ -51,8 +47,22 @@ const READS_QUEUED_MAX: usize = 256;
 /// The cache of unpacked packs is cleared after this long without a request.
 const READER_IDLE_MAX: Duration = Duration::from_secs(30);
 
+/// Starts the tasks that archive, read, reload and purge ended entities. They run until the pump stops.
+pub(super) fn spawn_tasks(shared: &Arc<Shared>, tasks: &mut JoinSet<()>) {
+    tasks.spawn(answer(Arc::clone(shared), shared.client.inquiries()));
+    tasks.spawn(eviction::archive_by_age(Arc::clone(shared)));
+    tasks.spawn(reload::bring_wanted_back(Arc::clone(shared)));
+    tasks.spawn(purge::purge_replaced_packs(Arc::clone(shared)));
+    tasks.spawn(copies::maintain(Arc::clone(shared)));
+}
+
+/// Sends this node's copies to the nodes that now hold their partitions.
+pub(super) async fn hand_over_copies(shared: &Shared) {
+    copies::hand_over(shared).await;
+}
+
 /// Serves the archive requests of gateways and pumps until the pump stops.
-pub(super) async fn answer(shared: Arc<Shared>, mut inquiries: mpsc::Receiver<grid::Inquiry>) {
+async fn answer(shared: Arc<Shared>, mut inquiries: mpsc::Receiver<grid::Inquiry>) {
     let (reads, queued) = mpsc::channel(READS_QUEUED_MAX);
     let (mut orders, mut copy_requests) = (JoinSet::new(), JoinSet::new());
     // This loop never waits for the reader, because the reader may be waiting for a request about a copy.

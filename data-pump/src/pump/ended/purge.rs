@@ -47,7 +47,7 @@ const DELETE: &str = "WITH deleted AS (
      DELETE FROM pack_holdings WHERE kind IN ('sale', 'requests') AND entity = $2 AND digest IN (SELECT digest FROM deleted)";
 
 /// Purges every hour until the pump stops. Every node does so, and the statements are idempotent.
-pub(in crate::pump) async fn purge_replaced_packs(shared: Arc<Shared>) {
+pub(super) async fn purge_replaced_packs(shared: Arc<Shared>) {
     let keep_hours = shared.settings.archive_keep_hours;
     if keep_hours == 0 {
         return;

@@ -96,7 +96,7 @@ pub(super) async fn bring_back(shared: &Arc<Shared>, pack: Away) -> Result<(), P
 
 /// Reloads the packs that messages, job results or retention deadlines wait for, in the partitions that this node leads. Runs
 /// until the pump stops.
-pub(in crate::pump) async fn bring_wanted_back(shared: Arc<Shared>) {
+pub(super) async fn bring_wanted_back(shared: Arc<Shared>) {
     let looking = async {
         loop {
             let mut pause = LOOK_PAUSE;

@@ -6,10 +6,10 @@ use super::fixtures::{
     Entry, START_MS, TestDatabase, bid_placed, contents, entry, id, number, open, sale, write,
 };
 use crate::audit::{AuditKey, Fault, PartitionReport, Signing, VerifyOptions, verify};
-use crate::pump::months::look_once;
 use crate::pump::resync::EntityKind;
 use crate::pump::{OperatorError, PumpOperator, WritePosition};
 use crate::schema::migrate_to;
+use crate::schema::months::look_once;
 
 fn key() -> AuditKey {
     AuditKey::from_seed(&[7; 32]).expect("a seed")

@@ -15,8 +15,6 @@
 
 mod repair;
 mod replication;
-mod state;
-mod store;
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -28,15 +26,13 @@ use super::error::PackError;
 use crate::pump::partition_writer::wall_clock_ms;
 use crate::pump::shared::Shared;
 pub(super) use repair::request_repair;
-pub(super) use replication::create;
-pub(in crate::pump) use replication::hand_over;
-pub(in crate::pump) use state::Copies;
+pub(super) use replication::{create, hand_over};
 
 /// After this long, a nightly database backup includes a pack.
 pub(super) const BACKED_UP_AFTER: Duration = Duration::from_secs(25 * 3_600);
 
 /// Replicates, repairs from and deletes this node's copies until the pump stops.
-pub(in crate::pump) async fn maintain(shared: Arc<Shared>) {
+pub(super) async fn maintain(shared: Arc<Shared>) {
     let both = async {
         tokio::join!(
             Box::pin(replication::run(&shared)),

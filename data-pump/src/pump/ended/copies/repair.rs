@@ -15,9 +15,9 @@ use super::super::encryption::{self, Part};
 use super::super::error::PackError;
 use super::super::pack_export::query_grid;
 use super::super::tables::{self, PackRow};
-use super::state::{POLL_INTERVAL, RECHECK_INTERVAL, RETRY_INTERVAL};
-use super::store::Store;
 use super::{BACKED_UP_AFTER, age, replication, request};
+use crate::pump::pack_copies::{POLL_INTERVAL, RECHECK_INTERVAL, RETRY_INTERVAL};
+use crate::pump::pack_copy_store::Store;
 use crate::pump::shared::Shared;
 
 /// How long a reader waits for a lost pack.

@@ -13,9 +13,9 @@ use processing_unit::LEVEL_CONTAINMENT;
 use processing_unit::archive::inquiry::{CopyId, CopyRequest, Finding};
 
 use super::super::tables::PackRow;
-use super::state::{POLL_INTERVAL, RECHECK_INTERVAL};
-use super::store::{self, Store};
 use super::{BACKED_UP_AFTER, age, request};
+use crate::pump::pack_copies::{POLL_INTERVAL, RECHECK_INTERVAL};
+use crate::pump::pack_copy_store::{self, Store};
 use crate::pump::partition_writer::wall_clock_ms;
 use crate::pump::shared::Shared;
 
@@ -39,7 +39,8 @@ pub(in crate::pump::ended) async fn create(
     let failed = |node, error| format!("node {node} cannot store a copy: {error}");
     let local = |error| failed(shared.client.node_id(), error);
     let packs: Vec<_> = rows.iter().map(|row| (row.pack, &row.whole[..])).collect();
-    let (copy, bytes) = store::encode(partition, wall_clock_ms(), &packs).map_err(local)?;
+    let (copy, bytes) =
+        pack_copy_store::encode(partition, wall_clock_ms(), &packs).map_err(local)?;
     append(shared, copy, 0, bytes).await.map_err(local)?;
     let holders = shared.client.holders(partition);
     let mut missing = holders.len() / 2 + 1;
@@ -190,7 +191,7 @@ pub(super) async fn run(shared: &Shared) {
 }
 
 /// Finishes sending the copies of partitions that this node no longer holds.
-pub(in crate::pump) async fn hand_over(shared: &Shared) {
+pub(in crate::pump::ended) async fn hand_over(shared: &Shared) {
     let sending = async {
         let mut copies = shared.copies.with_store(Store::list).await?;
         copies.retain(|copy| !is_holder(shared, *copy));

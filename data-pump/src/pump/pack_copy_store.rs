@@ -1,4 +1,4 @@
-//! The directory with a node's copies. All methods block.
+//! The directory with a node's copies of archived entities. All methods block.
 //!
 //! A file is named `PARTITION-CREATED-LENGTH-SHA256.packs`. It has the length of its index (32 bits, little-endian), the index, and
 //! the encrypted packs. It ends in `.part` until it is complete, verified and synced.

@@ -1,4 +1,4 @@
-//! The store of copies as a node's tasks share it, and the intervals at which they use it.
+//! A node's copies of archived entities as its tasks share them, and the intervals of those tasks. See `ended/copies/`.
 
 use std::collections::BTreeSet;
 use std::io;
@@ -10,7 +10,7 @@ use grid::NodeId;
 use processing_unit::archive::inquiry::CopyId;
 use tokio::sync::{Mutex, watch};
 
-use super::store::Store;
+use super::pack_copy_store::Store;
 
 /// How often a node with copies looks for a failover and for new replicas, and the delay after a failure.
 pub(super) const POLL_INTERVAL: Duration = Duration::from_secs(2);
@@ -20,7 +20,7 @@ pub(super) const RECHECK_INTERVAL: Duration = Duration::from_secs(3_600);
 
 /// A node's copies.
 #[derive(Debug)]
-pub(in crate::pump) struct Copies {
+pub(super) struct Copies {
     store: Arc<Mutex<Store>>,
     /// Signals a write to the store.
     pub(super) written: watch::Sender<()>,
@@ -31,7 +31,7 @@ pub(in crate::pump) struct Copies {
 }
 
 impl Copies {
-    pub(in crate::pump) fn new(directory: PathBuf, bytes_max: u64) -> Self {
+    pub(super) fn new(directory: PathBuf, bytes_max: u64) -> Self {
         Self {
             store: Arc::new(Mutex::new(Store::new(directory, bytes_max))),
             written: watch::Sender::new(()),
