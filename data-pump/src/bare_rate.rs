@@ -5,7 +5,7 @@
 
 use std::time::{Duration, Instant};
 
-use async_recursion::async_recursion as boxed;
+use async_recursion::async_recursion;
 use sqlx::{AssertSqlSafe, Connection, PgConnection};
 use tokio::task::JoinSet;
 use uuid::Uuid;
@@ -28,7 +28,7 @@ const PAYLOAD: &str = r#"{"BoxOffice": {"SeatsHeld": {"buyer": "7f1c", "seats": 
 ///
 /// # Errors
 /// The database is unreachable or rejects a statement. Retry, or see the error's message.
-#[boxed]
+#[async_recursion]
 pub async fn measure(
     database_url: &str,
     connections: u32,

@@ -20,7 +20,7 @@ mod tests;
 
 use std::ops::ControlFlow;
 
-use async_recursion::async_recursion as boxed;
+use async_recursion::async_recursion;
 use futures_util::TryStreamExt;
 use grid_core::{PartitionId, Timestamp};
 use processing_unit::Change;
@@ -126,7 +126,7 @@ impl StoredHistory {
     ///
     /// # Errors
     /// See [`HistoryError`].
-    #[boxed]
+    #[async_recursion]
     pub async fn open(database_url: &str, entity: Uuid) -> Result<Option<Self>, HistoryError> {
         let mut connection = connect(database_url).await?;
         let found: Option<(Uuid, i32, i64)> = sqlx::query_as(
@@ -185,7 +185,7 @@ impl StoredHistory {
     ///
     /// # Errors
     /// See [`HistoryError`].
-    #[boxed]
+    #[async_recursion]
     pub async fn open_of_unit(
         database_url: &str,
         entity: Uuid,

@@ -10,7 +10,7 @@ pub(crate) mod months;
 mod tests;
 mod turn;
 
-use async_recursion::async_recursion as boxed;
+use async_recursion::async_recursion;
 use sqlx::{Connection, PgConnection};
 
 use crate::database::{DatabaseError, SERVER_MAJOR_MIN, Verdict, explain, judge};
@@ -18,9 +18,9 @@ use crate::reports::{LOCK_VIEWS, RoleState, ensure_role, grant_views, install_vi
 use migrations::MIGRATOR;
 
 /// A migration may run for any length of time. Its wait for a lock is limited, because other sessions queue behind it.
-const UNHURRIED: &str = "SET statement_timeout = 0; SET lock_timeout = '60s'";
+const MIGRATION_TIMEOUTS: &str = "SET statement_timeout = 0; SET lock_timeout = '60s'";
 /// Makes the server abort a running migration whose node has disconnected. Needs PostgreSQL 14, and has no effect before.
-const NOTICE_ABSENCE: &str = "SELECT set_config(name, '10s', false) FROM pg_settings
+const ABORT_ON_DISCONNECT: &str = "SELECT set_config(name, '10s', false) FROM pg_settings
      WHERE name = 'client_connection_check_interval'";
 
 /// Why the schema could not be created or updated.
@@ -60,7 +60,7 @@ impl SchemaError {
 ///
 /// # Errors
 /// See [`SchemaError`]. No step is left half applied. Close the connection after an error: it may hold the migration lock.
-#[boxed]
+#[async_recursion]
 pub async fn migrate(connection: &mut PgConnection) -> Result<RoleState, SchemaError> {
     let version: String = sqlx::query_scalar("SHOW server_version")
         .fetch_one(&mut *connection)
@@ -83,8 +83,7 @@ pub async fn migrate(connection: &mut PgConnection) -> Result<RoleState, SchemaE
         ),
         RoleState::TooMuch { statement } => tracing::warn!(
             statement,
-            "everybody may make tables in this database, the role that reads reports too: the statement \
-             ends that"
+            "every role may create tables in this database, including the report role: run the statement to revoke that"
         ),
     }
     Ok(state)
@@ -116,12 +115,14 @@ async fn make_tables(connection: &mut PgConnection) -> Result<(), SchemaError> {
     )
     .fetch_one(&mut *connection)
     .await?;
-    sqlx::raw_sql(UNHURRIED).execute(&mut *connection).await?;
-    if let Err(error) = sqlx::raw_sql(NOTICE_ABSENCE)
+    sqlx::raw_sql(MIGRATION_TIMEOUTS)
+        .execute(&mut *connection)
+        .await?;
+    if let Err(error) = sqlx::raw_sql(ABORT_ON_DISCONNECT)
         .execute(&mut *connection)
         .await
     {
-        tracing::debug!(%error, "a migration would go on without its node");
+        tracing::debug!(%error, "the server will not abort a migration whose node disconnects");
     }
     let turn = turn::take(connection).await?;
     tracing::info!("the database's tables are brought up to date");

@@ -12,7 +12,7 @@ pub use changes::SaleTotals;
 pub use money::{SaleOff, WrittenMoney};
 pub use rows::{WrittenBid, WrittenEvent, WrittenHold, WrittenItem, WrittenSeat, as_written};
 
-use async_recursion::async_recursion as boxed;
+use async_recursion::async_recursion;
 use futures_util::TryStreamExt as _;
 use serde::Serialize;
 use sqlx::{Connection, PgConnection};
@@ -150,7 +150,7 @@ impl Verifier {
     ///
     /// # Errors
     /// The database is unreachable. Retry.
-    #[boxed]
+    #[async_recursion]
     pub async fn connect(database_url: &str) -> Result<Self, sqlx::Error> {
         let mut verifier = Self {
             address: Address::parse(database_url)?,
@@ -164,7 +164,7 @@ impl Verifier {
     ///
     /// # Errors
     /// As [`Self::connect`], except that an I/O error is not returned.
-    #[boxed]
+    #[async_recursion]
     pub async fn connect_when_there(database_url: &str) -> Result<Self, sqlx::Error> {
         match Self::connect(database_url).await {
             Err(sqlx::Error::Io(error)) => {
@@ -187,12 +187,12 @@ impl Verifier {
     }
 
     /// Closes the connection until the next query. Call this before waiting for the pump.
-    #[boxed]
+    #[async_recursion]
     pub async fn pause(&mut self) {
         if let Some(connection) = self.connection.take()
             && let Err(error) = connection.close().await
         {
-            tracing::debug!(%error, "the database had gone already");
+            tracing::debug!(%error, "the database connection was already closed");
         }
     }
 
@@ -200,7 +200,7 @@ impl Verifier {
     ///
     /// # Errors
     /// The database is unreachable. Retry.
-    #[boxed]
+    #[async_recursion]
     pub async fn checkpoints(&mut self) -> Result<Vec<WrittenCheckpoint>, sqlx::Error> {
         sqlx::query_as(
             "SELECT partition, applied_index, epoch FROM pump_checkpoint ORDER BY partition",
@@ -213,7 +213,7 @@ impl Verifier {
     ///
     /// # Errors
     /// As [`Self::checkpoints`]. Also fails if the tables do not exist yet.
-    #[boxed]
+    #[async_recursion]
     pub async fn written(&mut self, grid_id: Uuid) -> Result<Vec<(i32, i64)>, sqlx::Error> {
         sqlx::query_as("SELECT partition, applied_index FROM pump_checkpoint WHERE grid_id = $1")
             .bind(grid_id)
@@ -225,7 +225,7 @@ impl Verifier {
     ///
     /// # Errors
     /// As [`Self::checkpoints`].
-    #[boxed]
+    #[async_recursion]
     pub async fn seat_counts(&mut self, event_id: Uuid) -> Result<SeatCounts, sqlx::Error> {
         sqlx::query_as(
             "SELECT count(*) FILTER (WHERE state = 'available') AS available,
@@ -243,7 +243,7 @@ impl Verifier {
     ///
     /// # Errors
     /// As [`Self::checkpoints`].
-    #[boxed]
+    #[async_recursion]
     pub async fn seat_states(&mut self, event_id: Uuid) -> Result<Vec<u8>, sqlx::Error> {
         let dead_letters: Option<String> = sqlx::query_scalar(
             "SELECT string_agg(left(state, 1), '' ORDER BY seat_index) FROM seats WHERE event_id = $1",
@@ -258,7 +258,7 @@ impl Verifier {
     ///
     /// # Errors
     /// As [`Self::checkpoints`].
-    #[boxed]
+    #[async_recursion]
     pub async fn tickets(&mut self, event_id: Uuid) -> Result<Vec<WrittenTicket>, sqlx::Error> {
         sqlx::query_as(
             "SELECT seat_index, ticket_id, buyer, price FROM tickets
@@ -274,7 +274,7 @@ impl Verifier {
     ///
     /// # Errors
     /// As [`Self::checkpoints`].
-    #[boxed]
+    #[async_recursion]
     pub async fn seats_sold_twice(&mut self, event_id: Uuid) -> Result<i64, sqlx::Error> {
         sqlx::query_scalar(
             "SELECT count(*) FROM (
@@ -297,7 +297,7 @@ impl Verifier {
     ///
     /// # Errors
     /// As [`Self::checkpoints`].
-    #[boxed]
+    #[async_recursion]
     pub async fn auction(
         &mut self,
         auction_id: Uuid,
@@ -324,7 +324,7 @@ impl Verifier {
     ///
     /// # Errors
     /// As [`Self::checkpoints`].
-    #[boxed]
+    #[async_recursion]
     pub async fn scan_records(
         &mut self,
         partition: u32,
@@ -363,7 +363,7 @@ impl Verifier {
     ///
     /// # Errors
     /// As [`Self::checkpoints`].
-    #[boxed]
+    #[async_recursion]
     pub async fn lost_packs(&mut self, limit: i64) -> Result<Vec<Uuid>, sqlx::Error> {
         sqlx::query_scalar(
             "SELECT entity FROM archived LEFT JOIN packs USING (entity, digest) WHERE written_at IS NULL LIMIT $1",
@@ -377,7 +377,7 @@ impl Verifier {
     ///
     /// # Errors
     /// As [`Self::checkpoints`].
-    #[boxed]
+    #[async_recursion]
     pub async fn has_schema(&mut self) -> Result<bool, sqlx::Error> {
         sqlx::query_scalar("SELECT to_regclass('dead_letter') IS NOT NULL")
             .fetch_one(self.connected().await?)
@@ -388,7 +388,7 @@ impl Verifier {
     ///
     /// # Errors
     /// As [`Self::checkpoints`].
-    #[boxed]
+    #[async_recursion]
     pub async fn dead_letters(&mut self, limit: u32) -> Result<Vec<DeadLetter>, sqlx::Error> {
         sqlx::query_as(
             "SELECT partition, log_index, seq, kind, entity, reason, error FROM dead_letter

@@ -126,7 +126,7 @@ async fn a_folder_that_only_root_may_enter_will_do() {
 
 /// A report must not take CPU time from the nodes on the same machine.
 #[tokio::test]
-async fn its_sessions_step_back_where_the_kernel_schedules_by_session() {
+async fn sessions_get_a_lower_priority_where_the_kernel_has_autogroups() {
     if std::fs::read_to_string("/proc/sys/kernel/sched_autogroup_enabled")
         .is_ok_and(|text| text.trim() != "1")
         || !Path::new("/proc/self/autogroup").exists()
@@ -153,7 +153,7 @@ async fn its_sessions_step_back_where_the_kernel_schedules_by_session() {
 
 /// On a busy machine, a low-priority main process would neither start nor open sessions.
 #[tokio::test]
-async fn its_sessions_step_back_but_the_server_does_not() {
+async fn sessions_get_a_lower_priority_but_the_server_does_not() {
     let folder = data_dir();
     let Some(database) = start(folder.path()).await else {
         return;

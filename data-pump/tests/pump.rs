@@ -22,9 +22,9 @@ use uuid::Uuid;
 const GRID_ID: u128 = 77;
 const EVENTS: u128 = 6;
 const SEATS: u32 = 40;
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 /// Timeout for log truncation. Truncation waits for snapshots, which are slow on a busy disk.
-const LOG_PATIENCE: Duration = Duration::from_secs(240);
+const LOG_TRUNCATION_TIMEOUT: Duration = Duration::from_secs(240);
 
 /// Reports a skipped test and returns `None` if PostgreSQL is not installed.
 async fn database(folder: &tempfile::TempDir) -> Option<Database> {
@@ -108,7 +108,7 @@ async fn execute(client: &GridClient<Unit>, key: u128, command: box_office::Comm
     };
     let partition = client.layout().partition_of(event_id.0);
     client
-        .execute(partition, request, Instant::now() + PATIENCE)
+        .execute(partition, request, Instant::now() + TIMEOUT)
         .await
         .expect("carried out")
         .reply
@@ -185,7 +185,7 @@ fn create(event_id: EventId) -> box_office::Command {
 
 /// Waits until the database has every entry that has changes, then compares seat by seat.
 async fn compare(client: &GridClient<Unit>, database: &Database) {
-    let deadline = Instant::now() + PATIENCE;
+    let deadline = Instant::now() + TIMEOUT;
     for number in 0..EVENTS {
         let event_id = event_id(number);
         let query = Query::BoxOffice(box_office::Query::Seats {
@@ -233,7 +233,7 @@ async fn compare(client: &GridClient<Unit>, database: &Database) {
 /// Reporting the pump's position to the grid appends log entries. Checks that this does not loop forever.
 async fn falls_silent(client: &GridClient<Unit>) {
     const QUIET: Duration = Duration::from_secs(3);
-    let deadline = Instant::now() + PATIENCE;
+    let deadline = Instant::now() + TIMEOUT;
     let applied = || -> Vec<u64> {
         let replicas = client.status().replicas;
         replicas
@@ -253,8 +253,8 @@ async fn falls_silent(client: &GridClient<Unit>) {
             last = (now, Instant::now());
         }
     }
-    let told = client.status().replicas;
-    assert!(told.iter().any(|replica| replica.pumped_index > 0));
+    let replicas = client.status().replicas;
+    assert!(replicas.iter().any(|replica| replica.pumped_index > 0));
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -273,7 +273,7 @@ async fn a_node_that_stopped_comes_back_from_the_database_to_the_last_byte() {
     let drained = running.drain().await;
     let mut digests = Vec::new();
     for partition in client.layout().iter() {
-        let deadline = Instant::now() + PATIENCE;
+        let deadline = Instant::now() + TIMEOUT;
         let found = client.digests(partition, deadline).await.expect("a digest");
         digests.push(found[0].1.clone().expect("this node's"));
     }
@@ -304,7 +304,7 @@ async fn a_node_that_stopped_comes_back_from_the_database_to_the_last_byte() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_database_says_what_the_grid_says() {
+async fn the_database_matches_the_grids_state() {
     let folder = tempfile::tempdir().expect("folder");
     let Some(mut database) = database(&folder).await else {
         return;
@@ -324,7 +324,7 @@ async fn the_database_says_what_the_grid_says() {
     assert_eq!(
         changes_without_a_month(&database).await,
         0,
-        "the first fact finds its month's table"
+        "the first change finds its month's table"
     );
     assert_eq!(running.status().len(), 4);
     assert!(
@@ -425,7 +425,7 @@ fn forgetful() -> NodeSettings {
 
 /// Sells up to five rounds, until the start of a partition's log is truncated.
 async fn sell_until_the_log_goes(client: &GridClient<Unit>) {
-    let deadline = Instant::now() + LOG_PATIENCE;
+    let deadline = Instant::now() + LOG_TRUNCATION_TIMEOUT;
     let mut round = 0;
     // Truncated entries stay readable for a moment.
     let is_gone = || {
@@ -486,7 +486,7 @@ async fn hold_and_release(client: &GridClient<Unit>, number: u128) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_database_from_before_the_log_is_told_and_not_written_to() {
+async fn a_database_from_before_the_log_is_reported_and_not_written_to() {
     let folder = tempfile::tempdir().expect("folder");
     let Some(database) = database(&folder).await else {
         return;
@@ -494,7 +494,7 @@ async fn a_database_from_before_the_log_is_told_and_not_written_to() {
     let node = node(&folder, forgetful()).await;
     let client = node.client();
     let running = pump(&client, &database);
-    let deadline = Instant::now() + PATIENCE;
+    let deadline = Instant::now() + TIMEOUT;
     sell_until_the_log_goes(&client).await;
     compare(&client, &database).await;
     set_back(&database).await;

@@ -237,7 +237,7 @@ pub(super) mod tests {
     }
 
     #[test]
-    fn a_block_gives_back_what_it_was_made_of() {
+    fn a_block_decodes_to_its_entries() {
         let (seal, keys) = keys(7);
         for first_index in [0, 1, u64::from(u32::MAX)] {
             let entries = entries(first_index);
@@ -268,7 +268,7 @@ pub(super) mod tests {
     }
 
     #[test]
-    fn what_a_released_build_stored_is_read() {
+    fn a_block_of_a_released_build_is_decoded() {
         let stored = "013f000000a6b7ed6928b52ffd203ff90100200104fd46633a93a2010000fed7db9c27ad02e654f31bfd19648001c5011b001f01\
                       04fd47633a93a2010000fe14cf2babd03883102ed99019b2c69da00000";
         let stored = crate::audit::from_hex::<81>(stored).expect("digits");
@@ -339,7 +339,7 @@ pub(super) mod tests {
     }
 
     #[test]
-    fn numbers_of_any_length_come_back() {
+    fn varints_of_any_length_round_trip() {
         for number in [0, 1, 127, 128, 16_383, 16_384, u32::MAX] {
             let mut bytes = Vec::new();
             put_varint(&mut bytes, number);

@@ -1,6 +1,6 @@
 //! Checks an archive without rebuilding any state: every part must exist, decrypt, and be unaltered.
 
-use async_recursion::async_recursion as boxed;
+use async_recursion::async_recursion;
 use grid_core::PartitionId;
 
 use super::bases::chunk_place;
@@ -12,7 +12,7 @@ use crate::columns::{index_of, partition_number};
 
 /// The result of checking a partition's archive.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct ArchiveLook {
+pub struct IntegrityReport {
     /// Number of blocks and snapshot chunks checked.
     pub parts: u64,
     /// How many of `parts` could not be decrypted because their key is unavailable.
@@ -21,7 +21,7 @@ pub struct ArchiveLook {
     pub damage: Vec<(u64, String)>,
 }
 
-impl ArchiveLook {
+impl IntegrityReport {
     fn part(&mut self, (index, name): (u64, String), refused: Option<&BlockError>) {
         self.parts += 1;
         match refused {
@@ -42,27 +42,27 @@ impl ArchiveReader {
     ///
     /// # Errors
     /// [`ArchiveError::Database`], after which the reader is unusable. Damage is reported in the result, not as an error.
-    #[boxed]
-    pub async fn look_through(
+    #[async_recursion]
+    pub async fn check_integrity(
         &mut self,
         partition: PartitionId,
-    ) -> Result<ArchiveLook, ArchiveError> {
-        let mut look = ArchiveLook::default();
+    ) -> Result<IntegrityReport, ArchiveError> {
+        let mut integrity = IntegrityReport::default();
         sqlx::raw_sql("BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY")
             .execute(&mut self.connection)
             .await?;
-        self.look_at_blocks(partition, &mut look).await?;
-        self.look_at_states(partition, &mut look).await?;
+        self.check_blocks(partition, &mut integrity).await?;
+        self.check_snapshots(partition, &mut integrity).await?;
         sqlx::raw_sql("ROLLBACK")
             .execute(&mut self.connection)
             .await?;
-        Ok(look)
+        Ok(integrity)
     }
 
-    async fn look_at_blocks(
+    async fn check_blocks(
         &mut self,
         partition: PartitionId,
-        look: &mut ArchiveLook,
+        integrity: &mut IntegrityReport,
     ) -> Result<(), ArchiveError> {
         // Only the newest contiguous range must be complete. Gaps before it are allowed.
         let whole: Option<(i64, i64)> = sqlx::query_as(
@@ -80,7 +80,7 @@ impl ArchiveReader {
         while let Some(end) = page.last().map(|block| block.last_index) {
             for block in page {
                 if block.first_index > next {
-                    look.missing(next, block.first_index - 1);
+                    integrity.missing(next, block.first_index - 1);
                 }
                 if block.last_index >= next {
                     next = block.last_index + 1;
@@ -91,20 +91,20 @@ impl ArchiveReader {
                     _ => None,
                 };
                 let name = format!("the block of entries {from} to {to}");
-                look.part((from, name), refused.as_ref());
+                integrity.part((from, name), refused.as_ref());
             }
             page = self.blocks(partition, end).await?;
         }
         if next <= last {
-            look.missing(next, last);
+            integrity.missing(next, last);
         }
         Ok(())
     }
 
-    async fn look_at_states(
+    async fn check_snapshots(
         &mut self,
         partition: PartitionId,
-        look: &mut ArchiveLook,
+        integrity: &mut IntegrityReport,
     ) -> Result<(), ArchiveError> {
         let chunks: Vec<(i64, i32)> = sqlx::query_as(
             "SELECT log_index, generate_series(0, chunks - 1) FROM log_snapshots
@@ -126,7 +126,7 @@ impl ArchiveReader {
                 }
             };
             let name = format!("part {number} of the state at entry {index}");
-            look.part((index, name), refused.as_ref());
+            integrity.part((index, name), refused.as_ref());
         }
         Ok(())
     }

@@ -32,7 +32,7 @@ pub(crate) fn next_chunk(
     let sealed = seal.seal(place, &[&chunk]);
     sealed
         .map(Some)
-        .ok_or_else(|| io::Error::other("the system has no randomness to give"))
+        .ok_or_else(|| io::Error::other("the system's random number generator failed"))
 }
 
 /// Reads a snapshot's chunks as one byte stream, decrypting and decompressing one chunk at a time.

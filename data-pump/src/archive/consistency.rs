@@ -1,6 +1,6 @@
 //! Replays the archive to find a consistent [`Cut`], or to list the messages that a cut tears.
 
-use async_recursion::async_recursion as boxed;
+use async_recursion::async_recursion;
 use bytes::Bytes;
 use grid_core::relay::messages::{MessageQueues, SentMessage};
 use grid_core::{Delivery, Entry, PartitionId, PartitionState, SlotLayout, codec};
@@ -140,7 +140,7 @@ impl ArchiveReader {
     ///
     /// # Errors
     /// See [`ArchiveError`].
-    #[boxed]
+    #[async_recursion]
     pub async fn rebuild_with_history(
         &mut self,
         partition: PartitionId,
@@ -158,7 +158,7 @@ impl ArchiveReader {
     ///
     /// # Errors
     /// See [`ArchiveError`].
-    #[boxed]
+    #[async_recursion]
     pub async fn make_consistent(&mut self, cut: &mut Cut) -> Result<(), ArchiveError> {
         let mut floors = Vec::new();
         for partition in (0..cut.partitions()).map(PartitionId) {
@@ -248,7 +248,7 @@ impl ArchiveReader {
     ///
     /// # Errors
     /// See [`ArchiveError`].
-    #[boxed]
+    #[async_recursion]
     pub async fn list_torn(
         &mut self,
         cut: &Cut,

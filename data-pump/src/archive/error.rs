@@ -45,7 +45,7 @@ pub enum ArchiveError {
     },
     /// A required part is encrypted with a key that is unavailable. Supply the ticket key of the grid that wrote it.
     #[error(
-        "the archive of partition {partition} is sealed with the key {key}, which is not at hand"
+        "the archive of partition {partition} is sealed with the key {key}, which was not provided"
     )]
     NoKey {
         /// The affected partition.
@@ -80,7 +80,7 @@ pub enum ArchiveError {
     /// Replay produced a different state hash than the grid did. The entries were altered, or this build applies them
     /// differently. Use the build that wrote them.
     #[error(
-        "partition {partition}: applying entry {index} gives another state than it gave in the grid"
+        "partition {partition}: applying entry {index} gives a state that differs from the grid's"
     )]
     Differs {
         /// The affected partition.
@@ -120,7 +120,7 @@ pub enum ArchiveError {
     #[error(transparent)]
     Schema(#[from] crate::schema::SchemaError),
     /// The rebuilt state violates a domain invariant.
-    #[error("partition {partition}: the state breaks a rule: {what}")]
+    #[error("partition {partition}: the state violates an invariant: {what}")]
     Broken {
         /// The affected partition.
         partition: PartitionId,

@@ -38,13 +38,13 @@ mod target;
 mod tests;
 
 pub use block::BlockError;
-pub use check::ArchiveLook;
+pub use check::IntegrityReport;
 pub use consistency::TornMessage;
 pub use cut::{Cut, MessageHistory, Tear, TearKind};
 pub(crate) use drain_mark::{DrainedPlaces, unmark_drained};
 pub use error::ArchiveError;
 pub use left_out::LeftOut;
-pub(crate) use passage::Passage;
+pub(crate) use passage::LogArchiver;
 pub use reader::{
     ArchiveReach, ArchiveReader, ArchivedBase, ArchivedBlock, PartitionReach, PartitionReadiness,
 };

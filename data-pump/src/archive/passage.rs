@@ -15,7 +15,7 @@ use crate::columns::{log_index, partition_number};
 
 /// The source of the entries that one transaction archives.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Passage<'a> {
+pub(crate) struct LogArchiver<'a> {
     /// The client that reads the log, and the encryption key. `None` disables archiving.
     from: Option<(&'a GridClient<Unit>, &'a Seal)>,
     /// A log index and the state hash after it, from the change feed.
@@ -33,9 +33,9 @@ pub(super) struct BlockWriter<'a> {
     pub(super) known_index: u64,
 }
 
-impl<'a> Passage<'a> {
+impl<'a> LogArchiver<'a> {
     /// A transaction that archives nothing.
-    pub(crate) const NONE: Passage<'static> = Passage {
+    pub(crate) const NONE: LogArchiver<'static> = LogArchiver {
         from: None,
         hash: None,
     };

@@ -5,7 +5,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use async_recursion::async_recursion as boxed;
+use async_recursion::async_recursion;
 use grid::LoggedEntry;
 use grid::backup::read_snapshot;
 use grid_core::{PartitionId, PartitionState, StateHash, Timestamp};
@@ -237,7 +237,7 @@ impl ArchiveReader {
     ///
     /// # Errors
     /// [`ArchiveError::Database`], or [`ArchiveError::NoArchive`] if no pump of this build has created the archive's tables.
-    #[boxed]
+    #[async_recursion]
     pub async fn connect(database_url: &str, keys: Vec<ArchiveKey>) -> Result<Self, ArchiveError> {
         let address = Address::parse(database_url)?;
         let mut connection = address.connect("spacegrid-archive").await?;
@@ -266,7 +266,7 @@ impl ArchiveReader {
     ///
     /// # Errors
     /// [`ArchiveError::Database`].
-    #[boxed]
+    #[async_recursion]
     pub async fn stored_bytes(
         &mut self,
         partition: PartitionId,
@@ -315,7 +315,7 @@ impl ArchiveReader {
     ///
     /// # Errors
     /// [`ArchiveError::NoKey`], and [`ArchiveError::Database`].
-    #[boxed]
+    #[async_recursion]
     pub async fn check_keys(
         &mut self,
         partition: PartitionId,
@@ -329,10 +329,10 @@ impl ArchiveReader {
     }
 
     /// Closes the connection, so that other clients can use a database that serves one connection at a time.
-    #[boxed]
+    #[async_recursion]
     pub async fn close(self) {
         if let Err(error) = self.connection.close().await {
-            tracing::debug!(%error, "the database had gone already");
+            tracing::debug!(%error, "the database connection was already closed");
         }
     }
 
@@ -341,7 +341,7 @@ impl ArchiveReader {
     ///
     /// # Errors
     /// [`ArchiveError::Database`].
-    #[boxed]
+    #[async_recursion]
     pub async fn wait_for_pumps(&mut self) -> Result<(), ArchiveError> {
         let query = sqlx::query("SELECT FROM pump_checkpoint ORDER BY partition FOR SHARE");
         within(READ_WAIT, query.execute(&mut self.connection)).await?;
@@ -352,7 +352,7 @@ impl ArchiveReader {
     ///
     /// # Errors
     /// [`ArchiveError::Database`]; [`ArchiveError::NoArchive`] if no pump has written; [`ArchiveError::TwoGrids`].
-    #[boxed]
+    #[async_recursion]
     pub async fn reach(&mut self) -> Result<ArchiveReach, ArchiveError> {
         let rows: Vec<ReachRow> = sqlx::query_as(REACH)
             .fetch_all(&mut self.connection)
@@ -375,7 +375,7 @@ impl ArchiveReader {
     ///
     /// # Errors
     /// [`ArchiveError::Database`].
-    #[boxed]
+    #[async_recursion]
     pub async fn base_before(
         &mut self,
         partition: PartitionId,
@@ -415,7 +415,7 @@ impl ArchiveReader {
     ///
     /// # Errors
     /// [`ArchiveError::Database`] or [`ArchiveError::Base`].
-    #[boxed]
+    #[async_recursion]
     pub async fn state(
         &mut self,
         partition: PartitionId,
@@ -448,7 +448,9 @@ impl ArchiveReader {
             .map_err(|_| ArchiveError::Ended(partition))?
             .map_err(|error| unusable(error.to_string()))?;
         if (state.applied_index(), state.hash()) != (base.index, base.state_hash) {
-            return Err(unusable("it is another state than was archived".to_owned()));
+            return Err(unusable(
+                "it differs from the state that was archived".to_owned(),
+            ));
         }
         Ok(state)
     }
@@ -458,7 +460,7 @@ impl ArchiveReader {
     ///
     /// # Errors
     /// [`ArchiveError::Database`].
-    #[boxed]
+    #[async_recursion]
     pub async fn blocks(
         &mut self,
         partition: PartitionId,
@@ -474,7 +476,7 @@ impl ArchiveReader {
     ///
     /// # Errors
     /// [`ArchiveError::TooEarly`] if neither exists, and the errors of [`Self::state`].
-    #[boxed]
+    #[async_recursion]
     pub async fn begin(
         &mut self,
         partition: PartitionId,

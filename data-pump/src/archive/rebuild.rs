@@ -202,7 +202,7 @@ impl<O: Observer> Replay<O> {
         }
         let failed = |source| ArchiveError::Apply { partition, source };
         let entries = match block.entries() {
-            Err(error) if error.is_missing_key() && self.is_over(block) => {
+            Err(error) if error.is_missing_key() && self.is_after_target(block) => {
                 self.is_done = true;
                 return Ok(());
             }
@@ -220,7 +220,7 @@ impl<O: Observer> Replay<O> {
                             partition,
                             first_index: block.first_index,
                             last_index: block.last_index,
-                            source: BlockError::Damaged("an entry bears no time"),
+                            source: BlockError::Damaged("an entry has no timestamp"),
                         })?;
                         if stamp > until {
                             self.is_done = true;
@@ -234,7 +234,7 @@ impl<O: Observer> Replay<O> {
             self.observe(entry.payload.as_ref());
             self.is_new = false;
             self.progress.entries += 1;
-            self.prove(entry.index, block.state_hash)?;
+            self.verify_hash(entry.index, block.state_hash)?;
             if entry.index >= self.target.upto_index {
                 self.is_done = true;
                 return Ok(());
@@ -245,13 +245,17 @@ impl<O: Observer> Replay<O> {
 
     /// Whether the block has no entry stamped at or before the target time. Such a block may be encrypted with a newer key, which
     /// the rebuild does not need.
-    fn is_over(&self, block: &ArchivedBlock) -> bool {
+    fn is_after_target(&self, block: &ArchivedBlock) -> bool {
         let until = self.target.until;
         until.is_some_and(|until| block.first_at.is_none_or(|at| at > until))
     }
 
     /// Compares the running hash with the archived hash, if there is one for `index`.
-    fn prove(&mut self, index: u64, known: Option<(u64, StateHash)>) -> Result<(), ArchiveError> {
+    fn verify_hash(
+        &mut self,
+        index: u64,
+        known: Option<(u64, StateHash)>,
+    ) -> Result<(), ArchiveError> {
         match known {
             Some((known_index, hash)) if known_index == index => {
                 if self.state.hash() != hash {

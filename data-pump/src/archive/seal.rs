@@ -154,7 +154,7 @@ fn nonce() -> Nonce {
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum SealError {
     /// The part's key is unavailable. Supply the ticket key of the grid that wrote it.
-    #[error("it is sealed with the key {0}, which is not at hand")]
+    #[error("it is sealed with the key {0}, which was not provided")]
     OtherKey(KeyId),
     /// The part was altered, truncated, or moved to another position. Restore the database from its own backup.
     #[error("it was altered, cut off, or moved here from another place")]
@@ -216,7 +216,7 @@ mod tests {
     use crate::audit::from_hex;
 
     #[test]
-    fn a_later_grid_opens_what_was_sealed_with_a_key_that_it_is_given() {
+    fn a_later_grid_decrypts_parts_with_an_earlier_key() {
         let of_grid = |number: u8| {
             let key = ArchiveKey::of(&[number; 32]);
             Seal::new(key, Uuid::from_u128(number.into()))
@@ -230,7 +230,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_sealed_once_opens_for_ever() {
+    fn a_stored_encrypted_part_still_decrypts() {
         let sealed = from_hex::<70>(
             "0276eac560085d7d5c0000000000000000000000000000004dd6b1cfe9ceca7ac254c1d1696bdc3204648850b2515fd6b0\
              75176599d65b38edede090362cdb23be8e8f35e81a",

@@ -6,7 +6,7 @@
 
 use std::collections::BTreeMap;
 
-use async_recursion::async_recursion as boxed;
+use async_recursion::async_recursion;
 use grid_core::{PartitionId, Timestamp};
 use sqlx::{Connection, PgConnection};
 use uuid::Uuid;
@@ -51,7 +51,7 @@ impl ArchiveReader {
     ///
     /// # Errors
     /// [`ArchiveError::Moved`] if a pump has written since the archive was read. The database is then unchanged.
-    #[boxed]
+    #[async_recursion]
     pub async fn record_restore(
         &mut self,
         record: &RestoreRecord,

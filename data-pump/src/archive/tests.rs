@@ -218,7 +218,7 @@ fn upto(upto_index: u64) -> Target {
 }
 
 #[tokio::test]
-async fn every_place_in_the_log_can_be_reached_again() {
+async fn a_rebuild_reaches_every_log_position() {
     let Some(mut archive) = Archive::with_log(95).await else {
         return;
     };
@@ -249,7 +249,7 @@ async fn every_place_in_the_log_can_be_reached_again() {
 }
 
 #[tokio::test]
-async fn the_whole_state_comes_back_and_is_proven() {
+async fn the_whole_state_is_rebuilt_and_its_hash_verified() {
     let Some(archive) = Archive::with_log(60).await else {
         return;
     };
@@ -267,7 +267,7 @@ async fn the_whole_state_comes_back_and_is_proven() {
 }
 
 #[tokio::test]
-async fn a_gap_is_named_and_a_state_after_it_leads_on() {
+async fn a_gap_is_reported_and_a_later_snapshot_bridges_it() {
     let Some(mut archive) = Archive::with_log(95).await else {
         return;
     };
@@ -336,7 +336,7 @@ async fn a_gap_is_named_and_a_state_after_it_leads_on() {
 }
 
 #[tokio::test]
-async fn what_was_altered_or_moved_is_named() {
+async fn altered_or_moved_parts_are_reported() {
     let Some(mut archive) = Archive::with_log(60).await else {
         return;
     };
@@ -397,7 +397,7 @@ async fn what_was_altered_or_moved_is_named() {
 }
 
 #[tokio::test]
-async fn a_gap_asks_for_a_state_and_what_is_too_old_goes() {
+async fn a_gap_makes_a_snapshot_due_and_expired_data_is_pruned() {
     let Some(mut archive) = Archive::with_log(30).await else {
         return;
     };
@@ -457,7 +457,7 @@ async fn a_gap_asks_for_a_state_and_what_is_too_old_goes() {
 }
 
 #[tokio::test]
-async fn a_database_changes_hands_once_and_only_where_it_stood() {
+async fn a_database_is_taken_over_once_and_only_at_the_expected_checkpoint() {
     let Some(mut archive) = Archive::with_log(30).await else {
         return;
     };
@@ -501,7 +501,7 @@ async fn a_database_changes_hands_once_and_only_where_it_stood() {
 }
 
 #[tokio::test]
-async fn a_mark_of_a_clean_end_holds_until_something_is_written_or_opened() {
+async fn the_clean_shutdown_marker_lasts_until_the_next_write_or_open() {
     let Some(mut archive) = Archive::with_log(30).await else {
         return;
     };

@@ -69,16 +69,16 @@ impl Block {
     pub(crate) fn of<'a>(
         head: &Head,
         partition: i32,
-        facts: impl Iterator<Item = AuditedChange<'a>>,
+        changes: impl Iterator<Item = AuditedChange<'a>>,
     ) -> Option<Self> {
         let mut entries: Vec<(i64, u64)> = Vec::new();
         let mut leaves = Vec::new();
-        for fact in facts {
+        for change in changes {
             match entries.last_mut() {
-                Some((index, rows)) if *index == fact.log_index => *rows += 1,
-                _ => entries.push((fact.log_index, 1)),
+                Some((index, rows)) if *index == change.log_index => *rows += 1,
+                _ => entries.push((change.log_index, 1)),
             }
-            leaves.extend_from_slice(&fact.leaf());
+            leaves.extend_from_slice(&change.leaf());
         }
         let ((first_index, _), (last_index, _)) = (*entries.first()?, *entries.last()?);
         let mut coded = Vec::with_capacity(3 * entries.len());
@@ -220,7 +220,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn a_block_says_where_its_facts_are(
+        fn a_block_stores_the_positions_of_its_changes(
             steps in prop::collection::vec((1_i64..1 << 40, 1_i32..300), 1..40),
             first in 0_i64..1 << 40,
         ) {
@@ -231,8 +231,8 @@ mod tests {
                 places.extend((0..rows).map(|seq| (index, seq)));
             }
             let head = Head::genesis(Uuid::nil(), 3, 0);
-            let facts = places.iter().map(|(index, seq)| change_at(*index, *seq));
-            let block = Block::of(&head, 3, facts).expect("not empty");
+            let changes = places.iter().map(|(index, seq)| change_at(*index, *seq));
+            let block = Block::of(&head, 3, changes).expect("not empty");
             prop_assert_eq!(block.rows() as usize, places.len());
             prop_assert_eq!(block.places(), Some(places));
         }

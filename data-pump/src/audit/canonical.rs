@@ -142,9 +142,9 @@ impl<'a> Scanner<'a> {
             out.push_str(quoted);
             return Some(Cow::Borrowed(&quoted[1..quoted.len() - 1]));
         }
-        let said: String = serde_json::from_str(quoted).ok()?;
-        out.push_str(&serde_json::to_string(&said).ok()?);
-        Some(Cow::Owned(said))
+        let unescaped: String = serde_json::from_str(quoted).ok()?;
+        out.push_str(&serde_json::to_string(&unescaped).ok()?);
+        Some(Cow::Owned(unescaped))
     }
 
     fn array(&mut self, out: &mut String, depth: usize) -> Option<()> {
@@ -233,7 +233,7 @@ pub(super) mod tests {
     }
 
     #[test]
-    fn what_is_no_json_has_no_form() {
+    fn invalid_json_has_no_canonical_form() {
         for wrong in [
             "",
             "{",
@@ -274,7 +274,7 @@ pub(super) mod tests {
 
     proptest! {
         #[test]
-        fn however_it_is_spelled_it_is_one_text(value in any_json()) {
+        fn equivalent_json_texts_have_one_canonical_form(value in any_json()) {
             let plain = canonical_json(&value.to_string());
             let pretty = canonical_json(&serde_json::to_string_pretty(&value).expect("JSON"));
             prop_assert_eq!(&plain, &pretty);

@@ -76,7 +76,7 @@ pub(crate) enum CutError {
     Database(#[from] sqlx::Error),
     /// The trail has signed roots, and this node has no key to sign the cut.
     #[error(
-        "the audit trail is signed and this node has no audit key, so it may not drop what is signed"
+        "the audit trail is signed and this node has no audit key, so it may not drop signed changes"
     )]
     NoKey,
 }

@@ -37,7 +37,7 @@ pub enum ProofError {
     #[error("{}", explain(.0))]
     Database(#[from] sqlx::Error),
     /// The change is not in the database. The pump may not have written it yet.
-    #[error("the database has no such fact; the pump may not have written it yet")]
+    #[error("the database has no such change; the pump may not have written it yet")]
     Unknown,
     /// The change predates the audit trail, or retention has dropped its month.
     #[error("{0} is in no block: it is from before the audit trail, or was dropped for its age")]

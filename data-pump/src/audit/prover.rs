@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use async_recursion::async_recursion as boxed;
+use async_recursion::async_recursion;
 use sqlx::{Connection, PgConnection};
 use uuid::Uuid;
 
@@ -20,7 +20,7 @@ use crate::pump::ChangePlace;
 ///
 /// # Errors
 /// See [`ProofError`].
-#[boxed]
+#[async_recursion]
 pub async fn prove(database_url: &str, subject: Subject) -> Result<Proof, ProofError> {
     let mut prover = Prover::connect(database_url).await?;
     let proof = prover.prove(subject).await;
@@ -49,7 +49,7 @@ impl Prover {
     ///
     /// # Errors
     /// [`ProofError::Database`].
-    #[boxed]
+    #[async_recursion]
     pub async fn connect(database_url: &str) -> Result<Self, ProofError> {
         let address = Address::parse(database_url)?;
         Ok(Self {
@@ -70,7 +70,7 @@ impl Prover {
     ///
     /// # Errors
     /// See [`ProofError`].
-    #[boxed]
+    #[async_recursion]
     pub async fn prove(&mut self, subject: Subject) -> Result<Proof, ProofError> {
         let connection = &mut self.connection;
         let place = find(connection, subject)

@@ -91,7 +91,7 @@ fn at(fault: Fault, place: &str) -> (Fault, String) {
 }
 
 #[tokio::test]
-async fn what_was_written_verifies() {
+async fn an_unaltered_trail_verifies() {
     let Some((database, mut connection, place)) = audited().await else {
         return;
     };
@@ -107,7 +107,7 @@ async fn what_was_written_verifies() {
 }
 
 #[tokio::test]
-async fn what_is_gone_is_named_by_what_it_left_and_what_differs_is_told() {
+async fn findings_identify_missing_changes_and_altered_columns() {
     let Some((database, mut connection, _)) = audited().await else {
         return;
     };
@@ -301,7 +301,7 @@ async fn blocks_that_were_edited_before_they_were_signed_are_not_signed() {
 }
 
 #[tokio::test]
-async fn many_facts_go_under_several_roots() {
+async fn many_changes_are_split_among_several_roots() {
     let Some(database) = TestDatabase::start().await else {
         return;
     };
@@ -322,7 +322,7 @@ async fn many_facts_go_under_several_roots() {
 }
 
 #[tokio::test]
-async fn a_bid_can_be_proved_to_somebody_who_has_only_the_key() {
+async fn a_proof_of_a_bid_is_checked_with_the_public_key_alone() {
     let Some((database, mut connection, place)) = audited().await else {
         return;
     };

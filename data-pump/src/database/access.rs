@@ -34,7 +34,7 @@ impl fmt::Display for AccessError {
         f.write_str(match self {
             Self::WrongPassword => "the user or the password is wrong",
             Self::NotAdmitted => {
-                "the database lets nobody in like this: from here, as this user, with or without TLS"
+                "the database rejects this combination of client address, user and TLS mode"
             }
             Self::NoSuchDatabase => "the server has no such database",
             Self::NoTls => "the address demands TLS, and the server does not speak it",
@@ -128,7 +128,7 @@ impl From<UnsuitableServer> for sqlx::Error {
 #[must_use]
 pub fn explain(error: &sqlx::Error) -> String {
     match AccessError::of(error) {
-        Some(trouble) => format!("{trouble} ({error})"),
+        Some(access_error) => format!("{access_error} ({error})"),
         None => error.to_string(),
     }
 }
@@ -138,7 +138,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_keeps_somebody_out_is_told_from_a_server_that_is_away() {
+    fn access_errors_are_distinguished_from_an_unreachable_server() {
         let of = |code, message| AccessError::of_server_error(code, message);
         assert_eq!(of("28P01", "…"), Some(AccessError::WrongPassword));
         assert_eq!(of("08006", "…"), None);

@@ -28,15 +28,15 @@ const POOLER_ROUNDS: usize = 3;
 /// The first statements on every connection: they configure TCP keepalives and query whether the server is read-only. The server
 /// then detects a vanished client within a minute, whether the connection is idle or has unacknowledged data. Keepalives also
 /// stop firewalls from dropping an idle connection.
-const GREETING: &str = "SET tcp_keepalives_idle = 30; SET tcp_keepalives_interval = 10; \
+const SESSION_SETUP: &str = "SET tcp_keepalives_idle = 30; SET tcp_keepalives_interval = 10; \
      SET tcp_keepalives_count = 3; SET tcp_user_timeout = 60000; SHOW transaction_read_only";
 /// Returns a session identifier that is unique over time and across servers.
 const SESSION_NAME: &str =
     "SELECT pid || ' ' || backend_start FROM pg_stat_activity WHERE pid = pg_backend_pid()";
 
-/// URL parameters that name a CA file. The environment variable [`AUTHORITIES_VARIABLE`] does the same.
-const AUTHORITIES: [&str; 3] = ["sslrootcert", "ssl-root-cert", "ssl-ca"];
-const AUTHORITIES_VARIABLE: &str = "PGSSLROOTCERT";
+/// URL parameters that name a CA file. The environment variable [`CA_VARIABLE`] does the same.
+const CA_PARAMETERS: [&str; 3] = ["sslrootcert", "ssl-root-cert", "ssl-ca"];
+const CA_VARIABLE: &str = "PGSSLROOTCERT";
 /// This parameter is removed from the URL: the operation determines which server is used.
 const WANTED_SERVER: &str = "target_session_attrs";
 
@@ -66,7 +66,7 @@ impl Address {
     /// Parses a URL, together with the environment (`PGSSLMODE`, `PGPASSWORD` and so on).
     pub(crate) fn parse(url: &str) -> Result<Self, sqlx::Error> {
         let names_authorities =
-            parameters(url).any(|(name, _)| AUTHORITIES.contains(&name)) || has_authorities();
+            parameters(url).any(|(name, _)| CA_PARAMETERS.contains(&name)) || has_ca_file();
         let urls = one_host_each(url);
         let servers = urls.iter().map(|url| options(url, names_authorities));
         Ok(Self {
@@ -120,7 +120,7 @@ impl Address {
             Ok(other) => other,
             Err(error) => {
                 // For example, the user's connection limit may allow only the pump's own connections.
-                tracing::debug!(%error, "whether there is a pooler is not known");
+                tracing::debug!(%error, "cannot check for a connection pooler");
                 return Ok(());
             }
         };
@@ -166,7 +166,7 @@ async fn open(server: &PgConnectOptions, name: &str) -> Result<ProbedConnection,
         }
         other => other?,
     };
-    let greeting = sqlx::raw_sql(GREETING).fetch_one(&mut connection);
+    let greeting = sqlx::raw_sql(SESSION_SETUP).fetch_one(&mut connection);
     let is_read_only: String = within(CONNECT_WAIT, greeting).await?.try_get(0)?;
     Ok(ProbedConnection {
         connection,
@@ -216,8 +216,8 @@ fn is_socket(options: &PgConnectOptions) -> bool {
     options.get_socket().is_some() || options.get_host().starts_with('/')
 }
 
-fn has_authorities() -> bool {
-    std::env::var_os(AUTHORITIES_VARIABLE).is_some()
+fn has_ca_file() -> bool {
+    std::env::var_os(CA_VARIABLE).is_some()
 }
 
 fn host_of(options: &PgConnectOptions) -> String {
@@ -289,7 +289,7 @@ mod tests {
     }
 
     #[test]
-    fn a_named_authority_is_asked_and_a_socket_file_is_not() {
+    fn a_ca_file_turns_on_verification_except_over_a_unix_socket() {
         let mode = |url| Address::parse(url).expect("an address").servers[0].get_ssl_mode();
         let with_authority = "postgres://h/d?sslmode=require&sslrootcert=/ca.pem";
         assert!(matches!(mode(with_authority), PgSslMode::VerifyCa));

@@ -107,7 +107,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_found_can_make_a_cluster() {
+    fn detected_installations_can_create_a_cluster() {
         for installation in installed() {
             assert!(installation.program("initdb").is_file());
             assert!(installation.major >= SERVER_MAJOR_MIN);

@@ -10,7 +10,7 @@ use super::{Address, Database, DatabaseError, DatabaseSource, Running, explain, 
 pub const SERVER_MAJOR_MIN: u32 = 13;
 
 /// How long to wait for an external database before continuing without it.
-const ANSWER_WAIT: Duration = Duration::from_secs(3);
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(3);
 /// How long to wait for a private database, which may be in crash recovery.
 const RECOVERY_WAIT: Duration = Duration::from_secs(120);
 /// The pause between two attempts to connect.
@@ -18,7 +18,7 @@ const CONNECT_PAUSE: Duration = Duration::from_millis(50);
 
 /// Uses an external database, and checks its version if it is reachable.
 pub(super) async fn given(url: String) -> Result<Database, DatabaseError> {
-    let version = match within(ANSWER_WAIT, server_version(&url)).await {
+    let version = match within(RESPONSE_TIMEOUT, server_version(&url)).await {
         Ok(version) => {
             check_version(&version)?;
             Some(version)
@@ -102,7 +102,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_given_database_that_is_away_is_no_error() {
+    async fn an_unreachable_external_database_is_no_error() {
         let database = given("postgres://nobody@127.0.0.1:1/nothing".to_owned())
             .await
             .expect("taken as given");
@@ -111,7 +111,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_url_that_is_none_is_an_error() {
+    async fn an_invalid_url_is_an_error() {
         assert!(matches!(
             given("not a url".to_owned()).await,
             Err(DatabaseError::Url(_))

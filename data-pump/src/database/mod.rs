@@ -37,7 +37,7 @@ pub(crate) mod template_cluster;
 mod tests;
 mod timeouts;
 
-use async_recursion::async_recursion as boxed;
+use async_recursion::async_recursion;
 
 use std::path::PathBuf;
 
@@ -129,7 +129,7 @@ impl Database {
     ///
     /// # Errors
     /// [`DatabaseError::Stop`] if the server had to be killed. The next start runs crash recovery.
-    #[boxed]
+    #[async_recursion]
     pub async fn stop(self) -> Result<(), DatabaseError> {
         match self.running {
             Running::Elsewhere => Ok(()),
@@ -147,7 +147,7 @@ impl Database {
 ///
 /// # Errors
 /// See [`DatabaseError`].
-#[boxed]
+#[async_recursion]
 pub async fn provide(options: DatabaseOptions) -> Result<Database, DatabaseError> {
     if options.choice == DatabaseChoice::Automatic {
         let url = options
@@ -202,7 +202,7 @@ async fn embedded_database(_options: DatabaseOptions) -> Result<Database, Databa
 
 /// Waits until the server at `url` stops responding to new connections, and returns the error. Never returns for a Unix socket.
 /// Use it to detect a dead server during a long-running statement.
-#[boxed]
+#[async_recursion]
 pub async fn until_silent(url: &str) -> DatabaseError {
     match Address::parse(url) {
         Ok(address) => DatabaseError::NoAnswer(silence(&address, None).await),

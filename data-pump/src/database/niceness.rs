@@ -26,7 +26,7 @@ pub(super) struct Sessions {
 
 impl Sessions {
     /// Lowers the priority of the new children of `server`.
-    pub(super) fn step_back(&mut self, server: i32) {
+    pub(super) fn lower_priority(&mut self, server: i32) {
         let own = read_group(server);
         let children: BTreeSet<i32> = children(server);
         self.settled.retain(|pid| children.contains(pid));
@@ -37,9 +37,9 @@ impl Sessions {
             if let Some(pid) = Pid::from_raw(pid)
                 && let Err(error) = setpriority_process(Some(pid), SESSION_NICENESS.into())
             {
-                tracing::debug!(%error, "the system does not let a session give way");
+                tracing::debug!(%error, "cannot lower the CPU priority of a database session");
             }
-            if read_group(pid).is_none_or(|group| steps_back(pid, &group, own.as_ref())) {
+            if read_group(pid).is_none_or(|group| renice_autogroup(pid, &group, own.as_ref())) {
                 self.settled.insert(pid);
             }
         }
@@ -48,7 +48,7 @@ impl Sessions {
 
 /// Lowers the priority of a session's autogroup, and returns whether that succeeded. The kernel rate-limits this, so the next
 /// poll retries.
-fn steps_back(pid: i32, group: &Group, server: Option<&Group>) -> bool {
+fn renice_autogroup(pid: i32, group: &Group, server: Option<&Group>) -> bool {
     let niceness = SESSION_NICENESS.to_string();
     !shares_its_servers(group, server)
         && (group.niceness == SESSION_NICENESS

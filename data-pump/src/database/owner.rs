@@ -2,17 +2,17 @@
 
 use std::time::Duration;
 
-use async_recursion::async_recursion as boxed;
+use async_recursion::async_recursion;
 use sqlx::{Connection, PgConnection};
 use uuid::Uuid;
 
 use super::{Address, within};
 
 /// Timeout for connecting and querying.
-const ANSWER_WAIT: Duration = Duration::from_secs(5);
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The ID of the grid that has written to a database. `None` if no grid has, or if the query fails.
-#[boxed]
+#[async_recursion]
 pub async fn owner(url: &str) -> Option<Uuid> {
     let asking = async {
         let mut connection = Address::parse(url)?.connect("spacegrid-look").await?;
@@ -20,10 +20,10 @@ pub async fn owner(url: &str) -> Option<Uuid> {
         connection.close().await?;
         Ok::<_, sqlx::Error>(owner)
     };
-    match within(ANSWER_WAIT, asking).await {
+    match within(RESPONSE_TIMEOUT, asking).await {
         Ok(owner) => owner,
         Err(error) => {
-            tracing::debug!(%error, "the database does not say whose it is");
+            tracing::debug!(%error, "cannot read which grid owns the database");
             None
         }
     }

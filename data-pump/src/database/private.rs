@@ -66,7 +66,7 @@ impl Drop for Hidden {
         if !self.socket.exists()
             && let Err(error) = fs::rename(&self.aside, &self.socket)
         {
-            tracing::warn!(%error, "the database's socket could not be given back");
+            tracing::warn!(%error, "the database's socket could not be restored");
         }
     }
 }

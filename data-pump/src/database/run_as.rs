@@ -70,14 +70,14 @@ impl Identity {
         };
         let (uid, gid) = (user.uid.as_raw(), user.gid.as_raw());
         let other = Self::Other { uid, gid };
-        let as_other = folders
-            .iter()
-            .all(|folder| give(folder, user.uid, user.gid).is_ok() && other.can_write_to(folder));
+        let as_other = folders.iter().all(|folder| {
+            ensure_owner(folder, user.uid, user.gid).is_ok() && other.can_write_to(folder)
+        });
         if as_other {
             return Ok(other);
         }
         for folder in folders {
-            give(folder, Uid::from_raw(0), Gid::from_raw(0))
+            ensure_owner(folder, Uid::from_raw(0), Gid::from_raw(0))
                 .map_err(DatabaseError::io(format!("chown {}", folder.display())))?;
         }
         let namespace = Self::Namespace { uid, gid };
@@ -98,7 +98,7 @@ impl Identity {
         if std::fs::metadata(folder).map_err(io())?.uid() == uid.as_raw() {
             return Ok(());
         }
-        give_tree(folder, uid, gid).map_err(io())
+        chown_tree(folder, uid, gid).map_err(io())
     }
 
     fn can_write_to(&self, folder: &Path) -> bool {
@@ -157,7 +157,7 @@ impl Identity {
 }
 
 /// Changes a folder's owner, unless it is already correct.
-fn give(folder: &Path, uid: Uid, gid: Gid) -> std::io::Result<()> {
+fn ensure_owner(folder: &Path, uid: Uid, gid: Gid) -> std::io::Result<()> {
     let metadata = std::fs::metadata(folder)?;
     if metadata.uid() == uid.as_raw() && metadata.gid() == gid.as_raw() {
         return Ok(());
@@ -167,11 +167,11 @@ fn give(folder: &Path, uid: Uid, gid: Gid) -> std::io::Result<()> {
 }
 
 /// Changes the owner recursively. The folder itself is changed last, because its owner marks the work as complete.
-fn give_tree(folder: &Path, uid: Uid, gid: Gid) -> std::io::Result<()> {
+fn chown_tree(folder: &Path, uid: Uid, gid: Gid) -> std::io::Result<()> {
     for entry in std::fs::read_dir(folder)? {
         let entry = entry?;
         if entry.file_type()?.is_dir() {
-            give_tree(&entry.path(), uid, gid)?;
+            chown_tree(&entry.path(), uid, gid)?;
         } else {
             std::os::unix::fs::lchown(entry.path(), Some(uid.as_raw()), Some(gid.as_raw()))?;
         }

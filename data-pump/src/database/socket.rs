@@ -21,7 +21,7 @@ pub(super) fn private_folder(folder: &Path) -> Result<(), DatabaseError> {
     fs::create_dir_all(folder).map_err(io())?;
     if fs::symlink_metadata(folder).map_err(io())?.is_symlink() {
         return Err(DatabaseError::Start(format!(
-            "{} is a link, which somebody else may have placed",
+            "{} is a link, which another user may have placed",
             folder.display()
         )));
     }
@@ -69,7 +69,7 @@ mod tests {
     }
 
     #[test]
-    fn the_url_escapes_what_urls_cannot_hold() {
+    fn the_url_escapes_reserved_characters() {
         assert_eq!(
             url("u", "d", Path::new("/a b/run")),
             "postgres://u@localhost:5432/d?host=/a%20b/run"

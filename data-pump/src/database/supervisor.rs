@@ -69,7 +69,7 @@ impl Supervisor {
         let (ready, outcome) = sync_channel(1);
         let thread = std::thread::Builder::new()
             .name("postgres".to_owned())
-            .spawn(move || match start_patiently(&spec) {
+            .spawn(move || match start_with_retries(&spec) {
                 Ok(child) => {
                     // The caller waits for exactly this message.
                     let _ = ready.send(Ok(()));
@@ -115,7 +115,7 @@ impl Drop for Supervisor {
 }
 
 /// Starts the server, and retries while the processes of a killed server are still exiting.
-fn start_patiently(spec: &ServerSpec) -> Result<Child, DatabaseError> {
+fn start_with_retries(spec: &ServerSpec) -> Result<Child, DatabaseError> {
     await_predecessor(&spec.data)?;
     let mut attempt = 1;
     loop {
@@ -159,15 +159,17 @@ fn start_once(spec: &ServerSpec) -> Result<Child, DatabaseError> {
             return Ok(child);
         }
         if let Ok(Some(status)) = child.try_wait() {
-            let said = log_since(&spec.log, log_start);
-            return Err(DatabaseError::Start(format!("{status}: {said}")));
+            let log_tail = log_since(&spec.log, log_start);
+            return Err(DatabaseError::Start(format!("{status}: {log_tail}")));
         }
         if Instant::now() >= deadline {
             // A server that is not ready has no clients, so killing it loses no data.
             let _ = child.kill();
             let _ = child.wait();
-            let said = log_since(&spec.log, log_start);
-            return Err(DatabaseError::Start(format!("not ready in time: {said}")));
+            let log_tail = log_since(&spec.log, log_start);
+            return Err(DatabaseError::Start(format!(
+                "not ready in time: {log_tail}"
+            )));
         }
         std::thread::sleep(READY_PAUSE);
     }
@@ -183,13 +185,13 @@ fn watch(spec: &ServerSpec, mut child: Child, orders: &Receiver<()>) -> Result<(
         }
         let Ok(Some(status)) = child.try_wait() else {
             if let Some(server) = recorded_pid(&spec.data) {
-                sessions.step_back(server);
+                sessions.lower_priority(server);
             }
             continue;
         };
         tracing::warn!(%status, "the private database died; starting it again");
         child = loop {
-            match start_patiently(spec) {
+            match start_with_retries(spec) {
                 Ok(child) => break child,
                 Err(error) => tracing::error!(%error, "the private database does not start"),
             }
@@ -343,7 +345,7 @@ mod tests {
     }
 
     #[test]
-    fn a_number_taken_over_by_another_program_is_disowned() {
+    fn a_pid_that_another_program_has_reused_is_disowned() {
         let folder = tempfile::tempdir().expect("folder");
         let path = folder.path().join("postmaster.pid");
         fs::write(&path, format!("{}\n/d\nrest\n", std::process::id())).expect("written");

@@ -19,7 +19,7 @@ async fn access_error(url: &str) -> Option<AccessError> {
 }
 
 #[tokio::test]
-async fn tls_is_had_as_the_address_demands_it() {
+async fn tls_is_used_as_the_url_requires() {
     let Some(database) = TestDatabase::start_for_several().await else {
         return;
     };
@@ -51,11 +51,11 @@ async fn tls_is_had_as_the_address_demands_it() {
         access_error(&plain.url("?sslmode=require")).await,
         Some(AccessError::NoTls)
     );
-    connect(&plain.url("")).await.expect("nobody demands it");
+    connect(&plain.url("")).await.expect("TLS is optional");
 }
 
 #[tokio::test]
-async fn a_refusal_says_what_is_wrong() {
+async fn a_rejected_connection_reports_its_cause() {
     let Some(database) = TestDatabase::start_for_several().await else {
         return;
     };
@@ -127,7 +127,7 @@ async fn of_several_servers_the_one_that_takes_writes_is_found() {
 }
 
 #[tokio::test]
-async fn a_question_that_the_network_swallows_ends() {
+async fn a_query_that_the_network_drops_times_out() {
     let Some(database) = TestDatabase::start_for_several().await else {
         return;
     };

@@ -11,9 +11,9 @@ use super::access::UnsuitableServer;
 use super::address::Address;
 
 /// Interval between liveness probes.
-const LOOK_PAUSE: Duration = Duration::from_secs(5);
+const PROBE_INTERVAL: Duration = Duration::from_secs(5);
 /// Timeout of one probe.
-const LOOK_WAIT: Duration = Duration::from_secs(5);
+const PROBE_TIMEOUT: Duration = Duration::from_secs(5);
 /// After this many consecutive failed probes, the server counts as dead.
 const MISSES_MAX: u32 = 3;
 
@@ -36,8 +36,8 @@ pub(crate) async fn silence(address: &Address, session: Option<i32>) -> sqlx::Er
     }
     let mut misses = 0;
     loop {
-        tokio::time::sleep(LOOK_PAUSE).await;
-        match within(LOOK_WAIT, look(address, session)).await {
+        tokio::time::sleep(PROBE_INTERVAL).await;
+        match within(PROBE_TIMEOUT, probe(address, session)).await {
             // An error response also proves that the server is alive.
             Ok(()) | Err(sqlx::Error::Database(_)) => misses = 0,
             Err(_) if misses + 1 < MISSES_MAX => misses += 1,
@@ -46,7 +46,7 @@ pub(crate) async fn silence(address: &Address, session: Option<i32>) -> sqlx::Er
     }
 }
 
-async fn look(address: &Address, session: Option<i32>) -> Result<(), sqlx::Error> {
+async fn probe(address: &Address, session: Option<i32>) -> Result<(), sqlx::Error> {
     let mut connection: PgConnection = address.connect("spacegrid-look").await?;
     let is_there: bool = sqlx::query_scalar(
         "SELECT $1::integer IS NULL OR EXISTS (SELECT FROM pg_stat_activity WHERE pid = $1)",

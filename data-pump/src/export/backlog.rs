@@ -5,7 +5,7 @@
 use std::sync::OnceLock;
 use std::time::Duration;
 
-use async_recursion::async_recursion as boxed;
+use async_recursion::async_recursion;
 use futures_util::TryStreamExt;
 use grid_core::{Cursor, PartitionId, Timestamp};
 use processing_unit::Change;
@@ -104,7 +104,7 @@ impl Backlog {
     }
 
     /// The index up to which the grid `own` has the log of the grid `other`. `None` if `own` was not restored from `other`.
-    #[boxed]
+    #[async_recursion]
     pub(super) async fn restored_at(
         &self,
         other: Uuid,
@@ -126,7 +126,7 @@ impl Backlog {
     }
 
     /// The page that follows `after`. `None` if the database has no later changes.
-    #[boxed]
+    #[async_recursion]
     pub(super) async fn page(
         &self,
         encoder: &Encoder,

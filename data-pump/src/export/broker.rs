@@ -11,7 +11,7 @@ use async_nats::ConnectOptions;
 use async_nats::jetstream::context::{Context, ContextBuilder};
 use async_nats::jetstream::message::StreamMessage;
 use async_nats::jetstream::stream::{Config, LastRawMessageErrorKind, RetentionPolicy, Stream};
-use async_recursion::async_recursion as boxed;
+use async_recursion::async_recursion;
 use grid_config::{ExportSettings, PARTITIONS_MAX};
 use tokio::sync::Mutex;
 
@@ -76,7 +76,7 @@ pub(super) struct Connection {
 }
 
 impl Connection {
-    #[boxed]
+    #[async_recursion]
     async fn open(settings: &ExportSettings) -> Result<Self, ExportError> {
         let options = connect_options(settings).map_err(ExportError::unavailable)?;
         let client = options.connect(&settings.nats_urls).await;
@@ -129,7 +129,7 @@ async fn open_stream(jetstream: &Context, wanted: Config) -> Result<Stream, Expo
 }
 
 /// A stream's last message on a subject, which may have wildcards.
-#[boxed]
+#[async_recursion]
 pub(super) async fn last_message(
     stream: &Stream,
     subject: &str,

@@ -4,7 +4,7 @@
 //! give: the position after retention has deleted the message, and the progress over entries without exported events.
 
 use async_nats::jetstream::message::PublishMessage;
-use async_recursion::async_recursion as boxed;
+use async_recursion::async_recursion;
 use grid_core::{Cursor, PartitionId};
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
@@ -66,7 +66,7 @@ pub(super) struct CheckpointStore {
 
 impl CheckpointStore {
     /// Finds the position to resume from. `remembered` is this node's own progress, which may be newer than the stored checkpoint.
-    #[boxed]
+    #[async_recursion]
     pub(super) async fn open(
         shared: &Shared,
         connection: &Connection,
@@ -120,7 +120,7 @@ impl CheckpointStore {
     }
 
     /// Stores the checkpoint if it has changed.
-    #[boxed]
+    #[async_recursion]
     pub(super) async fn save(
         &mut self,
         connection: &Connection,

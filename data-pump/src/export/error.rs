@@ -29,7 +29,7 @@ pub enum SetupError {
         source: std::io::Error,
     },
     /// The operating system could not create the exporter's thread.
-    #[error("the exporter has no thread: {0}")]
+    #[error("cannot start the exporter's thread: {0}")]
     Thread(#[source] std::io::Error),
 }
 

@@ -6,7 +6,7 @@ use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
 
-use async_recursion::async_recursion as boxed;
+use async_recursion::async_recursion;
 use grid::{FeedError, FeedSlice};
 use grid_core::{Cursor, PartitionId};
 use processing_unit::Change;
@@ -76,7 +76,7 @@ impl PartitionExporter {
     }
 
     /// Runs one session after another.
-    #[boxed]
+    #[async_recursion]
     async fn lead(&self) -> Infallible {
         let mut backoff = Backoff::new(RETRY_MIN_MS, RETRY_MAX_MS);
         let mut was_unavailable = false;
@@ -160,7 +160,7 @@ struct Session<'a> {
 
 impl Session<'_> {
     /// Publishes from the change feed. Returns if the log no longer reaches back to the position.
-    #[boxed]
+    #[async_recursion]
     async fn follow_feed(&mut self) -> Result<(), ExportError> {
         let (client, partition) = (&self.exporter.shared.client, self.exporter.partition);
         let position = self.checkpoint.position;
@@ -213,7 +213,7 @@ impl Session<'_> {
     }
 
     /// Publishes from the database, as far as the pump has written. Skips the entries that neither source has.
-    #[boxed]
+    #[async_recursion]
     async fn catch_up(&mut self) -> Result<(), ExportError> {
         let (shared, partition) = (&self.exporter.shared, self.exporter.partition);
         let from = self.checkpoint.position;

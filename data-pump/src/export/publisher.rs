@@ -19,7 +19,7 @@ use std::sync::Arc;
 use async_nats::header::NATS_MESSAGE_ID;
 use async_nats::jetstream::context::{PublishError, PublishErrorKind};
 use async_nats::jetstream::message::{PublishMessage, StreamMessage};
-use async_recursion::async_recursion as boxed;
+use async_recursion::async_recursion;
 
 use super::broker::{BURST_MAX, Connection, last_message};
 use super::cloud_event::{EventId, Message};
@@ -71,7 +71,7 @@ impl Publisher {
 
     /// Sends one burst from the start of `messages`, and returns how many the stream has stored. All earlier events of the
     /// partition must be in the stream.
-    #[boxed]
+    #[async_recursion]
     pub(super) async fn publish(&mut self, messages: &[Message]) -> Result<usize, ExportError> {
         let burst = &messages[..messages.len().min(self.burst)];
         let Some(first) = burst.first() else {

@@ -57,7 +57,7 @@ fn expected(entries: &[Entry], entity: Uuid) -> Vec<StoredChange> {
 }
 
 #[tokio::test]
-async fn a_history_is_what_happened_to_one_auction_or_event() {
+async fn a_history_has_the_changes_of_one_auction_or_event() {
     let Some(database) = TestDatabase::start_empty().await else {
         return;
     };
@@ -91,7 +91,7 @@ async fn a_history_is_what_happened_to_one_auction_or_event() {
 }
 
 #[tokio::test]
-async fn what_is_dead_lettered_or_dropped_happened_all_the_same() {
+async fn a_history_includes_dead_lettered_and_dropped_changes() {
     let Some(database) = TestDatabase::start().await else {
         return;
     };
@@ -114,7 +114,7 @@ async fn what_is_dead_lettered_or_dropped_happened_all_the_same() {
         &mut connection,
         "SELECT count(*) FROM changes WHERE kind = 'seats_sold'",
     );
-    assert_eq!(in_changes.await, 0, "the sale is behind what was refused");
+    assert_eq!(in_changes.await, 0, "the sale follows the rejected change");
     sqlx::raw_sql(
         "INSERT INTO dead_letter_dropped (partition, log_index, seq, at, kind, entity, reason, error,
                                           payload, attempts, parked_at, dropped_by, drop_reason)

@@ -86,7 +86,7 @@ impl<I: ExactSizeIterator + Clone> Columns<I> {
     where
         Vec<T>: Encode<'q, Postgres> + Type<Postgres>,
     {
-        self.column(name, value).over(OnConflict::Key)
+        self.column(name, value).on_conflict(OnConflict::Key)
     }
 
     /// Adds a `timestamptz` column, which is bound as milliseconds.
@@ -138,7 +138,7 @@ impl<I: ExactSizeIterator + Clone> Columns<I> {
     }
 
     /// Sets the conflict policy of the last added column. The default is [`OnConflict::Always`].
-    pub(crate) fn over(mut self, over: OnConflict) -> Self {
+    pub(crate) fn on_conflict(mut self, over: OnConflict) -> Self {
         if let Some(last) = self.columns.last_mut() {
             last.over = over;
         }
@@ -276,10 +276,10 @@ mod tests {
     fn text(rows: &[(i32, Option<Millis>)], route: Option<Route>) -> Option<String> {
         let columns = Columns::of(rows)?
             .partition(3)
-            .over(OnConflict::Never)
+            .on_conflict(OnConflict::Never)
             .key("id", |row| row.0)
             .time("at", |row| row.1)
-            .over(OnConflict::IfKnown)
+            .on_conflict(OnConflict::IfKnown)
             .sql("state", "'new'")
             .defaults(&["owner"]);
         let statement = match route {

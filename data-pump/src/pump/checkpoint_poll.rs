@@ -15,17 +15,20 @@ use crate::columns::{log_index, partition_number};
 use crate::database::within;
 
 /// The interval between two checks.
-pub(super) const LOOK_INTERVAL: Duration = Duration::from_secs(5);
+pub(super) const POLL_INTERVAL: Duration = Duration::from_secs(5);
 /// The timeout for one check, which reads a single row.
-pub(super) const LOOK_WAIT: Duration = Duration::from_secs(20);
+pub(super) const POLL_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// Checks the checkpoint once.
 ///
 /// # Errors
 /// The error that a write at the same position would return.
-pub(super) async fn look(shared: &Shared, place: &WritePosition) -> Result<(), WriterFailure> {
+pub(super) async fn check_checkpoint(
+    shared: &Shared,
+    place: &WritePosition,
+) -> Result<(), WriterFailure> {
     let mut lease = acquire(shared).await?;
-    match within(LOOK_WAIT, is_unmoved(&mut lease, place)).await {
+    match within(POLL_TIMEOUT, is_unmoved(&mut lease, place)).await {
         Ok(is_unmoved) => {
             lease.release().await;
             match is_unmoved {

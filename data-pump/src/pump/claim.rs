@@ -41,7 +41,7 @@ pub(super) async fn claim(
 ///
 /// # Errors
 /// [`WriteError::ForeignGrid`]; [`WriteError::Database`].
-pub(super) async fn refuse_foreign(
+pub(super) async fn check_owner(
     connection: &mut PgConnection,
     grid_id: Uuid,
 ) -> Result<(), WriteError> {

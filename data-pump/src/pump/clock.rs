@@ -15,18 +15,18 @@ use sqlx::PgConnection;
 use super::shared::{Shared, acquire};
 
 /// The polling interval while the grid's clock is suspect.
-const DOUBT_INTERVAL: Duration = Duration::from_secs(1);
+const SUSPECT_CLOCK_INTERVAL: Duration = Duration::from_secs(1);
 /// The polling interval at other times.
 const USUAL_INTERVAL: Duration = Duration::from_secs(60);
 /// The timeout for reading the database's time.
-const ANSWER_WAIT: Duration = Duration::from_secs(5);
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The database's time, with the local instants of the query and its response.
 #[derive(Debug)]
 struct ClockReading {
     time: Timestamp,
-    asked: Instant,
-    answered: Instant,
+    sent_at: Instant,
+    received_at: Instant,
     place: ServerLocation,
 }
 
@@ -67,7 +67,7 @@ pub(super) async fn report_time(shared: Arc<Shared>) {
         }
         tokio::select! {
             _ = stop.wait_for(|stop| *stop) => return,
-            () = tokio::time::sleep(DOUBT_INTERVAL) => {}
+            () = tokio::time::sleep(SUSPECT_CLOCK_INTERVAL) => {}
         }
     }
 }
@@ -77,18 +77,18 @@ async fn report_once(shared: &Shared) -> bool {
     let Ok(mut lease) = acquire(shared).await else {
         return false;
     };
-    match tokio::time::timeout(ANSWER_WAIT, read_clock(&mut lease)).await {
-        Ok(Ok(told)) => {
+    match tokio::time::timeout(RESPONSE_TIMEOUT, read_clock(&mut lease)).await {
+        Ok(Ok(reading)) => {
             lease.release().await;
             let client = &shared.client;
-            if told.place.is_elsewhere(client.machine()) {
-                client.observe_clock(told.time, told.asked, told.answered);
+            if reading.place.is_elsewhere(client.machine()) {
+                client.observe_clock(reading.time, reading.sent_at, reading.received_at);
             }
             true
         }
         Ok(Err(error)) => {
             lease.discard();
-            tracing::debug!(%error, "the database does not tell the time");
+            tracing::debug!(%error, "cannot read the database's clock");
             false
         }
         Err(_) => {
@@ -99,7 +99,7 @@ async fn report_once(shared: &Shared) -> bool {
 }
 
 async fn read_clock(connection: &mut PgConnection) -> Result<ClockReading, sqlx::Error> {
-    let asked = Instant::now();
+    let sent_at = Instant::now();
     let (time_ms, server, client, reads_files): (i64, Option<String>, Option<String>, bool) =
         sqlx::query_as(
             "SELECT (extract(epoch FROM clock_timestamp()) * 1000)::bigint,
@@ -108,7 +108,7 @@ async fn read_clock(connection: &mut PgConnection) -> Result<ClockReading, sqlx:
         )
         .fetch_one(&mut *connection)
         .await?;
-    let answered = Instant::now();
+    let received_at = Instant::now();
     let machine = match reads_files {
         true => machine(connection).await,
         false => None,
@@ -116,8 +116,8 @@ async fn read_clock(connection: &mut PgConnection) -> Result<ClockReading, sqlx:
     let address = |text: Option<String>| text?.parse().ok();
     Ok(ClockReading {
         time: Timestamp::from_millis(u64::try_from(time_ms).unwrap_or(0)),
-        asked,
-        answered,
+        sent_at,
+        received_at,
         place: ServerLocation {
             machine,
             addresses: address(server).zip(address(client)),
@@ -166,15 +166,15 @@ mod tests {
         let Some(database) = TestDatabase::start_for_several().await else {
             return;
         };
-        let told = read_clock(&mut database.connect().await)
+        let reading = read_clock(&mut database.connect().await)
             .await
             .expect("it answers");
         let here = std::fs::read_to_string("/proc/sys/kernel/random/boot_id").expect("Linux");
         let here = u128::from_str_radix(&here.trim().replace('-', ""), 16).ok();
-        assert_eq!(told.place.machine, here);
-        assert!(!told.place.is_elsewhere(here));
+        assert_eq!(reading.place.machine, here);
+        assert!(!reading.place.is_elsewhere(here));
         let since = std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH);
         let now_ms = since.expect("after 1970").as_millis() as u64;
-        assert!(now_ms.abs_diff(told.time.as_millis()) < 60_000);
+        assert!(now_ms.abs_diff(reading.time.as_millis()) < 60_000);
     }
 }

@@ -30,7 +30,7 @@ const IDLE_MAX: Duration = Duration::from_secs(300);
 /// The maximum age of a connection, because the address may later resolve to another server.
 const LIFETIME_MAX: Duration = Duration::from_secs(1_800);
 /// The timeout for closing a connection gracefully.
-const GOODBYE_WAIT: Duration = Duration::from_secs(2);
+const CLOSE_TIMEOUT: Duration = Duration::from_secs(2);
 /// The longest that the writers keep a single-connection database to themselves.
 const ROUND_MAX: Duration = Duration::from_millis(250);
 
@@ -176,7 +176,7 @@ impl Connections {
         self.places.close();
         let idle = std::mem::take(&mut *self.idle());
         for open in idle {
-            goodbye(open).await;
+            close_gracefully(open).await;
         }
     }
 }
@@ -216,7 +216,7 @@ impl Lease<'_> {
             open.used_at = Instant::now();
             owner.idle().push(open);
         } else {
-            goodbye(open).await;
+            close_gracefully(open).await;
         }
         drop(place);
     }
@@ -228,8 +228,8 @@ impl Lease<'_> {
     }
 }
 
-async fn goodbye(open: OpenConnection) {
-    if let Err(error) = within(GOODBYE_WAIT, open.connection.close()).await {
+async fn close_gracefully(open: OpenConnection) {
+    if let Err(error) = within(CLOSE_TIMEOUT, open.connection.close()).await {
         tracing::debug!(%error, "the database connection did not close in an orderly way");
     }
 }

@@ -7,7 +7,7 @@
 
 use std::time::Duration;
 
-use async_recursion::async_recursion as boxed;
+use async_recursion::async_recursion;
 use serde::Serialize;
 use sqlx::{Connection, Executor, PgConnection};
 
@@ -16,7 +16,7 @@ use crate::columns::partition_number;
 use crate::database::{Address, explain};
 
 /// The interval between checks that the sessions have ended.
-const END_LOOK_PAUSE: Duration = Duration::from_millis(20);
+const SESSION_END_POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// Checks for the newest column that operator commands use.
 const HAS_SCHEMA: &str = "SELECT EXISTS (SELECT FROM pg_attribute
@@ -101,7 +101,7 @@ impl PumpOperator {
     ///
     /// # Errors
     /// See [`OperatorError`].
-    #[boxed]
+    #[async_recursion]
     pub async fn connect(database_url: &str) -> Result<Self, OperatorError> {
         let address = Address::parse(database_url)?;
         let mut connection = address.connect("spacegrid-operator").await?;
@@ -120,10 +120,10 @@ impl PumpOperator {
     }
 
     /// Closes the connection, so that other clients can use a single-connection database.
-    #[boxed]
+    #[async_recursion]
     pub async fn close(self) {
         if let Err(error) = self.connection.close().await {
-            tracing::debug!(%error, "the database had gone already");
+            tracing::debug!(%error, "the database connection was already closed");
         }
     }
 
@@ -131,7 +131,7 @@ impl PumpOperator {
     ///
     /// # Errors
     /// [`OperatorError::Database`] if a statement fails.
-    #[boxed]
+    #[async_recursion]
     pub async fn partitions(&mut self) -> Result<Vec<PartitionControl>, OperatorError> {
         let rows = sqlx::query_as(
             "SELECT c.partition, c.applied_index, c.epoch, c.parked AS dead_lettered_changes,
@@ -154,7 +154,7 @@ impl PumpOperator {
     ///
     /// # Errors
     /// See [`Self::partitions`].
-    #[boxed]
+    #[async_recursion]
     pub async fn end_pump_sessions(&mut self) -> Result<(), OperatorError> {
         loop {
             let ended = sqlx::query(
@@ -166,7 +166,7 @@ impl PumpOperator {
             if ended.rows_affected() == 0 {
                 return Ok(());
             }
-            tokio::time::sleep(END_LOOK_PAUSE).await;
+            tokio::time::sleep(SESSION_END_POLL_INTERVAL).await;
         }
     }
 
@@ -174,7 +174,7 @@ impl PumpOperator {
     ///
     /// # Errors
     /// See [`Self::partitions`].
-    #[boxed]
+    #[async_recursion]
     pub async fn pause(
         &mut self,
         partition: Option<u32>,
@@ -199,7 +199,7 @@ impl PumpOperator {
     ///
     /// # Errors
     /// See [`Self::partitions`].
-    #[boxed]
+    #[async_recursion]
     pub async fn resume(&mut self, partition: Option<u32>) -> Result<Vec<i32>, OperatorError> {
         let mut resumed: Vec<i32> = sqlx::query_scalar(
             "UPDATE pump_checkpoint SET paused_at = NULL, paused_by = NULL, pause_reason = NULL
@@ -218,7 +218,7 @@ impl PumpOperator {
     ///
     /// # Errors
     /// See [`Self::partitions`].
-    #[boxed]
+    #[async_recursion]
     pub async fn refill(&mut self, partitions: &[u32]) -> Result<Vec<i32>, OperatorError> {
         let partitions: Vec<i32> = partitions.iter().copied().map(partition_number).collect();
         let mut asked: Vec<i32> = sqlx::query_scalar(

@@ -7,7 +7,7 @@
 use std::fmt;
 use std::str::FromStr;
 
-use async_recursion::async_recursion as boxed;
+use async_recursion::async_recursion;
 use grid_core::Timestamp;
 use processing_unit::Change;
 use serde::Serialize;
@@ -59,7 +59,7 @@ impl FromStr for ChangePlace {
                 seq,
             })
         })();
-        place.ok_or_else(|| format!("{text} is no place of a change, such as 3:1201:0"))
+        place.ok_or_else(|| format!("{text} is not the position of a change, such as 3:1201:0"))
     }
 }
 
@@ -172,7 +172,7 @@ impl PumpOperator {
     ///
     /// # Errors
     /// [`OperatorError::Database`].
-    #[boxed]
+    #[async_recursion]
     pub async fn dead_lettered(
         &mut self,
         filter: DeadLetterFilter,
@@ -199,7 +199,7 @@ impl PumpOperator {
     ///
     /// # Errors
     /// See [`OperatorError`].
-    #[boxed]
+    #[async_recursion]
     pub async fn dead_lettered_at(
         &mut self,
         place: ChangePlace,
@@ -223,7 +223,7 @@ impl PumpOperator {
     ///
     /// # Errors
     /// [`OperatorError::Database`].
-    #[boxed]
+    #[async_recursion]
     pub async fn dead_lettered_entities(
         &mut self,
         filter: DeadLetterFilter,
@@ -246,7 +246,7 @@ impl PumpOperator {
     /// # Errors
     /// [`OperatorError::Database`] if the database fails or its schema does not match. Transactions that the retry has already
     /// committed remain.
-    #[boxed]
+    #[async_recursion]
     pub async fn retry(
         &mut self,
         entity: &DeadLetteredEntity,
@@ -304,7 +304,7 @@ impl PumpOperator {
     ///
     /// # Errors
     /// See [`OperatorError`].
-    #[boxed]
+    #[async_recursion]
     pub async fn drop_dead_letters(
         &mut self,
         what: Dropped,

@@ -15,7 +15,7 @@ pub enum WriteError {
     #[error("the database failed: {}", explain(.0))]
     Database(#[from] sqlx::Error),
     /// No connection became available: the database is down, or busy with other clients. Reopen after a backoff.
-    #[error("no database connection within {} s: it is away or overloaded", .wait.as_secs())]
+    #[error("no database connection within {} s: the database is unreachable or overloaded", .wait.as_secs())]
     NoConnection {
         /// How long the writer waited.
         wait: Duration,
@@ -70,7 +70,7 @@ pub enum WriteError {
     /// The database rejected rows during a refill from the grid's memory. The refill resumes automatically once the cause is
     /// fixed.
     #[error(
-        "the database refuses what the grid's memory says: {source} (SQLSTATE {sqlstate}); filling its tables \
+        "the database rejects rows from the grid's memory: {source} (SQLSTATE {sqlstate}); filling its tables \
          goes on by itself once that is put right"
     )]
     FillRefused {
@@ -122,8 +122,8 @@ pub(super) enum WriterFailure {
     #[error("the database did not answer in time")]
     TimedOut,
     #[error(
-        "the database is behind the log, which no longer reaches back to it; `grid pump resync` says what \
-         that means and fills the tables from the grid's memory"
+        "the database is behind the log, which no longer reaches back to it; `grid pump resync` explains \
+         the consequences and fills the tables from the grid's memory"
     )]
     ResyncNeeded,
     #[error("the database is ahead of this replica's log")]
@@ -135,7 +135,7 @@ pub(super) enum WriterFailure {
 }
 
 impl WriterFailure {
-    pub(super) fn needs_somebody(&self) -> bool {
+    pub(super) fn needs_operator(&self) -> bool {
         match self {
             Self::Write(error) => !error.is_retryable(),
             Self::Schema(error) => !error.is_retryable(),

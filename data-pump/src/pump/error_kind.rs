@@ -100,7 +100,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_database_that_is_away_is_told_from_one_that_needs_somebody() {
+    fn an_outage_is_distinguished_from_errors_that_need_an_operator() {
         let away = sqlx::Error::Io(std::io::ErrorKind::ConnectionRefused.into());
         let away = WriterFailure::Write(WriteError::Database(away));
         assert_eq!(

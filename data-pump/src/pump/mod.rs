@@ -48,7 +48,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize};
 use std::time::Duration;
 
-use async_recursion::async_recursion as boxed;
+use async_recursion::async_recursion;
 use grid::GridClient;
 use grid_config::{ObjectiveSettings, PumpSettings};
 use processing_unit::Unit;
@@ -116,7 +116,7 @@ pub enum PumpError {
     #[error("the database URL is wrong: {0}")]
     Url(#[source] sqlx::Error),
     /// The operating system could not create the pump's thread. Retry later.
-    #[error("the pump has no thread: {0}")]
+    #[error("cannot start the pump's thread: {0}")]
     Thread(#[source] std::io::Error),
 }
 
@@ -161,7 +161,7 @@ impl Pump {
             grid_id: options.grid_id,
             connections: Arc::clone(&connections),
             is_schema_ready: Mutex::new(false),
-            makes_schema: AtomicBool::new(false),
+            is_migrating: AtomicBool::new(false),
             steps_back: options.steps_back,
             held: Arc::default(),
             drained: Arc::default(),
@@ -184,10 +184,10 @@ impl Pump {
             receivers.push(receiver);
             writers.spawn(PartitionWriter::new(Arc::clone(&shared), partition, status).run());
         }
-        writers.spawn(months::keep_months(Arc::clone(&shared)));
+        writers.spawn(months::run(Arc::clone(&shared)));
         writers.spawn(view_keeper::run(Arc::clone(&shared)));
         let deposits = options.client.deposits();
-        writers.spawn(service_stats::deposits::keep_deposited(
+        writers.spawn(service_stats::deposits::store_deposits(
             Arc::clone(&shared),
             deposits,
         ));
@@ -249,19 +249,19 @@ impl Pump {
 
     /// Takes a few seconds at most to send this node's copies of archived entities to the nodes that now hold their partitions. Call
     /// this before a drained node stops or is removed.
-    #[boxed]
+    #[async_recursion]
     pub async fn hand_over(&self) {
         ended::hand_over_copies(&self.shared).await;
     }
 
     /// Gives the writers a few seconds to flush pending changes, then closes the connections.
-    #[boxed]
+    #[async_recursion]
     pub async fn shutdown(self) {
         self.drain().await.close().await;
     }
 
     /// Gives the writers a few seconds to flush pending changes. Call [`Drained::mark`] on the result once the node has stopped.
-    #[boxed]
+    #[async_recursion]
     pub async fn drain(mut self) -> Drained {
         self.reporter.abort();
         self.stop.send_replace(true);
@@ -290,14 +290,16 @@ pub struct Drained {
 impl Drained {
     /// Marks the partitions for which the database has every change that the grid accepted, then closes the connections. Call
     /// this after the node has stopped, so that it cannot accept more commands.
-    #[boxed]
+    #[async_recursion]
     pub async fn mark(self) {
         let marking =
             tokio::time::timeout(MARK_WAIT, snapshot_archiver::mark_drained(&self.shared));
         match marking.await {
             Ok(Ok(())) => {}
-            Ok(Err(error)) => tracing::warn!(%error, "the clean end is not marked in the database"),
-            Err(_) => tracing::warn!("the database took too long to mark the clean end"),
+            Ok(Err(error)) => {
+                tracing::warn!(%error, "cannot record the clean shutdown in the database")
+            }
+            Err(_) => tracing::warn!("the database took too long to record the clean shutdown"),
         }
         self.close().await;
     }
@@ -317,8 +319,8 @@ impl Statuses {
             let applied = self.client.applied_index(status.partition);
             if let (true, Some(applied)) = (status.active, applied) {
                 // Until the writer has read its checkpoint, use the position last reported to the grid.
-                let told = || self.client.pumped_index(status.partition).unwrap_or(0);
-                let checkpoint = status.checkpoint_index.unwrap_or_else(told);
+                let reported_index = || self.client.pumped_index(status.partition).unwrap_or(0);
+                let checkpoint = status.checkpoint_index.unwrap_or_else(reported_index);
                 status.behind_entries = Some(applied.saturating_sub(checkpoint));
                 let bytes = self.client.log_bytes_after(status.partition, checkpoint);
                 status.behind_bytes = Some(bytes);
@@ -362,7 +364,7 @@ async fn publish_lag(statuses: Statuses) {
 fn read_earlier_keys(files: &[PathBuf]) -> Vec<ArchiveKey> {
     let read = |file: &PathBuf| {
         let text = std::fs::read_to_string(file).map_err(|error| error.to_string());
-        let digits = || "it has not 64 hexadecimal digits".to_owned();
+        let digits = || "the file must contain 64 hexadecimal digits".to_owned();
         let key = text.and_then(|text| from_hex(text.trim()).ok_or_else(digits));
         let file = file.display();
         key.inspect_err(|why| tracing::error!(%file, why, "an earlier ticket key cannot be read"))

@@ -8,25 +8,25 @@ use sqlx::PgConnection;
 
 use super::shared::{Shared, acquire};
 use crate::audit::cut::CutError;
-use crate::schema::months::look_once;
+use crate::schema::months::maintain_months;
 
 /// The interval between maintenance runs.
-const LOOK_INTERVAL: Duration = Duration::from_secs(3_600);
+const RUN_INTERVAL: Duration = Duration::from_secs(3_600);
 /// The delay after a run that failed or found no schema yet.
 const RETRY_INTERVAL: Duration = Duration::from_secs(30);
 /// The timeout for one run. Finding the end of a month scans its whole table.
-const LOOK_WAIT: Duration = Duration::from_secs(600);
+const RUN_TIMEOUT: Duration = Duration::from_secs(600);
 /// Statements that delete request statistics and purchase records older than `$1` days.
 pub(super) const SERVED: &str =
     "DELETE FROM served_requests WHERE hour < now() - $1 * interval '1 day'";
 const PURCHASES: &str = "DELETE FROM purchases WHERE at < now() - $1 * interval '1 day'";
 
 /// Runs maintenance periodically until the pump stops.
-pub(super) async fn keep_months(shared: Arc<Shared>) {
+pub(super) async fn run(shared: Arc<Shared>) {
     let mut stop = shared.stop.clone();
     loop {
-        let pause = match look(&shared).await {
-            true => LOOK_INTERVAL,
+        let pause = match run_once(&shared).await {
+            true => RUN_INTERVAL,
             false => RETRY_INTERVAL,
         };
         tokio::select! {
@@ -53,7 +53,7 @@ pub(super) async fn delete_old(
 }
 
 /// Runs maintenance once. Returns false if it must be retried soon.
-async fn look(shared: &Shared) -> bool {
+async fn run_once(shared: &Shared) -> bool {
     if !shared.has_schema() {
         return false;
     }
@@ -61,17 +61,21 @@ async fn look(shared: &Shared) -> bool {
         return false;
     };
     let days = shared.settings.retention_changes_days;
-    let look = async {
+    let maintenance = async {
         let settings = &shared.settings;
         delete_old(&mut lease, SERVED, settings.retention_service_days).await?;
         delete_old(&mut lease, PURCHASES, settings.retention_purchases_days).await?;
-        look_once(&mut lease, days, shared.audit_key.as_ref()).await
+        maintain_months(&mut lease, days, shared.audit_key.as_ref()).await
     };
-    match tokio::time::timeout(LOOK_WAIT, look).await {
-        Ok(Ok(kept)) => {
+    match tokio::time::timeout(RUN_TIMEOUT, maintenance).await {
+        Ok(Ok(months)) => {
             lease.release().await;
-            for name in &kept.dropped {
-                tracing::info!(name, days, "a month of changes is dropped for its age");
+            for name in &months.dropped {
+                tracing::info!(
+                    name,
+                    days,
+                    "dropped a month of changes after its retention period"
+                );
             }
             true
         }
@@ -80,7 +84,7 @@ async fn look(shared: &Shared) -> bool {
             match error {
                 CutError::NoKey => tracing::warn!(%error, "old months are kept"),
                 CutError::Database(_) => {
-                    tracing::debug!(%error, "the months of changes are looked after later");
+                    tracing::debug!(%error, "cannot maintain the monthly tables, and will retry");
                 }
             }
             false

@@ -188,7 +188,7 @@ mod tests {
     }
 
     #[test]
-    fn what_writers_hold_is_summed_and_leaves_with_them() {
+    fn the_node_backlog_sums_the_writers_and_forgets_dropped_ones() {
         let all = Arc::new(NodeBacklog::default());
         let (mut one, mut other) = (
             WriterBacklog::new(Arc::clone(&all)),
@@ -257,7 +257,7 @@ mod tests {
     }
 
     #[test]
-    fn a_backlog_is_worked_off_steadily_while_anybody_buys_and_ever_faster() {
+    fn a_larger_backlog_is_written_faster_while_clients_are_active() {
         let with_backlog = |behind_s, entries| PacingInput {
             waits: entries_take(entries),
             took: Duration::from_millis(50),
@@ -268,8 +268,8 @@ mod tests {
             [4, 5, 300, 599, 600].map(|s| with_backlog(s, entries_ms).rest().as_millis())
         };
         assert_eq!(rests(11), [0, 595, 300, 1, 0]);
-        assert_eq!(rests(2), [0, 595, 300, 1, 0], "nobody waits long");
-        assert_eq!(rests(1), [0; 5], "nobody buys");
+        assert_eq!(rests(2), [0, 595, 300, 1, 0], "client latency is low");
+        assert_eq!(rests(1), [0; 5], "clients are idle");
     }
 
     #[test]

@@ -21,7 +21,7 @@ use tokio::sync::watch;
 use tokio::time::error::Elapsed;
 
 use super::backoff::Backoff;
-use super::checkpoint_poll::{LOOK_INTERVAL, look};
+use super::checkpoint_poll::{POLL_INTERVAL, check_checkpoint};
 use super::connections::{Lease, WRITE_WAIT};
 use super::error::{End, WriteError, WriterFailure};
 use super::error_kind::{WriterErrorKind, access_error};
@@ -43,11 +43,11 @@ use crate::schema::SchemaError;
 /// The checkpoint moves over entries without changes at most this often.
 const IDLE_CHECKPOINT_INTERVAL: Duration = Duration::from_secs(1);
 /// How long a writer waits for the schema before it reports the wait in its status.
-const SCHEMA_PATIENCE: Duration = Duration::from_secs(5);
+const SCHEMA_REPORT_AFTER: Duration = Duration::from_secs(5);
 /// The upper limit when the batching delay is scaled by the number of active writers.
 const GATHER_WAIT_MAX: Duration = Duration::from_millis(250);
 /// How often a resting writer checks whether client latency is still high.
-const REST_LOOK_INTERVAL: Duration = Duration::from_millis(100);
+const REST_POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// The minimum batching delay for a single-connection database, where each round opens a new connection.
 const SINGLE_FLUSH_INTERVAL: Duration = Duration::from_millis(200);
 
@@ -141,7 +141,7 @@ impl PartitionWriter {
                 Err(error) => {
                     self.fail(
                         &error.to_string(),
-                        error.needs_somebody(),
+                        error.needs_operator(),
                         WriterErrorKind::of(&error),
                         access_error(&error),
                     );
@@ -205,7 +205,7 @@ impl PartitionWriter {
         let mut pending = Pending::new(place.applied_index);
         let mut roots = RootSchedule::new(&self.shared, &self.status);
         let mut checkpoint_at = Instant::now();
-        let mut looked_at = Instant::now();
+        let mut polled_at = Instant::now();
         loop {
             let idle_at = checkpoint_at + IDLE_CHECKPOINT_INTERVAL;
             let has_progress =
@@ -228,15 +228,15 @@ impl PartitionWriter {
                     false
                 }
                 () = tokio::time::sleep_until(idle_at.into()), if has_progress => false,
-                () = tokio::time::sleep_until((looked_at + LOOK_INTERVAL).into()) => false,
+                () = tokio::time::sleep_until((polled_at + POLL_INTERVAL).into()) => false,
             };
             if is_stopping {
                 return self.drain(place, pending, reader, stop).await;
             }
-            if looked_at.elapsed() >= LOOK_INTERVAL {
-                look(&self.shared, &place).await?;
-                looked_at = Instant::now();
-                self.report.look(place.applied_index);
+            if polled_at.elapsed() >= POLL_INTERVAL {
+                check_checkpoint(&self.shared, &place).await?;
+                polled_at = Instant::now();
+                self.report.include_idle_entries(place.applied_index);
             }
             if is_root_due {
                 roots.sign(&self.shared, &place, &self.status).await;
@@ -283,7 +283,7 @@ impl PartitionWriter {
     /// position last reported to the grid.
     fn compare_fence(&mut self, index: u64) {
         let client = &self.shared.client;
-        let told = client.pumped_index(self.partition).unwrap_or(0);
+        let reported_index = client.pumped_index(self.partition).unwrap_or(0);
         let is_all = client.applied_index(self.partition) == Some(index);
         let left_at = self.confirmed_index.replace(index);
         let mut name = "";
@@ -294,7 +294,7 @@ impl PartitionWriter {
                 status.oldest_unwritten_at_ms = None;
             }
             status.opened(is_all);
-            name = status.fence.count(index, left_at, told);
+            name = status.fence.count(index, left_at, reported_index);
         });
         let label = self.partition.to_string();
         metrics::counter!("pump_fence_total", "partition" => label, "outcome" => name).increment(1);
@@ -302,8 +302,8 @@ impl PartitionWriter {
             tracing::warn!(
                 partition = self.partition.0,
                 index,
-                told,
-                "the database is behind where it was; what it lacks is written again"
+                told = reported_index,
+                "the database is behind where it was; the missing changes are written again"
             );
         }
     }
@@ -328,10 +328,10 @@ impl PartitionWriter {
     async fn await_schema(&self) -> Result<(), SchemaError> {
         let mut making = std::pin::pin!(self.shared.make_schema());
         loop {
-            if let Ok(made) = tokio::time::timeout(SCHEMA_PATIENCE, &mut making).await {
+            if let Ok(made) = tokio::time::timeout(SCHEMA_REPORT_AFTER, &mut making).await {
                 return made;
             }
-            if self.shared.makes_schema.load(Ordering::Relaxed) {
+            if self.shared.is_migrating.load(Ordering::Relaxed) {
                 let text = "the tables are brought up to date, which takes long where there are many changes";
                 self.fail(text, false, WriterErrorKind::Passing, None);
             }
@@ -406,8 +406,8 @@ impl PartitionWriter {
         while let Some((changes, new_index)) = runs.next_run() {
             let mut lease = acquire(&shared).await?;
             let started = Instant::now();
-            let passage = shared.passage(runs.last_hash());
-            let write = place.write(&mut lease, &changes, new_index, &passage);
+            let archiver = shared.log_archiver(runs.last_hash());
+            let write = place.write(&mut lease, &changes, new_index, &archiver);
             let write = tokio::time::timeout(WRITE_WAIT, write);
             let ahead_max = shared.settings.batch_changes_max;
             let (written, read) = read_while(write, reader, &mut ahead, ahead_max).await;
@@ -485,7 +485,7 @@ impl PartitionWriter {
             status.checkpoint_index = Some(index);
             status.dead_lettered += written.dead_lettered;
             status.dead_lettered_in_all = written.dead_lettered_in_all;
-            status.troubled_no_more();
+            status.clear_error();
         });
     }
 
@@ -493,14 +493,14 @@ impl PartitionWriter {
         &self,
         error: &str,
         stuck: bool,
-        trouble: WriterErrorKind,
+        error_kind: WriterErrorKind,
         access: Option<AccessError>,
     ) {
         self.status.send_modify(|status| {
             status.paused = false;
             status.filling = false;
             status.last_error = Some(error.to_owned());
-            status.trouble = Some(trouble);
+            status.trouble = Some(error_kind);
             status.access = access;
             status.stuck = stuck;
         });
@@ -517,10 +517,10 @@ async fn rest(
 ) -> Result<(), WriterFailure> {
     let until = Instant::now() + time;
     while Instant::now() < until && !is_over() {
-        let look_again_at = until.min(Instant::now() + REST_LOOK_INTERVAL);
+        let next_poll_at = until.min(Instant::now() + REST_POLL_INTERVAL);
         tokio::select! {
             _ = stop.wait_for(|stop| *stop) => return Ok(()),
-            () = tokio::time::sleep_until(look_again_at.into()) => {}
+            () = tokio::time::sleep_until(next_poll_at.into()) => {}
             slice = reader.next(), if ahead.changes < ahead_max => ahead.add(slice?),
         }
     }

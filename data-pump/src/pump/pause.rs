@@ -9,7 +9,7 @@ use grid::Leadership;
 use grid_core::PartitionId;
 use tokio::sync::watch;
 
-use super::checkpoint_poll::LOOK_WAIT;
+use super::checkpoint_poll::POLL_TIMEOUT;
 use super::error::{End, WriteError, WriterFailure};
 use super::shared::{Shared, acquire};
 use super::status::WriterStatus;
@@ -17,7 +17,7 @@ use super::transaction::is_paused;
 use crate::database::within;
 
 /// How often a paused writer checks whether it was resumed.
-const LOOK_INTERVAL: Duration = Duration::from_secs(1);
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Waits until an operator resumes the partition, this node loses leadership, or the pump stops.
 pub(super) async fn wait_while_paused(
@@ -31,7 +31,7 @@ pub(super) async fn wait_while_paused(
     tracing::info!(partition = partition.0, "the pump is paused");
     status.send_modify(|status| {
         status.paused = true;
-        status.troubled_no_more();
+        status.clear_error();
     });
     loop {
         tokio::select! {
@@ -39,10 +39,10 @@ pub(super) async fn wait_while_paused(
             led = leadership.wait_for(|now| !now.is_local || now.term != term) => {
                 return Ok(if led.is_ok() { End::NotLeader } else { End::Stopped });
             }
-            () = tokio::time::sleep(LOOK_INTERVAL) => {}
+            () = tokio::time::sleep(POLL_INTERVAL) => {}
         }
         let mut lease = acquire(shared).await?;
-        match within(LOOK_WAIT, is_paused(&mut lease, partition.0)).await {
+        match within(POLL_TIMEOUT, is_paused(&mut lease, partition.0)).await {
             Ok(true) => lease.release().await,
             Ok(false) => {
                 lease.release().await;

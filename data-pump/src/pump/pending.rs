@@ -167,14 +167,14 @@ mod tests {
     }
 
     #[test]
-    fn what_is_written_already_is_left_out() {
+    fn entries_that_are_already_written_are_skipped() {
         let mut pending = Pending::new(3);
         pending.add(slice(&[(3, 1), (4, 1)], 4));
         assert_eq!(cut(&pending, 3, 10), [(vec![4], 4)]);
     }
 
     #[test]
-    fn what_is_beyond_an_index_is_forgotten() {
+    fn a_cut_discards_the_entries_after_its_index() {
         let mut pending = Pending::new(0);
         pending.add(slice(&[(1, 2), (4, 2)], 4));
         pending.add(slice(&[(6, 1), (9, 1)], 10));

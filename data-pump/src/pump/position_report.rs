@@ -26,7 +26,7 @@ const REPORT_WAIT: Duration = Duration::from_secs(5);
 pub(super) struct Report {
     /// The last written index that has changes.
     pub(super) reportable_index: u64,
-    told: Arc<AtomicU64>,
+    reported_index: Arc<AtomicU64>,
     at: Option<Instant>,
     /// The start of the current period without reports. It uses the wall clock, as log retention does.
     last: Option<SystemTime>,
@@ -38,11 +38,11 @@ impl Report {
     /// The number of written entries that have not been reported.
     pub(super) fn unreported(&self) -> u64 {
         self.reportable_index
-            .saturating_sub(self.told.load(Ordering::Relaxed))
+            .saturating_sub(self.reported_index.load(Ordering::Relaxed))
     }
 
     /// Makes entries without changes reportable if no report was sent for `QUIET_INTERVAL`.
-    pub(super) fn look(&mut self, written_index: u64) {
+    pub(super) fn include_idle_entries(&mut self, written_index: u64) {
         let now = SystemTime::now();
         let last = *self.last.get_or_insert(now);
         let is_over = now
@@ -69,15 +69,15 @@ impl Report {
         self.last = Some(SystemTime::now());
         let client = client.clone();
         let index = self.reportable_index;
-        let told = Arc::clone(&self.told);
+        let reported_index = Arc::clone(&self.reported_index);
         self.under_way = Some(tokio::spawn(async move {
             let deadline = Instant::now() + REPORT_WAIT;
             match client.record_pumped(partition, index, deadline).await {
                 Ok(()) => {
-                    told.fetch_max(index, Ordering::Relaxed);
+                    reported_index.fetch_max(index, Ordering::Relaxed);
                 }
                 Err(error) => {
-                    tracing::debug!(partition = partition.0, %error, "the grid was not told");
+                    tracing::debug!(partition = partition.0, %error, "cannot report the database's position to the grid");
                 }
             }
         }));

@@ -5,7 +5,7 @@
 //! changes. The partition's pump waits meanwhile, then continues from the same position. Readers see either the old rows or the
 //! new ones. If changes are missing, only a refill from the grid's memory helps (see `refill`).
 
-use async_recursion::async_recursion as boxed;
+use async_recursion::async_recursion;
 use grid_core::Timestamp;
 use processing_unit::Change;
 use serde::Serialize;
@@ -58,7 +58,7 @@ impl PumpOperator {
     /// # Errors
     /// [`OperatorError::Database`], [`OperatorError::Incomplete`] or [`OperatorError::Unreadable`]. The transaction is then
     /// rolled back.
-    #[boxed]
+    #[async_recursion]
     pub async fn remake(
         &mut self,
         kind: EntityKind,

@@ -14,7 +14,7 @@ use super::connections::{ACQUIRE_WAIT, Connections, Lease, WRITE_WAIT};
 use super::error::WriteError;
 use super::pacing::NodeBacklog;
 use super::pack_copies::Copies;
-use crate::archive::{DrainedPlaces, Passage, Seal};
+use crate::archive::{DrainedPlaces, LogArchiver, Seal};
 use crate::audit::AuditKey;
 use crate::database::within;
 use crate::schema::months::make_first_months;
@@ -29,7 +29,7 @@ pub(super) struct Shared {
     /// Whether tables and views exist. The lock is held during a migration, which may take hours.
     pub(super) is_schema_ready: Mutex<bool>,
     /// Whether a migration is currently running.
-    pub(super) makes_schema: AtomicBool,
+    pub(super) is_migrating: AtomicBool,
     /// Whether writers throttle themselves while client latency is high.
     pub(super) steps_back: bool,
     /// Counts the changes that writers buffer while they rest.
@@ -87,7 +87,7 @@ impl Shared {
             made = self.make_schema_over(&mut lease) => made,
             error = self.connections.silence(session) => Err(error.into()),
         };
-        self.makes_schema.store(false, Ordering::Relaxed);
+        self.is_migrating.store(false, Ordering::Relaxed);
         match made {
             Ok(()) => lease.release().await,
             // The session may still hold the migration lock.
@@ -104,10 +104,10 @@ impl Shared {
 
     async fn make_schema_over(&self, lease: &mut Lease<'_>) -> Result<(), SchemaError> {
         self.connections.refuse_pooler(lease).await?;
-        self.makes_schema.store(true, Ordering::Relaxed);
+        self.is_migrating.store(true, Ordering::Relaxed);
         schema::migrate(lease).await?;
         if let Err(error) = make_first_months(lease).await {
-            tracing::warn!(%error, "the months of changes are made later");
+            tracing::warn!(%error, "cannot create the monthly tables, and will retry");
         }
         Ok(())
     }
@@ -126,11 +126,11 @@ impl Shared {
     }
 
     /// The log archiving step of a transaction. It does nothing if archiving is off.
-    pub(super) fn passage(&self, hash: Option<(u64, StateHash)>) -> Passage<'_> {
+    pub(super) fn log_archiver(&self, hash: Option<(u64, StateHash)>) -> LogArchiver<'_> {
         if self.settings.archive {
-            Passage::new(&self.client, &self.seal, hash)
+            LogArchiver::new(&self.client, &self.seal, hash)
         } else {
-            Passage::NONE
+            LogArchiver::NONE
         }
     }
 }

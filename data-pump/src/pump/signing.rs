@@ -89,7 +89,11 @@ impl RootSchedule {
             }
             Ok(Err(SignError::Tampered(text))) => {
                 lease.release().await;
-                tracing::error!(partition = place.partition, text, "facts are not signed");
+                tracing::error!(
+                    partition = place.partition,
+                    text,
+                    "cannot sign the audit trail"
+                );
                 status.send_modify(|status| status.audit_trouble = Some(text));
             }
             Ok(Err(SignError::Database(error))) => {

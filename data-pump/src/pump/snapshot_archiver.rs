@@ -24,7 +24,7 @@ use crate::archive::{Target, keys_used};
 use crate::database::within;
 
 /// How often the task checks whether a snapshot is due.
-const LOOK_INTERVAL: Duration = Duration::from_secs(5);
+const POLL_INTERVAL: Duration = Duration::from_secs(5);
 /// How often the task deletes expired data.
 const PRUNE_INTERVAL: Duration = Duration::from_secs(60);
 /// A snapshot is also due after this many blocks of any size, because a restore reads them one by one.
@@ -64,7 +64,7 @@ pub(super) async fn run(shared: Arc<Shared>) {
     loop {
         tokio::select! {
             _ = stop.wait_for(|stop| *stop) => return,
-            () = tokio::time::sleep(LOOK_INTERVAL) => {}
+            () = tokio::time::sleep(POLL_INTERVAL) => {}
         }
         let prunes = pruned_at.elapsed() >= PRUNE_INTERVAL;
         if prunes {
@@ -76,7 +76,7 @@ pub(super) async fn run(shared: Arc<Shared>) {
                 _ = stop.wait_for(|stop| *stop) => return,
                 done = turn(&shared, partition, prunes, &mut readable) => {
                     if let Err(error) = done {
-                        tracing::debug!(%partition, %error, "the archive's next turn tries again");
+                        tracing::debug!(%partition, %error, "cannot archive or prune snapshots, and will retry");
                     }
                 }
             }

@@ -56,8 +56,13 @@ pub struct FenceOutcomes {
 impl FenceOutcomes {
     /// Counts an open that found the checkpoint at `index`. `left_at` is this writer's last position, and `told` is the position
     /// last reported to the grid. Returns the outcome's name.
-    pub(super) fn count(&mut self, index: u64, left_at: Option<u64>, told: u64) -> &'static str {
-        let (count, name) = if index < left_at.unwrap_or(0).max(told) {
+    pub(super) fn count(
+        &mut self,
+        index: u64,
+        left_at: Option<u64>,
+        reported_index: u64,
+    ) -> &'static str {
+        let (count, name) = if index < left_at.unwrap_or(0).max(reported_index) {
             (&mut self.behind, "behind")
         } else if left_at.is_some_and(|left_at| index > left_at) {
             (&mut self.ahead, "ahead")
@@ -170,11 +175,11 @@ impl WriterStatus {
             Some(WriterErrorKind::DatabaseUnreachable | WriterErrorKind::Passing)
         );
         if is_over || self.access.is_some() || has_everything {
-            self.troubled_no_more();
+            self.clear_error();
         }
     }
 
-    pub(super) fn troubled_no_more(&mut self) {
+    pub(super) fn clear_error(&mut self) {
         self.last_error = None;
         self.trouble = None;
         self.access = None;
@@ -210,7 +215,7 @@ mod tests {
     #[test]
     fn the_database_is_where_it_was_or_ahead_or_behind() {
         let mut fence = FenceOutcomes::default();
-        for (index, left_at, told, name) in [
+        for (index, left_at, reported_index, name) in [
             (0, None, 0, "equal"),
             (120, None, 100, "equal"),
             (120, Some(120), 100, "equal"),
@@ -218,14 +223,14 @@ mod tests {
             (110, Some(120), 100, "behind"),
             (90, None, 100, "behind"),
         ] {
-            assert_eq!(fence.count(index, left_at, told), name, "{index}");
+            assert_eq!(fence.count(index, left_at, reported_index), name, "{index}");
         }
         let counts = (fence.equal, fence.ahead, fence.behind);
         assert_eq!(counts, (3, 1, 2));
     }
 
     #[test]
-    fn a_database_that_answers_again_is_no_trouble_any_more() {
+    fn a_successful_open_clears_the_errors_that_it_disproves() {
         let troubled = |trouble| WriterStatus {
             last_error: Some("in its own words".to_owned()),
             trouble: Some(trouble),
@@ -242,7 +247,7 @@ mod tests {
     }
 
     #[test]
-    fn a_writer_says_what_it_does() {
+    fn a_writers_state_follows_from_its_status() {
         let mut writer = WriterStatus::new(PartitionId(0));
         assert_eq!(writer.state(), WriterState::NotLeading);
         writer.active = true;

@@ -57,7 +57,7 @@ impl Trail {
 
     /// The block of a transaction's changes.
     pub(super) fn next(&self, partition: i32, changes: &[ChangeRow]) -> Link {
-        let facts = changes.iter().map(|row| AuditedChange {
+        let audited = changes.iter().map(|row| AuditedChange {
             partition,
             log_index: row.log_index,
             seq: row.seq,
@@ -66,7 +66,7 @@ impl Trail {
             entity: row.entity,
             payload: &row.payload,
         });
-        self.link(Block::of(&self.head, partition, facts))
+        self.link(Block::of(&self.head, partition, audited))
     }
 
     /// The block that records a gap: the changes after `after_index`, up to and including `upto_index`, are missing.

@@ -17,11 +17,11 @@ use sqlx::postgres::PgRow;
 use sqlx::{Connection, FromRow, PgConnection, PgTransaction, Row};
 use uuid::Uuid;
 
-use super::claim::{claim, refuse_foreign};
+use super::claim::{check_owner, claim};
 use super::dead_letter_tracker::DeadLettering;
 use super::error::WriteError;
 use super::trail::{Link, StoredTrail, Trail};
-use crate::archive::Passage;
+use crate::archive::LogArchiver;
 use crate::columns::{log_index, partition_number};
 use crate::database::{Verdict, judge};
 use crate::projections::planner::{PlacedChange, plan};
@@ -113,7 +113,7 @@ impl WritePosition {
                 trail: Trail::open(grid_id, partition_number(partition), &opened.trail),
             });
         }
-        refuse_foreign(connection, grid_id).await?;
+        check_owner(connection, grid_id).await?;
         let epoch = sqlx::query_scalar("SELECT epoch FROM pump_checkpoint WHERE partition = $1")
             .bind(partition_number(partition))
             .fetch_one(connection)
@@ -128,7 +128,7 @@ impl WritePosition {
         connection: &mut PgConnection,
         changes: &[PlacedChange<'_>],
         new_index: u64,
-        passage: &Passage<'_>,
+        archiver: &LogArchiver<'_>,
     ) -> Result<WriteOutcome, WriteError> {
         let mut written = WriteOutcome::default();
         let mut rows = plan(changes);
@@ -137,7 +137,7 @@ impl WritePosition {
             .next(partition_number(self.partition), &rows.changes);
         let mut transaction = connection.begin().await?;
         let mut dead_lettering = self
-            .fence(&mut transaction, changes, new_index, &link, passage)
+            .fence(&mut transaction, changes, new_index, &link, archiver)
             .await?;
         let (free, behind) = dead_lettering.split(changes);
         if !behind.is_empty() {
@@ -157,7 +157,7 @@ impl WritePosition {
             Err(error) if judge(&error) == Verdict::DeadLetter => {
                 transaction.rollback().await?;
                 written = self
-                    .write_carefully(connection, changes, new_index, &link, passage)
+                    .write_by_bisection(connection, changes, new_index, &link, archiver)
                     .await?;
             }
             Err(error) => return Err(WriteError::of(error)),
@@ -169,19 +169,19 @@ impl WritePosition {
 
     /// The slow path for a batch that the database rejected. Bisects the batch until each rejected change is isolated, then
     /// dead-letters it together with its entity's later changes.
-    async fn write_carefully(
+    async fn write_by_bisection(
         &self,
         connection: &mut PgConnection,
         changes: &[PlacedChange<'_>],
         new_index: u64,
         link: &Link,
-        passage: &Passage<'_>,
+        archiver: &LogArchiver<'_>,
     ) -> Result<WriteOutcome, WriteError> {
         let partition = partition_number(self.partition);
         let mut written = WriteOutcome::default();
         let mut transaction = connection.begin().await?;
         let mut dead_lettering = self
-            .fence(&mut transaction, changes, new_index, link, passage)
+            .fence(&mut transaction, changes, new_index, link, archiver)
             .await?;
         let mut parts = vec![changes.to_vec()];
         while let Some(part) = parts.pop() {
@@ -228,11 +228,11 @@ impl WritePosition {
         changes: &[PlacedChange<'_>],
         new_index: u64,
         link: &Link,
-        passage: &Passage<'_>,
+        archiver: &LogArchiver<'_>,
     ) -> Result<DeadLettering, WriteError> {
         let dead_lettered = self.move_checkpoint(transaction, new_index, link).await?;
         let partition = PartitionId(self.partition);
-        passage
+        archiver
             .archive(transaction, partition, self.applied_index, new_index)
             .await
             .map_err(WriteError::of)?;
@@ -268,13 +268,13 @@ impl WritePosition {
             .map_err(WriteError::of)?;
         match moved {
             Some(dead_lettered) => Ok(u64::try_from(dead_lettered).unwrap_or(0)),
-            None => Err(not_moved(connection, self.partition).await),
+            None => Err(fence_error(connection, self.partition).await),
         }
     }
 }
 
 /// Determines why the checkpoint update matched no row.
-pub(super) async fn not_moved(connection: &mut PgConnection, partition: u32) -> WriteError {
+pub(super) async fn fence_error(connection: &mut PgConnection, partition: u32) -> WriteError {
     match is_paused(connection, partition).await {
         Ok(true) => WriteError::Paused { partition },
         Ok(false) => WriteError::CheckpointMoved { partition },

@@ -50,7 +50,7 @@ pub(super) async fn run(shared: Arc<Shared>) {
             let is_done = shared.has_schema()
                 && reconcile(&shared, &mut logged)
                     .await
-                    .inspect_err(|error| tracing::debug!(%error, "the SQL views wait"))
+                    .inspect_err(|error| tracing::debug!(%error, "cannot update the SQL views, and will retry"))
                     .unwrap_or(false);
             (pause, retry_pause) = match is_done {
                 true => (CHECK_INTERVAL, FIRST_RETRY_PAUSE),

@@ -125,7 +125,7 @@ pub const REPORTS: &[Report] = &[
         ..plain!("revenue_by_price")
     },
     Report {
-        description: "what became of holds, and how long buyers took to pay",
+        description: "outcomes of holds, and how long buyers took to pay",
         by_event: true,
         chart: Some(Chart::Bars {
             labels: &["event"],
@@ -146,19 +146,19 @@ pub const REPORTS: &[Report] = &[
         ..plain!("seat_occupancy")
     },
     Report {
-        description: "who bought what, when, for how much, with which payment; latest first",
+        description: "every purchase with its buyer, time, amount and payment; latest first",
         by_event: true,
         time_column: Some("sold_at"),
         ..plain!("purchase_log")
     },
     Report {
-        description: "what was sold at the counter, by day, cashier and way of paying; latest first",
+        description: "counter sales by day, cashier and payment method; latest first",
         by_event: true,
         time_column: Some("day"),
         ..plain!("counter_sales")
     },
     Report {
-        description: "what of every event's money is its host's, after refunds, fees and commission",
+        description: "the host's share of every event's revenue, after refunds, fees and commission",
         by_event: true,
         time_column: Some("starts_at"),
         ..plain!("host_settlements")
@@ -170,7 +170,7 @@ pub const REPORTS: &[Report] = &[
         ..plain!("ticket_tax")
     },
     Report {
-        description: "every try to hold, buy, give back or pass on, refused ones too, with its network address",
+        description: "every attempt to hold, buy, return or transfer, rejected ones too, with its network address",
         by_event: true,
         time_column: Some("at"),
         ..plain!("purchase_attempts")
@@ -214,7 +214,7 @@ pub const REPORTS: &[Report] = &[
         ..plain!("bids_by_minute")
     },
     Report {
-        description: "what every bidder bid, won and lost, the busiest first",
+        description: "every bidder's bids, wins and losses, the busiest first",
         time_column: Some("last_bid_at"),
         ..plain!("bidder_activity")
     },
@@ -238,7 +238,7 @@ pub const REPORTS: &[Report] = &[
         ..plain!("sale_results")
     },
     Report {
-        description: "what every seller's lots brought, by sale",
+        description: "the proceeds of every seller's lots, by sale",
         by_sale: true,
         ..plain!("seller_accounts")
     },
@@ -276,16 +276,16 @@ pub const REPORTS: &[Report] = &[
         ..plain!("waiting_room_minutes")
     },
     Report {
-        description: "what every person has in their wallets, the most first",
+        description: "every user's wallet balances, the largest first",
         ..plain!("wallet_balances")
     },
     Report {
-        description: "what moved in wallets, by day and reason; latest first",
+        description: "wallet turnover by day and reason; latest first",
         time_column: Some("day"),
         ..plain!("wallet_turnover")
     },
     Report {
-        description: "what every account of the books has; together zero in each currency",
+        description: "the balance of every ledger account; the sum is zero in each currency",
         ..plain!("trial_balance")
     },
     Report {
@@ -295,7 +295,7 @@ pub const REPORTS: &[Report] = &[
         ..plain!("broken_transfers")
     },
     Report {
-        description: "what came of the requests to desks of the house, by day; latest first",
+        description: "outcomes of support requests, by day; latest first",
         time_column: Some("day"),
         chart: Some(Chart::Bars {
             labels: &["day"],
@@ -306,12 +306,12 @@ pub const REPORTS: &[Report] = &[
         ..plain!("desk_by_day")
     },
     Report {
-        description: "who had how many requests at desks of the house, by day; latest first",
+        description: "support requests per staff member, by day; latest first",
         time_column: Some("day"),
         ..plain!("desk_by_person")
     },
     Report {
-        description: "how requests were served against what is promised, by day and kind; latest first",
+        description: "availability and latency against their objectives, by day and kind; latest first",
         time_column: Some("day"),
         chart: Some(Chart::Bars {
             labels: &["day", "kind"],

@@ -1,6 +1,6 @@
 //! Exports all data that the tables hold about one user, for a data access request.
 
-use async_recursion::async_recursion as boxed;
+use async_recursion::async_recursion;
 use serde_json::{Map, Value};
 use sqlx::{AssertSqlSafe, Connection, Executor, Row, SqlSafeStr};
 use uuid::Uuid;
@@ -100,7 +100,7 @@ const PARTS: [(&str, &str); 33] = [
 ///
 /// # Errors
 /// [`ReportError::Database`] if the database is unreachable or rejects a query.
-#[boxed]
+#[async_recursion]
 pub async fn of_person(url: &str, user: Uuid) -> Result<Map<String, Value>, ReportError> {
     let mut connection = connect(url).await?;
     let mut parts = Map::new();

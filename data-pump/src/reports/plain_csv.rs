@@ -120,7 +120,7 @@ mod tests {
     }
 
     #[test]
-    fn everything_else_stays_to_the_byte() {
+    fn fields_that_are_not_formulas_stay_unchanged() {
         for csv in [
             "a,b\n-5.00,+3\n,\n",
             "\"say \"\"hi\"\", then\",2026-01-31 19:00:00+00,1=1\n",

@@ -6,7 +6,7 @@
 use std::fmt::Write as _;
 use std::io;
 
-use async_recursion::async_recursion as boxed;
+use async_recursion::async_recursion;
 use futures_util::TryStreamExt;
 use sqlx::{
     AssertSqlSafe, Column, Connection, Executor, PgConnection, Row, SqlSafeStr, Statement,
@@ -152,7 +152,7 @@ fn takes(report: &Report) -> String {
         .filter_map(|(is_taken, name)| is_taken.then_some(*name))
         .collect();
     if taken.is_empty() {
-        "it is one whole".to_owned()
+        "it has no filters".to_owned()
     } else {
         format!("it takes {}", taken.join(" and "))
     }
@@ -254,7 +254,7 @@ fn unreadable(report: &Report, error: sqlx::Error) -> ReportError {
 ///
 /// # Errors
 /// See [`ReportError`].
-#[boxed]
+#[async_recursion]
 pub async fn run(
     database_url: &str,
     name: &str,
@@ -322,7 +322,7 @@ async fn read(
 ///
 /// # Errors
 /// See [`ReportError`].
-#[boxed]
+#[async_recursion]
 pub async fn write_csv(
     database_url: &str,
     name: &str,
@@ -371,7 +371,7 @@ mod tests {
     }
 
     #[test]
-    fn what_a_report_does_not_take_is_refused_with_what_it_takes() {
+    fn an_unsupported_filter_is_rejected_with_the_supported_ones() {
         let by_auction = Selection {
             auction_id: Some(Uuid::from_u128(1)),
             ..Selection::default()
@@ -386,7 +386,7 @@ mod tests {
         );
         assert_eq!(
             refused("pump_lag", &by_auction),
-            "the report `pump_lag` cannot be narrowed by an auction: it is one whole"
+            "the report `pump_lag` cannot be narrowed by an auction: it has no filters"
         );
         let since = Selection {
             since_ms: Some(1),

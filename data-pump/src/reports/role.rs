@@ -12,7 +12,7 @@ pub const REPORT_ROLE: &str = "grid_report";
 
 const INSUFFICIENT_PRIVILEGE: &str = "42501";
 /// SQLSTATEs returned when another start has created the role concurrently.
-const MADE_MEANWHILE: [&str; 2] = ["42710", "23505"];
+const CREATED_CONCURRENTLY: [&str; 2] = ["42710", "23505"];
 
 /// Status of the report role after a start.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -56,7 +56,7 @@ pub(crate) async fn ensure_role(connection: &mut PgConnection) -> Result<bool, s
             attempt.rollback().await?;
             if code == INSUFFICIENT_PRIVILEGE {
                 Ok(false)
-            } else if MADE_MEANWHILE.contains(&code.as_str()) {
+            } else if CREATED_CONCURRENTLY.contains(&code.as_str()) {
                 Ok(true)
             } else {
                 Err(sqlx::Error::Database(error))

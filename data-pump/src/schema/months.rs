@@ -38,10 +38,10 @@ pub(crate) struct MonthChanges {
 /// Creates the first monthly tables, unless `changes_default` already has rows. Moving those could exceed a partition writer's
 /// startup timeout, so it is left to the next maintenance run.
 pub(crate) async fn make_first_months(connection: &mut PgConnection) -> Result<(), sqlx::Error> {
-    let do_facts_wait: bool = sqlx::query_scalar("SELECT EXISTS (SELECT FROM changes_default)")
+    let has_default_rows: bool = sqlx::query_scalar("SELECT EXISTS (SELECT FROM changes_default)")
         .fetch_one(&mut *connection)
         .await?;
-    if !do_facts_wait {
+    if !has_default_rows {
         make_months(connection).await?;
     }
     Ok(())
@@ -84,17 +84,17 @@ async fn make_months(connection: &mut PgConnection) -> Result<u64, sqlx::Error> 
 }
 
 /// Creates the upcoming months, and drops those that ended at least `retention_days` ago. Zero keeps all months.
-pub(crate) async fn look_once(
+pub(crate) async fn maintain_months(
     connection: &mut PgConnection,
     retention_days: u32,
     key: Option<&AuditKey>,
 ) -> Result<MonthChanges, CutError> {
-    let mut kept = MonthChanges {
+    let mut months = MonthChanges {
         made: make_months(connection).await?,
         ..MonthChanges::default()
     };
     if retention_days == 0 {
-        return Ok(kept);
+        return Ok(months);
     }
 
     let mut transaction = connection.begin().await?;
@@ -109,7 +109,7 @@ pub(crate) async fn look_once(
     .fetch_all(&mut *transaction)
     .await?;
     let Some((_, dropped_before_ms)) = old.last() else {
-        return Ok(kept);
+        return Ok(months);
     };
     cut_before(&mut transaction, *dropped_before_ms, key).await?;
     // Safe to interpolate: the names come from the database's catalog.
@@ -120,6 +120,6 @@ pub(crate) async fn look_once(
         .execute(&mut *transaction)
         .await?;
     transaction.commit().await?;
-    kept.dropped = old.into_iter().map(|(name, _)| name).collect();
-    Ok(kept)
+    months.dropped = old.into_iter().map(|(name, _)| name).collect();
+    Ok(months)
 }

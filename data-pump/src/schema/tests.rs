@@ -93,7 +93,7 @@ async fn a_newer_builds_database_is_left_alone() {
 }
 
 #[tokio::test]
-async fn a_lock_that_a_client_left_behind_keeps_nobody_out() {
+async fn an_abandoned_migration_lock_does_not_block_a_start() {
     let Some(database) = TestDatabase::start_empty().await else {
         return;
     };

@@ -10,10 +10,10 @@ use crc::{CRC_32_ISO_HDLC, Crc};
 use sqlx::PgConnection;
 
 /// Interval between attempts to take the lock.
-const LOOK_PAUSE: Duration = Duration::from_millis(200);
+const RETRY_INTERVAL: Duration = Duration::from_millis(200);
 /// A lock holder that is idle in this many consecutive polls is terminated. Between two migrations it is idle for only a
 /// millisecond.
-const IDLE_LOOKS_MAX: u32 = 10;
+const IDLE_POLLS_MAX: u32 = 10;
 /// sqlx multiplies the checksum of the database's name by this factor to get the lock key.
 const LOCK_FACTOR: i64 = 0x3d32_ad9e;
 
@@ -35,7 +35,7 @@ pub(super) async fn take(connection: &mut PgConnection) -> Result<MigrationLock,
         .fetch_one(&mut *connection)
         .await?;
     let lock = lock_of(&database);
-    let mut idle_looks = 0;
+    let mut idle_polls = 0;
     loop {
         let is_ours: bool = sqlx::query_scalar("SELECT pg_try_advisory_lock($1)")
             .bind(lock)
@@ -48,31 +48,31 @@ pub(super) async fn take(connection: &mut PgConnection) -> Result<MigrationLock,
             .bind(lock)
             .fetch_optional(&mut *connection)
             .await?;
-        idle_looks = match idle {
-            Some(_) => idle_looks + 1,
+        idle_polls = match idle {
+            Some(_) => idle_polls + 1,
             None => 0,
         };
         if let Some(holder) = idle
-            && idle_looks >= IDLE_LOOKS_MAX
+            && idle_polls >= IDLE_POLLS_MAX
         {
-            idle_looks = 0;
+            idle_polls = 0;
             end_session(connection, holder).await;
         }
-        tokio::time::sleep(LOOK_PAUSE).await;
+        tokio::time::sleep(RETRY_INTERVAL).await;
     }
 }
 
 async fn end_session(connection: &mut PgConnection, process: i32) {
     tracing::warn!(
         process,
-        "a session that does nothing keeps the tables from being brought up to date; it is ended"
+        "terminating an idle session that holds the migration lock"
     );
     let ended = sqlx::query("SELECT pg_terminate_backend($1)")
         .bind(process)
         .execute(connection)
         .await;
     if let Err(error) = ended {
-        tracing::warn!(%error, "it could not be ended; have an administrator do it");
+        tracing::warn!(%error, "cannot terminate the session that holds the migration lock; have an administrator do it");
     }
 }
 

@@ -8,9 +8,9 @@
 
 use std::collections::BTreeMap;
 
-use async_recursion::async_recursion as boxed;
+use async_recursion::async_recursion;
 use futures_util::TryStreamExt;
-use processing_unit::ticketing::box_office::{Change as Fact, SeatUse, SoldSeat};
+use processing_unit::ticketing::box_office::{Change as BoxOfficeChange, SeatUse, SoldSeat};
 use processing_unit::{Change, HoldId};
 use serde::Serialize;
 use uuid::Uuid;
@@ -61,7 +61,7 @@ enum Seat {
 /// Replays change events in log order.
 #[derive(Debug, Default)]
 struct Chain {
-    facts: SaleTotals,
+    totals: SaleTotals,
     /// Seats that are not free.
     seats: BTreeMap<u32, Seat>,
 }
@@ -82,22 +82,22 @@ impl Chain {
         if before == from {
             return;
         }
-        self.facts.contradictions += 1;
-        if self.facts.examples.len() < EXAMPLES_MAX {
+        self.totals.contradictions += 1;
+        if self.totals.examples.len() < EXAMPLES_MAX {
             let example = format!("{log_index}:{seq}: seat {seat} is {what}, and was {before:?}");
-            self.facts.examples.push(example);
+            self.totals.examples.push(example);
         }
     }
 
-    fn add(&mut self, place: (i64, i32), fact: &Fact) {
+    fn add(&mut self, place: (i64, i32), change: &BoxOfficeChange) {
         let held = |hold_id: &HoldId| Some(Seat::Held(hold_id.0));
         let sold = |ticket: &SoldSeat| Some(Seat::Sold(ticket.ticket_id.0));
-        match fact {
-            Fact::EventCreated { .. }
-            | Fact::HoldLengthened { .. }
-            | Fact::EventMoved { .. }
-            | Fact::EventEdited { .. } => {}
-            Fact::SeatsKept {
+        match change {
+            BoxOfficeChange::EventCreated { .. }
+            | BoxOfficeChange::HoldLengthened { .. }
+            | BoxOfficeChange::EventMoved { .. }
+            | BoxOfficeChange::EventEdited { .. } => {}
+            BoxOfficeChange::SeatsKept {
                 seats,
                 seat_use: SeatUse::OnSale,
                 ..
@@ -106,7 +106,7 @@ impl Chain {
                     self.step(place, (*seat, "put on sale"), Some(Seat::Kept), None);
                 }
             }
-            Fact::SeatsKept { seats, .. } => {
+            BoxOfficeChange::SeatsKept { seats, .. } => {
                 for seat in seats {
                     // A held-back seat may be taken out, and vice versa.
                     let from = self
@@ -117,29 +117,29 @@ impl Chain {
                     self.step(place, (*seat, "kept"), from, Some(Seat::Kept));
                 }
             }
-            Fact::SeatsHeld { hold_id, seats, .. } => {
-                self.facts.holds += 1;
+            BoxOfficeChange::SeatsHeld { hold_id, seats, .. } => {
+                self.totals.holds += 1;
                 for seat in seats {
                     self.step(place, (*seat, "held"), None, held(hold_id));
                 }
             }
-            Fact::SeatsReleased { hold_id, seats, .. } => {
-                self.facts.releases += 1;
+            BoxOfficeChange::SeatsReleased { hold_id, seats, .. } => {
+                self.totals.releases += 1;
                 for seat in seats {
                     self.step(place, (*seat, "let go"), held(hold_id), None);
                 }
             }
-            Fact::SeatsSold {
+            BoxOfficeChange::SeatsSold {
                 hold_id, tickets, ..
             } => {
-                self.facts.sales += 1;
-                self.facts.tickets += tickets.len() as u64;
+                self.totals.sales += 1;
+                self.totals.tickets += tickets.len() as u64;
                 for ticket in tickets {
                     self.step(place, (ticket.seat, "sold"), held(hold_id), sold(ticket));
                 }
             }
-            Fact::TicketsEnded { tickets, .. } => {
-                self.facts.ended += tickets.len() as u64;
+            BoxOfficeChange::TicketsEnded { tickets, .. } => {
+                self.totals.ended += tickets.len() as u64;
                 for ticket in tickets {
                     self.step(place, (ticket.seat, "given back"), sold(ticket), None);
                 }
@@ -157,8 +157,8 @@ impl Chain {
             };
             **row != expected
         });
-        self.facts.other_rows = other.count() as u64;
-        self.facts
+        self.totals.other_rows = other.count() as u64;
+        self.totals
     }
 }
 
@@ -179,7 +179,7 @@ impl Verifier {
     ///
     /// # Errors
     /// As [`Self::checkpoints`].
-    #[boxed]
+    #[async_recursion]
     pub async fn orders(&mut self, event_id: Uuid) -> Result<Vec<OrderRow>, sqlx::Error> {
         sqlx::query_as(
             "SELECT order_id, stage, total::text, refunded::text, good_tickets FROM orders WHERE event_id = $1",
@@ -194,7 +194,7 @@ impl Verifier {
     /// # Errors
     /// As [`Self::checkpoints`]. [`sqlx::Error::Decode`] if a change cannot be decoded, because it was edited or a newer build
     /// wrote it.
-    #[boxed]
+    #[async_recursion]
     pub async fn sale_totals(&mut self, event_id: Uuid) -> Result<SaleTotals, sqlx::Error> {
         let mut chain = Chain::default();
         {
@@ -210,8 +210,8 @@ impl Verifier {
             while let Some((log_index, seq, payload)) = rows.try_next().await? {
                 let change: Change = serde_json::from_str(&payload)
                     .map_err(|error| sqlx::Error::Decode(Box::new(error)))?;
-                if let Change::BoxOffice(fact) = &change {
-                    chain.add((log_index, seq), fact);
+                if let Change::BoxOffice(change) = &change {
+                    chain.add((log_index, seq), change);
                 }
             }
         }
@@ -223,7 +223,7 @@ impl Verifier {
     ///
     /// # Errors
     /// As [`Self::checkpoints`].
-    #[boxed]
+    #[async_recursion]
     pub async fn torn_entries(&mut self) -> Result<i64, sqlx::Error> {
         sqlx::query_scalar(
             "SELECT count(*) FROM (
@@ -246,7 +246,7 @@ impl Verifier {
     ///
     /// # Errors
     /// As [`Self::checkpoints`].
-    #[boxed]
+    #[async_recursion]
     pub async fn last_changes(&mut self) -> Result<Vec<(i32, i64)>, sqlx::Error> {
         sqlx::query_as("SELECT partition, max(log_index) FROM changes GROUP BY partition")
             .fetch_all(self.connected().await?)
@@ -257,7 +257,7 @@ impl Verifier {
     ///
     /// # Errors
     /// As [`Self::checkpoints`].
-    #[boxed]
+    #[async_recursion]
     pub async fn changes_after(&mut self, indexes: &[(i32, i64)]) -> Result<i64, sqlx::Error> {
         let (partitions, indexes): (Vec<i32>, Vec<i64>) = indexes.iter().copied().unzip();
         sqlx::query_scalar(
@@ -282,8 +282,8 @@ mod tests {
         Uuid::from_u128(number)
     }
 
-    fn held(hold: u128, seat: u32) -> Fact {
-        Fact::SeatsHeld {
+    fn held(hold: u128, seat: u32) -> BoxOfficeChange {
+        BoxOfficeChange::SeatsHeld {
             event_id: EventId(id(1)),
             hold_id: HoldId(id(hold)),
             buyer: UserId(id(2)),
@@ -292,8 +292,8 @@ mod tests {
         }
     }
 
-    fn released(hold: u128, seat: u32) -> Fact {
-        Fact::SeatsReleased {
+    fn released(hold: u128, seat: u32) -> BoxOfficeChange {
+        BoxOfficeChange::SeatsReleased {
             event_id: EventId(id(1)),
             hold_id: HoldId(id(hold)),
             buyer: UserId(id(2)),
@@ -302,8 +302,8 @@ mod tests {
         }
     }
 
-    fn sold(hold: u128, seat: u32) -> Fact {
-        Fact::SeatsSold {
+    fn sold(hold: u128, seat: u32) -> BoxOfficeChange {
+        BoxOfficeChange::SeatsSold {
             event_id: EventId(id(1)),
             hold_id: HoldId(id(hold)),
             buyer: UserId(id(2)),
@@ -318,33 +318,33 @@ mod tests {
         }
     }
 
-    fn check(facts: &[Fact], rows: &[u8]) -> SaleTotals {
+    fn check(changes: &[BoxOfficeChange], rows: &[u8]) -> SaleTotals {
         let mut chain = Chain::default();
-        for (place, fact) in (1..).zip(facts) {
-            chain.add((place, 0), fact);
+        for (place, change) in (1..).zip(changes) {
+            chain.add((place, 0), change);
         }
         chain.close(rows)
     }
 
     #[test]
     fn a_chain_that_can_have_happened_is_whole() {
-        let facts = [
+        let changes = [
             held(1, 0),
             released(1, 0),
             held(2, 0),
             sold(2, 0),
             held(3, 1),
         ];
-        let whole = check(&facts, b"sha");
+        let whole = check(&changes, b"sha");
         assert!(whole.is_whole(), "{whole:?}");
         let counts = (whole.holds, whole.releases, whole.sales, whole.tickets);
         assert_eq!(counts, (3, 1, 1, 1));
-        assert_eq!(check(&facts, b"sHa").other_rows, 1);
+        assert_eq!(check(&changes, b"sHa").other_rows, 1);
     }
 
     #[test]
     fn a_seat_is_sold_again_once_its_ticket_has_ended() {
-        let ended = Fact::TicketsEnded {
+        let ended = BoxOfficeChange::TicketsEnded {
             event_id: EventId(id(1)),
             hold_id: HoldId(id(1)),
             buyer: UserId(id(2)),
@@ -358,26 +358,26 @@ mod tests {
             end: box_office::TicketEnd::Returned,
             left: 0,
         };
-        let facts = [held(1, 0), sold(1, 0), ended, held(2, 0), sold(2, 0)];
-        let whole = check(&facts, b"s");
+        let changes = [held(1, 0), sold(1, 0), ended, held(2, 0), sold(2, 0)];
+        let whole = check(&changes, b"s");
         assert!(whole.is_whole() && whole.ended == 1, "{whole:?}");
-        let without = [&facts[..2], &facts[3..]].concat();
+        let without = [&changes[..2], &changes[3..]].concat();
         assert!(!check(&without, b"s").is_whole());
     }
 
     #[test]
-    fn a_fact_that_is_missing_doubled_or_misplaced_is_found() {
-        let facts = [held(1, 0), released(1, 0), held(2, 0), sold(2, 0)];
-        for place in 0..facts.len() {
-            let mut lacking = facts.to_vec();
+    fn a_missing_duplicated_or_misplaced_change_is_found() {
+        let changes = [held(1, 0), released(1, 0), held(2, 0), sold(2, 0)];
+        for place in 0..changes.len() {
+            let mut lacking = changes.to_vec();
             lacking.remove(place);
             assert!(!check(&lacking, b"s").is_whole(), "without {place}");
-            let mut doubled = facts.to_vec();
-            doubled.insert(place, facts[place].clone());
+            let mut doubled = changes.to_vec();
+            doubled.insert(place, changes[place].clone());
             assert!(!check(&doubled, b"s").is_whole(), "{place} twice");
         }
-        for place in 1..facts.len() {
-            let mut misplaced = facts.to_vec();
+        for place in 1..changes.len() {
+            let mut misplaced = changes.to_vec();
             misplaced.swap(place - 1, place);
             assert!(!check(&misplaced, b"s").is_whole(), "{place} too early");
         }

@@ -1,6 +1,6 @@
 //! Reconciles money: users' wallets against all postings, and each sale's postings against its invoices.
 
-use async_recursion::async_recursion as boxed;
+use async_recursion::async_recursion;
 use serde::Serialize;
 use uuid::Uuid;
 
@@ -41,7 +41,7 @@ impl Verifier {
     ///
     /// # Errors
     /// As [`Self::checkpoints`].
-    #[boxed]
+    #[async_recursion]
     pub async fn money(&mut self) -> Result<Vec<WrittenMoney>, sqlx::Error> {
         sqlx::query_as(
             "WITH booked AS (
@@ -69,7 +69,7 @@ impl Verifier {
     ///
     /// # Errors
     /// As [`Self::checkpoints`].
-    #[boxed]
+    #[async_recursion]
     pub async fn sales_off(&mut self, limit: i64) -> Result<Vec<SaleOff>, sqlx::Error> {
         sqlx::query_as(
             "SELECT sale_id, off || ' ' || currency AS off FROM report_sale_books WHERE off <> 0 LIMIT $1",
@@ -83,7 +83,7 @@ impl Verifier {
     ///
     /// # Errors
     /// As [`Self::checkpoints`].
-    #[boxed]
+    #[async_recursion]
     pub async fn has_gap(&mut self) -> Result<bool, sqlx::Error> {
         sqlx::query_scalar("SELECT EXISTS (SELECT FROM pump_checkpoint WHERE filled_index > 0)")
             .fetch_one(self.connected().await?)

@@ -2,7 +2,7 @@
 
 use std::borrow::Cow;
 
-use async_recursion::async_recursion as boxed;
+use async_recursion::async_recursion;
 use serde::Serialize;
 use uuid::Uuid;
 
@@ -110,7 +110,7 @@ impl Verifier {
     ///
     /// # Errors
     /// As [`Self::checkpoints`].
-    #[boxed]
+    #[async_recursion]
     pub async fn seats(&mut self, event_id: Uuid) -> Result<Vec<WrittenSeat>, sqlx::Error> {
         sqlx::query_as(
             "SELECT state, kept, section, label, price, buyer, hold_id FROM seats
@@ -125,7 +125,7 @@ impl Verifier {
     ///
     /// # Errors
     /// As [`Self::checkpoints`].
-    #[boxed]
+    #[async_recursion]
     pub async fn event(&mut self, event_id: Uuid) -> Result<Option<WrittenEvent>, sqlx::Error> {
         sqlx::query_as(
             "SELECT name, artist, venue, host, (extract(epoch FROM starts_at) * 1000)::bigint AS starts_ms,
@@ -142,7 +142,7 @@ impl Verifier {
     ///
     /// # Errors
     /// As [`Self::checkpoints`].
-    #[boxed]
+    #[async_recursion]
     pub async fn holds(&mut self, event_id: Uuid) -> Result<Vec<WrittenHold>, sqlx::Error> {
         sqlx::query_as(
             "SELECT hold_id, buyer, seats, payment_reference,
@@ -158,7 +158,7 @@ impl Verifier {
     ///
     /// # Errors
     /// As [`Self::checkpoints`].
-    #[boxed]
+    #[async_recursion]
     pub async fn item(&mut self, item_id: Uuid) -> Result<Option<WrittenItem>, sqlx::Error> {
         sqlx::query_as(
             "SELECT owner, name, description, category,
@@ -174,7 +174,7 @@ impl Verifier {
     ///
     /// # Errors
     /// As [`Self::checkpoints`].
-    #[boxed]
+    #[async_recursion]
     pub async fn bids(&mut self, auction_id: Uuid) -> Result<Vec<WrittenBid>, sqlx::Error> {
         sqlx::query_as(
             "SELECT bid_id, bidder, alias, amount, (extract(epoch FROM at) * 1000)::bigint AS at_ms, withdrawn

@@ -48,7 +48,7 @@ async fn controls(database: &Database) -> Vec<PartitionControl> {
 }
 
 async fn wait_until(what: &str, mut is_so: impl AsyncFnMut() -> bool) {
-    let deadline = Instant::now() + PATIENCE;
+    let deadline = Instant::now() + TIMEOUT;
     while !is_so().await {
         assert!(Instant::now() < deadline, "{what}");
         tokio::time::sleep(Duration::from_millis(20)).await;
@@ -71,7 +71,7 @@ async fn bid(client: &GridClient<Unit>, key: u128, command: auction::Command) ->
         command: Command::Auction(command),
     };
     let partition = client.layout().partition_of(entity);
-    let carried = client.execute(partition, request, Instant::now() + PATIENCE);
+    let carried = client.execute(partition, request, Instant::now() + TIMEOUT);
     match carried.await.expect("carried out").reply {
         Reply::Auction(Ok(reply)) => reply,
         other => panic!("{other:?}"),

@@ -4,19 +4,19 @@ use super::super::{BlockError, SealError};
 use super::*;
 
 #[tokio::test]
-async fn looking_through_names_every_part_that_is_not_as_it_was() {
+async fn the_integrity_check_reports_every_altered_or_missing_part() {
     let Some(mut archive) = Archive::with_log(60).await else {
         return;
     };
     archive.base(33).await;
-    let look = async |archive: &Archive, ticket_keys: &[u8]| {
+    let check = async |archive: &Archive, ticket_keys: &[u8]| {
         let mut reader = archive.reader_with(ticket_keys).await;
-        reader.look_through(PARTITION).await.expect("read")
+        reader.check_integrity(PARTITION).await.expect("read")
     };
-    let whole = look(&archive, &[7]).await;
+    let whole = check(&archive, &[7]).await;
     assert_eq!((whole.unopened, &*whole.damage), (0, [].as_slice()));
     assert!(whole.parts > 8, "blocks and a state: {whole:?}");
-    let closed = look(&archive, &[8]).await;
+    let closed = check(&archive, &[8]).await;
     assert_eq!(
         (closed.unopened, &*closed.damage),
         (whole.parts, [].as_slice())
@@ -34,7 +34,7 @@ async fn looking_through_names_every_part_that_is_not_as_it_was() {
     ] {
         archive.change(change).await;
     }
-    let damage = look(&archive, &[7]).await.damage;
+    let damage = check(&archive, &[7]).await.damage;
     let moved = "it was altered, cut off, or moved here from another place";
     let expected = [
         (10, format!("the block of entries 10 to 19: {moved}")),

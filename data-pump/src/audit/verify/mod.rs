@@ -14,7 +14,7 @@ use std::sync::Arc;
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-use async_recursion::async_recursion as boxed;
+use async_recursion::async_recursion;
 use grid_core::PartitionId;
 use serde::Serialize;
 use sqlx::{Connection, PgConnection};
@@ -51,7 +51,7 @@ pub enum AuditError {
     #[error("the archive of the log: {0}")]
     Archive(#[from] ArchiveError),
     /// A verification task panicked or was cancelled.
-    #[error("the verifying broke off: {0}")]
+    #[error("the verification was interrupted: {0}")]
     Stopped(#[from] tokio::task::JoinError),
 }
 
@@ -233,7 +233,7 @@ pub async fn verify(
     let mut partitions = std::mem::take(&mut *shared.reports());
     partitions.sort_by_key(|report| report.partition);
     if !shared.options.archive_keys.is_empty() {
-        look_through_archive(database_url, Arc::clone(&shared), &mut partitions).await?;
+        check_archive(database_url, Arc::clone(&shared), &mut partitions).await?;
     }
     let is_met = |hash: &Hash| {
         let mut met = partitions.iter().flat_map(|report| &report.met_hashes);
@@ -257,7 +257,7 @@ pub async fn verify(
 }
 
 /// Checks the log archive, and adds any damage to the reports as findings.
-async fn look_through_archive(
+async fn check_archive(
     database_url: &str,
     work: Arc<Work>,
     reports: &mut [PartitionReport],
@@ -275,10 +275,10 @@ async fn look_through_archive(
         reader.with_progress(move |bytes| (work.progress)(Progress::ArchiveBytes(bytes)));
     for report in reports {
         let partition = PartitionId(report.partition.unsigned_abs());
-        let look = reader.look_through(partition).await?;
-        (report.archived_parts, report.unopened_parts) = (look.parts, look.unopened);
+        let integrity = reader.check_integrity(partition).await?;
+        (report.archived_parts, report.unopened_parts) = (integrity.parts, integrity.unopened);
         let mut findings = Findings::default();
-        for (index, detail) in look.damage {
+        for (index, detail) in integrity.damage {
             let order = i64::try_from(index).unwrap_or(i64::MAX);
             findings.general(Fault::ArchiveDamaged, order, detail);
         }
@@ -384,7 +384,7 @@ async fn known_keys(connection: &mut PgConnection) -> Result<Vec<AuditPublicKey>
 ///
 /// # Errors
 /// [`AuditError::Database`], [`AuditError::NoTrail`].
-#[boxed]
+#[async_recursion]
 pub async fn newest_roots(database_url: &str) -> Result<Vec<SignedRoot>, AuditError> {
     let address = Address::parse(database_url)?;
     let mut connection = address.connect(APPLICATION).await?;

@@ -80,7 +80,7 @@ async fn cut_of(
     };
     if !is_right {
         let detail =
-            "the record of what was dropped for its age is not signed by a key to be trusted";
+            "the record of the changes that retention dropped is not signed by a trusted key";
         findings.general(Fault::CutAltered, i64::MIN, detail.to_owned());
         return Ok(None);
     }
@@ -308,9 +308,9 @@ impl<'a> Walk<'a> {
                     "the checkpoint counts {last} blocks, and {blocks} are there"
                 ))
             } else if checkpoint.audit_blocks < blocks || !is_at_end {
-                Some("the checkpoint does not stand at the last block".to_owned())
+                Some("the checkpoint does not match the last block".to_owned())
             } else if checkpoint.applied_index < self.last_index {
-                Some("the checkpoint stands before the last block's facts".to_owned())
+                Some("the checkpoint is behind the last block's changes".to_owned())
             } else {
                 None
             };

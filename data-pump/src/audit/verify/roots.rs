@@ -126,8 +126,8 @@ impl<'a> Roots<'a> {
             let Some((root_number, _, root)) = self.page.pop_front() else {
                 break;
             };
-            let facts = self.tree.replace(Frontier::default());
-            self.meet(root_number, root, facts.zip(head), last_index, findings);
+            let computed = self.tree.replace(Frontier::default());
+            self.meet(root_number, root, computed.zip(head), last_index, findings);
         }
         Ok(())
     }
@@ -161,8 +161,7 @@ impl<'a> Roots<'a> {
         self.follow_restore(connection, findings).await?;
         for root in &self.awaited {
             let detail = format!(
-                "root {} of partition {}, which was kept elsewhere, is not here: what it stands for was cut \
-                 off or replaced",
+                "root {} of partition {}, which was kept elsewhere, is not here: the changes that it covers were cut off or replaced",
                 root.statement.number, self.partition
             );
             findings.general(Fault::Truncated, i64::MAX, detail);
@@ -218,7 +217,7 @@ impl<'a> Roots<'a> {
         &mut self,
         number: i64,
         root: Option<SignedRoot>,
-        mut facts: Option<(Frontier, &Head)>,
+        mut computed: Option<(Frontier, &Head)>,
         order: i64,
         findings: &mut Findings,
     ) {
@@ -230,7 +229,7 @@ impl<'a> Roots<'a> {
             let detail = format!("roots {expected} to {} are gone", number - 1);
             findings.general(Fault::RootMissing, order, detail);
             // Without the previous root, this root's first change and expected predecessor are unknown.
-            (facts, previous) = (None, None);
+            (computed, previous) = (None, None);
         }
         let Some(root) = root else {
             let detail = format!("root {number} holds no root");
@@ -244,7 +243,7 @@ impl<'a> Roots<'a> {
         }
         self.awaited
             .retain(|awaited| awaited.statement.hash() != hash);
-        if let Some((fault, detail)) = self.wrong(&root, previous, facts) {
+        if let Some((fault, detail)) = self.first_fault(&root, previous, computed) {
             findings.general(fault, order, format!("root {number}: {detail}"));
             return;
         }
@@ -255,11 +254,11 @@ impl<'a> Roots<'a> {
     }
 
     /// Checks a root's key, signature, predecessor and hashes. Returns the first fault.
-    fn wrong(
+    fn first_fault(
         &self,
         root: &SignedRoot,
         previous: Option<Hash>,
-        facts: Option<(Frontier, &Head)>,
+        computed: Option<(Frontier, &Head)>,
     ) -> Option<(Fault, String)> {
         let statement = &root.statement;
         if !self.keys.contains(&root.public_key) {
@@ -276,10 +275,10 @@ impl<'a> Roots<'a> {
             let detail = "it does not follow on the root before".to_owned();
             return Some((Fault::RootAltered, detail));
         }
-        let (tree, head) = facts?;
+        let (tree, head) = computed?;
         if tree.root() != statement.root || head.chain != statement.chain {
             let detail = format!(
-                "what is signed is {}, and the blocks come to {}",
+                "the signed hash is {}, but the blocks hash to {}",
                 hex::encode(statement.root),
                 hex::encode(tree.root())
             );

@@ -47,7 +47,7 @@ impl Row {
     /// of a millisecond, which the pump never writes.
     fn leaf_at(&self, partition: i32, place: ChangePosition, payload: &str) -> Option<Hash> {
         let at_ms = (self.at.0 % US_PER_MS == 0).then_some(self.at.0 / US_PER_MS)?;
-        let fact = AuditedChange {
+        let audited = AuditedChange {
             partition,
             log_index: place.0,
             seq: place.1,
@@ -56,7 +56,7 @@ impl Row {
             entity: self.entity,
             payload,
         };
-        Some(fact.leaf())
+        Some(audited.leaf())
     }
 
     fn leaf(&self, partition: i32) -> Option<Hash> {
@@ -275,7 +275,7 @@ impl Comparison {
     fn alone(&self, hole: &Hole) -> Finding {
         match &hole.found {
             Some(row) => {
-                let detail = self.what_differs(row, &hole.leaf);
+                let detail = self.altered_column(row, &hole.leaf);
                 self.finding(Fault::Altered, hole.place, Some(row), detail)
             }
             None => {
@@ -294,7 +294,7 @@ impl Comparison {
     fn reordered(&self, hole: &Hole, row: &Row) -> Finding {
         let (index, seq) = row.place();
         let detail = format!(
-            "what belongs here is at {}:{index}:{seq}, a {} of {}",
+            "the change that belongs here is at {}:{index}:{seq}, a {} of {}",
             self.partition, row.kind, row.entity
         );
         let here = hole.found.as_ref().unwrap_or(row);
@@ -302,12 +302,12 @@ impl Comparison {
     }
 
     /// Identifies the altered column where possible. The payload repeats the kind and entity, so these two can be recovered.
-    fn what_differs(&self, row: &Row, leaf: &Hash) -> String {
+    fn altered_column(&self, row: &Row, leaf: &Hash) -> String {
         if row.at.0 % US_PER_MS != 0 {
             return "column at has fractions of a millisecond".to_owned();
         }
         let Some(payload) = canonical_json(&row.payload) else {
-            return "column payload is not what the pump writes".to_owned();
+            return "column payload is not in the pump's format".to_owned();
         };
         let Ok(change) = serde_json::from_str::<Change>(&row.payload) else {
             return "column payload is no change that this build knows".to_owned();

@@ -99,7 +99,7 @@ fn a_payload_reads_back_as_the_change() {
 }
 
 #[test]
-fn what_the_database_cannot_hold_is_replaced() {
+fn values_that_postgres_cannot_store_are_replaced() {
     let batch = entry(1, vec![item_created(2, "a\0b\\u0000c")]);
     let placed: Vec<_> = placed(&batch).collect();
     let rows = plan(&placed);

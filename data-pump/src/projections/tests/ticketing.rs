@@ -21,7 +21,7 @@ fn joined(number: u32) -> Change {
 }
 
 #[tokio::test]
-async fn a_rooms_facts_are_counted_by_event_and_by_minute() {
+async fn waiting_room_changes_are_counted_by_event_and_by_minute() {
     let Some(database) = TestDatabase::start().await else {
         return;
     };

@@ -56,7 +56,7 @@ pub(crate) fn plan_box_office(
                 version,
             };
             end_hold(rows, (event_id.0, hold_id.0), end);
-            let_seats_go(rows, event_id.0, seats, available(version));
+            release_seats(rows, event_id.0, seats, available(version));
         }
         C::SeatsSold {
             event_id,
@@ -94,7 +94,7 @@ pub(crate) fn plan_box_office(
             ..
         } => {
             end_tickets(rows, event_id.0, tickets, *end, at, version);
-            leave_seats(rows, (event_id.0, hold_id.0), int(*left), version);
+            set_remaining_seats(rows, (event_id.0, hold_id.0), int(*left), version);
         }
         C::EventMoved {
             event_id,
@@ -106,12 +106,18 @@ pub(crate) fn plan_box_office(
             event_id,
             seats,
             seat_use,
-        } => keep_seats(rows, event_id.0, seats, *seat_use, version),
+        } => set_seat_availability(rows, event_id.0, seats, *seat_use, version),
     }
 }
 
 /// Puts seats without a buyer on sale, or takes them off sale. A seat that is off sale is stored as `held` without a buyer.
-fn keep_seats(rows: &mut RowSets, event_id: Uuid, seats: &[u32], seat_use: SeatUse, version: i64) {
+fn set_seat_availability(
+    rows: &mut RowSets,
+    event_id: Uuid,
+    seats: &[u32],
+    seat_use: SeatUse,
+    version: i64,
+) {
     let (state, kept) = match seat_use {
         SeatUse::OnSale => ("available", None),
         SeatUse::HeldBack => ("held", Some("held_back")),
@@ -174,7 +180,7 @@ fn lengthen_hold(rows: &mut RowSets, key: (Uuid, Uuid), expires_at: Option<i64>,
         None => {
             let change = rows.hold_changes.entry(key).or_default();
             (change.expires_at, change.version) = (expires_at, version);
-            agree(rows, key, version);
+            align_versions(rows, key, version);
         }
     }
 }
@@ -222,11 +228,11 @@ fn end_ticket(rows: &mut RowSets, key: (Uuid, Uuid), ended: TicketEnded) {
 }
 
 /// Sets the number of tickets that a hold has left.
-fn leave_seats(rows: &mut RowSets, key: (Uuid, Uuid), seats: i32, version: i64) {
+fn set_remaining_seats(rows: &mut RowSets, key: (Uuid, Uuid), seats: i32, version: i64) {
     let Some(hold) = rows.holds.get_mut(&key) else {
         let change = rows.hold_changes.entry(key).or_default();
         (change.seats, change.version) = (Some(seats), version);
-        agree(rows, key, version);
+        align_versions(rows, key, version);
         return;
     };
     (hold.seats, hold.version) = (seats, version);
@@ -251,7 +257,7 @@ fn hold_seats(rows: &mut RowSets, event_id: Uuid, seats: &[u32], held: SeatUpdat
 }
 
 /// Releases seats. A seat that was both held and released within the batch needs no update.
-fn let_seats_go(rows: &mut RowSets, event_id: Uuid, seats: &[u32], available: SeatUpdate) {
+fn release_seats(rows: &mut RowSets, event_id: Uuid, seats: &[u32], available: SeatUpdate) {
     for seat in seats {
         match rows.seat_updates.entry((event_id, int(*seat))) {
             Entry::Occupied(known) if known.get().was_available => {
@@ -288,14 +294,14 @@ fn end_hold(rows: &mut RowSets, key: (Uuid, Uuid), end: HoldEnd) {
         None => {
             let version = end.version;
             rows.hold_updates.insert(key, end);
-            agree(rows, key, version);
+            align_versions(rows, key, version);
         }
     }
 }
 
 /// Gives both updates of one hold the version of its latest change. Otherwise the first update could cause the second to be
 /// skipped as outdated.
-fn agree(rows: &mut RowSets, key: (Uuid, Uuid), version: i64) {
+fn align_versions(rows: &mut RowSets, key: (Uuid, Uuid), version: i64) {
     let (end, change) = (&mut rows.hold_updates, &mut rows.hold_changes);
     if let (Some(end), Some(change)) = (end.get_mut(&key), change.get_mut(&key)) {
         (end.version, change.version) = (version, version);

@@ -19,7 +19,7 @@ pub(crate) fn events(partition: i32, sets: &RowSets, route: Route) -> Option<Sta
         .column("hold_ms", |row| row.hold_ms)
         .column("seats", |row| row.seats)
         .time("created_at", |row| row.created_at)
-        .over(OnConflict::Never)
+        .on_conflict(OnConflict::Never)
         .column("version", |row| row.version);
     Some(columns.insert("events", route))
 }
@@ -30,21 +30,21 @@ pub(crate) fn event_updates(sets: &RowSets) -> Option<Statement> {
         .time("starts_at", |(_, row)| row.starts_at)
         .column("venue", |(_, row)| row.venue.as_str())
         .column("name", |(_, row)| Some(row.edit.as_ref()?.name.as_str()))
-        .over(OnConflict::IfKnown)
+        .on_conflict(OnConflict::IfKnown)
         .column("artist", |(_, row)| {
             Some(row.edit.as_ref()?.artist.as_str())
         })
-        .over(OnConflict::IfKnown)
+        .on_conflict(OnConflict::IfKnown)
         .time("on_sale_at", |(_, row)| Some(row.edit.as_ref()?.on_sale_at))
-        .over(OnConflict::IfKnown)
+        .on_conflict(OnConflict::IfKnown)
         .column("max_seats_per_buyer", |(_, row)| {
             Some(row.edit.as_ref()?.max_seats_per_buyer)
         })
-        .over(OnConflict::IfKnown)
+        .on_conflict(OnConflict::IfKnown)
         .column("hold_ms", |(_, row)| Some(row.edit.as_ref()?.hold_ms))
-        .over(OnConflict::IfKnown)
+        .on_conflict(OnConflict::IfKnown)
         .column("seats", |(_, row)| Some(row.edit.as_ref()?.seats))
-        .over(OnConflict::IfKnown)
+        .on_conflict(OnConflict::IfKnown)
         .column("version", |(_, row)| row.version);
     Some(columns.update("events"))
 }
@@ -71,7 +71,7 @@ pub(crate) fn seats(rows: &[SeatRow], route: Route) -> Option<Statement> {
 
 /// Inserts new seats. Existing seats get the new price, and keep their state and buyer.
 pub(crate) fn edited_seats(rows: &[&SeatRow]) -> Option<Statement> {
-    let columns = seat_columns(rows.iter().copied())?.over(OnConflict::Never);
+    let columns = seat_columns(rows.iter().copied())?.on_conflict(OnConflict::Never);
     Some(columns.replace("seats", "WHERE t.version <= EXCLUDED.version"))
 }
 
@@ -99,11 +99,11 @@ pub(crate) fn holds(sets: &RowSets, route: Route) -> Option<Statement> {
             row.end.as_ref().map_or("held", |end| end.state)
         })
         .time("expires_at", |(_, row)| row.expires_at)
-        .over(OnConflict::IfKnown)
+        .on_conflict(OnConflict::IfKnown)
         .time("created_at", |(_, row)| row.created_at)
-        .over(OnConflict::IfKnown)
+        .on_conflict(OnConflict::IfKnown)
         .time("closed_at", |(_, row)| row.end.as_ref()?.closed_at)
-        .over(OnConflict::By(CLOSED_AT))
+        .on_conflict(OnConflict::By(CLOSED_AT))
         .column("payment_reference", |(_, row)| {
             row.end.as_ref()?.payment_reference.as_deref()
         })
@@ -132,9 +132,9 @@ pub(crate) fn hold_changes(sets: &RowSets) -> Option<Statement> {
         .key("event_id", |(key, _)| key.0)
         .key("hold_id", |(key, _)| key.1)
         .time("expires_at", |(_, row)| row.expires_at)
-        .over(OnConflict::IfKnown)
+        .on_conflict(OnConflict::IfKnown)
         .column("seats", |(_, row)| row.seats)
-        .over(OnConflict::IfKnown)
+        .on_conflict(OnConflict::IfKnown)
         .sql("state", STATE)
         .column("version", |(_, row)| row.version);
     Some(columns.update("holds"))
@@ -161,11 +161,11 @@ fn ticket_columns<'a, I: ExactSizeIterator + Clone>(
             ticket(row).payment_reference.as_str()
         })
         .time("sold_at", |row| ticket(row).sold_at)
-        .over(OnConflict::By(SOLD_AT))
+        .on_conflict(OnConflict::By(SOLD_AT))
         .column("log_index", |row| ticket(row).log_index)
-        .over(OnConflict::By(LOG_INDEX))
+        .on_conflict(OnConflict::By(LOG_INDEX))
         .column("seq", |row| ticket(row).seq)
-        .over(OnConflict::By(SEQ))
+        .on_conflict(OnConflict::By(SEQ))
 }
 
 pub(crate) fn tickets(sets: &RowSets, route: Route) -> Option<Statement> {

@@ -15,7 +15,7 @@ use crate::pump::shared::Shared;
 pub(super) const GRID_WAIT: Duration = Duration::from_secs(30);
 
 /// Executes an archiving command.
-pub(super) async fn order(
+pub(super) async fn execute_command(
     shared: &Shared,
     command: ended::Command,
 ) -> Result<ended::Done, PackError> {

@@ -12,12 +12,12 @@ use uuid::Uuid;
 
 use super::super::partition_writer::wall_clock_ms;
 use super::super::shared::Shared;
-use super::commands::order;
+use super::commands::execute_command;
 use super::copies::{self, BACKED_UP_AFTER};
 use super::encryption;
 use super::error::PackError;
 use super::pack_export::{pack_of, query_grid};
-use super::reload::bring_back;
+use super::reload::reload_entity;
 use super::tables::{self, PackRow};
 
 /// Packs are batched into one write until they reach this size.
@@ -26,8 +26,8 @@ const WRITE_BYTES: usize = 4 << 20;
 const CATCH_UP_WAIT: Duration = Duration::from_secs(30);
 const CATCH_UP_PAUSE: Duration = Duration::from_millis(50);
 /// How often a node scans for entities to archive, and the delays after startup and after a failure.
-const LOOK_INTERVAL: Duration = Duration::from_secs(3_600);
-const FIRST_LOOK_AFTER: Duration = Duration::from_secs(5);
+const SCAN_INTERVAL: Duration = Duration::from_secs(3_600);
+const FIRST_SCAN_AFTER: Duration = Duration::from_secs(5);
 const RETRY_INTERVAL: Duration = Duration::from_secs(60);
 const DAY_MS: u64 = 86_400_000;
 /// Eviction by age skips an entity that a retention deadline would reload within this time.
@@ -48,7 +48,7 @@ pub(super) async fn archive(
         let partition = shared.client.layout().partition_of(entity);
         let mut found = pack_of(shared, partition, entity).await?;
         if let (ended::Answer::Outdated(pack), _) = found {
-            if let Err(error) = bring_back(shared, pack).await {
+            if let Err(error) = reload_entity(shared, pack).await {
                 staying.push((entity, error.to_string()));
                 continue;
             }
@@ -101,7 +101,7 @@ impl Packed {
         });
         let rows = sealing.await.ok().flatten();
         let mut rows = rows.ok_or(PackError::Other("a pack cannot be sealed"))?;
-        if !catches_up(shared, self.positions.into_values().collect()).await? {
+        if !wait_for_database(shared, self.positions.into_values().collect()).await? {
             let behind = "the database is behind: see `grid pump status`";
             return Ok(entities.iter().map(|id| (*id, behind.to_owned())).collect());
         }
@@ -140,7 +140,7 @@ impl Packed {
         }
         let mut orders = Vec::with_capacity(leaving.len());
         for pack in &leaving {
-            orders.push(order(shared, ended::Command::Leave(*pack)));
+            orders.push(execute_command(shared, ended::Command::Leave(*pack)));
         }
         for (pack, left) in leaving.iter().zip(join_all(orders).await) {
             staying.extend(left.err().map(|why| (pack.entity, why.to_string())));
@@ -159,7 +159,7 @@ fn reason_not_to_write(shared: &Shared, row: &PackRow, age: Duration) -> Option<
 }
 
 /// Waits for the database to reach these log positions. Returns false on timeout.
-pub(super) async fn catches_up(
+pub(super) async fn wait_for_database(
     shared: &Arc<Shared>,
     positions: Vec<Cursor>,
 ) -> Result<bool, PackError> {
@@ -182,11 +182,11 @@ pub(super) async fn archive_by_age(shared: Arc<Shared>) {
         return;
     }
     let looking = async {
-        let mut pause = FIRST_LOOK_AFTER;
+        let mut pause = FIRST_SCAN_AFTER;
         loop {
             tokio::time::sleep(pause).await;
-            pause = match look(&shared, u64::from(days) * DAY_MS).await {
-                Ok(true) => LOOK_INTERVAL,
+            pause = match scan(&shared, u64::from(days) * DAY_MS).await {
+                Ok(true) => SCAN_INTERVAL,
                 Ok(false) => RETRY_INTERVAL,
                 Err(trouble) => {
                     tracing::warn!(%trouble, "archiving failed, and will be retried");
@@ -199,7 +199,7 @@ pub(super) async fn archive_by_age(shared: Arc<Shared>) {
 }
 
 /// Runs one scan. Returns false if this node leads no partition or the feature level is too low.
-async fn look(shared: &Arc<Shared>, age_ms: u64) -> Result<bool, PackError> {
+async fn scan(shared: &Arc<Shared>, age_ms: u64) -> Result<bool, PackError> {
     let client = &shared.client;
     let mut led: Vec<PartitionId> = client.local_partitions().collect();
     led.retain(|partition| client.look_at_led(*partition, |_| ()).is_some());
@@ -226,8 +226,8 @@ async fn archive_all(
 ) -> Result<(), PackError> {
     let mut rest = Some(0);
     while let Some(first) = rest {
-        let asked = query_grid(shared, partition, ended::Query::Ended { kind, by, first });
-        let ended::Answer::Ended { entities, next } = asked.await?.0 else {
+        let response = query_grid(shared, partition, ended::Query::Ended { kind, by, first });
+        let ended::Answer::Ended { entities, next } = response.await?.0 else {
             break;
         };
         let found = entities.len();

@@ -39,7 +39,7 @@ use error::PackError;
 use reader::Reader;
 
 /// The most archive requests that a node handles concurrently. Further requests go to another node.
-const ORDERS_MAX: usize = 2;
+const ARCHIVE_REQUESTS_MAX: usize = 2;
 /// The most requests about copies that a node handles concurrently. Further ones are rejected, and their sender retries.
 const COPY_REQUESTS_MAX: usize = 64;
 /// The most requests, of up to 512 KiB each, that wait for the reader. Further requests go to another node.
@@ -49,9 +49,12 @@ const READER_IDLE_MAX: Duration = Duration::from_secs(30);
 
 /// Starts the tasks that archive, read, reload and purge ended entities. They run until the pump stops.
 pub(super) fn spawn_tasks(shared: &Arc<Shared>, tasks: &mut JoinSet<()>) {
-    tasks.spawn(answer(Arc::clone(shared), shared.client.inquiries()));
+    tasks.spawn(serve_requests(
+        Arc::clone(shared),
+        shared.client.inquiries(),
+    ));
     tasks.spawn(eviction::archive_by_age(Arc::clone(shared)));
-    tasks.spawn(reload::bring_wanted_back(Arc::clone(shared)));
+    tasks.spawn(reload::reload_requested(Arc::clone(shared)));
     tasks.spawn(purge::purge_replaced_packs(Arc::clone(shared)));
     tasks.spawn(copies::maintain(Arc::clone(shared)));
 }
@@ -62,33 +65,33 @@ pub(super) async fn hand_over_copies(shared: &Shared) {
 }
 
 /// Serves the archive requests of gateways and pumps until the pump stops.
-async fn answer(shared: Arc<Shared>, mut inquiries: mpsc::Receiver<grid::Inquiry>) {
+async fn serve_requests(shared: Arc<Shared>, mut inquiries: mpsc::Receiver<grid::Inquiry>) {
     let (reads, queued) = mpsc::channel(READS_QUEUED_MAX);
-    let (mut orders, mut copy_requests) = (JoinSet::new(), JoinSet::new());
+    let (mut archive_requests, mut copy_requests) = (JoinSet::new(), JoinSet::new());
     // This loop never waits for the reader, because the reader may be waiting for a request about a copy.
     let dispatching = async {
-        while let Some(asked) = inquiries.recv().await {
-            while orders
+        while let Some(envelope) = inquiries.recv().await {
+            while archive_requests
                 .try_join_next()
                 .or_else(|| copy_requests.try_join_next())
                 .is_some()
             {}
             let shared = Arc::clone(&shared);
-            match Inquiry::decode(&asked.payload) {
-                Ok(Inquiry::Archive(entities)) if orders.len() < ORDERS_MAX => {
-                    orders.spawn(async move {
+            match Inquiry::decode(&envelope.payload) {
+                Ok(Inquiry::Archive(entities)) if archive_requests.len() < ARCHIVE_REQUESTS_MAX => {
+                    archive_requests.spawn(async move {
                         let staying = eviction::archive(&shared, entities, Duration::ZERO).await;
-                        send_response(asked, staying.map(Finding::Staying));
+                        send_response(envelope, staying.map(Finding::Staying));
                     });
                 }
                 Ok(Inquiry::Copy(request)) if copy_requests.len() < COPY_REQUESTS_MAX => {
                     copy_requests.spawn(async move {
-                        send_response(asked, copies::serve(&shared, request).await)
+                        send_response(envelope, copies::serve(&shared, request).await)
                     });
                 }
                 // Leave the request to another node, which may have capacity or run a newer build that can decode it.
                 Ok(Inquiry::Archive(_) | Inquiry::Copy(_)) | Err(_) => {}
-                Ok(inquiry) => drop(reads.try_send((asked, inquiry))),
+                Ok(inquiry) => drop(reads.try_send((envelope, inquiry))),
             }
         }
     };
@@ -101,7 +104,7 @@ async fn answer(shared: Arc<Shared>, mut inquiries: mpsc::Receiver<grid::Inquiry
 async fn serve_reads(shared: &Arc<Shared>, mut queued: mpsc::Receiver<(grid::Inquiry, Inquiry)>) {
     let mut reader = Reader::new(Arc::clone(shared));
     loop {
-        let (asked, inquiry) = match tokio::time::timeout(READER_IDLE_MAX, queued.recv()).await {
+        let (envelope, inquiry) = match tokio::time::timeout(READER_IDLE_MAX, queued.recv()).await {
             Ok(Some(next)) => next,
             Ok(None) => return,
             Err(_) => {
@@ -110,10 +113,10 @@ async fn serve_reads(shared: &Arc<Shared>, mut queued: mpsc::Receiver<(grid::Inq
             }
         };
         let found = match inquiry {
-            _ if asked.is_given_up() => continue,
+            _ if envelope.is_given_up() => continue,
             Inquiry::Archive(_) | Inquiry::Copy(_) => continue,
             Inquiry::Ask(pack, query) => reader.query(pack, &query).await,
-            Inquiry::Try(pack, command) => reader.try_out(pack, &command).await,
+            Inquiry::Try(pack, command) => reader.reload_for_command(pack, &command).await,
             Inquiry::List(listing) => reader.list(&listing).await,
             Inquiry::Holdings {
                 person,
@@ -121,15 +124,15 @@ async fn serve_reads(shared: &Arc<Shared>, mut queued: mpsc::Receiver<(grid::Inq
                 limit,
             } => reader.holdings(person, kind, limit).await,
             Inquiry::Sales(listing) => reader.sales(listing).await,
-            Inquiry::FindLots(asked) => reader.find_lots(&asked.0).await,
+            Inquiry::FindLots(search) => reader.find_lots(&search.0).await,
             Inquiry::KeepPicture(picture) => pictures::keep(shared, &picture).await,
             Inquiry::Picture(id, size) => pictures::read(shared, id, size).await,
         };
-        send_response(asked, found);
+        send_response(envelope, found);
     }
 }
 
-fn send_response(asked: grid::Inquiry, found: Result<Finding, PackError>) {
+fn send_response(envelope: grid::Inquiry, found: Result<Finding, PackError>) {
     let finding = found.unwrap_or_else(|trouble| match trouble {
         PackError::Lost(_) => {
             tracing::error!("{trouble}");
@@ -141,6 +144,6 @@ fn send_response(asked: grid::Inquiry, found: Result<Finding, PackError>) {
         }
     });
     if let Ok(answer) = finding.encode() {
-        asked.answer(answer.into());
+        envelope.answer(answer.into());
     }
 }

@@ -10,7 +10,7 @@ use uuid::Uuid;
 
 use super::super::partition_writer::wall_clock_ms;
 use super::super::shared::Shared;
-use super::commands::{GRID_WAIT, order};
+use super::commands::{GRID_WAIT, execute_command};
 use super::error::PackError;
 
 /// The most attempts to have the replicas prepare one pack. The entity may change, or another pack may displace this one.
@@ -23,12 +23,12 @@ pub(super) async fn query_grid(
 ) -> Result<(ended::Answer, Cursor), PackError> {
     let query = Query::Domain(Named(domain_query.into()));
     let (client, deadline) = (&shared.client, Instant::now() + GRID_WAIT);
-    let told = client.query(partition, query, Read::Linearizable, deadline);
-    let told = told.await?;
-    match told.answer {
-        Answer::Domain(Named(domains::Answer::Ended(answer))) => Ok((answer, told.position)),
+    let response = client.query(partition, query, Read::Linearizable, deadline);
+    let response = response.await?;
+    match response.answer {
+        Answer::Domain(Named(domains::Answer::Ended(answer))) => Ok((answer, response.position)),
         _ => Err(PackError::Other(
-            "the grid's answer does not fit the question",
+            "the grid's response does not match the query",
         )),
     }
 }
@@ -69,7 +69,7 @@ pub(super) async fn pack_of(
             }
             ended::Answer::NotPrepared if preparations < PREPARATIONS_MAX => {
                 preparations += 1;
-                match order(shared, ended::Command::Prepare { entity }).await {
+                match execute_command(shared, ended::Command::Prepare { entity }).await {
                     Err(PackError::Refused(refusal)) => {
                         return Ok((ended::Answer::Stays(refusal), at));
                     }

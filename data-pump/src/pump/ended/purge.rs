@@ -11,7 +11,7 @@ use uuid::Uuid;
 
 use super::super::shared::Shared;
 use super::error::PackError;
-use super::eviction::catches_up;
+use super::eviction::wait_for_database;
 use super::pack_export::query_grid;
 use super::tables::{ROWS_MAX, with_connection};
 
@@ -86,7 +86,7 @@ async fn purge(shared: &Arc<Shared>, unused_hours: f64) -> Result<(), PackError>
             continue;
         };
         // This also shows that the database belongs to this grid.
-        if catches_up(shared, vec![at]).await? {
+        if wait_for_database(shared, vec![at]).await? {
             let delete = sqlx::query(DELETE)
                 .bind(unused_hours)
                 .bind(entity)

@@ -16,7 +16,7 @@ use super::super::partition_writer::wall_clock_ms;
 use super::super::shared::Shared;
 use super::encryption::{self, Part};
 use super::error::PackError;
-use super::reload::{bring_back, fetch};
+use super::reload::{fetch, reload_entity};
 use super::{desks, tables};
 
 /// The most packs in the cache.
@@ -107,7 +107,7 @@ impl Reader {
     }
 
     /// Loads a pack back into the grid for a command, unless the command would be rejected.
-    pub(super) async fn try_out(
+    pub(super) async fn reload_for_command(
         &mut self,
         pack: Away,
         command: &[u8],
@@ -124,7 +124,9 @@ impl Reader {
                 self.keep(CachedPack { unpacked, ..known });
                 Ok(Finding::Refusal(Box::new(reply)))
             }
-            None => bring_back(&self.shared, pack).await.map(|()| Finding::Back),
+            None => reload_entity(&self.shared, pack)
+                .await
+                .map(|()| Finding::Back),
         }
     }
 

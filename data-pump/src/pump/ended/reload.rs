@@ -11,7 +11,7 @@ use processing_unit::archive::inquiry::Listed;
 
 use super::super::partition_writer::wall_clock_ms;
 use super::super::shared::Shared;
-use super::commands::order;
+use super::commands::execute_command;
 use super::copies::request_repair;
 use super::encryption::{self, Part};
 use super::error::PackError;
@@ -19,7 +19,7 @@ use super::pack_export::query_grid;
 use super::tables;
 
 /// How often a node checks for packs that need reloading, and the delay after a failed reload.
-const LOOK_PAUSE: Duration = Duration::from_secs(1);
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
 const RETRY_PAUSE: Duration = Duration::from_secs(15);
 /// The most expired packs of a partition that one check reloads, so that waiting messages get their turn in between.
 const EXPIRED_AT_A_TIME_MAX: usize = 64;
@@ -53,7 +53,7 @@ pub(super) async fn fetch_summary(shared: &Arc<Shared>, pack: Away) -> Result<Li
 }
 
 /// Returns once the entity is in memory. If the database is newer than the pack and lacks the entity's rows, they are refilled.
-pub(super) async fn bring_back(shared: &Arc<Shared>, pack: Away) -> Result<(), PackError> {
+pub(super) async fn reload_entity(shared: &Arc<Shared>, pack: Away) -> Result<(), PackError> {
     let bytes = fetch(shared, pack).await?;
     let listed = fetch_summary(shared, pack).await?;
     let mut offset = 0;
@@ -68,7 +68,7 @@ pub(super) async fn bring_back(shared: &Arc<Shared>, pack: Away) -> Result<(), P
             offset,
             piece,
         };
-        match order(shared, bring).await? {
+        match execute_command(shared, bring).await? {
             Done::Coming { offset: next } if next >= length => {
                 // The replicas decode a large pack in the background, and the next, empty piece must not wait for that in `apply`.
                 let (entity, layout) = (pack.entity, shared.client.layout());
@@ -91,17 +91,17 @@ pub(super) async fn bring_back(shared: &Arc<Shared>, pack: Away) -> Result<(), P
             Done::Left | Done::Preparing => break,
         }
     }
-    Err(PackError::Other("the grid does not take the pack"))
+    Err(PackError::Other("the grid rejected the pack"))
 }
 
 /// Reloads the packs that messages, job results or retention deadlines wait for, in the partitions that this node leads. Runs
 /// until the pump stops.
-pub(super) async fn bring_wanted_back(shared: Arc<Shared>) {
+pub(super) async fn reload_requested(shared: Arc<Shared>) {
     let looking = async {
         loop {
-            let mut pause = LOOK_PAUSE;
+            let mut pause = POLL_INTERVAL;
             for pack in wanted(&shared) {
-                if let Err(trouble) = bring_back(&shared, pack).await {
+                if let Err(trouble) = reload_entity(&shared, pack).await {
                     let entity = pack.entity;
                     tracing::warn!(%trouble, %entity, "cannot reload an archived entity");
                     pause = RETRY_PAUSE;

@@ -36,7 +36,7 @@ impl Destination for DatabaseRoute {
             Self::Pump(shared) => {
                 let written = write_records(shared, records).await;
                 if let Err(error) = &written {
-                    tracing::debug!(%error, "purchases are written later");
+                    tracing::debug!(%error, "cannot write purchase records, and will retry");
                 }
                 written.is_ok()
             }

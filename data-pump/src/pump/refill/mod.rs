@@ -55,18 +55,19 @@ impl PartitionWriter {
         tracing::info!(%partition, "the tables are filled from the grid's memory");
         self.status.send_modify(|status| {
             status.filling = true;
-            status.troubled_no_more();
+            status.clear_error();
         });
         let state = tokio::select! {
             _ = stop.wait_for(|stop| *stop) => return Ok(End::Stopped),
             state = snapshot(&self.shared, partition) => state?,
         };
-        let mut story = StateRows::new(state);
-        if story.index() < place.applied_index {
+        let mut state_rows = StateRows::new(state);
+        if state_rows.index() < place.applied_index {
             return Err(WriterFailure::DatabaseAhead);
         }
-        self.come_to(&mut place, story.index(), stop).await?;
-        let total = story.total();
+        self.advance_to(&mut place, state_rows.index(), stop)
+            .await?;
+        let total = state_rows.total();
         let shared = Arc::clone(&self.shared);
         if let Some(end) = interrupted(term, leadership, stop) {
             return Ok(end);
@@ -74,7 +75,7 @@ impl PartitionWriter {
         let mut lease = acquire(&shared).await?;
         let begun = tokio::time::timeout(WRITE_WAIT, place.begin_refill(&mut lease, total)).await;
         settle(lease, begun).await?;
-        while let Some(batch) = story.next_batch(shared.settings.batch_changes_max) {
+        while let Some(batch) = state_rows.next_batch(shared.settings.batch_changes_max) {
             if let Some(end) = interrupted(term, leadership, stop) {
                 return Ok(end);
             }
@@ -100,7 +101,7 @@ impl PartitionWriter {
     }
 
     /// Advances the database to a log index. Replays the log if it still has the entries, and otherwise records a gap.
-    async fn come_to(
+    async fn advance_to(
         &mut self,
         place: &mut WritePosition,
         index: u64,
@@ -113,7 +114,7 @@ impl PartitionWriter {
             if pending.upto_index <= place.applied_index {
                 match reader.next().await {
                     Ok(slice) => pending.add(slice),
-                    Err(FeedError::CursorTooOld) => return self.leap(place, index).await,
+                    Err(FeedError::CursorTooOld) => return self.skip_to(place, index).await,
                     Err(error) => return Err(error.into()),
                 }
             }
@@ -123,14 +124,18 @@ impl PartitionWriter {
         Ok(())
     }
 
-    async fn leap(&mut self, place: &mut WritePosition, index: u64) -> Result<(), WriterFailure> {
+    async fn skip_to(
+        &mut self,
+        place: &mut WritePosition,
+        index: u64,
+    ) -> Result<(), WriterFailure> {
         let (partition, left) = (self.partition, place.applied_index);
-        tracing::warn!(%partition, left, index, "what happened in between will not be in the database");
+        tracing::warn!(%partition, left, index, "the changes in the gap will not be in the database");
         let shared = &self.shared;
         let mut lease = acquire(shared).await?;
-        let passage = shared.passage(None);
-        let leaping = place.leap(&mut lease, index, &passage);
-        let leapt = tokio::time::timeout(WRITE_WAIT, leaping).await;
+        let archiver = shared.log_archiver(None);
+        let skipping = place.skip_to(&mut lease, index, &archiver);
+        let leapt = tokio::time::timeout(WRITE_WAIT, skipping).await;
         settle(lease, leapt).await?;
         self.confirmed_index = Some(index);
         self.status

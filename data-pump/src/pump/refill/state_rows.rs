@@ -30,7 +30,7 @@ pub(super) struct Batch {
     /// Events whose last holds are in this batch.
     pub(super) events: Vec<Uuid>,
     /// The refill's progress after this batch, in auctions, bids and seats.
-    pub(super) told: u64,
+    pub(super) rows_done: u64,
 }
 
 /// The next part of the state to convert.
@@ -63,7 +63,7 @@ enum Stage {
 pub(super) struct StateRows {
     state: PartitionState<Unit>,
     next: Option<Stage>,
-    told: u64,
+    rows_done: u64,
 }
 
 impl StateRows {
@@ -71,7 +71,7 @@ impl StateRows {
         Self {
             state,
             next: Some(Stage::Items { after: None }),
-            told: 0,
+            rows_done: 0,
         }
     }
 
@@ -104,7 +104,7 @@ impl StateRows {
         {
             self.next = self.emit(&mut batch, next);
         }
-        batch.told = self.told;
+        batch.rows_done = self.rows_done;
         Some(batch)
     }
 
@@ -120,7 +120,7 @@ impl StateRows {
             Stage::Auction { after } => Some(match self.auction(after) {
                 Some(view) => {
                     let auction_id = view.terms.auction_id;
-                    self.told += 1;
+                    self.rows_done += 1;
                     self.emit_auction(&mut batch.rows, view);
                     Stage::Bids {
                         auction_id,
@@ -148,7 +148,7 @@ impl StateRows {
                         slot: Slot::new(0)?,
                     });
                 };
-                self.told += u64::from(event.seats);
+                self.rows_done += u64::from(event.seats);
                 self.emit_event(&mut batch.rows, &event);
                 Some(Stage::Holds {
                     event_id: event.event_id,
@@ -318,7 +318,7 @@ impl StateRows {
                     .insert((auction_id.0, bid.bid_id.0), version);
             }
         }
-        self.told += bids.len() as u64;
+        self.rows_done += bids.len() as u64;
         bids.last().map(|bid| bid.number)
     }
 

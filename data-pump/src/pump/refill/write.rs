@@ -4,9 +4,9 @@ use grid_core::PartitionId;
 use sqlx::{Connection, PgConnection, PgTransaction};
 
 use super::super::error::WriteError;
-use super::super::transaction::{WritePosition, not_moved};
+use super::super::transaction::{WritePosition, fence_error};
 use super::state_rows::Batch;
-use crate::archive::Passage;
+use crate::archive::LogArchiver;
 use crate::columns::{log_index, partition_number};
 use crate::database::{Verdict, judge, sqlstate};
 use crate::projections::rows::UNIT_RECORD_KINDS;
@@ -41,11 +41,11 @@ const OTHER_UNIT_RECORDS: &str =
 
 impl WritePosition {
     /// Advances to `new_index` without the changes in between. Records the gap in the audit trail and the checkpoint row.
-    pub(super) async fn leap(
+    pub(super) async fn skip_to(
         &mut self,
         connection: &mut PgConnection,
         new_index: u64,
-        passage: &Passage<'_>,
+        archiver: &LogArchiver<'_>,
     ) -> Result<(), WriteError> {
         let partition = partition_number(self.partition);
         let (left, reached) = (log_index(self.applied_index), log_index(new_index));
@@ -58,7 +58,7 @@ impl WritePosition {
             .bind(partition)
             .execute(&mut *transaction)
             .await?;
-        passage
+        archiver
             .archive(
                 &mut transaction,
                 PartitionId(self.partition),
@@ -111,7 +111,7 @@ impl WritePosition {
         total: u64,
     ) -> Result<(), WriteError> {
         let mut transaction = connection.begin().await?;
-        self.mark(&mut transaction, MARK_PROGRESS, (batch.told, total))
+        self.mark(&mut transaction, MARK_PROGRESS, (batch.rows_done, total))
             .await?;
         let partition = partition_number(self.partition);
         statements::apply(&mut transaction, partition, &batch.rows, Route::Replace)
@@ -172,7 +172,7 @@ impl WritePosition {
             .await
             .map_err(WriteError::of)?;
         match marked.rows_affected() {
-            0 => Err(not_moved(transaction, self.partition).await),
+            0 => Err(fence_error(transaction, self.partition).await),
             _ => Ok(()),
         }
     }

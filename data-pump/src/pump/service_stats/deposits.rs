@@ -8,7 +8,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
-use async_recursion::async_recursion as boxed;
+use async_recursion::async_recursion;
 use grid::{Deposit, RoutingClient};
 use grid_config::ObjectiveSettings;
 use processing_unit::Unit;
@@ -98,7 +98,7 @@ pub(crate) async fn deposit(
 }
 
 /// Writes the statistics and purchase records that gateways send to this node, one at a time, until the pump stops.
-pub(in crate::pump) async fn keep_deposited(
+pub(in crate::pump) async fn store_deposits(
     shared: Arc<Shared>,
     mut deposits: mpsc::Receiver<Deposit>,
 ) {
@@ -108,14 +108,14 @@ pub(in crate::pump) async fn keep_deposited(
             if let Ok(records) = serde_json::from_slice::<Records>(&deposit.payload) {
                 match records.are_plausible() {
                     true => keep_records(&shared, &records, deposit).await,
-                    false => tracing::warn!("a gateway's purchases make no sense here"),
+                    false => tracing::warn!("a gateway's purchase records are invalid"),
                 }
                 continue;
             }
             let hour = serde_json::from_slice::<ServedHour>(&deposit.payload).ok();
             let Some(hour) = hour.filter(|hour| hour.is_plausible(wall_clock_ms())) else {
                 let gateway = deposit.gateway;
-                tracing::warn!(gateway, "a gateway's service levels make no sense here");
+                tracing::warn!(gateway, "a gateway's request statistics are invalid");
                 continue;
             };
             let gateway = Gateway {
@@ -127,7 +127,9 @@ pub(in crate::pump) async fn keep_deposited(
             let writing = write_rows(&shared, gateway, &hour.objectives, &rows);
             match tokio::time::timeout(WRITE_WAIT, writing).await {
                 Ok(Ok(())) => deposit.kept(),
-                Ok(Err(error)) => tracing::debug!(%error, "a gateway's service levels must wait"),
+                Ok(Err(error)) => {
+                    tracing::debug!(%error, "cannot write a gateway's request statistics yet")
+                }
                 Err(_) => tracing::debug!("the database took too long for service levels"),
             }
         }
@@ -141,7 +143,7 @@ pub(in crate::pump) async fn keep_deposited(
 async fn keep_records(shared: &Arc<Shared>, records: &Records, deposit: Deposit) {
     match write_records(shared, records).await {
         Ok(()) => deposit.kept(),
-        Err(error) => tracing::debug!(%error, "a gateway's purchases must wait"),
+        Err(error) => tracing::debug!(%error, "cannot write a gateway's purchase records yet"),
     }
 }
 
@@ -185,12 +187,12 @@ impl ServedReporter {
 
     /// Sends the remaining data, for at most two seconds. Call this after the gateway has stopped, while the connection to the
     /// nodes is still open.
-    #[boxed]
+    #[async_recursion]
     pub async fn shutdown(self) {
         self.stop.send_replace(true);
         for task in self.tasks {
             if let Err(error) = task.await {
-                tracing::error!(%error, "the last notes of a gateway are lost");
+                tracing::error!(%error, "the gateway could not upload its last records before it stopped");
             }
         }
     }
@@ -216,7 +218,7 @@ mod tests {
     }
 
     #[test]
-    fn what_would_break_the_report_is_refused() {
+    fn implausible_statistics_are_rejected() {
         let written = serde_json::to_vec(&hour()).expect("plain");
         let read: ServedHour = serde_json::from_slice(&written).expect("the same");
         assert!(read.is_plausible(NOW_MS));

@@ -160,14 +160,14 @@ mod tests {
     fn unwritten(hours: &ServedHours) -> Vec<Hour> {
         let unwritten = hours.unwritten();
         let rows = unwritten.map(|(at_ms, served)| {
-            assert_eq!(served.kind, "place_bid", "nobody asked for seats");
+            assert_eq!(served.kind, "place_bid", "there were no requests for seats");
             (at_ms / HOUR_MS, served.failed, served.answered)
         });
         rows.collect()
     }
 
     #[test]
-    fn an_hour_is_what_came_since_its_beginning() {
+    fn an_hour_counts_the_requests_since_its_start() {
         let mut hours = ServedHours::new(7 * HOUR_MS + 58 * MINUTE_MS);
         assert_eq!(unwritten(&hours), []);
         hours.read(7 * HOUR_MS + 59 * MINUTE_MS, sums(1, 5, 0));
@@ -189,7 +189,7 @@ mod tests {
     }
 
     #[test]
-    fn what_waits_for_the_database_is_bounded() {
+    fn the_number_of_unwritten_hours_is_bounded() {
         let mut hours = ServedHours::new(0);
         let mut dropped = 0;
         for hour in 1..=HOURS_MAX as u64 + 9 {

@@ -23,7 +23,7 @@ use sqlx::{Connection, PgConnection};
 use tokio::sync::watch;
 use uuid::Uuid;
 
-use super::claim::refuse_foreign;
+use super::claim::check_owner;
 use super::connections::WRITE_WAIT;
 use super::error::{WriteError, WriterFailure};
 use super::partition_writer::{settle, wall_clock_ms};
@@ -68,7 +68,7 @@ impl DatabaseRoute {
                 let gateway = Gateway { node, started_ms };
                 let written = write_rows(shared, gateway, objectives, rows).await;
                 if let Err(error) = &written {
-                    tracing::debug!(%error, "service levels are written later");
+                    tracing::debug!(%error, "cannot write request statistics, and will retry");
                 }
                 written.is_ok()
             }
@@ -99,7 +99,7 @@ pub(super) async fn keep_served(
             // Do not warn on a grid that has never had a database.
             if has_written {
                 tracing::warn!(
-                    "the database is away for so long that an hour of service levels is lost"
+                    "an hour of request statistics is dropped, because the database has been unreachable for too long"
                 );
             }
         }
@@ -141,7 +141,7 @@ pub(crate) async fn write(
     rows: &[(u64, ServedRequests)],
 ) -> Result<(), WriteError> {
     let mut transaction = connection.begin().await?;
-    refuse_foreign(&mut transaction, grid_id).await?;
+    check_owner(&mut transaction, grid_id).await?;
     let percent = |percent: Percent| i32::try_from(percent.thousandths()).unwrap_or(i32::MAX);
     for (hour_ms, served) in rows {
         let (upto_ms, answered): (Vec<i32>, Vec<i64>) = served

@@ -17,7 +17,7 @@ async fn session(lease: &mut Lease<'_>) -> i32 {
 }
 
 #[tokio::test]
-async fn a_session_that_was_given_up_is_nobodys_any_more() {
+async fn an_abandoned_session_is_not_reused() {
     let Some(database) = TestDatabase::start_for_several().await else {
         return;
     };
@@ -33,21 +33,21 @@ async fn a_session_that_was_given_up_is_nobodys_any_more() {
 }
 
 #[tokio::test]
-async fn questions_that_the_network_swallows_stop_no_writer() {
+async fn queries_that_the_network_drops_block_no_writer() {
     let Some(database) = TestDatabase::start_for_several().await else {
         return;
     };
     let network = Network::before(&database, None).await;
     let connections = Connections::new(&network.url(""), false, 2).expect("an address");
-    let looks = [
+    let probes = [
         connections.acquire().await.expect("answers"),
         connections.acquire().await.expect("answers"),
     ];
     network.swallow();
-    for mut lease in looks {
-        let look = sqlx::query("SELECT 1").execute(&mut *lease);
-        let looked = within(Duration::from_millis(50), look).await;
-        looked.expect_err("no answer comes");
+    for mut lease in probes {
+        let probe = sqlx::query("SELECT 1").execute(&mut *lease);
+        let result = within(Duration::from_millis(50), probe).await;
+        result.expect_err("no answer comes");
     }
     let mut lease = connections.acquire().await.expect("their places are free");
     session(&mut lease).await;

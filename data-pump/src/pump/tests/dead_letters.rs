@@ -286,7 +286,7 @@ async fn a_renamed_column_stops_the_writer_and_dead_letters_nothing() {
 }
 
 #[tokio::test]
-async fn no_more_is_dead_lettered_than_may_be() {
+async fn dead_lettering_stops_at_its_limit() {
     let Some(database) = TestDatabase::start().await else {
         return;
     };
@@ -320,7 +320,7 @@ async fn no_more_is_dead_lettered_than_may_be() {
 }
 
 #[tokio::test]
-async fn what_is_dropped_is_recorded() {
+async fn dropped_dead_letters_are_recorded() {
     let Some(database) = TestDatabase::start_for_several().await else {
         return;
     };
@@ -372,7 +372,7 @@ async fn what_is_dropped_is_recorded() {
 }
 
 #[tokio::test]
-async fn a_paused_partition_is_written_by_nobody_whoever_leads() {
+async fn a_paused_partition_stays_paused_under_a_new_leader() {
     let Some(database) = TestDatabase::start_for_several().await else {
         return;
     };

@@ -13,7 +13,7 @@ use processing_unit::{
 use sqlx::{Connection, PgConnection};
 use uuid::Uuid;
 
-use crate::archive::Passage;
+use crate::archive::LogArchiver;
 use crate::database::template_cluster::prepare;
 use crate::database::{Database, DatabaseChoice, DatabaseError, DatabaseOptions, provide};
 use crate::projections::planner::placed;
@@ -339,7 +339,7 @@ pub(crate) async fn write(
         .last()
         .map_or(place.applied_index, |batch| batch.index);
     place
-        .write(connection, &changes, upto, &Passage::NONE)
+        .write(connection, &changes, upto, &LogArchiver::NONE)
         .await
 }
 

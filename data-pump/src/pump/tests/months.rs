@@ -9,7 +9,7 @@ use crate::audit::{AuditKey, Fault, PartitionReport, Signing, VerifyOptions, ver
 use crate::pump::resync::EntityKind;
 use crate::pump::{OperatorError, PumpOperator, WritePosition};
 use crate::schema::migrate_to;
-use crate::schema::months::look_once;
+use crate::schema::months::maintain_months;
 
 fn key() -> AuditKey {
     AuditKey::from_seed(&[7; 32]).expect("a seed")
@@ -64,7 +64,7 @@ async fn age_days(connection: &mut PgConnection) -> u64 {
 }
 
 #[tokio::test]
-async fn what_an_older_build_wrote_becomes_a_partition_and_nothing_is_lost() {
+async fn the_table_of_an_older_build_becomes_a_partition_without_loss() {
     let Some(database) = TestDatabase::start_empty().await else {
         return;
     };
@@ -115,7 +115,7 @@ async fn what_an_older_build_wrote_becomes_a_partition_and_nothing_is_lost() {
 }
 
 #[tokio::test]
-async fn months_are_made_ahead_and_take_what_waited_for_them() {
+async fn months_are_created_ahead_and_take_over_rows_of_the_default_table() {
     let Some(database) = TestDatabase::start().await else {
         return;
     };
@@ -127,19 +127,23 @@ async fn months_are_made_ahead_and_take_what_waited_for_them() {
         .expect("written");
     let waiting = "SELECT count(*) FROM changes_default";
     assert_eq!(number(&mut connection, waiting).await, 1);
-    let kept = look_once(&mut connection, 0, None).await.expect("looked");
+    let kept = maintain_months(&mut connection, 0, None)
+        .await
+        .expect("maintained");
     assert_eq!((kept.made, kept.dropped.len()), (3, 0));
     assert_eq!(number(&mut connection, waiting).await, 0);
     assert_eq!(
         number(&mut connection, "SELECT count(*) FROM changes").await,
         1
     );
-    let again = look_once(&mut connection, 0, None).await.expect("looked");
+    let again = maintain_months(&mut connection, 0, None)
+        .await
+        .expect("maintained");
     assert_eq!(again.made, 0);
 }
 
 #[tokio::test]
-async fn old_months_go_and_what_is_left_still_verifies() {
+async fn expired_months_are_dropped_and_the_remaining_trail_verifies() {
     let Some(database) = TestDatabase::start_for_several().await else {
         return;
     };
@@ -159,7 +163,9 @@ async fn old_months_go_and_what_is_left_still_verifies() {
     sign(&mut connection, &place).await;
     // One transaction, and so one block, with changes from both the old month and today.
     let days = age_days(&mut connection).await;
-    look_once(&mut connection, 0, None).await.expect("looked");
+    maintain_months(&mut connection, 0, None)
+        .await
+        .expect("maintained");
     write(
         &mut place,
         &mut connection,
@@ -174,15 +180,15 @@ async fn old_months_go_and_what_is_left_still_verifies() {
     let before = report(&database).await;
     assert_eq!((before.facts, before.dropped_index), (18, 0), "{before:#?}");
 
-    let unsigned = look_once(&mut connection, 1, None).await;
+    let unsigned = maintain_months(&mut connection, 1, None).await;
     assert!(unsigned.is_err(), "a node without the key: {unsigned:?}");
     assert_eq!(
         number(&mut connection, "SELECT count(*) FROM changes").await,
         18
     );
-    let kept = look_once(&mut connection, 1, Some(&key()))
+    let kept = maintain_months(&mut connection, 1, Some(&key()))
         .await
-        .expect("looked");
+        .expect("maintained");
     assert_eq!(kept.dropped, ["changes_before"]);
     assert_eq!(
         number(&mut connection, "SELECT count(*) FROM changes").await,

@@ -68,7 +68,7 @@ async fn an_hour_written_again_counts_once() {
 }
 
 #[tokio::test]
-async fn old_hours_go() {
+async fn expired_hours_are_deleted() {
     let Some(database) = TestDatabase::start().await else {
         return;
     };

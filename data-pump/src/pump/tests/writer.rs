@@ -198,7 +198,7 @@ async fn two_grids_never_share_a_database() {
 }
 
 #[tokio::test]
-async fn what_is_written_twice_is_there_once() {
+async fn a_batch_that_is_written_twice_is_stored_once() {
     let Some(database) = TestDatabase::start().await else {
         return;
     };
@@ -365,7 +365,7 @@ async fn a_seat_sold_twice_is_seen() {
 }
 
 #[tokio::test]
-async fn an_only_connection_is_passed_on_and_closed_at_the_end_of_the_round() {
+async fn a_single_connection_is_shared_and_closed_at_the_end_of_the_round() {
     let Some(database) = TestDatabase::start().await else {
         return;
     };

@@ -51,16 +51,16 @@ fn bidders(sale: u128, lot: u32) -> Vec<(u32, bool)> {
 fn sale_changes(sale: u128) -> Vec<Value> {
     let (sale_id, end) = (id(sale), "2025-10-09T10:00:00Z");
     let terms = json!({"title": "Sale", "currency": "EUR", "first_end": end, "issuer": {"name": "Hall", "address": "Here"}});
-    let mut facts = vec![
+    let mut sale_events = vec![
         json!({"Set": {"sale_id": sale_id, "host": id(1), "terms": terms, "stage": "ended", "is_single": false}}),
     ];
-    facts.extend((DEALER..=114).map(|paddle| {
+    sale_events.extend((DEALER..=114).map(|paddle| {
         json!({"Paddle": {"sale_id": sale_id, "paddle": paddle, "user": id(paddle.into()), "deposit": "not_needed",
             "handover": "pickup", "agrees_to_promoter": false}})
     }));
     for lot in 1..=LOTS {
         let about = json!({"label": lot.to_string(), "title": "Clock", "start": euros(1), "seller": id(if lot <= 6 { 11 } else { 12 })});
-        facts.push(json!({"Listed": {"sale_id": sale_id, "lot": lot, "about": about}}));
+        sale_events.push(json!({"Listed": {"sale_id": sale_id, "lot": lot, "about": about}}));
         let mut step = |event: &str, paddle: u32| {
             let state = if event == "ended" { "sold" } else { "open" };
             let leader = if event == "bid_withdrawn" {
@@ -68,10 +68,10 @@ fn sale_changes(sale: u128) -> Vec<Value> {
             } else {
                 paddle
             };
-            let now = json!({"lot": lot, "step": facts.len(), "state": state, "price": euros(facts.len()), "leader": leader,
+            let now = json!({"lot": lot, "step": sale_events.len(), "state": state, "price": euros(sale_events.len()), "leader": leader,
                 "bids": 1, "ends_at": end});
             let paddle = Some(paddle).filter(|_| event != "ended");
-            facts.push(
+            sale_events.push(
                 json!({"Step": {"sale_id": sale_id, "event": event, "paddle": paddle, "now": now}}),
             );
         };
@@ -91,7 +91,7 @@ fn sale_changes(sale: u128) -> Vec<Value> {
         step("bid", winner);
         step("ended", winner);
     }
-    facts
+    sale_events
 }
 
 #[tokio::test]
@@ -100,9 +100,11 @@ async fn shills_and_rings_are_flagged_with_their_replays_and_keen_bidders_are_no
         return;
     };
     let mut connection = database.migrated().await;
-    let change = |fact| {
-        let fact = DomainChange::Saleroom(serde_json::from_value(fact).expect("a fact of sales"));
-        Change::Domain(Named(Box::new(fact)))
+    let change = |domain_change| {
+        let domain_change = DomainChange::Saleroom(
+            serde_json::from_value(domain_change).expect("a saleroom change"),
+        );
+        Change::Domain(Named(Box::new(domain_change)))
     };
     let entries: Vec<_> = (1..)
         .zip(SALES)

@@ -29,7 +29,7 @@ pub(crate) async fn filled() -> Option<TestDatabase> {
                 &mut connection,
                 &changes,
                 upto,
-                &crate::archive::Passage::NONE,
+                &crate::archive::LogArchiver::NONE,
             )
             .await
             .expect("written");
@@ -378,7 +378,7 @@ fn expected_auctions() -> BTreeMap<&'static str, Vec<&'static str>> {
 }
 
 #[tokio::test]
-async fn every_report_says_what_was_worked_out_by_hand() {
+async fn every_report_has_the_expected_rows() {
     let Some(database) = filled().await else {
         return;
     };

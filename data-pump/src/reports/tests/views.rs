@@ -10,7 +10,7 @@ use crate::reports::{self, Chart, REPORT_ROLE, REPORTS, ReportError, RoleState, 
 use crate::schema::migrate;
 
 #[tokio::test]
-async fn every_view_and_column_says_what_it_is() {
+async fn every_view_and_column_has_a_comment() {
     let Some(database) = TestDatabase::start().await else {
         return;
     };
@@ -156,7 +156,7 @@ async fn the_report_role_reads_every_report_and_nothing_else() {
 }
 
 #[tokio::test]
-async fn a_pump_that_may_not_make_roles_starts_and_says_what_to_do() {
+async fn a_pump_that_may_not_create_roles_starts_and_returns_the_statement() {
     let Some(database) = TestDatabase::start_empty().await else {
         return;
     };
@@ -185,7 +185,7 @@ async fn a_pump_that_may_not_make_roles_starts_and_says_what_to_do() {
     sqlx::raw_sql(AssertSqlSafe(statement))
         .execute(&mut administrator)
         .await
-        .expect("the statement works as it stands");
+        .expect("the statement works unchanged");
     let reader = as_user(&database, REPORT_ROLE);
     let early = run(&reader, "pump_lag", &Selection::default()).await;
     assert!(matches!(early, Err(ReportError::Forbidden(_))), "{early:?}");
@@ -208,7 +208,7 @@ async fn a_pump_that_may_not_make_roles_starts_and_says_what_to_do() {
     sqlx::raw_sql(AssertSqlSafe(statement))
         .execute(&mut administrator)
         .await
-        .expect("the statement works as it stands");
+        .expect("the statement works unchanged");
     assert_eq!(migrate(&mut pump).await.expect("again"), RoleState::Ready);
 }
 
