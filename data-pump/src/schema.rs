@@ -1,14 +1,14 @@
 //! Creates and updates the tables, the views and the report role at every start.
 //!
 //! Concurrent first starts are safe: one node holds an advisory lock and migrates, while the others wait and then find no work
-//! left (see `turn`). A view is left unchanged if a query is reading it or another view depends on it, so reports never block the
+//! left (see `migration_lock`). A view is left unchanged if a query is reading it or another view depends on it, so reports never block the
 //! pump's start. The running pump installs it later.
 
+mod migration_lock;
 mod migrations;
 pub(crate) mod months;
 #[cfg(test)]
 mod tests;
-mod turn;
 
 use async_recursion::async_recursion;
 use sqlx::{Connection, PgConnection};
@@ -124,7 +124,7 @@ async fn make_tables(connection: &mut PgConnection) -> Result<(), SchemaError> {
     {
         tracing::debug!(%error, "the server will not abort a migration whose node disconnects");
     }
-    let turn = turn::take(connection).await?;
+    let lock = migration_lock::take(connection).await?;
     tracing::info!("the database's tables are brought up to date");
     let migrated = MIGRATOR.run_direct(None, &mut *connection, false).await;
     migrated.map_err(|error| match error {
@@ -134,7 +134,7 @@ async fn make_tables(connection: &mut PgConnection) -> Result<(), SchemaError> {
         }
         other => SchemaError::Migration(other),
     })?;
-    turn.end(connection).await?;
+    lock.end(connection).await?;
     sqlx::query(
         "SELECT set_config('statement_timeout', $1, false), set_config('lock_timeout', $2, false)",
     )

@@ -16,7 +16,7 @@ use uuid::Uuid;
 
 use super::block::{self, Range};
 use super::error::ArchiveError;
-use super::passage::stamps;
+use super::log_archiver::stamps;
 use super::reader::read_blocks;
 use super::seal::KeyRing;
 use crate::columns::{log_index, partition_number};

@@ -27,7 +27,7 @@ mod cut;
 mod drain_mark;
 mod error;
 mod left_out;
-mod passage;
+mod log_archiver;
 mod reader;
 mod rebuild;
 mod seal;
@@ -44,7 +44,7 @@ pub use cut::{Cut, MessageHistory, Tear, TearKind};
 pub(crate) use drain_mark::{DrainedPlaces, unmark_drained};
 pub use error::ArchiveError;
 pub use left_out::LeftOut;
-pub(crate) use passage::LogArchiver;
+pub(crate) use log_archiver::LogArchiver;
 pub use reader::{
     ArchiveReach, ArchiveReader, ArchivedBase, ArchivedBlock, PartitionReach, PartitionReadiness,
 };

@@ -17,7 +17,7 @@ use super::bases::{self, BasePolicy, Owner, chunk_place};
 use super::block::Range;
 use super::block::tests::unsealed;
 use super::drain_mark::{DrainedPlaces, unmark_drained};
-use super::passage::BlockWriter;
+use super::log_archiver::BlockWriter;
 use super::{ArchiveError, ArchiveKey, ArchiveReader, PartitionReadiness};
 use super::{RestoreRecord, Seal, TakeOver, Target, rebuild};
 use crate::columns::log_index;
