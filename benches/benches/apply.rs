@@ -55,13 +55,13 @@ fn section(name: &str, rows: u32, seats: &RowSeats) -> Section {
     }
 }
 
-fn plain() -> Vec<Section> {
+fn plain_sections() -> Vec<Section> {
     vec![section("A", ROWS, &RowSeats::Count(SEATS_IN_ROW))]
 }
 
 /// A realistic hall of the same capacity: a tenth is standing room, and rows have two aisles with more expensive seats between
 /// them.
-fn as_halls_are() -> Vec<Section> {
+fn realistic_sections() -> Vec<Section> {
     let floor = RowPlan {
         count: ROWS / 10 * SEATS_IN_ROW,
         kind: RowKind::Standing,
@@ -99,7 +99,7 @@ fn hall(event_id: EventId, sections: Vec<Section>) -> box_office::Command {
 
 fn holds(criterion: &mut Criterion) {
     let event_id = EventId(Uuid::from_u128(1));
-    let create = entry(1_000_000, &[encoded(hall(event_id, plain()))]);
+    let create = entry(1_000_000, &[encoded(hall(event_id, plain_sections()))]);
     let entries: Vec<Vec<u8>> = (0..ROWS * SEATS_IN_ROW / ENTRY_COMMANDS)
         .map(|batch| {
             let commands: Vec<Vec<u8>> = (0..ENTRY_COMMANDS)
@@ -152,7 +152,7 @@ fn scattered_hall(criterion: &mut Criterion) {
             })
         })
         .collect();
-    let ask: Vec<Vec<u8>> = (0..ENTRY_COMMANDS)
+    let searches: Vec<Vec<u8>> = (0..ENTRY_COMMANDS)
         .map(|_| {
             encoded(box_office::Command::HoldBestAvailable {
                 event_id,
@@ -163,10 +163,10 @@ fn scattered_hall(criterion: &mut Criterion) {
         })
         .collect();
     let prepare = [
-        entry(1_000_000, &[encoded(hall(event_id, plain()))]),
+        entry(1_000_000, &[encoded(hall(event_id, plain_sections()))]),
         entry(2_000_000, &take_every_second),
     ];
-    let ask = entry(3_000_000, &ask);
+    let searches = entry(3_000_000, &searches);
     let mut group = criterion.benchmark_group("apply");
     group.throughput(Throughput::Elements(u64::from(ENTRY_COMMANDS)));
     group.bench_function("best available, single seats left", |bencher| {
@@ -179,7 +179,7 @@ fn scattered_hall(criterion: &mut Criterion) {
                 state
             },
             |mut state| {
-                state.apply(3, &ask).expect("applied");
+                state.apply(3, &searches).expect("applied");
                 state
             },
             BatchSize::LargeInput,
@@ -220,8 +220,11 @@ fn filling_halls(criterion: &mut Criterion) {
     let mut group = criterion.benchmark_group("apply");
     group.throughput(Throughput::Elements(parties.len() as u64));
     for (name, sections) in [
-        ("best available, a plain hall", plain()),
-        ("best available, aisles, prices, standing", as_halls_are()),
+        ("best available, a plain hall", plain_sections()),
+        (
+            "best available, aisles, prices, standing",
+            realistic_sections(),
+        ),
     ] {
         let create = entry(1_000_000, &[encoded(hall(event_id, sections))]);
         let empty = || {

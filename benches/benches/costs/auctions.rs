@@ -16,7 +16,7 @@ const ENDS_MS: u64 = 7_200_000;
 const SALE: Uuid = user(1 << 50).0;
 
 pub(crate) fn single(bench: &mut Bench) {
-    let (auction_id, what) = (AuctionId(SALE), "an auction with 1,000,000 bids");
+    let (auction_id, label) = (AuctionId(SALE), "an auction with 1,000,000 bids");
     let item = NewItem {
         item_id: ItemId(grid_core::Slot::of(SALE).mint(1)),
         name: "Vase".to_owned(),
@@ -60,15 +60,19 @@ pub(crate) fn single(bench: &mut Bench) {
         ..Follow::default()
     };
     bench.set_up((1..=100_000).map(|follower| issued(follower, follow)));
-    bench.measure(Buyer, &format!("bid in {what}"), bid(1_000_000));
-    bench.report_size(&format!("{what} and 100,000 followers"), SALE);
+    bench.measure(Buyer, &format!("bid in {label}"), bid(1_000_000));
+    bench.report_size(&format!("{label} and 100,000 followers"), SALE);
     let close = Command::Auction(auction::Command::Close {
         auction_id,
         by: actor(HOST),
     });
-    bench.measure(Staff, &format!("close {what} and 100,000 followers"), close);
+    bench.measure(
+        Staff,
+        &format!("close {label} and 100,000 followers"),
+        close,
+    );
     bench.wait_until("notify 100,000 followers", bench.now_ms + 10_000);
-    bench.archive_and_return(what, SALE);
+    bench.archive_and_return(label, SALE);
 }
 
 fn in_sale(by: u128, name: &str, mut fields: Value) -> Command {
@@ -193,11 +197,11 @@ pub(crate) fn crowded_lot(bench: &mut Bench, closing: &str) {
         &format!("bid, {closing} lot with 100,000 bidders"),
         bid(100_000),
     );
-    let what = format!("withdraw a bid, {closing} lot with 100,000 bidders");
-    let reply = bench.attempt(Buyer, &what, withdraw(100_000));
+    let label = format!("withdraw a bid, {closing} lot with 100,000 bidders");
+    let reply = bench.attempt(Buyer, &label, withdraw(100_000));
     assert!(
         format!("{reply:?}").contains("too many bidders"),
-        "{what}: {reply:?}"
+        "{label}: {reply:?}"
     );
     let removal = in_sale(HOST, "WithdrawBid", json!({"lot": 1, "paddle": 99_998}));
     bench.measure(

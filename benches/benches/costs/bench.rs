@@ -138,7 +138,7 @@ impl Bench {
         (took, applied.outcomes)
     }
 
-    fn one(&mut self, command: Command) -> (Duration, Reply) {
+    fn apply_one(&mut self, command: Command) -> (Duration, Reply) {
         let (took, outcomes) = self.apply(&[command], Vec::new());
         match &outcomes[..] {
             [Outcome::Reply { reply, .. }] => (took, reply.clone()),
@@ -147,41 +147,41 @@ impl Bench {
     }
 
     /// Measures a command that may be rejected.
-    pub(crate) fn attempt(&mut self, sender: Sender, what: &str, command: Command) -> Reply {
-        let (took, reply) = self.one(command);
-        self.note(sender, what, took);
+    pub(crate) fn attempt(&mut self, sender: Sender, label: &str, command: Command) -> Reply {
+        let (took, reply) = self.apply_one(command);
+        self.record(sender, label, took);
         reply
     }
 
     /// Measures a command that must be accepted, and the messages that it causes.
-    pub(crate) fn measure(&mut self, sender: Sender, what: &str, command: Command) -> Reply {
-        let reply = self.attempt(sender, what, command);
-        assert!(is_accepted(&reply), "{what}: {reply:?}");
+    pub(crate) fn measure(&mut self, sender: Sender, label: &str, command: Command) -> Reply {
+        let reply = self.attempt(sender, label, command);
+        assert!(is_accepted(&reply), "{label}: {reply:?}");
         let took = self.deliver();
-        self.note(Sender::Grid, &format!("messages after: {what}"), took);
+        self.record(Sender::Grid, &format!("messages after: {label}"), took);
         reply
     }
 
     /// Measures both entries of a large hall's creation or edit, as a gateway sends them.
-    pub(crate) fn measure_prepared(&mut self, what: &str, event_id: EventId, command: Command) {
+    pub(crate) fn measure_prepared(&mut self, label: &str, event_id: EventId, command: Command) {
         let announced = Prepare {
             event_id,
             command: codec::encode(&command).expect("plain").into(),
         };
         let prepare = Command::Prepare(announced.into());
-        self.attempt(Sender::Staff, &format!("announce: {what}"), prepare);
-        self.measure(Sender::Staff, what, command);
+        self.attempt(Sender::Staff, &format!("announce: {label}"), prepare);
+        self.measure(Sender::Staff, label, command);
     }
 
     /// Records a measurement, keeping the maximum for each name.
-    fn note(&mut self, sender: Sender, what: &str, took: Duration) {
+    fn record(&mut self, sender: Sender, label: &str, took: Duration) {
         match self
             .costs
             .iter_mut()
-            .find(|(by, known, _)| *by == sender && known == what)
+            .find(|(by, known, _)| *by == sender && known == label)
         {
             Some((.., longest)) => *longest = took.max(*longest),
-            None => self.costs.push((sender, what.to_owned(), took)),
+            None => self.costs.push((sender, label.to_owned(), took)),
         }
     }
 
@@ -211,14 +211,14 @@ impl Bench {
     fn deliver(&mut self) -> Duration {
         let mut longest = Duration::ZERO;
         loop {
-            let (letters, mut bytes) = (self.state.post().messages(), 0);
-            let fitting = letters.after(0, BATCH_MESSAGES_MAX).take_while(|sent| {
+            let (messages, mut bytes) = (self.state.post().messages(), 0);
+            let fitting = messages.after(0, BATCH_MESSAGES_MAX).take_while(|sent| {
                 bytes += sent.letter.body.len();
                 bytes == sent.letter.body.len() || bytes <= BATCH_BYTES_MAX
             });
             let batch = MessageBatch {
                 from: PARTITION,
-                after: letters.acknowledged(PARTITION).mark,
+                after: messages.acknowledged(PARTITION).mark,
                 letters: fitting.cloned().collect(),
             };
             if batch.letters.is_empty() {
@@ -239,7 +239,7 @@ impl Bench {
     }
 
     /// Lets time pass, and measures the longest entry of the deadlines that fire.
-    pub(crate) fn wait_until(&mut self, what: &str, until_ms: u64) {
+    pub(crate) fn wait_until(&mut self, label: &str, until_ms: u64) {
         while let Some(due) = self
             .state
             .next_deadline()
@@ -247,13 +247,13 @@ impl Bench {
         {
             self.now_ms = self.now_ms.max(due.as_millis());
             let took = self.apply(&[], Vec::new()).0.max(self.deliver());
-            self.note(Sender::Grid, what, took);
+            self.record(Sender::Grid, label, took);
         }
         self.now_ms = self.now_ms.max(until_ms);
     }
 
     /// Has the payment provider open the newest payment, and then report it as paid.
-    pub(crate) fn pay(&mut self, what: &str) {
+    pub(crate) fn pay(&mut self, label: &str) {
         let (reference, url) = ("payment".to_owned(), "http://127.0.0.1/".to_owned());
         for result in [
             TaskResult::Opened {
@@ -272,7 +272,7 @@ impl Bench {
                 .apply(&[], vec![Delivery::Errand(update)])
                 .0
                 .max(self.deliver());
-            self.note(Sender::Grid, what, took);
+            self.record(Sender::Grid, label, took);
         }
     }
 
@@ -288,20 +288,20 @@ impl Bench {
     }
 
     /// Prints an entity's logical size, for the table of the combined budget.
-    pub(crate) fn report_size(&self, what: &str, entity: Uuid) {
+    pub(crate) fn report_size(&self, label: &str, entity: Uuid) {
         let (bytes, budget_bytes) = self.state.space().domains().size_of(entity);
         eprintln!(
-            "  {what}: {:.1} of {} MiB",
+            "  {label}: {:.1} of {} MiB",
             bytes as f64 / f64::from(1 << 20),
             budget_bytes >> 20
         );
     }
 
     /// Archives an entity and brings it back, as the pump does.
-    pub(crate) fn archive_and_return(&mut self, what: &str, entity: Uuid) {
+    pub(crate) fn archive_and_return(&mut self, label: &str, entity: Uuid) {
         use processing_unit::archive::ended::{self, Away, PIECE_BYTES_MAX};
 
-        let (leaving, returning) = (format!("archive {what}"), format!("bring back {what}"));
+        let (leaving, returning) = (format!("archive {label}"), format!("bring back {label}"));
         self.measure(
             Sender::Grid,
             &leaving,
@@ -327,7 +327,7 @@ impl Bench {
                 other => panic!("{other:?}"),
             }
         };
-        eprintln!("  the pack of {what}: {} MiB", whole.len() >> 20);
+        eprintln!("  the pack of {label}: {} MiB", whole.len() >> 20);
         self.measure(
             Sender::Grid,
             &leaving,
@@ -344,6 +344,6 @@ impl Bench {
             self.measure(Sender::Grid, &returning, issued(HOST, bring));
             offset += piece.len() as u64;
         }
-        self.report_size(&format!("{what}, back from the archive"), entity);
+        self.report_size(&format!("{label}, back from the archive"), entity);
     }
 }

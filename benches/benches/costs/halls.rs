@@ -49,12 +49,12 @@ pub(crate) fn create(event_id: EventId, sections: Vec<Section>) -> Command {
     })
 }
 
-pub(crate) fn hold(event_id: EventId, buyer: u128, wish: &Value) -> Command {
-    let wish = serde_json::from_value(wish.clone()).expect("a seat request");
+pub(crate) fn hold(event_id: EventId, buyer: u128, seat_request: &Value) -> Command {
+    let seat_request = serde_json::from_value(seat_request.clone()).expect("a seat request");
     Command::BoxOffice(box_office::Command::Hold {
         event_id,
         buyer: user(buyer),
-        wish,
+        wish: seat_request,
     })
 }
 
@@ -63,8 +63,8 @@ pub(crate) fn ordinary_hold() -> Duration {
     const HOLDS: u32 = 9_000;
     let mut bench = Bench::new();
     bench.set_up([create(event_id(0), hall(10, 40, &RowSeats::Count(50)))]);
-    let wish = json!({"quantity": 2});
-    bench.set_up((1..=HOLDS).map(|buyer| hold(event_id(0), buyer.into(), &wish))) / HOLDS
+    let seat_request = json!({"quantity": 2});
+    bench.set_up((1..=HOLDS).map(|buyer| hold(event_id(0), buyer.into(), &seat_request))) / HOLDS
 }
 
 /// A row as in an imported seating plan: each seat has a label and coordinates.
@@ -120,7 +120,7 @@ pub(crate) fn edits(bench: &mut Bench) {
         let rename = declared(HOST, ("Show", "Edit"), &rename);
         bench.measure(Staff, &format!("rename an event, {name}"), rename);
         let mut measure =
-            |what: &str, command| bench.measure_prepared(&format!("{what}, {name}"), id, command);
+            |label: &str, command| bench.measure_prepared(&format!("{label}, {name}"), id, command);
         let changes = json!([{"section": "S0", "row": "1", "seat_use": "held_back"}]);
         measure(
             "hold a row back",
@@ -187,11 +187,8 @@ pub(crate) fn searches(bench: &mut Bench) {
     let halls = [
         ("drawn seats", hall(100, 40, &drawn_row())),
         ("rows of equal rank", hall(1, 1_000, &row(200, |_| {}))),
-        ("seats that stand alone", hall(1, 1_000, &row(200, lone))),
-        (
-            "one row of seats that stand alone",
-            hall(1, 1, &row(200_000, lone)),
-        ),
+        ("isolated seats", hall(1, 1_000, &row(200, lone))),
+        ("one row of isolated seats", hall(1, 1, &row(200_000, lone))),
         ("rows of one seat", hall(1, 200_000, &row(1, |_| {}))),
         (
             "wheelchair places",
@@ -224,11 +221,11 @@ pub(crate) fn searches(bench: &mut Bench) {
     ];
     for (number, (name, sections)) in (1..).zip(halls) {
         bench.set_up([create(event_id(number), sections)]);
-        for (wanted, wish) in &requests {
+        for (wanted, seat_request) in &requests {
             bench.attempt(
                 Buyer,
                 &format!("hold {wanted}, among 200,000 {name}"),
-                hold(event_id(number), 1, wish),
+                hold(event_id(number), 1, seat_request),
             );
         }
     }

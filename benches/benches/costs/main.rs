@@ -52,8 +52,8 @@ fn main() -> ExitCode {
             hold = hold.min(halls::ordinary_hold());
             let mut bench = Bench::new();
             scenario(&mut bench);
-            for (sender, what, took) in bench.into_costs() {
-                let least = costs.entry((sender, what)).or_insert(took);
+            for (sender, label, took) in bench.into_costs() {
+                let least = costs.entry((sender, label)).or_insert(took);
                 *least = took.min(*least);
             }
         }
@@ -64,15 +64,15 @@ fn main() -> ExitCode {
         let own = costs
             .iter()
             .filter(|((by, _), took)| *by == sender && !took.is_zero());
-        let mut own: Vec<_> = own.map(|((_, what), took)| (*took, what)).collect();
+        let mut own: Vec<_> = own.map(|((_, label), took)| (*took, label)).collect();
         own.sort_by(|one, other| other.cmp(one));
         let (title, bound) = sender.title_and_bound();
         println!("\n| {title}: at most {bound} holds | time | holds | |\n|---|---|---|---|");
-        for (place, (took, what)) in own.into_iter().enumerate() {
+        for (place, (took, label)) in own.into_iter().enumerate() {
             let holds = took.as_nanos() / hold.as_nanos();
             let verdict = if holds > bound { "ABOVE" } else { "" };
             if place < LISTED || holds > bound {
-                println!("| {what} | {took:.1?} | {holds} | {verdict} |");
+                println!("| {label} | {took:.1?} | {holds} | {verdict} |");
             }
             is_within &= holds <= bound;
         }

@@ -89,21 +89,21 @@ pub(crate) fn of_a_hundred_seats(bench: &mut Bench) {
 }
 
 pub(crate) fn of_a_sold_out_event(bench: &mut Bench) {
-    let (id, what) = (event_id(1), "an event with 200,000 orders");
+    let (id, label) = (event_id(1), "an event with 200,000 orders");
     bench.set_up([create(id, hall(100, 40, &RowSeats::Count(50)))]);
     let sale = |buyer| json!({"event_id": id, "wish": {"quantity": 1}, "buyer": user(buyer), "way": "cash"});
     bench.set_up(
         (1..=200_000).map(|buyer| declared(HOST, ("Tickets", "SellAtCounter"), &sale(buyer))),
     );
-    bench.report_size(what, id.0);
+    bench.report_size(label, id.0);
     let changes = json!([{"section": "S0", "price": euros(60)}]);
     bench.measure(
         Staff,
-        &format!("reprice a section of {what}"),
+        &format!("reprice a section of {label}"),
         edit_hall(id, &json!({"changes": changes})),
     );
     bench.now_ms = STARTS_MS;
-    bench.archive_and_return(what, id.0);
+    bench.archive_and_return(label, id.0);
 }
 
 pub(crate) fn waiting_room(bench: &mut Bench) {

@@ -6,7 +6,7 @@ use anyhow::Context as _;
 use serde::Serialize;
 
 use super::newcomers::Tally;
-use super::{AccountsPlan, Ready, come, listed};
+use super::{AccountsPlan, Ready, listed, register_group};
 use crate::api::Api;
 use crate::context::Context;
 use crate::harness::usage::Usage;
@@ -53,15 +53,15 @@ pub(crate) async fn measure(
     Ready(newcomers): Ready,
 ) -> anyhow::Result<Cost> {
     let api = context.api()?;
-    let (end, early) = (
+    let (end, warm_up_users) = (
         plan.people + 1,
         (plan.warm_up.as_secs_f64() * f64::from(plan.people_per_s)) as u32,
     );
-    come(&newcomers, plan, end..end.saturating_add(early)).await?;
+    register_group(&newcomers, plan, end..end.saturating_add(warm_up_users)).await?;
     tokio::time::sleep(FOLLOW_UP).await;
     *newcomers.tally() = Tally::default();
     let ((time_before, entries_before), start) = (used(context, &api).await?, Instant::now());
-    come(&newcomers, plan, 1..end).await?;
+    register_group(&newcomers, plan, 1..end).await?;
     let seconds = start.elapsed().as_secs_f64();
     tokio::time::sleep(FOLLOW_UP).await;
     let (time, entries) = used(context, &api).await?;

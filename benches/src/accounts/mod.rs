@@ -21,7 +21,7 @@ use serde::Serialize;
 use tokio::task::JoinSet;
 
 use crate::api::{Api, random_uuid};
-use crate::cluster::scenario::{ScenarioResult, Scene};
+use crate::cluster::scenario::{ScenarioResult, ScriptEnv};
 use crate::failure::Failure;
 use crate::harness::recorder::{Recorder, Window};
 use crate::harness::report::median;
@@ -78,7 +78,7 @@ pub(crate) struct Ready(Arc<Newcomers>);
 
 impl Ready {
     /// Starts the mail server and runs one uncounted registration, to detect a misconfigured grid before the on-sale begins.
-    pub(crate) async fn try_out(api: &Api, mail_port: u16) -> anyhow::Result<Self> {
+    pub(crate) async fn probe(api: &Api, mail_port: u16) -> anyhow::Result<Self> {
         let mailbox = Mailbox::start(mail_port).await.map_err(|error| {
             Failure::Usage(format!(
                 "port {mail_port}: {error}; choose another with --mail-port"
@@ -86,9 +86,9 @@ impl Ready {
         })?;
         let address = mailbox.address();
         let newcomers = Newcomers::new(api.gateways(), mailbox, random_uuid()?)?;
-        if let Err(why) = newcomers.register(0).await {
+        if let Err(reason) = newcomers.register(0).await {
             anyhow::bail!(
-                "nobody can register ({why}); the grid needs accounts, the built-in texts and \
+                "the trial registration failed ({reason}); the grid needs accounts, the built-in texts and \
                  mail.server_url = \"smtp://{address}\": see benches/measure-accounts"
             );
         }
@@ -143,7 +143,7 @@ pub(crate) struct Registrations {
 }
 
 /// Starts registrations on a fixed schedule, and waits for the last one.
-async fn come(
+async fn register_group(
     newcomers: &Arc<Newcomers>,
     plan: &AccountsPlan,
     group: Range<u32>,
@@ -156,7 +156,7 @@ async fn come(
         if registering.len() >= REGISTERING_MAX {
             registering.join_next().await.transpose()?;
         }
-        registering.spawn(Arc::clone(newcomers).come(number, due));
+        registering.spawn(Arc::clone(newcomers).register_and_count(number, due));
     }
     while registering.join_next().await.transpose()?.is_some() {}
     Ok(())
@@ -164,22 +164,22 @@ async fn come(
 
 /// Runs the rounds. Stops early after a round in which no registration succeeded.
 pub(crate) async fn script(
-    scene: Scene<'_>,
+    env: ScriptEnv<'_>,
     plan: &AccountsPlan,
     Ready(newcomers): Ready,
     recorder: &Recorder,
 ) -> anyhow::Result<Registrations> {
-    let bar = scene.output.bar(plan.people.into(), "people who register");
+    let bar = env.output.bar(plan.people.into(), "people who register");
     let mut rounds = Vec::new();
     let mut pause = plan.warm_up;
     for group in plan.groups() {
         let people = group.end - group.start;
-        tokio::time::sleep(std::mem::replace(&mut pause, scene.calm)).await;
+        tokio::time::sleep(std::mem::replace(&mut pause, env.calm)).await;
         recorder.take_window()?;
         tokio::time::sleep(plan.time_of(people)).await;
         let without = recorder.take_window()?;
         let before = newcomers.tally().registered;
-        come(&newcomers, plan, group).await?;
+        register_group(&newcomers, plan, group).await?;
         let with = recorder.take_window()?;
         rounds.push(Round { without, with });
         bar.inc(people.into());
@@ -224,7 +224,7 @@ impl Registrations {
 fn listed(counts: &BTreeMap<String, u64>) -> String {
     let each = counts
         .iter()
-        .map(|(why, count)| format!("{} ({why})", grouped(*count)));
+        .map(|(reason, count)| format!("{} ({reason})", grouped(*count)));
     match counts.is_empty() {
         true => "none".to_owned(),
         false => each.collect::<Vec<_>>().join(", "),
@@ -277,7 +277,7 @@ mod tests {
     };
 
     #[test]
-    fn everybody_comes_once_in_rounds_of_one_size() {
+    fn users_are_split_evenly_over_the_rounds() {
         assert_eq!(PLAN.groups().collect::<Vec<_>>(), [1..4, 4..7, 7..11]);
         let span = Duration::from_millis(1);
         assert!(

@@ -13,7 +13,7 @@ use super::mailbox::Mailbox;
 /// One user in this many sets a password.
 const PASSWORD_EVERY: u32 = 100;
 /// The timeout for a response, and for an email.
-const PATIENCE: Duration = Duration::from_secs(30);
+const STEP_TIMEOUT: Duration = Duration::from_secs(30);
 /// The most attempts of a request that is rejected because the grid is busy.
 const ATTEMPTS_MAX: u32 = 10;
 const RETRY_PAUSE: Duration = Duration::from_millis(500);
@@ -51,7 +51,7 @@ impl Newcomers {
         seed: Uuid,
     ) -> reqwest::Result<Self> {
         Ok(Self {
-            http: http_client::plain_builder().timeout(PATIENCE).build()?,
+            http: http_client::plain_builder().timeout(STEP_TIMEOUT).build()?,
             gateways: gateways.to_vec(),
             mailbox,
             seed,
@@ -64,7 +64,7 @@ impl Newcomers {
     }
 
     /// Registers one user and counts the outcome.
-    pub(super) async fn come(self: Arc<Self>, number: u32, due: Instant) {
+    pub(super) async fn register_and_count(self: Arc<Self>, number: u32, due: Instant) {
         let outcome = self.register(number).await;
         let mut tally = self.tally();
         match outcome {
@@ -73,30 +73,30 @@ impl Newcomers {
                 tally.with_password += u64::from(has_password(number));
                 tally.took.push(due.elapsed());
             }
-            Err(why) => *tally.failed.entry(why).or_default() += 1,
+            Err(reason) => *tally.failed.entry(reason).or_default() += 1,
         }
     }
 
     /// Registers one user. The error names the step that failed, and the reason.
     pub(super) async fn register(&self, number: u32) -> Result<(), String> {
-        let who = format!("{}@load.example", self.visitor(number).simple());
-        let mail = self.mailbox.expect(&who);
+        let email = format!("{}@load.example", self.visitor(number).simple());
+        let mail = self.mailbox.expect(&email);
         let code = async {
-            let body = json!({"who": who, "language": "en"});
+            let body = json!({"who": email, "language": "en"});
             self.request(number, "code", &body).await?;
-            let code = tokio::time::timeout(PATIENCE, mail).await;
+            let code = tokio::time::timeout(STEP_TIMEOUT, mail).await;
             let code = code.ok().and_then(Result::ok);
             code.ok_or_else(|| "mail: none came".to_owned())
         };
         let code = code.await;
-        self.mailbox.forget(&who);
+        self.mailbox.forget(&email);
         let name = format!("Newcomer {number}");
-        let mut body = json!({"who": who, "code": code?, "name": name, "language": "en"});
+        let mut body = json!({"who": email, "code": code?, "name": name, "language": "en"});
         if has_password(number) {
             body["new_password"] = format!("{number} owls ride the night tram").into();
         }
-        let entered = self.request(number, "login", &body).await?;
-        match entered["is_new"] == true && entered["access_token"].is_string() {
+        let login = self.request(number, "login", &body).await?;
+        match login["is_new"] == true && login["access_token"].is_string() {
             true => Ok(()),
             false => Err("login: no new account".to_owned()),
         }
@@ -126,14 +126,14 @@ impl Newcomers {
             if status.is_success() {
                 return Ok(answer);
             }
-            let why = format!(
+            let reason = format!(
                 "{step}: {}",
                 answer["code"].as_str().unwrap_or(status.as_str())
             );
             if !matches!(status.as_u16(), 429 | 503) || attempts == ATTEMPTS_MAX {
-                return Err(why);
+                return Err(reason);
             }
-            *self.tally().sent_again.entry(why).or_default() += 1;
+            *self.tally().sent_again.entry(reason).or_default() += 1;
             attempts += 1;
             tokio::time::sleep(RETRY_PAUSE).await;
         }
@@ -167,13 +167,13 @@ mod tests {
     ) -> anyhow::Result<Response<Full<Bytes>>> {
         let is_login = request.uri().path() == "/v1/accounts/login";
         let body: Value = serde_json::from_slice(&request.collect().await?.to_bytes())?;
-        let who = body["who"].as_str().expect("an address");
-        let number = u32::from_str_radix(&who[..32], 16)?;
+        let email = body["who"].as_str().expect("an address");
+        let number = u32::from_str_radix(&email[..32], 16)?;
         let code = format!("{number:06}");
         let (status, answer) = if !is_login {
             let mut server = TcpStream::connect(mailbox).await?;
             let mail = format!(
-                "EHLO a\r\nMAIL FROM:<a@b>\r\nRCPT TO:<{who}>\r\nDATA\r\nX: 999999\r\n\
+                "EHLO a\r\nMAIL FROM:<a@b>\r\nRCPT TO:<{email}>\r\nDATA\r\nX: 999999\r\n\
                  Subject: {code} is your login code\r\n\r\n888888\r\n.\r\nQUIT\r\n"
             );
             server.write_all(mail.as_bytes()).await?;
@@ -192,7 +192,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn each_logs_in_with_their_own_code_and_only_new_accounts_count() {
+    async fn each_user_logs_in_with_their_own_code_and_only_new_accounts_count() {
         let mailbox = Mailbox::start(0).await.expect("a port");
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0))
             .await
@@ -207,7 +207,8 @@ mod tests {
         });
         let newcomers =
             Arc::new(Newcomers::new(&[gateway], mailbox, Uuid::nil()).expect("a client"));
-        let all = (1..=100).map(|number| Arc::clone(&newcomers).come(number, Instant::now()));
+        let all = (1..=100)
+            .map(|number| Arc::clone(&newcomers).register_and_count(number, Instant::now()));
         futures_util::future::join_all(all).await;
         let tally = newcomers.tally();
         assert_eq!(

@@ -17,7 +17,7 @@ use crate::harness::pace::Pace;
 use crate::harness::plan::{Plan, START_PAUSE};
 use crate::harness::recorder::Kind;
 use crate::harness::recorder::Recorder;
-use crate::harness::session::{Answer, Session};
+use crate::harness::session::{Outcome, Session};
 use crate::harness::wire::{BidReply, decimal};
 use crate::output::Output;
 
@@ -116,24 +116,24 @@ impl Lot {
 }
 
 async fn bid(mut session: Session, lot: Arc<Lot>, mut pace: Pace) {
-    while let Some(due) = session.next_turn(&mut pace).await {
+    while let Some(due) = session.next_due(&mut pace).await {
         let amount = lot.step.fetch_add(1, Ordering::Relaxed) * INCREMENT;
         let request = Request::Bid {
             auction_id: lot.auction_id,
             amount: &decimal(amount),
         };
         match session.request::<BidReply>(Kind::Bid, request, due).await {
-            Answer::Reply(reply) => {
+            Outcome::Reply(reply) => {
                 let mut accepted = lot.accepted.lock().unwrap_or_else(PoisonError::into_inner);
                 accepted.push(Accepted {
                     bid_id: reply.bid_id,
                     amount,
                 });
             }
-            Answer::Unknown => {
+            Outcome::Unknown => {
                 lot.unknown.fetch_add(1, Ordering::Relaxed);
             }
-            Answer::Refused => {}
+            Outcome::Rejected => {}
         }
     }
 }

@@ -24,17 +24,21 @@ pub(super) struct StepData {
 }
 
 /// Runs `grid` on the same grid. Returns whether the command succeeded, and its output.
-pub(super) async fn grid(context: &Context, words: &[&str]) -> anyhow::Result<(bool, String)> {
+pub(super) async fn grid(context: &Context, arguments: &[&str]) -> anyhow::Result<(bool, String)> {
     let mut command = Command::new(GRID.find()?);
-    let done = command.args(context.arguments()).args(words).output().await;
-    let done = done.context("cannot start `grid`")?;
-    let text = if done.stdout.is_empty() {
-        &done.stderr
+    let output = command
+        .args(context.arguments())
+        .args(arguments)
+        .output()
+        .await;
+    let output = output.context("cannot start `grid`")?;
+    let text = if output.stdout.is_empty() {
+        &output.stderr
     } else {
-        &done.stdout
+        &output.stdout
     };
     Ok((
-        done.status.success(),
+        output.status.success(),
         String::from_utf8_lossy(text).into_owned(),
     ))
 }

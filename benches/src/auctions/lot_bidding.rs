@@ -18,7 +18,7 @@ use crate::harness::check::Check;
 use crate::harness::pace::Pace;
 use crate::harness::plan::{Plan, START_PAUSE};
 use crate::harness::recorder::{Kind, Recorder};
-use crate::harness::session::{Answer, Session};
+use crate::harness::session::{Outcome, Session};
 use crate::harness::wire::{AnyReply, decimal};
 use crate::output::Output;
 
@@ -41,7 +41,7 @@ pub(crate) struct Lot {
 
 async fn bid(mut session: Session, lot: Arc<Lot>, mut pace: Pace) {
     let head = format!(r#""sale_id":"{}","lot":{}"#, lot.sale_id, lot.number);
-    while let Some(due) = session.next_turn(&mut pace).await {
+    while let Some(due) = session.next_due(&mut pace).await {
         let minor = (lot.sent.fetch_add(1, Ordering::Relaxed) + 1) * STEP_MINOR;
         let amount = decimal(minor);
         let request = Request::Call {
@@ -49,12 +49,12 @@ async fn bid(mut session: Session, lot: Arc<Lot>, mut pace: Pace) {
             data: &format!(r#"{{{head},"amount":{{"amount":"{amount}","currency":"EUR"}}}}"#),
         };
         match session.request(Kind::Bid, request, due).await {
-            Answer::Reply(AnyReply {}) => {
+            Outcome::Reply(AnyReply {}) => {
                 lot.accepted.fetch_add(1, Ordering::Relaxed);
                 lot.highest_minor.fetch_max(minor, Ordering::Relaxed);
             }
-            Answer::Unknown => _ = lot.unknown.fetch_add(1, Ordering::Relaxed),
-            Answer::Refused => {}
+            Outcome::Unknown => _ = lot.unknown.fetch_add(1, Ordering::Relaxed),
+            Outcome::Rejected => {}
         }
     }
 }

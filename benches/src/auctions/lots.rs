@@ -150,7 +150,7 @@ impl<'a> Sale<'a> {
     }
 
     /// The sale's latest step number, and some of its unfinished lots, excluding [`LAST_LOT`].
-    pub(crate) async fn look(&self) -> anyhow::Result<(u64, Vec<u32>)> {
+    pub(crate) async fn progress(&self) -> anyhow::Result<(u64, Vec<u32>)> {
         #[derive(Deserialize)]
         struct Head {
             step: u64,
@@ -188,8 +188,8 @@ impl<'a> Sale<'a> {
             deposit: String,
         }
         let mut client = self.connect(user).await?;
-        let order = json!({"sale_id": self.id, "billing": party()});
-        let Registered { paddle, deposit } = client.call("register_to_bid", &order).await?;
+        let request = json!({"sale_id": self.id, "billing": party()});
+        let Registered { paddle, deposit } = client.call("register_to_bid", &request).await?;
         ensure!(
             deposit != "failed",
             "a bidder's wallet has too little for the deposit"
@@ -220,7 +220,7 @@ impl Bidder {
         let field = if is_maximum { "maximum" } else { "amount" };
         let bid = json!({"sale_id": self.sale_id, "lot": lot, field: euros(minor)});
         match self.client.call::<WithLot>("bid_on_lot", &bid).await {
-            Ok(taken) => Ok(Some(taken.now)),
+            Ok(accepted) => Ok(Some(accepted.now)),
             Err(Error::Refused { .. }) => Ok(None),
             Err(error) => Err(error.into()),
         }

@@ -73,7 +73,7 @@ enum NeighbourLoad {
 impl NeighbourLoad {
     const fn name(self) -> &'static str {
         match self {
-            Self::Nobody => "nobody",
+            Self::Nobody => "no other load",
             Self::Searches => "searches that find nothing",
             Self::Pages => "pages of 1,000 auctions",
             Self::OldCursors => "old cursors",
@@ -97,7 +97,7 @@ struct Phase {
 
 /// The benchmark's report.
 #[derive(Debug, Serialize)]
-pub(crate) struct Neighbours {
+pub(crate) struct NeighboursReport {
     machine: Machine,
     auctions: usize,
     phases: Vec<Phase>,
@@ -108,9 +108,9 @@ pub(crate) struct Neighbours {
 struct Tally(Mutex<BTreeMap<String, u64>>);
 
 impl Tally {
-    fn count(&self, what: &str) {
+    fn count(&self, outcome: &str) {
         let mut counts = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        *counts.entry(what.to_owned()).or_default() += 1;
+        *counts.entry(outcome.to_owned()).or_default() += 1;
     }
 
     fn take(&self) -> BTreeMap<String, u64> {
@@ -132,7 +132,7 @@ struct Crowd {
     http: reqwest::Client,
     gateways: Vec<String>,
     target: Target,
-    olds: Vec<OldCursor>,
+    old_cursors: Vec<OldCursor>,
     tally: Tally,
 }
 
@@ -173,7 +173,7 @@ impl Crowd {
             http: http_client::plain(),
             gateways: api.gateways().to_vec(),
             target: Target::new(api.gateways())?,
-            olds: Vec::new(),
+            old_cursors: Vec::new(),
             tally: Tally::default(),
         })
     }
@@ -183,18 +183,22 @@ impl Crowd {
     }
 
     /// Records the current positions of these auctions.
-    async fn remember(&mut self, auctions: &[Uuid]) -> anyhow::Result<()> {
+    async fn record_cursors(&mut self, auctions: &[Uuid]) -> anyhow::Result<()> {
         for auction_id in auctions {
             let url = format!("{}/v1/auctions/{auction_id}", self.gateway(0));
             let response = self.http.get(url).send().await?.error_for_status()?;
             let position = response.headers().get(POSITION_HEADER);
             let position = position.and_then(|position| position.to_str().ok());
-            let mut parts = position.context("no position")?.split(':');
+            let mut parts = position
+                .context("the response has no position header")?
+                .split(':');
             let (partition, index) = (parts.next(), parts.next());
-            self.olds.push(OldCursor {
+            self.old_cursors.push(OldCursor {
                 auction_id: *auction_id,
-                partition: partition.context("no partition")?.to_owned(),
-                index: AtomicU64::new(index.context("no index")?.parse()?),
+                partition: partition
+                    .context("the position has no partition")?
+                    .to_owned(),
+                index: AtomicU64::new(index.context("the position has no log index")?.parse()?),
             });
         }
         Ok(())
@@ -216,7 +220,7 @@ impl Crowd {
 
     /// Subscribes with an old cursor on a new connection, like a browser that wakes up.
     async fn resume(&self, number: usize) -> anyhow::Result<()> {
-        let old = &self.olds[number % self.olds.len()];
+        let old = &self.old_cursors[number % self.old_cursors.len()];
         let index = old.index.fetch_sub(1, Ordering::Relaxed).max(1);
         let request = json!({
             "type": "subscribe", "id": 1, "auction_id": old.auction_id,
@@ -231,8 +235,8 @@ impl Crowd {
         Ok(())
     }
 
-    async fn request(self: Arc<Self>, company: NeighbourLoad, number: usize) {
-        match company {
+    async fn request(self: Arc<Self>, load: NeighbourLoad, number: usize) {
+        match load {
             NeighbourLoad::Nobody => {}
             NeighbourLoad::Searches => self.list(number, "&q=no+such+thing").await,
             NeighbourLoad::Pages => self.list(number, "").await,
@@ -245,8 +249,8 @@ impl Crowd {
     }
 
     /// Sends requests at a fixed rate until the future is dropped.
-    async fn press(self: &Arc<Self>, company: NeighbourLoad, rate_per_s: u32) {
-        if company == NeighbourLoad::Nobody || rate_per_s == 0 {
+    async fn send_at_rate(self: &Arc<Self>, load: NeighbourLoad, rate_per_s: u32) {
+        if load == NeighbourLoad::Nobody || rate_per_s == 0 {
             return std::future::pending().await;
         }
         let mut ticks = tokio::time::interval(Duration::from_secs(1) / rate_per_s);
@@ -259,7 +263,7 @@ impl Crowd {
                 self.tally.count("unsent");
                 continue;
             }
-            requests.spawn(Arc::clone(self).request(company, number));
+            requests.spawn(Arc::clone(self).request(load, number));
         }
     }
 }
@@ -268,13 +272,13 @@ pub(crate) async fn run(
     output: Output,
     plan: &NeighboursPlan,
     api: &Api,
-) -> anyhow::Result<Neighbours> {
+) -> anyhow::Result<NeighboursReport> {
     let auctions = create(api, plan.auctions.max(LOTS)).await?;
     let lots = &auctions[..LOTS];
     // This first run creates the history that old cursors point into.
     bidding::run(output, &plan.bidders, api, lots, LOTS).await?;
     let mut crowd = Crowd::new(api)?;
-    crowd.remember(lots).await?;
+    crowd.record_cursors(lots).await?;
     let crowd = Arc::new(crowd);
     let mut phases: Vec<Phase> = Vec::new();
     // The seed determines users and idempotency keys. Each phase needs a new one, or all its bids would be duplicates.
@@ -292,7 +296,7 @@ pub(crate) async fn run(
         let bidding = bidding::run(output, &bidders, api, lots, LOTS);
         let (recorder, _) = tokio::select! {
             bid = bidding => bid?,
-            () = crowd.press(beside, wanted_per_s) => anyhow::bail!("the neighbours gave up"),
+            () = crowd.send_at_rate(beside, wanted_per_s) => anyhow::bail!("the neighbour load ended early"),
         };
         let figures = recorder.figures()?;
         anyhow::ensure!(figures.requests_per_s > 0.0, "no bid was answered");
@@ -312,14 +316,14 @@ pub(crate) async fn run(
             ],
         });
     }
-    Ok(Neighbours {
+    Ok(NeighboursReport {
         machine: Machine::read(),
         auctions: auctions.len(),
         phases,
     })
 }
 
-impl Neighbours {
+impl NeighboursReport {
     /// Prints the report as text or JSON.
     pub(crate) fn print(&self, output: Output) -> anyhow::Result<()> {
         output.result(&json!(self), || self.text())
@@ -329,22 +333,22 @@ impl Neighbours {
         let mut rows = table([
             "beside",
             "wanted/s",
-            "what became of it",
+            "outcomes",
             "bids/s",
             "p50 ms",
             "p99 ms",
             "times alone",
         ]);
         for phase in &self.phases {
-            let asked = phase.asked.iter();
-            let asked: Vec<String> = asked
-                .map(|(what, count)| format!("{what} {}", grouped(*count)))
+            let outcomes = phase.asked.iter();
+            let outcomes: Vec<String> = outcomes
+                .map(|(outcome, count)| format!("{outcome} {}", grouped(*count)))
                 .collect();
             let [p50, p99] = phase.times_alone;
             rows.add_row([
                 phase.beside.name().to_owned(),
                 phase.wanted_per_s.to_string(),
-                asked.join(", "),
+                outcomes.join(", "),
                 format!("{:.0}", phase.bids_per_s),
                 format!("{:.1}", phase.latency.p50_ms),
                 format!("{:.1}", phase.latency.p99_ms),

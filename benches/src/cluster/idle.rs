@@ -37,7 +37,7 @@ struct NodeCost {
 }
 
 #[derive(Debug, Serialize)]
-pub(crate) struct Idle {
+pub(crate) struct IdleReport {
     machine: Machine,
     seconds: f64,
     partitions: u32,
@@ -57,7 +57,7 @@ pub(crate) async fn run(
     nodes: &[NodeId],
     partitions: u32,
     duration: Duration,
-) -> anyhow::Result<Idle> {
+) -> anyhow::Result<IdleReport> {
     await_whole(api, WHOLE_WAIT).await?;
     let applied = ClusterView::fetch(api).await?.applied();
     tokio::time::sleep(SETTLE).await;
@@ -78,18 +78,18 @@ pub(crate) async fn run(
     });
     let costs = before.into_iter().zip(after).map(|(before, after)| {
         if before.pid != after.pid {
-            let text = format!("node {} was started anew meanwhile", before.node);
+            let text = format!("node {} restarted during the measurement", before.node);
             return Err(Failure::NodeStopped(text));
         }
         Ok(cost(&before, &after, seconds))
     });
     let costs: Vec<NodeCost> = costs.collect::<Result<_, _>>()?;
-    Ok(Idle {
+    Ok(IdleReport {
         machine: Machine::read(),
         seconds,
         partitions,
         entries: grown.sum(),
-        met: costs.iter().all(is_within),
+        met: costs.iter().all(meets_goals),
         nodes: costs,
         core_percent_goal: CORE_PERCENT_GOAL,
         resident_mb_goal: RESIDENT_MB_GOAL,
@@ -130,11 +130,11 @@ fn cost(before: &Reading, after: &Reading, seconds: f64) -> NodeCost {
     }
 }
 
-fn is_within(cost: &NodeCost) -> bool {
+fn meets_goals(cost: &NodeCost) -> bool {
     cost.core_percent <= CORE_PERCENT_GOAL && cost.resident_mb <= RESIDENT_MB_GOAL
 }
 
-impl Idle {
+impl IdleReport {
     pub(crate) fn print(&self, output: Output) -> anyhow::Result<()> {
         output.result(&json!(self), || self.text())
     }
@@ -190,8 +190,8 @@ mod tests {
             resident_mb,
             wakeups_per_s: 100.0,
         };
-        assert!(is_within(&node(1.9, 149.0)));
-        assert!(!is_within(&node(2.1, 149.0)));
-        assert!(!is_within(&node(1.9, 151.0)));
+        assert!(meets_goals(&node(1.9, 149.0)));
+        assert!(!meets_goals(&node(2.1, 149.0)));
+        assert!(!meets_goals(&node(1.9, 151.0)));
     }
 }

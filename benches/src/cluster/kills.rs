@@ -7,8 +7,10 @@ use std::time::{Duration, Instant};
 
 use serde::Serialize;
 
-use crate::cluster::scenario::{Goal, Phase, ScenarioResult, Scene, not_supervised, phases_text};
-use crate::harness::fault::{WATCH, busiest, kill_node};
+use crate::cluster::scenario::{
+    Goal, Phase, ScenarioResult, ScriptEnv, not_supervised, phases_text,
+};
+use crate::harness::fault::{OBSERVATION_TIME, busiest, kill_node};
 use crate::harness::recorder::Recorder;
 use crate::output::table;
 use crate::rolling::{BACK_WAIT, await_back, await_whole, millis};
@@ -49,7 +51,7 @@ struct Gaps {
 }
 
 #[derive(Debug, Serialize)]
-pub(crate) struct Kills {
+pub(crate) struct KillsReport {
     kills: Vec<Kill>,
     gaps: Gaps,
     goal: Goal,
@@ -58,26 +60,27 @@ pub(crate) struct Kills {
 }
 
 pub(crate) async fn script(
-    scene: Scene<'_>,
+    env: ScriptEnv<'_>,
     kills: u32,
     recorder: &Recorder,
     start: Instant,
-) -> anyhow::Result<Kills> {
-    let grid = scene.supervised_grid().await?;
-    let bar = scene.output.bar(kills.into(), "kills");
+) -> anyhow::Result<KillsReport> {
+    let grid = env.supervised_grid().await?;
+    let bar = env.output.bar(kills.into(), "kills");
     let mut records = Vec::new();
     let mut calm = Vec::new();
     for number in 1..=kills {
-        await_whole(scene.api, BACK_WAIT).await?;
-        tokio::time::sleep(scene.calm).await;
-        let (partition, node) = busiest(scene.api, (Instant::now() + WATCH).into()).await?;
+        await_whole(env.api, BACK_WAIT).await?;
+        tokio::time::sleep(env.calm).await;
+        let (partition, node) =
+            busiest(env.api, (Instant::now() + OBSERVATION_TIME).into()).await?;
         calm.push(Phase::close(recorder, format!("before kill {number}"))?);
         let entry = grid.nodes.iter().find(|entry| entry.id == node);
         let entry = entry.ok_or_else(|| not_supervised(&[node]))?;
-        let (struck, at_s) = (Instant::now(), start.elapsed().as_secs_f64());
-        let pid = kill_node(scene.data_dir, node)?;
-        await_back(scene.data_dir, scene.api, entry, pid).await?;
-        let whole_in_ms = millis(struck.elapsed());
+        let (killed_at, at_s) = (Instant::now(), start.elapsed().as_secs_f64());
+        let pid = kill_node(env.data_dir, node)?;
+        await_back(env.data_dir, env.api, entry, pid).await?;
+        let whole_in_ms = millis(killed_at.elapsed());
         tokio::time::sleep(SETTLE).await;
         let window = recorder.take_window()?;
         records.push(Kill {
@@ -101,7 +104,7 @@ pub(crate) async fn script(
         p99_ms: at_rank(&gaps, 0.99),
         max_ms: at_rank(&gaps, 1.0),
     };
-    Ok(Kills {
+    Ok(KillsReport {
         kills: records,
         goal: Goal::new(
             "time without a success after a kill, p99",
@@ -120,7 +123,7 @@ fn at_rank(sorted: &[f64], part: f64) -> f64 {
     sorted.get(place).copied().unwrap_or(0.0)
 }
 
-impl ScenarioResult for Kills {
+impl ScenarioResult for KillsReport {
     fn text(&self) -> String {
         let mut rows = table([
             "kill",
@@ -128,7 +131,7 @@ impl ScenarioResult for Kills {
             "partition",
             "at, s",
             "without a success, ms",
-            "whole in, ms",
+            "recovered in, ms",
             "failed",
             "sent again",
             "p99 ms",
@@ -164,7 +167,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn ranks_are_of_values_that_were_measured() {
+    fn quantiles_use_the_nearest_rank() {
         let sorted: Vec<f64> = (1..=20).map(f64::from).collect();
         assert!((at_rank(&sorted, 0.5) - 10.0).abs() < f64::EPSILON);
         assert!((at_rank(&sorted, 0.99) - 20.0).abs() < f64::EPSILON);

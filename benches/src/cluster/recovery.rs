@@ -21,15 +21,15 @@ use serde::Serialize;
 use serde_json::{Value, json};
 
 use crate::api::Api;
-use crate::cluster::scenario::{Goal, Phase, ScenarioResult, Scene, phases_text};
+use crate::cluster::scenario::{Goal, Phase, ScenarioResult, ScriptEnv, phases_text};
 use crate::data_dir::NodeEntry;
 use crate::failure::Failure;
-use crate::harness::pace::Ending;
+use crate::harness::pace::StopSignal;
 use crate::harness::recorder::Recorder;
 use crate::output::{grouped, table};
 use crate::rolling::{BACK_WAIT, await_whole, millis, process};
 use crate::seat_map::SeatMap;
-use crate::ticketing::onsale::Offer;
+use crate::ticketing::onsale::EventOnSale;
 use crate::ticketing::venue::create;
 use crate::view::{ClusterView, NodeId, NodeView, Start};
 
@@ -42,11 +42,11 @@ const BUYER_SEATS: u32 = 8;
 /// The target time from process creation until every replica has caught up, in ms.
 const START_GOAL_MS: f64 = 5_000.0;
 /// The interval for polling the log's length.
-const FILL_LOOK: Duration = Duration::from_secs(1);
+const FILL_POLL_PAUSE: Duration = Duration::from_secs(1);
 /// Filling fails if the log has not grown for this long.
-const FILL_PATIENCE: Duration = Duration::from_secs(60);
+const FILL_STALL_TIMEOUT: Duration = Duration::from_secs(60);
 /// The polling interval, and so the resolution, when timing a start.
-const LOOK_PAUSE: Duration = Duration::from_millis(10);
+const POLL_PAUSE: Duration = Duration::from_millis(10);
 
 #[derive(Clone, Debug)]
 pub(crate) struct RecoveryPlan {
@@ -101,7 +101,7 @@ struct Restart {
 
 /// The amount of data that the node reads at a start.
 #[derive(Debug, Serialize)]
-struct Holding {
+struct StoredData {
     node: NodeId,
     seats: u64,
     /// Entries that its log holds.
@@ -114,8 +114,8 @@ struct Holding {
 }
 
 #[derive(Debug, Serialize)]
-pub(crate) struct Recovery {
-    holding: Holding,
+pub(crate) struct RecoveryReport {
+    holding: StoredData,
     restarts: Vec<Restart>,
     fill: Vec<Phase>,
     goal: Goal,
@@ -147,19 +147,22 @@ fn event(number: u32, seats: u32) -> Value {
     })
 }
 
-pub(crate) async fn offers(scene: Scene<'_>, plan: &RecoveryPlan) -> anyhow::Result<Vec<Offer>> {
+pub(crate) async fn offers(
+    env: ScriptEnv<'_>,
+    plan: &RecoveryPlan,
+) -> anyhow::Result<Vec<EventOnSale>> {
     let events = plan.events.max(plan.seats.div_ceil(EVENT_SEATS_MAX));
-    let bar = scene.output.bar(events.into(), "events created");
+    let bar = env.output.bar(events.into(), "events created");
     let mut offers = Vec::new();
     let mut left = plan.seats;
     for number in 1..=events {
         let seats = left.div_ceil(events - number + 1);
         left -= seats;
-        let event_id = create(scene.api, &event(number, seats.max(1))).await?;
-        offers.push(Offer {
+        let event_id = create(env.api, &event(number, seats.max(1))).await?;
+        offers.push(EventOnSale {
             event_id,
             limit: BUYER_SEATS,
-            map: SeatMap::read(scene.api, event_id).await?,
+            map: SeatMap::read(env.api, event_id).await?,
         });
         bar.inc(1);
     }
@@ -177,7 +180,7 @@ async fn status_of(api: &Api, node: NodeId) -> anyhow::Result<NodeView> {
 }
 
 /// Entries that a node's log holds.
-fn held(status: &NodeView) -> u64 {
+fn retained_entries(status: &NodeView) -> u64 {
     let replicas = status.replicas.iter();
     replicas
         .map(|replica| replica.last_log_index.saturating_sub(replica.purged_index))
@@ -185,40 +188,40 @@ fn held(status: &NodeView) -> u64 {
 }
 
 /// Waits until the buyers have made the log long enough.
-async fn fill(scene: Scene<'_>, node: NodeId, entries: u64) -> anyhow::Result<()> {
-    let bar = scene.output.bar(entries, "log entries");
+async fn fill(env: ScriptEnv<'_>, node: NodeId, entries: u64) -> anyhow::Result<()> {
+    let bar = env.output.bar(entries, "log entries");
     let (mut longest, mut grew) = (0, Instant::now());
     loop {
-        let held = held(&status_of(scene.api, node).await?);
-        bar.set_position(held.min(entries));
-        if held >= entries {
+        let retained_entries = retained_entries(&status_of(env.api, node).await?);
+        bar.set_position(retained_entries.min(entries));
+        if retained_entries >= entries {
             bar.finish_and_clear();
             return Ok(());
         }
-        if held > longest {
-            (longest, grew) = (held, Instant::now());
+        if retained_entries > longest {
+            (longest, grew) = (retained_entries, Instant::now());
         }
-        if grew.elapsed() > FILL_PATIENCE {
+        if grew.elapsed() > FILL_STALL_TIMEOUT {
             let text = format!(
-                "the log of node {node} holds {} entries and grows no more, since what the database has \
-                 is let go; start the grid with a --database-url where nobody answers, or ask for fewer \
+                "the log of node {node} holds {} entries and has stopped growing, because pumped entries \
+                 are purged; start the grid with an unreachable --database-url, or ask for fewer \
                  with --entries",
                 grouped(longest)
             );
             return Err(Failure::Usage(text).into());
         }
-        tokio::time::sleep(FILL_LOOK).await;
+        tokio::time::sleep(FILL_POLL_PAUSE).await;
     }
 }
 
 /// Fills the log, then restarts the node repeatedly.
 pub(crate) async fn script(
-    scene: Scene<'_>,
+    env: ScriptEnv<'_>,
     plan: &RecoveryPlan,
-    ending: &Ending,
+    stop: &StopSignal,
     recorder: &Recorder,
-) -> anyhow::Result<Recovery> {
-    let grid = scene.data_dir.read()?;
+) -> anyhow::Result<RecoveryReport> {
+    let grid = env.data_dir.read()?;
     let grid = grid.context("the grid's data directory is needed to restart its nodes")?;
     let mut nodes = grid.nodes.iter();
     let entry = match plan.node {
@@ -226,18 +229,18 @@ pub(crate) async fn script(
         None => nodes.next(),
     };
     let entry = entry.context("the node was not started by `grid up`")?;
-    fill(scene, entry.id, plan.entries).await?;
-    ending.end();
+    fill(env, entry.id, plan.entries).await?;
+    stop.end();
     let phases = vec![Phase::close(recorder, "filling the log")?];
-    tokio::time::sleep(scene.calm).await;
+    tokio::time::sleep(env.calm).await;
 
-    await_whole(scene.api, BACK_WAIT).await?;
-    let status = status_of(scene.api, entry.id).await?;
+    await_whole(env.api, BACK_WAIT).await?;
+    let status = status_of(env.api, entry.id).await?;
     let replicas = || status.replicas.iter();
-    let holding = Holding {
+    let holding = StoredData {
         node: entry.id,
         seats: plan.seats.into(),
-        log_entries: held(&status),
+        log_entries: retained_entries(&status),
         last_indexes: replicas().map(|replica| replica.last_log_index).sum(),
         log_bytes: status.wal.bytes,
         remembered_commands: replicas().map(|replica| replica.remembered_commands).sum(),
@@ -246,18 +249,18 @@ pub(crate) async fn script(
             .map(|snapshot| snapshot.bytes)
             .sum(),
     };
-    let bar = scene.output.bar(u64::from(plan.rounds) * 2, "restarts");
+    let bar = env.output.bar(u64::from(plan.rounds) * 2, "restarts");
     let mut restarts = Vec::new();
     for _ in 0..plan.rounds {
         for way in [StopMode::Stopped, StopMode::Killed] {
-            restarts.push(restart(scene, entry, way).await?);
+            restarts.push(restart(env, entry, way).await?);
             bar.inc(1);
-            tokio::time::sleep(scene.calm).await;
+            tokio::time::sleep(env.calm).await;
         }
     }
     bar.finish_and_clear();
     let slowest = restarts.iter().map(|restart| restart.caught_up_ms).max();
-    Ok(Recovery {
+    Ok(RecoveryReport {
         holding,
         fill: phases,
         goal: Goal::new(
@@ -269,35 +272,35 @@ pub(crate) async fn script(
     })
 }
 
-async fn restart(scene: Scene<'_>, entry: &NodeEntry, way: StopMode) -> anyhow::Result<Restart> {
-    await_whole(scene.api, BACK_WAIT).await?;
+async fn restart(env: ScriptEnv<'_>, entry: &NodeEntry, way: StopMode) -> anyhow::Result<Restart> {
+    await_whole(env.api, BACK_WAIT).await?;
     let node = entry.id;
-    let old = process(scene.data_dir, node)
+    let old = process(env.data_dir, node)
         .with_context(|| format!("node {node} does not run on this machine"))?;
     let signalled = Instant::now();
     kill(Pid::from_raw(old), way.signal()).context("the node cannot be signalled")?;
     let deadline = signalled + BACK_WAIT;
     let late = || Failure::NodeStopped(format!("node {node} does not come back"));
     let pid = loop {
-        match process(scene.data_dir, node).filter(|pid| *pid != old) {
+        match process(env.data_dir, node).filter(|pid| *pid != old) {
             Some(pid) => break pid,
             None if Instant::now() > deadline => return Err(late().into()),
-            None => tokio::time::sleep(LOOK_PAUSE).await,
+            None => tokio::time::sleep(POLL_PAUSE).await,
         }
     };
-    let began = began(pid).context("the new process's beginning cannot be read")?;
+    let began = began(pid).context("the new process's start time cannot be read")?;
     let http = http_client::plain();
     let ready = format!("{}/ready", entry.gateway_url());
     while !matches!(http.get(&ready).send().await, Ok(answer) if answer.status().is_success()) {
         if Instant::now() > deadline {
             return Err(late().into());
         }
-        tokio::time::sleep(LOOK_PAUSE).await;
+        tokio::time::sleep(POLL_PAUSE).await;
     }
     let ready_ms = millis(began.elapsed());
-    await_whole(scene.api, BACK_WAIT).await?;
+    await_whole(env.api, BACK_WAIT).await?;
     let caught_up_ms = millis(began.elapsed());
-    let status = status_of(scene.api, node).await?;
+    let status = status_of(env.api, node).await?;
     Ok(Restart {
         way,
         away_ms: millis(began.saturating_duration_since(signalled)),
@@ -325,7 +328,7 @@ fn age(stat: &str, uptime: &str, ticks_per_s: f64) -> Option<Duration> {
     Duration::try_from_secs_f64((uptime_s - ticks / ticks_per_s).max(0.0)).ok()
 }
 
-impl ScenarioResult for Recovery {
+impl ScenarioResult for RecoveryReport {
     fn text(&self) -> String {
         let holding = &self.holding;
         let mut rows = table([
@@ -370,7 +373,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_event_has_as_many_seats_as_it_should() {
+    fn an_event_has_the_requested_number_of_seats() {
         for seats in [1, 49, 50, 51, 2_000, 2_001, 62_500, 200_000] {
             let event = event(1, seats);
             let sections = event["sections"].as_array().expect("sections");
@@ -385,7 +388,7 @@ mod tests {
     }
 
     #[test]
-    fn a_processs_age_is_read_behind_whatever_its_name_is() {
+    fn process_age_is_parsed_despite_parentheses_in_the_program_name() {
         let stat = "77 (a ) b) S 1 77 77 0 -1 4194560 1 2 3 4 5 6 7 8 20 0 9 0 12345 1 2 3";
         let age = age(stat, "200.25 399.00", 100.0);
         assert_eq!(age, Some(Duration::from_millis(76_800)));

@@ -4,7 +4,7 @@ use std::time::{Duration, Instant};
 
 use serde::Serialize;
 
-use crate::cluster::scenario::{Phase, ScenarioResult, Scene, phases_text};
+use crate::cluster::scenario::{Phase, ScenarioResult, ScriptEnv, phases_text};
 use crate::harness::recorder::Recorder;
 use crate::rolling::{self, Restarted};
 
@@ -19,20 +19,20 @@ pub(crate) struct Restarts {
 
 /// Restarts every node `rounds` times.
 pub(crate) async fn script(
-    scene: Scene<'_>,
+    env: ScriptEnv<'_>,
     rounds: u32,
     recorder: &Recorder,
     _start: Instant,
 ) -> anyhow::Result<Restarts> {
-    let grid = scene.supervised_grid().await?;
+    let grid = env.supervised_grid().await?;
     let total = u64::from(rounds) * grid.nodes.len() as u64;
-    let bar = scene.output.bar(total, "nodes restarted");
+    let bar = env.output.bar(total, "nodes restarted");
     let mut restarted = Vec::new();
-    tokio::time::sleep(scene.calm).await;
+    tokio::time::sleep(env.calm).await;
     let mut phases = vec![Phase::close(recorder, "before")?];
     for _ in 0..rounds {
         for node in &grid.nodes {
-            restarted.push(rolling::restart(scene.data_dir, scene.api, node).await?);
+            restarted.push(rolling::restart(env.data_dir, env.api, node).await?);
             phases.push(Phase::close(
                 recorder,
                 format!("node {} restarts", node.id),
@@ -41,7 +41,7 @@ pub(crate) async fn script(
         }
     }
     bar.finish_and_clear();
-    tokio::time::sleep(scene.calm).await;
+    tokio::time::sleep(env.calm).await;
     phases.push(Phase::close(recorder, "afterwards")?);
     Ok(Restarts { restarted, phases })
 }

@@ -14,7 +14,7 @@ use tokio::process::Command;
 
 use crate::api::Api;
 use crate::beside::GRID;
-use crate::cluster::scenario::{Goal, Phase, ScenarioResult, Scene, phases_text};
+use crate::cluster::scenario::{Goal, Phase, ScenarioResult, ScriptEnv, phases_text};
 use crate::failure::Failure;
 use crate::harness::recorder::Recorder;
 use crate::rolling::{BACK_WAIT, WHOLE_WAIT, await_whole};
@@ -26,7 +26,7 @@ const P99_GOAL_MS: f64 = 200.0;
 pub(crate) const SCALE_TIME: Duration = Duration::from_secs(30);
 /// The timeout for the replica moves of one step.
 const MOVES_WAIT: Duration = Duration::from_secs(600);
-const LOOK_PAUSE: Duration = Duration::from_millis(200);
+const POLL_PAUSE: Duration = Duration::from_millis(200);
 
 #[derive(Clone, Debug)]
 pub(crate) struct ScalePlan {
@@ -37,7 +37,7 @@ pub(crate) struct ScalePlan {
 }
 
 #[derive(Debug, Serialize)]
-pub(crate) struct Scaled {
+pub(crate) struct ScaleReport {
     joined: NodeId,
     /// The process ID of the node that joined.
     pid: i64,
@@ -76,53 +76,57 @@ impl Members {
 
 /// Adds a node, then removes one.
 pub(crate) async fn script(
-    scene: Scene<'_>,
+    env: ScriptEnv<'_>,
     plan: &ScalePlan,
     recorder: &Recorder,
     _start: Instant,
-) -> anyhow::Result<Scaled> {
-    await_whole(scene.api, WHOLE_WAIT).await?;
-    let before = members(scene.api).await?;
+) -> anyhow::Result<ScaleReport> {
+    await_whole(env.api, WHOLE_WAIT).await?;
+    let before = members(env.api).await?;
     let mut present = before.nodes.iter().filter(|node| node.state == "active");
     let removed = match plan.remove {
         Some(node) => node,
         None => present.next().context("no node is active")?.node_id,
     };
-    tokio::time::sleep(scene.calm).await;
+    tokio::time::sleep(env.calm).await;
     let mut phases = vec![Phase::close(recorder, "before")?];
 
-    let joined = join(scene, plan).await?;
+    let joined = join(env, plan).await?;
     let node = joined.node_id;
     wait(
-        scene.api,
-        "the new node does not get its share",
+        env.api,
+        "timed out waiting for the new node's replicas",
         |members| {
-            let rests = members.moving.is_none() && members.moves.is_empty();
-            rests && members.find(node).is_some_and(|node| node.replicas > 0)
+            let is_stable = members.moving.is_none() && members.moves.is_empty();
+            is_stable && members.find(node).is_some_and(|node| node.replicas > 0)
         },
     )
     .await?;
-    await_whole(scene.api, BACK_WAIT).await?;
+    await_whole(env.api, BACK_WAIT).await?;
     phases.push(Phase::close(recorder, format!("node {node} joins"))?);
-    tokio::time::sleep(scene.calm).await;
+    tokio::time::sleep(env.calm).await;
     phases.push(Phase::close(recorder, "between")?);
 
     let path = format!("/admin/v1/members/{removed}/remove");
-    let order = json!({"drain": true, "dry_run": false});
-    scene.api.post::<Value>(&path, &order, None).await?;
-    wait(scene.api, "the other node is not emptied", |members| {
-        members
-            .find(removed)
-            .is_some_and(|node| node.state == "removed")
-    })
+    let request = json!({"drain": true, "dry_run": false});
+    env.api.post::<Value>(&path, &request, None).await?;
+    wait(
+        env.api,
+        "timed out draining the node to remove",
+        |members| {
+            members
+                .find(removed)
+                .is_some_and(|node| node.state == "removed")
+        },
+    )
     .await?;
     phases.push(Phase::close(recorder, format!("node {removed} goes"))?);
-    tokio::time::sleep(scene.calm).await;
+    tokio::time::sleep(env.calm).await;
     phases.push(Phase::close(recorder, "afterwards")?);
 
     let p99s = phases.iter().map(|phase| phase.window.latency.p99_ms);
     let worst = p99s.fold(0.0, f64::max);
-    Ok(Scaled {
+    Ok(ScaleReport {
         joined: node,
         pid: joined.pid,
         removed,
@@ -132,15 +136,15 @@ pub(crate) async fn script(
 }
 
 /// Starts one more node, which outlives this command, and waits until it is a member.
-async fn join(scene: Scene<'_>, plan: &ScalePlan) -> anyhow::Result<Ready> {
-    let log_path = scene.data_dir.path().join("joined.log");
+async fn join(env: ScriptEnv<'_>, plan: &ScalePlan) -> anyhow::Result<Ready> {
+    let log_path = env.data_dir.path().join("joined.log");
     let log = std::fs::File::create(&log_path)
         .with_context(|| format!("{} cannot be written", log_path.display()))?;
     let mut command = Command::new(GRID.find()?);
     command
         .arg("--json")
         .arg("--data-dir")
-        .arg(scene.data_dir.path())
+        .arg(env.data_dir.path())
         .args(["node", "join"]);
     if let Some(config) = &plan.config {
         command.arg("--config").arg(config);
@@ -171,21 +175,21 @@ async fn members(api: &Api) -> anyhow::Result<Members> {
 
 async fn wait(
     api: &Api,
-    otherwise: &'static str,
+    timeout_message: &'static str,
     is_done: impl Fn(&Members) -> bool,
 ) -> anyhow::Result<()> {
     let deadline = Instant::now() + MOVES_WAIT;
     while !is_done(&members(api).await?) {
         if Instant::now() > deadline {
-            let text = format!("{otherwise}; see `grid node list`");
+            let text = format!("{timeout_message}; see `grid node list`");
             return Err(Failure::NodeStopped(text).into());
         }
-        tokio::time::sleep(LOOK_PAUSE).await;
+        tokio::time::sleep(POLL_PAUSE).await;
     }
     Ok(())
 }
 
-impl ScenarioResult for Scaled {
+impl ScenarioResult for ScaleReport {
     fn text(&self) -> String {
         format!(
             "{}\nnode {} joined and goes on as process {}; node {} was removed\n{}",

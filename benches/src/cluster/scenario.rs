@@ -1,7 +1,7 @@
 //! Runs on-sales while a script disrupts the grid. Shared by `grid load faults`, `restart`, `scale`, `snapshot` and `recovery`.
 //!
 //! ```text
-//!   copies of an event ─► buyers at a fixed rate ──────────────────────────► accounts ─► check
+//!   copies of an event ─► buyers at a fixed rate ──────────────────────────► acknowledged writes ─► check
 //!                              └ recorder ─► a window for each step of the script ─► report
 //!                                   script: kill, restart, join, remove ...
 //! ```
@@ -28,11 +28,11 @@ use crate::harness::plan::{DRAIN_WAIT, Plan};
 use crate::harness::recorder::{Figures, Recorder, Window};
 use crate::harness::report::Stopwatch;
 use crate::output::{Output, grouped, table};
-use crate::pump::await_venues_written;
+use crate::pump::await_events_written;
 use crate::rolling::process;
 use crate::seat_map::SeatMap;
-use crate::ticketing::ledger::Account;
-use crate::ticketing::onsale::{Offer, Selling, Tempo, Till};
+use crate::ticketing::ledger::AcknowledgedWrites;
+use crate::ticketing::onsale::{EventOnSale, PaymentMode, RunningSales, SalePace};
 use crate::ticketing::venue::{EventView, create};
 use crate::view::{ClusterView, NodeId};
 
@@ -43,7 +43,7 @@ const SOLD_SHARE: f64 = 0.5;
 
 /// The context that every script receives.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Scene<'a> {
+pub(crate) struct ScriptEnv<'a> {
     pub(crate) output: Output,
     pub(crate) api: &'a Api,
     /// The data directory of the local grid.
@@ -52,7 +52,7 @@ pub(crate) struct Scene<'a> {
     pub(crate) calm: Duration,
 }
 
-impl Scene<'_> {
+impl ScriptEnv<'_> {
     /// Returns the grid's description, or fails unless `grid up` supervises every node. Only `grid up` restarts a node whose
     /// process has ended.
     pub(crate) async fn supervised_grid(&self) -> anyhow::Result<GridFile> {
@@ -85,7 +85,7 @@ pub(crate) fn not_supervised(nodes: &[NodeId]) -> Failure {
         code: "not_supervised".to_owned(),
         message: format!(
             "`grid up` did not start node {names} and would not start it again after its process has \
-             ended; let it go first: `grid node remove --drain {}`",
+             ended; remove it first: `grid node remove --drain {}`",
             nodes.first().copied().unwrap_or_default()
         ),
     }
@@ -184,19 +184,23 @@ pub(crate) trait ScenarioResult: Serialize {
 }
 
 /// Copies of an event, ready to be sold.
-pub(crate) async fn offers(api: &Api, event_id: Uuid, count: u32) -> anyhow::Result<Vec<Offer>> {
+pub(crate) async fn offers(
+    api: &Api,
+    event_id: Uuid,
+    count: u32,
+) -> anyhow::Result<Vec<EventOnSale>> {
     let event = EventView::read(api, event_id).await?;
     let seats = SeatMap::read(api, event_id).await?;
     let mut offers = Vec::new();
     for number in 1..=count {
         let event_id = create(api, &event.copy(&seats, number, true)).await?;
-        offers.push(Offer {
+        offers.push(EventOnSale {
             event_id,
             limit: event.max_seats_per_buyer,
             map: SeatMap::read(api, event_id).await?,
         });
     }
-    await_venues_written(api).await?;
+    await_events_written(api).await?;
     Ok(offers)
 }
 
@@ -216,27 +220,27 @@ pub(crate) struct ScenarioReport<T> {
     #[serde(skip_serializing_if = "Option::is_none")]
     check: Option<Check>,
     #[serde(skip)]
-    accounts: Vec<(Uuid, Account)>,
+    event_writes: Vec<(Uuid, AcknowledgedWrites)>,
 }
 
 /// Runs the on-sales for as long as `script` takes. The script receives the recorder and the time of the first request.
 pub(crate) async fn play<T>(
     plan: &Plan,
-    offers: Vec<Offer>,
+    offers: Vec<EventOnSale>,
     expected: Duration,
     script: impl AsyncFnOnce(&Arc<Recorder>, Instant) -> anyhow::Result<T>,
 ) -> anyhow::Result<ScenarioReport<T>> {
     let sales = offers.len();
-    let tempo = Tempo {
+    let pacing = SalePace {
         over: expected,
         share: SOLD_SHARE,
-        till: Till::Shop,
+        payment_mode: PaymentMode::Shop,
     };
-    let mut selling = Selling::open(plan, offers, tempo).await?;
+    let mut selling = RunningSales::open(plan, offers, pacing).await?;
     let watch = Stopwatch::start();
     tokio::time::sleep_until(selling.start.into()).await;
     let story = script(&selling.recorder, selling.start).await;
-    plan.ending.end();
+    plan.stop.end();
     let drained = tokio::time::timeout(DRAIN_WAIT, selling.ended()).await;
     let story = story?;
     match drained {
@@ -254,20 +258,24 @@ pub(crate) async fn play<T>(
         figures: run.figures,
         own_cpu_us_per_request: run.own_cpu_us_per_request,
         check: None,
-        accounts: selling.close(),
+        event_writes: selling.close(),
     })
 }
 
 impl<T: ScenarioResult> ScenarioReport<T> {
     /// The acknowledged writes by event, for the consistency check.
-    pub(crate) fn accounts(&self) -> &[(Uuid, Account)] {
-        &self.accounts
+    pub(crate) fn event_writes(&self) -> &[(Uuid, AcknowledgedWrites)] {
+        &self.event_writes
     }
 
     /// Adds the writes of buyers that the script has started. The run then has no single rate.
-    pub(crate) fn include(&mut self, accounts: Vec<(Uuid, Account)>, connections: usize) {
-        self.accounts.extend(accounts);
-        (self.rate_per_s, self.sales) = (None, self.accounts.len());
+    pub(crate) fn include(
+        &mut self,
+        event_writes: Vec<(Uuid, AcknowledgedWrites)>,
+        connections: usize,
+    ) {
+        self.event_writes.extend(event_writes);
+        (self.rate_per_s, self.sales) = (None, self.event_writes.len());
         self.connections += connections;
     }
 

@@ -17,7 +17,7 @@ use serde::Serialize;
 use serde_json::{Value, json};
 
 use crate::api::Api;
-use crate::cluster::scenario::{Goal, ScenarioResult, Scene};
+use crate::cluster::scenario::{Goal, ScenarioResult, ScriptEnv};
 use crate::harness::recorder::{Recorder, Window};
 use crate::harness::report::median;
 use crate::output::{grouped, table};
@@ -63,7 +63,7 @@ struct Round {
 }
 
 #[derive(Debug, Serialize)]
-pub(crate) struct Snapshots {
+pub(crate) struct SnapshotReport {
     partition: u32,
     nodes: Vec<NodeId>,
     bytes: u64,
@@ -88,7 +88,7 @@ struct RaftState {
 }
 
 impl RaftState {
-    async fn look(api: &Api) -> anyhow::Result<Self> {
+    async fn fetch(api: &Api) -> anyhow::Result<Self> {
         let cluster = ClusterView::fetch(api).await?;
         let mut state = Self {
             terms: BTreeMap::new(),
@@ -129,7 +129,7 @@ impl RaftState {
 
 /// The partition that is snapshotted.
 #[derive(Debug)]
-struct Subject {
+struct TargetPartition {
     partition: u32,
     /// Its leader, or all its replicas.
     nodes: Vec<NodeId>,
@@ -138,28 +138,28 @@ struct Subject {
 }
 
 /// Triggers a snapshot and waits until it is written.
-async fn take_one(api: &Api, partition: u32, node: NodeId) -> anyhow::Result<()> {
+async fn take_snapshot(api: &Api, partition: u32, node: NodeId) -> anyhow::Result<()> {
     let path = format!("/admin/v1/partitions/{partition}/snapshot");
     let _: Value = api.operate(&path, &json!({"node": node})).await?;
     Ok(())
 }
 
 /// Chooses the partition, after taking a snapshot of each candidate to learn its size.
-async fn subject(scene: Scene<'_>, plan: &SnapshotPlan) -> anyhow::Result<Subject> {
-    let cluster = ClusterView::fetch(scene.api).await?;
+async fn target(env: ScriptEnv<'_>, plan: &SnapshotPlan) -> anyhow::Result<TargetPartition> {
+    let cluster = ClusterView::fetch(env.api).await?;
     let wanted = |partition: u32| plan.partition.is_none_or(|only| only == partition);
     let leaders: Vec<(u32, NodeId)> = cluster
         .leaders()
         .map(|(node, replica)| (replica.partition, node))
         .filter(|(partition, _)| wanted(*partition))
         .collect();
-    let bar = scene.output.bar(leaders.len() as u64, "sizes");
+    let bar = env.output.bar(leaders.len() as u64, "sizes");
     for (partition, node) in &leaders {
-        take_one(scene.api, *partition, *node).await?;
+        take_snapshot(env.api, *partition, *node).await?;
         bar.inc(1);
     }
     bar.finish_and_clear();
-    let cluster = ClusterView::fetch(scene.api).await?;
+    let cluster = ClusterView::fetch(env.api).await?;
     let sized = cluster.leaders().filter_map(|(node, replica)| {
         let newest = replica.snapshots.last()?;
         wanted(replica.partition).then_some((newest.bytes, node, replica))
@@ -176,7 +176,7 @@ async fn subject(scene: Scene<'_>, plan: &SnapshotPlan) -> anyhow::Result<Subjec
         .statuses()
         .filter(holds)
         .map(|status| status.node_id);
-    Ok(Subject {
+    Ok(TargetPartition {
         partition,
         nodes: if plan.all_replicas {
             holders.collect()
@@ -189,30 +189,30 @@ async fn subject(scene: Scene<'_>, plan: &SnapshotPlan) -> anyhow::Result<Subjec
 }
 
 pub(crate) async fn script(
-    scene: Scene<'_>,
+    env: ScriptEnv<'_>,
     plan: &SnapshotPlan,
     recorder: &Recorder,
     _start: Instant,
-) -> anyhow::Result<Snapshots> {
-    await_whole(scene.api, WHOLE_WAIT).await?;
+) -> anyhow::Result<SnapshotReport> {
+    await_whole(env.api, WHOLE_WAIT).await?;
     tokio::time::sleep(plan.warm_up).await;
-    let subject = subject(scene, plan).await?;
-    tokio::time::sleep(scene.calm).await;
-    let bar = scene.output.bar(plan.rounds.into(), "rounds");
+    let target = target(env, plan).await?;
+    tokio::time::sleep(env.calm).await;
+    let bar = env.output.bar(plan.rounds.into(), "rounds");
     let mut rounds = Vec::new();
     for _ in 0..plan.rounds {
-        rounds.push(round(scene, plan, &subject, recorder).await?);
+        rounds.push(round(env, plan, &target, recorder).await?);
         bar.inc(1);
     }
     bar.finish_and_clear();
     let calm = rounds.iter().filter(|round| !round.disturbed);
     let p99_without_ms = median(calm.map(|round| round.without.latency.p99_ms));
     let p99_with_ms = median(rounds.iter().map(|round| round.with.latency.p99_ms));
-    Ok(Snapshots {
-        partition: subject.partition,
-        nodes: subject.nodes,
-        bytes: subject.bytes,
-        remembered_commands: subject.remembered_commands,
+    Ok(SnapshotReport {
+        partition: target.partition,
+        nodes: target.nodes,
+        bytes: target.bytes,
+        remembered_commands: target.remembered_commands,
         p99_without_ms,
         p99_with_ms,
         elections: rounds.iter().map(|round| round.elections).sum(),
@@ -227,28 +227,28 @@ pub(crate) async fn script(
 }
 
 async fn round(
-    scene: Scene<'_>,
+    env: ScriptEnv<'_>,
     plan: &SnapshotPlan,
-    subject: &Subject,
+    target: &TargetPartition,
     recorder: &Recorder,
 ) -> anyhow::Result<Round> {
-    let before = RaftState::look(scene.api).await?;
+    let before = RaftState::fetch(env.api).await?;
     recorder.take_window()?;
     tokio::time::sleep(plan.span).await;
     let without = recorder.take_window()?;
-    let between = RaftState::look(scene.api).await?;
+    let between = RaftState::fetch(env.api).await?;
 
     recorder.take_window()?;
     let started = Instant::now();
-    let taking = subject
+    let taking = target
         .nodes
         .iter()
-        .map(|node| take_one(scene.api, subject.partition, *node));
+        .map(|node| take_snapshot(env.api, target.partition, *node));
     try_join_all(taking).await?;
     let snapshot_ms = millis(started.elapsed());
     tokio::time::sleep(plan.span.saturating_sub(started.elapsed())).await;
     let with = recorder.take_window()?;
-    let afterwards = RaftState::look(scene.api).await?;
+    let afterwards = RaftState::fetch(env.api).await?;
     Ok(Round {
         disturbed: before.newest != between.newest,
         without,
@@ -259,7 +259,7 @@ async fn round(
     })
 }
 
-impl ScenarioResult for Snapshots {
+impl ScenarioResult for SnapshotReport {
     fn text(&self) -> String {
         let mut rows = table([
             "round",

@@ -44,23 +44,19 @@ pub(super) async fn run(context: &Context, args: &AccountsArgs) -> anyhow::Resul
     };
     let expected = plan.expected(positive(args.common.calm, "--calm")?);
     if expected > SCRIPT_TIME_MAX {
-        let text =
-            "that takes longer than the sale lasts: take fewer --people, or a higher --people-rate";
+        let text = "the registrations would outlast the on-sale: use fewer --people, or a higher --people-rate";
         return Err(Failure::Usage(text.to_owned()).into());
     }
     // The mail server listens on loopback, so the grid must be on this machine.
     context.grid_file()?;
-    let ready = Ready::try_out(&context.api()?, args.mail_port).await?;
+    let ready = Ready::probe(&context.api()?, args.mail_port).await?;
     if args.cost {
         let cost = accounts::cost::measure(context, &plan, ready).await?;
         context.output.result(&cost, || cost.text())?;
         return Failure::reported_unless(cost.is_ok());
     }
-    scenarios::run(
-        context,
-        &args.common,
-        expected,
-        async |scene, recorder, _| accounts::script(scene, &plan, ready, recorder).await,
-    )
+    scenarios::run(context, &args.common, expected, async |env, recorder, _| {
+        accounts::script(env, &plan, ready, recorder).await
+    })
     .await
 }

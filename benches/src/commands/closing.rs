@@ -27,7 +27,7 @@ pub(super) async fn run(context: &Context, args: &ClosingArgs) -> anyhow::Result
         bidders: args.bidders,
         is_hurried: args.hurry,
     };
-    let closed = closing::run(context, plan).await?;
-    closed.print(context.output)?;
-    Failure::reported_unless(closed.ok)
+    let report = closing::run(context, plan).await?;
+    report.print(context.output)?;
+    Failure::reported_unless(report.ok)
 }

@@ -14,7 +14,7 @@ use crate::failure::Failure;
 use crate::harness::check::Checker;
 use crate::harness::database::Database;
 use crate::harness::fault::Fault;
-use crate::harness::pace::Ending;
+use crate::harness::pace::StopSignal;
 use crate::harness::plan::Plan;
 
 /// Options shared by `onsale`, `bidding` and `payments`.
@@ -78,8 +78,8 @@ impl CheckArgs {
             false => context.database_url(self.database_url.as_deref())?,
         };
         let database = url.map(|url| Database::open(context, &url)).transpose()?;
-        let patience = Duration::from_secs(self.patience);
-        Ok(Some(Checker::new(context.output, api, database, patience)))
+        let timeout = Duration::from_secs(self.patience);
+        Ok(Some(Checker::new(context.output, api, database, timeout)))
     }
 }
 
@@ -111,7 +111,7 @@ impl CommonArgs {
             duration,
             seed,
             fault,
-            ending: Ending::default(),
+            stop: StopSignal::default(),
         })
     }
 }

@@ -51,10 +51,10 @@ pub(super) async fn run(context: &Context, args: &EditsArgs) -> anyhow::Result<(
         ));
     }
     if !args.pause.is_positive() || args.pause > PAUSE_MAX {
-        return usage("--pause is above 0s and at most 30s".to_owned());
+        return usage("--pause must be above 0s and at most 30s".to_owned());
     }
     if (args.updates_per_s).is_some_and(|pace| !(0.2..=5.0).contains(&pace)) {
-        return usage("--updates-per-s is between 0.2 and 5".to_owned());
+        return usage("--updates-per-s must be between 0.2 and 5".to_owned());
     }
     let plan = EditsPlan {
         gateways: gateways.to_vec(),
@@ -65,7 +65,7 @@ pub(super) async fn run(context: &Context, args: &EditsArgs) -> anyhow::Result<(
         pause: args.pause.unsigned_abs(),
         updates_per_s: args.updates_per_s,
     };
-    let edited = edits::run(context.output, &api, &plan).await?;
-    edited.print(context.output)?;
-    Failure::reported_unless(edited.ok)
+    let report = edits::run(context.output, &api, &plan).await?;
+    report.print(context.output)?;
+    Failure::reported_unless(report.ok)
 }

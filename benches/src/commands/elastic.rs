@@ -43,10 +43,10 @@ pub(super) async fn run(context: &Context, args: &ElasticArgs) -> anyhow::Result
         peak_s: args.peak,
         buyers: plan(&api, args.connections, None)?,
     };
-    let played = elastic::run(context.output, &api, &day).await?;
-    std::fs::write(&args.chart, chart::draw(&played.story)).with_context(unwritable)?;
+    let report = elastic::run(context.output, &api, &day).await?;
+    std::fs::write(&args.chart, chart::draw(&report.story)).with_context(unwritable)?;
     context
         .output
         .say(&format!("The chart is in {}.", args.chart.display()))?;
-    finish(context, &api, &args.check, played).await
+    finish(context, &api, &args.check, report).await
 }

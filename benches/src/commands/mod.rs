@@ -32,7 +32,7 @@ use crate::harness::report::{Report, Stopwatch};
 use crate::seat_map::SeatMap;
 use crate::ticketing::edits::visitors::{self, VisitorsArgs};
 use crate::ticketing::onsale;
-use crate::ticketing::onsale::Offer;
+use crate::ticketing::onsale::EventOnSale;
 use crate::ticketing::venue::{EventView, create};
 use crate::view::NodeId;
 use accounts::AccountsArgs;
@@ -289,7 +289,7 @@ async fn run_onsale(context: &Context, api: &Api, args: &OnsaleArgs) -> anyhow::
         let map = SeatMap::read(api, event_id).await?;
         if !has_buyers {
             let watch = Stopwatch::start();
-            let (recorder, stages) = crate::ticketing::closed_loop::run(
+            let (recorder, copies) = crate::ticketing::closed_loop::run(
                 context.output,
                 &plan,
                 api,
@@ -299,7 +299,7 @@ async fn run_onsale(context: &Context, api: &Api, args: &OnsaleArgs) -> anyhow::
             .await?;
             let mut run = watch.stop(&recorder, &plan)?;
             if let Some(checker) = common.check.checker(context, api)? {
-                run.check = Some(checker.rush(&stages).await?);
+                run.check = Some(checker.closed_loop(&copies).await?);
             }
             report.add(run);
             continue;
@@ -313,15 +313,15 @@ async fn run_onsale(context: &Context, api: &Api, args: &OnsaleArgs) -> anyhow::
         };
         let limit = event.max_seats_per_buyer;
         let watch = Stopwatch::start();
-        let offer = Offer {
+        let offer = EventOnSale {
             event_id: sold_id,
             limit,
             map,
         };
-        let (recorder, account) = onsale::run(context.output, &plan, offer).await?;
+        let (recorder, writes) = onsale::run(context.output, &plan, offer).await?;
         let mut run = watch.stop(&recorder, &plan)?;
         if let Some(checker) = common.check.checker(context, api)? {
-            run.check = Some(checker.sale(sold_id, &account).await?);
+            run.check = Some(checker.sale(sold_id, &writes).await?);
         }
         report.add(run);
     }
@@ -361,7 +361,7 @@ async fn run_bidding(context: &Context, api: &Api, args: &BiddingArgs) -> anyhow
 
 async fn run_overload(context: &Context, api: &Api, args: &OverloadArgs) -> anyhow::Result<()> {
     if !(1.0..=1_000.0).contains(&args.factor) {
-        return Err(Failure::Usage("--factor is between 1 and 1000".to_owned()).into());
+        return Err(Failure::Usage("--factor must be between 1 and 1000".to_owned()).into());
     }
     let event_id = chosen_event(context, api, args.event).await?;
     let event = EventView::read(api, event_id).await?;

@@ -7,7 +7,7 @@ use super::common::positive;
 use crate::api::random_uuid;
 use crate::auctions::neighbours::{self, NeighboursPlan};
 use crate::context::Context;
-use crate::harness::pace::Ending;
+use crate::harness::pace::StopSignal;
 use crate::harness::plan::Plan;
 
 /// `grid load neighbours`
@@ -47,13 +47,13 @@ pub(super) async fn run(context: &Context, args: &NeighboursArgs) -> anyhow::Res
             duration: positive(args.duration, "--duration")?,
             seed: random_uuid()?.as_u128() as u64,
             fault: None,
-            ending: Ending::default(),
+            stop: StopSignal::default(),
         },
         auctions: args.auctions as usize,
         searches_per_s: args.searches,
         pages_per_s: args.pages,
         resumes_per_s: args.resumes,
     };
-    let seen = neighbours::run(context.output, &plan, &api).await?;
-    seen.print(context.output)
+    let report = neighbours::run(context.output, &plan, &api).await?;
+    report.print(context.output)
 }

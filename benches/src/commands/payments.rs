@@ -18,11 +18,11 @@ use crate::context::Context;
 use crate::failure::Failure;
 use crate::harness::fault::Killed;
 use crate::harness::report::Run;
-use crate::payments::{AtOnce, Provider, Served, Settled};
+use crate::payments::{ActionCounts, AtOnceReport, Provider, Reconciliation};
 use crate::seat_map::SeatMap;
-use crate::ticketing::onsale::Offer;
+use crate::ticketing::onsale::EventOnSale;
 use crate::ticketing::venue::EventView;
-use steps::{HOLD_S, LATE_S, PAYING_S, Stage};
+use steps::{HOLD_S, LATE_S, PAYING_S, PaymentsRun};
 
 fn percent() -> RangedI64ValueParser<u8> {
     clap::value_parser!(u8).range(0..=100)
@@ -122,16 +122,16 @@ enum Switch {
 
 /// The report of a run.
 #[derive(Debug, Serialize)]
-struct Sold {
+struct PaymentsReport {
     ok: bool,
     #[serde(skip_serializing_if = "Option::is_none")]
-    at_once: Option<AtOnce>,
+    at_once: Option<AtOnceReport>,
     #[serde(skip_serializing_if = "Option::is_none")]
     sale: Option<Run>,
     killed: Vec<Killed>,
     /// Results for the buyers who did more than pay.
-    served: Served,
-    settled: Settled,
+    served: ActionCounts,
+    settled: Reconciliation,
     #[serde(skip_serializing_if = "Option::is_none")]
     cancelled: Option<CancelledSale>,
 }
@@ -142,12 +142,12 @@ struct CancelledSale {
     /// Measurements of the other event's on-sale, before and during the refunds.
     phases: Vec<Phase>,
     refunds_in_s: f64,
-    settled: Settled,
+    settled: Reconciliation,
 }
 
 pub(super) async fn run(context: &Context, args: &PaymentsArgs) -> anyhow::Result<()> {
     if args.common.rate.is_none() && args.at_once.is_none() {
-        let text = "--rate is needed, so many requests a second; or --at-once, for buyers who all pay at the same time";
+        let text = "--rate is needed, in requests per second; or --at-once, for buyers who all pay at the same time";
         return Err(Failure::Usage(text.to_owned()).into());
     }
     let api = context.api()?;
@@ -157,7 +157,7 @@ pub(super) async fn run(context: &Context, args: &PaymentsArgs) -> anyhow::Resul
         let text = "--wallets needs a sale in EUR; name one with --event";
         return Err(Failure::Usage(text.to_owned()).into());
     }
-    let stage = Stage {
+    let run = PaymentsRun {
         context,
         api: &api,
         args,
@@ -166,35 +166,35 @@ pub(super) async fn run(context: &Context, args: &PaymentsArgs) -> anyhow::Resul
         map: SeatMap::read(&api, event_id).await?,
     };
     // Reset the provider, because an earlier run may have left faults enabled.
-    stage.provider.behave(&json!({})).await?;
-    let offer = stage.copy(1).await?;
+    run.provider.configure(&json!({})).await?;
+    let offer = run.copy(1).await?;
     let event_id = offer.event_id;
-    stage.habits().prepare(&api, event_id).await?;
-    stage.misbehave(Duration::ZERO).await?;
-    let sold = match args.at_once {
-        Some(within) => stage.at_once(offer, within).await?,
-        None => sell(&stage, offer).await?,
+    run.behaviours().prepare(&api, event_id).await?;
+    run.inject_provider_faults(Duration::ZERO).await?;
+    let report = match args.at_once {
+        Some(within) => run.at_once(offer, within).await?,
+        None => sell(&run, offer).await?,
     };
-    context.output.result(&sold, || sold.text())?;
-    Failure::reported_unless(sold.ok)
+    context.output.result(&report, || report.text())?;
+    Failure::reported_unless(report.ok)
 }
 
-async fn sell(stage: &Stage<'_>, offer: Offer) -> anyhow::Result<Sold> {
-    let (args, event_id) = (stage.args, offer.event_id);
+async fn sell(run: &PaymentsRun<'_>, offer: EventOnSale) -> anyhow::Result<PaymentsReport> {
+    let (args, event_id) = (run.args, offer.event_id);
     let began = Instant::now();
-    let (sale, killed, served) = stage.sell(offer).await?;
+    let (sale, killed, served) = run.sell(offer).await?;
     if args.late > 0 {
         let free_at = began + Duration::from_secs(HOLD_S + PAYING_S);
-        stage.sell_again(event_id, free_at).await?;
+        run.sell_again(event_id, free_at).await?;
     }
     let last = Instant::now() + Duration::from_secs(LATE_S + args.away);
-    let settled = stage.settle(event_id, last).await?;
+    let settled = run.settle(event_id, last).await?;
     let cancelled = match args.cancel {
-        true => Some(stage.cancel(event_id).await?),
+        true => Some(run.cancel(event_id).await?),
         false => None,
     };
     let is_cancelled_well = cancelled.as_ref().is_none_or(|sale| sale.settled.ok);
-    Ok(Sold {
+    Ok(PaymentsReport {
         ok: settled.ok && is_cancelled_well,
         at_once: None,
         sale: Some(sale),
@@ -205,7 +205,7 @@ async fn sell(stage: &Stage<'_>, offer: Offer) -> anyhow::Result<Sold> {
     })
 }
 
-impl Sold {
+impl PaymentsReport {
     fn text(&self) -> String {
         let mut text = String::new();
         if let Some(at_once) = &self.at_once {

@@ -13,7 +13,7 @@ use crate::failure::Failure;
 use crate::harness::database::Database;
 use crate::harness::report::median;
 use crate::output::grouped;
-use crate::pump::away::{self, Away, AwayPlan};
+use crate::pump::away::{self, OutagePlan, OutageReport};
 use crate::pump::faults::{self, FAULT_TIME, FaultsPlan};
 use crate::pump::lag::{self, LagPlan};
 
@@ -74,7 +74,7 @@ fn database(context: &Context, check: &CheckArgs) -> anyhow::Result<Database> {
 /// Measures the pump's lag, and its effect on the on-sale.
 pub(crate) async fn lag(context: &Context, args: &PumpLagArgs) -> anyhow::Result<()> {
     let plan = LagPlan {
-        side: positive(args.duration, "--duration")?,
+        phase_time: positive(args.duration, "--duration")?,
         rounds: args.rounds,
     };
     let mut database = database(context, &args.common.check)?;
@@ -82,7 +82,7 @@ pub(crate) async fn lag(context: &Context, args: &PumpLagArgs) -> anyhow::Result
         context,
         &args.common,
         plan.expected(),
-        async |scene, recorder, _| lag::script(scene, plan, &mut database, recorder).await,
+        async |env, recorder, _| lag::script(env, plan, &mut database, recorder).await,
     )
     .await
 }
@@ -101,8 +101,8 @@ pub(crate) async fn faults(context: &Context, args: &PumpFaultsArgs) -> anyhow::
         context,
         &args.common,
         FAULT_TIME * args.kills,
-        async |scene, recorder, start| {
-            faults::script(scene, plan, &mut database, recorder, start).await
+        async |env, recorder, start| {
+            faults::script(env, plan, &mut database, recorder, start).await
         },
     )
     .await
@@ -114,28 +114,28 @@ pub(crate) async fn away(context: &Context, args: &DatabaseAwayArgs) -> anyhow::
     let api = context.api()?;
     let common = &args.common;
     let event_id = common.event_id(context, &api).await?;
-    let plan = AwayPlan {
+    let plan = OutagePlan {
         warm_up: positive(args.warm_up, "--warm-up")?,
         away: positive(args.away, "--away")?,
         bare: positive(args.bare, "--bare")?,
     };
     let mut database = database(context, &common.check)?;
-    let scene = scenarios::scene(context, &api, common.calm)?;
-    let mut rounds: Vec<ScenarioReport<Away>> = Vec::new();
+    let env = scenarios::env(context, &api, common.calm)?;
+    let mut rounds: Vec<ScenarioReport<OutageReport>> = Vec::new();
     for _ in 0..args.rounds {
         let load = scenarios::plan(&api, common.connections, Some(common.rate))?;
         let offers = scenario::offers(&api, event_id, common.events).await?;
-        let mut played = scenario::play(&load, offers, plan.expected(), async |recorder, _| {
-            away::script(scene, plan, &mut database, &load.ending, recorder).await
+        let mut report = scenario::play(&load, offers, plan.expected(), async |recorder, _| {
+            away::script(env, plan, &mut database, &load.stop, recorder).await
         })
         .await?;
-        scenarios::check(context, &api, &common.check, &mut played).await?;
-        rounds.push(played);
+        scenarios::check(context, &api, &common.check, &mut report).await?;
+        rounds.push(report);
     }
     print(context, &rounds)
 }
 
-fn print(context: &Context, rounds: &[ScenarioReport<Away>]) -> anyhow::Result<()> {
+fn print(context: &Context, rounds: &[ScenarioReport<OutageReport>]) -> anyhow::Result<()> {
     let rates = || rounds.iter().map(|round| round.story.changes_per_s);
     let ok = rounds.iter().all(|round| round.ok);
     let document = json!({

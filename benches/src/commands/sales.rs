@@ -8,7 +8,7 @@ use crate::api::random_uuid;
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::harness::check::Check;
-use crate::harness::pace::Ending;
+use crate::harness::pace::StopSignal;
 use crate::harness::plan::Plan;
 use crate::ticketing::sales::{self, SalesPlan};
 
@@ -58,7 +58,7 @@ pub(super) async fn run(context: &Context, args: &SalesArgs) -> anyhow::Result<(
             duration: positive(args.duration, "--duration")?,
             seed: random_uuid()?.as_u128() as u64,
             fault: None,
-            ending: Ending::default(),
+            stop: StopSignal::default(),
         },
         events: args.events,
         seats: args.seats,
@@ -66,11 +66,11 @@ pub(super) async fn run(context: &Context, args: &SalesArgs) -> anyhow::Result<(
         watches_seat_map: args.seat_map_age,
         is_stepwise: args.stepwise,
     };
-    let (mut report, accounts) = sales::run(context.output, &api, &plan).await?;
+    let (mut report, event_writes) = sales::run(context.output, &api, &plan).await?;
     let mut checks = Vec::new();
-    for (event_id, account) in &accounts {
+    for (event_id, writes) in &event_writes {
         if let Some(checker) = args.check.checker(context, &api)? {
-            checks.push(checker.sale(*event_id, account).await?);
+            checks.push(checker.sale(*event_id, writes).await?);
         }
     }
     report.check = (!checks.is_empty()).then(|| Check::all_of(checks));

@@ -11,12 +11,12 @@ use super::common::{CheckArgs, chosen_event, positive};
 use crate::api::{Api, random_uuid};
 use crate::cluster::recovery::{self, RecoveryPlan};
 use crate::cluster::scale::{self, SCALE_TIME, ScalePlan};
-use crate::cluster::scenario::{self, SCRIPT_TIME_MAX, ScenarioReport, ScenarioResult, Scene};
+use crate::cluster::scenario::{self, SCRIPT_TIME_MAX, ScenarioReport, ScenarioResult, ScriptEnv};
 use crate::cluster::snapshots::{self, SnapshotPlan};
 use crate::cluster::{kills, restarts};
 use crate::context::Context;
 use crate::failure::Failure;
-use crate::harness::pace::Ending;
+use crate::harness::pace::StopSignal;
 use crate::harness::plan::Plan;
 use crate::harness::recorder::Recorder;
 use crate::view::NodeId;
@@ -142,7 +142,7 @@ pub(crate) async fn faults(context: &Context, args: &FaultsArgs) -> anyhow::Resu
         context,
         &args.common,
         expected,
-        async |scene, recorder, start| kills::script(scene, args.kills, recorder, start).await,
+        async |env, recorder, start| kills::script(env, args.kills, recorder, start).await,
     )
     .await
 }
@@ -155,7 +155,7 @@ pub(crate) async fn restart(context: &Context, args: &RestartArgs) -> anyhow::Re
         context,
         &args.common,
         expected,
-        async |scene, recorder, start| restarts::script(scene, args.rounds, recorder, start).await,
+        async |env, recorder, start| restarts::script(env, args.rounds, recorder, start).await,
     )
     .await
 }
@@ -170,7 +170,7 @@ pub(crate) async fn scale(context: &Context, args: &ScaleArgs) -> anyhow::Result
         context,
         &args.common,
         SCALE_TIME,
-        async |scene, recorder, start| scale::script(scene, &plan, recorder, start).await,
+        async |env, recorder, start| scale::script(env, &plan, recorder, start).await,
     )
     .await
 }
@@ -188,7 +188,7 @@ pub(crate) async fn snapshot(context: &Context, args: &SnapshotArgs) -> anyhow::
         context,
         &args.common,
         plan.expected(),
-        async |scene, recorder, start| snapshots::script(scene, &plan, recorder, start).await,
+        async |env, recorder, start| snapshots::script(env, &plan, recorder, start).await,
     )
     .await
 }
@@ -204,15 +204,15 @@ pub(crate) async fn recovery(context: &Context, args: &RecoveryArgs) -> anyhow::
         node: args.node,
         rounds: args.rounds,
     };
-    let scene = scene(context, &api, args.calm)?;
+    let env = env(context, &api, args.calm)?;
     let plan = plan(&api, args.connections, None)?;
     let expected = Duration::from_secs(args.entries / FILL_ENTRIES_PER_S + 1);
-    let offers = recovery::offers(scene, &recovery).await?;
-    let played = scenario::play(&plan, offers, expected, async |recorder, _| {
-        recovery::script(scene, &recovery, &plan.ending, recorder).await
+    let offers = recovery::offers(env, &recovery).await?;
+    let report = scenario::play(&plan, offers, expected, async |recorder, _| {
+        recovery::script(env, &recovery, &plan.stop, recorder).await
     })
     .await?;
-    finish(context, &api, &args.check, played).await
+    finish(context, &api, &args.check, report).await
 }
 
 impl ScenarioArgs {
@@ -222,12 +222,12 @@ impl ScenarioArgs {
     }
 }
 
-pub(super) fn scene<'a>(
+pub(super) fn env<'a>(
     context: &'a Context,
     api: &'a Api,
     calm: SignedDuration,
-) -> anyhow::Result<Scene<'a>> {
-    Ok(Scene {
+) -> anyhow::Result<ScriptEnv<'a>> {
+    Ok(ScriptEnv {
         output: context.output,
         api,
         data_dir: &context.data_dir,
@@ -244,7 +244,7 @@ pub(super) fn plan(api: &Api, connections: u32, rate: Option<u32>) -> anyhow::Re
         duration: SCRIPT_TIME_MAX,
         seed: random_uuid()?.as_u128() as u64,
         fault: None,
-        ending: Ending::default(),
+        stop: StopSignal::default(),
     })
 }
 
@@ -252,21 +252,21 @@ pub(super) async fn run<T: ScenarioResult>(
     context: &Context,
     args: &ScenarioArgs,
     expected: Duration,
-    script: impl AsyncFnOnce(Scene<'_>, &Recorder, Instant) -> anyhow::Result<T>,
+    script: impl AsyncFnOnce(ScriptEnv<'_>, &Recorder, Instant) -> anyhow::Result<T>,
 ) -> anyhow::Result<()> {
     // Processes are signalled, so the grid must be on this machine.
     context.grid_file()?;
     let api = context.api()?;
     let event_id = args.event_id(context, &api).await?;
     let plan = plan(&api, args.connections, Some(args.rate))?;
-    let scene = scene(context, &api, args.calm)?;
+    let env = env(context, &api, args.calm)?;
     let offers = scenario::offers(&api, event_id, args.events).await?;
-    let played: ScenarioReport<T> =
+    let report: ScenarioReport<T> =
         scenario::play(&plan, offers, expected, async |recorder, start| {
-            script(scene, recorder, start).await
+            script(env, recorder, start).await
         })
         .await?;
-    finish(context, &api, &args.check, played).await
+    finish(context, &api, &args.check, report).await
 }
 
 /// Checks the acknowledged writes, and prints the report.
@@ -274,12 +274,12 @@ pub(super) async fn finish<T: ScenarioResult>(
     context: &Context,
     api: &Api,
     check: &CheckArgs,
-    mut played: ScenarioReport<T>,
+    mut report: ScenarioReport<T>,
 ) -> anyhow::Result<()> {
-    self::check(context, api, check, &mut played).await?;
-    played.ok &= played.story.is_ok();
-    played.print(context.output)?;
-    Failure::reported_unless(played.ok)
+    self::check(context, api, check, &mut report).await?;
+    report.ok &= report.story.is_ok();
+    report.print(context.output)?;
+    Failure::reported_unless(report.ok)
 }
 
 /// Checks that all acknowledged writes can be read back.
@@ -287,16 +287,16 @@ pub(super) async fn check<T: ScenarioResult>(
     context: &Context,
     api: &Api,
     check: &CheckArgs,
-    played: &mut ScenarioReport<T>,
+    report: &mut ScenarioReport<T>,
 ) -> anyhow::Result<()> {
     let mut checks = Vec::new();
-    for (event_id, account) in played.accounts() {
+    for (event_id, writes) in report.event_writes() {
         if let Some(checker) = check.checker(context, api)? {
-            checks.push(checker.sale(*event_id, account).await?);
+            checks.push(checker.sale(*event_id, writes).await?);
         }
     }
     if !checks.is_empty() {
-        played.checked(checks);
+        report.checked(checks);
     }
     Ok(())
 }

@@ -35,7 +35,7 @@ pub(crate) struct TransfersArgs {
 
 pub(super) async fn run(context: &Context, args: &TransfersArgs) -> anyhow::Result<()> {
     if !args.alpha.iter().all(|alpha| (0.0..=4.0).contains(alpha)) {
-        return Err(Failure::Usage("--alpha is between 0 and 4".to_owned()).into());
+        return Err(Failure::Usage("--alpha must be between 0 and 4".to_owned()).into());
     }
     let api = context.api()?;
     let plan = TransferPlan {
@@ -49,7 +49,7 @@ pub(super) async fn run(context: &Context, args: &TransfersArgs) -> anyhow::Resu
         seed: random_uuid()?.as_u128() as u64,
         partitions: context.grid_file()?.partitions,
     };
-    let transferred = transfers::run(context.output, &plan, &api, context.user).await?;
-    transferred.print(context.output)?;
-    Failure::reported_unless(transferred.is_ok())
+    let report = transfers::run(context.output, &plan, &api, context.user).await?;
+    report.print(context.output)?;
+    Failure::reported_unless(report.is_ok())
 }

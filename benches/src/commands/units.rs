@@ -7,7 +7,7 @@ use uuid::Uuid;
 use super::common::{chosen_event, positive};
 use crate::api::random_uuid;
 use crate::context::Context;
-use crate::harness::pace::Ending;
+use crate::harness::pace::StopSignal;
 use crate::harness::plan::Plan;
 use crate::units::{self, UnitsPlan};
 
@@ -44,7 +44,7 @@ pub(super) async fn run(context: &Context, args: &UnitsArgs) -> anyhow::Result<(
             duration: positive(args.duration, "--duration")?,
             seed: random_uuid()?.as_u128() as u64,
             fault: None,
-            ending: Ending::default(),
+            stop: StopSignal::default(),
         },
         rounds: args.rounds,
         sale_rate: args.rate,

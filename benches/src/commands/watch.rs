@@ -8,15 +8,15 @@ use jiff::SignedDuration;
 use uuid::Uuid;
 
 use super::common::positive;
-use crate::auctions::watch::sale::{self, Turns};
-use crate::auctions::watch::watchers::{self, Greeting, Watching};
+use crate::auctions::watch::sale::{self, RoundPlan};
+use crate::auctions::watch::watchers::{self, Handshake, WorkerOptions};
 use crate::auctions::watch::{self, Peer, WatchPlan, bare, storm};
 use crate::context::Context;
 use crate::failure::Failure;
 
 /// Options shared by `watch` and `storm`.
 #[derive(Debug, Args)]
-pub(crate) struct RoomArgs {
+pub(crate) struct AudienceArgs {
     /// Number of watchers of the auction, spread over as many processes as needed
     #[arg(long, value_name = "N", default_value_t = 18_000, value_parser = clap::value_parser!(u32).range(1..=1_000_000))]
     watchers: u32,
@@ -32,7 +32,7 @@ pub(crate) struct RoomArgs {
 #[derive(Debug, Args)]
 pub(crate) struct WatchArgs {
     #[command(flatten)]
-    room: RoomArgs,
+    audience: AudienceArgs,
     /// Duration of the measurement
     #[arg(long, default_value = "20s")]
     duration: SignedDuration,
@@ -72,7 +72,7 @@ pub(crate) struct WatchSaleArgs {
 #[derive(Debug, Args)]
 pub(crate) struct StormArgs {
     #[command(flatten)]
-    room: RoomArgs,
+    audience: AudienceArgs,
     /// Period over which the watchers reconnect, as they do when a gateway requests a delay; 0s for all at once
     #[arg(long, default_value = "0s")]
     spread: SignedDuration,
@@ -89,7 +89,7 @@ pub(crate) struct WatchersArgs {
     #[arg(long)]
     local: Ipv4Addr,
     #[arg(long)]
-    greeting: Greeting,
+    greeting: Handshake,
     #[arg(long)]
     auction: Uuid,
     #[arg(long)]
@@ -109,10 +109,12 @@ pub(crate) struct BareWriterArgs {
     bytes: u16,
 }
 
-impl RoomArgs {
+impl AudienceArgs {
     fn plan(&self, context: &Context) -> anyhow::Result<WatchPlan> {
         if !(self.rate > 0.0 && self.rate <= 1_000.0) {
-            return Err(Failure::Usage("--rate is above 0 and at most 1000".to_owned()).into());
+            return Err(
+                Failure::Usage("--rate must be above 0 and at most 1000".to_owned()).into(),
+            );
         }
         let gateways = match self.at.as_slice() {
             [] => context.api()?.gateways().to_vec(),
@@ -131,32 +133,32 @@ pub(crate) async fn watch(context: &Context, args: &WatchArgs) -> anyhow::Result
         burst: args.burst,
         bare: args.bare,
         peers: args.peers.clone(),
-        ..args.room.plan(context)?
+        ..args.audience.plan(context)?
     };
-    let watched = watch::run(context.output, &plan, &context.api()?).await?;
-    watched.print(context.output)?;
-    Failure::reported_unless(watched.ok)
+    let report = watch::run(context.output, &plan, &context.api()?).await?;
+    report.print(context.output)?;
+    Failure::reported_unless(report.ok)
 }
 
 pub(crate) async fn watch_sale(context: &Context, args: &WatchSaleArgs) -> anyhow::Result<()> {
-    let room = RoomArgs {
+    let audience = AudienceArgs {
         watchers: args.watchers,
         at: args.at.clone(),
         rate: f64::from(args.bids + 1) / sale::PACE.as_secs_f64(),
     };
-    let turns = Turns {
+    let round_plan = RoundPlan {
         rounds: args.rounds,
         lots: args.lots,
         bids: args.bids,
     };
-    let compared = sale::run(
+    let report = sale::run(
         context.output,
-        (&room.plan(context)?, turns),
+        (&audience.plan(context)?, round_plan),
         &context.api()?,
     )
     .await?;
-    compared.print(context.output)?;
-    Failure::reported_unless(compared.ok)
+    report.print(context.output)?;
+    Failure::reported_unless(report.ok)
 }
 
 pub(crate) async fn storm(context: &Context, args: &StormArgs) -> anyhow::Result<()> {
@@ -164,16 +166,16 @@ pub(crate) async fn storm(context: &Context, args: &StormArgs) -> anyhow::Result
         spread: Duration::try_from(args.spread)
             .map_err(|_| Failure::Usage("--spread must not be negative".to_owned()))?,
         duration: positive(args.calm, "--calm")?,
-        ..args.room.plan(context)?
+        ..args.audience.plan(context)?
     };
-    let stormed = storm::run(context.output, &plan, &context.api()?).await?;
-    stormed.print(context.output)?;
-    Failure::reported_unless(stormed.ok)
+    let report = storm::run(context.output, &plan, &context.api()?).await?;
+    report.print(context.output)?;
+    Failure::reported_unless(report.ok)
 }
 
 /// The entry point of a watcher process.
 pub(crate) async fn watchers(args: &WatchersArgs) -> anyhow::Result<()> {
-    let watching = Watching {
+    let options = WorkerOptions {
         gateways: args.gateways.clone(),
         local: args.local,
         greeting: args.greeting,
@@ -182,7 +184,7 @@ pub(crate) async fn watchers(args: &WatchersArgs) -> anyhow::Result<()> {
         epoch_ms: args.epoch_ms,
         spread_ms: args.spread_ms,
     };
-    watchers::run(watching).await
+    watchers::run(options).await
 }
 
 /// The entry point of the bare writer's process.

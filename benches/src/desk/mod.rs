@@ -25,16 +25,16 @@ use uuid::Uuid;
 use crate::api::Api;
 use crate::data_dir::DataDir;
 use crate::failure::Failure;
-use crate::harness::fault::{kill_until_back, leader_of};
+use crate::harness::fault::{kill_and_await_recovery, leader_of};
 use crate::output::{Output, grouped, table};
 use crate::sequence::Sequence;
 use receiver::Receiver;
 
 /// How long the desk may take to become stable.
-const STILL_TIMEOUT: Duration = Duration::from_secs(60);
+const STABLE_TIMEOUT: Duration = Duration::from_secs(60);
 /// How long the simulated users retry a request.
 const DEADLINE: Duration = Duration::from_secs(60);
-const LOOK_PAUSE: Duration = Duration::from_millis(250);
+const POLL_PAUSE: Duration = Duration::from_millis(250);
 /// The duration of a staff member's presence, in seconds: longer than any round.
 const PRESENT_S: u32 = 600;
 /// How long the receiver waits for the next webhook.
@@ -137,8 +137,8 @@ impl Desk<'_> {
     }
 
     /// Polls until the desk is stable with `waiting` waiting requests, and returns its state.
-    async fn still(&self, waiting: usize) -> anyhow::Result<DeskView> {
-        let until = Instant::now() + STILL_TIMEOUT;
+    async fn await_stable(&self, waiting: usize) -> anyhow::Result<DeskView> {
+        let until = Instant::now() + STABLE_TIMEOUT;
         let path = format!("/v1/desk?desk_id={}", self.id);
         let mut before: Option<DeskView> = None;
         loop {
@@ -148,11 +148,11 @@ impl Desk<'_> {
             }
             ensure!(
                 Instant::now() < until,
-                "the desk does not come to rest: {} requests wait, and {waiting} should",
+                "the desk did not stabilise: {} requests are waiting instead of {waiting}",
                 now.waiting_count
             );
             before = Some(now);
-            tokio::time::sleep(LOOK_PAUSE).await;
+            tokio::time::sleep(POLL_PAUSE).await;
         }
     }
 
@@ -175,15 +175,15 @@ impl Desk<'_> {
     }
 
     /// The spread of the present staff's loads, and the number of requests that none of them has.
-    async fn look(&self, waiting: usize) -> anyhow::Result<(u64, usize)> {
-        let now = self.still(waiting).await?;
-        let there = now.staff.iter().filter(|one| one.is_present);
-        let loads: Vec<u64> = there.clone().map(|one| one.load).collect();
+    async fn check_assignments(&self, waiting: usize) -> anyhow::Result<(u64, usize)> {
+        let now = self.await_stable(waiting).await?;
+        let present = now.staff.iter().filter(|one| one.is_present);
+        let loads: Vec<u64> = present.clone().map(|one| one.load).collect();
         let apart = loads.iter().max().zip(loads.iter().min());
-        let there: BTreeSet<Uuid> = there.map(|one| one.user).collect();
+        let present: BTreeSet<Uuid> = present.map(|one| one.user).collect();
         let held = self.unanswered().await?;
         let lost = held.iter().filter(|(user, _)| match user {
-            Some(user) => !there.contains(user),
+            Some(user) => !present.contains(user),
             None => true,
         });
         let lost = lost.map(|(_, requests)| requests.len()).sum();
@@ -193,7 +193,7 @@ impl Desk<'_> {
     /// Kills the node that leads the desk, and waits until it is back.
     async fn kill_leader(&self, plan: &DeskPlan) -> anyhow::Result<()> {
         let leader = leader_of(self.api, plan.partitions, self.id).await?;
-        kill_until_back(&plan.data_dir, self.api, leader).await
+        kill_and_await_recovery(&plan.data_dir, self.api, leader).await
     }
 }
 
@@ -215,7 +215,11 @@ async fn connect(gateways: &Gateways, people: &[Uuid]) -> anyhow::Result<Vec<Per
 }
 
 /// Makes about half of the staff present, and at least one member.
-async fn change(desk: Uuid, staff: &mut [Person], random: &mut Sequence) -> anyhow::Result<()> {
+async fn change_presence(
+    desk: Uuid,
+    staff: &mut [Person],
+    random: &mut Sequence,
+) -> anyhow::Result<()> {
     let first = random.below(staff.len() as u64) as usize;
     let wanted: Vec<bool> = (0..staff.len())
         .map(|place| place == first || random.below(2) == 0)
@@ -224,8 +228,8 @@ async fn change(desk: Uuid, staff: &mut [Person], random: &mut Sequence) -> anyh
     try_join_all(changing.map(async |(person, is_wanted)| {
         if person.is_present != is_wanted {
             let for_s = if is_wanted { PRESENT_S } else { 0 };
-            let order = json!({"desk_id": desk, "for_s": for_s});
-            let _: Value = person.client.call("be_present", &order).await?;
+            let request = json!({"desk_id": desk, "for_s": for_s});
+            let _: Value = person.client.call("be_present", &request).await?;
             person.is_present = is_wanted;
         }
         anyhow::Ok(())
@@ -235,11 +239,11 @@ async fn change(desk: Uuid, staff: &mut [Person], random: &mut Sequence) -> anyh
 }
 
 async fn file(desk: Uuid, clients: &mut [Person], round: u32) -> anyhow::Result<()> {
-    let order = json!({
+    let request = json!({
         "desk_id": desk, "subject": format!("Question {round}"), "text": "Where is my seat?",
     });
     let filing = clients.iter_mut().map(async |person| {
-        let filed: Result<Value, _> = person.client.call("file_request", &order).await;
+        let filed: Result<Value, _> = person.client.call("file_request", &request).await;
         filed
     });
     try_join_all(filing).await?;
@@ -252,8 +256,8 @@ async fn solve(desk: Uuid, staff: &mut [Person]) -> anyhow::Result<usize> {
     struct AssignedRequests {
         mine: Vec<RequestRow>,
     }
-    let there = staff.iter_mut().filter(|person| person.is_present);
-    let solving = there.map(async |person| {
+    let present = staff.iter_mut().filter(|person| person.is_present);
+    let solving = present.map(async |person| {
         let client = &mut person.client;
         let mut solved = 0;
         loop {
@@ -291,21 +295,21 @@ pub(crate) async fn run(output: Output, plan: &DeskPlan, api: &Api) -> anyhow::R
     let (mut rounds, mut solved) = (Vec::new(), 0);
     for number in 0..plan.rounds {
         let began = Instant::now();
-        change(desk.id, &mut staff, &mut random).await?;
+        change_presence(desk.id, &mut staff, &mut random).await?;
         // The kills are spread evenly over the rounds, starting with the first.
         let killed = (number * plan.kills) % plan.rounds < plan.kills;
-        let strike = async {
+        let kill = async {
             match killed {
                 true => desk.kill_leader(plan).await,
                 false => Ok(()),
             }
         };
-        tokio::try_join!(file(desk.id, &mut clients, number), strike)?;
-        let (apart, lost) = desk.look(clients.len()).await?;
-        change(desk.id, &mut staff, &mut random).await?;
-        let (apart_after_change, lost_after_change) = desk.look(clients.len()).await?;
+        tokio::try_join!(file(desk.id, &mut clients, number), kill)?;
+        let (apart, lost) = desk.check_assignments(clients.len()).await?;
+        change_presence(desk.id, &mut staff, &mut random).await?;
+        let (apart_after_change, lost_after_change) = desk.check_assignments(clients.len()).await?;
         solved += solve(desk.id, &mut staff).await?;
-        desk.still(0).await?;
+        desk.await_stable(0).await?;
         rounds.push(Round {
             present: staff.iter().filter(|person| person.is_present).count(),
             requests: clients.len(),
@@ -320,7 +324,7 @@ pub(crate) async fn run(output: Output, plan: &DeskPlan, api: &Api) -> anyhow::R
     bar.finish_and_clear();
     let (signals, signals_again) = receiver.wait_for(solved, WEBHOOK_TIMEOUT).await;
     if signals == 0 {
-        let text = "no signal came: nodes tell this machine only where their settings allow it, with \
+        let text = "no webhook arrived: nodes send webhooks to this machine only with the settings \
                     signals.allowed = [\"127.0.0.1\"] and signals.allow_http = true";
         return Err(Failure::Usage(text.to_owned()).into());
     }
@@ -348,11 +352,11 @@ impl DeskReport {
         output.result(self, || {
             let mut rows = table([
                 "round",
-                "people there",
+                "staff present",
                 "requests",
                 "loads apart",
                 "after a change",
-                "with nobody",
+                "unassigned",
                 "leader",
                 "seconds",
             ]);
@@ -372,13 +376,13 @@ impl DeskReport {
             // Writing to a string cannot fail.
             let _ = write!(
                 text,
-                "{} requests solved; {} signals heard, {} of them again\n{}",
+                "{} requests solved; {} webhooks received, and {} duplicates\n{}",
                 grouped(self.solved as u64),
                 grouped(self.signals as u64),
                 grouped(self.signals_again as u64),
                 match self.ok {
-                    true => "everybody had somebody, and all had as much to do",
-                    false => "NOT as it should be",
+                    true => "every request was assigned, and the staff's loads were balanced",
+                    false => "a check FAILS",
                 }
             );
             text

@@ -39,11 +39,11 @@ impl Receiver {
         tokio::spawn(async move {
             while let Ok((socket, _)) = listener.accept().await {
                 let deliveries = Arc::clone(&shared);
-                let take = service_fn(move |request| {
-                    deliveries.take(&request);
+                let record = service_fn(move |request| {
+                    deliveries.record(&request);
                     std::future::ready(Ok::<_, Infallible>(Response::new(Empty::<Bytes>::new())))
                 });
-                let serving = http1::Builder::new().serve_connection(TokioIo::new(socket), take);
+                let serving = http1::Builder::new().serve_connection(TokioIo::new(socket), record);
                 // Errors can be ignored: the sender retries after a broken connection.
                 tokio::spawn(async move { drop(serving.await) });
             }
@@ -58,22 +58,22 @@ impl Receiver {
         format!("http://{}/", self.address)
     }
 
-    /// Waits until `wanted` distinct webhooks have arrived, or none arrives for `patience`. Returns the numbers of distinct
+    /// Waits until `wanted` distinct webhooks have arrived, or none arrives for `idle_timeout`. Returns the numbers of distinct
     /// webhooks and of duplicates.
-    pub(super) async fn wait_for(&self, wanted: usize, patience: Duration) -> (usize, usize) {
+    pub(super) async fn wait_for(&self, wanted: usize, idle_timeout: Duration) -> (usize, usize) {
         loop {
             let arrived = self.deliveries.arrived.notified();
-            let (different, all) = self.deliveries.count();
-            let waiting = tokio::time::timeout(patience, arrived);
-            if different >= wanted || waiting.await.is_err() {
-                return (different, all - different);
+            let (distinct, all) = self.deliveries.count();
+            let waiting = tokio::time::timeout(idle_timeout, arrived);
+            if distinct >= wanted || waiting.await.is_err() {
+                return (distinct, all - distinct);
             }
         }
     }
 }
 
 impl Deliveries {
-    fn take(&self, request: &Request<Incoming>) {
+    fn record(&self, request: &Request<Incoming>) {
         let id = request.headers().get("webhook-id");
         let id = id.and_then(|id| id.to_str().ok()).unwrap_or_default();
         let mut counts = self.counts.lock().unwrap_or_else(PoisonError::into_inner);

@@ -12,8 +12,8 @@ use crate::database_query::{ComparisonResult, DatabaseQuery, WrittenSale};
 use crate::harness::database::Database;
 use crate::output::Output;
 use crate::seat_map::SeatMap;
-use crate::ticketing::closed_loop::Stage;
-use crate::ticketing::ledger::Account;
+use crate::ticketing::closed_loop::EventCopy;
+use crate::ticketing::ledger::AcknowledgedWrites;
 
 /// The most differences that are listed; the rest are only counted.
 const DIFFERENCES_LISTED_MAX: usize = 20;
@@ -89,12 +89,12 @@ impl Check {
         all
     }
 
-    pub(crate) fn text(&self, what: &str) -> String {
+    pub(crate) fn text(&self, item_name: &str) -> String {
         let sql = self
             .in_sql
             .map_or_else(|| self.sql.to_owned(), |count| count.to_string());
         let mut text = format!(
-            "check: {what} acknowledged: {}, in the grid: {}, in SQL: {sql}\n",
+            "check: {item_name} acknowledged: {}, in the grid: {}, in SQL: {sql}\n",
             self.acknowledged, self.in_grid
         );
         text.push_str(&format!("sold twice: {}\n", self.sold_twice));
@@ -105,7 +105,7 @@ impl Check {
         ));
         if self.unknown > 0 {
             text.push_str(&format!(
-                "never answered, either way right: {}\n",
+                "unanswered, so either outcome is correct: {}\n",
                 self.unknown
             ));
         }
@@ -135,26 +135,32 @@ pub(crate) struct Checker<'a> {
     output: Output,
     api: &'a Api,
     database: Option<Database>,
-    patience: Duration,
+    timeout: Duration,
 }
 
 /// Describes the inconsistencies in an event's change events in the database.
-fn change_event_errors(sale: &WrittenSale, event_id: Uuid, account: &Account) -> Vec<String> {
+fn change_event_errors(
+    sale: &WrittenSale,
+    event_id: Uuid,
+    writes: &AcknowledgedWrites,
+) -> Vec<String> {
     let mut found: Vec<String> = sale
         .contradictions
         .iter()
-        .map(|example| format!("event {event_id}: the facts contradict each other at {example}"))
+        .map(|example| {
+            format!("event {event_id}: the change events contradict each other at {example}")
+        })
         .collect();
     if sale.other_seats > 0 {
         let rows = sale.other_seats;
         found.push(format!(
-            "event {event_id}: {rows} seats have another state than their facts come to"
+            "event {event_id}: {rows} seats differ from the state that their change events imply"
         ));
     }
-    if sale.holds < account.holds {
-        let (acknowledged, written) = (account.holds, sale.holds);
+    if sale.holds < writes.holds {
+        let (acknowledged, written) = (writes.holds, sale.holds);
         found.push(format!(
-            "event {event_id}: {acknowledged} holds were acknowledged, {written} are among the facts"
+            "event {event_id}: {acknowledged} holds were acknowledged, {written} have a change event"
         ));
     }
     if sale.torn_entries > 0 {
@@ -172,19 +178,19 @@ impl<'a> Checker<'a> {
         output: Output,
         api: &'a Api,
         database: Option<Database>,
-        patience: Duration,
+        timeout: Duration,
     ) -> Self {
         Self {
             output,
             api,
             database,
-            patience,
+            timeout,
         }
     }
 
     /// Waits until the database has everything that the grid has now.
-    async fn settle(&mut self) -> anyhow::Result<Instant> {
-        let (deadline, patience) = (Instant::now() + self.patience, self.patience);
+    async fn await_database(&mut self) -> anyhow::Result<Instant> {
+        let (deadline, patience) = (Instant::now() + self.timeout, self.timeout);
         if let Some(database) = &mut self.database {
             let written = DatabaseQuery::AwaitWritten { patience };
             database.query::<()>(&written).await?;
@@ -205,13 +211,17 @@ impl<'a> Checker<'a> {
     }
 
     /// Checks an on-sale against its acknowledged holds and tickets.
-    pub(crate) async fn sale(mut self, event_id: Uuid, account: &Account) -> anyhow::Result<Check> {
-        let deadline = self.settle().await?;
+    pub(crate) async fn sale(
+        mut self,
+        event_id: Uuid,
+        writes: &AcknowledgedWrites,
+    ) -> anyhow::Result<Check> {
+        let deadline = self.await_database().await?;
         let mut check = self.begin();
-        check.acknowledged = account.tickets.len() as u64;
-        check.acknowledged_holds = account.holds;
-        check.held_twice = account.held_twice;
-        check.unknown = account.unknown.len() as u64;
+        check.acknowledged = writes.tickets.len() as u64;
+        check.acknowledged_holds = writes.holds;
+        check.held_twice = writes.held_twice;
+        check.unknown = writes.unknown.len() as u64;
         let map = SeatMap::read(self.api, event_id).await?;
         let path = format!("/v1/events/{event_id}/tickets");
         let tickets: Vec<Ticket> = self.api.list(&path).await?;
@@ -229,7 +239,7 @@ impl<'a> Checker<'a> {
             .collect();
         check.sold_twice += tickets.len() as u64 - by_seat.len() as u64;
         let mut acknowledged: BTreeMap<u32, Uuid> = BTreeMap::new();
-        for ticket in &account.tickets {
+        for ticket in &writes.tickets {
             if acknowledged
                 .insert(ticket.seat, ticket.ticket_id)
                 .is_some_and(|other| other != ticket.ticket_id)
@@ -240,8 +250,8 @@ impl<'a> Checker<'a> {
                 check.acknowledged_but_missing += 1;
             }
         }
-        let unknown: BTreeSet<u32> = account.unknown.iter().copied().collect();
-        let lost = account.outstanding.iter().filter(|seat| {
+        let unknown: BTreeSet<u32> = writes.unknown.iter().copied().collect();
+        let lost = writes.outstanding.iter().filter(|seat| {
             map.states.get(**seat as usize) != Some(&b'h') && !unknown.contains(seat)
         });
         check.acknowledged_but_missing += lost.count() as u64;
@@ -254,9 +264,9 @@ impl<'a> Checker<'a> {
             check.in_sql = Some(sale.tickets.len() as u64);
             check
                 .differences
-                .extend(change_event_errors(&sale, event_id, account));
+                .extend(change_event_errors(&sale, event_id, writes));
             let written: BTreeSet<Uuid> = sale.tickets.into_iter().collect();
-            let missing = account
+            let missing = writes
                 .tickets
                 .iter()
                 .filter(|ticket| !written.contains(&ticket.ticket_id))
@@ -272,16 +282,19 @@ impl<'a> Checker<'a> {
     }
 
     /// Checks the events that the closed loop used.
-    pub(crate) async fn rush(mut self, stages: &[std::sync::Arc<Stage>]) -> anyhow::Result<Check> {
-        let deadline = self.settle().await?;
+    pub(crate) async fn closed_loop(
+        mut self,
+        copies: &[std::sync::Arc<EventCopy>],
+    ) -> anyhow::Result<Check> {
+        let deadline = self.await_database().await?;
         let mut check = self.begin();
         let mut in_sql = 0;
-        let bar = self.output.bar(stages.len() as u64, "events checked");
-        for stage in stages {
-            let map = SeatMap::read(self.api, stage.event_id).await?;
-            let acknowledged: Vec<usize> = stage.acknowledged().collect();
+        let bar = self.output.bar(copies.len() as u64, "events checked");
+        for copy in copies {
+            let map = SeatMap::read(self.api, copy.event_id).await?;
+            let acknowledged: Vec<usize> = copy.acknowledged().collect();
             check.acknowledged += acknowledged.len() as u64;
-            check.unknown += stage.unknown().count() as u64;
+            check.unknown += copy.unknown().count() as u64;
             check.in_grid += map.count(b'h');
             let missing = acknowledged
                 .iter()
@@ -289,7 +302,7 @@ impl<'a> Checker<'a> {
             check.acknowledged_but_missing += missing.count() as u64;
             if let Some(database) = &mut self.database {
                 let held = DatabaseQuery::HeldSeats {
-                    event_id: stage.event_id,
+                    event_id: copy.event_id,
                     patience: deadline.saturating_duration_since(Instant::now()),
                 };
                 let held: ComparisonResult = database.query(&held).await?;
@@ -304,16 +317,16 @@ impl<'a> Checker<'a> {
         check.in_sql = self.database.is_some().then_some(in_sql);
         let surplus = check.in_grid.saturating_sub(check.acknowledged);
         if surplus > check.unknown {
-            check
-                .differences
-                .push(format!("{surplus} seats are held that nobody was told of"));
+            check.differences.push(format!(
+                "{surplus} seats are held without an acknowledged hold"
+            ));
         }
         Ok(check.conclude())
     }
 
     /// Checks auctions.
     pub(crate) async fn bids(mut self, lots: &[std::sync::Arc<Lot>]) -> anyhow::Result<Check> {
-        let deadline = self.settle().await?;
+        let deadline = self.await_database().await?;
         let mut check = self.begin();
         let mut in_sql = 0;
         let bar = self.output.bar(lots.len() as u64, "auctions checked");
@@ -326,7 +339,7 @@ impl<'a> Checker<'a> {
                 if amounts.insert(bid.bid_id, amount).is_some() {
                     check
                         .differences
-                        .push(format!("bid {} is there twice", bid.bid_id));
+                        .push(format!("bid {} is listed twice", bid.bid_id));
                 }
             }
             let accepted = lot.accepted();

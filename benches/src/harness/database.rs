@@ -13,7 +13,7 @@ use crate::failure::{ErrorReport, Failure};
 use crate::harness::worker::Worker;
 
 /// No limit: queries have their own timeouts, and reading a whole log can take very long.
-const ANSWER_WAIT: Duration = Duration::MAX;
+const RESPONSE_TIMEOUT: Duration = Duration::MAX;
 
 /// A `grid` child process that runs database queries. When this is dropped, the process restores a hidden database and
 /// exits.
@@ -31,7 +31,7 @@ impl Database {
             .env(DATABASE_URL_VARIABLE, url)
             // Ctrl-C must not reach the child, which may still have to restore the database.
             .process_group(0);
-        Worker::start(&mut command, ANSWER_WAIT).map(Self)
+        Worker::start(&mut command, RESPONSE_TIMEOUT).map(Self)
     }
 
     /// Runs a query. `T` is the result type that [`DatabaseQuery`] documents for it.
@@ -40,8 +40,8 @@ impl Database {
         query: &DatabaseQuery,
     ) -> anyhow::Result<T> {
         let exchange = async {
-            self.0.order(&serde_json::to_string(query)?).await?;
-            self.0.answer::<Result<T, ErrorReport>>().await
+            self.0.send(&serde_json::to_string(query)?).await?;
+            self.0.receive::<Result<T, ErrorReport>>().await
         };
         let answer = exchange
             .await

@@ -18,7 +18,7 @@ use crate::rolling::{await_back, process};
 use crate::view::{ClusterView, NodeId};
 
 /// How long the partitions are observed to find the busiest.
-pub(crate) const WATCH: Duration = Duration::from_secs(1);
+pub(crate) const OBSERVATION_TIME: Duration = Duration::from_secs(1);
 
 #[derive(Clone, Debug, Serialize)]
 pub(crate) struct Killed {
@@ -68,8 +68,8 @@ impl Fault {
     }
 
     /// Waits for the scheduled time and kills the node. Fails if it cannot, because the run would be meaningless.
-    pub(crate) async fn strike(&self, start: Instant) -> anyhow::Result<()> {
-        let watched_from = start + self.after.saturating_sub(WATCH);
+    pub(crate) async fn inject(&self, start: Instant) -> anyhow::Result<()> {
+        let watched_from = start + self.after.saturating_sub(OBSERVATION_TIME);
         tokio::time::sleep_until(watched_from.into()).await;
         let (partition, node) = busiest(&self.api, (start + self.after).into()).await?;
         let at_s = start.elapsed().as_secs_f64();
@@ -109,15 +109,18 @@ pub(crate) async fn leader_of(api: &Api, partitions: u32, entity: Uuid) -> anyho
 }
 
 /// Kills a node, and waits until it is back and the grid has fully recovered.
-pub(crate) async fn kill_until_back(
+pub(crate) async fn kill_and_await_recovery(
     data_dir: &DataDir,
     api: &Api,
     node: NodeId,
 ) -> anyhow::Result<()> {
     let pid = kill_node(data_dir, node)?;
-    let nodes = data_dir.read()?.context("there is no grid here")?.nodes;
+    let nodes = data_dir
+        .read()?
+        .context("the data directory has no grid")?
+        .nodes;
     let entry = nodes.iter().find(|entry| entry.id == node);
-    let entry = entry.with_context(|| format!("node {node} is not of this machine"))?;
+    let entry = entry.with_context(|| format!("node {node} does not run on this machine"))?;
     await_back(data_dir, api, entry, pid).await.map(drop)
 }
 

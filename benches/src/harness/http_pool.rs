@@ -22,7 +22,7 @@ pub(crate) enum HttpError {
     Connect(#[from] std::io::Error),
     #[error("the connection ended: {0}")]
     Ended(#[from] hyper::Error),
-    #[error("that is no request: {0}")]
+    #[error("the request is invalid: {0}")]
     Request(#[from] hyper::http::Error),
 }
 
@@ -35,24 +35,24 @@ struct Gateway {
 
 impl Gateway {
     /// An idle connection, or a new one.
-    async fn line(&self) -> Result<SendRequest<Full<Bytes>>, HttpError> {
+    async fn checkout(&self) -> Result<SendRequest<Full<Bytes>>, HttpError> {
         let idle = || {
             self.idle
                 .lock()
                 .unwrap_or_else(PoisonError::into_inner)
                 .pop()
         };
-        while let Some(line) = idle() {
-            if line.is_ready() {
-                return Ok(line);
+        while let Some(sender) = idle() {
+            if sender.is_ready() {
+                return Ok(sender);
             }
         }
         let stream = TcpStream::connect(&self.authority).await?;
         stream.set_nodelay(true)?;
-        let (line, connection) = handshake(TokioIo::new(stream)).await?;
+        let (sender, connection) = handshake(TokioIo::new(stream)).await?;
         // A connection error surfaces in the connection's next request.
         tokio::spawn(async move { connection.await.ok() });
-        Ok(line)
+        Ok(sender)
     }
 }
 
@@ -88,17 +88,17 @@ impl HttpPool {
         body: Bytes,
     ) -> Result<(u16, Bytes), HttpError> {
         let gateway = &self.gateways[turn % self.gateways.len()];
-        let mut line = gateway.line().await?;
+        let mut sender = gateway.checkout().await?;
         let request: Request<_> = request
             .header(header::HOST, &gateway.authority)
             .body(Full::new(body))?;
-        let response = line.send_request(request).await?;
+        let response = sender.send_request(request).await?;
         let status = response.status().as_u16();
         let body = response.into_body().collect().await?.to_bytes();
         // The connection becomes ready for the next request shortly after the response's last byte.
-        if line.ready().await.is_ok() {
+        if sender.ready().await.is_ok() {
             let mut idle = gateway.idle.lock().unwrap_or_else(PoisonError::into_inner);
-            idle.push(line);
+            idle.push(sender);
         }
         Ok((status, body))
     }

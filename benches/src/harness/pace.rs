@@ -6,9 +6,9 @@ use tokio_util::sync::CancellationToken;
 
 /// Ends a run's schedules early, once the measurement is complete.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Ending(CancellationToken);
+pub(crate) struct StopSignal(CancellationToken);
 
-impl Ending {
+impl StopSignal {
     /// Stops new requests from being sent.
     pub(crate) fn end(&self) {
         self.0.cancel();
@@ -23,7 +23,7 @@ impl Ending {
 #[derive(Debug)]
 pub(crate) struct Pace {
     schedule: Schedule,
-    ending: Ending,
+    stop: StopSignal,
 }
 
 /// When the requests of a connection are due.
@@ -68,7 +68,7 @@ impl Pace {
         };
         Self {
             schedule,
-            ending: Ending::default(),
+            stop: StopSignal::default(),
         }
     }
 
@@ -79,13 +79,13 @@ impl Pace {
         };
         Self {
             schedule,
-            ending: Ending::default(),
+            stop: StopSignal::default(),
         }
     }
 
-    /// Ends early with `ending`.
-    pub(crate) fn until(mut self, ending: Ending) -> Self {
-        self.ending = ending;
+    /// Ends early with `stop`.
+    pub(crate) fn until(mut self, stop: StopSignal) -> Self {
+        self.stop = stop;
         self
     }
 
@@ -95,8 +95,8 @@ impl Pace {
         // A slow schedule's next request may be minutes away.
         tokio::select! {
             biased;
-            due = self.schedule.next() => due.filter(|_| !self.ending.has_ended()),
-            () = self.ending.0.cancelled() => None,
+            due = self.schedule.next() => due.filter(|_| !self.stop.has_ended()),
+            () = self.stop.0.cancelled() => None,
         }
     }
 }
@@ -138,7 +138,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn the_open_schedule_does_not_wait_for_the_slow() {
+    async fn an_open_schedule_yields_every_overdue_request() {
         let start = Instant::now() - Duration::from_secs(10);
         let mut sent = 0;
         for number in 0..4 {
@@ -172,26 +172,26 @@ mod tests {
 
     #[tokio::test]
     async fn a_schedule_is_ended_early() {
-        let ending = Ending::default();
+        let stop = StopSignal::default();
         let start = Instant::now() - Duration::from_secs(1);
         let open = Pace::open(start, Duration::from_secs(600), 10.0, 0, 1);
-        let mut pace = open.until(ending.clone());
+        let mut pace = open.until(stop.clone());
         assert!(pace.next().await.is_some());
-        ending.end();
+        stop.end();
         assert!(pace.next().await.is_none());
     }
 
     #[tokio::test]
-    async fn nobody_waits_for_a_request_that_is_no_longer_wanted() {
-        let ending = Ending::default();
+    async fn the_stop_signal_interrupts_the_wait_for_the_next_request() {
+        let stop = StopSignal::default();
         let start = Instant::now() + Duration::from_secs(3_600);
         let closed = Pace::closed(start, Duration::from_secs(3_600));
-        let mut pace = closed.until(ending.clone());
+        let mut pace = closed.until(stop.clone());
         let waiting = tokio::spawn(async move { pace.next().await });
         tokio::task::yield_now().await;
-        ending.end();
+        stop.end();
         // The timeout only keeps a failing test from taking an hour.
         let ended = tokio::time::timeout(Duration::from_secs(60), waiting).await;
-        assert_eq!(ended.expect("it ends").expect("no panic"), None);
+        assert_eq!(ended.expect("the wait ends").expect("no panic"), None);
     }
 }

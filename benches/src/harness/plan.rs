@@ -8,7 +8,7 @@ use tokio::task::JoinSet;
 
 use crate::failure::Failure;
 use crate::harness::fault::Fault;
-use crate::harness::pace::{Ending, Pace};
+use crate::harness::pace::{Pace, StopSignal};
 use crate::harness::recorder::Recorder;
 use crate::harness::session::{Session, Target};
 use crate::output::Output;
@@ -37,7 +37,7 @@ pub(crate) struct Plan {
     /// A node to kill meanwhile.
     pub(crate) fault: Option<Arc<Fault>>,
     /// Ends the run early.
-    pub(crate) ending: Ending,
+    pub(crate) stop: StopSignal,
 }
 
 impl Plan {
@@ -71,33 +71,33 @@ impl Plan {
             Some(rate) => Pace::open(start, self.duration, rate, number, self.connections),
             None => Pace::closed(start, self.duration),
         };
-        pace.until(self.ending.clone())
+        pace.until(self.stop.clone())
     }
 
     /// Waits until every task has ended, showing a progress bar.
     pub(crate) async fn watch(
         &self,
         output: Output,
-        what: &str,
+        label: &str,
         start: Instant,
         mut tasks: JoinSet<()>,
     ) -> anyhow::Result<()> {
-        let bar = output.bar(self.duration.as_secs().max(1), what);
+        let bar = output.bar(self.duration.as_secs().max(1), label);
         let mut ticks = tokio::time::interval(BAR_PAUSE);
         let end = start + self.duration + DRAIN_WAIT;
         let fault = async {
             match &self.fault {
-                Some(fault) => fault.strike(start).await,
+                Some(fault) => fault.inject(start).await,
                 None => Ok(()),
             }
         };
         let mut fault = std::pin::pin!(fault);
-        let mut is_struck = false;
+        let mut is_injected = false;
         loop {
             tokio::select! {
-                struck = &mut fault, if !is_struck => {
-                    struck?;
-                    is_struck = true;
+                injected = &mut fault, if !is_injected => {
+                    injected?;
+                    is_injected = true;
                 }
                 ended = tasks.join_next() => match ended {
                     None => break,

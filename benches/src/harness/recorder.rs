@@ -81,12 +81,12 @@ pub(crate) struct Recorder {
     timeline: Vec<AtomicU32>,
     slowest_us: Vec<AtomicU32>,
     gaps: Vec<GapMeter>,
-    marks: Mutex<Marks>,
+    window_start: Mutex<WindowStart>,
 }
 
 /// The counters' values when the last window was taken.
 #[derive(Clone, Copy, Debug, Default)]
-struct Marks {
+struct WindowStart {
     at_us: u64,
     succeeded: u64,
     failed: u64,
@@ -201,11 +201,11 @@ impl Recorder {
             timeline: (0..seconds).map(|_| AtomicU32::default()).collect(),
             slowest_us: (0..seconds).map(|_| AtomicU32::default()).collect(),
             gaps: (0..subjects.max(1)).map(|_| GapMeter::default()).collect(),
-            marks: Mutex::default(),
+            window_start: Mutex::default(),
         })
     }
 
-    fn decided(&self, kind: Kind, connection: usize, due: Instant) -> u64 {
+    fn record_latency(&self, kind: Kind, connection: usize, due: Instant) -> u64 {
         let now = Instant::now();
         let latency_us = now.saturating_duration_since(due).as_micros() as u64;
         if let Ok(mut shard) = self.shards[connection % SHARDS].lock() {
@@ -232,7 +232,7 @@ impl Recorder {
 
     /// Counts a successful request.
     pub(crate) fn succeeded(&self, kind: Kind, connection: usize, due: Instant) {
-        let now_us = self.decided(kind, connection, due);
+        let now_us = self.record_latency(kind, connection, due);
         self.succeeded[kind as usize].fetch_add(1, Ordering::Relaxed);
         if let Some(second) = self.timeline.get((now_us / 1_000_000) as usize) {
             second.fetch_add(1, Ordering::Relaxed);
@@ -241,8 +241,8 @@ impl Recorder {
     }
 
     /// Counts a business rejection, such as a bid that is too low. It is a completed request, but does not end a gap.
-    pub(crate) fn refused(&self, kind: Kind, connection: usize, due: Instant, code: Code) {
-        self.decided(kind, connection, due);
+    pub(crate) fn rejected(&self, kind: Kind, connection: usize, due: Instant, code: Code) {
+        self.record_latency(kind, connection, due);
         self.refusals[code as usize].fetch_add(1, Ordering::Relaxed);
     }
 
@@ -291,7 +291,7 @@ impl Recorder {
             }
         }
         let now_us = self.start.elapsed().as_micros() as u64;
-        let now = Marks {
+        let now = WindowStart {
             at_us: now_us,
             succeeded: sum(&self.succeeded),
             failed: read(&self.failed) + read(&self.gave_up),
@@ -299,8 +299,11 @@ impl Recorder {
             goodbyes: read(&self.goodbyes),
             retries: read(&self.retries),
         };
-        let mut marks = self.marks.lock().unwrap_or_else(PoisonError::into_inner);
-        let before = std::mem::replace(&mut *marks, now);
+        let mut window_start = self
+            .window_start
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner);
+        let before = std::mem::replace(&mut *window_start, now);
         let longest_us = self.gaps.iter().map(|gap| gap.take_window(now_us)).max();
         Ok(Window {
             seconds: (now_us - before.at_us.min(now_us)) as f64 / 1e6,
@@ -398,13 +401,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn everything_is_counted_once() {
+    fn each_success_rejection_and_error_is_counted_once() {
         let start = Instant::now() - Duration::from_secs(1);
         let recorder = Recorder::new(start, Duration::from_secs(2), 1).expect("bounds");
         for connection in 0..10 {
             recorder.succeeded(Kind::Hold, connection, start);
         }
-        recorder.refused(Kind::Hold, 3, start, Code::SeatTaken);
+        recorder.rejected(Kind::Hold, 3, start, Code::SeatTaken);
         recorder.error(Code::Unavailable);
         recorder.disconnected();
         recorder.unreachable();
@@ -423,7 +426,7 @@ mod tests {
     }
 
     #[test]
-    fn a_window_has_only_what_came_since_the_last_one() {
+    fn a_window_counts_only_requests_since_the_previous_window() {
         let start = Instant::now() - Duration::from_secs(1);
         let recorder = Recorder::new(start, Duration::from_secs(2), 2).expect("bounds");
         for connection in 0..4 {

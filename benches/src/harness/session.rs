@@ -14,7 +14,7 @@ use crate::harness::pace::Pace;
 use crate::harness::recorder::{Kind, Recorder};
 
 /// A request that is not answered in this time is sent again over another connection.
-const ANSWER_TIMEOUT: Duration = Duration::from_secs(12);
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(12);
 /// A request that has no answer this long after it was first sent has failed, and its outcome is unknown.
 const REQUEST_DEADLINE: Duration = Duration::from_secs(30);
 /// The initial reconnect backoff. It doubles up to [`RETRY_PAUSE_MAX`].
@@ -42,16 +42,16 @@ impl Target {
 }
 
 #[derive(Debug)]
-pub(crate) enum Answer<T> {
+pub(crate) enum Outcome<T> {
     Reply(T),
-    Refused,
+    Rejected,
     /// The request may or may not have been executed.
     Unknown,
 }
 
 enum AttemptOutcome<T> {
     Reply(T),
-    Refused {
+    Rejected {
         code: Code,
         retry_after: Option<Duration>,
     },
@@ -60,7 +60,7 @@ enum AttemptOutcome<T> {
         retry_after: Duration,
     },
     /// A malformed response.
-    Nonsense,
+    Malformed,
 }
 
 /// The client library has no codes for sales with lots. Their usual rejections are counted as those of single auctions.
@@ -145,16 +145,16 @@ impl Session {
 
     /// Waits until the next request is due. Meanwhile it reads the socket as real clients do, and reconnects after a `goodbye` or a
     /// disconnect, so that the request does not have to.
-    pub(crate) async fn next_turn(&mut self, pace: &mut Pace) -> Option<Instant> {
+    pub(crate) async fn next_due(&mut self, pace: &mut Pace) -> Option<Instant> {
         let mut turn = pin!(pace.next());
         while let Some(socket) = &mut self.socket {
             let pause = tokio::select! {
                 biased;
                 turn = &mut turn => return turn,
                 received = socket.receive() => match received.as_ref().map(|text| spacegrid_client::read(text)) {
-                    Ok(Incoming::Goodbye { retry_after }) => self.sent_away(retry_after),
+                    Ok(Incoming::Goodbye { retry_after }) => self.on_goodbye(retry_after),
                     Ok(_) => continue,
-                    Err(error) => self.cut_off(error, RETRY_PAUSE_MIN),
+                    Err(error) => self.on_disconnect(error, RETRY_PAUSE_MIN),
                 },
             };
             tokio::time::sleep(pause).await;
@@ -164,15 +164,15 @@ impl Session {
     }
 
     /// Switches to the next gateway after a `goodbye`; returns the delay before reconnecting.
-    fn sent_away(&mut self, retry_after: Duration) -> Duration {
+    fn on_goodbye(&mut self, retry_after: Duration) -> Duration {
         self.recorder.goodbye();
         self.socket = None;
         self.gateway += 1;
         retry_after.min(RETRY_AFTER_MAX)
     }
 
-    /// Like [`Self::sent_away`], for a connection that broke or could not be opened.
-    fn cut_off(&mut self, error: &SocketError, pause: Duration) -> Duration {
+    /// Like [`Self::on_goodbye`], for a connection that broke or could not be opened.
+    fn on_disconnect(&mut self, error: &SocketError, pause: Duration) -> Duration {
         tracing::debug!(%error, connection = self.number, "a connection was lost");
         match error {
             SocketError::Unreachable(_) => self.recorder.unreachable(),
@@ -193,7 +193,7 @@ impl Session {
         kind: Kind,
         request: Request<'_>,
         due: Instant,
-    ) -> Answer<T> {
+    ) -> Outcome<T> {
         let id = self.next_id;
         self.next_id += 1;
         let text = Utf8Bytes::from(request.write(id));
@@ -203,29 +203,29 @@ impl Session {
             .sent(self.number, began.saturating_duration_since(due));
         loop {
             let wait = match self.attempt::<T>(&text, id).await {
-                Ok(AttemptOutcome::Refused { code, retry_after }) if code.is_error() => {
+                Ok(AttemptOutcome::Rejected { code, retry_after }) if code.is_error() => {
                     self.recorder.error(code);
                     if !code.is_retryable() {
                         self.recorder.failed();
-                        return Answer::Refused;
+                        return Outcome::Rejected;
                     }
                     retry_after.unwrap_or(pause).min(RETRY_AFTER_MAX)
                 }
-                Ok(AttemptOutcome::Goodbye { retry_after }) => self.sent_away(retry_after),
-                Ok(AttemptOutcome::Refused { code, .. }) => {
-                    self.recorder.refused(kind, self.number, due, code);
-                    return Answer::Refused;
+                Ok(AttemptOutcome::Goodbye { retry_after }) => self.on_goodbye(retry_after),
+                Ok(AttemptOutcome::Rejected { code, .. }) => {
+                    self.recorder.rejected(kind, self.number, due, code);
+                    return Outcome::Rejected;
                 }
                 Ok(AttemptOutcome::Reply(reply)) => {
                     self.recorder.succeeded(kind, self.number, due);
-                    return Answer::Reply(reply);
+                    return Outcome::Reply(reply);
                 }
-                Ok(AttemptOutcome::Nonsense) => pause,
-                Err(error) => self.cut_off(&error, pause),
+                Ok(AttemptOutcome::Malformed) => pause,
+                Err(error) => self.on_disconnect(&error, pause),
             };
             if began.elapsed() + wait > REQUEST_DEADLINE {
                 self.recorder.gave_up();
-                return Answer::Unknown;
+                return Outcome::Unknown;
             }
             self.recorder.retried();
             tokio::time::sleep(wait).await;
@@ -253,7 +253,7 @@ impl Session {
                         // A malformed reply leaves the outcome unknown.
                         return Ok(match serde_json::from_str(data) {
                             Ok(reply) => AttemptOutcome::Reply(reply),
-                            Err(_) => AttemptOutcome::Nonsense,
+                            Err(_) => AttemptOutcome::Malformed,
                         });
                     }
                     Incoming::Refused {
@@ -266,7 +266,7 @@ impl Session {
                             Code::Other => lot_rejection(&message),
                             code => code,
                         };
-                        return Ok(AttemptOutcome::Refused { code, retry_after });
+                        return Ok(AttemptOutcome::Rejected { code, retry_after });
                     }
                     Incoming::Goodbye { retry_after } => {
                         return Ok(AttemptOutcome::Goodbye { retry_after });
@@ -275,7 +275,7 @@ impl Session {
                 }
             }
         };
-        match tokio::time::timeout(ANSWER_TIMEOUT, exchange).await {
+        match tokio::time::timeout(RESPONSE_TIMEOUT, exchange).await {
             Ok(answered) => answered,
             Err(_) => Err(SocketError::TimedOut),
         }
@@ -291,7 +291,7 @@ mod tests {
     use tokio_tungstenite::{WebSocketStream, accept_hdr_async};
 
     use super::*;
-    use crate::harness::pace::Ending;
+    use crate::harness::pace::StopSignal;
 
     /// A gateway that only listens, and its address.
     async fn gateway() -> (TcpListener, String) {
@@ -314,7 +314,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn who_is_sent_away_is_elsewhere_before_it_has_something_to_ask() {
+    async fn an_idle_session_moves_to_another_gateway_after_a_goodbye() {
         let (first, one) = gateway().await;
         let (second, other) = gateway().await;
         let target = Arc::new(Target::new(&[one, other]).expect("addresses"));
@@ -322,21 +322,24 @@ mod tests {
         let hour = Duration::from_secs(3_600);
         let recorder = Arc::new(Recorder::new(start, hour, 1).expect("bounds"));
         let mut session = Session::new(target, recorder, 0, Uuid::nil());
-        let (opened, mut door) = tokio::join!(session.open(), accept(&first));
+        let (opened, mut first_socket) = tokio::join!(session.open(), accept(&first));
         opened.expect("connected");
 
         // The next request is due in an hour.
-        let ending = Ending::default();
-        let mut pace = Pace::open(start + hour, hour, 1.0, 0, 1).until(ending.clone());
+        let stop = StopSignal::default();
+        let mut pace = Pace::open(start + hour, hour, 1.0, 0, 1).until(stop.clone());
         let goodbye = r#"{"type":"goodbye","data":{"reason":"draining","retry_after_ms":1}}"#;
         let gateways = async {
-            door.send(goodbye.into()).await.expect("heard");
+            first_socket
+                .send(goodbye.into())
+                .await
+                .expect("the goodbye is sent");
             // The timeout only keeps a failing test from taking an hour.
             let back = tokio::time::timeout(Duration::from_secs(60), accept(&second)).await;
-            ending.end();
-            back.expect("it comes to the other gateway")
+            stop.end();
+            back.expect("the session connects to the other gateway")
         };
-        let (turn, _back) = tokio::join!(session.next_turn(&mut pace), gateways);
+        let (turn, _back) = tokio::join!(session.next_due(&mut pace), gateways);
         assert_eq!(turn, None, "the schedule was ended");
     }
 }

@@ -104,7 +104,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn processor_time_is_found_behind_any_name() {
+    fn processor_time_is_parsed_despite_parentheses_in_the_program_name() {
         let stat = "7 (a) b (c) S 1 7 7 0 -1 4194304 100 0 0 0 250 50 9 9 20 0 6 0 1 2 3";
         assert_eq!(cpu_time(stat, 100), Some(Duration::from_secs(3)));
         assert_eq!(cpu_time("7 (a) S 1", 100), None);
@@ -122,16 +122,16 @@ mod tests {
     }
 
     #[test]
-    fn what_is_read_of_this_process_grows() {
+    fn processor_time_and_wakeups_of_this_process_grow() {
         let pid = i32::try_from(std::process::id()).expect("a number");
-        let before = Usage::read(pid).expect("it runs");
+        let before = Usage::read(pid).expect("this process exists");
         assert!((1..before.resident_kib).contains(&before.anonymous_kib));
         for _ in 0..20 {
             std::thread::sleep(Duration::from_millis(1));
         }
-        let after = Usage::read(pid).expect("it runs");
+        let after = Usage::read(pid).expect("this process exists");
         assert!(after.cpu >= before.cpu);
-        assert!(after.wakeups_since(&before) >= 20, "it slept so often");
+        assert!(after.wakeups_since(&before) >= 20, "one wake-up per sleep");
         assert_eq!(Usage::read(i32::MAX), None);
     }
 

@@ -11,14 +11,14 @@ use tokio::process::{Child, ChildStdin, ChildStdout, Command};
 #[derive(Debug)]
 pub(crate) struct Worker {
     input: ChildStdin,
-    answers: Lines<BufReader<ChildStdout>>,
-    patience: Duration,
+    responses: Lines<BufReader<ChildStdout>>,
+    timeout: Duration,
     _child: Child,
 }
 
 impl Worker {
-    /// Spawns the process. `patience` is the timeout for each answer.
-    pub(crate) fn start(command: &mut Command, patience: Duration) -> anyhow::Result<Self> {
+    /// Spawns the process. `timeout` applies to each response.
+    pub(crate) fn start(command: &mut Command, timeout: Duration) -> anyhow::Result<Self> {
         let mut child = command
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())
@@ -31,22 +31,22 @@ impl Worker {
             .context("a load process has no output")?;
         Ok(Self {
             input,
-            answers: BufReader::new(output).lines(),
-            patience,
+            responses: BufReader::new(output).lines(),
+            timeout,
             _child: child,
         })
     }
 
-    pub(crate) async fn order(&mut self, order: &str) -> anyhow::Result<()> {
+    pub(crate) async fn send(&mut self, command: &str) -> anyhow::Result<()> {
         self.input
-            .write_all(format!("{order}\n").as_bytes())
+            .write_all(format!("{command}\n").as_bytes())
             .await?;
         Ok(())
     }
 
     /// The next answer.
-    pub(crate) async fn answer<T: DeserializeOwned>(&mut self) -> anyhow::Result<T> {
-        let line = tokio::time::timeout(self.patience, self.answers.next_line())
+    pub(crate) async fn receive<T: DeserializeOwned>(&mut self) -> anyhow::Result<T> {
+        let line = tokio::time::timeout(self.timeout, self.responses.next_line())
             .await
             .context("a load process does not answer")??
             .context("a load process has ended")?;

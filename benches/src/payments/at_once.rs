@@ -31,13 +31,13 @@ const PAYING_AT_A_TIME: usize = 8;
 /// The most concurrent connection attempts.
 const CONNECTING_MAX: usize = 64;
 /// The timeout for any step: longer than a hold lasts during a checkout.
-const PATIENCE: Duration = Duration::from_secs(1_200);
+const RUN_TIMEOUT: Duration = Duration::from_secs(1_200);
 const RETRY_PAUSE: Duration = Duration::from_millis(200);
 const LATENCY_MS_MAX: u64 = 3_600_000;
 
 /// The parameters of a run.
 #[derive(Clone, Debug)]
-pub(crate) struct Crowd {
+pub(crate) struct AtOncePlan {
     pub(crate) gateways: Vec<String>,
     pub(crate) event_id: Uuid,
     pub(crate) people: usize,
@@ -56,7 +56,7 @@ struct Percentiles {
 }
 
 #[derive(Debug, Serialize)]
-pub(crate) struct AtOnce {
+pub(crate) struct AtOnceReport {
     people: usize,
     /// The time from checkout until the payment page is available.
     page: Percentiles,
@@ -68,12 +68,12 @@ pub(crate) struct AtOnce {
     told_otherwise: Vec<String>,
 }
 
-impl AtOnce {
+impl AtOnceReport {
     pub(crate) fn text(&self) -> String {
-        let took = |what: &Percentiles| {
+        let took = |times: &Percentiles| {
             format!(
                 "p50 {:.2} s, p99 {:.2} s, max {:.2} s",
-                what.p50_s, what.p99_s, what.max_s
+                times.p50_s, times.p99_s, times.max_s
             )
         };
         format!(
@@ -123,7 +123,7 @@ struct Order {
     url: Option<String>,
 }
 
-struct Person {
+struct Buyer {
     target: Arc<Target>,
     number: usize,
     user: Uuid,
@@ -139,7 +139,7 @@ enum CallResponse {
     Refused(String, Option<Duration>),
 }
 
-impl Person {
+impl Buyer {
     /// Connects to any available gateway, and subscribes to the `own` topic.
     async fn connect(&mut self) {
         while self.socket.is_none() {
@@ -230,10 +230,10 @@ impl Person {
         }
     }
 
-    /// Waits until the order satisfies `is_so`.
-    async fn until(&mut self, is_so: impl Fn(&Order) -> bool) -> Order {
+    /// Waits until the order satisfies `condition`.
+    async fn until(&mut self, condition: impl Fn(&Order) -> bool) -> Order {
         loop {
-            if let Some(order) = self.order.as_ref().filter(|order| is_so(order)) {
+            if let Some(order) = self.order.as_ref().filter(|order| condition(order)) {
                 return order.clone();
             }
             self.receive(u64::MAX).await;
@@ -248,7 +248,7 @@ struct BuyerOutcome {
 }
 
 struct Shared {
-    crowd: Crowd,
+    plan: AtOncePlan,
     provider: Arc<Provider>,
     connecting: Semaphore,
     paying: Semaphore,
@@ -256,44 +256,45 @@ struct Shared {
 
 async fn buy(
     shared: Arc<Shared>,
-    mut person: Person,
+    mut buyer: Buyer,
     at_the_page: mpsc::Sender<()>,
     mut go: watch::Receiver<Instant>,
 ) -> anyhow::Result<BuyerOutcome> {
-    let event_id = shared.crowd.event_id;
+    let event_id = shared.plan.event_id;
     {
         let _turn = shared.connecting.acquire().await?;
-        person.connect().await;
+        buyer.connect().await;
     }
-    let quantity = shared.crowd.seats;
+    let quantity = shared.plan.seats;
     let hold = Request::HoldBest {
         event_id,
         section: None,
         quantity,
         pass: None,
     };
-    let held = person.request(|id| hold.write(id)).await?;
+    let held = buyer.request(|id| hold.write(id)).await?;
     let BestReply { hold_id, .. } = serde_json::from_str(&held)?;
     let began = Instant::now();
     let check_out = Request::CheckOut { event_id, hold_id };
-    person.request(|id| check_out.write(id)).await?;
-    let order = person
+    buyer.request(|id| check_out.write(id)).await?;
+    let order = buyer
         .until(|order| order.url.is_some() || is_over(order))
         .await;
     let url = order.url.clone();
-    let url = url.with_context(|| format!("a payment ended before it began: {}", order.stage))?;
+    let url =
+        url.with_context(|| format!("an order ended without a payment page: {}", order.stage))?;
     let page = began.elapsed();
     at_the_page.send(()).await?;
     // Keep reading, or the gateway closes the connection as dead.
     loop {
         tokio::select! {
             began = go.changed() => break began?,
-            _ = person.receive(u64::MAX) => {}
+            _ = buyer.receive(u64::MAX) => {}
         }
     }
     let start = *go.borrow_and_update();
-    let part = person.number as f64 / shared.crowd.people as f64;
-    let turn = start + shared.crowd.within.mul_f64(part.fract());
+    let part = buyer.number as f64 / shared.plan.people as f64;
+    let turn = start + shared.plan.within.mul_f64(part.fract());
     tokio::time::sleep_until(turn.into()).await;
     {
         let _turn = shared.paying.acquire().await?;
@@ -301,14 +302,14 @@ async fn buy(
     }
     let paid = Instant::now();
     let order_id = order.order_id;
-    let look = move |id: u64| {
+    let refresh = move |id: u64| {
         format!(
             r#"{{"type":"look_again","id":{id},"key":"{id}","data":{{"event_id":"{event_id}","order_id":"{order_id}"}}}}"#
         )
     };
     // Errors can be ignored: without the refresh, the update only arrives later.
-    let _ = person.request(look).await;
-    let order = person.until(is_over).await;
+    let _ = buyer.request(refresh).await;
+    let order = buyer.until(is_over).await;
     Ok(BuyerOutcome {
         page,
         tickets: paid.elapsed(),
@@ -321,17 +322,17 @@ fn is_over(order: &Order) -> bool {
     !matches!(order.stage.as_str(), "opening" | "open" | "promised")
 }
 
-impl AtOnce {
+impl AtOnceReport {
     pub(crate) async fn run(
         output: Output,
         provider: Arc<Provider>,
-        crowd: Crowd,
+        plan: AtOncePlan,
     ) -> anyhow::Result<Self> {
-        let target = Arc::new(Target::new(&crowd.gateways)?);
-        let people = crowd.people;
-        let mut sequence = Sequence::new(crowd.seed);
+        let target = Arc::new(Target::new(&plan.gateways)?);
+        let people = plan.people;
+        let mut sequence = Sequence::new(plan.seed);
         let shared = Arc::new(Shared {
-            crowd,
+            plan,
             provider,
             connecting: Semaphore::new(CONNECTING_MAX),
             paying: Semaphore::new(PAYING_AT_A_TIME),
@@ -340,7 +341,7 @@ impl AtOnce {
         let (start, go) = watch::channel(Instant::now());
         let mut buying = JoinSet::new();
         for number in 0..people {
-            let person = Person {
+            let buyer = Buyer {
                 target: Arc::clone(&target),
                 number,
                 user: sequence.uuid(),
@@ -349,7 +350,7 @@ impl AtOnce {
                 order: None,
             };
             let shared = Arc::clone(&shared);
-            buying.spawn(buy(shared, person, at_the_page.clone(), go.clone()));
+            buying.spawn(buy(shared, buyer, at_the_page.clone(), go.clone()));
         }
         drop((at_the_page, go));
         let all = async {
@@ -364,27 +365,28 @@ impl AtOnce {
             }
             bar.finish_and_clear();
             start.send_replace(Instant::now());
-            let bar = output.bar(people as u64, "buyers know how it ended");
-            let mut seen = Vec::with_capacity(people);
+            let bar = output.bar(people as u64, "payments completed");
+            let mut outcomes = Vec::with_capacity(people);
             while let Some(bought) = buying.join_next().await {
-                seen.push(bought??);
+                outcomes.push(bought??);
                 bar.inc(1);
             }
             bar.finish_and_clear();
-            anyhow::Ok(seen)
+            anyhow::Ok(outcomes)
         };
-        let seen = tokio::time::timeout(PATIENCE, all)
+        let outcomes = tokio::time::timeout(RUN_TIMEOUT, all)
             .await
-            .context("some buyers were never told how it ended")??;
-        ensure!(seen.len() == people, "some buyers were lost");
-        let of =
-            |time: fn(&BuyerOutcome) -> Duration| took(&seen.iter().map(time).collect::<Vec<_>>());
-        let others = seen.iter().filter(|seen| seen.stage != "paid");
-        let told_otherwise: Vec<String> = others.map(|seen| seen.stage.clone()).collect();
+            .context("timed out waiting for the outcome of some payments")??;
+        ensure!(outcomes.len() == people, "some buyers were lost");
+        let of = |time: fn(&BuyerOutcome) -> Duration| {
+            took(&outcomes.iter().map(time).collect::<Vec<_>>())
+        };
+        let others = outcomes.iter().filter(|outcome| outcome.stage != "paid");
+        let told_otherwise: Vec<String> = others.map(|outcome| outcome.stage.clone()).collect();
         Ok(Self {
             people,
-            page: of(|seen| seen.page)?,
-            tickets: of(|seen| seen.tickets)?,
+            page: of(|outcome| outcome.page)?,
+            tickets: of(|outcome| outcome.tickets)?,
             without_tickets: told_otherwise.len() as u64,
             told_otherwise,
         })

@@ -24,7 +24,7 @@ const WAITING_MAX: usize = 1_000;
 const SERVED_AT_A_TIME: usize = 32;
 /// How long a buyer waits for a payment's outcome. Deliberately late payments take longer.
 const WATCH_TIMEOUT: Duration = Duration::from_secs(20);
-const LOOK_PAUSE: Duration = Duration::from_millis(250);
+const POLL_PAUSE: Duration = Duration::from_millis(250);
 /// The wallet's share of an order, in cents.
 const WALLET_MINOR: i64 = 1_00;
 /// The balance that funds all wallets, in cents.
@@ -32,7 +32,7 @@ const TREASURY_MINOR: i64 = 10_000_000;
 
 /// The share of buyers with each behaviour, in percent.
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct Habits {
+pub(crate) struct BehaviourShares {
     /// Start a checkout, then add or remove a seat.
     pub(crate) baskets: u8,
     /// Try again after a declined card.
@@ -44,27 +44,27 @@ pub(crate) struct Habits {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Habit {
+enum Behaviour {
     OneSeatMore,
     OneSeatFewer,
     AnotherCard,
-    TicketBack,
+    ReturnTicket,
     FromWallet,
 }
 
-impl Habit {
+impl Behaviour {
     const fn name(self) -> &'static str {
         match self {
             Self::OneSeatMore => "one seat more",
             Self::OneSeatFewer => "one seat fewer",
             Self::AnotherCard => "another card",
-            Self::TicketBack => "ticket given back",
+            Self::ReturnTicket => "ticket given back",
             Self::FromWallet => "part from the wallet",
         }
     }
 }
 
-impl Habits {
+impl BehaviourShares {
     /// Sets up the behaviours' prerequisites: funds for the wallets, and a return policy.
     pub(crate) async fn prepare(&self, api: &Api, event_id: Uuid) -> anyhow::Result<()> {
         if self.wallets > 0 {
@@ -78,22 +78,22 @@ impl Habits {
         Ok(())
     }
 
-    fn draw(&self, sequence: &mut Sequence) -> Option<Habit> {
+    fn draw(&self, sequence: &mut Sequence) -> Option<Behaviour> {
         let drawn = sequence.below(100) as u8;
         let basket = match drawn % 2 {
-            0 => Habit::OneSeatMore,
-            _ => Habit::OneSeatFewer,
+            0 => Behaviour::OneSeatMore,
+            _ => Behaviour::OneSeatFewer,
         };
-        let habits = [
+        let behaviours = [
             (self.baskets, basket),
-            (self.second_tries, Habit::AnotherCard),
-            (self.returns, Habit::TicketBack),
-            (self.wallets, Habit::FromWallet),
+            (self.second_tries, Behaviour::AnotherCard),
+            (self.returns, Behaviour::ReturnTicket),
+            (self.wallets, Behaviour::FromWallet),
         ];
         let mut upto = 0_u8;
-        habits.into_iter().find_map(|(percent, habit)| {
+        behaviours.into_iter().find_map(|(percent, behaviour)| {
             upto = upto.saturating_add(percent);
-            (drawn < upto).then_some(habit)
+            (drawn < upto).then_some(behaviour)
         })
     }
 }
@@ -104,30 +104,30 @@ struct Buyer {
     user: Uuid,
     hold_id: Uuid,
     seats: Vec<String>,
-    habit: Habit,
+    behaviour: Behaviour,
 }
 
 /// The queue through which the on-sale hands buyers over.
 #[derive(Clone, Debug)]
 pub(crate) struct Buyers {
-    habits: Habits,
+    behaviours: BehaviourShares,
     waiting: mpsc::Sender<Buyer>,
 }
 
 /// The counts of completed and of rejected actions.
 #[derive(Debug, Default, Serialize)]
-pub(crate) struct Served {
+pub(crate) struct ActionCounts {
     pub(crate) done: BTreeMap<&'static str, u64>,
     /// By code. For example, the hold may have expired, or the payment arrived meanwhile.
     pub(crate) refused: BTreeMap<String, u64>,
 }
 
-impl Served {
+impl ActionCounts {
     pub(crate) fn text(&self) -> String {
         if self.done.is_empty() && self.refused.is_empty() {
             return String::new();
         }
-        let done = listed(self.done.iter().map(|(what, count)| (*what, *count)));
+        let done = listed(self.done.iter().map(|(name, count)| (*name, *count)));
         let refused = self.refused.iter();
         let refused = listed(refused.map(|(code, count)| (code.as_str(), *count)));
         format!("buyers who did more than pay: {done}; refused: {refused}\n")
@@ -136,7 +136,7 @@ impl Served {
 
 fn listed<'a>(counts: impl Iterator<Item = (&'a str, u64)>) -> String {
     let counts: Vec<String> = counts
-        .map(|(what, count)| format!("{count} {what}"))
+        .map(|(name, count)| format!("{count} {name}"))
         .collect();
     match counts.is_empty() {
         true => "none".to_owned(),
@@ -149,11 +149,17 @@ impl Buyers {
     pub(crate) fn serve(
         api: &Api,
         event_id: Uuid,
-        habits: Habits,
-    ) -> (Self, impl Future<Output = anyhow::Result<Served>>) {
-        let (waiting, coming) = mpsc::channel(WAITING_MAX);
-        let serving = serve(api, event_id, coming);
-        (Self { habits, waiting }, serving)
+        behaviours: BehaviourShares,
+    ) -> (Self, impl Future<Output = anyhow::Result<ActionCounts>>) {
+        let (waiting, queue) = mpsc::channel(WAITING_MAX);
+        let serving = serve(api, event_id, queue);
+        (
+            Self {
+                behaviours,
+                waiting,
+            },
+            serving,
+        )
     }
 
     /// Draws a buyer's behaviour. Returns `None` if this module takes over the checkout; otherwise the caller checks out.
@@ -162,27 +168,27 @@ impl Buyers {
         sequence: &mut Sequence,
         held: BuyerHold<'_>,
     ) -> Option<AfterCheckout> {
-        let habit = self.habits.draw(sequence);
-        match habit {
-            Some(Habit::FromWallet) if self.hand_over(held, Habit::FromWallet) => None,
-            Some(Habit::FromWallet) | None => Some(AfterCheckout(None)),
-            habit => Some(AfterCheckout(habit)),
+        let behaviour = self.behaviours.draw(sequence);
+        match behaviour {
+            Some(Behaviour::FromWallet) if self.hand_over(held, Behaviour::FromWallet) => None,
+            Some(Behaviour::FromWallet) | None => Some(AfterCheckout(None)),
+            behaviour => Some(AfterCheckout(behaviour)),
         }
     }
 
     /// Queues a buyer's follow-up action, if any, after the checkout.
-    pub(crate) fn go_on(&self, held: BuyerHold<'_>, after: AfterCheckout) {
-        if let AfterCheckout(Some(habit)) = after {
-            self.hand_over(held, habit);
+    pub(crate) fn queue_follow_up(&self, held: BuyerHold<'_>, after: AfterCheckout) {
+        if let AfterCheckout(Some(behaviour)) = after {
+            self.hand_over(held, behaviour);
         }
     }
 
-    fn hand_over(&self, held: BuyerHold<'_>, habit: Habit) -> bool {
+    fn hand_over(&self, held: BuyerHold<'_>, behaviour: Behaviour) -> bool {
         let buyer = Buyer {
             user: held.user,
             hold_id: held.hold_id,
             seats: held.seats.iter().map(|seat| (*seat).to_owned()).collect(),
-            habit,
+            behaviour,
         };
         self.waiting.try_send(buyer).is_ok()
     }
@@ -197,27 +203,31 @@ pub(crate) struct BuyerHold<'a> {
 
 /// A buyer's follow-up action after the checkout.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct AfterCheckout(Option<Habit>);
+pub(crate) struct AfterCheckout(Option<Behaviour>);
 
-async fn serve(api: &Api, event_id: Uuid, coming: mpsc::Receiver<Buyer>) -> anyhow::Result<Served> {
-    let coming = stream::unfold(coming, |mut coming| async move {
-        let buyer = coming.recv().await?;
-        Some((buyer, coming))
+async fn serve(
+    api: &Api,
+    event_id: Uuid,
+    queue: mpsc::Receiver<Buyer>,
+) -> anyhow::Result<ActionCounts> {
+    let queue = stream::unfold(queue, |mut queue| async move {
+        let buyer = queue.recv().await?;
+        Some((buyer, queue))
     });
-    let served = coming.map(|buyer| async move {
+    let served = queue.map(|buyer| async move {
         let own = api.as_user(buyer.user);
-        let counter = Counter {
+        let client = BuyerClient {
             api: &own,
             event_id,
         };
-        (buyer.habit, counter.serve(api, &buyer).await)
+        (buyer.behaviour, client.serve(api, &buyer).await)
     });
     let mut served = std::pin::pin!(served.buffer_unordered(SERVED_AT_A_TIME));
-    let mut all = Served::default();
-    while let Some((habit, outcome)) = served.next().await {
+    let mut all = ActionCounts::default();
+    while let Some((behaviour, outcome)) = served.next().await {
         let error = match outcome {
             Ok(true) => {
-                *all.done.entry(habit.name()).or_default() += 1;
+                *all.done.entry(behaviour.name()).or_default() += 1;
                 continue;
             }
             Ok(false) => continue,
@@ -257,25 +267,25 @@ struct Hold {
 }
 
 /// Performs one buyer's requests.
-struct Counter<'a> {
+struct BuyerClient<'a> {
     /// Authenticated as that buyer.
     api: &'a Api,
     event_id: Uuid,
 }
 
-impl Counter<'_> {
+impl BuyerClient<'_> {
     /// Performs the buyer's action; returns whether it was applicable.
     async fn serve(&self, treasurer: &Api, buyer: &Buyer) -> anyhow::Result<bool> {
         let (event_id, hold_id) = (self.event_id, buyer.hold_id);
-        match buyer.habit {
-            Habit::OneSeatMore => {
+        match buyer.behaviour {
+            Behaviour::OneSeatMore => {
                 let path = format!("/v1/events/{event_id}/holds");
                 let one = json!({"quantity": 1, "best_available": true});
                 let more: Hold = self.api.post(&path, &one, None).await?;
                 self.check_out(json!({"hold_id": hold_id, "with": [more.hold_id]}))
                     .await?;
             }
-            Habit::OneSeatFewer => {
+            Behaviour::OneSeatFewer => {
                 let Some((last, [_, ..])) = buyer.seats.split_last() else {
                     return Ok(false);
                 };
@@ -284,13 +294,13 @@ impl Counter<'_> {
                 let left: Hold = self.api.post(path, &left, None).await?;
                 self.check_out(json!({"hold_id": left.hold_id})).await?;
             }
-            Habit::AnotherCard => match self.outcome(hold_id).await? {
+            Behaviour::AnotherCard => match self.outcome(hold_id).await? {
                 Some(order) if order.stage == "declined" => {
                     self.check_out(json!({"hold_id": hold_id})).await?;
                 }
                 _ => return Ok(false),
             },
-            Habit::TicketBack => {
+            Behaviour::ReturnTicket => {
                 let order = self.outcome(hold_id).await?;
                 let tickets = order.map(|order| order.tickets).unwrap_or_default();
                 let Some(ticket) = tickets.first() else {
@@ -299,13 +309,15 @@ impl Counter<'_> {
                 let back = json!({"event_id": event_id, "order_id": hold_id, "tickets": [ticket.ticket_id]});
                 let _: Value = self.api.post("/v1/orders/give-back", &back, None).await?;
             }
-            Habit::FromWallet => {
+            Behaviour::FromWallet => {
                 let part = Money {
                     amount: format!("{}.{:02}", WALLET_MINOR / 100, WALLET_MINOR % 100),
                     currency: "EUR".to_owned(),
                 };
-                let gift = json!({"to": buyer.user, "money": part});
-                let _: Value = treasurer.post("/v1/wallets/transfer", &gift, None).await?;
+                let transfer = json!({"to": buyer.user, "money": part});
+                let _: Value = treasurer
+                    .post("/v1/wallets/transfer", &transfer, None)
+                    .await?;
                 self.check_out(json!({"hold_id": hold_id, "from_wallet": part}))
                     .await?;
             }
@@ -313,9 +325,9 @@ impl Counter<'_> {
         Ok(true)
     }
 
-    async fn check_out(&self, mut what: Value) -> anyhow::Result<()> {
-        what["event_id"] = json!(self.event_id);
-        let _: Value = self.api.post("/v1/orders/check-out", &what, None).await?;
+    async fn check_out(&self, mut body: Value) -> anyhow::Result<()> {
+        body["event_id"] = json!(self.event_id);
+        let _: Value = self.api.post("/v1/orders/check-out", &body, None).await?;
         Ok(())
     }
 
@@ -323,7 +335,7 @@ impl Counter<'_> {
     async fn outcome(&self, order_id: Uuid) -> anyhow::Result<Option<Order>> {
         let until = Instant::now() + WATCH_TIMEOUT;
         while Instant::now() < until {
-            tokio::time::sleep(LOOK_PAUSE).await;
+            tokio::time::sleep(POLL_PAUSE).await;
             let own: Orders = self.api.get("/v1/orders").await?;
             let mut own = own.orders.into_iter();
             let order = own.find(|order| order.order_id == order_id);
@@ -343,8 +355,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn as_many_buyers_have_a_habit_as_were_ordered() {
-        let habits = Habits {
+    fn behaviours_are_drawn_in_their_configured_shares() {
+        let behaviours = BehaviourShares {
             baskets: 20,
             second_tries: 10,
             returns: 0,
@@ -353,18 +365,20 @@ mod tests {
         let mut sequence = Sequence::new(7);
         let mut counts: BTreeMap<&str, u32> = BTreeMap::new();
         for _ in 0..10_000 {
-            let drawn = habits.draw(&mut sequence);
-            *counts.entry(drawn.map_or("pays", Habit::name)).or_default() += 1;
+            let drawn = behaviours.draw(&mut sequence);
+            *counts
+                .entry(drawn.map_or("pays", Behaviour::name))
+                .or_default() += 1;
         }
-        for (what, percent) in [
+        for (name, percent) in [
             ("one seat more", 10),
             ("one seat fewer", 10),
             ("another card", 10),
             ("part from the wallet", 5),
             ("pays", 65),
         ] {
-            let count = counts.remove(what).unwrap_or_default();
-            assert!(count.abs_diff(percent * 100) < 200, "{what}: {count}");
+            let count = counts.remove(name).unwrap_or_default();
+            assert!(count.abs_diff(percent * 100) < 200, "{name}: {count}");
         }
         assert!(counts.is_empty(), "{counts:?}");
     }

@@ -15,7 +15,7 @@ mod reconciliation;
 mod sandbox;
 pub(crate) mod transfers;
 
-pub(crate) use at_once::{AtOnce, Crowd};
-pub(crate) use buyers::{BuyerHold, Buyers, Habits, Served};
-pub(crate) use reconciliation::{Order, Settled, orders, settled};
+pub(crate) use at_once::{AtOncePlan, AtOnceReport};
+pub(crate) use buyers::{ActionCounts, BehaviourShares, BuyerHold, Buyers};
+pub(crate) use reconciliation::{Order, Reconciliation, orders, settled};
 pub(crate) use sandbox::{Provider, choose, top_up};

@@ -21,7 +21,7 @@ use crate::seat_map::SeatMap;
 
 /// How long settlement may take after the last possible payment.
 const SETTLE_TIMEOUT: Duration = Duration::from_secs(300);
-const LOOK_PAUSE: Duration = Duration::from_secs(3);
+const POLL_PAUSE: Duration = Duration::from_secs(3);
 /// The most differences that are listed; the rest are only counted.
 const DIFFERENCES_LISTED_MAX: usize = 20;
 
@@ -66,7 +66,7 @@ struct Dispute {
 
 impl Refund {
     /// Whether the refund bypassed the provider.
-    fn is_beside_the_provider(&self) -> bool {
+    fn bypasses_provider(&self) -> bool {
         matches!(self.detail.as_deref(), Some("to_wallet" | "by_hand"))
     }
 }
@@ -89,23 +89,23 @@ impl Order {
     }
 
     /// Whether the order is settled and has no tickets left.
-    pub(crate) fn has_its_money(&self) -> bool {
+    pub(crate) fn is_fully_refunded(&self) -> bool {
         self.tickets.is_empty() && self.is_settled()
     }
 
     /// Whether a failed refund waits for the host to retry it.
-    fn needs_somebody(&self) -> bool {
+    fn has_failed_refund(&self) -> bool {
         self.refunds.iter().any(|refund| refund.stage == "failed")
     }
 
     /// Whether the refunds exceed the returned tickets' price, so that the host must decide about the remaining tickets.
-    fn is_short(&self) -> bool {
+    fn has_unfunded_tickets(&self) -> bool {
         let own = self.refunds.iter();
         let own = own.filter(|refund| refund.payment_reference.is_none());
-        let back = sum(own.map(|refund| &refund.money));
-        let kept = self.total.minor().ok().zip(back);
+        let refunded = sum(own.map(|refund| &refund.money));
+        let net = self.total.minor().ok().zip(refunded);
         let worth = sum(self.tickets.iter().map(|ticket| &ticket.price));
-        kept.is_none_or(|(total, back)| worth > Some(total - back))
+        net.is_none_or(|(total, refunded)| worth > Some(total - refunded))
     }
 
     fn is_paid(&self) -> bool {
@@ -118,16 +118,17 @@ impl Order {
     }
 
     /// The net amount that bypassed the provider: the wallet's share, less refunds to the wallet or by hand.
-    fn beside_the_provider(&self) -> Option<i64> {
-        let back = self.refunds.iter();
-        let back = back.filter(|refund| refund.is_beside_the_provider() && refund.stage == "sent");
-        let back = sum(back.map(|refund| &refund.money))?;
+    fn net_outside_provider(&self) -> Option<i64> {
+        let refunded = self.refunds.iter();
+        let refunded =
+            refunded.filter(|refund| refund.bypasses_provider() && refund.stage == "sent");
+        let refunded = sum(refunded.map(|refund| &refund.money))?;
         // The wallet's share is only spent if the order was paid.
         let paid = match self.stage.as_str() {
             "paid" => self.wallet_minor()?,
             _ => 0,
         };
-        Some(paid - back)
+        Some(paid - refunded)
     }
 }
 
@@ -154,10 +155,14 @@ pub(crate) async fn orders<T: DeserializeOwned>(
 }
 
 /// Acts as the host on the event's sales page: retries failed refunds, and cancels tickets whose payment was refunded.
-async fn look_after(api: &Api, event_id: Uuid, orders: &[Order]) -> anyhow::Result<()> {
+async fn resolve_as_host(api: &Api, event_id: Uuid, orders: &[Order]) -> anyhow::Result<()> {
     let actions = orders.iter().flat_map(|order| {
-        let again = order.needs_somebody().then_some("/v1/sales/retry-refunds");
-        let end = order.is_short().then_some("/v1/orders/give-back");
+        let again = order
+            .has_failed_refund()
+            .then_some("/v1/sales/retry-refunds");
+        let end = order
+            .has_unfunded_tickets()
+            .then_some("/v1/orders/give-back");
         let actions = again.into_iter().chain(end);
         actions.map(|action| (action, order.order_id))
     });
@@ -184,7 +189,7 @@ pub(crate) async fn settled(
     loop {
         let mut orders: Vec<Order> = orders(api, event_id).await?;
         let book = provider.book(event_id).await?;
-        name_payments(&mut orders, &book);
+        fill_payment_references(&mut orders, &book);
         let settled = orders.iter().filter(|order| order.is_settled()).count();
         bar.set_length(orders.len() as u64);
         bar.set_position(settled as u64);
@@ -196,8 +201,8 @@ pub(crate) async fn settled(
             bar.finish_and_clear();
             return Ok(PaymentRecords { orders, book });
         }
-        look_after(api, event_id, &orders).await?;
-        tokio::time::sleep(LOOK_PAUSE).await;
+        resolve_as_host(api, event_id, &orders).await?;
+        tokio::time::sleep(POLL_PAUSE).await;
     }
 }
 
@@ -210,7 +215,7 @@ pub(crate) struct PaymentRecords {
 
 /// Fills in each order's payment reference, which the grid shows only to the buyer. It is the order's paid payment that no refund
 /// names separately.
-fn name_payments(orders: &mut [Order], book: &[Payment]) {
+fn fill_payment_references(orders: &mut [Order], book: &[Payment]) {
     for order in orders {
         let is_own = |payment: &&Payment| {
             let name = Some(payment.reference.as_str());
@@ -230,7 +235,7 @@ fn refunded_by_grid(orders: &[Order]) -> BTreeMap<&str, i64> {
     for order in orders {
         let refunds = order.refunds.iter();
         let refunds =
-            refunds.filter(|refund| refund.stage == "sent" && !refund.is_beside_the_provider());
+            refunds.filter(|refund| refund.stage == "sent" && !refund.bypasses_provider());
         for refund in refunds {
             let of = refund.payment_reference.as_deref();
             let of = of.or(order.payment_reference.as_deref()).unwrap_or("");
@@ -257,17 +262,17 @@ fn differences(
         let refunded = refunded_by_grid
             .remove(payment.reference.as_str())
             .unwrap_or(0);
-        if payment.back() != Some(refunded) {
+        if payment.reversed() != Some(refunded) {
             found.push(format!(
-                "{refunded} went back of {}, and the provider says {:?}",
+                "{refunded} were refunded of {}, and the provider says {:?}",
                 payment.reference,
-                payment.back()
+                payment.reversed()
             ));
         }
     }
     let unknown = refunded_by_grid.iter();
     found.extend(unknown.map(|(reference, refunded)| {
-        format!("{refunded} went back of {reference:?}, which the provider does not know")
+        format!("{refunded} were refunded of {reference:?}, which the provider does not know")
     }));
     let mut seats = BTreeSet::new();
     for order in orders {
@@ -279,11 +284,12 @@ fn differences(
             }
         }
     }
-    let strangers = payments.values().flatten();
-    let strangers = strangers.filter(|payment| payment.is_paid());
-    found.extend(strangers.map(|payment| format!("{} was paid for nothing", payment.reference)));
+    let orphans = payments.values().flatten();
+    let orphans = orphans.filter(|payment| payment.is_paid());
+    found
+        .extend(orphans.map(|payment| format!("{} was paid, but has no order", payment.reference)));
     if let Some(written) = written {
-        found.extend(unwritten(orders, written));
+        found.extend(sql_differences(orders, written));
     }
     found
 }
@@ -297,15 +303,15 @@ fn differences_of(order: &Order, payments: &[&Payment]) -> Vec<String> {
         let mut payments = payments.iter();
         payments.try_fold(0, |sum, payment| Some(sum + amount(payment)?))
     };
-    let at_provider = of_all(Payment::paid).zip(of_all(Payment::back));
-    let at_provider = at_provider.map(|(paid, back)| paid - back);
-    let kept = at_provider.zip(order.beside_the_provider());
-    let kept = kept.map(|(provider, beside)| provider + beside);
+    let at_provider = of_all(Payment::paid).zip(of_all(Payment::reversed));
+    let at_provider = at_provider.map(|(paid, refunded)| paid - refunded);
+    let net = at_provider.zip(order.net_outside_provider());
+    let net = net.map(|(provider, beside)| provider + beside);
     let prices = sum(order.tickets.iter().map(|ticket| &ticket.price));
     // The net amount paid must equal the price of the remaining tickets.
-    if kept.is_none() || prices != kept {
+    if net.is_none() || prices != net {
         found.push(format!(
-            "{id} is {stage}: seats for {prices:?}, and {kept:?} were kept"
+            "{id} is {stage}: its tickets cost {prices:?}, but the net payment is {net:?}"
         ));
     }
     if stage != "paid" && !order.tickets.is_empty() {
@@ -331,31 +337,32 @@ fn differences_of(order: &Order, payments: &[&Payment]) -> Vec<String> {
 }
 
 /// Describes the differences between SQL and the grid.
-fn unwritten(orders: &[Order], written: &[WrittenOrder]) -> Vec<String> {
+fn sql_differences(orders: &[Order], written: &[WrittenOrder]) -> Vec<String> {
     let rows: BTreeMap<Uuid, &WrittenOrder> =
         written.iter().map(|row| (row.order_id, row)).collect();
-    let is_alike = |order: &Order, row: &WrittenOrder| {
+    let matches_row = |order: &Order, row: &WrittenOrder| {
         let currency = &order.total.currency;
         row.stage == order.stage
             && minor(&row.total, currency) == order.total.minor().ok()
-            && minor(&row.refunded, currency) == sum(order.refunds.iter().map(|back| &back.money))
+            && minor(&row.refunded, currency)
+                == sum(order.refunds.iter().map(|refund| &refund.money))
             && row.good_tickets as usize == order.tickets.len()
     };
     let others = orders.iter().filter_map(|order| {
         let row = rows.get(&order.order_id);
-        let is_alike = row.is_some_and(|row| is_alike(order, row));
-        (!is_alike).then(|| format!("{} is in SQL as {row:?}", order.order_id))
+        let matches_row = row.is_some_and(|row| matches_row(order, row));
+        (!matches_row).then(|| format!("{} is in SQL as {row:?}", order.order_id))
     });
     let mut found: Vec<String> = others.collect();
     if written.len() != orders.len() {
-        found.push("SQL has another number of orders".to_owned());
+        found.push("SQL has a different number of orders".to_owned());
     }
     found
 }
 
 /// The result of reconciling the three sources.
 #[derive(Debug, Serialize)]
-pub(crate) struct Settled {
+pub(crate) struct Reconciliation {
     /// Whether they agree, and nothing was sold twice.
     pub(crate) ok: bool,
     /// The number of orders by final stage.
@@ -374,7 +381,7 @@ pub(crate) struct Settled {
     differences: Vec<String>,
 }
 
-impl Settled {
+impl Reconciliation {
     pub(crate) fn compare(
         PaymentRecords { orders, book }: &PaymentRecords,
         written: Option<&[WrittenOrder]>,
@@ -397,8 +404,8 @@ impl Settled {
             *tries.entry(payment.payment_id).or_default() += 1;
         }
         let mut other_refunds = BTreeMap::new();
-        let back = orders.iter().flat_map(|order| &order.refunds);
-        for detail in back.clone().filter_map(|refund| refund.detail.clone()) {
+        let refunded = orders.iter().flat_map(|order| &order.refunds);
+        for detail in refunded.clone().filter_map(|refund| refund.detail.clone()) {
             *other_refunds.entry(detail).or_default() += 1;
         }
         let currency = orders.first().map_or("", |order| &order.total.currency);
@@ -415,8 +422,8 @@ impl Settled {
             stages,
             seats_sold: seats_sold as u64,
             paid: shown(book.iter().filter_map(Payment::paid).sum()),
-            refunds: back.count() as u64,
-            sent_back: shown(book.iter().filter_map(Payment::back).sum()),
+            refunds: refunded.count() as u64,
+            sent_back: shown(book.iter().filter_map(Payment::reversed).sum()),
             other_refunds,
             paid_in_tries: tries.values().filter(|tries| **tries > 1).count() as u64,
             sql: written.is_some(),
@@ -451,12 +458,12 @@ impl Settled {
         for difference in &self.differences {
             text.push_str(&format!("DIFFERENCE {difference}\n"));
         }
-        let books = match self.sql {
+        let sources = match self.sql {
             true => "the provider's book, the grid and SQL",
             false => "the provider's book and the grid",
         };
         let verdict = if self.ok { "agree" } else { "DO NOT agree" };
-        text.push_str(&format!("{books} {verdict}\n"));
+        text.push_str(&format!("{sources} {verdict}\n"));
         text
     }
 }
@@ -481,17 +488,23 @@ mod tests {
         serde_json::from_value(order).expect("an order")
     }
 
-    fn back(amount: &str, detail: Option<&str>) -> Value {
+    fn sent_refund(amount: &str, detail: Option<&str>) -> Value {
         let money = json!({"amount": amount, "currency": EUR});
         json!({"stage": "sent", "money": money, "detail": detail})
     }
 
     /// A payment of 20.00 EUR, with its refunds and disputes.
     fn payment(id: u128, state: &str, refunds: Value, disputes: Value) -> Payment {
-        another(&format!("p{id}"), id, state, refunds, disputes)
+        named_payment(&format!("p{id}"), id, state, refunds, disputes)
     }
 
-    fn another(name: &str, id: u128, state: &str, refunds: Value, disputes: Value) -> Payment {
+    fn named_payment(
+        name: &str,
+        id: u128,
+        state: &str,
+        refunds: Value,
+        disputes: Value,
+    ) -> Payment {
         let mut payment = json!({
             "reference": name, "payment_id": Uuid::from_u128(id), "entity": Uuid::nil(),
             "amount": "20.00", "currency": EUR, "state": state,
@@ -516,24 +529,35 @@ mod tests {
     }
 
     /// Consistent records with one order of each kind.
-    fn alike() -> (Vec<Order>, Vec<Payment>, Vec<WrittenOrder>) {
+    fn consistent_records() -> (Vec<Order>, Vec<Payment>, Vec<WrittenOrder>) {
         let none = || json!([]);
         let mut from_wallet = order(8, "paid", &["B-1-5", "B-1-6"], none());
-        from_wallet.from_wallet = serde_json::from_value(back("5.00", None)["money"].clone()).ok();
+        from_wallet.from_wallet =
+            serde_json::from_value(sent_refund("5.00", None)["money"].clone()).ok();
         let mut less = payment(8, "paid", none(), none());
         less.amount = "15.00".to_owned();
         let orders = vec![
             order(1, "paid", &["A-1-1", "A-1-2"], none()),
-            order(2, "paid", &["A-1-3"], json!([back("10.00", None)])),
-            order(3, "too_late", &[], json!([back("20.00", None)])),
+            order(2, "paid", &["A-1-3"], json!([sent_refund("10.00", None)])),
+            order(3, "too_late", &[], json!([sent_refund("20.00", None)])),
             order(4, "lapsed", &[], none()),
-            order(5, "paid", &[], json!([back("20.00", Some("disputed"))])),
-            order(6, "paid", &[], json!([back("20.00", Some("elsewhere"))])),
+            order(
+                5,
+                "paid",
+                &[],
+                json!([sent_refund("20.00", Some("disputed"))]),
+            ),
+            order(
+                6,
+                "paid",
+                &[],
+                json!([sent_refund("20.00", Some("elsewhere"))]),
+            ),
             order(
                 7,
                 "paid",
                 &["B-1-3"],
-                json!([back("10.00", Some("to_wallet"))]),
+                json!([sent_refund("10.00", Some("to_wallet"))]),
             ),
             from_wallet,
         ];
@@ -552,7 +576,7 @@ mod tests {
             payment(6, "paid", json!([sent("20.00")]), none()),
             payment(7, "paid", none(), none()),
             less,
-            another("declined before", 1, "declined", none(), none()),
+            named_payment("declined before", 1, "declined", none(), none()),
         ];
         let written = vec![
             row(1, "paid", "0", 2),
@@ -570,8 +594,8 @@ mod tests {
     const NONE: [String; 0] = [];
 
     #[test]
-    fn books_that_agree_have_no_difference_and_any_other_has_one() {
-        let (orders, book, written) = alike();
+    fn consistent_records_reconcile_and_each_inconsistency_is_reported() {
+        let (orders, book, written) = consistent_records();
         assert_eq!(differences(&orders, &book, Some(&written)), NONE);
         let none = || json!([]);
         let sent = || json!([part("20.00", "sent")]);
@@ -600,8 +624,11 @@ mod tests {
             (4, payment(5, "paid", none(), json!([part("20.00", "won")]))),
             (6, payment(7, "paid", sent(), none())),
             (7, payment(8, "paid", none(), none())),
-            (8, another("paid twice", 1, "paid", none(), none())),
-            (8, another("paid by nobody", 9, "paid", none(), none())),
+            (8, named_payment("paid twice", 1, "paid", none(), none())),
+            (
+                8,
+                named_payment("without an order", 9, "paid", none(), none()),
+            ),
         ] {
             let mut book = book.clone();
             book[place] = wrong;
@@ -617,7 +644,7 @@ mod tests {
                     2,
                     "paid",
                     &["A-1-3"],
-                    json!([back("10.00", Some("by_hand"))]),
+                    json!([sent_refund("10.00", Some("by_hand"))]),
                 ),
             ),
             (3, order(4, "lapsed", &["A-1-4"], none())),
@@ -639,16 +666,16 @@ mod tests {
     }
 
     #[test]
-    fn a_second_payment_goes_back_under_its_own_name() {
-        let (mut orders, mut book, _) = alike();
+    fn the_refund_of_a_second_payment_must_name_that_payment() {
+        let (mut orders, mut book, _) = consistent_records();
         let sent = json!([part("20.00", "sent")]);
-        book.push(another("old page", 1, "paid", sent, json!([])));
+        book.push(named_payment("old page", 1, "paid", sent, json!([])));
         assert_ne!(differences(&orders, &book, None), NONE);
-        let mut refund = back("20.00", None);
+        let mut refund = sent_refund("20.00", None);
         refund["payment_reference"] = json!("old page");
         orders[0].refunds = serde_json::from_value(json!([refund])).expect("refunds");
         assert_eq!(differences(&orders, &book, None), NONE);
-        refund["payment_reference"] = json!("nobody's");
+        refund["payment_reference"] = json!("unknown");
         orders[0].refunds = serde_json::from_value(json!([refund])).expect("refunds");
         assert_ne!(differences(&orders, &book, None), NONE);
     }

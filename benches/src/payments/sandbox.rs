@@ -72,11 +72,11 @@ impl Payment {
     }
 
     /// The total of all refunds and disputes, except failed refunds and won disputes, in minor units.
-    pub(super) fn back(&self) -> Option<i64> {
+    pub(super) fn reversed(&self) -> Option<i64> {
         let refunds = self.refunds.iter().filter(|sent| sent.state != "failed");
         let disputes = self.disputes.iter().filter(|one| one.state != "won");
-        refunds.chain(disputes).try_fold(0, |sum, back| {
-            Some(sum + minor(&back.amount, &self.currency)?)
+        refunds.chain(disputes).try_fold(0, |sum, reversal| {
+            Some(sum + minor(&reversal.amount, &self.currency)?)
         })
     }
 }
@@ -96,7 +96,7 @@ pub(crate) async fn top_up(api: &Api, minor: i64, choice: &str) -> anyhow::Resul
     let sum = json!({"money": {"amount": amount, "currency": "EUR"}});
     let own: Open = api.post("/v1/wallets/top-up", &sum, None).await?;
     let until = Instant::now() + TOP_UP_TIMEOUT;
-    let mut paid_at: Option<String> = None;
+    let mut page_url: Option<String> = None;
     loop {
         let mut wallets: Wallets = api.get("/v1/wallets").await?;
         wallets
@@ -106,10 +106,10 @@ pub(crate) async fn top_up(api: &Api, minor: i64, choice: &str) -> anyhow::Resul
             .payments
             .iter()
             .filter_map(|payment| payment.url.clone());
-        match (urls.next(), &paid_at) {
+        match (urls.next(), &page_url) {
             (Some(url), None) => {
                 choose(&http_client::plain(), &url, choice).await?;
-                paid_at = Some(url);
+                page_url = Some(url);
             }
             (None, Some(url)) => return Ok(url.clone()),
             (None, None) if wallets.payments.is_empty() => anyhow::bail!(
@@ -119,7 +119,7 @@ pub(crate) async fn top_up(api: &Api, minor: i64, choice: &str) -> anyhow::Resul
         }
         ensure!(
             Instant::now() < until,
-            "a payment into a wallet does not end"
+            "timed out waiting for a wallet top-up"
         );
         tokio::time::sleep(RETRY_PAUSE).await;
     }
@@ -146,12 +146,12 @@ impl Provider {
     }
 
     /// Configures the sandbox's automatic payments and faults.
-    pub(crate) async fn behave(&self, how: &Value) -> anyhow::Result<()> {
+    pub(crate) async fn configure(&self, settings: &Value) -> anyhow::Result<()> {
         let url = format!("{}/behaviour", self.origin);
-        let response = self.http.post(url).json(how).send().await?;
+        let response = self.http.post(url).json(settings).send().await?;
         response
             .error_for_status()
-            .context("only the sandbox of `grid up --demo` does wrong when it is told to")?;
+            .context("only the sandbox of `grid up --demo` can inject payment faults")?;
         Ok(())
     }
 
@@ -161,7 +161,10 @@ impl Provider {
     }
 
     /// The completed payments for an event, each with its order ID.
-    pub(crate) async fn taken(&self, event_id: Uuid) -> anyhow::Result<Vec<(Uuid, Money)>> {
+    pub(crate) async fn completed_payments(
+        &self,
+        event_id: Uuid,
+    ) -> anyhow::Result<Vec<(Uuid, Money)>> {
         let paid = self.book(event_id).await?.into_iter();
         let paid = paid.filter(Payment::is_paid).map(|payment| {
             let (amount, currency) = (payment.amount, payment.currency);

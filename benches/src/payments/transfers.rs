@@ -38,7 +38,7 @@ const TRANSFER_MINOR_MAX: u64 = 500;
 /// The most transfers per message, which is the gateways' limit.
 pub(crate) const BATCH_MAX: usize = 256;
 /// The response timeout before switching to another gateway.
-const ANSWER_TIMEOUT: Duration = Duration::from_secs(10);
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long transfers in transit may take to arrive at the end.
 const SETTLE_TIMEOUT: Duration = Duration::from_secs(60);
 const RETRY_PAUSE: Duration = Duration::from_millis(100);
@@ -77,7 +77,7 @@ struct Phase {
 }
 
 #[derive(Debug, Serialize)]
-pub(crate) struct Transferred {
+pub(crate) struct TransfersReport {
     accounts: usize,
     batch: usize,
     phases: Vec<Phase>,
@@ -129,7 +129,7 @@ struct Bank {
 
 /// A transfer. `from` is `None` for the treasury.
 #[derive(Clone, Copy, Debug)]
-struct Move {
+struct Transfer {
     from: Option<usize>,
     to: usize,
     minor: i64,
@@ -137,29 +137,34 @@ struct Move {
 }
 
 impl Bank {
-    fn message(&self, id: u64, moves: &[Move]) -> Utf8Bytes {
+    fn message(&self, id: u64, moves: &[Transfer]) -> Utf8Bytes {
         let mut text = format!(r#"{{"type":"batch","id":{id},"calls":["#);
-        for (place, one) in moves.iter().enumerate() {
-            let from = one.from.map_or(self.treasurer, |from| self.accounts[from]);
-            let (to, comma) = (self.accounts[one.to], if place == 0 { "" } else { "," });
-            let (whole, cents) = (one.minor / 100, one.minor % 100);
+        for (place, transfer) in moves.iter().enumerate() {
+            let from = transfer
+                .from
+                .map_or(self.treasurer, |from| self.accounts[from]);
+            let (to, comma) = (
+                self.accounts[transfer.to],
+                if place == 0 { "" } else { "," },
+            );
+            let (whole, cents) = (transfer.minor / 100, transfer.minor % 100);
             // Writing to a string cannot fail.
             let _ = write!(
                 text,
                 r#"{comma}{{"type":"transfer","id":{place},"key":"{:x}-{:x}","data":{{"from":"{from}","to":"{to}","money":{{"amount":"{whole}.{cents:02}","currency":"EUR"}}}}}}"#,
-                self.seed, one.key
+                self.seed, transfer.key
             );
         }
         text.push_str("]}");
         text.into()
     }
 
-    fn book(&self, one: Move) {
-        match one.from {
-            Some(from) => self.balances[from].fetch_sub(one.minor, Ordering::Relaxed),
-            None => self.treasury.fetch_sub(one.minor, Ordering::Relaxed),
+    fn book(&self, transfer: Transfer) {
+        match transfer.from {
+            Some(from) => self.balances[from].fetch_sub(transfer.minor, Ordering::Relaxed),
+            None => self.treasury.fetch_sub(transfer.minor, Ordering::Relaxed),
         };
-        self.balances[one.to].fetch_add(one.minor, Ordering::Relaxed);
+        self.balances[transfer.to].fetch_add(transfer.minor, Ordering::Relaxed);
     }
 
     fn key(&self) -> u64 {
@@ -168,13 +173,13 @@ impl Bank {
 }
 
 #[derive(Deserialize)]
-struct Answers<'a> {
+struct BatchResponse<'a> {
     #[serde(borrow)]
     answers: Vec<&'a RawValue>,
 }
 
 #[derive(Deserialize)]
-struct Answer {
+struct TransferResponse {
     id: usize,
     #[serde(default)]
     code: Option<String>,
@@ -189,16 +194,16 @@ struct ConnectionCounts {
 
 struct PendingBatch {
     text: Utf8Bytes,
-    moves: Vec<Move>,
+    moves: Vec<Transfer>,
     at: Instant,
 }
 
 /// Sends the batches from `next` until it returns `None`, and waits for all responses.
-async fn work(
+async fn run_connection(
     bank: Arc<Bank>,
     number: usize,
     in_flight: usize,
-    mut next: impl FnMut(&Bank) -> Option<Vec<Move>> + Send,
+    mut next: impl FnMut(&Bank) -> Option<Vec<Transfer>> + Send,
 ) -> anyhow::Result<ConnectionCounts> {
     let mut counted = ConnectionCounts {
         moved: 0,
@@ -208,7 +213,7 @@ async fn work(
     };
     let mut waiting: BTreeMap<u64, PendingBatch> = BTreeMap::new();
     // Transfers with a temporary error, to be retried with the same idempotency keys.
-    let mut again: VecDeque<Move> = VecDeque::new();
+    let mut to_retry: VecDeque<Transfer> = VecDeque::new();
     let (mut gateway, mut id, mut is_over) = (number, 0, false);
     loop {
         let authority = bank.target.authority(gateway);
@@ -218,16 +223,16 @@ async fn work(
             tokio::time::sleep(RETRY_PAUSE).await;
             continue;
         };
-        let mut is_cut = false;
+        let mut is_disconnected = false;
         for sent in waiting.values() {
             counted.repeated += 1;
-            is_cut |= socket.send(sent.text.clone()).await.is_err();
+            is_disconnected |= socket.send(sent.text.clone()).await.is_err();
         }
-        while !is_cut {
+        while !is_disconnected {
             while !is_over && waiting.len() < in_flight {
-                let moves = match again.is_empty() {
+                let moves = match to_retry.is_empty() {
                     true => next(&bank),
-                    false => Some(again.drain(..again.len().min(BATCH_MAX)).collect()),
+                    false => Some(to_retry.drain(..to_retry.len().min(BATCH_MAX)).collect()),
                 };
                 let Some(moves) = moves else {
                     is_over = true;
@@ -235,31 +240,31 @@ async fn work(
                 };
                 id += 1;
                 let text = bank.message(id, &moves);
-                is_cut |= socket.send(text.clone()).await.is_err();
+                is_disconnected |= socket.send(text.clone()).await.is_err();
                 let at = Instant::now();
                 waiting.insert(id, PendingBatch { text, moves, at });
             }
             if waiting.is_empty() {
-                if again.is_empty() {
+                if to_retry.is_empty() {
                     return Ok(counted);
                 }
                 is_over = false;
                 continue;
             }
-            let received = tokio::time::timeout(ANSWER_TIMEOUT, socket.receive()).await;
+            let received = tokio::time::timeout(RESPONSE_TIMEOUT, socket.receive()).await;
             let Ok(Ok(text)) = received else {
                 break;
             };
             match spacegrid_client::read(text.as_str()) {
                 Incoming::Reply { id, data } => {
                     if let Some(sent) = waiting.remove(&id) {
-                        answered(&bank, &sent, data, &mut counted, &mut again)?;
+                        handle_response(&bank, &sent, data, &mut counted, &mut to_retry)?;
                     }
                 }
                 Incoming::Refused { id, .. } => {
                     // The whole batch was rejected, usually for overload: retry it later.
                     if let Some(sent) = waiting.remove(&id) {
-                        again.extend(sent.moves);
+                        to_retry.extend(sent.moves);
                         tokio::time::sleep(RETRY_PAUSE).await;
                     }
                 }
@@ -271,31 +276,35 @@ async fn work(
     }
 }
 
-fn answered(
+fn handle_response(
     bank: &Bank,
     sent: &PendingBatch,
     data: &str,
     counted: &mut ConnectionCounts,
-    again: &mut VecDeque<Move>,
+    to_retry: &mut VecDeque<Transfer>,
 ) -> anyhow::Result<()> {
     let took = u64::try_from(sent.at.elapsed().as_micros()).unwrap_or(u64::MAX);
     counted.latency.saturating_record(took);
-    let Answers { answers } = serde_json::from_str(data).context("a batch was answered with")?;
+    let BatchResponse { answers } =
+        serde_json::from_str(data).context("the response to a batch is malformed")?;
     ensure!(
         answers.len() == sent.moves.len(),
         "a batch has {} answers",
         answers.len()
     );
     for answer in answers {
-        let Answer { id, code } = serde_json::from_str(answer.get())?;
-        let one = *sent.moves.get(id).context("an answer to nothing")?;
+        let TransferResponse { id, code } = serde_json::from_str(answer.get())?;
+        let transfer = *sent
+            .moves
+            .get(id)
+            .context("a response names no transfer of its batch")?;
         match code.as_deref() {
             None => {
                 counted.moved += 1;
-                bank.book(one);
+                bank.book(transfer);
             }
             Some("insufficient_funds") => counted.refused += 1,
-            Some("overloaded" | "unavailable" | "rate_limited") => again.push_back(one),
+            Some("overloaded" | "unavailable" | "rate_limited") => to_retry.push_back(transfer),
             Some(other) => anyhow::bail!("a transfer was refused: {other}"),
         }
     }
@@ -304,14 +313,19 @@ fn answered(
 
 async fn fund(bank: &Arc<Bank>, plan: &TransferPlan, output: Output) -> anyhow::Result<()> {
     let bar = output.bar(plan.accounts as u64, "accounts get their money");
-    let left = Arc::new(AtomicU64::new(0));
+    let next_account = Arc::new(AtomicU64::new(0));
     let mut workers = JoinSet::new();
     for number in 0..plan.connections {
-        let (left, batch, all, bar) = (Arc::clone(&left), plan.batch, plan.accounts, bar.clone());
+        let (next_account, batch, all, bar) = (
+            Arc::clone(&next_account),
+            plan.batch,
+            plan.accounts,
+            bar.clone(),
+        );
         let next = move |bank: &Bank| {
-            let first = left.fetch_add(batch as u64, Ordering::Relaxed) as usize;
+            let first = next_account.fetch_add(batch as u64, Ordering::Relaxed) as usize;
             bar.set_position(first.min(all) as u64);
-            let moves = (first..(first + batch).min(all)).map(|to| Move {
+            let moves = (first..(first + batch).min(all)).map(|to| Transfer {
                 from: None,
                 to,
                 minor: ACCOUNT_MINOR,
@@ -320,7 +334,7 @@ async fn fund(bank: &Arc<Bank>, plan: &TransferPlan, output: Output) -> anyhow::
             let moves: Vec<_> = moves.collect();
             (!moves.is_empty()).then_some(moves)
         };
-        workers.spawn(work(Arc::clone(bank), number, 4, next));
+        workers.spawn(run_connection(Arc::clone(bank), number, 4, next));
     }
     while let Some(worked) = workers.join_next().await {
         worked??;
@@ -341,7 +355,7 @@ async fn phase(bank: &Arc<Bank>, plan: &TransferPlan, alpha: f64) -> anyhow::Res
             let draw = |random: &mut Sequence| {
                 let from = zipf.draw(random);
                 let other = (1..).map(|_| zipf.draw(random)).find(|to| *to != from);
-                Move {
+                Transfer {
                     from: Some(from),
                     to: other.unwrap_or_default(),
                     minor: (1 + random.below(TRANSFER_MINOR_MAX)) as i64,
@@ -350,7 +364,12 @@ async fn phase(bank: &Arc<Bank>, plan: &TransferPlan, alpha: f64) -> anyhow::Res
             };
             (Instant::now() < end).then(|| (0..batch).map(|_| draw(&mut random)).collect())
         };
-        workers.spawn(work(Arc::clone(bank), number, plan.in_flight, next));
+        workers.spawn(run_connection(
+            Arc::clone(bank),
+            number,
+            plan.in_flight,
+            next,
+        ));
     }
     let mut latency = Histogram::<u64>::new_with_bounds(1, 120_000_000, 3)?;
     let (mut transfers, mut refused, mut repeated) = (0, 0, 0);
@@ -394,7 +413,10 @@ async fn balances(api: &Api, partitions: u32) -> anyhow::Result<BTreeMap<Uuid, i
             let amount = record.data["available"]["amount"]
                 .as_str()
                 .unwrap_or_default();
-            let minor = amount.replace('.', "").parse().context("a balance")?;
+            let minor = amount
+                .replace('.', "")
+                .parse()
+                .context("a wallet's balance is not a number")?;
             all.insert(record.entity, minor);
         }
     }
@@ -428,7 +450,7 @@ pub(crate) async fn run(
     plan: &TransferPlan,
     api: &Api,
     treasurer: Uuid,
-) -> anyhow::Result<Transferred> {
+) -> anyhow::Result<TransfersReport> {
     let mut random = Sequence::new(plan.seed);
     let bank = Arc::new(Bank {
         target: Target::new(&plan.gateways)?,
@@ -459,7 +481,7 @@ pub(crate) async fn run(
     if more > 0 {
         differences.push(format!("{more} more accounts differ"));
     }
-    Ok(Transferred {
+    Ok(TransfersReport {
         accounts: plan.accounts,
         batch: plan.batch,
         phases,
@@ -468,7 +490,7 @@ pub(crate) async fn run(
     })
 }
 
-impl Transferred {
+impl TransfersReport {
     pub(crate) fn is_ok(&self) -> bool {
         self.ok
     }
@@ -497,7 +519,7 @@ impl Transferred {
             }
             let verdict = match self.ok {
                 true => format!(
-                    "all {} balances are as the answers add up to",
+                    "all {} balances match the acknowledged transfers",
                     grouped(self.accounts as u64)
                 ),
                 false => format!("NOT equal:\n{}", self.differences.join("\n")),

@@ -19,13 +19,13 @@ use std::time::{Duration, Instant};
 use serde::Serialize;
 
 use super::faults::must_be_private;
-use super::watch::{await_level, await_running};
+use super::watch::{await_caught_up, await_running};
 use crate::api::Api;
-use crate::cluster::scenario::{Goal, ScenarioResult, Scene};
+use crate::cluster::scenario::{Goal, ScenarioResult, ScriptEnv};
 use crate::database_query::{DatabaseQuery, Places};
 use crate::failure::Failure;
 use crate::harness::database::Database;
-use crate::harness::pace::Ending;
+use crate::harness::pace::StopSignal;
 use crate::harness::recorder::{Recorder, Window};
 use crate::harness::report::median;
 use crate::harness::usage::Usage;
@@ -38,7 +38,7 @@ const RATE_GOAL_PER_S: f64 = 60_000.0;
 /// The interval between memory samples.
 const MEMORY_PERIOD: Duration = Duration::from_secs(1);
 /// Memory before and at the end of the outage is the median of this many samples.
-const MEMORY_LOOKS: usize = 60;
+const MEMORY_SAMPLES: usize = 60;
 /// The interval for polling the database's checkpoints.
 const CHECKPOINT_PERIOD: Duration = Duration::from_millis(50);
 /// How long the pump may take to start.
@@ -49,7 +49,7 @@ const CATCH_UP_WAIT: Duration = Duration::from_secs(1_800);
 const BARE_CONNECTIONS: [u32; 2] = [1, 2];
 
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct AwayPlan {
+pub(crate) struct OutagePlan {
     /// The duration of ticket sales before the outage.
     pub(crate) warm_up: Duration,
     /// The duration of the outage.
@@ -58,7 +58,7 @@ pub(crate) struct AwayPlan {
     pub(crate) bare: Duration,
 }
 
-impl AwayPlan {
+impl OutagePlan {
     /// The duration of the on-sale.
     pub(crate) fn expected(&self) -> Duration {
         self.warm_up + self.away
@@ -77,31 +77,31 @@ struct Memory {
 
 /// Samples the nodes' memory.
 struct Meter<'a> {
-    scene: Scene<'a>,
+    env: ScriptEnv<'a>,
     /// The latest samples of each node.
     latest: BTreeMap<NodeId, VecDeque<u64>>,
     most: BTreeMap<NodeId, u64>,
 }
 
 impl<'a> Meter<'a> {
-    fn new(scene: Scene<'a>) -> anyhow::Result<Self> {
-        let grid = scene.data_dir.read()?;
+    fn new(env: ScriptEnv<'a>) -> anyhow::Result<Self> {
+        let grid = env.data_dir.read()?;
         let nodes = grid.iter().flat_map(|grid| &grid.nodes);
         Ok(Self {
-            scene,
+            env,
             latest: nodes.map(|node| (node.id, VecDeque::new())).collect(),
             most: BTreeMap::new(),
         })
     }
 
-    fn look(&mut self) {
+    fn sample(&mut self) {
         for (node, latest) in &mut self.latest {
-            let usage = process(self.scene.data_dir, *node).and_then(Usage::read);
+            let usage = process(self.env.data_dir, *node).and_then(Usage::read);
             let Some(mib) = usage.map(|usage| usage.resident_kib >> 10) else {
                 continue;
             };
             latest.push_back(mib);
-            if latest.len() > MEMORY_LOOKS {
+            if latest.len() > MEMORY_SAMPLES {
                 latest.pop_front();
             }
             let most = self.most.entry(*node).or_default();
@@ -110,10 +110,10 @@ impl<'a> Meter<'a> {
     }
 
     /// Takes samples for the given time.
-    async fn look_for(&mut self, time: Duration) {
+    async fn sample_for(&mut self, time: Duration) {
         let until = Instant::now() + time;
         while Instant::now() < until {
-            self.look();
+            self.sample();
             let left = until.saturating_duration_since(Instant::now());
             tokio::time::sleep(MEMORY_PERIOD.min(left)).await;
         }
@@ -128,7 +128,7 @@ impl<'a> Meter<'a> {
 
 /// The result of one round.
 #[derive(Debug, Serialize)]
-pub(crate) struct Away {
+pub(crate) struct OutageReport {
     /// The clients' measurements during the outage.
     window: Window,
     /// Requests that got a retryable error, or failed.
@@ -145,7 +145,7 @@ pub(crate) struct Away {
     /// The catch-up rate, measured from the first commit.
     pub(crate) changes_per_s: f64,
     /// The raw write rates of the same PostgreSQL.
-    bare: Vec<Bare>,
+    bare: Vec<RawWriteRate>,
     /// The pump's rate as a fraction of the highest raw write rate.
     part_of_bare: f64,
     goal_per_s: f64,
@@ -154,51 +154,51 @@ pub(crate) struct Away {
 }
 
 #[derive(Debug, Serialize)]
-struct Bare {
+struct RawWriteRate {
     connections: u32,
     changes_per_s: f64,
 }
 
 /// Causes the outage, ends it, and measures the catch-up.
 pub(crate) async fn script(
-    scene: Scene<'_>,
-    plan: AwayPlan,
+    env: ScriptEnv<'_>,
+    plan: OutagePlan,
     database: &mut Database,
-    ending: &Ending,
+    stop: &StopSignal,
     recorder: &Recorder,
-) -> anyhow::Result<Away> {
+) -> anyhow::Result<OutageReport> {
     must_be_private(database).await?;
     // A new database has no tables until the first pump has connected.
-    await_running(scene.api, RUN_WAIT).await?;
-    let mut meter = Meter::new(scene)?;
-    let bar = scene.output.bar(plan.expected().as_secs(), "seconds");
-    meter.look_for(plan.warm_up).await;
+    await_running(env.api, RUN_WAIT).await?;
+    let mut meter = Meter::new(env)?;
+    let bar = env.output.bar(plan.expected().as_secs(), "seconds");
+    meter.sample_for(plan.warm_up).await;
     bar.set_position(plan.warm_up.as_secs());
     // Use medians, so that memory freed between two samples does not count as growth.
     let before = meter.medians();
     meter.most.clear();
     recorder.take_window()?;
-    let left_at: Places = database.query(&DatabaseQuery::HideServer).await?;
-    meter.look_for(plan.away).await;
+    let before_outage: Places = database.query(&DatabaseQuery::HideServer).await?;
+    meter.sample_for(plan.away).await;
     let window = recorder.take_window()?;
-    ending.end();
+    stop.end();
     bar.finish_and_clear();
     let (end, most) = (meter.medians(), meter.most.clone());
-    let backlog_mib = backlog(scene.api).await?;
+    let backlog_mib = backlog(env.api).await?;
     // Wait for the last responses, so that the catch-up target is final.
-    tokio::time::sleep(scene.calm).await;
-    let wanted: Places = applied(scene.api).await?;
+    tokio::time::sleep(env.calm).await;
+    let wanted: Places = applied(env.api).await?;
 
     database.query::<()>(&DatabaseQuery::ShowServer).await?;
-    let caught_up = catch_up(scene, database, &left_at, &wanted).await?;
-    await_level(scene.api, CATCH_UP_WAIT).await?;
+    let caught_up = catch_up(env, database, &before_outage, &wanted).await?;
+    await_caught_up(env.api, CATCH_UP_WAIT).await?;
     let mut bare = Vec::new();
     for connections in BARE_CONNECTIONS {
         let rate = DatabaseQuery::BareRate {
             connections,
             duration: plan.bare,
         };
-        bare.push(Bare {
+        bare.push(RawWriteRate {
             connections,
             changes_per_s: database.query(&rate).await?,
         });
@@ -215,7 +215,7 @@ pub(crate) async fn script(
         (*node, memory)
     });
     let refused = window.errors + window.failed;
-    Ok(Away {
+    Ok(OutageReport {
         refused,
         memory: memory.collect(),
         backlog_mib,
@@ -257,31 +257,34 @@ struct CaughtUp {
 
 /// Waits until the database has everything up to `wanted`.
 async fn catch_up(
-    scene: Scene<'_>,
+    env: ScriptEnv<'_>,
     database: &mut Database,
-    left_at: &Places,
+    before_outage: &Places,
     wanted: &Places,
 ) -> anyhow::Result<CaughtUp> {
     let back = Instant::now();
-    let missing = |places: &Places| -> i64 {
+    let missing = |checkpoints: &Places| -> i64 {
         let each = wanted.iter().map(|(partition, wanted)| {
-            let place = places.get(partition).copied().unwrap_or(0);
+            let place = checkpoints.get(partition).copied().unwrap_or(0);
             (wanted - place).max(0)
         });
         each.sum()
     };
-    let entries = missing(left_at);
-    let bar = scene
+    let entries = missing(before_outage);
+    let bar = env
         .output
         .bar(u64::try_from(entries)?, "log entries into SQL");
     let mut first_after = None;
     // The checkpoints over time. They also advance over entries without change events, but only lazily.
     let mut history: Vec<(Duration, Places)> = Vec::new();
     loop {
-        let places: Places = database.query(&DatabaseQuery::Checkpoints).await?;
-        let left = missing(&places);
-        if history.last().is_none_or(|(_, known)| *known != places) {
-            history.push((back.elapsed(), places));
+        let checkpoints: Places = database.query(&DatabaseQuery::Checkpoints).await?;
+        let left = missing(&checkpoints);
+        if history
+            .last()
+            .is_none_or(|(_, known)| *known != checkpoints)
+        {
+            history.push((back.elapsed(), checkpoints));
         }
         bar.set_position(u64::try_from(entries - left).unwrap_or(0));
         if left < entries && first_after.is_none() {
@@ -300,14 +303,18 @@ async fn catch_up(
     }
     bar.finish_and_clear();
     let last: Places = database.query(&DatabaseQuery::LastChanges).await?;
-    let has_all = |(_, places): &&(Duration, Places)| {
+    let has_all = |(_, checkpoints): &&(Duration, Places)| {
         let mut last = last.iter();
-        last.all(|(partition, index)| places.get(partition).is_some_and(|place| place >= index))
+        last.all(|(partition, index)| {
+            checkpoints
+                .get(partition)
+                .is_some_and(|place| place >= index)
+        })
     };
     let took = history.iter().find(has_all).map(|(at, _)| *at);
     let took = took.unwrap_or_else(|| back.elapsed());
     let first_after = first_after.unwrap_or(took);
-    let after = DatabaseQuery::ChangesAfter(left_at.clone());
+    let after = DatabaseQuery::ChangesAfter(before_outage.clone());
     let changes: i64 = database.query(&after).await?;
     let seconds = took.saturating_sub(first_after).as_secs_f64();
     Ok(CaughtUp {
@@ -318,7 +325,7 @@ async fn catch_up(
     })
 }
 
-impl ScenarioResult for Away {
+impl ScenarioResult for OutageReport {
     fn text(&self) -> String {
         let mut rows = table([
             "node",

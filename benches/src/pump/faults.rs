@@ -12,7 +12,7 @@ use nix::unistd::Pid;
 use serde::Serialize;
 
 use super::watch::await_running;
-use crate::cluster::scenario::{Phase, ScenarioResult, Scene, not_supervised};
+use crate::cluster::scenario::{Phase, ScenarioResult, ScriptEnv, not_supervised};
 use crate::data_dir::NodeEntry;
 use crate::database_query::DatabaseQuery;
 use crate::failure::Failure;
@@ -91,7 +91,7 @@ async fn kill_database(database: &mut Database) -> anyhow::Result<()> {
 pub(super) async fn must_be_private(database: &mut Database) -> anyhow::Result<()> {
     let pid: Option<i32> = database.query(&DatabaseQuery::ServerProcess).await?;
     if pid.is_none() {
-        let text = "this takes a grid with a database of its own (`grid up` on a machine with \
+        let text = "this workload needs a grid with a database of its own (`grid up` on a machine with \
                     PostgreSQL): one that was given with --database-url is not touched";
         return Err(Failure::Usage(text.to_owned()).into());
     }
@@ -99,25 +99,25 @@ pub(super) async fn must_be_private(database: &mut Database) -> anyhow::Result<(
 }
 
 pub(crate) async fn script(
-    scene: Scene<'_>,
+    env: ScriptEnv<'_>,
     plan: FaultsPlan,
     database: &mut Database,
     recorder: &Recorder,
     start: Instant,
 ) -> anyhow::Result<PumpFaults> {
-    let grid = scene.supervised_grid().await?;
+    let grid = env.supervised_grid().await?;
     must_be_private(database).await?;
     let mut sequence = Sequence::new(plan.seed);
-    let bar = scene.output.bar(plan.kills.into(), "kills");
+    let bar = env.output.bar(plan.kills.into(), "kills");
     let mut kills = Vec::new();
     for _ in 0..plan.kills {
-        await_whole(scene.api, BACK_WAIT).await?;
-        await_running(scene.api, RUN_WAIT).await?;
-        let calm_ms = u64::try_from(scene.calm.as_millis())?.max(1);
+        await_whole(env.api, BACK_WAIT).await?;
+        await_running(env.api, RUN_WAIT).await?;
+        let calm_ms = u64::try_from(env.calm.as_millis())?.max(1);
         tokio::time::sleep(Duration::from_millis(sequence.below(calm_ms))).await;
         // A partition's leader also runs its writer.
         let leaders: Vec<NodeId> = {
-            let cluster = ClusterView::fetch(scene.api).await?;
+            let cluster = ClusterView::fetch(env.api).await?;
             cluster.leaders().map(|(node, _)| node).collect()
         };
         if leaders.is_empty() {
@@ -132,58 +132,58 @@ pub(crate) async fn script(
             KillTarget::DatabaseThenNode,
             KillTarget::NodeThenDatabase,
         ]);
-        let behind_entries = Writers::look(scene.api).await?.behind_entries;
+        let behind_entries = Writers::look(env.api).await?.behind_entries;
         let between = Duration::from_millis(sequence.below(200));
         kills.push(Kill {
             behind_entries,
-            ..strike(scene, entry, database, struck, between, start).await?
+            ..kill_and_recover(env, entry, database, struck, between, start).await?
         });
         bar.inc(1);
     }
     bar.finish_and_clear();
-    await_running(scene.api, RUN_WAIT).await?;
-    let struck_database = |kill: &&Kill| kill.struck != KillTarget::Node;
+    await_running(env.api, RUN_WAIT).await?;
+    let includes_database = |kill: &&Kill| kill.struck != KillTarget::Node;
     Ok(PumpFaults {
-        database_kills: kills.iter().filter(struck_database).count(),
+        database_kills: kills.iter().filter(includes_database).count(),
         kills,
-        fence: Writers::look(scene.api).await?.fence,
+        fence: Writers::look(env.api).await?.fence,
         phase: Phase::close(recorder, "all kills")?,
     })
 }
 
-async fn strike(
-    scene: Scene<'_>,
+async fn kill_and_recover(
+    env: ScriptEnv<'_>,
     entry: &NodeEntry,
     database: &mut Database,
     struck: KillTarget,
     between: Duration,
     start: Instant,
 ) -> anyhow::Result<Kill> {
-    let (struck_at, at_s) = (Instant::now(), start.elapsed().as_secs_f64());
+    let (killed_at, at_s) = (Instant::now(), start.elapsed().as_secs_f64());
     let pid = match struck {
-        KillTarget::Node => kill_node(scene.data_dir, entry.id)?,
+        KillTarget::Node => kill_node(env.data_dir, entry.id)?,
         KillTarget::DatabaseThenNode => {
             kill_database(database).await?;
             tokio::time::sleep(between).await;
-            kill_node(scene.data_dir, entry.id)?
+            kill_node(env.data_dir, entry.id)?
         }
         KillTarget::NodeThenDatabase => {
-            let pid = kill_node(scene.data_dir, entry.id)?;
+            let pid = kill_node(env.data_dir, entry.id)?;
             tokio::time::sleep(between).await;
             kill_database(database).await?;
             pid
         }
     };
-    await_back(scene.data_dir, scene.api, entry, pid).await?;
-    let whole_in_ms = millis(struck_at.elapsed());
-    await_running(scene.api, RUN_WAIT).await?;
+    await_back(env.data_dir, env.api, entry, pid).await?;
+    let whole_in_ms = millis(killed_at.elapsed());
+    await_running(env.api, RUN_WAIT).await?;
     Ok(Kill {
         struck,
         node: entry.id,
         at_s,
         behind_entries: 0,
         whole_in_ms,
-        pumping_in_ms: millis(struck_at.elapsed()),
+        pumping_in_ms: millis(killed_at.elapsed()),
     })
 }
 
@@ -195,7 +195,7 @@ impl ScenarioResult for PumpFaults {
             "node",
             "at, s",
             "entries behind",
-            "whole in, ms",
+            "recovered in, ms",
             "pumping in, ms",
         ]);
         for (number, kill) in (1..).zip(&self.kills) {
@@ -210,7 +210,7 @@ impl ScenarioResult for PumpFaults {
             ]);
         }
         format!(
-            "{rows}\n\n{} kills of nodes, {} of the database; lanes found the database there {}, ahead {}, \
+            "{rows}\n\n{} kills of nodes, {} of the database; partition writers found the checkpoint equal {}, ahead {}, \
              behind {} times (those that still run)\n",
             self.kills.len(),
             self.database_kills,

@@ -12,8 +12,8 @@ use std::time::{Duration, Instant};
 
 use serde::Serialize;
 
-use super::watch::{LOOK_PERIOD, Lags, await_level};
-use crate::cluster::scenario::{Goal, ScenarioResult, Scene};
+use super::watch::{Lags, POLL_PERIOD, await_caught_up};
+use crate::cluster::scenario::{Goal, ScenarioResult, ScriptEnv};
 use crate::database_query::DatabaseQuery;
 use crate::harness::database::Database;
 use crate::harness::recorder::{Recorder, Window};
@@ -26,19 +26,19 @@ const LAG_GOAL_MS: f64 = 1_000.0;
 /// The target for the p99 latency with the pump, as a multiple of that without it.
 const RATIO_GOAL: f64 = 1.1;
 /// How long the pump may take to catch up after a pause.
-const LEVEL_WAIT: Duration = Duration::from_secs(900);
+const CATCH_UP_WAIT: Duration = Duration::from_secs(900);
 
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct LagPlan {
     /// The duration of each phase.
-    pub(crate) side: Duration,
+    pub(crate) phase_time: Duration,
     pub(crate) rounds: u32,
 }
 
 impl LagPlan {
     /// The estimated duration of the run, used to pace the on-sale.
     pub(crate) fn expected(&self) -> Duration {
-        self.side * self.rounds * 3
+        self.phase_time * self.rounds * 3
     }
 }
 
@@ -66,41 +66,41 @@ pub(crate) struct PumpLag {
 }
 
 /// Samples the partition writers for the duration of a phase.
-async fn watch(scene: Scene<'_>, side: Duration) -> anyhow::Result<Vec<Writers>> {
-    let until = Instant::now() + side;
-    let mut looks = Vec::new();
-    let mut ticks = tokio::time::interval(LOOK_PERIOD);
+async fn watch(env: ScriptEnv<'_>, phase_time: Duration) -> anyhow::Result<Vec<Writers>> {
+    let until = Instant::now() + phase_time;
+    let mut samples = Vec::new();
+    let mut ticks = tokio::time::interval(POLL_PERIOD);
     ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Skip);
     while Instant::now() < until {
         ticks.tick().await;
-        looks.push(Writers::look(scene.api).await?);
+        samples.push(Writers::look(env.api).await?);
     }
-    Ok(looks)
+    Ok(samples)
 }
 
 async fn with_pump(
-    scene: Scene<'_>,
+    env: ScriptEnv<'_>,
     plan: LagPlan,
     recorder: &Recorder,
 ) -> anyhow::Result<(Window, Vec<Writers>)> {
-    await_level(scene.api, LEVEL_WAIT).await?;
-    tokio::time::sleep(scene.calm).await;
+    await_caught_up(env.api, CATCH_UP_WAIT).await?;
+    tokio::time::sleep(env.calm).await;
     recorder.take_window()?;
-    let looks = watch(scene, plan.side).await?;
-    Ok((recorder.take_window()?, looks))
+    let samples = watch(env, plan.phase_time).await?;
+    Ok((recorder.take_window()?, samples))
 }
 
 async fn without_pump(
-    scene: Scene<'_>,
+    env: ScriptEnv<'_>,
     plan: LagPlan,
     database: &mut Database,
     recorder: &Recorder,
 ) -> anyhow::Result<Window> {
     database.query::<()>(&DatabaseQuery::PausePumps).await?;
-    tokio::time::sleep(scene.calm).await;
+    tokio::time::sleep(env.calm).await;
     recorder.take_window()?;
     // Sample here too, so that both phases bear the same overhead.
-    watch(scene, plan.side).await?;
+    watch(env, plan.phase_time).await?;
     let window = recorder.take_window();
     database.query::<()>(&DatabaseQuery::ResumePumps).await?;
     window
@@ -108,12 +108,12 @@ async fn without_pump(
 
 /// Measures both phases alternately. The pump is resumed at the end, even after an error.
 pub(crate) async fn script(
-    scene: Scene<'_>,
+    env: ScriptEnv<'_>,
     plan: LagPlan,
     database: &mut Database,
     recorder: &Recorder,
 ) -> anyhow::Result<PumpLag> {
-    let measured = measure(scene, plan, database, recorder).await;
+    let measured = measure(env, plan, database, recorder).await;
     if measured.is_err() {
         database.query::<()>(&DatabaseQuery::ResumePumps).await?;
     }
@@ -121,30 +121,30 @@ pub(crate) async fn script(
 }
 
 async fn measure(
-    scene: Scene<'_>,
+    env: ScriptEnv<'_>,
     plan: LagPlan,
     database: &mut Database,
     recorder: &Recorder,
 ) -> anyhow::Result<PumpLag> {
-    let bar = scene.output.bar(plan.rounds.into(), "rounds");
+    let bar = env.output.bar(plan.rounds.into(), "rounds");
     let (mut rounds, mut all) = (Vec::new(), Vec::new());
     for number in 0..plan.rounds {
-        let (with, looks, without) = if number % 2 == 0 {
-            let (with, looks) = with_pump(scene, plan, recorder).await?;
-            let without = without_pump(scene, plan, database, recorder).await?;
-            (with, looks, without)
+        let (with, samples, without) = if number % 2 == 0 {
+            let (with, samples) = with_pump(env, plan, recorder).await?;
+            let without = without_pump(env, plan, database, recorder).await?;
+            (with, samples, without)
         } else {
-            await_level(scene.api, LEVEL_WAIT).await?;
-            let without = without_pump(scene, plan, database, recorder).await?;
-            let (with, looks) = with_pump(scene, plan, recorder).await?;
-            (with, looks, without)
+            await_caught_up(env.api, CATCH_UP_WAIT).await?;
+            let without = without_pump(env, plan, database, recorder).await?;
+            let (with, samples) = with_pump(env, plan, recorder).await?;
+            (with, samples, without)
         };
         rounds.push(Round {
             with,
-            lag: Lags::of(&looks),
+            lag: Lags::of(&samples),
             without,
         });
-        all.extend(looks);
+        all.extend(samples);
         bar.inc(1);
     }
     bar.finish_and_clear();

@@ -6,4 +6,4 @@ pub(crate) mod faults;
 pub(crate) mod lag;
 mod watch;
 
-pub(crate) use watch::await_venues_written;
+pub(crate) use watch::await_events_written;

@@ -10,50 +10,50 @@ use crate::view::{ClusterView, WriterView};
 use crate::writers::Writers;
 
 /// The polling interval. Each poll queries every node about every partition.
-pub(super) const LOOK_PERIOD: Duration = Duration::from_millis(250);
+pub(super) const POLL_PERIOD: Duration = Duration::from_millis(250);
 /// The pump has caught up when its oldest unwritten change is no older than this.
-const LEVEL_MS: u64 = 1_000;
+const CAUGHT_UP_MS: u64 = 1_000;
 /// How long new events may take to reach the database.
-const VENUES_WAIT: Duration = Duration::from_secs(300);
+const EVENTS_WAIT: Duration = Duration::from_secs(300);
 /// The pump must be caught up in this many consecutive polls.
-const LEVEL_LOOKS: u32 = 3;
+const CAUGHT_UP_POLLS: u32 = 3;
 
 /// Waits until every partition writer is running and has caught up.
-pub(super) async fn await_level(api: &Api, patience: Duration) -> anyhow::Result<()> {
-    let is_level = |writers: &Writers| writers.all_run && writers.behind_ms <= LEVEL_MS;
-    await_writers(api, patience, "come level", LEVEL_LOOKS, is_level).await
+pub(super) async fn await_caught_up(api: &Api, timeout: Duration) -> anyhow::Result<()> {
+    let is_caught_up = |writers: &Writers| writers.all_run && writers.behind_ms <= CAUGHT_UP_MS;
+    await_writers(api, timeout, "catch up", CAUGHT_UP_POLLS, is_caught_up).await
 }
 
 /// Waits until newly created events are in the database, if the grid writes to one. Real events are there long before their on-sale
 /// begins.
-pub(crate) async fn await_venues_written(api: &Api) -> anyhow::Result<()> {
+pub(crate) async fn await_events_written(api: &Api) -> anyhow::Result<()> {
     let cluster = ClusterView::fetch(api).await?;
     let mut writers = cluster.pumps().flat_map(|pump| &pump.writers).peekable();
     if writers.peek().is_none() || writers.any(WriterView::is_paused) {
         return Ok(());
     }
-    await_level(api, VENUES_WAIT).await
+    await_caught_up(api, EVENTS_WAIT).await
 }
 
 /// Waits until every partition has a running writer, regardless of its lag.
-pub(super) async fn await_running(api: &Api, patience: Duration) -> anyhow::Result<()> {
-    await_writers(api, patience, "run", 1, |writers| writers.all_run).await
+pub(super) async fn await_running(api: &Api, timeout: Duration) -> anyhow::Result<()> {
+    await_writers(api, timeout, "run", 1, |writers| writers.all_run).await
 }
 
-/// Waits until `is_so` holds in `looks_wanted` consecutive polls.
+/// Waits until `condition` holds in `polls_needed` consecutive polls.
 async fn await_writers(
     api: &Api,
-    patience: Duration,
+    timeout: Duration,
     wanted: &str,
-    looks_wanted: u32,
-    is_so: impl Fn(&Writers) -> bool,
+    polls_needed: u32,
+    condition: impl Fn(&Writers) -> bool,
 ) -> anyhow::Result<()> {
-    let deadline = Instant::now() + patience;
-    let mut looks = 0;
+    let deadline = Instant::now() + timeout;
+    let mut samples = 0;
     loop {
         let writers = Writers::look(api).await?;
-        looks = if is_so(&writers) { looks + 1 } else { 0 };
-        if looks >= looks_wanted {
+        samples = if condition(&writers) { samples + 1 } else { 0 };
+        if samples >= polls_needed {
             return Ok(());
         }
         if Instant::now() > deadline {
@@ -65,7 +65,7 @@ async fn await_writers(
             );
             return Err(Failure::Database(text).into());
         }
-        tokio::time::sleep(LOOK_PERIOD).await;
+        tokio::time::sleep(POLL_PERIOD).await;
     }
 }
 
@@ -80,8 +80,8 @@ pub(super) struct Lags {
 }
 
 impl Lags {
-    pub(super) fn of(looks: &[Writers]) -> Self {
-        let mut sorted: Vec<u64> = looks.iter().map(|writers| writers.behind_ms).collect();
+    pub(super) fn of(samples: &[Writers]) -> Self {
+        let mut sorted: Vec<u64> = samples.iter().map(|writers| writers.behind_ms).collect();
         sorted.sort_unstable();
         let at = |part: f64| {
             let rank = (part * sorted.len() as f64).ceil() as usize;
@@ -92,7 +92,7 @@ impl Lags {
             p50_ms: at(0.5),
             p99_ms: at(0.99),
             max_ms: at(1.0),
-            entries_max: looks
+            entries_max: samples
                 .iter()
                 .map(|writers| writers.behind_entries)
                 .max()
@@ -114,14 +114,14 @@ mod tests {
 
     #[test]
     fn lags_are_ranked() {
-        let looks: Vec<Writers> = (1..=200)
+        let samples: Vec<Writers> = (1..=200)
             .rev()
             .map(|behind_ms| Writers {
                 behind_ms,
                 ..Writers::default()
             })
             .collect();
-        let lags = Lags::of(&looks);
+        let lags = Lags::of(&samples);
         assert_eq!((lags.p50_ms, lags.p99_ms, lags.max_ms), (100, 198, 200));
         assert_eq!(Lags::of(&[]).max_ms, 0);
     }

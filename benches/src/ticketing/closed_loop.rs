@@ -18,10 +18,10 @@ use crate::harness::pace::Pace;
 use crate::harness::plan::{Plan, START_PAUSE};
 use crate::harness::recorder::Kind;
 use crate::harness::recorder::Recorder;
-use crate::harness::session::{Answer, Session};
+use crate::harness::session::{Outcome, Session};
 use crate::harness::wire::HoldReply;
 use crate::output::Output;
-use crate::pump::await_venues_written;
+use crate::pump::await_events_written;
 use crate::seat_map::SeatMap;
 use crate::ticketing::venue::{EventView, create};
 
@@ -31,7 +31,7 @@ const COPIES_AHEAD: u64 = 3;
 const HOLDS_FORESEEN_PER_S: f64 = 40_000.0;
 /// The most seats that are created before the measurement starts.
 const SEATS_FORESEEN_MAX: f64 = 600_000.0;
-const LOOK_PAUSE: Duration = Duration::from_millis(20);
+const POLL_PAUSE: Duration = Duration::from_millis(20);
 
 /// The state of a seat's hold, as the client knows it.
 const OUTCOME_UNKNOWN: u8 = 1;
@@ -39,12 +39,12 @@ const ACKNOWLEDGED: u8 = 2;
 
 /// One copy of the event.
 #[derive(Debug)]
-pub(crate) struct Stage {
+pub(crate) struct EventCopy {
     pub(crate) event_id: Uuid,
     seats: Vec<AtomicU8>,
 }
 
-impl Stage {
+impl EventCopy {
     /// Seats whose hold was acknowledged.
     pub(crate) fn acknowledged(&self) -> impl Iterator<Item = usize> {
         self.in_state(ACKNOWLEDGED)
@@ -64,16 +64,16 @@ impl Stage {
 }
 
 #[derive(Debug)]
-struct Rush {
+struct SeatSupply {
     /// The same in all copies.
     labels: Vec<String>,
     next: AtomicU64,
-    stages: RwLock<Vec<Arc<Stage>>>,
-    more: Notify,
+    copies: RwLock<Vec<Arc<EventCopy>>>,
+    copy_added: Notify,
     failed: AtomicBool,
 }
 
-impl Rush {
+impl SeatSupply {
     /// The next seat, as the index of its copy and its index in that copy.
     fn take(&self) -> (usize, usize) {
         let number = self.next.fetch_add(1, Ordering::Relaxed);
@@ -81,11 +81,11 @@ impl Rush {
         ((number / seats) as usize, (number % seats) as usize)
     }
 
-    async fn stage(&self, number: usize) -> Option<Arc<Stage>> {
+    async fn copy(&self, number: usize) -> Option<Arc<EventCopy>> {
         loop {
-            let made = self.more.notified();
-            if let Some(stage) = self.made_stage(number) {
-                return Some(stage);
+            let made = self.copy_added.notified();
+            if let Some(copy) = self.existing_copy(number) {
+                return Some(copy);
             }
             if self.failed.load(Ordering::Relaxed) {
                 return None;
@@ -94,23 +94,23 @@ impl Rush {
         }
     }
 
-    fn made_stage(&self, number: usize) -> Option<Arc<Stage>> {
-        let stages = self.stages.read().unwrap_or_else(PoisonError::into_inner);
-        stages.get(number).cloned()
+    fn existing_copy(&self, number: usize) -> Option<Arc<EventCopy>> {
+        let copies = self.copies.read().unwrap_or_else(PoisonError::into_inner);
+        copies.get(number).cloned()
     }
 
     fn add(&self, event_id: Uuid) {
         let seats = self.labels.iter().map(|_| AtomicU8::new(0)).collect();
-        let stage = Arc::new(Stage { event_id, seats });
-        self.stages
+        let copy = Arc::new(EventCopy { event_id, seats });
+        self.copies
             .write()
             .unwrap_or_else(PoisonError::into_inner)
-            .push(stage);
-        self.more.notify_waiters();
+            .push(copy);
+        self.copy_added.notify_waiters();
     }
 
     fn made(&self) -> u64 {
-        self.stages
+        self.copies
             .read()
             .unwrap_or_else(PoisonError::into_inner)
             .len() as u64
@@ -121,50 +121,50 @@ impl Rush {
     }
 }
 
-async fn hold_on(mut session: Session, rush: Arc<Rush>, mut pace: Pace) {
-    let mut present: Option<(usize, Arc<Stage>)> = None;
-    while let Some(due) = session.next_turn(&mut pace).await {
-        let (number, place) = rush.take();
-        let stage = match &present {
-            Some((known, stage)) if *known == number => Arc::clone(stage),
-            _ => match rush.stage(number).await {
-                Some(stage) => stage,
+async fn hold_seats(mut session: Session, supply: Arc<SeatSupply>, mut pace: Pace) {
+    let mut current: Option<(usize, Arc<EventCopy>)> = None;
+    while let Some(due) = session.next_due(&mut pace).await {
+        let (number, place) = supply.take();
+        let copy = match &current {
+            Some((known, copy)) if *known == number => Arc::clone(copy),
+            _ => match supply.copy(number).await {
+                Some(copy) => copy,
                 None => return,
             },
         };
         let request = Request::HoldSeats {
-            event_id: stage.event_id,
-            labels: &[&rush.labels[place]],
+            event_id: copy.event_id,
+            labels: &[&supply.labels[place]],
             pass: None,
         };
         match session.request::<HoldReply>(Kind::Hold, request, due).await {
-            Answer::Reply(_) => stage.seats[place].store(ACKNOWLEDGED, Ordering::Relaxed),
-            Answer::Unknown => stage.seats[place].store(OUTCOME_UNKNOWN, Ordering::Relaxed),
-            Answer::Refused => {}
+            Outcome::Reply(_) => copy.seats[place].store(ACKNOWLEDGED, Ordering::Relaxed),
+            Outcome::Unknown => copy.seats[place].store(OUTCOME_UNKNOWN, Ordering::Relaxed),
+            Outcome::Rejected => {}
         }
-        present = Some((number, stage));
+        current = Some((number, copy));
     }
 }
 
 /// Creates copies until `end`, staying ahead of the buyers.
 async fn make_copies(
     api: &Api,
-    rush: &Rush,
+    supply: &SeatSupply,
     event: &EventView,
     map: &SeatMap,
     end: Instant,
 ) -> anyhow::Result<()> {
     while Instant::now() < end {
-        if rush.made() >= rush.needed() {
-            tokio::time::sleep(LOOK_PAUSE).await;
+        if supply.made() >= supply.needed() {
+            tokio::time::sleep(POLL_PAUSE).await;
             continue;
         }
-        let number = u32::try_from(rush.made() + 1).unwrap_or(u32::MAX);
+        let number = u32::try_from(supply.made() + 1).unwrap_or(u32::MAX);
         match create(api, &event.copy(map, number, false)).await {
-            Ok(event_id) => rush.add(event_id),
+            Ok(event_id) => supply.add(event_id),
             Err(error) => {
-                rush.failed.store(true, Ordering::Relaxed);
-                rush.more.notify_waiters();
+                supply.failed.store(true, Ordering::Relaxed);
+                supply.copy_added.notify_waiters();
                 return Err(error.context("a copy of the event could not be made"));
             }
         }
@@ -179,20 +179,20 @@ pub(crate) async fn run(
     api: &Api,
     (event, map): (&EventView, &SeatMap),
     on_start: impl FnOnce(),
-) -> anyhow::Result<(Arc<Recorder>, Vec<Arc<Stage>>)> {
-    let rush = Arc::new(Rush {
+) -> anyhow::Result<(Arc<Recorder>, Vec<Arc<EventCopy>>)> {
+    let supply = Arc::new(SeatSupply {
         labels: map.labels.clone(),
         next: AtomicU64::new(0),
-        stages: RwLock::default(),
-        more: Notify::new(),
+        copies: RwLock::default(),
+        copy_added: Notify::new(),
         failed: AtomicBool::new(false),
     });
     let foreseen = plan.duration.as_secs_f64() * HOLDS_FORESEEN_PER_S;
-    let copies = foreseen.min(SEATS_FORESEEN_MAX) / map.labels.len().max(1) as f64;
-    for number in 1..=(copies.ceil() as u32).max(COPIES_AHEAD as u32) {
-        rush.add(create(api, &event.copy(map, number, false)).await?);
+    let initial_copies = foreseen.min(SEATS_FORESEEN_MAX) / map.labels.len().max(1) as f64;
+    for number in 1..=(initial_copies.ceil() as u32).max(COPIES_AHEAD as u32) {
+        supply.add(create(api, &event.copy(map, number, false)).await?);
     }
-    await_venues_written(api).await?;
+    await_events_written(api).await?;
     let warm_up = Arc::new(Recorder::new(Instant::now(), plan.duration, 1)?);
     let sessions = plan.connect(&warm_up).await?;
     on_start();
@@ -201,24 +201,24 @@ pub(crate) async fn run(
     let mut tasks = JoinSet::new();
     for (number, session) in sessions.into_iter().enumerate() {
         let session = session.counted_by(Arc::clone(&recorder));
-        tasks.spawn(hold_on(
+        tasks.spawn(hold_seats(
             session,
-            Arc::clone(&rush),
+            Arc::clone(&supply),
             plan.pace(number, start),
         ));
     }
-    let copying = make_copies(api, &rush, event, map, start + plan.duration);
+    let copying = make_copies(api, &supply, event, map, start + plan.duration);
     let watching = plan.watch(output, "closed loop, seconds", start, tasks);
     tokio::try_join!(copying, watching)?;
-    let used = rush
+    let used = supply
         .next
         .load(Ordering::Relaxed)
         .div_ceil(map.labels.len() as u64) as usize;
-    let mut stages = rush
-        .stages
+    let mut copies = supply
+        .copies
         .read()
         .unwrap_or_else(PoisonError::into_inner)
         .clone();
-    stages.truncate(used);
-    Ok((recorder, stages))
+    copies.truncate(used);
+    Ok((recorder, copies))
 }

@@ -33,7 +33,7 @@ pub(crate) struct Ledger {
 
 /// The final contents of a [`Ledger`].
 #[derive(Debug, Default)]
-pub(crate) struct Account {
+pub(crate) struct AcknowledgedWrites {
     /// Every acknowledged ticket.
     pub(crate) tickets: Vec<Sold>,
     /// Seats whose last request has an unknown outcome.
@@ -119,8 +119,8 @@ impl Ledger {
         push(&self.outstanding, seats.iter().copied());
     }
 
-    pub(crate) fn close(&self) -> Account {
-        Account {
+    pub(crate) fn close(&self) -> AcknowledgedWrites {
+        AcknowledgedWrites {
             tickets: take(&self.tickets),
             unknown: take(&self.unknown),
             outstanding: take(&self.outstanding),
@@ -157,7 +157,7 @@ mod tests {
         ledger.held(&[0], 8);
         assert_eq!(ledger.close().held_twice, 0);
         ledger.held(&[1, 2], 9);
-        let account = ledger.close();
-        assert_eq!((account.held_twice, account.holds), (1, 3));
+        let writes = ledger.close();
+        assert_eq!((writes.held_twice, writes.holds), (1, 3));
     }
 }

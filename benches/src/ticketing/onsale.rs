@@ -18,13 +18,13 @@ use crate::harness::pace::Pace;
 use crate::harness::plan::{Plan, START_PAUSE};
 use crate::harness::recorder::Kind;
 use crate::harness::recorder::Recorder;
-use crate::harness::session::{Answer, Session};
+use crate::harness::session::{Outcome, Session};
 use crate::harness::wire::{AnyReply, BestReply, HoldReply, TicketsReply};
 use crate::output::Output;
 use crate::payments::{self, Buyers};
 use crate::seat_map::SeatMap;
 use crate::sequence::Sequence;
-use crate::ticketing::ledger::{Account, Ledger, Sold};
+use crate::ticketing::ledger::{AcknowledgedWrites, Ledger, Sold};
 use crate::ticketing::venue::{places, rows};
 
 /// The share of holds that ask for the best available seats.
@@ -34,7 +34,7 @@ const QUANTITIES: [u32; 10] = [1, 1, 2, 2, 2, 2, 3, 3, 4, 4];
 /// The fraction of the run after which the last seat may be sold.
 const SOLD_OUT_AT: f64 = 0.95;
 /// The number of random attempts to find adjacent unsold seats, before taking any seat.
-const LOOKS_MAX: u32 = 12;
+const PICK_ATTEMPTS_MAX: u32 = 12;
 
 /// A sale under way.
 #[derive(Debug)]
@@ -46,7 +46,7 @@ struct Sale {
     ledger: Ledger,
     limit: u32,
     start: Instant,
-    tempo: Tempo,
+    pacing: SalePace,
     /// Seats to be sold over the run.
     for_sale: u64,
     /// Seats paid or being paid.
@@ -54,7 +54,7 @@ struct Sale {
 }
 
 impl Sale {
-    fn new(offer: Offer, start: Instant, tempo: Tempo) -> Self {
+    fn new(offer: EventOnSale, start: Instant, pacing: SalePace) -> Self {
         let map = offer.map;
         let ledger = Ledger::new(map.labels.len());
         for (seat, state) in (0u32..).zip(&map.states) {
@@ -69,16 +69,16 @@ impl Sale {
             ledger,
             limit: offer.limit,
             start,
-            for_sale: (map.count(b'a') as f64 * tempo.share) as u64,
-            tempo,
+            for_sale: (map.count(b'a') as f64 * pacing.share) as u64,
+            pacing,
             selling: AtomicU64::new(0),
             labels: map.labels,
         }
     }
 
     /// Whether a buyer may pay for `seats` seats without getting ahead of the pace. If so, they are counted as selling.
-    fn takes(&self, seats: u64) -> bool {
-        let elapsed = self.start.elapsed().as_secs_f64() / self.tempo.over.as_secs_f64();
+    fn try_reserve(&self, seats: u64) -> bool {
+        let elapsed = self.start.elapsed().as_secs_f64() / self.pacing.over.as_secs_f64();
         let due = (self.for_sale as f64 * elapsed.min(1.0)) as u64;
         self.selling
             .fetch_update(Ordering::Relaxed, Ordering::Relaxed, |selling| {
@@ -87,13 +87,13 @@ impl Sale {
             .is_ok()
     }
 
-    fn takes_not(&self, seats: u64) {
+    fn unreserve(&self, seats: u64) {
         self.selling.fetch_sub(seats, Ordering::Relaxed);
     }
 
     /// Picks adjacent seats that are not known to be sold, falling back to a single seat.
     fn choose(&self, sequence: &mut Sequence, quantity: u32, chosen: &mut Vec<u32>) {
-        for _ in 0..LOOKS_MAX {
+        for _ in 0..PICK_ATTEMPTS_MAX {
             chosen.clear();
             let row = sequence.pick(&self.rows);
             let length = row.end - row.start;
@@ -134,7 +134,7 @@ struct Buyer {
 
 impl Buyer {
     async fn run(mut self, mut pace: Pace) {
-        while let Some(due) = self.session.next_turn(&mut pace).await {
+        while let Some(due) = self.session.next_due(&mut pace).await {
             match self.held.take() {
                 None => self.hold(due).await,
                 Some(held) => {
@@ -154,9 +154,9 @@ impl Buyer {
     }
 
     fn decides_to_pay(&mut self, seats: u64) -> bool {
-        match self.sale.tempo.till {
-            Till::ShopUnpaced { percent } => self.sequence.below(100) < percent,
-            Till::Shop | Till::Provider(_) => self.sale.takes(seats),
+        match self.sale.pacing.payment_mode {
+            PaymentMode::ShopUnpaced { percent } => self.sequence.below(100) < percent,
+            PaymentMode::Shop | PaymentMode::Provider(_) => self.sale.try_reserve(seats),
         }
     }
 
@@ -176,7 +176,7 @@ impl Buyer {
                 .request::<BestReply>(Kind::Hold, request, due)
                 .await
             {
-                Answer::Reply(reply) => {
+                Outcome::Reply(reply) => {
                     let places = &self.sale.places;
                     let seats = reply
                         .seats
@@ -189,7 +189,7 @@ impl Buyer {
                     }
                 }
                 // The seats of a hold with an unknown outcome are unknown too; the hold will expire.
-                Answer::Refused | Answer::Unknown => return,
+                Outcome::Rejected | Outcome::Unknown => return,
             }
         } else {
             let mut seats = Vec::with_capacity(quantity as usize);
@@ -208,12 +208,12 @@ impl Buyer {
                 .request::<HoldReply>(Kind::Hold, request, due)
                 .await
             {
-                Answer::Reply(reply) => ActiveHold {
+                Outcome::Reply(reply) => ActiveHold {
                     hold_id: reply.hold_id,
                     seats,
                 },
-                Answer::Refused => return,
-                Answer::Unknown => return self.sale.ledger.unknown(&seats),
+                Outcome::Rejected => return,
+                Outcome::Unknown => return self.sale.ledger.unknown(&seats),
             }
         };
         self.sale.ledger.held(&held.seats, self.session.number());
@@ -222,7 +222,7 @@ impl Buyer {
 
     async fn pay(&mut self, due: Instant, held: ActiveHold) {
         let sale = Arc::clone(&self.sale);
-        if let Till::Provider(buyers) = &sale.tempo.till {
+        if let PaymentMode::Provider(buyers) = &sale.pacing.payment_mode {
             return self.check_out(due, &held, buyers.as_ref()).await;
         }
         let request = Request::Confirm {
@@ -236,7 +236,7 @@ impl Buyer {
             .request::<TicketsReply>(Kind::Confirm, request, due)
             .await
         {
-            Answer::Reply(reply) => {
+            Outcome::Reply(reply) => {
                 for ticket in reply.tickets {
                     // The check reports a ticket for an unknown seat as missing.
                     let seat = self
@@ -253,11 +253,11 @@ impl Buyer {
                     });
                 }
             }
-            Answer::Refused => {
-                self.sale.takes_not(held.seats.len() as u64);
+            Outcome::Rejected => {
+                self.sale.unreserve(held.seats.len() as u64);
                 self.sale.ledger.begin_release(&held.seats);
             }
-            Answer::Unknown => self.sale.ledger.unknown(&held.seats),
+            Outcome::Unknown => self.sale.ledger.unknown(&held.seats),
         }
     }
 
@@ -266,14 +266,14 @@ impl Buyer {
         let sale = Arc::clone(&self.sale);
         let labels = held.seats.iter();
         let labels = labels.filter_map(|seat| sale.labels.get(*seat as usize));
-        let theirs = payments::BuyerHold {
+        let buyer_hold = payments::BuyerHold {
             user: self.session.user(),
             hold_id: held.hold_id,
             seats: &labels.map(String::as_str).collect::<Vec<_>>(),
         };
         let after = match buyers {
             None => None,
-            Some(buyers) => match buyers.check_out(&mut self.sequence, theirs) {
+            Some(buyers) => match buyers.check_out(&mut self.sequence, buyer_hold) {
                 Some(after) => Some((buyers, after)),
                 None => return sale.ledger.begin_release(&held.seats),
             },
@@ -287,17 +287,17 @@ impl Buyer {
             .request::<AnyReply>(Kind::Confirm, request, due);
         match answer.await {
             // The payment may fail, so the seats may become free at any time.
-            Answer::Reply(_) => {
+            Outcome::Reply(_) => {
                 sale.ledger.begin_release(&held.seats);
                 if let Some((buyers, after)) = after {
-                    buyers.go_on(theirs, after);
+                    buyers.queue_follow_up(buyer_hold, after);
                 }
             }
-            Answer::Refused => {
-                sale.takes_not(held.seats.len() as u64);
+            Outcome::Rejected => {
+                sale.unreserve(held.seats.len() as u64);
                 sale.ledger.begin_release(&held.seats);
             }
-            Answer::Unknown => sale.ledger.unknown(&held.seats),
+            Outcome::Unknown => sale.ledger.unknown(&held.seats),
         }
     }
 
@@ -307,7 +307,7 @@ impl Buyer {
             event_id: self.sale.event_id,
             hold_id: held.hold_id,
         };
-        if let Answer::Unknown = self
+        if let Outcome::Unknown = self
             .session
             .request::<AnyReply>(Kind::Release, request, due)
             .await
@@ -319,7 +319,7 @@ impl Buyer {
 
 /// An event to be sold.
 #[derive(Debug)]
-pub(crate) struct Offer {
+pub(crate) struct EventOnSale {
     pub(crate) event_id: Uuid,
     /// Seats that one buyer may hold and own.
     pub(crate) limit: u32,
@@ -329,17 +329,17 @@ pub(crate) struct Offer {
 
 /// How fast seats are paid for.
 #[derive(Clone, Debug)]
-pub(crate) struct Tempo {
+pub(crate) struct SalePace {
     /// The time over which the seats are sold.
     pub(crate) over: Duration,
     /// The fraction of the seats that is sold; the rest are only held and released.
     pub(crate) share: f64,
-    pub(crate) till: Till,
+    pub(crate) payment_mode: PaymentMode,
 }
 
 /// How buyers pay.
 #[derive(Clone, Debug)]
-pub(crate) enum Till {
+pub(crate) enum PaymentMode {
     /// The shop takes the payment itself, and confirms the hold.
     Shop,
     /// Like [`Self::Shop`], but this percentage of holds is paid whatever the tempo, so the request mix is the same at any speed.
@@ -350,7 +350,7 @@ pub(crate) enum Till {
 
 /// Running on-sales.
 #[derive(Debug)]
-pub(crate) struct Selling {
+pub(crate) struct RunningSales {
     pub(crate) recorder: Arc<Recorder>,
     /// When the first request is due.
     pub(crate) start: Instant,
@@ -358,22 +358,22 @@ pub(crate) struct Selling {
     tasks: JoinSet<()>,
 }
 
-impl Selling {
+impl RunningSales {
     /// Connects the buyers, assigns them to the events round-robin, and starts them.
     pub(crate) async fn open(
         plan: &Plan,
-        offers: Vec<Offer>,
-        tempo: Tempo,
+        offers: Vec<EventOnSale>,
+        pacing: SalePace,
     ) -> anyhow::Result<Self> {
-        Self::open_beside(None, plan, offers, tempo).await
+        Self::open_with_recorder(None, plan, offers, pacing).await
     }
 
     /// Like [`Self::open`]. With a recorder, the requests are counted together with those of other buyers.
-    pub(crate) async fn open_beside(
+    pub(crate) async fn open_with_recorder(
         recorder: Option<Arc<Recorder>>,
         plan: &Plan,
-        offers: Vec<Offer>,
-        tempo: Tempo,
+        offers: Vec<EventOnSale>,
+        pacing: SalePace,
     ) -> anyhow::Result<Self> {
         // Connecting takes time, so the real recorder starts afterwards.
         let warm_up = Arc::new(Recorder::new(Instant::now(), plan.duration, 1)?);
@@ -385,7 +385,7 @@ impl Selling {
         };
         let sales: Vec<Arc<Sale>> = offers
             .into_iter()
-            .map(|offer| Arc::new(Sale::new(offer, start, tempo.clone())))
+            .map(|offer| Arc::new(Sale::new(offer, start, pacing.clone())))
             .collect();
         let mut tasks = JoinSet::new();
         for (number, session) in sessions.into_iter().enumerate() {
@@ -419,7 +419,7 @@ impl Selling {
     }
 
     /// The acknowledged writes, by event.
-    pub(crate) fn close(&self) -> Vec<(Uuid, Account)> {
+    pub(crate) fn close(&self) -> Vec<(Uuid, AcknowledgedWrites)> {
         let sales = self.sales.iter();
         sales
             .map(|sale| (sale.event_id, sale.ledger.close()))
@@ -431,17 +431,17 @@ impl Selling {
 pub(crate) async fn run(
     output: Output,
     plan: &Plan,
-    offer: Offer,
-) -> anyhow::Result<(Arc<Recorder>, Account)> {
-    let tempo = Tempo {
+    offer: EventOnSale,
+) -> anyhow::Result<(Arc<Recorder>, AcknowledgedWrites)> {
+    let pacing = SalePace {
         over: plan.duration.mul_f64(SOLD_OUT_AT),
         share: 1.0,
-        till: Till::Shop,
+        payment_mode: PaymentMode::Shop,
     };
-    let mut selling = Selling::open(plan, vec![offer], tempo).await?;
+    let mut selling = RunningSales::open(plan, vec![offer], pacing).await?;
     let tasks = selling.take_tasks();
     plan.watch(output, "on sale, seconds", selling.start, tasks)
         .await?;
-    let account = selling.close().pop().map(|(_, account)| account);
-    Ok((selling.recorder, account.unwrap_or_default()))
+    let writes = selling.close().pop().map(|(_, writes)| writes);
+    Ok((selling.recorder, writes.unwrap_or_default()))
 }

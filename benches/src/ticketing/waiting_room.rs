@@ -33,13 +33,13 @@ use crate::sequence::Sequence;
 /// The most concurrent buyers; further admitted users wait.
 const BUYING_MAX: usize = 2_000;
 /// The interval for polling the waiting room's admission marker.
-const LOOK_PAUSE: Duration = Duration::from_millis(200);
+const POLL_PAUSE: Duration = Duration::from_millis(200);
 const RETRY_PAUSE: Duration = Duration::from_millis(50);
 const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(5);
 /// How long one request is retried.
-const PATIENCE: Duration = Duration::from_secs(60);
+const REQUEST_DEADLINE: Duration = Duration::from_secs(60);
 /// The run fails if no user is admitted for this long.
-const STALL: Duration = Duration::from_secs(120);
+const STALL_TIMEOUT: Duration = Duration::from_secs(120);
 
 #[derive(Debug)]
 pub(crate) struct CrowdPlan {
@@ -108,16 +108,16 @@ struct Crowd {
     /// The users by queue number, as far as their joins have been acknowledged.
     people: Mutex<BTreeMap<u32, Uuid>>,
     /// Whether all joins have completed.
-    is_gathered: AtomicBool,
+    have_all_joined: AtomicBool,
 }
 
 /// The reason why a request did not succeed.
 #[derive(Debug)]
-enum NoAnswer {
+enum RequestError {
     /// The grid rejected it with this code.
-    Refused(String),
+    Rejected(String),
     /// No gateway responded in time.
-    Silence,
+    TimedOut,
 }
 
 impl Crowd {
@@ -137,10 +137,10 @@ impl Crowd {
         user: Uuid,
         body: Option<Value>,
         key: &str,
-    ) -> Result<T, NoAnswer> {
+    ) -> Result<T, RequestError> {
         let started = Instant::now();
         let body = body.map_or_else(Bytes::new, |body| body.to_string().into());
-        while started.elapsed() < PATIENCE {
+        while started.elapsed() < REQUEST_DEADLINE {
             let turn = self.turn.fetch_add(1, Ordering::Relaxed);
             let request = Request::builder()
                 .method(method.clone())
@@ -158,14 +158,14 @@ impl Crowd {
                 Ok(Ok((400..=428 | 430..=499, bytes))) => {
                     let problem: Value = serde_json::from_slice(&bytes).unwrap_or_default();
                     let code = problem["code"].as_str().unwrap_or("unknown");
-                    return Err(NoAnswer::Refused(code.to_owned()));
+                    return Err(RequestError::Rejected(code.to_owned()));
                 }
                 _ => {}
             }
             self.retries.fetch_add(1, Ordering::Relaxed);
             tokio::time::sleep(RETRY_PAUSE).await;
         }
-        Err(NoAnswer::Silence)
+        Err(RequestError::TimedOut)
     }
 
     async fn join(&self, user: Uuid, due: Instant) -> Option<QueuePlace> {
@@ -183,7 +183,7 @@ impl Crowd {
                 Some(place)
             }
             Err(error) => {
-                figures.note(error);
+                figures.count_error(error);
                 None
             }
         }
@@ -192,16 +192,19 @@ impl Crowd {
     /// An admitted user gets the pass, holds the best seat, and pays.
     async fn buy(&self, user: Uuid) {
         if let Err(error) = self.try_to_buy(user).await {
-            self.figures().note(error);
+            self.figures().count_error(error);
         }
     }
 
-    async fn try_to_buy(&self, user: Uuid) -> Result<(), NoAnswer> {
+    async fn try_to_buy(&self, user: Uuid) -> Result<(), RequestError> {
         let place: QueuePlace = self
             .request(Method::GET, &self.queue, user, None, "look")
             .await?;
         let Some(pass) = place.pass else {
-            return Err(NoAnswer::Refused(format!("not_admitted_{}", place.state)));
+            return Err(RequestError::Rejected(format!(
+                "not_admitted_{}",
+                place.state
+            )));
         };
         let body = json!({"quantity": 1, "best_available": true, "pass": pass});
         let started = Instant::now();
@@ -222,10 +225,10 @@ impl Crowd {
 }
 
 impl CrowdFigures {
-    fn note(&mut self, error: NoAnswer) {
+    fn count_error(&mut self, error: RequestError) {
         match error {
-            NoAnswer::Refused(code) => *self.refused.entry(code).or_default() += 1,
-            NoAnswer::Silence => self.unanswered += 1,
+            RequestError::Rejected(code) => *self.refused.entry(code).or_default() += 1,
+            RequestError::TimedOut => self.unanswered += 1,
         }
     }
 }
@@ -253,25 +256,25 @@ pub(crate) async fn run(output: Output, plan: &CrowdPlan, api: &Api) -> anyhow::
         retries: AtomicU64::new(0),
         figures: Mutex::default(),
         people: Mutex::default(),
-        is_gathered: AtomicBool::new(false),
+        have_all_joined: AtomicBool::new(false),
     });
     let mut sequence = Sequence::new(plan.seed);
     let people: Arc<Vec<Uuid>> = Arc::new((0..plan.arrivals).map(|_| sequence.uuid()).collect());
     let start = Instant::now();
     let event = plan.event_id.to_string();
-    let striking = async {
+    let injecting = async {
         match &plan.fault {
-            Some(fault) => fault.strike(start).await,
+            Some(fault) => fault.inject(start).await,
             None => Ok(()),
         }
     };
     let arriving = async {
         let joined = arrive(output, plan, &crowd, &people, start).await?;
-        crowd.is_gathered.store(true, Ordering::Relaxed);
+        crowd.have_all_joined.store(true, Ordering::Relaxed);
         Ok((joined, start.elapsed().as_secs_f64()))
     };
     let serving = serve(api, &event, &crowd);
-    let ((), (joined, arrived_s), served) = tokio::try_join!(striking, arriving, serving)?;
+    let ((), (joined, arrived_s), served) = tokio::try_join!(injecting, arriving, serving)?;
     let room = Room::read(api, &event).await?;
     let rows = draw::read_order(api, &event).await?;
     let proof = draw::verify(&room, &rows)?;
@@ -347,11 +350,11 @@ async fn serve(api: &Api, event: &str, crowd: &Arc<Crowd>) -> anyhow::Result<Dur
     let started = Instant::now();
     let mut drawn: Option<Vec<u32>> = None;
     let mut next = 0;
-    let mut moved = Instant::now();
-    let room_for = Arc::new(Semaphore::new(BUYING_MAX));
+    let mut last_progress = Instant::now();
+    let buying_slots = Arc::new(Semaphore::new(BUYING_MAX));
     let mut buying = JoinSet::new();
     loop {
-        let is_gathered = crowd.is_gathered.load(Ordering::Relaxed);
+        let have_all_joined = crowd.have_all_joined.load(Ordering::Relaxed);
         let room = Room::read(api, event).await?;
         if drawn.is_none() && room.phase == "open" {
             drawn = Some(drawn_order(api, event, &room).await?);
@@ -363,29 +366,29 @@ async fn serve(api: &Api, event: &str, crowd: &Arc<Crowd>) -> anyhow::Result<Dur
             let number = drawn.get(next as usize).copied().unwrap_or(next);
             let user = crowd.people().get(&number).copied();
             if let Some(user) = user {
-                let permit = Arc::clone(&room_for).acquire_owned().await?;
+                let permit = Arc::clone(&buying_slots).acquire_owned().await?;
                 let crowd = Arc::clone(crowd);
                 buying.spawn(async move {
                     crowd.buy(user).await;
                     drop(permit);
                 });
-            } else if !is_gathered {
+            } else if !have_all_joined {
                 // The response to this user's join has not arrived yet.
                 break;
             }
             next += 1;
-            moved = Instant::now();
+            last_progress = Instant::now();
         }
         while buying.try_join_next().is_some() {}
-        let is_over = room.unsold == 0 || is_gathered && room.waiting == 0;
+        let is_over = room.unsold == 0 || have_all_joined && room.waiting == 0;
         if is_over && buying.is_empty() {
             return Ok(started.elapsed());
         }
         anyhow::ensure!(
-            moved.elapsed() < STALL,
-            "nobody was admitted for a long time"
+            last_progress.elapsed() < STALL_TIMEOUT,
+            "the waiting room has stopped admitting users"
         );
-        tokio::time::sleep(LOOK_PAUSE).await;
+        tokio::time::sleep(POLL_PAUSE).await;
     }
 }
 
@@ -410,9 +413,9 @@ async fn check(
     rows: &[draw::Row],
 ) -> anyhow::Result<BTreeMap<&'static str, usize>> {
     let mut numbers = BTreeSet::new();
-    let (mut lost, mut two_people) = (0, 0);
+    let (mut lost, mut given_twice) = (0, 0);
     for place in joined.iter().flatten() {
-        two_people += usize::from(!numbers.insert(place.number));
+        given_twice += usize::from(!numbers.insert(place.number));
         let is_there = match rows.get(place.number as usize) {
             Some(row) => row.pseudonym == place.pseudonym,
             None => place.number < room.entries,
@@ -438,7 +441,7 @@ async fn check(
         .count();
     Ok([
         ("places_lost", lost),
-        ("places_given_twice", two_people),
+        ("places_given_twice", given_twice),
         (
             "never_joined",
             joined.iter().filter(|place| place.is_none()).count(),
@@ -455,7 +458,7 @@ mod tests {
     use super::percentile_ms;
 
     #[test]
-    fn percentiles_are_of_what_was_measured() {
+    fn percentiles_use_the_nearest_rank() {
         let mut times: Vec<u64> = (1..=200).rev().map(|ms| ms * 1_000).collect();
         assert_eq!(percentile_ms(&mut times, 99), 198.0);
         assert_eq!(percentile_ms(&mut times, 50), 100.0);

@@ -14,7 +14,7 @@ use crate::harness::machine::Machine;
 use crate::harness::plan::Plan;
 use crate::harness::report::median;
 use crate::output::{Output, table};
-use phases::{Phases, Spun};
+use phases::{FaultyUnitCalls, Phases};
 
 /// The options of a run.
 #[derive(Debug)]
@@ -37,7 +37,7 @@ struct Round {
     counters_per_s: f64,
     sale_p50_ms: f64,
     sale_beside_p50_ms: f64,
-    spun: Spun,
+    spun: FaultyUnitCalls,
 }
 
 /// The report. Its ratios are the medians of the rounds' ratios.

@@ -18,12 +18,12 @@ use crate::context::Context;
 use crate::failure::Failure;
 use crate::harness::plan::{Plan, START_PAUSE};
 use crate::harness::recorder::{Figures, Kind, Recorder};
-use crate::harness::session::{Answer, Target};
+use crate::harness::session::{Outcome, Target};
 use crate::harness::usage::Usage;
 use crate::rolling::process;
 use crate::seat_map::SeatMap;
 use crate::ticketing::closed_loop;
-use crate::ticketing::onsale::{self, Offer};
+use crate::ticketing::onsale::{self, EventOnSale};
 use crate::ticketing::venue::{EventView, create};
 
 const UNITS: [&str; 2] = ["counter", "load_spin"];
@@ -33,7 +33,7 @@ const SPIN_CONNECTIONS: u32 = 60;
 
 /// The answers of the faulty unit.
 #[derive(Clone, Copy, Debug, Default, Serialize)]
-pub(super) struct Spun {
+pub(super) struct FaultyUnitCalls {
     pub(super) ran: u64,
     pub(super) refused: u64,
 }
@@ -175,12 +175,12 @@ impl<'a> Phases<'a> {
             let wrong = Arc::clone(&wrong);
             tasks.spawn(async move {
                 let mut expected = 0;
-                while let Some(due) = session.next_turn(&mut pace).await {
+                while let Some(due) = session.next_due(&mut pace).await {
                     let request = Request::Call {
                         name: "unit_command",
                         data: &data,
                     };
-                    if let Answer::Reply(Counted { value }) =
+                    if let Outcome::Reply(CounterReply { value }) =
                         session.request(Kind::Unit, request, due).await
                     {
                         expected += 1;
@@ -199,9 +199,13 @@ impl<'a> Phases<'a> {
     }
 
     /// Sells a copy of the event, and returns the median latency in ms.
-    pub(super) async fn sale(&self, round: u32, spin_rate: u32) -> anyhow::Result<(f64, Spun)> {
+    pub(super) async fn sale(
+        &self,
+        round: u32,
+        spin_rate: u32,
+    ) -> anyhow::Result<(f64, FaultyUnitCalls)> {
         let event_id = create(&self.api, &self.event.copy(&self.map, round, true)).await?;
-        let offer = Offer {
+        let offer = EventOnSale {
             event_id,
             limit: self.event.max_seats_per_buyer,
             map: SeatMap::read(&self.api, event_id).await?,
@@ -210,7 +214,7 @@ impl<'a> Phases<'a> {
             self.entity_beside(event_id)?,
             Target::new(self.api.gateways())?,
         );
-        let ending = tokio_util::sync::CancellationToken::new();
+        let stop = tokio_util::sync::CancellationToken::new();
         let mut spinners = JoinSet::new();
         for number in (0..SPIN_CONNECTIONS).filter(|_| spin_rate > 0) {
             let socket = Socket::open(target.authority(number as usize), random_uuid()?).await?;
@@ -219,7 +223,7 @@ impl<'a> Phases<'a> {
                 (Instant::now() + interval * number / SPIN_CONNECTIONS).into(),
                 interval,
             );
-            spinners.spawn(spin(socket, entity.clone(), ticks, ending.clone()));
+            spinners.spawn(spin(socket, entity.clone(), ticks, stop.clone()));
         }
         let (recorder, _) = onsale::run(
             self.context.output,
@@ -227,10 +231,10 @@ impl<'a> Phases<'a> {
             offer,
         )
         .await?;
-        ending.cancel();
-        let mut total = Spun::default();
+        stop.cancel();
+        let mut total = FaultyUnitCalls::default();
         for spun in spinners.join_all().await {
-            let Spun { ran, refused } = spun?;
+            let FaultyUnitCalls { ran, refused } = spun?;
             (total.ran, total.refused) = (total.ran + ran, total.refused + refused);
         }
         ensure!(spin_rate == 0 || total.ran > 0, "the faulty unit never ran");
@@ -262,7 +266,7 @@ fn successes(figures: &Figures) -> anyhow::Result<u64> {
 }
 
 #[derive(serde::Deserialize)]
-struct Counted {
+struct CounterReply {
     value: u64,
 }
 
@@ -279,20 +283,20 @@ async fn spin(
     mut socket: Socket,
     entity: String,
     mut ticks: tokio::time::Interval,
-    ending: tokio_util::sync::CancellationToken,
-) -> anyhow::Result<Spun> {
+    stop: tokio_util::sync::CancellationToken,
+) -> anyhow::Result<FaultyUnitCalls> {
     let data = json!({"entity": entity, "name": "spin"}).to_string();
-    let (mut spun, mut id) = (Spun::default(), 0);
+    let (mut spun, mut id) = (FaultyUnitCalls::default(), 0);
     loop {
         tokio::select! {
-            () = ending.cancelled() => return Ok(spun),
+            () = stop.cancelled() => return Ok(spun),
             _ = ticks.tick() => {
                 id += 1;
                 socket.send(Request::Call { name: "unit_command", data: &data }.write(id).into()).await?;
             }
             text = socket.receive() => match read(&text?) {
                 Incoming::Refused { code: Code::Overloaded, .. } => spun.refused += 1,
-                Incoming::Refused { code: Code::RateLimited, .. } => anyhow::bail!("a gateway's rate limit is in the way"),
+                Incoming::Refused { code: Code::RateLimited, .. } => anyhow::bail!("a gateway rate-limited the calls: lower --faulty-rate"),
                 _ => spun.ran += 1,
             },
         }

@@ -23,7 +23,7 @@ const THINKING_MS_MAX: u64 = 400;
 const MAXIMUM_STEPS_MAX: u64 = 8;
 /// How long a transfer, a deposit or a payment may take.
 const MONEY_WAIT: Duration = Duration::from_secs(60);
-const LOOK_PAUSE: Duration = Duration::from_millis(100);
+const POLL_PAUSE: Duration = Duration::from_millis(100);
 
 /// A lot that is bid for.
 #[derive(Debug)]
@@ -43,12 +43,12 @@ impl Floor {
         Self(Mutex::new(Some(Vec::new())))
     }
 
-    fn wanted(&self) -> MutexGuard<'_, Option<Vec<OpenLot>>> {
+    fn open_lots(&self) -> MutexGuard<'_, Option<Vec<OpenLot>>> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     pub(super) fn offer(&self, lot: u32, until: Instant) {
-        if let Some(all) = &mut *self.wanted() {
+        if let Some(all) = &mut *self.open_lots() {
             all.push(OpenLot {
                 lot,
                 until,
@@ -58,14 +58,14 @@ impl Floor {
     }
 
     pub(super) fn close(&self) {
-        *self.wanted() = None;
+        *self.open_lots() = None;
     }
 
     /// A lot, every other time the newest, and an amount for it.
     fn choose(&self, random: &mut Sequence) -> Option<(u32, u64)> {
-        let mut all = self.wanted();
+        let mut all = self.open_lots();
         let all = all.as_mut()?;
-        all.retain(|wanted| wanted.until > Instant::now());
+        all.retain(|lot| lot.until > Instant::now());
         let newest = all.len().checked_sub(1)?;
         let place = match random.below(2) {
             0 => newest,
@@ -116,7 +116,7 @@ pub(super) struct Paid {
 }
 
 /// A bidder, with the replies to their bids.
-pub(super) struct Person {
+pub(super) struct SimulatedBidder {
     bidder: Bidder,
     random: Sequence,
     pub(super) accepted: Vec<Accepted>,
@@ -166,24 +166,26 @@ async fn wallet(api: &Api) -> anyhow::Result<(i64, i64)> {
 }
 
 /// Polls until the condition holds. Returns `false` after [`MONEY_WAIT`].
-async fn comes_true(mut look: impl AsyncFnMut() -> anyhow::Result<bool>) -> anyhow::Result<bool> {
+async fn poll_until(
+    mut condition: impl AsyncFnMut() -> anyhow::Result<bool>,
+) -> anyhow::Result<bool> {
     let until = Instant::now() + MONEY_WAIT;
     while Instant::now() < until {
-        if look().await? {
+        if condition().await? {
             return Ok(true);
         }
-        tokio::time::sleep(LOOK_PAUSE).await;
+        tokio::time::sleep(POLL_PAUSE).await;
     }
     Ok(false)
 }
 
-impl Person {
+impl SimulatedBidder {
     /// Funds the user's wallet from the host's, and registers with a deposit.
     pub(super) async fn arrive(api: &Api, sale: &Sale<'_>, user: Uuid) -> anyhow::Result<Self> {
         let transfer = json!({"to": user, "money": euros(WALLET_MINOR)});
         let _: Value = api.post("/v1/wallets/transfer", &transfer, None).await?;
-        let own = api.as_user(user);
-        let has_money = comes_true(async || Ok(wallet(&own).await?.0 > 0)).await?;
+        let user_api = api.as_user(user);
+        let has_money = poll_until(async || Ok(wallet(&user_api).await?.0 > 0)).await?;
         ensure!(has_money, "a bidder's money does not arrive");
         let mut person = Self {
             bidder: sale.register(user).await?,
@@ -191,7 +193,8 @@ impl Person {
             accepted: Vec::new(),
             refused: 0,
         };
-        let is_held = comes_true(async || Ok(person.own().await?.paddle.deposit == "in_wallet"));
+        let is_held =
+            poll_until(async || Ok(person.account().await?.paddle.deposit == "in_wallet"));
         ensure!(
             is_held.await?,
             "a bidder's wallet does not hold the deposit"
@@ -230,7 +233,7 @@ impl Person {
         Ok(Some(now.leader == Some(paddle)))
     }
 
-    async fn own(&mut self) -> anyhow::Result<BidderAccount> {
+    async fn account(&mut self) -> anyhow::Result<BidderAccount> {
         let query = json!({"sale_id": self.bidder.sale_id});
         Ok(self.bidder.client.call("my_sale", &query).await?)
     }
@@ -239,7 +242,7 @@ impl Person {
     pub(super) async fn bid(&mut self, floor: &Floor) -> anyhow::Result<()> {
         // A leader's new maximum is no step, so the model could not place it among the bids.
         let mut may_lead = BTreeSet::new();
-        while floor.wanted().is_some() {
+        while floor.open_lots().is_some() {
             tokio::time::sleep(Duration::from_millis(self.random.below(THINKING_MS_MAX))).await;
             let Some((lot, mut minor)) = floor.choose(&mut self.random) else {
                 continue;
@@ -278,26 +281,26 @@ impl Person {
     }
 
     /// Pays the bidder's invoice, if there is one, and waits until the deposit is returned or applied, at most [`MONEY_WAIT`].
-    pub(super) async fn pay(&mut self, sale: &Sale<'_>, own: &Api) -> anyhow::Result<Paid> {
+    pub(super) async fn pay(&mut self, sale: &Sale<'_>, user_api: &Api) -> anyhow::Result<Paid> {
         let mut is_paying = false;
-        comes_true(async || {
-            let BidderAccount { paddle, invoices } = self.own().await?;
+        poll_until(async || {
+            let BidderAccount { paddle, invoices } = self.account().await?;
             let open = invoices.iter().find(|invoice| invoice.state == "open");
             if let Some(invoice) = open.filter(|_| !is_paying) {
                 is_paying = true;
                 self.pay_invoice(sale, invoice).await?;
             }
             let is_released = matches!(paddle.deposit.as_str(), "returned" | "applied");
-            Ok(open.is_none() && is_released && wallet(own).await?.1 == 0)
+            Ok(open.is_none() && is_released && wallet(user_api).await?.1 == 0)
         })
         .await?;
         let mut invoices = Vec::new();
-        for invoice in self.own().await?.invoices {
+        for invoice in self.account().await?.invoices {
             if let Some(paid_with) = invoice.paid_with {
                 invoices.push((invoice.total.minor()?, paid_with));
             }
         }
-        let (available, held) = wallet(own).await?;
+        let (available, held) = wallet(user_api).await?;
         Ok(Paid {
             invoices,
             available,

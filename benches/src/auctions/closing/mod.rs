@@ -26,22 +26,22 @@ use crate::api::{Api, random_uuid};
 use crate::auctions::history::{grid, steps_of};
 use crate::auctions::lots::{LAST_LOT, Sale, euros};
 use crate::context::Context;
-use crate::harness::fault::{kill_until_back, leader_of};
+use crate::harness::fault::{kill_and_await_recovery, leader_of};
 use crate::output::{Output, grouped};
 use crate::payments::top_up;
 use crate::rolling::{BACK_WAIT, await_whole};
 use crate::sequence::Sequence;
 use accounts::Expected;
-use bidders::{DEPOSIT_MINOR, Floor, Method, Paid, Person, WALLET_MINOR};
-use model::{EXTENSION_MS, GOES_ON_MS, judge};
+use bidders::{DEPOSIT_MINOR, Floor, Method, Paid, SimulatedBidder, WALLET_MINOR};
+use model::{EXTENSION_MS, OUTAGE_EXTENSION_MS, judge};
 
 /// From adding a lot to its planned end.
 const LOT_TIME: Duration = Duration::from_secs(2);
 /// Bidding continues this long after a lot's planned end, into the last seconds of its outage extension.
-const BIDDING_ON: Duration = Duration::from_millis(GOES_ON_MS as u64 + 3_000);
+const BIDDING_OVERTIME: Duration = Duration::from_millis(OUTAGE_EXTENSION_MS as u64 + 3_000);
 /// How long the lots may take to end after the last kill.
 const END_WAIT: Duration = Duration::from_secs(180);
-const LOOK_PAUSE: Duration = Duration::from_millis(250);
+const POLL_PAUSE: Duration = Duration::from_millis(250);
 /// The winning bid on an uncontested lot, in cents. It exceeds the deposit.
 const UNCONTESTED_MINOR: u64 = 12_345;
 /// The most violations that are reported.
@@ -58,7 +58,7 @@ pub(crate) struct ClosingPlan {
 
 /// The result of a run.
 #[derive(Debug, Serialize)]
-pub(crate) struct Closed {
+pub(crate) struct ClosingReport {
     pub(crate) ok: bool,
     sale_id: Uuid,
     /// For each kill, the time left until its lot's end as scheduled at that moment.
@@ -79,29 +79,35 @@ pub(crate) struct Closed {
     wrong: Vec<String>,
 }
 
-/// Adds a lot that gets bids until `on` after its planned end. Returns its number and that end.
+/// Adds a lot that gets bids until `overtime` after its planned end. Returns its number and that end.
 async fn add_lot(
     sale: &mut Sale<'_>,
     floor: &Floor,
-    on: Duration,
+    overtime: Duration,
 ) -> anyhow::Result<(u32, Instant)> {
     let end = Instant::now() + LOT_TIME;
     let lot = sale.add(&[Timestamp::now() + LOT_TIME]).await?;
-    floor.offer(lot, end + on);
+    floor.offer(lot, end + overtime);
     Ok((lot, end))
 }
 
 async fn await_ends(sale: &Sale<'_>) -> anyhow::Result<()> {
     let until = Instant::now() + END_WAIT;
-    while !sale.look().await?.1.is_empty() {
-        ensure!(Instant::now() < until, "the lots do not end");
-        tokio::time::sleep(LOOK_PAUSE).await;
+    while !sale.progress().await?.1.is_empty() {
+        ensure!(
+            Instant::now() < until,
+            "timed out waiting for the lots to end"
+        );
+        tokio::time::sleep(POLL_PAUSE).await;
     }
     Ok(())
 }
 
 /// Sells an uncontested lot to one bidder of each payment method, so that even a short run uses all methods.
-async fn sell_uncontested(sale: &mut Sale<'_>, people: &mut [Person]) -> anyhow::Result<()> {
+async fn sell_uncontested(
+    sale: &mut Sale<'_>,
+    people: &mut [SimulatedBidder],
+) -> anyhow::Result<()> {
     for method in Method::ALL {
         if let Some(person) = people.iter_mut().find(|person| person.method() == method) {
             let lot = sale.add(&[Timestamp::now() + LOT_TIME]).await?;
@@ -112,7 +118,7 @@ async fn sell_uncontested(sale: &mut Sale<'_>, people: &mut [Person]) -> anyhow:
 }
 
 /// Compares a bidder's invoice and wallet with the calculation, and returns the differences.
-fn check_bidder(person: &Person, paid: &Paid, expected: &Expected) -> Vec<String> {
+fn check_bidder(person: &SimulatedBidder, paid: &Paid, expected: &Expected) -> Vec<String> {
     let (paddle, mut wrong) = (person.paddle(), Vec::new());
     let total = expected.totals.get(&paddle).copied();
     let totals: Vec<_> = paid
@@ -137,7 +143,7 @@ fn check_bidder(person: &Person, paid: &Paid, expected: &Expected) -> Vec<String
 }
 
 /// Performs the kills. Returns each kill's lot, and its time in ms since the Unix epoch.
-async fn strike(
+async fn kill_leaders(
     (context, api): (&Context, &Api),
     plan: ClosingPlan,
     sale: &mut Sale<'_>,
@@ -150,13 +156,13 @@ async fn strike(
     let bar = context.output.bar(plan.kills.into(), "kills");
     let mut kills = Vec::new();
     for _ in 0..plan.kills {
-        let (lot, end) = add_lot(sale, floor, BIDDING_ON).await?;
+        let (lot, end) = add_lot(sale, floor, BIDDING_OVERTIME).await?;
         // Leadership returns to a restarted node, so the leader is looked up as late as possible.
         let before = Duration::from_millis(300 + random.below(700));
         tokio::time::sleep_until((end - before).into()).await;
         let leader = leader_of(api, partitions, sale.id).await?;
         kills.push((lot, Timestamp::now().as_millisecond()));
-        kill_until_back(&context.data_dir, api, leader).await?;
+        kill_and_await_recovery(&context.data_dir, api, leader).await?;
         bar.inc(1);
     }
     bar.finish_and_clear();
@@ -168,7 +174,7 @@ async fn strike(
 }
 
 /// Runs the sale, and checks its steps and its money.
-pub(crate) async fn run(context: &Context, plan: ClosingPlan) -> anyhow::Result<Closed> {
+pub(crate) async fn run(context: &Context, plan: ClosingPlan) -> anyhow::Result<ClosingReport> {
     let api = &context.api()?;
     top_up(
         api,
@@ -183,15 +189,22 @@ pub(crate) async fn run(context: &Context, plan: ClosingPlan) -> anyhow::Result<
     accounts::add_consignors(&sale).await?;
     let users = (0..plan.bidders).map(|_| random_uuid());
     let users = users.collect::<anyhow::Result<Vec<Uuid>>>()?;
-    let mut people =
-        try_join_all(users.iter().map(|user| Person::arrive(api, &sale, *user))).await?;
+    let mut people = try_join_all(
+        users
+            .iter()
+            .map(|user| SimulatedBidder::arrive(api, &sale, *user)),
+    )
+    .await?;
 
     await_whole(api, BACK_WAIT).await?;
     sell_uncontested(&mut sale, &mut people).await?;
     let floor = Floor::new();
     let bidding = try_join_all(people.iter_mut().map(|person| person.bid(&floor)));
-    let (kills, _) = tokio::try_join!(strike((context, api), plan, &mut sale, &floor), bidding)?;
-    for lot in sale.look().await?.1.into_iter().chain([LAST_LOT]) {
+    let (kills, _) = tokio::try_join!(
+        kill_leaders((context, api), plan, &mut sale, &floor),
+        bidding
+    )?;
+    for lot in sale.progress().await?.1.into_iter().chain([LAST_LOT]) {
         sale.withdraw(lot).await?;
     }
     let paying = people.iter_mut().zip(&users);
@@ -207,20 +220,22 @@ pub(crate) async fn run(context: &Context, plan: ClosingPlan) -> anyhow::Result<
         .flat_map(|person| person.accepted.clone())
         .collect();
     let times: Vec<i64> = kills.iter().map(|(_, at)| *at).collect();
-    let mut judged = judge(&steps, &accepted, &times);
-    let expected = Expected::new(&judged.sold);
+    let mut verdict = judge(&steps, &accepted, &times);
+    let expected = Expected::new(&verdict.sold);
     let mut invoices_paid = BTreeMap::new();
     for (person, paid) in people.iter().zip(&paid) {
-        judged.wrong.extend(check_bidder(person, paid, &expected));
+        verdict.wrong.extend(check_bidder(person, paid, &expected));
         for (_, paid_with) in &paid.invoices {
             *invoices_paid.entry(paid_with.clone()).or_default() += 1;
         }
     }
-    judged.wrong.extend(expected.differences(&sale).await?);
-    let (verified, verdict) = grid(context, &["verify"]).await?;
-    judged.wrong.truncate(EXAMPLES_MAX);
+    verdict.wrong.extend(expected.differences(&sale).await?);
+    let (verified, verify_output) = grid(context, &["verify"]).await?;
+    verdict.wrong.truncate(EXAMPLES_MAX);
     if !verified {
-        judged.wrong.push(format!("`grid verify` says: {verdict}"));
+        verdict
+            .wrong
+            .push(format!("`grid verify` failed: {verify_output}"));
     }
     let before_end = |&(lot, at): &(u32, i64)| {
         let then = steps
@@ -230,8 +245,8 @@ pub(crate) async fn run(context: &Context, plan: ClosingPlan) -> anyhow::Result<
     };
     let before_end: Vec<i64> = kills.iter().map(before_end).collect();
     let deposits_held = paid.iter().filter(|paid| paid.held != 0).count();
-    Ok(Closed {
-        ok: judged.wrong.is_empty() && judged.lost_bids + deposits_held == 0,
+    Ok(ClosingReport {
+        ok: verdict.wrong.is_empty() && verdict.lost_bids + deposits_held == 0,
         sale_id: sale.id,
         kills_in_last_second: before_end
             .iter()
@@ -240,21 +255,24 @@ pub(crate) async fn run(context: &Context, plan: ClosingPlan) -> anyhow::Result<
         kills_before_end_ms: before_end,
         accepted_bids: accepted.len(),
         refused_bids: people.iter().map(|person| person.refused).sum(),
-        lost_bids: judged.lost_bids,
-        lots_sold: judged.sold.len(),
-        late_ends: judged.late_ends,
+        lost_bids: verdict.lost_bids,
+        lots_sold: verdict.sold.len(),
+        late_ends: verdict.late_ends,
         invoices_paid,
         consignors_paid,
         deposits_held,
         verified,
-        wrong: judged.wrong,
+        wrong: verdict.wrong,
     })
 }
 
-impl Closed {
+impl ClosingReport {
     pub(crate) fn print(&self, output: Output) -> anyhow::Result<()> {
         output.result(self, || {
-            let wrong = self.wrong.iter().map(|what| format!("WRONG {what}\n"));
+            let wrong = self
+                .wrong
+                .iter()
+                .map(|violation| format!("WRONG {violation}\n"));
             let paid = self
                 .invoices_paid
                 .iter()
@@ -262,7 +280,7 @@ impl Closed {
             format!(
                 "sale {}: its leader was killed {} times, {} of them in the last second of a lot\n\
                  {} bids accepted, {} of them lost; {} refused\n\
-                 {} lots sold; {} ends came late, and went on\n\
+                 {} lots sold; {} extensions after an outage\n\
                  invoices paid: {}; {} consignors paid\n\
                  {} deposits are still held; `grid verify` {}\n{}{}",
                 self.sale_id,
@@ -281,7 +299,7 @@ impl Closed {
                 if self.ok {
                     "every lot ended by its rule"
                 } else {
-                    "NOT as it should be"
+                    "a check FAILS"
                 },
             )
         })

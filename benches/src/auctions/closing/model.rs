@@ -9,13 +9,13 @@ use crate::auctions::lots::STEP_MINOR;
 /// A lot ends no sooner than this after its last bid, in ms. While bids come it is therefore always in its last second.
 pub(super) const EXTENSION_MS: i64 = 1_000;
 /// The grid checks a lot at these times before its end, in ms. Checks that are already past when the end is set are skipped.
-const LOOKS_MS: [i64; 3] = [1_000, 500, 0];
+const CHECKS_MS: [i64; 3] = [1_000, 500, 0];
 /// The longest time from recording a kill until the node is dead, in ms.
 const DYING_MS: i64 = 50;
 /// A check that is delayed by more than this, in ms, indicates an outage.
 const LATE_MS: i64 = 500;
 /// After such an outage, the lot is extended by this long, in ms.
-pub(super) const GOES_ON_MS: i64 = 30_000;
+pub(super) const OUTAGE_EXTENSION_MS: i64 = 30_000;
 /// The most outage extensions of one lot.
 const LATE_MAX: u32 = 10;
 
@@ -35,19 +35,19 @@ struct Lot {
     /// The leading bid, and the price.
     lead: Option<(Accepted, u64)>,
     ends_at: i64,
-    first_look: i64,
+    first_check: i64,
     late: u32,
     is_over: bool,
 }
 
 impl Lot {
     fn set_end(&mut self, ends_at: i64, now: i64) {
-        let mut looks = LOOKS_MS.into_iter().map(|before| ends_at - before);
-        self.first_look = looks.find(|look| *look > now).unwrap_or(ends_at);
+        let mut checks = CHECKS_MS.into_iter().map(|before| ends_at - before);
+        self.first_check = checks.find(|check| *check > now).unwrap_or(ends_at);
         self.ends_at = ends_at;
     }
 
-    fn take(&mut self, new: Accepted) {
+    fn apply_bid(&mut self, new: Accepted) {
         let (leader, next) = match self.lead {
             None => (new, 0),
             Some((held, _)) if held.minor >= new.minor => (held, new.minor),
@@ -73,42 +73,38 @@ pub(super) struct Verdict {
 
 /// Checks all steps of a sale whose leader was killed at the times in `kills`.
 pub(super) fn judge(steps: &[Step], accepted: &[Accepted], kills: &[i64]) -> Verdict {
-    let mut judged = Verdict::default();
-    let mut left: BTreeMap<u64, Accepted> = accepted.iter().map(|bid| (bid.step, *bid)).collect();
-    let same_step = accepted.len() - left.len();
+    let mut verdict = Verdict::default();
+    let mut unmatched: BTreeMap<u64, Accepted> =
+        accepted.iter().map(|bid| (bid.step, *bid)).collect();
+    let same_step = accepted.len() - unmatched.len();
     let mut lots: BTreeMap<u32, Lot> = BTreeMap::new();
     let mut last_bid_at = 0;
-    for (
-        number,
-        Step {
-            timestamp: at,
-            data,
-        },
-    ) in (1..).zip(steps)
-    {
+    for (number, step) in (1..).zip(steps) {
+        let (at, data) = (&step.timestamp, &step.data);
         let (now, lot) = (&data.now, lots.entry(data.now.lot).or_default());
         let mut require = |holds: bool, otherwise: &str| {
             if !holds {
-                judged
+                verdict
                     .wrong
                     .push(format!("step {}, lot {}: {otherwise}", now.step, now.lot));
             }
         };
-        require(now.step == number, "steps are not counted without gaps");
-        let may_go_on = lot.late < LATE_MAX;
+        require(now.step == number, "the step numbers have a gap");
+        let may_extend = lot.late < LATE_MAX;
         if data.event != "withdrawn" {
-            require(!lot.is_over, "it had ended");
+            require(!lot.is_over, "the lot had already ended");
         }
         match data.event.as_str() {
             "added" => lot.set_end(now.ends_at, *at),
             "bid" => {
-                let is_it = |bid: &Accepted| (bid.lot, Some(bid.paddle)) == (now.lot, data.paddle);
-                let bid = left.get(&now.step).copied().filter(is_it);
-                require(bid.is_some(), "nobody was told that this bid was taken");
+                let is_this_bid =
+                    |bid: &Accepted| (bid.lot, Some(bid.paddle)) == (now.lot, data.paddle);
+                let bid = unmatched.get(&now.step).copied().filter(is_this_bid);
+                require(bid.is_some(), "no reply acknowledged this bid");
                 require(*at < lot.ends_at, "a bid was taken after the end");
                 if let Some(bid) = bid {
-                    left.remove(&now.step);
-                    lot.take(bid);
+                    unmatched.remove(&now.step);
+                    lot.apply_bid(bid);
                 }
                 if lot.ends_at < at + EXTENSION_MS {
                     lot.set_end(at + EXTENSION_MS, *at);
@@ -116,38 +112,44 @@ pub(super) fn judge(steps: &[Step], accepted: &[Accepted], kills: &[i64]) -> Ver
                 last_bid_at = *at;
             }
             "ended_late" => {
-                let is_late = at - lot.first_look > LATE_MS;
+                let is_late = at - lot.first_check > LATE_MS;
                 require(
-                    may_go_on && is_late,
-                    "it goes on though every look was on time",
+                    may_extend && is_late,
+                    "the lot was extended though every check was on time",
                 );
-                lot.set_end(at + GOES_ON_MS, *at);
+                lot.set_end(at + OUTAGE_EXTENSION_MS, *at);
                 lot.late += 1;
-                judged.late_ends += 1;
+                verdict.late_ends += 1;
             }
             "ended" => {
-                require(*at >= lot.ends_at, "it ended too soon");
+                require(*at >= lot.ends_at, "the lot ended too soon");
                 let is_late = at - lot.ends_at > LATE_MS;
-                require(!(may_go_on && is_late), "it ended though its end was late");
+                require(
+                    !(may_extend && is_late),
+                    "the lot ended though its end was late",
+                );
                 let last_second = (lot.ends_at - EXTENSION_MS).max(last_bid_at)..lot.ends_at;
-                let was_shut = kills
+                let had_outage = kills
                     .iter()
                     .any(|kill| last_second.contains(&(kill + DYING_MS)));
                 require(
-                    !(may_go_on && was_shut),
-                    "it ended though nobody could bid since a kill in its last second",
+                    !(may_extend && had_outage),
+                    "the lot ended though a kill prevented bids in its last second",
                 );
                 let state = if lot.lead.is_some() { "sold" } else { "passed" };
-                require(now.state == state, "it is not sold as its bids say");
+                require(
+                    now.state == state,
+                    "the lot's final state does not match its bids",
+                );
                 let sold = lot.lead.map(|(bid, price)| (now.lot, (bid.paddle, price)));
-                judged.sold.extend(sold);
+                verdict.sold.extend(sold);
                 lot.is_over = true;
             }
             "withdrawn" => {
-                judged.sold.remove(&now.lot);
+                verdict.sold.remove(&now.lot);
                 (lot.is_over, lot.ends_at) = (true, now.ends_at);
             }
-            _ => require(false, "nobody has asked for this"),
+            _ => require(false, "the step has an unexpected event"),
         }
         let price = now.price.as_ref().and_then(|price| price.minor().ok());
         let lead = lot
@@ -163,11 +165,11 @@ pub(super) fn judge(steps: &[Step], accepted: &[Accepted], kills: &[i64]) -> Ver
         );
     }
     let open = lots.iter().filter(|(_, lot)| !lot.is_over);
-    judged
+    verdict
         .wrong
         .extend(open.map(|(number, _)| format!("lot {number} never ended")));
-    judged.lost_bids = left.len() + same_step;
-    judged
+    verdict.lost_bids = unmatched.len() + same_step;
+    verdict
 }
 
 #[cfg(test)]
@@ -199,7 +201,7 @@ mod tests {
         }
     }
 
-    fn judged(lines: &[Line], more: &[Accepted], kills: &[i64]) -> Verdict {
+    fn verdict(lines: &[Line], more: &[Accepted], kills: &[i64]) -> Verdict {
         let step = |(step, &(at, event, paddle, lead, end)): (u64, &Line)| {
             let now = json!({
                 "lot": 2, "step": step, "state": if event == "ended" { "sold" } else { "open" },
@@ -219,21 +221,21 @@ mod tests {
     }
 
     #[test]
-    fn steps_by_the_rules_pass_and_each_other_one_is_found() {
-        let right = judged(&LINES, &[], &[2_600]);
+    fn the_model_accepts_valid_steps_and_reports_each_violation() {
+        let right = verdict(&LINES, &[], &[2_600]);
         assert_eq!(
             (right.wrong, right.lost_bids, right.late_ends),
             (vec![], 0, 1)
         );
         assert_eq!(right.sold, BTreeMap::from([(2, (1, 6))]));
         for step in [3, 4] {
-            assert_eq!(judged(&LINES, &[bid(step, 2, 5, false)], &[]).lost_bids, 1);
+            assert_eq!(verdict(&LINES, &[bid(step, 2, 5, false)], &[]).lost_bids, 1);
         }
         let broken: [(usize, Line, &str); 6] = [
             (
                 3,
                 (3_700, "ended", None, Some((1, 6)), 3_500),
-                "nobody could bid",
+                "a kill prevented bids",
             ),
             (
                 2,
@@ -260,7 +262,7 @@ mod tests {
         for (place, line, found) in broken {
             let mut lines = LINES;
             lines[place] = line;
-            let wrong = judged(&lines, &[], &[2_600]).wrong;
+            let wrong = verdict(&lines, &[], &[2_600]).wrong;
             assert!(wrong[0].contains(found), "{wrong:?}");
         }
     }

@@ -27,7 +27,7 @@ use crate::auctions::history::{grid, steps_of};
 use crate::auctions::lots::{LAST_LOT, Sale};
 use crate::auctions::watch::audience::{Audience, SendTimes};
 use crate::context::Context;
-use crate::harness::fault::{kill_until_back, leader_of};
+use crate::harness::fault::{kill_and_await_recovery, leader_of};
 use crate::harness::machine::Machine;
 use crate::rolling::{BACK_WAIT, await_whole};
 use model::{Action, GRACE_MS, Lead, judge};
@@ -63,7 +63,7 @@ struct LiveSale<'a> {
 impl<'a> LiveSale<'a> {
     async fn open(context: &'a Context, api: &'a Api, watchers: usize) -> anyhow::Result<Self> {
         let sale = Sale::open_with(api, json!({"grace_ms": GRACE_MS}), |_| None).await?;
-        let start = (sale.id, sale.look().await?.0);
+        let start = (sale.id, sale.progress().await?.0);
         let watchers = Audience::connect(api.gateways(), start, watchers).await?;
         // The worst case for a clerk, whose user ID can sort anywhere.
         let consoles = watchers.connect_last_in_line().await?;
@@ -90,7 +90,7 @@ impl<'a> LiveSale<'a> {
                 .await?;
             // A poll of the watchers' process would delay the hammer's arrival.
             sleep(plan.pace).await;
-            let (step, _) = self.sale.look().await?;
+            let (step, _) = self.sale.progress().await?;
             self.watchers.catch_up(step).await?;
             self.consoles.catch_up(step).await?;
             let bare = match &mut bare {
@@ -143,7 +143,7 @@ impl<'a> LiveSale<'a> {
                 return Ok(None);
             }
             let at = Timestamp::now().as_millisecond();
-            kill_until_back(&context.data_dir, api, leader).await?;
+            kill_and_await_recovery(&context.data_dir, api, leader).await?;
             anyhow::Ok(Some((lot, at)))
         };
         let times = (hammer_from.max(start), Some(start));
@@ -229,7 +229,7 @@ pub(crate) async fn run(context: &Context, plan: LivePlan) -> anyhow::Result<Liv
     );
     let (is_verified, verify_output) = grid(context, &["verify"]).await?;
     // Counted last, so that a late duplicate is included.
-    let (step, _) = live.sale.look().await?;
+    let (step, _) = live.sale.progress().await?;
     let watchers = live.watchers.catch_up(step).await?;
     let consoles = live.consoles.catch_up(step).await?;
     let to_hammer = |(lot, at): &(u32, i64)| Some(verdict.hammers.get(lot)? - at);

@@ -272,9 +272,9 @@ mod tests {
         (Action::Sell, ONLINE),
     ];
 
-    fn failed_after(doctor: impl FnOnce(&mut Record)) -> Vec<&'static str> {
+    fn failed_after(corrupt: impl FnOnce(&mut Record)) -> Vec<&'static str> {
         let mut record = Record::of(&SCRIPT);
-        doctor(&mut record);
+        corrupt(&mut record);
         record.failed_checks()
     }
 

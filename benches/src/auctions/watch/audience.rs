@@ -8,11 +8,11 @@ use jiff::Timestamp;
 use serde::Serialize;
 use uuid::Uuid;
 
-use super::baselines::Rival;
+use super::baselines::Baseline;
 use super::report::{Latency, latency_ms};
-use super::watchers::{Arrivals, Greeting, WatcherStats, addresses_of};
-use super::worker_pool::Crew;
-use super::{WatchPlan, arrived};
+use super::watchers::{Arrivals, Handshake, WatcherStats, addresses_of};
+use super::worker_pool::WorkerPool;
+use super::{WatchPlan, await_deliveries};
 
 /// The interval for polling whether all watchers have the latest step.
 const POLL_PAUSE: Duration = Duration::from_millis(50);
@@ -23,11 +23,11 @@ pub(crate) type SendTimes = BTreeMap<u64, u64>;
 /// Subscribers of a sale, spread over the gateways. They resume from their cursors when a gateway dies.
 pub(crate) struct Audience {
     plan: WatchPlan,
-    crew: Crew,
+    workers: WorkerPool,
     sale_id: Uuid,
     /// The sale's step when they subscribed.
     first_step: u64,
-    seen: WatcherStats,
+    stats: WatcherStats,
 }
 
 /// The totals of the steps that an audience has received.
@@ -47,15 +47,15 @@ pub(crate) struct Delivery {
 }
 
 impl Delivery {
-    fn new(watchers: usize, steps: u64, seen: &WatcherStats) -> Self {
+    fn new(watchers: usize, steps: u64, stats: &WatcherStats) -> Self {
         Self {
             watchers,
             expected: steps * watchers as u64,
-            delivered: seen.delivered,
-            missed: seen.missed,
-            doubled: seen.doubled,
-            snapshots: seen.snapshots,
-            resumed: seen.replayed,
+            delivered: stats.delivered,
+            missed: stats.missed,
+            doubled: stats.doubled,
+            snapshots: stats.snapshots,
+            resumed: stats.replayed,
         }
     }
 
@@ -97,8 +97,9 @@ impl Audience {
 
     async fn open(plan: WatchPlan, (sale_id, first_step): (Uuid, u64)) -> anyhow::Result<Self> {
         let watchers = plan.watchers;
-        let mut crew = plan.crew(&plan.addresses()?, (Greeting::Saleroom, sale_id), 0)?;
-        let opened = crew.connect().await?;
+        let mut workers =
+            plan.start_workers(&plan.addresses()?, (Handshake::Saleroom, sale_id), 0)?;
+        let opened = workers.connect().await?;
         anyhow::ensure!(
             opened.connected == watchers,
             "only {} of {watchers} watchers can connect; check `ulimit -n`: {:?}",
@@ -107,32 +108,32 @@ impl Audience {
         );
         Ok(Self {
             plan,
-            crew,
+            workers,
             sale_id,
             first_step,
-            seen: WatcherStats::default(),
+            stats: WatcherStats::default(),
         })
     }
 
     /// Waits until every watcher has the sale's steps up to `last_step`, or no more come.
     pub(crate) async fn catch_up(&mut self, last_step: u64) -> anyhow::Result<Delivery> {
         let (watchers, steps) = (self.plan.watchers, last_step - self.first_step);
-        self.seen.add(self.crew.report().await?);
-        let left = (steps * watchers as u64).saturating_sub(self.seen.delivered);
-        self.seen
-            .add(arrived(&mut self.crew, left, POLL_PAUSE).await?);
-        Ok(Delivery::new(watchers, steps, &self.seen))
+        self.stats.add(self.workers.report().await?);
+        let left = (steps * watchers as u64).saturating_sub(self.stats.delivered);
+        self.stats
+            .add(await_deliveries(&mut self.workers, left, POLL_PAUSE).await?);
+        Ok(Delivery::new(watchers, steps, &self.stats))
     }
 
     /// The delay of these steps, over all watchers.
     pub(crate) fn delay(&self, sent: &SendTimes) -> Latency {
-        latency_ms(&delays(self.seen.arrivals.iter(), sent))
+        latency_ms(&delays(self.stats.arrivals.iter(), sent))
     }
 
     /// The delay of these steps to their first watcher: the part that precedes the fan-out.
     pub(crate) fn first_delay(&self, sent: &SendTimes) -> Latency {
         let first = |step: &u64| {
-            let runs = self.seen.arrivals.iter().filter(|run| run.step == *step);
+            let runs = self.stats.arrivals.iter().filter(|run| run.step == *step);
             let first = runs.min_by_key(|run| run.at_ms)?;
             Some(Arrivals { count: 1, ..*first })
         };
@@ -142,9 +143,9 @@ impl Audience {
 
     /// Starts a bare write loop with as many sockets, and messages of the average size so far.
     pub(crate) async fn bare_loop(&self) -> anyhow::Result<BareLoop> {
-        let bytes = self.seen.bytes / self.seen.delivered.max(1);
+        let bytes = self.stats.bytes / self.stats.delivered.max(1);
         Ok(BareLoop {
-            rival: Rival::bare_to(&self.plan, (self.plan.watchers, bytes), 0).await?,
+            baseline: Baseline::bare_to(&self.plan, (self.plan.watchers, bytes), 0).await?,
             latencies: Vec::new(),
         })
     }
@@ -152,7 +153,7 @@ impl Audience {
 
 /// See [`Audience::bare_loop`].
 pub(crate) struct BareLoop {
-    rival: Rival,
+    baseline: Baseline,
     latencies: Vec<(u64, u64)>,
 }
 
@@ -160,8 +161,8 @@ impl BareLoop {
     /// Writes one message to every socket, and waits at least `pause` for its arrival.
     pub(crate) async fn write(&mut self, pause: Duration) -> anyhow::Result<()> {
         let now_ms = Timestamp::now().as_millisecond().cast_unsigned();
-        let (_, _, seen) = self.rival.hand_out(now_ms, 1, pause).await?;
-        self.latencies.extend(seen.latencies);
+        let (_, _, stats) = self.baseline.broadcast(now_ms, 1, pause).await?;
+        self.latencies.extend(stats.latencies);
         Ok(())
     }
 
@@ -175,9 +176,9 @@ mod tests {
     use super::*;
 
     fn delivery_of(steps: &[u64]) -> Delivery {
-        let (mut seen, mut last) = (WatcherStats::default(), None);
-        steps.iter().for_each(|step| seen.count(&mut last, *step));
-        Delivery::new(1, 3, &seen)
+        let (mut stats, mut last) = (WatcherStats::default(), None);
+        steps.iter().for_each(|step| stats.count(&mut last, *step));
+        Delivery::new(1, 3, &stats)
     }
 
     #[test]
@@ -201,7 +202,7 @@ mod tests {
 
     #[test]
     fn a_delay_counts_from_the_request_of_its_own_step() {
-        let mut seen = WatcherStats::default();
+        let mut stats = WatcherStats::default();
         for (step, at_us) in [
             (1, 10_100),
             (1, 10_900),
@@ -209,11 +210,11 @@ mod tests {
             (3, 12_000),
             (1, 30_000),
         ] {
-            seen.note_arrival(step, at_us);
+            stats.note_arrival(step, at_us);
         }
         let sent = SendTimes::from([(1, 1_000), (2, 9_000)]);
         assert_eq!(
-            delays(seen.arrivals.iter(), &sent),
+            delays(stats.arrivals.iter(), &sent),
             [(10_000, 2), (2_000, 1), (29_000, 1)]
         );
     }

@@ -49,7 +49,7 @@ pub(crate) fn run(sockets: usize, bytes: u16) -> anyhow::Result<()> {
         let line = line?;
         let mut words = line.split(' ').skip(1).map(str::parse::<u64>);
         let (Some(Ok(offset_ms)), Some(Ok(rounds))) = (words.next(), words.next()) else {
-            anyhow::bail!("an unknown order: {line}");
+            anyhow::bail!("unknown worker command: {line}");
         };
         for round in 0..rounds {
             number += 1;

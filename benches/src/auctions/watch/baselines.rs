@@ -17,9 +17,11 @@ use uuid::Uuid;
 
 use super::bare::{Listening, WriteAck};
 use super::report::{Cost, Latency, Phase, Rounds, Side, latency_ms};
-use super::watchers::{Greeting, WatcherStats};
-use super::worker_pool::{self, Crew};
-use super::{LOOK_PAUSE, Room, WATCHERS_PER_PROCESS_MAX, WatchPlan, arrived, usage};
+use super::watchers::{Handshake, WatcherStats};
+use super::worker_pool::{self, WorkerPool};
+use super::{
+    POLL_PAUSE, WATCHERS_PER_PROCESS_MAX, WatchPlan, WatchedAuction, await_deliveries, usage,
+};
 use crate::failure::Failure;
 use crate::harness::worker::Worker;
 use crate::output::Output;
@@ -33,46 +35,51 @@ const TURN_PAUSE: Duration = Duration::from_millis(50);
 #[derive(Clone, Debug)]
 pub(crate) struct Peer {
     name: String,
-    greeting: Greeting,
-    words: Vec<String>,
+    greeting: Handshake,
+    command_line: Vec<String>,
 }
 
 impl FromStr for Peer {
     type Err = Failure;
 
     fn from_str(text: &str) -> Result<Self, Failure> {
-        let wrong = || {
+        let usage_error = || {
             Failure::Usage(format!(
                 "{text}: a peer is given as uws=COMMAND or nats=COMMAND"
             ))
         };
-        let (name, command) = text.split_once('=').ok_or_else(wrong)?;
+        let (name, command) = text.split_once('=').ok_or_else(usage_error)?;
         let greeting = match name {
-            "uws" => Greeting::Websocket,
-            "nats" => Greeting::Nats,
-            _ => return Err(wrong()),
+            "uws" => Handshake::Websocket,
+            "nats" => Handshake::Nats,
+            _ => return Err(usage_error()),
         };
         Ok(Self {
             name: name.to_owned(),
             greeting,
-            words: command.split_whitespace().map(str::to_owned).collect(),
+            command_line: command.split_whitespace().map(str::to_owned).collect(),
         })
     }
 }
 
 /// A baseline server with its connected watchers.
-pub(super) struct Rival {
+pub(super) struct Baseline {
     name: String,
     writer: Worker,
-    crew: Crew,
+    workers: WorkerPool,
     pid: i32,
     sockets: usize,
 }
 
-impl Rival {
+impl Baseline {
     /// Starts the bare write loop, with as many sockets as one gateway has.
-    pub(super) async fn bare(room: &Room, plan: &WatchPlan) -> anyhow::Result<Self> {
-        Self::bare_to(plan, (sockets(room, plan), 0), room.publisher.epoch_ms()).await
+    pub(super) async fn bare(watched: &WatchedAuction, plan: &WatchPlan) -> anyhow::Result<Self> {
+        Self::bare_to(
+            plan,
+            (sockets(watched, plan), 0),
+            watched.publisher.epoch_ms(),
+        )
+        .await
     }
 
     /// Starts the bare write loop, with messages of at least `bytes`.
@@ -86,24 +93,23 @@ impl Rival {
             format!("--sockets={sockets}"),
             format!("--bytes={bytes}"),
         ])?;
-        let listening: Listening = writer.answer().await?;
-        let watchers = (sockets, Greeting::Nothing, epoch_ms);
-        let mut rival = Self::join("bare loop", writer, &listening, plan, watchers).await?;
+        let listening: Listening = writer.receive().await?;
+        let watchers = (sockets, Handshake::Nothing, epoch_ms);
+        let mut baseline = Self::join("bare loop", writer, &listening, plan, watchers).await?;
         // The writer has accepted all connections.
-        let _: Listening = rival.writer.answer().await?;
-        Ok(rival)
+        let _: Listening = baseline.writer.receive().await?;
+        Ok(baseline)
     }
 
-    async fn peer(peer: &Peer, room: &Room, plan: &WatchPlan) -> anyhow::Result<Self> {
-        let mut writer = worker_pool::start_other(&peer.words)?;
-        let listening: Listening = writer
-            .answer()
-            .await
-            .with_context(|| format!("{}: see what it says above", peer.name))?;
+    async fn peer(peer: &Peer, watched: &WatchedAuction, plan: &WatchPlan) -> anyhow::Result<Self> {
+        let mut writer = worker_pool::start_other(&peer.command_line)?;
+        let listening: Listening = writer.receive().await.with_context(|| {
+            format!("the peer {} did not start: see its output above", peer.name)
+        })?;
         let watchers = (
-            sockets(room, plan),
+            sockets(watched, plan),
             peer.greeting,
-            room.publisher.epoch_ms(),
+            watched.publisher.epoch_ms(),
         );
         Self::join(&peer.name, writer, &listening, plan, watchers).await
     }
@@ -113,15 +119,15 @@ impl Rival {
         writer: Worker,
         listening: &Listening,
         plan: &WatchPlan,
-        (sockets, greeting, epoch_ms): (usize, Greeting, u64),
+        (sockets, greeting, epoch_ms): (usize, Handshake, u64),
     ) -> anyhow::Result<Self> {
         let at = SocketAddr::from((Ipv4Addr::LOCALHOST, listening.port));
         let plan = WatchPlan {
             watchers: sockets,
             ..plan.clone()
         };
-        let mut crew = plan.crew(&[at], (greeting, Uuid::nil()), epoch_ms)?;
-        let opened = crew.connect().await?;
+        let mut workers = plan.start_workers(&[at], (greeting, Uuid::nil()), epoch_ms)?;
+        let opened = workers.connect().await?;
         anyhow::ensure!(
             opened.connected == sockets,
             "only {} of {sockets} sockets can be opened for {name}: {:?}",
@@ -131,7 +137,7 @@ impl Rival {
         Ok(Self {
             name: name.to_owned(),
             writer,
-            crew,
+            workers,
             pid: listening.pid,
             sockets,
         })
@@ -143,11 +149,11 @@ impl Rival {
         offset_ms: u64,
         rounds: u64,
     ) -> anyhow::Result<(Phase, Cost)> {
-        let (phase, cost, _) = self.hand_out(offset_ms, rounds, LOOK_PAUSE).await?;
+        let (phase, cost, _) = self.broadcast(offset_ms, rounds, POLL_PAUSE).await?;
         Ok((phase, cost))
     }
 
-    pub(super) async fn hand_out(
+    pub(super) async fn broadcast(
         &mut self,
         offset_ms: u64,
         rounds: u64,
@@ -155,42 +161,44 @@ impl Rival {
     ) -> anyhow::Result<(Phase, Cost, WatcherStats)> {
         let (before, _) = usage(&[self.pid])?;
         self.writer
-            .order(&format!("write {offset_ms} {rounds}"))
+            .send(&format!("write {offset_ms} {rounds}"))
             .await?;
-        let _: WriteAck = self.writer.answer().await?;
-        let seen = arrived(&mut self.crew, rounds * self.sockets as u64, pause).await?;
+        let _: WriteAck = self.writer.receive().await?;
+        let stats =
+            await_deliveries(&mut self.workers, rounds * self.sockets as u64, pause).await?;
         let (after, _) = usage(&[self.pid])?;
-        let cost = Cost::new(after.saturating_sub(before), seen.delivered);
-        Ok((Phase::of_span(&seen, rounds), cost, seen))
+        let cost = Cost::new(after.saturating_sub(before), stats.delivered);
+        Ok((Phase::of_span(&stats, rounds), cost, stats))
     }
 }
 
-fn sockets(room: &Room, plan: &WatchPlan) -> usize {
-    let sockets = room.connected / plan.gateways.len().max(1);
+fn sockets(watched: &WatchedAuction, plan: &WatchPlan) -> usize {
+    let sockets = watched.connected / plan.gateways.len().max(1);
     sockets.clamp(1, WATCHERS_PER_PROCESS_MAX)
 }
 
 /// Sends one update through the gateways.
-async fn turn(room: &mut Room) -> anyhow::Result<(Phase, Cost, WatcherStats)> {
-    let (before, _) = usage(&room.processes)?;
-    room.publisher.publish_now().await?;
-    let seen = arrived(&mut room.crew, room.connected as u64, TURN_PAUSE).await?;
-    let (after, _) = usage(&room.processes)?;
-    let cost = Cost::new(after.saturating_sub(before), seen.delivered);
-    Ok((Phase::of_span(&seen, 1), cost, seen))
+async fn turn(watched: &mut WatchedAuction) -> anyhow::Result<(Phase, Cost, WatcherStats)> {
+    let (before, _) = usage(&watched.processes)?;
+    watched.publisher.publish_now().await?;
+    let stats =
+        await_deliveries(&mut watched.workers, watched.connected as u64, TURN_PAUSE).await?;
+    let (after, _) = usage(&watched.processes)?;
+    let cost = Cost::new(after.saturating_sub(before), stats.delivered);
+    Ok((Phase::of_span(&stats, 1), cost, stats))
 }
 
 /// One server's totals over all its turns.
 #[derive(Default)]
-struct RivalTotals {
+struct ServerTotals {
     rounds: Vec<(Phase, Cost)>,
     latencies: Vec<(u64, u64)>,
 }
 
-impl RivalTotals {
-    fn add(&mut self, (phase, cost, seen): (Phase, Cost, WatcherStats)) {
+impl ServerTotals {
+    fn add(&mut self, (phase, cost, stats): (Phase, Cost, WatcherStats)) {
         self.rounds.push((phase, cost));
-        self.latencies.extend(seen.latencies);
+        self.latencies.extend(stats.latencies);
     }
 
     fn latency(&self) -> Latency {
@@ -201,39 +209,39 @@ impl RivalTotals {
 /// Lets the gateways and each baseline broadcast one update at a time, in turn. The result is empty if no peers are given.
 pub(super) async fn one_at_a_time(
     output: Output,
-    room: &mut Room,
+    watched: &mut WatchedAuction,
     plan: &WatchPlan,
-    bare: Option<Rival>,
+    bare: Option<Baseline>,
 ) -> anyhow::Result<Vec<Side>> {
     if plan.peers.is_empty() {
         return Ok(Vec::new());
     }
-    let mut rivals: Vec<Rival> = bare.into_iter().collect();
+    let mut baselines: Vec<Baseline> = bare.into_iter().collect();
     for peer in &plan.peers {
-        rivals.push(Rival::peer(peer, room, plan).await?);
+        baselines.push(Baseline::peer(peer, watched, plan).await?);
     }
-    let mut own = RivalTotals::default();
-    let mut others: Vec<RivalTotals> = rivals.iter().map(|_| RivalTotals::default()).collect();
+    let mut gateway = ServerTotals::default();
+    let mut others: Vec<ServerTotals> = baselines.iter().map(|_| ServerTotals::default()).collect();
     let bar = output.bar(TURNS as u64, "one update at a time");
     for _ in 0..TURNS {
-        own.add(turn(room).await?);
-        for (rival, done) in rivals.iter_mut().zip(&mut others) {
-            let offset_ms = room.publisher.now_ms();
-            done.add(rival.hand_out(offset_ms, 1, TURN_PAUSE).await?);
+        gateway.add(turn(watched).await?);
+        for (baseline, done) in baselines.iter_mut().zip(&mut others) {
+            let offset_ms = watched.publisher.now_ms();
+            done.add(baseline.broadcast(offset_ms, 1, TURN_PAUSE).await?);
         }
         bar.inc(1);
     }
     bar.finish_and_clear();
-    let latency = own.latency();
-    let own = Rounds::new(own.rounds).context("nobody had a turn")?;
+    let latency = gateway.latency();
+    let gateway = Rounds::new(gateway.rounds).context("no round was measured")?;
     let mut sides = Vec::new();
-    for (rival, done) in rivals.iter().zip(others) {
+    for (baseline, done) in baselines.iter().zip(others) {
         let latency = done.latency();
         if let Some(rounds) = Rounds::new(done.rounds) {
-            let ratio = own.rate_per_s() / rounds.rate_per_s();
+            let ratio = gateway.rate_per_s() / rounds.rate_per_s();
             sides.push(Side::new(
-                &rival.name,
-                rival.sockets,
+                &baseline.name,
+                baseline.sockets,
                 (rounds, latency),
                 Some(ratio),
             ));
@@ -241,7 +249,7 @@ pub(super) async fn one_at_a_time(
     }
     sides.insert(
         0,
-        Side::new("gateway", room.connected, (own, latency), None),
+        Side::new("gateway", watched.connected, (gateway, latency), None),
     );
     Ok(sides)
 }
@@ -251,12 +259,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_peer_is_a_name_that_is_known_and_a_command() {
+    fn a_peer_needs_a_known_name_and_a_command() {
         let peer: Peer = "nats=python3 benches/peers/fan-out/nats.py"
             .parse()
             .expect("good");
-        assert_eq!(peer.greeting, Greeting::Nats);
-        assert_eq!(peer.words, ["python3", "benches/peers/fan-out/nats.py"]);
+        assert_eq!(peer.greeting, Handshake::Nats);
+        assert_eq!(
+            peer.command_line,
+            ["python3", "benches/peers/fan-out/nats.py"]
+        );
         assert!("redis=x".parse::<Peer>().is_err());
         assert!("nats".parse::<Peer>().is_err());
     }

@@ -59,20 +59,24 @@ impl Frames {
     /// Consumes bytes, and calls `on_message` for every complete message.
     pub(super) fn take(&mut self, bytes: &[u8], mut on_message: impl FnMut(WatcherMessage<'_>)) {
         if self.rest.is_empty() {
-            let used = self.whole(bytes, &mut on_message);
+            let used = self.parse_complete(bytes, &mut on_message);
             self.rest.extend_from_slice(&bytes[used..]);
             return;
         }
         let mut all = std::mem::take(&mut self.rest);
         all.extend_from_slice(bytes);
-        let used = self.whole(&all, &mut on_message);
+        let used = self.parse_complete(&all, &mut on_message);
         if used < all.len() && all.len() < REST_BYTES_MAX {
             all.drain(..used);
             self.rest = all;
         }
     }
 
-    fn whole(&mut self, bytes: &[u8], on_message: &mut impl FnMut(WatcherMessage<'_>)) -> usize {
+    fn parse_complete(
+        &mut self,
+        bytes: &[u8],
+        on_message: &mut impl FnMut(WatcherMessage<'_>),
+    ) -> usize {
         let mut used = 0;
         if self.is_upgrading {
             let Some(end) = bytes.windows(4).position(|four| four == b"\r\n\r\n") else {
@@ -97,7 +101,7 @@ impl Frames {
             let text = || std::str::from_utf8(payload).unwrap_or_default();
             match opcode {
                 1 => on_message(read(text(), head)),
-                2 => each_of_nats(text(), head, on_message),
+                2 => parse_nats(text(), head, on_message),
                 9 => on_message(WatcherMessage::Ping),
                 _ => on_message(WatcherMessage::Other),
             }
@@ -127,7 +131,7 @@ fn head(bytes: &[u8]) -> Option<(u8, usize, usize)> {
 }
 
 /// Parses a frame from `nats-server`, one protocol line at a time.
-fn each_of_nats(text: &str, head: usize, on_message: &mut impl FnMut(WatcherMessage<'_>)) {
+fn parse_nats(text: &str, head: usize, on_message: &mut impl FnMut(WatcherMessage<'_>)) {
     for line in text.split("\r\n") {
         match line {
             "PONG" => on_message(WatcherMessage::Opened {
@@ -145,9 +149,9 @@ fn read(text: &str, head: usize) -> WatcherMessage<'_> {
     if kind.starts_with("bid_placed") {
         let bid = || {
             let amount = after(text, r#""amount":{"amount":""#)?;
-            let (whole, rest) = amount.split_once('.')?;
+            let (euros, rest) = amount.split_once('.')?;
             let cents = rest.get(..2)?.parse::<u64>().ok()?;
-            let minor = whole.parse::<u64>().ok()? * 100 + cents;
+            let minor = euros.parse::<u64>().ok()? * 100 + cents;
             Some(WatcherMessage::Bid {
                 number: digits(after(text, r#""bids":"#)?)?,
                 offset_ms: minor.checked_sub(FIRST_AMOUNT)?,
@@ -191,8 +195,8 @@ fn read(text: &str, head: usize) -> WatcherMessage<'_> {
     WatcherMessage::Other
 }
 
-fn after<'a>(text: &'a str, what: &str) -> Option<&'a str> {
-    text.find(what).map(|place| &text[place + what.len()..])
+fn after<'a>(text: &'a str, marker: &str) -> Option<&'a str> {
+    text.find(marker).map(|place| &text[place + marker.len()..])
 }
 
 fn quoted(text: &str) -> Option<&str> {
@@ -286,7 +290,7 @@ mod tests {
     }
 
     #[test]
-    fn a_refused_upgrade_and_a_goodbye_say_why() {
+    fn a_rejected_upgrade_and_a_goodbye_carry_their_reason() {
         let rejection = b"HTTP/1.1 429 Too Many Requests\r\nretry-after: 1\r\n\r\n{}";
         let mut received = Vec::new();
         Frames::after_upgrade().take(rejection, |one| received.push(format!("{one:?}")));

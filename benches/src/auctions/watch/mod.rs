@@ -35,13 +35,13 @@ use crate::api::Api;
 use crate::failure::Failure;
 use crate::harness::usage::Usage;
 use crate::output::Output;
+use baselines::Baseline;
 pub(crate) use baselines::Peer;
-use baselines::Rival;
 use publisher::Publisher;
 pub(crate) use report::Latency;
-use report::{Cost, Phase, Rounds, Watched, latency_ms};
-use watchers::Greeting;
-use worker_pool::Crew;
+use report::{Cost, Phase, Rounds, WatchReport, latency_ms};
+use watchers::Handshake;
+use worker_pool::WorkerPool;
 
 /// Watchers per process; stays below the limit of 20,000 open files.
 pub(crate) const WATCHERS_PER_PROCESS_MAX: usize = 18_000;
@@ -55,7 +55,7 @@ const QUIET: Duration = Duration::from_secs(5);
 const ROUNDS: usize = 3;
 /// The first process's source address.
 const FIRST_LOCAL: Ipv4Addr = Ipv4Addr::new(127, 0, 0, 2);
-const LOOK_PAUSE: Duration = Duration::from_millis(250);
+const POLL_PAUSE: Duration = Duration::from_millis(250);
 
 /// The benchmark's parameters.
 #[derive(Clone, Debug)]
@@ -109,18 +109,18 @@ impl WatchPlan {
     }
 
     /// Starts the watcher processes. Each has its own source addresses, from `first_local` on.
-    fn crew(
+    fn start_workers(
         &self,
         at: &[SocketAddr],
-        (greeting, auction): (Greeting, Uuid),
+        (greeting, auction): (Handshake, Uuid),
         epoch_ms: u64,
-    ) -> anyhow::Result<Crew> {
+    ) -> anyhow::Result<WorkerPool> {
         let processes = self.watchers.div_ceil(WATCHERS_PER_PROCESS_MAX).max(1);
         let gateways: Vec<String> = at.iter().map(ToString::to_string).collect();
-        let hands = (0..processes).map(|number| {
+        let workers = (0..processes).map(|number| {
             // The first processes share the remainder.
             let extra = usize::from(number < self.watchers % processes);
-            let watching = self.watchers / processes + extra;
+            let count = self.watchers / processes + extra;
             let first = number * watchers::addresses_of(WATCHERS_PER_PROCESS_MAX);
             let local = Ipv4Addr::from_bits(self.first_local.to_bits() + u32::try_from(first)?);
             let greeting = greeting.to_possible_value();
@@ -131,12 +131,12 @@ impl WatchPlan {
                 format!("--auction={auction}"),
                 format!("--gateways={}", gateways.join(",")),
                 format!("--local={local}"),
-                format!("--watchers={watching}"),
+                format!("--watchers={count}"),
                 format!("--epoch-ms={epoch_ms}"),
                 format!("--spread-ms={}", self.spread.as_millis()),
             ])
         });
-        Ok(Crew(hands.collect::<anyhow::Result<_>>()?))
+        Ok(WorkerPool(workers.collect::<anyhow::Result<_>>()?))
     }
 }
 
@@ -156,7 +156,8 @@ fn gateway_processes(at: &[SocketAddr]) -> Result<Vec<i32>, Failure> {
     };
     let processes = at.iter().map(|address| {
         of(address).ok_or_else(|| {
-            let text = format!("the gateway at {address} is no process of `grid` on this machine");
+            let text =
+                format!("the gateway at {address} is not a process of `grid` on this machine");
             Failure::Unreachable(text)
         })
     });
@@ -175,8 +176,8 @@ fn usage(processes: &[i32]) -> anyhow::Result<(Duration, u64)> {
 }
 
 /// The watchers connected to the gateways, and the publisher.
-struct Room {
-    crew: Crew,
+struct WatchedAuction {
+    workers: WorkerPool,
     publisher: Publisher,
     processes: Vec<i32>,
     connected: usize,
@@ -187,26 +188,26 @@ struct Room {
     resident_after: u64,
 }
 
-impl Room {
+impl WatchedAuction {
     async fn open(output: Output, plan: &WatchPlan, api: &Api) -> anyhow::Result<Self> {
         let at = plan.addresses()?;
         let processes = gateway_processes(&at)?;
         let publisher = Publisher::create(api).await?;
         let (_, resident_before) = usage(&processes)?;
-        let mut crew = plan.crew(
+        let mut workers = plan.start_workers(
             &at,
-            (Greeting::Gateway, publisher.auction()),
+            (Handshake::Gateway, publisher.auction()),
             publisher.epoch_ms(),
         )?;
         let began = Instant::now();
         let bar = output.bar(0, "watchers connect");
-        let connected = crew.connect().await?;
+        let connected = workers.connect().await?;
         bar.finish_and_clear();
         let connect_s = began.elapsed().as_secs_f64();
         tokio::time::sleep(SETTLE).await;
         let (_, resident_after) = usage(&processes)?;
         Ok(Self {
-            crew,
+            workers,
             publisher,
             processes,
             connected: connected.connected,
@@ -223,82 +224,89 @@ impl Room {
     }
 }
 
-pub(crate) async fn run(output: Output, plan: &WatchPlan, api: &Api) -> anyhow::Result<Watched> {
-    let mut room = Room::open(output, plan, api).await?;
+pub(crate) async fn run(
+    output: Output,
+    plan: &WatchPlan,
+    api: &Api,
+) -> anyhow::Result<WatchReport> {
+    let mut watched = WatchedAuction::open(output, plan, api).await?;
     // Warm-up: the first event meets cold caches, and the subscriber list is not built yet.
-    room.publisher.publish_now().await?;
-    arrived(&mut room.crew, room.connected as u64, LOOK_PAUSE).await?;
+    watched.publisher.publish_now().await?;
+    await_deliveries(&mut watched.workers, watched.connected as u64, POLL_PAUSE).await?;
 
-    let (cpu_before, _) = usage(&room.processes)?;
+    let (cpu_before, _) = usage(&watched.processes)?;
     let bar = output.bar(plan.duration.as_secs(), "updates");
     let began = Instant::now();
-    let published = room.publisher.publish(plan.rate, plan.duration).await?;
+    let published = watched.publisher.publish(plan.rate, plan.duration).await?;
     bar.finish_and_clear();
     let elapsed = began.elapsed();
-    let expected = published * room.connected as u64;
-    let seen = arrived(&mut room.crew, expected, LOOK_PAUSE).await?;
-    let (cpu_after, _) = usage(&room.processes)?;
-    let offered = Phase::new(&seen, published, elapsed);
-    let cost = Cost::new(cpu_after.saturating_sub(cpu_before), seen.delivered);
+    let expected = published * watched.connected as u64;
+    let stats = await_deliveries(&mut watched.workers, expected, POLL_PAUSE).await?;
+    let (cpu_after, _) = usage(&watched.processes)?;
+    let offered = Phase::new(&stats, published, elapsed);
+    let cost = Cost::new(cpu_after.saturating_sub(cpu_before), stats.delivered);
 
     let mut bursts = Vec::new();
     let mut bare = match plan.bare {
-        true => Some(Rival::bare(&room, plan).await?),
+        true => Some(Baseline::bare(&watched, plan).await?),
         false => None,
     };
     let mut loops = Vec::new();
     let bar = output.bar(ROUNDS as u64, "bursts");
     for _ in 0..ROUNDS {
         if plan.burst > 0 {
-            bursts.push(burst(&mut room, plan.burst).await?);
+            bursts.push(burst(&mut watched, plan.burst).await?);
         }
         if let Some(bare) = &mut bare {
-            let offset_ms = room.publisher.now_ms();
+            let offset_ms = watched.publisher.now_ms();
             loops.push(bare.write(offset_ms, plan.burst.max(1)).await?);
         }
         bar.inc(1);
     }
     bar.finish_and_clear();
-    let sides = baselines::one_at_a_time(output, &mut room, plan, bare).await?;
-    Ok(Watched::new(
+    let sides = baselines::one_at_a_time(output, &mut watched, plan, bare).await?;
+    Ok(WatchReport::new(
         plan,
-        &room,
+        &watched,
         (offered, cost),
         Rounds::new(bursts),
         Rounds::new(loops),
     )
     .with_sides(sides)
-    .with_latencies(&latency_ms(&seen.latencies)))
+    .with_latencies(&latency_ms(&stats.latencies)))
 }
 
 /// Sends updates faster than they can be delivered, to measure the gateways' peak throughput.
-async fn burst(room: &mut Room, updates: u64) -> anyhow::Result<(Phase, Cost)> {
-    let (cpu_before, _) = usage(&room.processes)?;
+async fn burst(watched: &mut WatchedAuction, updates: u64) -> anyhow::Result<(Phase, Cost)> {
+    let (cpu_before, _) = usage(&watched.processes)?;
     for _ in 0..updates {
-        room.publisher.publish_now().await?;
+        watched.publisher.publish_now().await?;
     }
-    let expected = updates * room.connected as u64;
-    let all = arrived(&mut room.crew, expected, LOOK_PAUSE).await?;
-    let (cpu_after, _) = usage(&room.processes)?;
+    let expected = updates * watched.connected as u64;
+    let all = await_deliveries(&mut watched.workers, expected, POLL_PAUSE).await?;
+    let (cpu_after, _) = usage(&watched.processes)?;
     let cost = Cost::new(cpu_after.saturating_sub(cpu_before), all.delivered);
     Ok((Phase::of_span(&all, updates), cost))
 }
 
 /// Waits until the given number of events has arrived, or no more come.
-async fn arrived(
-    crew: &mut Crew,
+async fn await_deliveries(
+    workers: &mut WorkerPool,
     expected: u64,
     pause: Duration,
 ) -> anyhow::Result<watchers::WatcherStats> {
     let mut all = watchers::WatcherStats::default();
-    let (began, mut moved) = (Instant::now(), Instant::now());
-    while all.delivered < expected && began.elapsed() < BURST_WAIT && moved.elapsed() < QUIET {
+    let (began, mut last_progress) = (Instant::now(), Instant::now());
+    while all.delivered < expected
+        && began.elapsed() < BURST_WAIT
+        && last_progress.elapsed() < QUIET
+    {
         tokio::time::sleep(pause).await;
-        let seen = crew.report().await?;
-        if seen.delivered > 0 {
-            moved = Instant::now();
+        let stats = workers.report().await?;
+        if stats.delivered > 0 {
+            last_progress = Instant::now();
         }
-        all.add(seen);
+        all.add(stats);
     }
     Ok(all)
 }

@@ -16,7 +16,7 @@ use crate::harness::wire::decimal;
 
 /// How long the auction stays open.
 const OPEN_HOURS: i64 = 24;
-const ANSWER_WAIT: Duration = Duration::from_secs(10);
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(10);
 
 #[derive(Debug)]
 pub(super) struct Publisher {
@@ -106,7 +106,7 @@ impl Publisher {
         };
         let bidder = &mut self.bidders[usize::from(id.is_multiple_of(2))];
         bidder.send(bid.write(id).into()).await?;
-        let answered = tokio::time::timeout(ANSWER_WAIT, async {
+        let answered = tokio::time::timeout(RESPONSE_TIMEOUT, async {
             loop {
                 let text = bidder.receive().await?;
                 match spacegrid_client::read(&text) {

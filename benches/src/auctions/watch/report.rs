@@ -7,7 +7,7 @@ use serde::Serialize;
 use serde_json::json;
 
 use super::watchers::WatcherStats;
-use super::{Room, WatchPlan};
+use super::{WatchPlan, WatchedAuction};
 use crate::harness::machine::Machine;
 use crate::output::{Output, grouped, table};
 
@@ -36,28 +36,28 @@ pub(crate) struct Phase {
 }
 
 impl Phase {
-    pub(super) fn new(seen: &WatcherStats, updates: u64, took: Duration) -> Self {
+    pub(super) fn new(stats: &WatcherStats, updates: u64, took: Duration) -> Self {
         let seconds = took.as_secs_f64();
         Self {
             updates,
-            delivered: seen.delivered,
+            delivered: stats.delivered,
             seconds,
-            delivered_per_s: seen.delivered as f64 / seconds.max(1e-6),
-            bytes_a_message: seen.bytes as f64 / seen.delivered.max(1) as f64,
-            missed: seen.missed,
-            doubled: seen.doubled,
-            lost: seen.lost,
-            ends: seen.ends.clone(),
+            delivered_per_s: stats.delivered as f64 / seconds.max(1e-6),
+            bytes_a_message: stats.bytes as f64 / stats.delivered.max(1) as f64,
+            missed: stats.missed,
+            doubled: stats.doubled,
+            lost: stats.lost,
+            ends: stats.ends.clone(),
         }
     }
 
     /// A phase timed from its first event to its last.
-    pub(super) fn of_span(seen: &WatcherStats, updates: u64) -> Self {
-        let took_us = seen.last_us.saturating_sub(seen.first_us.unwrap_or(0));
-        Self::new(seen, updates, Duration::from_micros(took_us))
+    pub(super) fn of_span(stats: &WatcherStats, updates: u64) -> Self {
+        let took_us = stats.last_us.saturating_sub(stats.first_us.unwrap_or(0));
+        Self::new(stats, updates, Duration::from_micros(took_us))
     }
 
-    fn is_whole(&self, watchers: usize) -> bool {
+    fn is_complete(&self, watchers: usize) -> bool {
         let expected = self.updates * watchers as u64;
         self.delivered == expected && self.missed == 0 && self.doubled == 0 && self.lost == 0
     }
@@ -111,8 +111,8 @@ impl Rounds {
         self.phase.delivered_per_s
     }
 
-    fn is_whole(&self, watchers: usize) -> bool {
-        self.all.iter().all(|phase| phase.is_whole(watchers))
+    fn is_complete(&self, watchers: usize) -> bool {
+        self.all.iter().all(|phase| phase.is_complete(watchers))
     }
 }
 
@@ -177,7 +177,7 @@ impl Side {
     ) -> Self {
         Self {
             name: name.to_owned(),
-            ok: rounds.is_whole(sockets),
+            ok: rounds.is_complete(sockets),
             rounds,
             latency,
             ratio,
@@ -200,7 +200,11 @@ fn sides_text(sides: &[Side]) -> String {
     for side in sides {
         let ratio = side.ratio.map(|ratio| format!("{ratio:.2} times it"));
         rows.add_row([
-            format!("{}{}", side.name, if side.ok { "" } else { " (NOT WHOLE)" }),
+            format!(
+                "{}{}",
+                side.name,
+                if side.ok { "" } else { " (INCOMPLETE)" }
+            ),
             grouped(side.rounds.rate_per_s() as u64),
             format!("{:.2}", side.rounds.cost.cpu_us_a_message),
             format!("{:.1}", side.latency.p50_ms),
@@ -213,7 +217,7 @@ fn sides_text(sides: &[Side]) -> String {
 
 /// The complete report.
 #[derive(Debug, Serialize)]
-pub(crate) struct Watched {
+pub(crate) struct WatchReport {
     machine: Machine,
     watchers: usize,
     connected: usize,
@@ -237,18 +241,20 @@ pub(crate) struct Watched {
     pub(crate) ok: bool,
 }
 
-impl Watched {
+impl WatchReport {
     pub(super) fn new(
         plan: &WatchPlan,
-        room: &Room,
+        watched: &WatchedAuction,
         (offered, cost): (Phase, Cost),
         burst: Option<Rounds>,
         bare: Option<Rounds>,
     ) -> Self {
-        let connected = room.connected;
+        let connected = watched.connected;
         let ok = connected == plan.watchers
-            && offered.is_whole(connected)
-            && burst.as_ref().is_none_or(|burst| burst.is_whole(connected));
+            && offered.is_complete(connected)
+            && burst
+                .as_ref()
+                .is_none_or(|burst| burst.is_complete(connected));
         let bare = bare.map(|rounds| Bare {
             share: burst
                 .as_ref()
@@ -263,8 +269,8 @@ impl Watched {
             machine: Machine::read(),
             watchers: plan.watchers,
             connected,
-            failures: room.failures.clone(),
-            connect_seconds: room.connect_s,
+            failures: watched.failures.clone(),
+            connect_seconds: watched.connect_s,
             gateways: plan.gateways.len(),
             rate: plan.rate,
             offered,
@@ -273,7 +279,7 @@ impl Watched {
             burst,
             bare,
             sides: Vec::new(),
-            resident_bytes_a_connection: room.resident_bytes_a_connection(),
+            resident_bytes_a_connection: watched.resident_bytes_a_connection(),
             resident_bytes_goal: RESIDENT_BYTES_GOAL,
             cores_for_100000_at_5: WANTED_WATCHERS * WANTED_RATE * cpu_us / 1e6,
             ok,
@@ -349,7 +355,7 @@ impl Watched {
             RESIDENT_BYTES_GOAL,
             self.cores_for_100000_at_5,
             if self.ok {
-                "everybody got every update once".to_owned()
+                "every watcher got every update once".to_owned()
             } else {
                 self.shortfall()
             }
@@ -358,13 +364,13 @@ impl Watched {
 
     /// Describes why the run failed.
     fn shortfall(&self) -> String {
-        let mut lines = vec!["NOT EVERYBODY GOT EVERY UPDATE ONCE".to_owned()];
+        let mut lines = vec!["NOT EVERY WATCHER GOT EVERY UPDATE ONCE".to_owned()];
         let failures = self.failures.iter();
-        lines.extend(failures.map(|(why, count)| format!("{count} did not get in: {why}")));
+        lines.extend(failures.map(|(why, count)| format!("{count} could not connect: {why}")));
         let bursts = self.burst.iter().flat_map(|burst| &burst.all);
         for (name, phase) in std::iter::once(("offered", &self.offered))
             .chain(bursts.map(|phase| ("burst", phase)))
-            .filter(|(_, phase)| !phase.is_whole(self.connected))
+            .filter(|(_, phase)| !phase.is_complete(self.connected))
         {
             lines.push(format!(
                 "{name}: {} of {} delivered, {} missed, {} twice, {} connections ended {:?}",
@@ -395,21 +401,22 @@ mod tests {
     }
 
     #[test]
-    fn a_phase_is_whole_when_everybody_got_everything_once() {
-        let seen = WatcherStats {
+    fn a_phase_is_complete_when_every_watcher_got_every_update_once() {
+        let stats = WatcherStats {
             delivered: 20,
             ..WatcherStats::default()
         };
-        let whole = |seen: &WatcherStats| Phase::new(seen, 2, Duration::from_secs(1)).is_whole(10);
-        assert!(whole(&seen));
+        let whole =
+            |stats: &WatcherStats| Phase::new(stats, 2, Duration::from_secs(1)).is_complete(10);
+        assert!(whole(&stats));
         assert!(!whole(&WatcherStats {
             delivered: 19,
-            ..seen.clone()
+            ..stats.clone()
         }));
         assert!(!whole(&WatcherStats {
             doubled: 1,
-            ..seen.clone()
+            ..stats.clone()
         }));
-        assert!(!whole(&WatcherStats { missed: 1, ..seen }));
+        assert!(!whole(&WatcherStats { missed: 1, ..stats }));
     }
 }

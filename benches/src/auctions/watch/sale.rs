@@ -9,9 +9,9 @@ use std::time::{Duration, Instant};
 use jiff::Timestamp;
 use serde::Serialize;
 
-use super::watchers::{Greeting, WatcherStats};
-use super::worker_pool::Crew;
-use super::{LOOK_PAUSE, Room, SETTLE, WatchPlan, arrived, usage};
+use super::watchers::{Handshake, WatcherStats};
+use super::worker_pool::WorkerPool;
+use super::{POLL_PAUSE, SETTLE, WatchPlan, WatchedAuction, await_deliveries, usage};
 use crate::api::{Api, random_uuid};
 use crate::auctions::lots::{Bidder, LAST_LOT, STEP_MINOR, Sale};
 use crate::output::{Output, grouped, table};
@@ -19,13 +19,13 @@ use crate::output::{Output, grouped, table};
 /// From one lot's end to the next one's.
 pub(crate) const PACE: Duration = Duration::from_secs(2);
 /// The delay between adding a round's lots and starting the round, so that all watchers receive the new lots first.
-const ADDING: Duration = Duration::from_secs(2);
+const ROUND_DELAY: Duration = Duration::from_secs(2);
 /// The target maximum for the sale's CPU time per message, as a multiple of the auction's.
 const RATIO_GOAL: f64 = 1.1;
 
 /// The size of the benchmark.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Turns {
+pub(crate) struct RoundPlan {
     pub(crate) rounds: u32,
     /// The number of lots that close in a round.
     pub(crate) lots: u32,
@@ -56,23 +56,23 @@ struct Side {
 
 impl Side {
     /// Waits until every watcher has `messages` in total, or no more come. Returns how many came.
-    async fn catch_up(&mut self, crew: &mut Crew, messages: u64) -> anyhow::Result<u64> {
+    async fn catch_up(&mut self, workers: &mut WorkerPool, messages: u64) -> anyhow::Result<u64> {
         self.messages = messages;
         let left = (messages * self.connected as u64).saturating_sub(self.delivered);
-        Ok(self.note(&arrived(crew, left, LOOK_PAUSE).await?))
+        Ok(self.add_stats(&await_deliveries(workers, left, POLL_PAUSE).await?))
     }
 
-    fn note(&mut self, seen: &WatcherStats) -> u64 {
-        self.delivered += seen.delivered;
-        self.missed += seen.missed;
-        self.doubled += seen.doubled;
-        self.lost_connections += seen.lost;
-        self.bytes += seen.bytes;
+    fn add_stats(&mut self, stats: &WatcherStats) -> u64 {
+        self.delivered += stats.delivered;
+        self.missed += stats.missed;
+        self.doubled += stats.doubled;
+        self.lost_connections += stats.lost;
+        self.bytes += stats.bytes;
         self.bytes_a_message = self.bytes / self.delivered.max(1);
-        seen.delivered
+        stats.delivered
     }
 
-    fn spent(&mut self, cpu: Duration, delivered: u64) {
+    fn add_cpu_time(&mut self, cpu: Duration, delivered: u64) {
         let each =
             |cpu: Duration, delivered: u64| cpu.as_secs_f64() * 1e6 / delivered.max(1) as f64;
         self.measured = (self.measured.0 + cpu, self.measured.1 + delivered);
@@ -80,7 +80,7 @@ impl Side {
         self.cpu_us_a_message = each(self.measured.0, self.measured.1);
     }
 
-    fn is_whole(&self, watchers: usize) -> bool {
+    fn is_complete(&self, watchers: usize) -> bool {
         self.connected == watchers
             && self.delivered == self.messages * watchers as u64
             && self.missed + self.doubled + self.lost_connections == 0
@@ -103,7 +103,7 @@ pub(crate) struct WatchSaleReport {
 /// The sale, with its watchers and bidders.
 struct Saleroom<'a> {
     sale: Sale<'a>,
-    crew: Crew,
+    workers: WorkerPool,
     bidders: [Bidder; 2],
     /// By lot.
     bids: BTreeMap<u32, u64>,
@@ -113,66 +113,69 @@ struct Saleroom<'a> {
 
 impl Saleroom<'_> {
     async fn catch_up(&mut self) -> anyhow::Result<Vec<u32>> {
-        let (step, open) = self.sale.look().await?;
-        self.side.catch_up(&mut self.crew, step).await?;
+        let (step, open) = self.sale.progress().await?;
+        self.side.catch_up(&mut self.workers, step).await?;
         Ok(open)
     }
 
-    async fn round(&mut self, turns: Turns, processes: &[i32]) -> anyhow::Result<()> {
-        let slot = PACE / (turns.bids + 1);
-        let (start, start_time) = (Instant::now() + ADDING, Timestamp::now() + ADDING);
+    async fn round(&mut self, round_plan: RoundPlan, processes: &[i32]) -> anyhow::Result<()> {
+        let slot = PACE / (round_plan.bids + 1);
+        let (start, start_time) = (Instant::now() + ROUND_DELAY, Timestamp::now() + ROUND_DELAY);
         // An end takes the place of a bid, so that no two messages share a write.
-        let ends = (1..=turns.lots).map(|nth| start_time + (PACE * nth - slot));
+        let ends = (1..=round_plan.lots).map(|nth| start_time + (PACE * nth - slot));
         let first = self.sale.add(&ends.collect::<Vec<_>>()).await?;
         self.catch_up().await?;
         tokio::time::sleep_until(start.into()).await;
 
         let (cpu_before, _) = usage(processes)?;
-        let mut messages = self.side.messages + u64::from(turns.lots);
-        for nth in 0..turns.lots {
+        let mut messages = self.side.messages + u64::from(round_plan.lots);
+        for nth in 0..round_plan.lots {
             // Skip the lot that closes next, because a late bid would be rejected.
-            let lot = if nth + 1 < turns.lots {
+            let lot = if nth + 1 < round_plan.lots {
                 first + nth + 1
             } else {
                 LAST_LOT
             };
-            for bid in 0..turns.bids {
+            for bid in 0..round_plan.bids {
                 tokio::time::sleep_until((start + PACE * nth + slot * bid).into()).await;
                 let bids = self.bids.entry(lot).or_default();
                 let bidder = &mut self.bidders[usize::from(bids.is_multiple_of(2))];
-                let taken = bidder.bid(lot, (*bids + 1) * STEP_MINOR, false).await?;
-                *bids += u64::from(taken.is_some());
-                messages += u64::from(taken.is_some());
+                let accepted = bidder.bid(lot, (*bids + 1) * STEP_MINOR, false).await?;
+                *bids += u64::from(accepted.is_some());
+                messages += u64::from(accepted.is_some());
             }
         }
-        tokio::time::sleep_until((start + (PACE * turns.lots - slot)).into()).await;
-        let delivered = self.side.catch_up(&mut self.crew, messages).await?;
+        tokio::time::sleep_until((start + (PACE * round_plan.lots - slot)).into()).await;
+        let delivered = self.side.catch_up(&mut self.workers, messages).await?;
         self.side
-            .spent(usage(processes)?.0.saturating_sub(cpu_before), delivered);
+            .add_cpu_time(usage(processes)?.0.saturating_sub(cpu_before), delivered);
 
         // A lot that was reached too late would end during the auction's turn.
         let late = self.catch_up().await?;
         for lot in &late {
             self.sale.withdraw(*lot).await?;
         }
-        self.closed += turns.lots.saturating_sub(u32::try_from(late.len())?);
+        self.closed += round_plan.lots.saturating_sub(u32::try_from(late.len())?);
         self.catch_up().await.map(drop)
     }
 }
 
 async fn auction_round(
-    room: &mut Room,
+    watched: &mut WatchedAuction,
     side: &mut Side,
     rate: f64,
-    turns: Turns,
+    round_plan: RoundPlan,
 ) -> anyhow::Result<()> {
-    let (cpu_before, _) = usage(&room.processes)?;
-    let published = room.publisher.publish(rate, PACE * turns.lots).await?;
-    let delivered = side
-        .catch_up(&mut room.crew, side.messages + published)
+    let (cpu_before, _) = usage(&watched.processes)?;
+    let published = watched
+        .publisher
+        .publish(rate, PACE * round_plan.lots)
         .await?;
-    side.spent(
-        usage(&room.processes)?.0.saturating_sub(cpu_before),
+    let delivered = side
+        .catch_up(&mut watched.workers, side.messages + published)
+        .await?;
+    side.add_cpu_time(
+        usage(&watched.processes)?.0.saturating_sub(cpu_before),
         delivered,
     );
     Ok(())
@@ -180,7 +183,7 @@ async fn auction_round(
 
 pub(crate) async fn run(
     output: Output,
-    (plan, turns): (&WatchPlan, Turns),
+    (plan, round_plan): (&WatchPlan, RoundPlan),
     api: &Api,
 ) -> anyhow::Result<WatchSaleReport> {
     let sale = Sale::open(api, 0, None).await?;
@@ -188,31 +191,31 @@ pub(crate) async fn run(
         sale.register(random_uuid()?).await?,
         sale.register(random_uuid()?).await?,
     ];
-    let mut crew = plan.crew(&plan.addresses()?, (Greeting::Saleroom, sale.id), 0)?;
+    let mut workers = plan.start_workers(&plan.addresses()?, (Handshake::Saleroom, sale.id), 0)?;
     let side = |connected| Side {
         connected,
         ..Side::default()
     };
     let mut saleroom = Saleroom {
-        side: side(crew.connect().await?.connected),
+        side: side(workers.connect().await?.connected),
         sale,
-        crew,
+        workers,
         bidders,
         bids: BTreeMap::new(),
         closed: 0,
     };
-    let mut room = Room::open(output, plan, api).await?;
-    let mut auction = side(room.connected);
+    let mut watched = WatchedAuction::open(output, plan, api).await?;
+    let mut auction = side(watched.connected);
     // Warm up the caches. For the sale, the messages about its added lots do that.
-    room.publisher.publish_now().await?;
-    auction.catch_up(&mut room.crew, 1).await?;
+    watched.publisher.publish_now().await?;
+    auction.catch_up(&mut watched.workers, 1).await?;
 
-    let bar = output.bar(turns.rounds.into(), "rounds");
-    for round in 0..turns.rounds {
+    let bar = output.bar(round_plan.rounds.into(), "rounds");
+    for round in 0..round_plan.rounds {
         for is_of_sale in [round.is_multiple_of(2), !round.is_multiple_of(2)] {
             match is_of_sale {
-                true => saleroom.round(turns, &room.processes).await?,
-                false => auction_round(&mut room, &mut auction, plan.rate, turns).await?,
+                true => saleroom.round(round_plan, &watched.processes).await?,
+                false => auction_round(&mut watched, &mut auction, plan.rate, round_plan).await?,
             }
         }
         bar.inc(1);
@@ -223,10 +226,10 @@ pub(crate) async fn run(
     // A duplicate may arrive last.
     tokio::time::sleep(SETTLE).await;
     let mut sale = saleroom.side;
-    sale.note(&saleroom.crew.report().await?);
-    auction.note(&room.crew.report().await?);
+    sale.add_stats(&saleroom.workers.report().await?);
+    auction.add_stats(&watched.workers.report().await?);
     Ok(WatchSaleReport {
-        ok: sale.is_whole(plan.watchers) && auction.is_whole(plan.watchers),
+        ok: sale.is_complete(plan.watchers) && auction.is_complete(plan.watchers),
         ratio: sale.cpu_us_a_message / auction.cpu_us_a_message,
         lots_closed: saleroom.closed,
         sale,
@@ -256,8 +259,8 @@ impl WatchSaleReport {
                 self.lots_closed,
                 self.ratio,
                 match self.ok {
-                    true => "everybody had every step once, in order",
-                    false => "NOT everybody had every step once, in order",
+                    true => "every watcher received every step once, in order",
+                    false => "NOT every watcher received every step once, in order",
                 }
             )
         })

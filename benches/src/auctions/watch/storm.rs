@@ -6,7 +6,7 @@ use std::time::Duration;
 use serde::Serialize;
 use serde_json::json;
 
-use super::{LOOK_PAUSE, Room, WatchPlan, arrived};
+use super::{POLL_PAUSE, WatchPlan, WatchedAuction, await_deliveries};
 use crate::api::Api;
 use crate::harness::machine::Machine;
 use crate::output::{Output, grouped};
@@ -17,7 +17,7 @@ const RESUMES: &str = "gateway_resumes_total{from=\"";
 
 /// The report of `grid load storm`.
 #[derive(Debug, Serialize)]
-pub(crate) struct Stormed {
+pub(crate) struct StormReport {
     machine: Machine,
     watchers: usize,
     connected: usize,
@@ -37,22 +37,26 @@ pub(crate) struct Stormed {
     pub(crate) ok: bool,
 }
 
-pub(crate) async fn run(output: Output, plan: &WatchPlan, api: &Api) -> anyhow::Result<Stormed> {
-    let mut room = Room::open(output, plan, api).await?;
+pub(crate) async fn run(
+    output: Output,
+    plan: &WatchPlan,
+    api: &Api,
+) -> anyhow::Result<StormReport> {
+    let mut watched = WatchedAuction::open(output, plan, api).await?;
     let before = resumes(&plan.gateways).await?;
-    let mut updates = room.publisher.publish(plan.rate, plan.duration).await?;
-    let Room {
-        crew, publisher, ..
-    } = &mut room;
+    let mut updates = watched.publisher.publish(plan.rate, plan.duration).await?;
+    let WatchedAuction {
+        workers, publisher, ..
+    } = &mut watched;
     // Bidding continues until all watchers have resumed.
     let (resumed, published) = {
-        let mut cutting = std::pin::pin!(crew.cut());
+        let mut reconnecting = std::pin::pin!(workers.disconnect_all());
         let mut published = 0;
         loop {
             let second = Duration::from_secs(1);
             let (bids, back) = tokio::join!(
                 publisher.publish(plan.rate, second),
-                tokio::time::timeout(second, &mut cutting)
+                tokio::time::timeout(second, &mut reconnecting)
             );
             published += bids?;
             if let Ok(back) = back {
@@ -62,31 +66,31 @@ pub(crate) async fn run(output: Output, plan: &WatchPlan, api: &Api) -> anyhow::
     };
     updates += published;
     updates += publisher.publish(plan.rate, plan.duration).await?;
-    let expected = updates * room.connected as u64;
-    let seen = arrived(&mut room.crew, expected, LOOK_PAUSE).await?;
+    let expected = updates * watched.connected as u64;
+    let stats = await_deliveries(&mut watched.workers, expected, POLL_PAUSE).await?;
     let after = resumes(&plan.gateways).await?;
     let served = after.into_iter().map(|(from, count)| {
         let earlier = before.get(&from).copied().unwrap_or(0);
         (from, count.saturating_sub(earlier))
     });
-    Ok(Stormed {
+    Ok(StormReport {
         machine: Machine::read(),
         watchers: plan.watchers,
-        connected: room.connected,
+        connected: watched.connected,
         resumed: resumed.resumed,
         resumed_in_ms: resumed.took_ms,
         resumed_goal_ms: RESUME_GOAL_MS,
         updates,
-        delivered: seen.delivered,
-        missed: seen.missed,
-        doubled: seen.doubled,
-        snapshots: seen.snapshots,
+        delivered: stats.delivered,
+        missed: stats.missed,
+        doubled: stats.doubled,
+        snapshots: stats.snapshots,
         served_from: served.collect(),
-        resident_bytes_a_connection: room.resident_bytes_a_connection(),
-        ok: room.connected == plan.watchers
-            && resumed.resumed == room.connected
-            && seen.delivered == expected
-            && seen.missed + seen.doubled + seen.snapshots == 0,
+        resident_bytes_a_connection: watched.resident_bytes_a_connection(),
+        ok: watched.connected == plan.watchers
+            && resumed.resumed == watched.connected
+            && stats.delivered == expected
+            && stats.missed + stats.doubled + stats.snapshots == 0,
     })
 }
 
@@ -106,7 +110,7 @@ async fn resumes(gateways: &[String]) -> anyhow::Result<BTreeMap<String, u64>> {
     Ok(all)
 }
 
-impl Stormed {
+impl StormReport {
     /// Prints the report as text or JSON.
     pub(crate) fn print(&self, output: Output) -> anyhow::Result<()> {
         output.result(&json!(self), || self.text())
@@ -134,9 +138,9 @@ impl Stormed {
             self.snapshots,
             served.join(", "),
             if self.ok {
-                "everybody is back and got every update once"
+                "every watcher resumed and got every update once"
             } else {
-                "NOT EVERYBODY IS BACK WITH EVERY UPDATE ONCE"
+                "NOT EVERY WATCHER RESUMED AND GOT EVERY UPDATE ONCE"
             }
         )
     }

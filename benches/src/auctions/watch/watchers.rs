@@ -46,7 +46,7 @@ const LATENCY_US_MAX: u64 = 120_000_000;
 
 /// The handshake that a watcher performs after connecting.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
-pub(crate) enum Greeting {
+pub(crate) enum Handshake {
     /// A gateway: upgrade, subscription.
     Gateway,
     /// The same for a sale with lots.
@@ -61,13 +61,13 @@ pub(crate) enum Greeting {
 
 /// A worker's parameters.
 #[derive(Clone, Debug)]
-pub(crate) struct Watching {
+pub(crate) struct WorkerOptions {
     /// The addresses to connect to, round-robin.
     pub(crate) gateways: Vec<SocketAddr>,
     /// The first source address. The next one is used after every [`WATCHERS_PER_ADDRESS_MAX`] watchers.
     pub(crate) local: Ipv4Addr,
     /// The handshake that the server expects.
-    pub(crate) greeting: Greeting,
+    pub(crate) greeting: Handshake,
     /// The auction or sale to subscribe to at a gateway.
     pub(crate) auction: Uuid,
     /// The number of watchers in this process.
@@ -162,16 +162,16 @@ impl WatcherStats {
 }
 
 struct Counts {
-    seen: WatcherStats,
+    stats: WatcherStats,
     latencies: Histogram<u64>,
-    back: usize,
+    reconnected: usize,
 }
 
 struct Shared {
-    watching: Watching,
+    options: WorkerOptions,
     counts: Mutex<Counts>,
     /// Incremented to disconnect all watchers.
-    cut: watch::Sender<u64>,
+    disconnect: watch::Sender<u64>,
 }
 
 impl Shared {
@@ -181,7 +181,7 @@ impl Shared {
 
     fn now_us(&self) -> u64 {
         let since = SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default();
-        let epoch = Duration::from_millis(self.watching.epoch_ms);
+        let epoch = Duration::from_millis(self.options.epoch_ms);
         u64::try_from(since.saturating_sub(epoch).as_micros()).unwrap_or(u64::MAX)
     }
 }
@@ -216,17 +216,17 @@ pub(crate) struct Resumed {
 }
 
 /// Runs commands from standard input until it ends.
-pub(crate) async fn run(watching: Watching) -> anyhow::Result<()> {
+pub(crate) async fn run(options: WorkerOptions) -> anyhow::Result<()> {
     // The parent process parses the output, so it is always JSON.
     let output = Output { json: true };
     let shared = Arc::new(Shared {
         counts: Mutex::new(Counts {
-            seen: WatcherStats::default(),
+            stats: WatcherStats::default(),
             latencies: Histogram::new_with_max(LATENCY_US_MAX, 3)?,
-            back: 0,
+            reconnected: 0,
         }),
-        cut: watch::Sender::new(0),
-        watching,
+        disconnect: watch::Sender::new(0),
+        options,
     });
     let mut lines = BufReader::new(tokio::io::stdin()).lines();
     while let Some(line) = lines.next_line().await? {
@@ -236,23 +236,23 @@ pub(crate) async fn run(watching: Watching) -> anyhow::Result<()> {
                 output.result(&connected, String::new)?;
             }
             "report" => {
-                let seen = {
+                let stats = {
                     let mut counts = shared.counts();
-                    let mut seen = std::mem::take(&mut counts.seen);
+                    let mut stats = std::mem::take(&mut counts.stats);
                     let recorded = counts.latencies.iter_recorded();
-                    seen.latencies = recorded
+                    stats.latencies = recorded
                         .map(|value| (value.value_iterated_to(), value.count_at_value()))
                         .collect();
                     counts.latencies.reset();
-                    seen
+                    stats
                 };
-                output.result(&seen, String::new)?;
+                output.result(&stats, String::new)?;
             }
             "cut" => {
-                let resumed = cut(&shared).await;
+                let resumed = disconnect(&shared).await;
                 output.result(&resumed, String::new)?;
             }
-            _ => anyhow::bail!("an unknown order: {line}"),
+            _ => anyhow::bail!("unknown worker command: {line}"),
         }
     }
     Ok(())
@@ -260,7 +260,7 @@ pub(crate) async fn run(watching: Watching) -> anyhow::Result<()> {
 
 /// Opens every connection.
 async fn connect_all(shared: &Arc<Shared>) -> Connected {
-    let opening = (0..shared.watching.watchers).map(|number| {
+    let opening = (0..shared.options.watchers).map(|number| {
         let shared = Arc::clone(shared);
         async move {
             let mut watcher = Watcher {
@@ -269,9 +269,9 @@ async fn connect_all(shared: &Arc<Shared>) -> Connected {
                 cursor: String::new(),
                 last: None,
             };
-            let cut = shared.cut.subscribe();
+            let disconnect = shared.disconnect.subscribe();
             let stream = watcher.open(&shared).await?;
-            tokio::spawn(watcher.watch(shared, stream, cut));
+            tokio::spawn(watcher.watch(shared, stream, disconnect));
             Ok(())
         }
     });
@@ -287,16 +287,16 @@ async fn connect_all(shared: &Arc<Shared>) -> Connected {
 }
 
 /// Closes every connection at once, and waits until all have resumed.
-async fn cut(shared: &Arc<Shared>) -> Resumed {
-    shared.counts().back = 0;
+async fn disconnect(shared: &Arc<Shared>) -> Resumed {
+    shared.counts().reconnected = 0;
     let began = Instant::now();
-    shared.cut.send_modify(|cut| *cut += 1);
-    let back = || shared.counts().back;
-    while back() < shared.watching.watchers && began.elapsed() < RESUME_WAIT {
+    shared.disconnect.send_modify(|disconnect| *disconnect += 1);
+    let reconnected = || shared.counts().reconnected;
+    while reconnected() < shared.options.watchers && began.elapsed() < RESUME_WAIT {
         tokio::time::sleep(Duration::from_millis(5)).await;
     }
     Resumed {
-        resumed: back(),
+        resumed: reconnected(),
         took_ms: u64::try_from(began.elapsed().as_millis()).unwrap_or(u64::MAX),
     }
 }
@@ -329,17 +329,17 @@ impl Watcher {
     }
 
     async fn try_open(&mut self, shared: &Shared, attempt: u32) -> io::Result<TcpStream> {
-        let watching = &shared.watching;
+        let options = &shared.options;
         let turn = self.number + attempt as usize - 1;
-        let gateway = watching.gateways[turn % watching.gateways.len()];
+        let gateway = options.gateways[turn % options.gateways.len()];
         let socket = TcpSocket::new_v4()?;
-        socket.bind((local_of(watching.local, self.number), 0).into())?;
+        socket.bind((local_of(options.local, self.number), 0).into())?;
         let mut stream = socket.connect(gateway).await?;
-        let (path, first) = match watching.greeting {
-            Greeting::Nothing => return Ok(stream),
-            Greeting::Gateway | Greeting::Saleroom => self.gateway_greeting(watching),
-            Greeting::Websocket => ("/v1/ws".to_owned(), String::new()),
-            Greeting::Nats => {
+        let (path, first) = match options.greeting {
+            Handshake::Nothing => return Ok(stream),
+            Handshake::Gateway | Handshake::Saleroom => self.gateway_greeting(options),
+            Handshake::Websocket => ("/v1/ws".to_owned(), String::new()),
+            Handshake::Nats => {
                 let text = "CONNECT {\"verbose\":false}\r\nSUB updates 1\r\nPING\r\n";
                 ("/".to_owned(), text.to_owned())
             }
@@ -372,18 +372,18 @@ impl Watcher {
     }
 
     /// The path of a gateway's WebSocket, and the subscription request.
-    fn gateway_greeting(&self, watching: &Watching) -> (String, String) {
+    fn gateway_greeting(&self, options: &WorkerOptions) -> (String, String) {
         let user = Uuid::from_u128(
-            (0xf4_u128 << 96) | u128::from(watching.local.to_bits()) << 64 | self.number as u128,
+            (0xf4_u128 << 96) | u128::from(options.local.to_bits()) << 64 | self.number as u128,
         );
         let path = format!("/v1/ws?user_id={user}");
         let from = Some(self.cursor.as_str()).filter(|cursor| !cursor.is_empty());
-        if watching.greeting == Greeting::Saleroom {
-            let subscribe = json!({"type": "subscribe", "id": 1, "topic": "saleroom", "topic_id": watching.auction, "from": from});
+        if options.greeting == Handshake::Saleroom {
+            let subscribe = json!({"type": "subscribe", "id": 1, "topic": "saleroom", "topic_id": options.auction, "from": from});
             return (path, subscribe.to_string());
         }
         let subscribe = Request::Subscribe {
-            topic: Topic::Auction(watching.auction),
+            topic: Topic::Auction(options.auction),
             from,
             epoch: None,
             updates_per_s: None,
@@ -395,13 +395,13 @@ impl Watcher {
         mut self,
         shared: Arc<Shared>,
         mut stream: TcpStream,
-        mut cut: watch::Receiver<u64>,
+        mut disconnect: watch::Receiver<u64>,
     ) {
-        cut.borrow_and_update();
+        disconnect.borrow_and_update();
         loop {
             let ended = tokio::select! {
                 biased;
-                changed = cut.changed() => match changed {
+                changed = disconnect.changed() => match changed {
                     Ok(()) => true,
                     Err(_) => return,
                 },
@@ -409,7 +409,7 @@ impl Watcher {
                     Ok(_) => false,
                     Err(error) if error.kind() == io::ErrorKind::WouldBlock => false,
                     Err(_) => {
-                        shared.counts().seen.lost += 1;
+                        shared.counts().stats.lost += 1;
                         true
                     }
                 },
@@ -418,15 +418,14 @@ impl Watcher {
                 continue;
             }
             drop(stream);
-            let place = self.number as u64 * 7_919 % shared.watching.watchers.max(1) as u64;
-            let pause_ms =
-                shared.watching.spread_ms * place / shared.watching.watchers.max(1) as u64;
+            let place = self.number as u64 * 7_919 % shared.options.watchers.max(1) as u64;
+            let pause_ms = shared.options.spread_ms * place / shared.options.watchers.max(1) as u64;
             tokio::time::sleep(Duration::from_millis(pause_ms)).await;
             match self.open(&shared).await {
                 Ok(opened) => stream = opened,
                 Err(_) => return,
             }
-            shared.counts().back += 1;
+            shared.counts().reconnected += 1;
         }
     }
 
@@ -443,7 +442,7 @@ impl Watcher {
         let mut refused = None;
         let (cursor, last) = (&mut self.cursor, &mut self.last);
         let on_message = |message: WatcherMessage<'_>| {
-            let seen = &mut counts.seen;
+            let stats = &mut counts.stats;
             match message {
                 WatcherMessage::Ping => {
                     // If the socket cannot take six bytes, the connection is failing anyway.
@@ -455,9 +454,9 @@ impl Watcher {
                 } => {
                     opened = true;
                     match replayed {
-                        Some(true) => seen.replayed += 1,
+                        Some(true) => stats.replayed += 1,
                         Some(false) => {
-                            seen.snapshots += 1;
+                            stats.snapshots += 1;
                             *last = None;
                         }
                         None => {}
@@ -472,23 +471,23 @@ impl Watcher {
                     cursor: at,
                     bytes,
                 } => {
-                    seen.count(last, number);
-                    seen.bytes += bytes as u64;
-                    seen.first_us.get_or_insert(now_us);
-                    seen.last_us = now_us;
-                    if shared.watching.greeting == Greeting::Saleroom {
-                        seen.note_arrival(number, now_us);
+                    stats.count(last, number);
+                    stats.bytes += bytes as u64;
+                    stats.first_us.get_or_insert(now_us);
+                    stats.last_us = now_us;
+                    if shared.options.greeting == Handshake::Saleroom {
+                        stats.note_arrival(number, now_us);
                     }
                     at.clone_into(cursor);
                     let latency_us = now_us.saturating_sub(offset_ms * 1_000);
                     counts.latencies.saturating_record(latency_us);
                 }
                 WatcherMessage::Switched => {
-                    opened |= shared.watching.greeting == Greeting::Websocket
+                    opened |= shared.options.greeting == Handshake::Websocket
                 }
                 WatcherMessage::Refused(status) => refused = Some(status.to_owned()),
                 WatcherMessage::Goodbye(reason) => {
-                    *seen.ends.entry(reason.to_owned()).or_default() += 1
+                    *stats.ends.entry(reason.to_owned()).or_default() += 1
                 }
                 WatcherMessage::Other => {}
             }

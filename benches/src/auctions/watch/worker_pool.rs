@@ -10,32 +10,32 @@ use super::watchers::{Connected, Resumed, WatcherStats};
 use crate::harness::worker::Worker;
 
 /// The timeout for a worker's reply.
-const ANSWER_WAIT: Duration = Duration::from_secs(300);
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(300);
 
 /// Starts this program with other arguments. The process ends when its handle is dropped.
 pub(super) fn start(arguments: &[String]) -> anyhow::Result<Worker> {
     let program = crate::beside::own_file()?;
     let mut command = Command::new(program);
-    Worker::start(command.args(arguments).kill_on_drop(true), ANSWER_WAIT)
+    Worker::start(command.args(arguments).kill_on_drop(true), RESPONSE_TIMEOUT)
 }
 
 /// Starts another program that accepts the same commands.
-pub(super) fn start_other(words: &[String]) -> anyhow::Result<Worker> {
-    let (program, arguments) = words.split_first().context("no program is named")?;
+pub(super) fn start_other(command_line: &[String]) -> anyhow::Result<Worker> {
+    let (program, arguments) = command_line.split_first().context("no program is named")?;
     let mut command = Command::new(program);
-    Worker::start(command.args(arguments).kill_on_drop(true), ANSWER_WAIT)
-        .with_context(|| format!("cannot start `{}`", words.join(" ")))
+    Worker::start(command.args(arguments).kill_on_drop(true), RESPONSE_TIMEOUT)
+        .with_context(|| format!("cannot start `{}`", command_line.join(" ")))
 }
 
 /// All watcher processes.
 #[derive(Debug)]
-pub(super) struct Crew(pub(super) Vec<Worker>);
+pub(super) struct WorkerPool(pub(super) Vec<Worker>);
 
-impl Crew {
+impl WorkerPool {
     /// Connects all watchers.
     pub(super) async fn connect(&mut self) -> anyhow::Result<Connected> {
         let mut all = Connected::default();
-        for one in self.each::<Connected>("connect").await? {
+        for one in self.request_all::<Connected>("connect").await? {
             all.connected += one.connected;
             for (reason, count) in one.failures {
                 *all.failures.entry(reason).or_default() += count;
@@ -46,30 +46,30 @@ impl Crew {
 
     /// The watchers' statistics since the last report.
     pub(super) async fn report(&mut self) -> anyhow::Result<WatcherStats> {
-        let seen: Vec<WatcherStats> = self.each("report").await?;
+        let stats: Vec<WatcherStats> = self.request_all("report").await?;
         let mut all = WatcherStats::default();
-        for one in seen {
+        for one in stats {
             all.add(one);
         }
         Ok(all)
     }
 
     /// Disconnects all watchers at once. Returns how many resumed, and when the last one did.
-    pub(super) async fn cut(&mut self) -> anyhow::Result<Resumed> {
-        let resumed: Vec<Resumed> = self.each("cut").await?;
+    pub(super) async fn disconnect_all(&mut self) -> anyhow::Result<Resumed> {
+        let resumed: Vec<Resumed> = self.request_all("cut").await?;
         Ok(Resumed {
             resumed: resumed.iter().map(|one| one.resumed).sum(),
             took_ms: resumed.iter().map(|one| one.took_ms).max().unwrap_or(0),
         })
     }
 
-    async fn each<T: DeserializeOwned>(&mut self, order: &str) -> anyhow::Result<Vec<T>> {
-        for hand in &mut self.0 {
-            hand.order(order).await?;
+    async fn request_all<T: DeserializeOwned>(&mut self, command: &str) -> anyhow::Result<Vec<T>> {
+        for worker in &mut self.0 {
+            worker.send(command).await?;
         }
         let mut answers = Vec::with_capacity(self.0.len());
-        for hand in &mut self.0 {
-            answers.push(hand.answer().await?);
+        for worker in &mut self.0 {
+            answers.push(worker.receive().await?);
         }
         Ok(answers)
     }

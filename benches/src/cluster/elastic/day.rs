@@ -132,10 +132,10 @@ impl<'a> Observer<'a> {
             if is_reached(self.size) {
                 return Ok(());
             }
-            let (nodes, why) = (self.size.nodes, &status["assessment"]);
+            let (nodes, assessment) = (self.size.nodes, &status["assessment"]);
             anyhow::ensure!(
                 Instant::now() < deadline,
-                "the grid stays at {nodes} nodes; the autoscaler says {why}"
+                "the grid stays at {nodes} nodes; the autoscaler says {assessment}"
             );
         }
     }

@@ -22,13 +22,13 @@ use uuid::Uuid;
 use super::scenario::{self, ScenarioReport};
 use crate::api::Api;
 use crate::failure::Failure;
-use crate::harness::pace::Ending;
+use crate::harness::pace::StopSignal;
 use crate::harness::plan::{DRAIN_WAIT, Plan};
 use crate::harness::recorder::Recorder;
 use crate::output::Output;
 use crate::seat_map::SeatMap;
-use crate::ticketing::ledger::Account;
-use crate::ticketing::onsale::{Offer, Selling, Tempo, Till};
+use crate::ticketing::ledger::AcknowledgedWrites;
+use crate::ticketing::onsale::{EventOnSale, PaymentMode, RunningSales, SalePace};
 use crate::ticketing::venue::create;
 use day::{Day, NODES_AT_PEAK, NODES_AT_REST, Observer, SCALE_PATH, Size};
 
@@ -80,12 +80,17 @@ impl DayPlan {
             gateways,
             rate: Some(load * f64::from(self.capacity)),
             seed: self.buyers.seed.wrapping_add(number),
-            ending: Ending::default(),
+            stop: StopSignal::default(),
             ..self.buyers.clone()
         }
     }
 
-    async fn event(&self, api: &Api, name: &str, on_sale_at: Timestamp) -> anyhow::Result<Offer> {
+    async fn event(
+        &self,
+        api: &Api,
+        name: &str,
+        on_sale_at: Timestamp,
+    ) -> anyhow::Result<EventOnSale> {
         let seats = self.capacity * SEATS_PER_CAPACITY;
         let row = |first: u32| {
             let numbers: Vec<String> = (1..=SEATS_PER_ROW.min(seats - first))
@@ -109,7 +114,7 @@ impl DayPlan {
             "sections": [{"name": "A", "price": "50.00", "rows": rows}],
         });
         let event_id = create(api, &body).await?;
-        Ok(Offer {
+        Ok(EventOnSale {
             event_id,
             limit: SEATS_PER_BUYER,
             map: SeatMap::read(api, event_id).await?,
@@ -117,7 +122,7 @@ impl DayPlan {
     }
 
     /// An event whose on-sale is long past, so that the autoscaler expects no peak.
-    async fn old_event(&self, api: &Api, name: &str) -> anyhow::Result<Offer> {
+    async fn old_event(&self, api: &Api, name: &str) -> anyhow::Result<EventOnSale> {
         self.event(api, name, Timestamp::now() - SignedDuration::from_hours(48))
             .await
     }
@@ -142,27 +147,27 @@ pub(crate) async fn run(
             .await
     };
     configure(&plan.settings()).await?;
-    let played = tokio::select! {
-        played = Box::pin(play(output, api, plan)) => played,
+    let report = tokio::select! {
+        report = Box::pin(play(output, api, plan)) => report,
         _ = tokio::signal::ctrl_c() => Err(anyhow::anyhow!("interrupted")),
     };
     let restored = configure(settings).await;
-    played.and_then(|played| restored.map(|_| played))
+    report.and_then(|report| restored.map(|_| report))
 }
 
 async fn play(output: Output, api: &Api, plan: &DayPlan) -> anyhow::Result<ScenarioReport<Day>> {
     let steady = plan.wave(0, STEADY_LOAD, api.gateways().to_vec());
     let offers = vec![plan.old_event(api, "All day").await?];
-    let mut accounts = Vec::new();
+    let mut event_writes = Vec::new();
     let expected = 20 * plan.peak();
-    let mut played = scenario::play(&steady, offers, expected, async |recorder, start| {
+    let mut report = scenario::play(&steady, offers, expected, async |recorder, start| {
         let mut observer = Observer::new(output, api, recorder, start);
-        accounts = Box::pin(script(api, plan, recorder, &mut observer)).await?;
+        event_writes = Box::pin(script(api, plan, recorder, &mut observer)).await?;
         Ok(observer.finish())
     })
     .await?;
-    played.include(accounts, plan.buyers.connections);
-    Ok(played)
+    report.include(event_writes, plan.buyers.connections);
+    Ok(report)
 }
 
 async fn script(
@@ -170,7 +175,7 @@ async fn script(
     plan: &DayPlan,
     recorder: &Arc<Recorder>,
     observer: &mut Observer<'_>,
-) -> anyhow::Result<Vec<(Uuid, Account)>> {
+) -> anyhow::Result<Vec<(Uuid, AcknowledgedWrites)>> {
     let start = async |number, load, offers| {
         Wave::start(
             plan.wave(number, load, gateways(api).await?),
@@ -200,7 +205,7 @@ async fn script(
     let on_sale = start(1, PEAK_LOAD, vec![tour]).await?;
     let late = start(2, STEADY_LOAD, late_offers).await?;
     observer.watch_until(opens + plan.peak()).await?;
-    let mut accounts = on_sale.stop().await?;
+    let mut event_writes = on_sale.stop().await?;
     observer.end_phase("on-sale")?;
     observer
         .await_size(|size| size.nodes == NODES_AT_REST)
@@ -213,15 +218,15 @@ async fn script(
         .await_size(|size| size.nodes >= NODES_AT_PEAK)
         .await?;
     observer.watch_until(Instant::now() + plan.peak()).await?;
-    accounts.extend(rush.stop().await?);
+    event_writes.extend(rush.stop().await?);
     observer.end_phase("rush")?;
     observer
         .await_size(|size| size.nodes == NODES_AT_REST)
         .await?;
     observer.watch_until(Instant::now() + quiet).await?;
-    accounts.extend(late.stop().await?);
+    event_writes.extend(late.stop().await?);
     observer.end_phase("night")?;
-    Ok(accounts)
+    Ok(event_writes)
 }
 
 /// The gateways that the grid currently advertises.
@@ -244,30 +249,36 @@ async fn gateways(api: &Api) -> anyhow::Result<Vec<String>> {
 
 /// Buyers who are active for a part of the day.
 struct Wave {
-    selling: Selling,
-    ending: Ending,
+    selling: RunningSales,
+    stop: StopSignal,
 }
 
 impl Wave {
     async fn start(
         plan: Plan,
-        offers: Vec<Offer>,
+        offers: Vec<EventOnSale>,
         recorder: &Arc<Recorder>,
         day: &DayPlan,
     ) -> anyhow::Result<Self> {
-        let tempo = Tempo {
+        let pacing = SalePace {
             over: 2 * day.peak(),
             share: 0.25,
-            till: Till::Shop,
+            payment_mode: PaymentMode::Shop,
         };
         Ok(Self {
-            selling: Selling::open_beside(Some(Arc::clone(recorder)), &plan, offers, tempo).await?,
-            ending: plan.ending,
+            selling: RunningSales::open_with_recorder(
+                Some(Arc::clone(recorder)),
+                &plan,
+                offers,
+                pacing,
+            )
+            .await?,
+            stop: plan.stop,
         })
     }
 
-    async fn stop(mut self) -> anyhow::Result<Vec<(Uuid, Account)>> {
-        self.ending.end();
+    async fn stop(mut self) -> anyhow::Result<Vec<(Uuid, AcknowledgedWrites)>> {
+        self.stop.end();
         let ended = tokio::time::timeout(DRAIN_WAIT, self.selling.ended()).await;
         ended.map_err(|_| anyhow::anyhow!("some requests were never answered"))??;
         Ok(self.selling.close())

@@ -54,7 +54,7 @@ pub(super) struct Flood {
     /// Seats that are available for a new request.
     free: VecDeque<usize>,
     /// Seats that are backing off, each with the end of its delay.
-    resting: Vec<(Instant, usize)>,
+    backing_off: Vec<(Instant, usize)>,
     socket: Option<Socket>,
     next_number: u64,
     pub(super) is_impatient: bool,
@@ -83,7 +83,7 @@ impl Flood {
                     in_flight: None,
                 })
                 .collect(),
-            resting: Vec::new(),
+            backing_off: Vec::new(),
             socket: None,
             next_number: 1,
             is_impatient: false,
@@ -107,17 +107,17 @@ impl Flood {
         tokio::time::sleep_until(schedule.start.into()).await;
         let mut issued = 0;
         // Stagger the connections within one interval of the schedule.
-        let turn = self.number as f64 * 0.618_034 % 1.0;
+        let stagger = self.number as f64 * 0.618_034 % 1.0;
         loop {
             let now = Instant::now();
             if now >= schedule.end + DRAIN_WAIT || (now >= schedule.end && self.in_flight() == 0) {
                 return self;
             }
-            if let Err(error) = self.step(&schedule, now, turn, &mut issued).await {
+            if let Err(error) = self.step(&schedule, now, stagger, &mut issued).await {
                 tracing::debug!(%error, connection = self.number, "a connection was lost");
                 let after = schedule.start.elapsed();
                 schedule.meter.count(after, |second| second.errors += 1);
-                self.come_back().await;
+                self.switch_gateway().await;
             }
         }
     }
@@ -126,7 +126,7 @@ impl Flood {
         &mut self,
         schedule: &Schedule,
         now: Instant,
-        turn: f64,
+        stagger: f64,
         issued: &mut u64,
     ) -> Result<(), SocketError> {
         if self.socket.is_none() {
@@ -137,7 +137,7 @@ impl Flood {
             let wanted = match schedule.rate_per_s {
                 Some(rate) => {
                     let elapsed = (now - schedule.start).as_secs_f64();
-                    let due = (elapsed * rate + turn) as u64;
+                    let due = (elapsed * rate + stagger) as u64;
                     let wanted = due - *issued;
                     *issued = due;
                     wanted
@@ -171,12 +171,12 @@ impl Flood {
 
     /// Frees the seats whose backoff has ended, or retries their unanswered requests.
     async fn wake(&mut self, now: Instant) -> Result<(), SocketError> {
-        let rested: Vec<usize> = self
-            .resting
+        let ready: Vec<usize> = self
+            .backing_off
             .extract_if(.., |(until, _)| *until <= now)
             .map(|(_, place)| place)
             .collect();
-        for place in rested {
+        for place in ready {
             match &self.seats[place].in_flight {
                 None => self.free.push_back(place),
                 Some((text, _)) => {
@@ -269,24 +269,24 @@ impl Flood {
             return;
         };
         let latency_us = due.elapsed().as_micros() as u64;
-        let is_rejection = code.is_overload();
+        let is_overload = code.is_overload();
         schedule.meter.count(after, |second| {
-            second.refused += u64::from(is_rejection);
-            second.errors += u64::from(!is_rejection);
+            second.refused += u64::from(is_overload);
+            second.errors += u64::from(!is_overload);
             second.decided += 1;
             second.latency_us += latency_us;
         });
         let now = Instant::now();
-        if is_rejection {
+        if is_overload {
             // The request was not executed, so the seat's next use is a new request.
             seat.in_flight = None;
             let wait = retry_after.unwrap_or(RETRY_PAUSE).min(RETRY_AFTER_MAX);
             match self.is_impatient {
                 true => self.free.push_back(place),
-                false => self.resting.push((now + wait, place)),
+                false => self.backing_off.push((now + wait, place)),
             }
         } else if code.is_retryable() {
-            self.resting.push((now + RETRY_PAUSE, place));
+            self.backing_off.push((now + RETRY_PAUSE, place));
         } else {
             // The seat's state is unknown, so stop using it. After a failed release the hold is gone, and the seat can be held
             // again.
@@ -298,16 +298,16 @@ impl Flood {
     }
 
     /// Switches to the next gateway after a lost connection, and schedules a retry of all unanswered requests.
-    async fn come_back(&mut self) {
+    async fn switch_gateway(&mut self) {
         self.socket = None;
         self.gateway += 1;
         tokio::time::sleep(RETRY_PAUSE).await;
         let now = Instant::now();
-        self.resting
+        self.backing_off
             .retain(|(_, place)| self.seats[*place].in_flight.is_none());
         for (place, seat) in self.seats.iter().enumerate() {
             if seat.in_flight.is_some() {
-                self.resting.push((now, place));
+                self.backing_off.push((now, place));
             }
         }
     }

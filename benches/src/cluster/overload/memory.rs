@@ -24,15 +24,15 @@ impl Memory {
     }
 
     /// Updates each node's peak memory, in MiB, with its current usage.
-    pub(super) fn note_most(&self, most: &mut Vec<(NodeId, u64)>) {
+    pub(super) fn update_peaks(&self, peaks: &mut Vec<(NodeId, u64)>) {
         for node in &self.nodes {
             let usage = process(&self.data_dir, *node).and_then(Usage::read);
             let Some(mib) = usage.map(|usage| usage.resident_kib >> 10) else {
                 continue;
             };
-            match most.iter_mut().find(|(known, _)| known == node) {
+            match peaks.iter_mut().find(|(known, _)| known == node) {
                 Some((_, known)) => *known = mib.max(*known),
-                None => most.push((*node, mib)),
+                None => peaks.push((*node, mib)),
             }
         }
     }

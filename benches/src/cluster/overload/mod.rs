@@ -30,7 +30,7 @@ use crate::harness::plan::{CONNECTING_MAX, START_PAUSE};
 use crate::harness::session::Target;
 use crate::harness::usage::Processors;
 use crate::output::{Output, grouped, table};
-use crate::pump::await_venues_written;
+use crate::pump::await_events_written;
 use crate::seat_map::SeatMap;
 use crate::sequence::Sequence;
 use crate::ticketing::venue::{EventView, create};
@@ -109,7 +109,7 @@ async fn open(
     for number in 1..=u32::try_from(plan.events).unwrap_or(u32::MAX) {
         events.push(create(api, &event.copy(map, number, false)).await?);
     }
-    await_venues_written(api).await?;
+    await_events_written(api).await?;
     let labels = &map.labels;
     let each = plan.in_flight_max;
     let sharing = plan.connections.div_ceil(events.len());
@@ -165,17 +165,17 @@ async fn phase(
         tasks.spawn(flood.run(schedule));
     }
     let bar = output.bar(duration.as_secs().max(1), name);
-    let mut back = Vec::with_capacity(connections);
+    let mut finished = Vec::with_capacity(connections);
     let mut rss_mib = Vec::new();
-    let mut looks = tokio::time::interval(Duration::from_secs(1));
+    let mut ticks = tokio::time::interval(Duration::from_secs(1));
     loop {
         tokio::select! {
             ended = tasks.join_next() => match ended {
                 None => break,
-                Some(flood) => back.push(flood?),
+                Some(flood) => finished.push(flood?),
             },
-            _ = looks.tick() => {
-                memory.note_most(&mut rss_mib);
+            _ = ticks.tick() => {
+                memory.update_peaks(&mut rss_mib);
                 bar.set_position(start.elapsed().as_secs());
             }
         }
@@ -190,7 +190,7 @@ async fn phase(
         busy_percent: busy.map(|(now, before)| now.busy_percent_since(before)),
         seconds: meter.seconds(),
     };
-    Ok((back, phase))
+    Ok((finished, phase))
 }
 
 /// Runs all phases.
@@ -230,16 +230,17 @@ fn recovered_in_s(before: &Phase, after: &Phase) -> Option<usize> {
     let goodput = before.figures.goodput_per_s * NORMAL_GOODPUT_RATIO;
     let usual_ms = before.figures.mean_ms;
     let slow_ms = (usual_ms + NORMAL_LATENCY_EXTRA_MS).max(usual_ms * NORMAL_LATENCY_FACTOR);
-    let is_odd = |second: &Second| (second.ok as f64) < goodput || second.mean_ms() > slow_ms;
-    let odd: Vec<bool> = after.seconds.iter().map(is_odd).collect();
+    let is_abnormal = |second: &Second| (second.ok as f64) < goodput || second.mean_ms() > slow_ms;
+    let abnormal: Vec<bool> = after.seconds.iter().map(is_abnormal).collect();
     let is_disturbed = |second: &usize| {
-        let has_odd_neighbour =
-            *second == 0 || odd[second - 1] || odd.get(second + 1).copied().unwrap_or(false);
-        odd[*second] && has_odd_neighbour
+        let has_abnormal_neighbour = *second == 0
+            || abnormal[second - 1]
+            || abnormal.get(second + 1).copied().unwrap_or(false);
+        abnormal[*second] && has_abnormal_neighbour
     };
-    let last = (0..odd.len()).rev().find(is_disturbed);
+    let last = (0..abnormal.len()).rev().find(is_disturbed);
     let first_normal = last.map_or(0, |second| second + 1);
-    (first_normal < odd.len()).then_some(first_normal)
+    (first_normal < abnormal.len()).then_some(first_normal)
 }
 
 impl OverloadReport {
@@ -331,7 +332,7 @@ mod tests {
     }
 
     #[test]
-    fn recovery_is_over_when_no_two_odd_seconds_follow_each_other() {
+    fn recovery_time_ignores_isolated_abnormal_seconds() {
         let before = phase_of(&[(100, 10_000)]);
         let (normal, late, few) = ((95, 12_000), (100, 900_000), (20, 10_000));
         let recovered = |seconds: &[(u64, u64)]| recovered_in_s(&before, &phase_of(seconds));

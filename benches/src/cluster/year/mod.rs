@@ -27,7 +27,7 @@ use business::{Business, poll, run_all};
 use ledger::ReadBack;
 
 /// The items written per partition after a pause: enough that random placement reaches every partition.
-const STIRRED_ITEMS: usize = 16;
+const ITEMS_PER_PARTITION: usize = 16;
 /// The allocator returns free memory to the system after ten seconds.
 const PURGE_WAIT: Duration = Duration::from_secs(25);
 /// The target for the memory after the last month, as a multiple of that after the baseline month.
@@ -53,7 +53,7 @@ pub(crate) struct YearPlan {
 }
 
 #[derive(Debug, Serialize)]
-pub(crate) struct Year {
+pub(crate) struct YearReport {
     months: Vec<Month>,
     baseline_month: u32,
     /// The largest node's resident memory after the baseline month and after the last, in megabytes.
@@ -94,8 +94,8 @@ async fn archive(context: &Context, kind: &str, mut left: u64) -> anyhow::Result
         let mut command = tokio::process::Command::new(GRID.find()?);
         let words = ["--json", kind, "archive", "--all"];
         command.args(context.arguments()).args(words);
-        let said = command.stderr(Stdio::inherit()).output().await?;
-        let text = String::from_utf8_lossy(&said.stdout);
+        let finished = command.stderr(Stdio::inherit()).output().await?;
+        let text = String::from_utf8_lossy(&finished.stdout);
         let mut outcome: Outcome = serde_json::from_str(&text).context(text.to_string())?;
         staying = outcome.staying.pop().unwrap_or_default();
         left = left.saturating_sub(outcome.archived);
@@ -117,7 +117,7 @@ async fn settled_usage(
             tokio::time::sleep(Duration::from_secs(1)).await;
             bar.inc(1);
         }
-        for _ in 0..STIRRED_ITEMS * plan.partitions as usize {
+        for _ in 0..ITEMS_PER_PARTITION * plan.partitions as usize {
             api.post::<IgnoredAny>("/v1/items", &json!({"name": "Load item"}), None)
                 .await?;
         }
@@ -189,7 +189,11 @@ async fn run_month(
     })
 }
 
-pub(crate) async fn run(context: &Context, api: &Api, plan: &YearPlan) -> anyhow::Result<Year> {
+pub(crate) async fn run(
+    context: &Context,
+    api: &Api,
+    plan: &YearPlan,
+) -> anyhow::Result<YearReport> {
     if plan.orders > 0 {
         top_up(api, 1_00, "decline")
             .await
@@ -221,7 +225,7 @@ pub(crate) async fn run(context: &Context, api: &Api, plan: &YearPlan) -> anyhow
     let nodes_mb = mb(|node| node.resident_kib);
     let settled_mb = nodes_mb.each_ref().map(largest);
     let growth = settled_mb[1] / settled_mb[0];
-    Ok(Year {
+    Ok(YearReport {
         months,
         baseline_month: plan.baseline_month,
         settled_mb,
@@ -234,9 +238,9 @@ pub(crate) async fn run(context: &Context, api: &Api, plan: &YearPlan) -> anyhow
     })
 }
 
-impl Year {
+impl YearReport {
     /// Whether everything was read back.
-    pub(crate) fn is_whole(&self) -> bool {
+    pub(crate) fn is_complete(&self) -> bool {
         self.read_back.missing.is_empty()
     }
 

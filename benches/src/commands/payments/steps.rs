@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use uuid::Uuid;
 
 use super::super::common::positive;
-use super::{CancelledSale, PaymentsArgs, Sold, Switch};
+use super::{CancelledSale, PaymentsArgs, PaymentsReport, Switch};
 use crate::api::{Api, random_uuid};
 use crate::cluster::scenario::Phase;
 use crate::context::Context;
@@ -16,14 +16,15 @@ use crate::database_query::{DatabaseQuery, WrittenOrder};
 use crate::failure::Failure;
 use crate::harness::database::Database;
 use crate::harness::fault::{Fault, Killed};
-use crate::harness::pace::Ending;
+use crate::harness::pace::StopSignal;
 use crate::harness::plan::Plan;
 use crate::harness::report::{Run, Stopwatch};
 use crate::payments::{
-    AtOnce, Buyers, Crowd, Habits, Order, Provider, Served, Settled, orders, settled,
+    ActionCounts, AtOncePlan, AtOnceReport, BehaviourShares, Buyers, Order, Provider,
+    Reconciliation, orders, settled,
 };
 use crate::seat_map::SeatMap;
-use crate::ticketing::onsale::{Offer, Selling, Tempo, Till};
+use crate::ticketing::onsale::{EventOnSale, PaymentMode, RunningSales, SalePace};
 use crate::ticketing::venue::{EventView, create};
 
 /// The duration of a hold, in seconds. A checkout extends it by `PAYING_S`.
@@ -43,7 +44,7 @@ const SECOND_WAVE: f64 = 0.2;
 const REFUNDS_TIMEOUT: Duration = Duration::from_secs(1_200);
 
 /// The context that all steps share.
-pub(super) struct Stage<'a> {
+pub(super) struct PaymentsRun<'a> {
     pub(super) context: &'a Context,
     pub(super) api: &'a Api,
     pub(super) args: &'a PaymentsArgs,
@@ -52,10 +53,10 @@ pub(super) struct Stage<'a> {
     pub(super) map: SeatMap,
 }
 
-impl Stage<'_> {
-    pub(super) fn habits(&self) -> Habits {
+impl PaymentsRun<'_> {
+    pub(super) fn behaviours(&self) -> BehaviourShares {
         let people = &self.args.people;
-        Habits {
+        BehaviourShares {
             baskets: people.baskets,
             second_tries: people.second_tries,
             returns: people.returns,
@@ -64,12 +65,14 @@ impl Stage<'_> {
     }
 
     /// Configures the sandbox's automatic payments and faults, and starts an outage of length `away`.
-    pub(super) async fn misbehave(&self, away: Duration) -> anyhow::Result<()> {
+    pub(super) async fn inject_provider_faults(&self, away: Duration) -> anyhow::Result<()> {
         let late = self.args.late;
-        self.provider.behave(&self.misbehaviour(away, late)).await
+        self.provider
+            .configure(&self.sandbox_settings(away, late))
+            .await
     }
 
-    fn misbehaviour(&self, away: Duration, late_percent: u8) -> Value {
+    fn sandbox_settings(&self, away: Duration, late_percent: u8) -> Value {
         let (args, money) = (self.args, &self.args.money);
         let gateway = self.api.gateways().first();
         let gateway = gateway.filter(|_| args.webhooks == Switch::On);
@@ -77,9 +80,9 @@ impl Stage<'_> {
             gateway.map(|gateway| json!({"url": format!("{gateway}/v1/payment-news/sandbox")}));
         // Without webhooks, the grid would only detect these cases in its daily reconciliation.
         let with_webhooks = |percent: u8| if webhooks.is_some() { percent } else { 0 };
-        let people_choose = args.at_once.is_some();
+        let buyers_pay_themselves = args.at_once.is_some();
         json!({
-            "pays_after_ms": (!people_choose).then_some(PAYS_AFTER_MS),
+            "pays_after_ms": (!buyers_pay_themselves).then_some(PAYS_AFTER_MS),
             "declines_percent": args.declines,
             "late_percent": late_percent,
             "late_ms": (HOLD_S + PAYING_S + LATE_S) * 1_000,
@@ -105,25 +108,25 @@ impl Stage<'_> {
         })
     }
 
-    pub(super) async fn copy(&self, number: u32) -> anyhow::Result<Offer> {
+    pub(super) async fn copy(&self, number: u32) -> anyhow::Result<EventOnSale> {
         let mut body = self.event.copy(&self.map, number, true);
         body["hold_seconds"] = json!(HOLD_S);
         self.offer(create(self.api, &body).await?).await
     }
 
-    async fn offer(&self, event_id: Uuid) -> anyhow::Result<Offer> {
-        Ok(Offer {
+    async fn offer(&self, event_id: Uuid) -> anyhow::Result<EventOnSale> {
+        Ok(EventOnSale {
             event_id,
             limit: self.event.max_seats_per_buyer,
             map: SeatMap::read(self.api, event_id).await?,
         })
     }
 
-    fn plan(&self, ending: Ending, duration: Duration) -> anyhow::Result<Plan> {
+    fn plan(&self, stop: StopSignal, duration: Duration) -> anyhow::Result<Plan> {
         let seed = random_uuid()?.as_u128() as u64;
         let plan = self.args.common.plan(self.context, self.api, seed)?;
         Ok(Plan {
-            ending,
+            stop,
             duration,
             ..plan
         })
@@ -141,18 +144,21 @@ impl Stage<'_> {
             bar.inc(1);
         }
         bar.finish_and_clear();
-        let timely = self.misbehaviour(Duration::ZERO, 0);
-        self.provider.behave(&timely).await?;
+        let timely = self.sandbox_settings(Duration::ZERO, 0);
+        self.provider.configure(&timely).await?;
         let duration = positive(self.args.common.duration, "--duration")?;
-        let mut plan = self.plan(Ending::default(), duration + Duration::from_secs(LATE_S))?;
+        let mut plan = self.plan(
+            StopSignal::default(),
+            duration + Duration::from_secs(LATE_S),
+        )?;
         plan.rate = plan.rate.map(|rate| rate * SECOND_WAVE);
         let offer = self.offer(event_id).await?;
-        let tempo = Tempo {
+        let pacing = SalePace {
             over: plan.duration,
             share: DEMAND,
-            till: Till::Provider(None),
+            payment_mode: PaymentMode::Provider(None),
         };
-        let mut selling = Selling::open(&plan, vec![offer], tempo).await?;
+        let mut selling = RunningSales::open(&plan, vec![offer], pacing).await?;
         let tasks = selling.take_tasks();
         let output = self.context.output;
         plan.watch(output, "on sale again, seconds", selling.start, tasks)
@@ -160,42 +166,49 @@ impl Stage<'_> {
     }
 
     /// Sells a copy of the event, with the configured faults.
-    pub(super) async fn sell(&self, offer: Offer) -> anyhow::Result<(Run, Vec<Killed>, Served)> {
-        let (buyers, serving) = Buyers::serve(self.api, offer.event_id, self.habits());
+    pub(super) async fn sell(
+        &self,
+        offer: EventOnSale,
+    ) -> anyhow::Result<(Run, Vec<Killed>, ActionCounts)> {
+        let (buyers, serving) = Buyers::serve(self.api, offer.event_id, self.behaviours());
         let selling = self.sell_to(offer, buyers);
         let ((sale, killed), served) = tokio::try_join!(selling, serving)?;
         Ok((sale, killed, served))
     }
 
-    async fn sell_to(&self, offer: Offer, buyers: Buyers) -> anyhow::Result<(Run, Vec<Killed>)> {
+    async fn sell_to(
+        &self,
+        offer: EventOnSale,
+        buyers: Buyers,
+    ) -> anyhow::Result<(Run, Vec<Killed>)> {
         let duration = positive(self.args.common.duration, "--duration")?;
-        let plan = self.plan(Ending::default(), duration)?;
-        let tempo = Tempo {
+        let plan = self.plan(StopSignal::default(), duration)?;
+        let pacing = SalePace {
             over: duration,
             share: DEMAND,
-            till: Till::Provider(Some(buyers)),
+            payment_mode: PaymentMode::Provider(Some(buyers)),
         };
         let watch = Stopwatch::start();
-        let mut selling = Selling::open(&plan, vec![offer], tempo).await?;
+        let mut selling = RunningSales::open(&plan, vec![offer], pacing).await?;
         let start = selling.start;
         let faults = self.faults(duration)?;
-        let strike = async {
+        let inject = async {
             for fault in &faults {
-                fault.strike(start).await?;
+                fault.inject(start).await?;
             }
             anyhow::Ok(())
         };
-        let leave = async {
+        let outage = async {
             if self.args.away > 0 {
                 tokio::time::sleep_until((start + duration / 2).into()).await;
                 let away = Duration::from_secs(self.args.away);
-                self.misbehave(away).await?;
+                self.inject_provider_faults(away).await?;
             }
             anyhow::Ok(())
         };
         let tasks = selling.take_tasks();
         let sale = plan.watch(self.context.output, "on sale, seconds", start, tasks);
-        tokio::try_join!(sale, strike, leave)?;
+        tokio::try_join!(sale, inject, outage)?;
         let killed = faults.iter().filter_map(Fault::killed).collect();
         Ok((watch.stop(&selling.recorder, &plan)?, killed))
     }
@@ -209,9 +222,13 @@ impl Stage<'_> {
         (1..=kills).map(fault).collect()
     }
 
-    pub(super) async fn settle(&self, event_id: Uuid, last: Instant) -> anyhow::Result<Settled> {
+    pub(super) async fn settle(
+        &self,
+        event_id: Uuid,
+        last: Instant,
+    ) -> anyhow::Result<Reconciliation> {
         let output = self.context.output;
-        let books = settled(output, self.api, &self.provider, event_id, last).await?;
+        let records = settled(output, self.api, &self.provider, event_id, last).await?;
         let check = &self.args.common.check;
         let url = match check.no_database {
             true => None,
@@ -228,20 +245,20 @@ impl Stage<'_> {
             }
         };
         let map = SeatMap::read(self.api, event_id).await?;
-        Ok(Settled::compare(&books, written.as_deref(), &map))
+        Ok(Reconciliation::compare(&records, written.as_deref(), &map))
     }
 
     /// Cancels the event while another one sells.
     pub(super) async fn cancel(&self, event_id: Uuid) -> anyhow::Result<CancelledSale> {
         let calm = positive(self.args.common.duration, "--duration")?;
-        let ending = Ending::default();
-        let plan = self.plan(ending.clone(), calm + REFUNDS_TIMEOUT)?;
-        let tempo = Tempo {
+        let stop = StopSignal::default();
+        let plan = self.plan(stop.clone(), calm + REFUNDS_TIMEOUT)?;
+        let pacing = SalePace {
             over: plan.duration,
             share: 0.5,
-            till: Till::Shop,
+            payment_mode: PaymentMode::Shop,
         };
-        let mut selling = Selling::open(&plan, vec![self.copy(2).await?], tempo).await?;
+        let mut selling = RunningSales::open(&plan, vec![self.copy(2).await?], pacing).await?;
         tokio::time::sleep_until((selling.start + calm).into()).await;
         let mut phases = vec![Phase::close(&selling.recorder, "the other sale alone")?];
         let began = Instant::now();
@@ -251,13 +268,13 @@ impl Stage<'_> {
         while began.elapsed() < REFUNDS_TIMEOUT {
             tokio::time::sleep(Duration::from_secs(5)).await;
             let all: Vec<Order> = orders(self.api, event_id).await?;
-            if all.iter().all(Order::has_its_money) {
+            if all.iter().all(Order::is_fully_refunded) {
                 break;
             }
         }
         let refunds_in_s = began.elapsed().as_secs_f64();
         phases.push(Phase::close(&selling.recorder, "while money went back")?);
-        ending.end();
+        stop.end();
         selling.ended().await?;
         Ok(CancelledSale {
             phases,
@@ -269,9 +286,9 @@ impl Stage<'_> {
     /// Has all buyers pay at the same time.
     pub(super) async fn at_once(
         &self,
-        offer: Offer,
+        offer: EventOnSale,
         within: SignedDuration,
-    ) -> anyhow::Result<Sold> {
+    ) -> anyhow::Result<PaymentsReport> {
         let people = self.args.common.connections;
         let free = offer.map.count(b'a');
         let seats = free.checked_div(people.into()).unwrap_or(0).min(2);
@@ -279,7 +296,7 @@ impl Stage<'_> {
             let text = format!("--buyers: the sale has {free} seats");
             return Err(Failure::Usage(text).into());
         }
-        let crowd = Crowd {
+        let crowd = AtOncePlan {
             gateways: self.api.gateways().to_vec(),
             event_id: offer.event_id,
             people: people as usize,
@@ -288,14 +305,14 @@ impl Stage<'_> {
             seed: random_uuid()?.as_u128() as u64,
         };
         let provider = Arc::clone(&self.provider);
-        let at_once = AtOnce::run(self.context.output, provider, crowd).await?;
+        let at_once = AtOnceReport::run(self.context.output, provider, crowd).await?;
         let settled = self.settle(offer.event_id, Instant::now()).await?;
-        Ok(Sold {
+        Ok(PaymentsReport {
             ok: settled.ok && at_once.without_tickets == 0,
             at_once: Some(at_once),
             sale: None,
             killed: Vec::new(),
-            served: Served::default(),
+            served: ActionCounts::default(),
             settled,
             cancelled: None,
         })

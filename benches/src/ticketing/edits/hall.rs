@@ -125,7 +125,7 @@ impl Hall {
 
 /// The fields of a `Show` that the edits change.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Deserialize, Serialize)]
-pub(super) struct Edition {
+pub(super) struct EventVersion {
     pub(super) version: u32,
     pub(super) hall_version: u32,
     pub(super) name: String,

@@ -31,15 +31,15 @@ use crate::payments::Provider;
 use crate::ticketing::venue::create;
 use hall::Hall;
 use page::now_ms;
-use prices::Books;
+use prices::SalesRecords;
 use report::{EditLog, EditsReport};
-use visitors::{PATIENCE, VisitorStats};
+use visitors::{VISITOR_TIMEOUT, VisitorStats};
 
 /// Visitors per process; stays below the limit of 20,000 open files.
 const VISITORS_PER_PROCESS_MAX: u32 = 18_000;
 /// A worker answers at the latest after its own timeout, and needs time to write its report.
-const ANSWER_WAIT: Duration = PATIENCE.saturating_add(Duration::from_secs(60));
-const LOOK_PAUSE: Duration = Duration::from_millis(100);
+const RESPONSE_TIMEOUT: Duration = VISITOR_TIMEOUT.saturating_add(Duration::from_secs(60));
+const POLL_PAUSE: Duration = Duration::from_millis(100);
 
 #[derive(Clone, Debug)]
 pub(crate) struct EditsPlan {
@@ -58,7 +58,7 @@ pub(crate) struct EditsPlan {
 }
 
 impl EditsPlan {
-    fn crew(&self, event_id: Uuid) -> anyhow::Result<Vec<Worker>> {
+    fn start_workers(&self, event_id: Uuid) -> anyhow::Result<Vec<Worker>> {
         let program = crate::beside::own_file()?;
         let processes = self.buyers.div_ceil(VISITORS_PER_PROCESS_MAX);
         let start = |first| {
@@ -76,15 +76,15 @@ impl EditsPlan {
             ]);
             let pace = self.updates_per_s;
             command.args(pace.map(|pace| format!("--updates-per-s={pace}")));
-            Worker::start(command.kill_on_drop(true), ANSWER_WAIT)
+            Worker::start(command.kill_on_drop(true), RESPONSE_TIMEOUT)
         };
         (0..processes).map(start).collect()
     }
 }
 
-async fn order_all(crew: &mut [Worker], order: &str) -> anyhow::Result<()> {
-    for hand in crew {
-        hand.order(order).await?;
+async fn send_to_all(workers: &mut [Worker], command: &str) -> anyhow::Result<()> {
+    for worker in workers {
+        worker.send(command).await?;
     }
     Ok(())
 }
@@ -95,11 +95,14 @@ async fn await_cleared(api: &Api, event_id: Uuid) -> anyhow::Result<()> {
     struct Office {
         is_clearing: bool,
     }
-    let until = Instant::now() + PATIENCE;
+    let until = Instant::now() + VISITOR_TIMEOUT;
     let path = format!("/v1/shows/office?event_id={event_id}");
     while api.get::<Office>(&path).await?.is_clearing {
-        ensure!(Instant::now() < until, "people are not moved from a row");
-        tokio::time::sleep(LOOK_PAUSE).await;
+        ensure!(
+            Instant::now() < until,
+            "timed out moving buyers from a removed row"
+        );
+        tokio::time::sleep(POLL_PAUSE).await;
     }
     Ok(())
 }
@@ -119,12 +122,12 @@ pub(crate) async fn run(
     let show = format!("/v1/shows/one?event_id={event_id}");
     let first = api.get(&show).await?;
 
-    let mut crew = plan.crew(event_id)?;
+    let mut workers = plan.start_workers(event_id)?;
     let (began, bar) = (Instant::now(), output.bar(0, "buyers open the page"));
-    order_all(&mut crew, "arrive").await?;
+    send_to_all(&mut workers, "arrive").await?;
     let mut arrived = 0;
-    for hand in &mut crew {
-        arrived += hand.answer::<u32>().await?;
+    for worker in &mut workers {
+        arrived += worker.receive::<u32>().await?;
     }
     bar.finish_and_clear();
     ensure!(
@@ -132,32 +135,32 @@ pub(crate) async fn run(
         "only {arrived} of {} buyers see the page: a gateway needs a file for each (`ulimit -n`); take fewer, or more gateways",
         plan.buyers
     );
-    let mut made = EditLog {
+    let mut edit_log = EditLog {
         event_id,
         arrived_s: began.elapsed().as_secs_f64(),
         editions: vec![first],
         edits: Vec::new(),
     };
 
-    order_all(&mut crew, "shop").await?;
+    send_to_all(&mut workers, "shop").await?;
     let bar = output.bar(plan.edits.into(), "edits");
     for number in 0..plan.edits {
         tokio::time::sleep(plan.pause).await;
         let edit = hall.edit(event_id, number);
-        made.edits.push((edit.what, now_ms()));
+        edit_log.edits.push((edit.what, now_ms()));
         let _: Value = api.post(edit.path, &edit.body, None).await?;
-        made.editions.push(api.get(&show).await?);
+        edit_log.editions.push(api.get(&show).await?);
         bar.inc(1);
     }
     bar.finish_and_clear();
 
-    let last = made.editions.last().map_or(0, |last| last.version);
-    order_all(&mut crew, &format!("report {last}")).await?;
-    let mut seen = VisitorStats::default();
-    for hand in &mut crew {
-        seen.add(hand.answer().await?);
+    let last = edit_log.editions.last().map_or(0, |last| last.version);
+    send_to_all(&mut workers, &format!("report {last}")).await?;
+    let mut stats = VisitorStats::default();
+    for worker in &mut workers {
+        stats.add(worker.receive().await?);
     }
     await_cleared(api, event_id).await?;
-    let books = Books::read(api, provider.as_ref(), event_id).await?;
-    Ok(EditsReport::new(plan.buyers, &made, seen, &books))
+    let records = SalesRecords::read(api, provider.as_ref(), event_id).await?;
+    Ok(EditsReport::new(plan.buyers, &edit_log, stats, &records))
 }

@@ -12,7 +12,7 @@ use spacegrid_client::{Code, Socket};
 use tokio::sync::{Semaphore, watch};
 use uuid::Uuid;
 
-use super::hall::{Edition, Layout};
+use super::hall::{EventVersion, Layout};
 use crate::harness::http_pool::HttpPool;
 use crate::harness::session::Target;
 
@@ -38,7 +38,7 @@ pub(super) struct Site {
     pub(super) event_id: Uuid,
     updates_per_s: Option<f64>,
     target: Target,
-    lines: HttpPool,
+    http: HttpPool,
     connecting: Semaphore,
     fetching: Semaphore,
 }
@@ -53,7 +53,7 @@ impl Site {
             event_id,
             updates_per_s,
             target: Target::new(gateways)?,
-            lines: HttpPool::new(gateways),
+            http: HttpPool::new(gateways),
             connecting: Semaphore::new(CONNECTING_MAX),
             fetching: Semaphore::new(FETCHING_MAX),
         })
@@ -63,41 +63,41 @@ impl Site {
         let _turn = self.fetching.acquire().await.ok()?;
         let path = format!("/v1/events/{}/layout?version={version}", self.event_id);
         let request = hyper::Request::get(path).header("x-user-id", user.to_string());
-        let (_, body) = self.lines.request(turn, request, Bytes::new()).await.ok()?;
+        let (_, body) = self.http.request(turn, request, Bytes::new()).await.ok()?;
         serde_json::from_slice(&body).ok()
     }
 }
 
 /// The layout that a page shows.
 #[derive(Debug, Default)]
-pub(super) struct Drawn {
+pub(super) struct ShownLayout {
     pub(super) version: u32,
     pub(super) seats: usize,
     /// The price of each seat that the visitor wants, in cents.
     pub(super) price: Option<u64>,
     /// Each version received, with its arrival time.
-    pub(super) came: Vec<(u32, u64)>,
+    pub(super) arrivals: Vec<(u32, u64)>,
     /// Responses with an older version than requested.
     pub(super) stale: u64,
 }
 
 /// A background task that fetches the layout whenever the page needs a newer version.
-async fn draw(
+async fn fetch_layouts(
     site: Arc<Site>,
     (mut turn, user, row): (usize, Uuid, Option<String>),
     mut wanted: watch::Receiver<u32>,
-    drawn: watch::Sender<Drawn>,
+    drawn: watch::Sender<ShownLayout>,
 ) {
     while wanted.changed().await.is_ok() {
         let version = *wanted.borrow_and_update();
-        while drawn.borrow().came.is_empty() || drawn.borrow().version < version {
+        while drawn.borrow().arrivals.is_empty() || drawn.borrow().version < version {
             match site.layout(turn, user, version).await {
                 Some(layout) if layout.version >= version => {
                     drawn.send_modify(|drawn| {
                         drawn.version = layout.version;
                         drawn.seats = layout.seats();
                         drawn.price = layout.price(row.as_deref());
-                        drawn.came.push((layout.version, now_ms()));
+                        drawn.arrivals.push((layout.version, now_ms()));
                     });
                     break;
                 }
@@ -148,7 +148,7 @@ pub(super) struct Order {
 }
 
 /// A reply's `data`, or a rejection's code.
-pub(super) type Answer = Result<Value, String>;
+pub(super) type CallResult = Result<Value, String>;
 
 pub(super) struct Page {
     pub(super) site: Arc<Site>,
@@ -157,13 +157,13 @@ pub(super) struct Page {
     is_shopper: bool,
     socket: Option<Socket>,
     last_request_id: u64,
-    answer: Option<Answer>,
+    answer: Option<CallResult>,
     /// The cursor and epoch from which the `show` subscription resumes.
     resume: (Option<String>, Option<String>),
     wanted: watch::Sender<u32>,
-    pub(super) drawn: watch::Receiver<Drawn>,
+    pub(super) drawn: watch::Receiver<ShownLayout>,
     /// The initial state and each edit received, with their arrival times.
-    pub(super) editions: Vec<(Edition, u64)>,
+    pub(super) editions: Vec<(EventVersion, u64)>,
     /// The number of seats in the last seat snapshot.
     pub(super) states: usize,
     pub(super) order: Option<Order>,
@@ -181,9 +181,14 @@ impl Page {
         row: Option<String>,
     ) -> Self {
         let (wanted, wanted_versions) = watch::channel(0);
-        let (drawing, drawn) = watch::channel(Drawn::default());
+        let (drawing, drawn) = watch::channel(ShownLayout::default());
         let visitor = (number, user, row);
-        tokio::spawn(draw(Arc::clone(&site), visitor, wanted_versions, drawing));
+        tokio::spawn(fetch_layouts(
+            Arc::clone(&site),
+            visitor,
+            wanted_versions,
+            drawing,
+        ));
         Self {
             site,
             user,
@@ -207,7 +212,7 @@ impl Page {
     pub(super) fn shows(&self, version: u32) -> bool {
         let drawn = self.drawn.borrow();
         self.editions.last().is_some_and(|(last, _)| {
-            let has_hall = !drawn.came.is_empty() && drawn.version >= last.hall_version;
+            let has_hall = !drawn.arrivals.is_empty() && drawn.version >= last.hall_version;
             last.version >= version && has_hall && self.states == drawn.seats
         })
     }
@@ -228,8 +233,8 @@ impl Page {
         Ok(socket)
     }
 
-    async fn cut(&mut self, why: String) {
-        self.cuts.push(why);
+    async fn disconnect(&mut self, reason: String) {
+        self.cuts.push(reason);
         self.socket = None;
         self.gateway += 1;
         tokio::time::sleep(RETRY_PAUSE).await;
@@ -240,23 +245,23 @@ impl Page {
         let Some(socket) = &mut self.socket else {
             match self.connect().await {
                 Ok(socket) => self.socket = Some(socket),
-                Err(error) => self.cut(error.to_string()).await,
+                Err(error) => self.disconnect(error.to_string()).await,
             }
             return;
         };
-        let taken = tokio::select! {
+        let handled = tokio::select! {
             received = socket.receive() => match received {
-                Ok(text) => self.take(text.as_str()),
+                Ok(text) => self.handle_message(text.as_str()),
                 Err(error) => Err(error.into()),
             },
             Ok(()) = self.drawn.changed() => Ok(()),
         };
-        if let Err(error) = taken {
-            self.cut(error.to_string()).await;
+        if let Err(error) = handled {
+            self.disconnect(error.to_string()).await;
         }
     }
 
-    fn take(&mut self, text: &str) -> anyhow::Result<()> {
+    fn handle_message(&mut self, text: &str) -> anyhow::Result<()> {
         // Fast path for nearly all messages, since this process shares its machine with the gateways.
         if text.starts_with(r#"{"type":"seats_changed""#) {
             self.seat_messages += 1;
@@ -267,15 +272,15 @@ impl Page {
         let code = message.code.unwrap_or_default();
         match (message.kind, message.topic) {
             ("goodbye", _) => {
-                let said: Value = serde_json::from_str(data)?;
-                anyhow::bail!("goodbye: {}", said["reason"]);
+                let goodbye: Value = serde_json::from_str(data)?;
+                anyhow::bail!("goodbye: {}", goodbye["reason"]);
             }
             ("error", _) if message.id <= Some(OWN) => anyhow::bail!("refused: {code}"),
             ("reply" | "error", _) if message.id != Some(self.last_request_id) => {}
             ("reply", _) => self.answer = Some(Ok(serde_json::from_str(data)?)),
             ("error", _) => self.answer = Some(Err(code.to_owned())),
             ("snapshot", Some("show")) | ("show_changed", _) => {
-                let edition: Edition = serde_json::from_str(data)?;
+                let edition: EventVersion = serde_json::from_str(data)?;
                 self.resume.0 = message.cursor.map(str::to_owned);
                 if let Some(epoch) = message.epoch {
                     self.resume.1 = Some(epoch.to_owned());
@@ -299,9 +304,9 @@ impl Page {
         Ok(())
     }
 
-    /// Receives messages until `is_so` holds.
-    pub(super) async fn until(&mut self, is_so: impl Fn(&Self) -> bool) {
-        while !is_so(self) {
+    /// Receives messages until `condition` holds.
+    pub(super) async fn until(&mut self, condition: impl Fn(&Self) -> bool) {
+        while !condition(self) {
             self.receive().await;
         }
     }
@@ -315,7 +320,11 @@ impl Page {
     }
 
     /// Retries a call with the same idempotency key until it gets a reply or a non-retryable error.
-    pub(super) async fn request(&mut self, call: &str, mut data: Value) -> anyhow::Result<Answer> {
+    pub(super) async fn request(
+        &mut self,
+        call: &str,
+        mut data: Value,
+    ) -> anyhow::Result<CallResult> {
         self.last_request_id += 1;
         data["event_id"] = json!(self.site.event_id);
         let id = self.last_request_id;
@@ -324,7 +333,7 @@ impl Page {
             self.until(|page| page.socket.is_some()).await;
             let socket = self.socket.as_mut().context("no connection")?;
             if let Err(error) = socket.send(text.as_str().into()).await {
-                self.cut(error.to_string()).await;
+                self.disconnect(error.to_string()).await;
             }
             self.until(|page| page.answer.is_some() || page.socket.is_none())
                 .await;

@@ -32,18 +32,18 @@ struct OrderTicket {
 
 /// The grid's and the provider's records of an event.
 #[derive(Debug)]
-pub(super) struct Books {
+pub(super) struct SalesRecords {
     pub(super) tickets: Vec<Ticket>,
     pub(super) orders: Vec<Order>,
     /// Each payment with its order ID.
     pub(super) payments: Vec<(Uuid, Money)>,
 }
 
-fn is(money: &Money, minor: u64) -> bool {
+fn equals_cents(money: &Money, minor: u64) -> bool {
     money.currency == "EUR" && money.minor().ok() == Some(minor.cast_signed())
 }
 
-impl Books {
+impl SalesRecords {
     pub(super) async fn read(
         api: &Api,
         provider: Option<&Provider>,
@@ -53,7 +53,7 @@ impl Books {
             tickets: api.list(&format!("/v1/events/{event_id}/tickets")).await?,
             orders: orders(api, event_id).await?,
             payments: match provider {
-                Some(provider) => provider.taken(event_id).await?,
+                Some(provider) => provider.completed_payments(event_id).await?,
                 None => Vec::new(),
             },
         })
@@ -80,7 +80,7 @@ impl Books {
             let shown = of_buyer
                 .get(&ticket.buyer_id)
                 .map_or(0, |it| it.shown_minor);
-            if !is(&ticket.price, shown) {
+            if !equals_cents(&ticket.price, shown) {
                 let Ticket { seat, price, .. } = ticket;
                 found.push(format!("{seat} costs {price}; {shown} cents were shown"));
             }
@@ -88,7 +88,12 @@ impl Books {
         for order in &self.orders {
             let (id, sum, shown) = (order.order_id, &order.total, total(order.order_id));
             let each = of_hold.get(&Some(id)).map_or(0, |it| it.shown_minor);
-            if !is(sum, shown) || !order.tickets.iter().all(|ticket| is(&ticket.price, each)) {
+            if !equals_cents(sum, shown)
+                || !order
+                    .tickets
+                    .iter()
+                    .all(|ticket| equals_cents(&ticket.price, each))
+            {
                 found.push(format!("{order:?}; {each} cents a seat were shown"));
             }
         }
@@ -96,7 +101,7 @@ impl Books {
         for (id, money) in &self.payments {
             *paid.entry(*id).or_default() += 1;
             let shown = total(*id);
-            if !is(money, shown) {
+            if !equals_cents(money, shown) {
                 found.push(format!(
                     "{money} were paid for {id}; {shown} cents were shown"
                 ));
@@ -131,7 +136,7 @@ mod tests {
     }
 
     #[test]
-    fn a_cent_more_is_found_in_each_book_and_so_is_what_is_missing() {
+    fn a_wrong_price_or_a_missing_record_is_reported() {
         let (buyer, hold_id) = (Uuid::from_u128(1), Uuid::from_u128(2));
         let purchases = [Purchase {
             buyer,
@@ -141,7 +146,7 @@ mod tests {
             end: Some("paid".to_owned()),
             ..Purchase::default()
         }];
-        let books = || Books {
+        let records = || SalesRecords {
             tickets: vec![Ticket {
                 buyer_id: buyer,
                 seat: "A-1-1".to_owned(),
@@ -157,19 +162,23 @@ mod tests {
             }],
             payments: vec![(hold_id, euros(50_00))],
         };
-        assert_eq!(books().differences(&purchases), [""; 0]);
-        let mistakes: [fn(&mut Books); 6] = [
-            |books| books.tickets[0].price = euros(50_01),
-            |books| books.orders[0].total = euros(50_01),
-            |books| books.orders[0].tickets[0].price = euros(50_01),
-            |books| books.payments[0].1 = euros(50_01),
-            |books| books.tickets.clear(),
-            |books| books.payments.clear(),
+        assert_eq!(records().differences(&purchases), [""; 0]);
+        let corruptions: [fn(&mut SalesRecords); 6] = [
+            |records| records.tickets[0].price = euros(50_01),
+            |records| records.orders[0].total = euros(50_01),
+            |records| records.orders[0].tickets[0].price = euros(50_01),
+            |records| records.payments[0].1 = euros(50_01),
+            |records| records.tickets.clear(),
+            |records| records.payments.clear(),
         ];
-        for (number, mistake) in mistakes.into_iter().enumerate() {
-            let mut books = books();
-            mistake(&mut books);
-            assert_eq!(books.differences(&purchases).len(), 1, "mistake {number}");
+        for (number, corrupt) in corruptions.into_iter().enumerate() {
+            let mut records = records();
+            corrupt(&mut records);
+            assert_eq!(
+                records.differences(&purchases).len(),
+                1,
+                "corruption {number}"
+            );
         }
     }
 }

@@ -6,8 +6,8 @@ use std::fmt;
 use serde::Serialize;
 use uuid::Uuid;
 
-use super::hall::Edition;
-use super::prices::Books;
+use super::hall::EventVersion;
+use super::prices::SalesRecords;
 use super::visitors::VisitorStats;
 use crate::harness::machine::Machine;
 use crate::output::{Output, grouped};
@@ -21,7 +21,7 @@ pub(super) struct EditLog {
     pub(super) event_id: Uuid,
     pub(super) arrived_s: f64,
     /// The event before the first edit, and after each.
-    pub(super) editions: Vec<Edition>,
+    pub(super) editions: Vec<EventVersion>,
     /// Each edit, and when it was sent, in ms since the Unix epoch.
     pub(super) edits: Vec<(&'static str, u64)>,
 }
@@ -36,9 +36,9 @@ struct EditLatency {
 }
 
 impl EditLatency {
-    fn since(sent_ms: u64, came_ms: Option<&Vec<u64>>) -> Self {
-        let came = came_ms.into_iter().flatten();
-        let mut times: Vec<u64> = came.map(|at| at.saturating_sub(sent_ms)).collect();
+    fn since(sent_ms: u64, arrivals_ms: Option<&Vec<u64>>) -> Self {
+        let arrivals = arrivals_ms.into_iter().flatten();
+        let mut times: Vec<u64> = arrivals.map(|at| at.saturating_sub(sent_ms)).collect();
         times.sort_unstable();
         let at = |percent: usize| {
             let place = times.len().saturating_sub(1) * percent / 100;
@@ -65,7 +65,7 @@ impl fmt::Display for EditLatency {
 }
 
 #[derive(Debug, Serialize)]
-struct Reach {
+struct EditDelivery {
     what: &'static str,
     version: u32,
     told: EditLatency,
@@ -80,7 +80,7 @@ pub(crate) struct EditsReport {
     event_id: Uuid,
     buyers: u32,
     arrived_s: f64,
-    edits: Vec<Reach>,
+    edits: Vec<EditDelivery>,
     /// Pages that received each edit once, in order, and nothing else.
     once_in_order: u64,
     seat_messages: u64,
@@ -100,40 +100,51 @@ pub(crate) struct EditsReport {
 }
 
 impl EditsReport {
-    pub(super) fn new(buyers: u32, made: &EditLog, seen: VisitorStats, books: &Books) -> Self {
+    pub(super) fn new(
+        buyers: u32,
+        edit_log: &EditLog,
+        stats: VisitorStats,
+        records: &SalesRecords,
+    ) -> Self {
         let mut wrong = Vec::new();
         let mut once_in_order = 0;
-        for (story, pages) in &seen.stories {
-            match *story == made.editions {
+        for (history, pages) in &stats.stories {
+            match *history == edit_log.editions {
                 true => once_in_order += pages,
                 false => {
-                    let versions: Vec<u32> = story.iter().map(|told| told.version).collect();
-                    wrong.push(format!("{pages} pages were told otherwise: {versions:?}"));
+                    let versions: Vec<u32> =
+                        history.iter().map(|edition| edition.version).collect();
+                    wrong.push(format!(
+                        "{pages} pages received other versions: {versions:?}"
+                    ));
                 }
             }
         }
         let counted = [
-            (seen.behind, "pages lack the last edit, its hall or seats"),
-            (seen.stale_layouts, "layouts were older than asked for"),
+            (stats.behind, "pages lack the last edit, its hall or seats"),
+            (stats.stale_layouts, "layouts were older than requested"),
         ];
         let counted = counted.iter().filter(|(count, _)| *count > 0);
         wrong.extend(counted.map(|(count, what)| format!("{count} {what}")));
-        let differences = books.differences(&seen.purchases);
+        let differences = records.differences(&stats.purchases);
         let price_differences = differences.len();
         wrong.extend(differences);
         wrong.truncate(EXAMPLES_MAX);
 
-        let steps = made.editions.iter().zip(made.editions.iter().skip(1));
-        let edits = steps.zip(&made.edits);
-        let edits = edits.map(|((before, after), &(what, sent_ms))| Reach {
+        let steps = edit_log
+            .editions
+            .iter()
+            .zip(edit_log.editions.iter().skip(1));
+        let edits = steps.zip(&edit_log.edits);
+        let edits = edits.map(|((before, after), &(what, sent_ms))| EditDelivery {
             what,
             version: after.version,
-            told: EditLatency::since(sent_ms, seen.told_ms.get(&after.version)),
+            told: EditLatency::since(sent_ms, stats.told_ms.get(&after.version)),
             layout: (before.hall_version != after.hall_version)
-                .then(|| EditLatency::since(sent_ms, seen.drawn_ms.get(&after.hall_version))),
+                .then(|| EditLatency::since(sent_ms, stats.drawn_ms.get(&after.hall_version))),
         });
         let (mut shoppers, mut paid_after_a_rise) = (BTreeMap::new(), 0);
-        for purchase in &seen.purchases {
+        for purchase in &stats.purchases {
             let end = purchase.end.as_deref().unwrap_or("never through");
             *shoppers.entry(end.to_owned()).or_default() += 1;
             paid_after_a_rise += usize::from(purchase.was_repriced && purchase.has_bought());
@@ -141,21 +152,21 @@ impl EditsReport {
         Self {
             ok: wrong.is_empty() && once_in_order == u64::from(buyers),
             machine: Machine::read(),
-            event_id: made.event_id,
+            event_id: edit_log.event_id,
             buyers,
-            arrived_s: made.arrived_s,
+            arrived_s: edit_log.arrived_s,
             edits: edits.collect(),
             once_in_order,
-            seat_messages: seen.seat_messages,
+            seat_messages: stats.seat_messages,
             shoppers,
-            price_changed: seen.purchases.iter().map(|it| it.prices_changed).sum(),
+            price_changed: stats.purchases.iter().map(|it| it.prices_changed).sum(),
             paid_after_a_rise,
-            tickets: books.tickets.len(),
-            tickets_moved: books.moved(),
-            orders: books.orders.len(),
-            payments: books.payments.len(),
+            tickets: records.tickets.len(),
+            tickets_moved: records.moved(),
+            orders: records.orders.len(),
+            payments: records.payments.len(),
             price_differences,
-            cuts: seen.cuts,
+            cuts: stats.cuts,
             wrong,
         }
     }
@@ -165,14 +176,14 @@ impl EditsReport {
             let edits = self.edits.iter().map(|edit| {
                 let layout = edit.layout.as_ref().map(|took| format!("; layout {took}"));
                 let layout = layout.unwrap_or_default();
-                format!("  {:<16} told {}{layout}\n", edit.what, edit.told)
+                format!("  {:<16} notified {}{layout}\n", edit.what, edit.told)
             });
             let wrong = self.wrong.iter().map(|what| format!("WRONG {what}\n"));
             format!(
                 "{}event {}: {} buyers saw its page after {:.1} s\n{}\
                  {} of them had each edit once, in order; {} messages about seats; cut off: {}\n\
                  shoppers: {}; {} times `price_changed`; {} paid the price of their hold after a rise\n\
-                 {} tickets ({} moved), {} orders, {} payments: {} differences from what was shown\n{}{}",
+                 {} tickets ({} moved), {} orders, {} payments: {} differences from the prices shown\n{}{}",
                 self.machine.text(),
                 self.event_id,
                 grouped(self.buyers.into()),
@@ -191,8 +202,8 @@ impl EditsReport {
                 self.price_differences,
                 wrong.collect::<String>(),
                 match self.ok {
-                    true => "everybody had every edit, and paid what was shown",
-                    false => "NOT as it should be",
+                    true => "every page received every edit, and every buyer paid the price shown",
+                    false => "a check FAILS",
                 },
             )
         })

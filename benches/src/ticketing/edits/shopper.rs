@@ -20,16 +20,16 @@ const PAYING_AT_A_TIME: usize = 8;
 /// The longest pause before holding, and before paying.
 const THINKING_MS_MAX: u64 = 1_500;
 /// In every group of this many shoppers, two are [`ShopperTiming::Early`] and two [`ShopperTiming::Hesitant`], one per section.
-const WAYS_CYCLE: u32 = 20;
+const TIMING_CYCLE: u32 = 20;
 
 /// A client for the sandbox's payment pages.
 #[derive(Debug)]
-pub(super) struct Till {
+pub(super) struct SandboxClient {
     http: reqwest::Client,
     turns: Semaphore,
 }
 
-impl Till {
+impl SandboxClient {
     pub(super) fn new() -> anyhow::Result<Self> {
         Ok(Self {
             http: http_client::plain(),
@@ -79,7 +79,7 @@ impl Purchase {
 
 #[derive(Debug)]
 pub(super) struct Shopper {
-    way: ShopperTiming,
+    timing: ShopperTiming,
     /// A row of the stalls and seats in it; `None` for the best available seats in the balcony.
     pub(super) picked: Option<(String, Vec<String>)>,
     random: Sequence,
@@ -96,7 +96,7 @@ impl Shopper {
         let mut random = Sequence::new(buyer.as_u128() as u64);
         let quantity = 1 + random.below(PARTY_MAX.into()) as u32;
         Self {
-            way: match number % WAYS_CYCLE / 2 {
+            timing: match number % TIMING_CYCLE / 2 {
                 0 => ShopperTiming::Early,
                 1 => ShopperTiming::Hesitant,
                 _ => ShopperTiming::Usual,
@@ -115,7 +115,7 @@ impl Shopper {
     /// The shopper's actions before the first edit.
     pub(super) async fn arrive(&mut self, page: &mut Page) -> anyhow::Result<()> {
         self.purchase.shown_minor = shown(page)?;
-        if self.way == ShopperTiming::Early {
+        if self.timing == ShopperTiming::Early {
             self.hold(page).await?;
         }
         Ok(())
@@ -125,18 +125,18 @@ impl Shopper {
     pub(super) async fn shop(
         &mut self,
         page: &mut Page,
-        till: &Till,
+        sandbox: &SandboxClient,
         over: Duration,
     ) -> anyhow::Result<()> {
         page.during(tokio::time::sleep(over.mul_f64(self.random.fraction())))
             .await;
-        if self.way == ShopperTiming::Usual {
+        if self.timing == ShopperTiming::Usual {
             self.purchase.shown_minor = shown(page)?;
             self.think(page).await;
         } else {
             self.await_other_price(page).await;
         }
-        if self.way != ShopperTiming::Early {
+        if self.timing != ShopperTiming::Early {
             self.hold(page).await?;
             self.think(page).await;
         }
@@ -145,7 +145,7 @@ impl Shopper {
         };
         self.purchase.was_repriced = shown(page)? != self.purchase.shown_minor;
         self.purchase.end = Some(match self.purchase.is_paying {
-            true => pay(page, till, hold_id).await?,
+            true => pay(page, sandbox, hold_id).await?,
             false => {
                 let paid = json!({"hold_id": hold_id, "payment_reference": hold_id});
                 let rejection = page.request("confirm_hold", paid).await?.err();
@@ -201,7 +201,7 @@ fn ended(page: &Page) -> Option<&str> {
     Some(stage).filter(|stage| !matches!(*stage, "opening" | "open" | "promised"))
 }
 
-async fn pay(page: &mut Page, till: &Till, hold_id: Uuid) -> anyhow::Result<String> {
+async fn pay(page: &mut Page, sandbox: &SandboxClient, hold_id: Uuid) -> anyhow::Result<String> {
     if let Err(code) = page
         .request("check_out", json!({"hold_id": hold_id}))
         .await?
@@ -212,10 +212,10 @@ async fn pay(page: &mut Page, till: &Till, hold_id: Uuid) -> anyhow::Result<Stri
     page.until(|page| url(page).is_some() || ended(page).is_some())
         .await;
     if let Some(url) = url(page) {
-        let paid = page.during(till.pay(&url)).await;
+        let paid = page.during(sandbox.pay(&url)).await;
         // A payment is closed when its seats are taken out; the order's stage then shows that.
         if let Err(error) = paid {
-            tracing::warn!(%error, "a payment's page took no money");
+            tracing::warn!(%error, "a payment page rejected the payment");
         }
         // Errors can be ignored: without the refresh, the update only arrives later.
         let _ = page

@@ -18,14 +18,14 @@ use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
 use uuid::Uuid;
 
-use super::hall::Edition;
+use super::hall::EventVersion;
 use super::page::{Page, Site};
-use super::shopper::{Purchase, Shopper, Till};
+use super::shopper::{Purchase, SandboxClient, Shopper};
 use crate::output::Output;
 use crate::sequence::Sequence;
 
 /// How long the visitors may take to load the page, and to finish after the last edit.
-pub(super) const PATIENCE: Duration = Duration::from_secs(240);
+pub(super) const VISITOR_TIMEOUT: Duration = Duration::from_secs(240);
 
 /// A worker process with many visitors
 #[derive(Debug, Args)]
@@ -55,7 +55,7 @@ pub(crate) struct VisitorsArgs {
 #[derive(Debug, Default, Deserialize, Serialize)]
 pub(super) struct VisitorStats {
     /// Each distinct sequence of editions, with the number of pages that received it.
-    pub(super) stories: Vec<(Vec<Edition>, u64)>,
+    pub(super) stories: Vec<(Vec<EventVersion>, u64)>,
     /// The arrival times of each event version at the pages, in ms since the Unix epoch.
     pub(super) told_ms: BTreeMap<u32, Vec<u64>>,
     /// The times at which the pages had each hall version, or a later one.
@@ -74,14 +74,14 @@ impl VisitorStats {
         for (edition, at) in page.editions.iter().skip(1) {
             self.told_ms.entry(edition.version).or_default().push(*at);
         }
-        let story = page.editions.iter().map(|(edition, _)| edition.clone());
-        let story: Vec<Edition> = story.collect();
-        match self.stories.iter_mut().find(|(known, _)| *known == story) {
+        let history = page.editions.iter().map(|(edition, _)| edition.clone());
+        let history: Vec<EventVersion> = history.collect();
+        match self.stories.iter_mut().find(|(known, _)| *known == history) {
             Some((_, pages)) => *pages += 1,
-            None => self.stories.push((story, 1)),
+            None => self.stories.push((history, 1)),
         }
         let drawn = page.drawn.borrow();
-        for ((before, _), (after, at)) in drawn.came.iter().zip(drawn.came.iter().skip(1)) {
+        for ((before, _), (after, at)) in drawn.arrivals.iter().zip(drawn.arrivals.iter().skip(1)) {
             for version in before + 1..=*after {
                 self.drawn_ms.entry(version).or_default().push(*at);
             }
@@ -90,8 +90,8 @@ impl VisitorStats {
         drop(drawn);
         self.behind += u64::from(!page.shows(last));
         self.seat_messages += page.seat_messages;
-        for why in &page.cuts {
-            *self.cuts.entry(why.clone()).or_default() += 1;
+        for reason in &page.cuts {
+            *self.cuts.entry(reason.clone()).or_default() += 1;
         }
     }
 
@@ -107,8 +107,8 @@ impl VisitorStats {
         self.behind += other.behind;
         self.stale_layouts += other.stale_layouts;
         self.seat_messages += other.seat_messages;
-        for (why, count) in other.cuts {
-            *self.cuts.entry(why).or_default() += count;
+        for (reason, count) in other.cuts {
+            *self.cuts.entry(reason).or_default() += count;
         }
         self.purchases.extend(other.purchases);
     }
@@ -116,7 +116,7 @@ impl VisitorStats {
 
 /// Synchronises the visitors of a process with the commands from its parent.
 struct Cues {
-    till: Till,
+    sandbox: SandboxClient,
     over: Duration,
     /// Each visitor adds a permit when its page has loaded, and another when it has finished.
     reached: Semaphore,
@@ -127,9 +127,9 @@ struct Cues {
 }
 
 impl Cues {
-    /// Waits until `visitors` have reached their next checkpoint, at most [`PATIENCE`]. Returns how many have.
+    /// Waits until `visitors` have reached their next checkpoint, at most [`VISITOR_TIMEOUT`]. Returns how many have.
     async fn await_all(&self, visitors: u32) -> usize {
-        let all = tokio::time::timeout(PATIENCE, self.reached.acquire_many(visitors)).await;
+        let all = tokio::time::timeout(VISITOR_TIMEOUT, self.reached.acquire_many(visitors)).await;
         drop(all);
         self.reached.forget_permits(visitors as usize)
     }
@@ -147,7 +147,7 @@ async fn visit(
     cues.reached.add_permits(1);
     if let Some(shopper) = shopper {
         page.during(cues.shop.cancelled()).await;
-        shopper.shop(page, &cues.till, cues.over).await?;
+        shopper.shop(page, &cues.sandbox, cues.over).await?;
     }
     let mut last = cues.last.subscribe();
     let last = page.during(async { last.wait_for(Option::is_some).await.map(|last| *last) });
@@ -160,7 +160,7 @@ async fn visit(
 
 type Visits = JoinSet<anyhow::Result<(Page, Option<Purchase>)>>;
 
-fn send_in(args: &VisitorsArgs, cues: &Arc<Cues>) -> anyhow::Result<Visits> {
+fn spawn_visitors(args: &VisitorsArgs, cues: &Arc<Cues>) -> anyhow::Result<Visits> {
     let site = Arc::new(Site::new(&args.gateways, args.event, args.updates_per_s)?);
     let mut random = Sequence::new(args.event.as_u128() as u64 ^ u64::from(args.first));
     let mut visits = JoinSet::new();
@@ -185,7 +185,7 @@ pub(crate) async fn run(args: &VisitorsArgs) -> anyhow::Result<()> {
     // The parent process parses the output, so it is always JSON.
     let output = Output { json: true };
     let cues = Arc::new(Cues {
-        till: Till::new()?,
+        sandbox: SandboxClient::new()?,
         over: Duration::from_millis(args.over_ms),
         reached: Semaphore::new(0),
         shop: CancellationToken::new(),
@@ -197,7 +197,7 @@ pub(crate) async fn run(args: &VisitorsArgs) -> anyhow::Result<()> {
     while let Some(line) = lines.next_line().await? {
         match line.split_once(' ').unwrap_or((&line, "")) {
             ("arrive", _) => {
-                visits = send_in(args, &cues)?;
+                visits = spawn_visitors(args, &cues)?;
                 let arrived = cues.await_all(u32::try_from(visits.len())?).await;
                 output.result(&arrived, String::new)?;
             }
@@ -207,15 +207,15 @@ pub(crate) async fn run(args: &VisitorsArgs) -> anyhow::Result<()> {
                 cues.last.send_replace(Some(last));
                 cues.await_all(u32::try_from(visits.len())?).await;
                 cues.leave.cancel();
-                let mut seen = VisitorStats::default();
+                let mut stats = VisitorStats::default();
                 while let Some(visit) = visits.join_next().await {
                     let (page, purchase) = visit??;
-                    seen.note(&page, last);
-                    seen.purchases.extend(purchase);
+                    stats.note(&page, last);
+                    stats.purchases.extend(purchase);
                 }
-                return output.result(&seen, String::new);
+                return output.result(&stats, String::new);
             }
-            _ => anyhow::bail!("an unknown order: {line}"),
+            _ => anyhow::bail!("unknown worker command: {line}"),
         }
     }
     Ok(())

@@ -9,7 +9,7 @@ use spacegrid_client::{Incoming, Request, Socket, Topic};
 
 use crate::api::random_uuid;
 use crate::ticketing::ledger::Sold;
-use crate::ticketing::onsale::Offer;
+use crate::ticketing::onsale::EventOnSale;
 use crate::ticketing::venue::places;
 
 /// How long the snapshot, and after the sale each further update, may take.
@@ -67,7 +67,7 @@ pub(super) struct Subscriber {
 }
 
 impl Subscriber {
-    pub(super) async fn open(authority: &str, offer: &Offer) -> anyhow::Result<Self> {
+    pub(super) async fn open(authority: &str, offer: &EventOnSale) -> anyhow::Result<Self> {
         let mut socket = Socket::open(authority, random_uuid()?).await?;
         let request = Request::Subscribe {
             topic: Topic::Event(offer.event_id),

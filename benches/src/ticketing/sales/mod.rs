@@ -20,10 +20,10 @@ use crate::harness::plan::Plan;
 use crate::harness::recorder::{Figures, Window};
 use crate::harness::session::Target;
 use crate::output::Output;
-use crate::pump::await_venues_written;
+use crate::pump::await_events_written;
 use crate::seat_map::SeatMap;
-use crate::ticketing::ledger::Account;
-use crate::ticketing::onsale::{Offer, Selling, Tempo, Till};
+use crate::ticketing::ledger::AcknowledgedWrites;
+use crate::ticketing::onsale::{EventOnSale, PaymentMode, RunningSales, SalePace};
 use crate::ticketing::venue::create;
 use map_age::{MapAge, Subscriber};
 use steps::Steps;
@@ -110,17 +110,17 @@ pub(crate) async fn run(
     output: Output,
     api: &Api,
     plan: &SalesPlan,
-) -> anyhow::Result<(SalesReport, Vec<(Uuid, Account)>)> {
+) -> anyhow::Result<(SalesReport, Vec<(Uuid, AcknowledgedWrites)>)> {
     let mut offers = Vec::new();
     for number in 1..=plan.events {
         let event_id = create(api, &new_event(number, plan.seats)).await?;
-        offers.push(Offer {
+        offers.push(EventOnSale {
             event_id,
             limit: SEATS_PER_BUYER_MAX,
             map: SeatMap::read(api, event_id).await?,
         });
     }
-    await_venues_written(api).await?;
+    await_events_written(api).await?;
     let mut steps = Steps::new(plan.is_stepwise);
     let first = &offers[0];
     steps
@@ -132,14 +132,14 @@ pub(crate) async fn run(
         subscriber = Some(Subscriber::open(target.authority(0), first).await?);
     }
 
-    let tempo = Tempo {
+    let pacing = SalePace {
         over: plan.load.duration,
         share: 1.0,
-        till: Till::ShopUnpaced {
+        payment_mode: PaymentMode::ShopUnpaced {
             percent: plan.paying_percent,
         },
     };
-    let mut selling = Selling::open(&plan.load, offers, tempo).await?;
+    let mut selling = RunningSales::open(&plan.load, offers, pacing).await?;
     tokio::time::sleep_until(selling.start.into()).await;
     steps.announce("started").await?;
     let tasks = selling.take_tasks();
@@ -153,14 +153,14 @@ pub(crate) async fn run(
         tokio::select! {
             ended = &mut buyers => break ended?,
             _ = ticks.tick() => windows.push(selling.recorder.take_window()?),
-            stopped = steps.await_line("stop") => stopped.map(|()| plan.load.ending.end())?,
+            stopped = steps.await_line("stop") => stopped.map(|()| plan.load.stop.end())?,
             Some(received) = async { Some(subscriber.as_mut()?.receive().await) } => received?,
         }
     }
 
-    let accounts = selling.close();
+    let event_writes = selling.close();
     let seat_map_age = match subscriber {
-        Some(subscriber) => Some(subscriber.finish(&accounts[0].1.tickets).await?),
+        Some(subscriber) => Some(subscriber.finish(&event_writes[0].1.tickets).await?),
         None => None,
     };
     steps.pause_at("ended").await?;
@@ -170,5 +170,5 @@ pub(crate) async fn run(
         seat_map_age,
         check: None,
     };
-    Ok((report, accounts))
+    Ok((report, event_writes))
 }
