@@ -153,7 +153,7 @@ mod tests {
     }
 
     #[test]
-    fn what_may_be_another_persons_stays_apart() {
+    fn addresses_of_possibly_different_mailboxes_stay_distinct() {
         for (one, other) in [
             ("a.nn@example.com", "ann@example.com"),
             ("ann+shop@example.com", "ann@example.com"),
@@ -214,7 +214,7 @@ mod tests {
     }
 
     #[test]
-    fn what_has_no_country_or_is_no_number_is_none() {
+    fn invalid_numbers_and_numbers_without_a_country_are_rejected() {
         let spaced = format!("+49{}1715550123", " ".repeat(TYPED_BYTES_MAX));
         for typed in [
             "",

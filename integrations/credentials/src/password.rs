@@ -125,7 +125,7 @@ mod tests {
     }
 
     #[test]
-    fn what_many_have_is_refused_however_it_is_written() {
+    fn common_passwords_are_rejected_in_any_spelling() {
         for password in [
             "1234567890",
             "qwertyuiop",
@@ -140,7 +140,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_made_of_address_and_name_is_refused() {
+    fn passwords_made_of_the_users_address_and_name_are_rejected() {
         let context = [
             "ann.lee@seaside.example",
             "Jo Лебедева",

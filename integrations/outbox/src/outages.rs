@@ -15,12 +15,12 @@ use serde::{Deserialize, Serialize};
 use crate::net::service::RequestError;
 use crate::webhooks::FailingReceivers;
 
-/// So long nothing more is said in the log.
-const QUIET: Duration = Duration::from_secs(60);
+/// The minimum interval between log lines about one service.
+const LOG_INTERVAL: Duration = Duration::from_secs(60);
 /// Outbox jobs are retried sooner than this, so an older failure has no job waiting for it.
-const LEFT_AFTER: Duration = Duration::from_secs(150);
-/// The kind of the requests that only try whether a service is back.
-const TRIAL: &str = "trial";
+const STALE_AFTER: Duration = Duration::from_secs(150);
+/// The request kind of probes.
+const PROBE: &str = "trial";
 
 /// An external service and its status.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -53,12 +53,12 @@ pub struct OutsideServices {
     pub(crate) away: FailingReceivers,
 }
 
-/// One of them.
+/// A service whose outages are tracked.
 #[derive(Clone, Debug)]
 pub(crate) struct MonitoredService {
     pub(crate) name: &'static str,
     pub(crate) host: String,
-    pub(crate) troubles: Arc<Outages>,
+    pub(crate) outages: Arc<Outages>,
 }
 
 impl OutsideServices {
@@ -75,7 +75,7 @@ impl MonitoredService {
         OutsideService {
             name: self.name.to_owned(),
             host: self.host.clone(),
-            trouble: self.troubles.lasting(),
+            trouble: self.outages.lasting(),
         }
     }
 }
@@ -104,33 +104,33 @@ pub(crate) fn host(url: &str) -> String {
     )
 }
 
-/// How a request went, as far as it says something of the service.
+/// A request's outcome, as evidence of the service's health.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum RequestOutcome<'a> {
-    /// It did its part, be it to say no.
-    Well,
+    /// The service sent a valid response, which may be a rejection.
+    Responded,
     /// The service is unreachable, or its response is invalid.
-    Wrong(&'a str),
-    /// It was asked too much, or not asked.
-    Nowhere,
+    Failed(&'a str),
+    /// The request was rate limited, or never sent.
+    Inconclusive,
 }
 
 impl<'a> RequestOutcome<'a> {
     /// Classifies a provider's response.
     pub(crate) fn of<T>(done: &'a Result<T, RequestError>) -> Self {
         match done {
-            Ok(_) => Self::Well,
-            Err(RequestError::Later(error)) => Self::Wrong(error),
-            Err(RequestError::Refused { answer, .. }) if !answer.is_null() => Self::Well,
-            Err(RequestError::Refused { .. } | RequestError::Busy) => Self::Nowhere,
+            Ok(_) => Self::Responded,
+            Err(RequestError::Retryable(error)) => Self::Failed(error),
+            Err(RequestError::Refused { answer, .. }) if !answer.is_null() => Self::Responded,
+            Err(RequestError::Refused { .. } | RequestError::Busy) => Self::Inconclusive,
         }
     }
 }
 
 /// Requests of one kind.
 #[derive(Clone, Debug, Default)]
-struct Kind {
-    well_at: Option<Instant>,
+struct KindStatus {
+    succeeded_at: Option<Instant>,
     failing: Option<FailureStreak>,
 }
 
@@ -144,33 +144,33 @@ struct FailureStreak {
 
 #[derive(Debug, Default)]
 struct OutageState {
-    kinds: BTreeMap<&'static str, Kind>,
+    kinds: BTreeMap<&'static str, KindStatus>,
     logged_at: Option<Instant>,
     unlogged: u32,
 }
 
 impl OutageState {
-    /// Notes a request that took so long; returns as [`OutageState::count_for_log`].
+    /// Records a request and its duration. Returns as [`OutageState::count_for_log`].
     fn add(
         &mut self,
         kind: &'static str,
         (took, now): (Duration, Instant),
-        went: RequestOutcome<'_>,
+        request_outcome: RequestOutcome<'_>,
     ) -> Option<u32> {
         let known = self.kinds.entry(kind).or_default();
-        let error = match went {
-            RequestOutcome::Nowhere => return None,
-            RequestOutcome::Well => {
-                *known = Kind {
-                    well_at: Some(now),
+        let error = match request_outcome {
+            RequestOutcome::Inconclusive => return None,
+            RequestOutcome::Responded => {
+                *known = KindStatus {
+                    succeeded_at: Some(now),
                     failing: None,
                 };
                 return None;
             }
-            RequestOutcome::Wrong(error) => error,
+            RequestOutcome::Failed(error) => error,
         };
         // Another one may have gone well meanwhile.
-        let since = now.checked_sub(took).max(known.well_at).unwrap_or(now);
+        let since = now.checked_sub(took).max(known.succeeded_at).unwrap_or(now);
         let failing = known.failing.get_or_insert_with(|| FailureStreak {
             since,
             last_at: now,
@@ -183,10 +183,10 @@ impl OutageState {
         self.count_for_log(now)
     }
 
-    /// Counts something for the log. Returns how much there was since the last word, if it is time for another.
+    /// Counts a failure. If a log line is due, returns the number of failures since the previous one.
     fn count_for_log(&mut self, now: Instant) -> Option<u32> {
         self.unlogged = self.unlogged.saturating_add(1);
-        if self.logged_at.is_some_and(|at| now < at + QUIET) {
+        if self.logged_at.is_some_and(|at| now < at + LOG_INTERVAL) {
             return None;
         }
         self.logged_at = Some(now);
@@ -209,11 +209,11 @@ impl OutageState {
     }
 
     /// Whether a failed kind of request is no longer being retried.
-    fn is_left(&self, now: Instant) -> bool {
+    fn has_stale_failure(&self, now: Instant) -> bool {
         self.failing().any(|failing| is_old(failing, now))
     }
 
-    fn forget_left(&mut self, now: Instant) {
+    fn clear_stale_failures(&mut self, now: Instant) {
         for kind in self.kinds.values_mut() {
             kind.failing.take_if(|failing| is_old(failing, now));
         }
@@ -221,10 +221,10 @@ impl OutageState {
 }
 
 fn is_old(failing: &FailureStreak, now: Instant) -> bool {
-    now.saturating_duration_since(failing.last_at) >= LEFT_AFTER
+    now.saturating_duration_since(failing.last_at) >= STALE_AFTER
 }
 
-/// See the module.
+/// Tracks the outages of one service.
 #[derive(Debug, Default)]
 pub(crate) struct Outages(Mutex<OutageState>);
 
@@ -235,46 +235,53 @@ impl Outages {
         service: &str,
         kind: &'static str,
         took: Duration,
-        went: RequestOutcome<'_>,
+        request_outcome: RequestOutcome<'_>,
     ) {
-        let noted = self.0.lock().add(kind, (took, Instant::now()), went);
-        if let (Some(tries), RequestOutcome::Wrong(error)) = (noted, went) {
+        let noted = self
+            .0
+            .lock()
+            .add(kind, (took, Instant::now()), request_outcome);
+        if let (Some(tries), RequestOutcome::Failed(error)) = (noted, request_outcome) {
             tracing::warn!(
                 service,
                 kind,
                 tries,
                 error,
-                "a service outside is away, or its answers make no sense; it is asked again"
+                "an outside service is unreachable or sends invalid responses; requests are retried"
             );
         }
     }
 
     /// Records the result of a probe. A success clears the failures that are no longer being retried.
-    pub(crate) fn note_trial(&self, service: &str, took: Duration, went: RequestOutcome<'_>) {
-        self.note(service, TRIAL, took, went);
-        if went == RequestOutcome::Well {
-            self.0.lock().forget_left(Instant::now());
+    pub(crate) fn note_probe(
+        &self,
+        service: &str,
+        took: Duration,
+        request_outcome: RequestOutcome<'_>,
+    ) {
+        self.note(service, PROBE, took, request_outcome);
+        if request_outcome == RequestOutcome::Responded {
+            self.0.lock().clear_stale_failures(Instant::now());
         }
     }
 
-    /// Has the operator read, as seldom, why the mail server takes no more today.
+    /// Logs why the mail server defers emails, at most once per [`LOG_INTERVAL`].
     pub(crate) fn note_postponed(&self, reason: &str) {
         if let Some(mails) = self.0.lock().count_for_log(Instant::now()) {
             tracing::warn!(
                 mails,
                 reason,
-                "the mail server takes no more mails today, or not these: see the house's quota, and what it says; they are \
-                 tried again tomorrow"
+                "the mail server defers emails: check the account's daily quota and the reason; they are retried tomorrow"
             );
         }
     }
 
     /// Whether the service needs a probe, because it was failing and has no other traffic.
-    pub(crate) fn wants_trial(&self) -> bool {
-        self.0.lock().is_left(Instant::now())
+    pub(crate) fn needs_probe(&self) -> bool {
+        self.0.lock().has_stale_failure(Instant::now())
     }
 
-    /// Whether nothing has failed for so long.
+    /// Whether no request has failed within the last `pause`.
     pub(crate) fn is_over(&self, pause: Duration) -> bool {
         let noted = self.0.lock();
         noted
@@ -297,24 +304,24 @@ mod tests {
     }
 
     #[test]
-    fn a_trouble_that_lasts_is_told_once_a_minute() {
+    fn a_lasting_outage_is_logged_once_a_minute() {
         let start = Instant::now();
         let mut noted = OutageState::default();
-        let wrong = RequestOutcome::Wrong("away");
-        let told = (0..150).filter_map(|s| noted.add("open", at(start, s), wrong));
-        assert_eq!(told.collect::<Vec<_>>(), [1, 60, 60]);
+        let wrong = RequestOutcome::Failed("away");
+        let logged = (0..150).filter_map(|s| noted.add("open", at(start, s), wrong));
+        assert_eq!(logged.collect::<Vec<_>>(), [1, 60, 60]);
     }
 
     #[test]
-    fn a_trouble_lasts_while_the_same_fails_and_ends_when_it_goes_well() {
+    fn an_outage_lasts_until_the_failing_kind_of_request_succeeds() {
         let start = Instant::now();
         let mut noted = OutageState::default();
-        let wrong = RequestOutcome::Wrong("503");
+        let wrong = RequestOutcome::Failed("503");
         noted.add("open", at(start, 10), wrong);
         let lasts = |noted: &OutageState| noted.lasting().map(|trouble| trouble.lasts_s);
-        assert_eq!(lasts(&noted), Some(0), "once is never");
-        noted.add("watch", at(start, 40), RequestOutcome::Well);
-        noted.add("open", at(start, 50), RequestOutcome::Nowhere);
+        assert_eq!(lasts(&noted), Some(0), "a single failure is no outage");
+        noted.add("watch", at(start, 40), RequestOutcome::Responded);
+        noted.add("open", at(start, 50), RequestOutcome::Inconclusive);
         noted.add("open", at(start, 70), wrong);
         let expected = Outage {
             lasts_s: 60,
@@ -322,7 +329,7 @@ mod tests {
             error: "503".to_owned(),
         };
         assert_eq!(noted.lasting(), Some(expected), "no page can be opened");
-        noted.add("open", at(start, 80), RequestOutcome::Well);
+        noted.add("open", at(start, 80), RequestOutcome::Responded);
         assert_eq!(lasts(&noted), None);
         let hung = (Duration::from_secs(60), start + Duration::from_secs(90));
         noted.add("open", hung, wrong);
@@ -330,24 +337,26 @@ mod tests {
     }
 
     #[test]
-    fn what_nobody_tries_any_more_ends_with_a_trial() {
+    fn a_probe_ends_an_outage_whose_requests_are_no_longer_retried() {
         let start = Instant::now();
         let mut noted = OutageState::default();
-        noted.add("open", at(start, 0), RequestOutcome::Wrong("away"));
-        let later = start + LEFT_AFTER;
-        assert!(!noted.is_left(start + LEFT_AFTER / 2) && noted.is_left(later));
+        noted.add("open", at(start, 0), RequestOutcome::Failed("away"));
+        let later = start + STALE_AFTER;
+        assert!(
+            !noted.has_stale_failure(start + STALE_AFTER / 2) && noted.has_stale_failure(later)
+        );
         noted.add(
             "refund",
             (Duration::ZERO, later),
-            RequestOutcome::Wrong("503"),
+            RequestOutcome::Failed("503"),
         );
-        noted.forget_left(later);
+        noted.clear_stale_failures(later);
         let lasting = noted.lasting().expect("refunds fail");
         assert_eq!((lasting.lasts_s, lasting.error.as_str()), (0, "503"));
     }
 
     #[test]
-    fn nobody_is_told_passwords() {
+    fn the_displayed_host_omits_credentials() {
         let hosts = [
             ("smtps://house:secret@smtp.example.com", "smtp.example.com"),
             ("smtp://127.0.0.1:25?tls=required", "127.0.0.1:25"),

@@ -13,14 +13,14 @@ const QUALITIES: [u8; 3] = [85, 75, 60];
 
 /// What a JPEG has to fit in.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Room {
+pub(crate) struct JpegLimits {
     pub(crate) side_px: u32,
     pub(crate) bytes: usize,
 }
 
 /// A file, with its size in pixels.
 #[derive(Debug)]
-#[expect(missing_docs, reason = "each is what it is called")]
+#[expect(missing_docs, reason = "the field names are self-explanatory")]
 pub struct Jpeg {
     pub width: u32,
     pub height: u32,
@@ -76,7 +76,7 @@ fn encoded(
 }
 
 /// The best JPEG that fits.
-pub(crate) fn within(pixels: &RgbImage, room: Room) -> Result<Jpeg, Unfit> {
+pub(crate) fn within(pixels: &RgbImage, room: JpegLimits) -> Result<Jpeg, Unfit> {
     let mut side_px = room.side_px;
     loop {
         let pixels = smaller(pixels, side_px);

@@ -20,12 +20,12 @@ pub use encoder::{Jpeg, jpeg};
 /// The longest file, in bytes.
 pub const FILE_BYTES_MAX: usize = 25_000_000;
 /// The limits of the large JPEG. Together with the small one it must fit into one request from a gateway, 512 KiB.
-const LARGE: encoder::Room = encoder::Room {
+const LARGE: encoder::JpegLimits = encoder::JpegLimits {
     side_px: 1_600,
     bytes: 440 << 10,
 };
 /// The limits of the small JPEG.
-const SMALL: encoder::Room = encoder::Room {
+const SMALL: encoder::JpegLimits = encoder::JpegLimits {
     side_px: 400,
     bytes: 48 << 10,
 };

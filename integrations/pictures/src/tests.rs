@@ -37,7 +37,7 @@ fn is_near(one: [u8; 3], other: [u8; 3]) -> bool {
 }
 
 #[test]
-fn a_photograph_is_upright_however_the_camera_was_held_and_tells_no_place() {
+fn a_photograph_is_turned_upright_and_loses_its_location() {
     let corners = [(1, 1), (3, 1), (3, 3), (1, 3)];
     for (orientation, red) in (1..=8).zip(corners.into_iter().cycle()) {
         let mut exif = b"MM\0*\0\0\0\x08\0\x01\x01\x12\0\x03\0\0\0\x01\0".to_vec();
@@ -48,8 +48,8 @@ fn a_photograph_is_upright_however_the_camera_was_held_and_tells_no_place() {
         let size = if orientation > 4 { (64, 96) } else { (96, 64) };
         assert_eq!((large.width, large.height), size);
         assert!(is_near(colour(&large, red), RED), "{orientation}");
-        let tells = |file: &[u8]| file.windows(8).any(|part| part == b"52 north");
-        assert!(tells(&file) && !tells(&large.bytes));
+        let has_location = |file: &[u8]| file.windows(8).any(|part| part == b"52 north");
+        assert!(has_location(&file) && !has_location(&large.bytes));
     }
 }
 
@@ -82,7 +82,7 @@ fn noise_fits_too() {
 }
 
 #[test]
-fn what_shines_through_is_white() {
+fn transparent_pixels_become_white() {
     let png = |pixel: &[u8], colours| {
         let mut file = Vec::new();
         let written = PngEncoder::new(&mut file).write_image(&pixel.repeat(64), 8, 8, colours);

@@ -30,7 +30,7 @@ pub(crate) struct Marks {
 
 impl Marks {
     /// The marks that the name of a category or a status implies.
-    pub(crate) fn said_by(name: &str) -> Self {
+    pub(crate) fn implied_by(name: &str) -> Self {
         let words = words(name);
         let companion = COMPANION.occur_in(&words);
         Self {
@@ -76,7 +76,7 @@ pub(crate) struct Categories {
 impl Categories {
     /// Finds or adds a category, with the marks that its name implies.
     pub(crate) fn named(&mut self, name: &str) -> Result<usize, String> {
-        self.find_or_add(name, || Marks::said_by(name))
+        self.find_or_add(name, || Marks::implied_by(name))
     }
 
     /// Finds or adds a category whose name implies no marks, such as a section's.

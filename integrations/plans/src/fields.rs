@@ -19,7 +19,7 @@ const LABEL_BYTES_MAX: usize = 2_000;
 pub(crate) struct Label(pub(crate) String);
 
 impl Label {
-    pub(crate) fn said(&self) -> Option<&str> {
+    pub(crate) fn non_empty(&self) -> Option<&str> {
         (!self.0.is_empty()).then_some(&self.0)
     }
 }

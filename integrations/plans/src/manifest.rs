@@ -135,7 +135,7 @@ impl<'a> Line<'a> {
         if status.eq_ignore_ascii_case("open") {
             return Some(Marks::default());
         }
-        let (words, mut marks) = (words(status), Marks::said_by(status));
+        let (words, mut marks) = (words(status), Marks::implied_by(status));
         let is_marked = marks != Marks::default();
         let is_open = ON_SALE.is(&words) || (is_marked && ON_SALE.begin(&words));
         marks.held_back |= !is_open;

@@ -112,12 +112,12 @@ pub(crate) fn read(json: &str) -> Result<Draft, Vec<Mistake>> {
     let (plan, unused): (Plan, _) = parse(json, Format::Pretix)?;
     let mut reading = Reading::default();
     unused.report(&mut reading.draft);
-    reading.draft.title = plan.name.said().map(str::to_owned);
-    for name in plan.categories.iter().filter_map(|it| it.name.said()) {
+    reading.draft.title = plan.name.non_empty().map(str::to_owned);
+    for name in plan.categories.iter().filter_map(|it| it.name.non_empty()) {
         reading.take(|draft| draft.categories.named(name).map(drop));
     }
     for zone in &plan.zones {
-        if let Some(name) = zone.name.said().filter(|_| zone.rows.is_empty()) {
+        if let Some(name) = zone.name.non_empty().filter(|_| zone.rows.is_empty()) {
             reading.draft.note_example(EMPTY_SECTIONS, name);
         }
         for row in &zone.rows {
@@ -144,12 +144,12 @@ pub(crate) fn read(json: &str) -> Result<Draft, Vec<Mistake>> {
 
 fn add_row(draft: &mut Draft, zone: &Zone, row: &Row) -> Result<(), String> {
     draft.count(row.seats.len() as u64)?;
-    let section = draft.section(zone.name.said().unwrap_or(ONLY_SECTION))?;
-    if row.row_number.said().is_none() && !row.seats.is_empty() {
+    let section = draft.section(zone.name.non_empty().unwrap_or(ONLY_SECTION))?;
+    if row.row_number.non_empty().is_none() && !row.seats.is_empty() {
         draft.note(format!("rows without a number are called {UNNUMBERED_ROW}"));
     }
     let seats = row.seats.iter().map(|seat| {
-        let category = seat.category.said().unwrap_or(NO_CATEGORY);
+        let category = seat.category.non_empty().unwrap_or(NO_CATEGORY);
         Ok(draft::Seat {
             at: Some(zone.position + row.position + seat.position),
             ..draft::Seat::new(
@@ -159,7 +159,11 @@ fn add_row(draft: &mut Draft, zone: &Zone, row: &Row) -> Result<(), String> {
         })
     });
     let row = draft::Row {
-        name: row.row_number.said().unwrap_or(UNNUMBERED_ROW).to_owned(),
+        name: row
+            .row_number
+            .non_empty()
+            .unwrap_or(UNNUMBERED_ROW)
+            .to_owned(),
         seats: seats.collect::<Result<_, String>>()?,
         ..draft::Row::default()
     };

@@ -102,23 +102,23 @@ struct SeatSelection {
 /// Flags by row and seat. A key without a seat applies to the whole row.
 type SeatFlags<'a> = BTreeMap<(&'a str, Option<&'a str>), bool>;
 
-fn said<'a>(
+fn seat_flags<'a>(
     chosen: &'a [SeatSelection],
     flag: impl Fn(&SeatSelection) -> Option<bool>,
 ) -> SeatFlags<'a> {
-    let mut said = SeatFlags::new();
+    let mut flags = SeatFlags::new();
     for (chosen, is_so) in chosen.iter().filter_map(|it| Some((it, flag(it)?))) {
         let row = chosen.row.0.as_str();
         match &chosen.seats {
-            Some(seats) => said.extend(seats.iter().map(|seat| ((row, seat.said()), is_so))),
-            None => drop(said.insert((row, None), is_so)),
+            Some(seats) => flags.extend(seats.iter().map(|seat| ((row, seat.non_empty()), is_so))),
+            None => drop(flags.insert((row, None), is_so)),
         }
     }
-    said
+    flags
 }
 
-fn holds(said: &SeatFlags<'_>, row: &str, seat: &str) -> bool {
-    let flag = said.get(&(row, Some(seat))).or(said.get(&(row, None)));
+fn holds(flags: &SeatFlags<'_>, row: &str, seat: &str) -> bool {
+    let flag = flags.get(&(row, Some(seat))).or(flags.get(&(row, None)));
     flag == Some(&true)
 }
 
@@ -147,7 +147,7 @@ fn letters(mut number: i64, first: u8) -> String {
 impl Numbering {
     /// From left to right, or from the top down.
     fn names(&self, count: u32) -> Vec<String> {
-        let from = shortened(self.from.said().unwrap_or("1"));
+        let from = shortened(self.from.non_empty().unwrap_or("1"));
         let prefix = from.trim_end_matches(|c: char| c.is_ascii_digit());
         let digits = &from[prefix.len()..];
         let number = digits.parse::<i32>().ok().map(i64::from);
@@ -240,9 +240,9 @@ impl Section {
         }
         draft.count(u64::from(self.rows) * u64::from(self.seats_per_row))?;
         let (section, category) = (draft.section(name)?, draft.categories.named(name)?);
-        let skipped = said(&self.skip, |_| Some(true));
-        let hidden = said(&self.flags, |flags| flags.hidden);
-        let accessible = said(&self.flags, |flags| flags.accessible);
+        let skipped = seat_flags(&self.skip, |_| Some(true));
+        let hidden = seat_flags(&self.flags, |flags| flags.hidden);
+        let accessible = seat_flags(&self.flags, |flags| flags.accessible);
         let names = self.numbering.seats.names(self.seats_per_row);
         for (down, row) in (0..).zip(self.numbering.rows.names(self.rows)) {
             let is_there = |seat: &str| !holds(&skipped, &row, seat) && !holds(&hidden, &row, seat);
@@ -294,7 +294,7 @@ pub(crate) fn read(json: &str) -> Result<Draft, Vec<Mistake>> {
     let mut reading = Reading::default();
     unused.report(&mut reading.draft);
     let names = spec.venue.iter().chain([&spec.schema]);
-    let names: Vec<&str> = names.filter_map(|named| named.name.said()).collect();
+    let names: Vec<&str> = names.filter_map(|named| named.name.non_empty()).collect();
     reading.draft.title = (!names.is_empty()).then(|| names.join(", "));
     let areas = spec
         .sections
@@ -304,7 +304,9 @@ pub(crate) fn read(json: &str) -> Result<Draft, Vec<Mistake>> {
     let places_a_room = spec.schema.ga_capacity.map_or(1., |all| all as f64 / room);
     for section in &spec.sections {
         reading.take(|draft| match section.kind.0.as_str() {
-            _ if section.name.said().is_none() => Err("a section has no name: give it one".into()),
+            _ if section.name.non_empty().is_none() => {
+                Err("a section has no name: give it one".into())
+            }
             "ga" => section.add_standing(draft, places_a_room),
             "" | "grid" | "arc" => section.add_seats(draft),
             other => Err(format!(
@@ -320,7 +322,7 @@ pub(crate) fn read(json: &str) -> Result<Draft, Vec<Mistake>> {
             _ => ("", AREA),
         };
         Landmark {
-            label: shape.name.said().unwrap_or(unlabelled).to_owned(),
+            label: shape.name.non_empty().unwrap_or(unlabelled).to_owned(),
             outline: shape.outline(size),
             floor: None,
             is_stage: shape.kind.0 == "stage",

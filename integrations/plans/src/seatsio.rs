@@ -157,11 +157,11 @@ pub(crate) fn read(json: &str) -> Result<Draft, Vec<Mistake>> {
 impl Chart {
     fn draft(&self, as_displayed: bool) -> Result<Draft, Vec<Mistake>> {
         let mut reading = Reading::default();
-        reading.draft.title = self.name.said().map(str::to_owned);
+        reading.draft.title = self.name.non_empty().map(str::to_owned);
         let mut categories = BTreeMap::new();
         for category in &self.categories.list {
-            let name = category.label.said().unwrap_or(NO_CATEGORY);
-            categories.extend(category.key.said().map(|key| (key, name)));
+            let name = category.label.non_empty().unwrap_or(NO_CATEGORY);
+            categories.extend(category.key.non_empty().map(|key| (key, name)));
             reading.take(|draft| {
                 let number = draft.categories.named(name)?;
                 draft.categories.all[number].marks.accessible |= category.accessible == Some(true);
@@ -170,7 +170,7 @@ impl Chart {
         }
         let zones = self.zones.iter().flat_map(|zones| &zones.list);
         let zones = zones
-            .filter_map(|zone| zone.key.said().zip(zone.focal_point))
+            .filter_map(|zone| zone.key.non_empty().zip(zone.focal_point))
             .collect();
         let percent = self.section_scale_factor.filter(|percent| *percent > 0.);
         let floors = self.sub_chart_floors.as_deref().unwrap_or_default();
@@ -179,7 +179,10 @@ impl Chart {
             false => floors,
         };
         for (number, floor) in (1..).zip(floors) {
-            let name = floor.floor_display_name.said().or(floor.floor_name.said());
+            let name = floor
+                .floor_display_name
+                .non_empty()
+                .or(floor.floor_name.non_empty());
             let name = name.map_or_else(|| format!("Floor {number}"), str::to_owned);
             let within = DrawingContext {
                 categories: &categories,
@@ -215,8 +218,8 @@ impl<'a> DrawingContext<'a> {
     }
 
     fn label(&self, own: &'a Label, displayed: &'a Label) -> &'a str {
-        let displayed = displayed.said().filter(|_| self.as_displayed);
-        let label = displayed.or(own.said());
+        let displayed = displayed.non_empty().filter(|_| self.as_displayed);
+        let label = displayed.or(own.non_empty());
         label.filter(|label| *label != UNLABELLED).unwrap_or("")
     }
 
@@ -226,7 +229,7 @@ impl<'a> DrawingContext<'a> {
 
     fn category(&self, key: &Label, label: &'a Label) -> Option<&'a str> {
         let listed = self.categories.get(key.0.as_str()).copied();
-        listed.or(label.said())
+        listed.or(label.non_empty())
     }
 
     fn focus_of(&self, object: &Object) -> Option<Spot> {
@@ -243,7 +246,10 @@ impl<'a> DrawingContext<'a> {
 
     /// The section of an object, or the default `or`.
     fn section(&self, draft: &mut Draft, object: &Object, or: &str) -> Result<usize, String> {
-        match (self.section.or(object.section_label.said()), self.floor) {
+        match (
+            self.section.or(object.section_label.non_empty()),
+            self.floor,
+        ) {
             (Some(name), _) => draft.section(name),
             (None, Some(floor)) if or == ONLY_SECTION => draft.section(floor),
             (None, Some(floor)) => draft.section(&format!("{or}, {floor}")),
@@ -252,8 +258,8 @@ impl<'a> DrawingContext<'a> {
     }
 
     fn outline(&self, object: &Object) -> Vec<Spot> {
-        let said = object.center_x.zip(object.center_y);
-        let centre = object.center.or(said.map(|(x, y)| Spot::new(x, y)));
+        let declared = object.center_x.zip(object.center_y);
+        let centre = object.center.or(declared.map(|(x, y)| Spot::new(x, y)));
         let about_centre = match (object.radius, object.width.zip(object.height)) {
             (Some(radius), _) => ellipse(Spot::new(radius, object.radius2.unwrap_or(radius))),
             (None, Some((width, height))) => rectangle(Spot::new(width, height)),
@@ -285,7 +291,7 @@ impl<'a> DrawingContext<'a> {
             let is_stage = shape.smart_type.0 == "stage";
             let unlabelled = if is_stage { "Stage" } else { "" };
             Landmark {
-                label: shape.label.said().unwrap_or(unlabelled).to_owned(),
+                label: shape.label.non_empty().unwrap_or(unlabelled).to_owned(),
                 outline: self.outline(shape),
                 floor: self.floor(),
                 is_stage,
@@ -385,7 +391,7 @@ impl<'a> DrawingContext<'a> {
         if area.is_booked_whole == Some(true) {
             draft.note("general admission areas that were booked whole are sold place by place");
         }
-        let (section, row) = match self.section.or(area.section_label.said()) {
+        let (section, row) = match self.section.or(area.section_label.non_empty()) {
             Some(section) => (section, name),
             None => (name, STANDING_ROW),
         };

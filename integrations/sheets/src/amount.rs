@@ -124,7 +124,7 @@ pub enum NotAnAmount {
     #[error(transparent)]
     Amount(#[from] AmountError),
     /// The text beside the number is not the currency.
-    #[error("“{sign}” does not stand for {currency}")]
+    #[error("“{sign}” is not a symbol of {currency}")]
     Sign {
         /// The text beside the number.
         sign: String,
@@ -397,7 +397,7 @@ mod tests {
     }
 
     #[test]
-    fn what_pages_show_is_the_same_amount_when_it_is_typed() {
+    fn amounts_as_pages_display_them_parse_to_the_same_value() {
         for (code, text, minor) in [
             ("EUR", "1250.5", 125_050),
             ("EUR", "€1,250.50", 125_050),
@@ -425,7 +425,7 @@ mod tests {
     }
 
     #[test]
-    fn what_could_be_another_amount_is_refused() {
+    fn ambiguous_amounts_are_rejected() {
         for (code, text) in [
             ("KWD", "35,200"),
             ("EUR", "1.250"),
@@ -450,7 +450,7 @@ mod tests {
     }
 
     #[test]
-    fn the_rest_of_a_file_says_what_one_amount_does_not() {
+    fn the_other_amounts_of_a_file_resolve_an_ambiguous_one() {
         use DecimalSign::{Comma, Point};
 
         let dinar = currency("KWD");

@@ -13,7 +13,8 @@ const TIMES_OF_DAY: [&str; 5] = ["%H:%M", "%H:%M:%S", "%I:%M %p", "%I:%M:%S %p",
 
 /// A time zone's name, such as `Europe/Berlin`.
 pub fn zone(name: &str) -> Result<TimeZone, String> {
-    TimeZone::get(name).map_err(|_| "no time zone is called so; one is Europe/Berlin".to_owned())
+    TimeZone::get(name)
+        .map_err(|_| "unknown time zone; use a name such as Europe/Berlin".to_owned())
 }
 
 /// The moment that a text means. `zone` is for texts that do not say theirs.
@@ -27,7 +28,7 @@ pub fn read(text: &str, zone: Option<&TimeZone>) -> Result<Timestamp, String> {
     let local = local(text)?;
     let Some(zone) = zone else {
         return Err(format!(
-            "{text} is a time somewhere: say where with --time-zone, such as Europe/Berlin"
+            "{text} has no time zone: give one with --time-zone, such as Europe/Berlin"
         ));
     };
     let at = zone.to_ambiguous_zoned(local).unambiguous();
@@ -122,7 +123,7 @@ mod tests {
     }
 
     #[test]
-    fn a_time_that_is_two_is_refused() {
+    fn an_ambiguous_time_is_rejected() {
         let berlin = zone("Europe/Berlin").expect("known");
         for text in [
             "04/05/2026 20:00",

@@ -258,7 +258,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_mistake_is_placed() {
+    fn an_error_has_its_line_column_and_path() {
         let text = "{\n  \"a\": [1,\n  \"é\", \"x\"]}";
         let (mut document, root) = Document::parse(text).expect("JSON");
         let fields = document.object(&root).expect("an object");
@@ -279,7 +279,7 @@ mod tests {
     }
 
     #[test]
-    fn broken_json_is_placed() {
+    fn a_syntax_error_has_its_line_and_column() {
         let mistakes = Document::parse("{\n\"a\": }").expect_err("broken");
         assert_eq!(
             mistakes[0].to_string(),

@@ -109,8 +109,8 @@ impl Table {
     /// Whether any row has a value for a field.
     pub fn has(&self, field: &str) -> bool {
         let places = self.layout.places(field);
-        let says = |row: &Row| places.iter().any(|place| !row.cell(*place).is_empty());
-        self.rows.iter().any(says)
+        let has_values = |row: &Row| places.iter().any(|place| !row.cell(*place).is_empty());
+        self.rows.iter().any(has_values)
     }
 }
 

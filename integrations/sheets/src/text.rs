@@ -6,11 +6,11 @@ use encoding_rs::{Encoding, UTF_16BE, UTF_16LE, WINDOWS_1252};
 use crate::mistake::Mistake;
 
 /// Pairs of bytes that are looked at to recognise UTF-16 without its mark.
-const PAIRS_LOOKED_AT: usize = 100;
+const SAMPLED_PAIRS: usize = 100;
 /// The lead bytes of western letters in UTF-8. A truncated letter also looks like this.
-const BEGINNINGS: [u8; 6] = [0xc2, 0xc3, 0xc5, 0xc6, 0xcb, 0xe2];
+const LEAD_BYTES: [u8; 6] = [0xc2, 0xc3, 0xc5, 0xc6, 0xcb, 0xe2];
 /// The magic numbers of files that users mistake for a plan or list: PDF, PNG, JPEG, GIF, WebP and gzip.
-const NO_TEXTS: [&[u8]; 6] = [
+const BINARY_MAGIC_NUMBERS: [&[u8]; 6] = [
     b"%PDF-",
     b"\x89PNG",
     b"\xff\xd8\xff",
@@ -31,7 +31,7 @@ pub struct Decoded {
 /// An encoding by its name, such as `windows-1250`.
 pub fn encoding(name: &str) -> Result<&'static Encoding, String> {
     Encoding::for_label(name.as_bytes())
-        .ok_or_else(|| "no encoding is called so; one is windows-1252".to_owned())
+        .ok_or_else(|| "unknown encoding; use a name such as windows-1252".to_owned())
 }
 
 /// Decodes a file: by its byte order mark, else as `named`, else by detection.
@@ -64,7 +64,9 @@ pub fn decode(bytes: &[u8], named: Option<&'static Encoding>) -> Result<Decoded,
 
 /// Whether a file is a picture, a PDF or the like, and no text in any encoding.
 pub fn is_binary(bytes: &[u8]) -> bool {
-    NO_TEXTS.iter().any(|start| bytes.starts_with(start))
+    BINARY_MAGIC_NUMBERS
+        .iter()
+        .any(|start| bytes.starts_with(start))
 }
 
 fn line_at(bytes: &[u8], at: usize) -> u64 {
@@ -73,7 +75,7 @@ fn line_at(bytes: &[u8], at: usize) -> u64 {
 
 /// Half of the bytes of western text in UTF-16 are zero, always the same half.
 fn utf16_without_mark(bytes: &[u8]) -> Option<&'static Encoding> {
-    let pairs = || bytes.chunks_exact(2).take(PAIRS_LOOKED_AT);
+    let pairs = || bytes.chunks_exact(2).take(SAMPLED_PAIRS);
     let half = pairs().count() / 2;
     let zeros = |place: usize| pairs().filter(|pair| pair[place] == 0).count();
     match (zeros(0), zeros(1)) {
@@ -90,10 +92,10 @@ fn code_page(bytes: &[u8], line: u64) -> Result<Decoded, Mistake> {
     let letters = || as_utf8.chars().filter(|c| !c.is_ascii());
     let broken = letters().filter(|c| *c == '\u{fffd}').count();
     if letters().count() >= 2 * broken {
-        let reason = "a letter here is not UTF-8, and the rest of the file is: type it again";
+        let reason = "a character here is not UTF-8, and the rest of the file is: type it again";
         let text = with_strays(bytes).ok_or_else(|| Mistake::of_line(line, reason))?;
         let note = format!(
-            "line {line}: a letter that is not UTF-8 is read as Windows-1252: {}",
+            "line {line}: a character that is not UTF-8 is read as Windows-1252: {}",
             first_word(text.lines().nth(line as usize - 1).unwrap_or_default())
         );
         return Ok(Decoded {
@@ -132,7 +134,7 @@ fn with_strays(bytes: &[u8]) -> Option<String> {
         let (_, _, has_other_letters) = WINDOWS_1252.encode(chunk.valid());
         let is_stray = match chunk.invalid() {
             [] => true,
-            [byte] => !BEGINNINGS.contains(byte),
+            [byte] => !LEAD_BYTES.contains(byte),
             _ => false,
         };
         if has_other_letters || !is_stray {
@@ -192,7 +194,7 @@ mod tests {
     }
 
     #[test]
-    fn one_letter_of_another_encoding_is_read_and_a_broken_one_is_named_by_its_line() {
+    fn one_character_of_another_encoding_is_read_and_a_broken_one_is_reported_by_line() {
         let stray = decode(b"lot\nCaf\xc3\xa9 M\xc3\xbcller\nA vas\xe9\n", None).expect("read");
         assert_eq!(stray.text, "lot\nCafé Müller\nA vasé\n");
         assert!(stray.note.is_some_and(|note| note.ends_with("vasé")));

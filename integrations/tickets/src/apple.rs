@@ -150,7 +150,7 @@ impl AppleIssuer {
         if own.tbs_certificate.issuer != intermediate.tbs_certificate.subject {
             tracing::warn!(
                 file = %settings.intermediate_file.display(),
-                "this is not the certificate of Apple's that signed the house's: phones will not take its tickets"
+                "this Apple certificate did not sign the operator's pass certificate: phones will reject the passes"
             );
         }
         Ok(Self {

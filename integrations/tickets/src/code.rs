@@ -194,7 +194,7 @@ mod tests {
     }
 
     #[test]
-    fn a_ticket_lets_in_whichever_keyboard_typed_it_and_what_is_no_code_is_called_so() {
+    fn a_code_verifies_in_any_keyboard_layout_and_other_text_is_not_a_code() {
         let signer = TicketSigner::new(&[7; 32]);
         let key = signer.public_key();
         let id = |name: &[u8]| Uuid::new_v5(&Uuid::NAMESPACE_DNS, name);

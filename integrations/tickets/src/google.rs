@@ -201,7 +201,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn google_gets_the_ticket_signed_by_the_houses_account() {
+    fn google_gets_the_ticket_signed_by_the_operators_account() {
         let folder = tempfile::tempdir().expect("temporary");
         let path = |name: &str| folder.path().join(name).display().to_string();
         let (key, public) = (path("key.pem"), path("public.pem"));

@@ -37,7 +37,7 @@ const KEYBOARDS: [&str; 13] = [
 ];
 
 /// Maps a text from one layout back to [`KEYS`]; `None` if the layout lacks one of its characters.
-fn put_right(text: &str, keyboard: &str) -> Option<String> {
+fn from_layout(text: &str, keyboard: &str) -> Option<String> {
     let key = |typed: char| {
         let place = keyboard.chars().position(|one| one == typed)?;
         KEYS.chars().nth(place)
@@ -62,7 +62,7 @@ pub(crate) fn readings(text: &str) -> impl Iterator<Item = String> {
     let texts = [text.to_owned(), with_other_case(text)];
     let plain = texts.clone().into_iter();
     let keyboards = texts.into_iter().flat_map(|text| {
-        let read = move |keyboard: &&str| put_right(&text, keyboard);
+        let read = move |keyboard: &&str| from_layout(&text, keyboard);
         KEYBOARDS.iter().filter_map(read)
     });
     plain.chain(keyboards)
@@ -84,7 +84,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_typed_is_among_the_readings() {
+    fn the_original_code_is_among_the_readings_of_each_layout() {
         let code = "AQzy_-0189aM";
         for keyboard in KEYBOARDS {
             let place = |one: char| KEYS.chars().position(|key| key == one).expect("a key");

@@ -10,7 +10,7 @@ use krilla::paint::Fill;
 use krilla::surface::Surface;
 use qrcode::{Color, EcLevel, QrCode};
 
-use super::text::{Room, Typesetter};
+use super::text::{TextBounds, Typesetter};
 use super::{Issuer, PrintedTicket, TicketFormat, Unwritable};
 
 /// A5, in points: it prints well on A4 and on letter paper.
@@ -36,7 +36,7 @@ struct Column<'a, 'b> {
 
 impl Column<'_, '_> {
     fn write(&mut self, text: &str, size: f32) {
-        let room = Room {
+        let room = TextBounds {
             width: PAGE.0 - 2.0 * MARGIN,
             lines: if size < TITLE_SIZE {
                 LINES_MAX

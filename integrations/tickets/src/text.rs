@@ -17,15 +17,16 @@ use krilla::surface::Surface;
 use krilla::text::{Font, GlyphId, KrillaGlyph};
 
 /// The family names of the built-in fonts, in order of preference.
-const OWN: [(&str, &[u8]); 3] = [
+const BUILT_IN_FAMILIES: [(&str, &[u8]); 3] = [
     ("Ticket", epaint_default_fonts::UBUNTU_LIGHT),
     ("Ticket Mono", epaint_default_fonts::HACK_REGULAR),
     ("Ticket Emoji", epaint_default_fonts::NOTO_EMOJI_REGULAR),
 ];
 /// The family name of the operator's font.
-const HOUSES: &str = "Ticket House";
+const OPERATOR_FAMILY: &str = "Ticket House";
 /// Colour emoji fonts are skipped, because a built-in font has their characters.
-const PICTURES: [&str; 3] = ["Noto Color Emoji", "Apple Color Emoji", "Segoe UI Emoji"];
+const COLOUR_EMOJI_FAMILIES: [&str; 3] =
+    ["Noto Color Emoji", "Apple Color Emoji", "Segoe UI Emoji"];
 /// The line height, as a multiple of the font size.
 const LEADING: f32 = 1.25;
 /// The number of missing characters that are remembered, so that each is logged once.
@@ -40,7 +41,7 @@ impl Fallback for FontFallback {
     }
 
     fn forbidden_fallback(&self) -> &[&'static str] {
-        &PICTURES
+        &COLOUR_EMOJI_FAMILIES
     }
 
     fn script_fallback(&self, script: unicode_script::Script, locale: &str) -> &[&'static str] {
@@ -50,7 +51,7 @@ impl Fallback for FontFallback {
 
 /// The width in points and the number of lines at which a text is truncated.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Room {
+pub(crate) struct TextBounds {
     pub(crate) width: f32,
     pub(crate) lines: usize,
 }
@@ -85,7 +86,7 @@ fn add(fonts: &mut Database, name: &str, bytes: Arc<dyn AsRef<[u8]> + Send + Syn
 /// The built-in fonts.
 fn own() -> Database {
     let mut fonts = Database::new();
-    for (name, bytes) in OWN {
+    for (name, bytes) in BUILT_IN_FAMILIES {
         add(&mut fonts, name, Arc::new(bytes));
     }
     fonts
@@ -93,7 +94,7 @@ fn own() -> Database {
 
 /// Families for texts that the built-in font does not cover. One font for a whole line looks better than several.
 const PLAIN: [&str; 8] = [
-    HOUSES,
+    OPERATOR_FAMILY,
     "Noto Sans",
     "DejaVu Sans",
     "Liberation Sans",
@@ -107,7 +108,7 @@ impl Typesetter {
     /// Loads the built-in fonts, the installed fonts and the operator's font. This is slow.
     pub(crate) fn new(houses: Option<Vec<u8>>) -> Self {
         let mut fonts = own();
-        if houses.is_some_and(|bytes| !add(&mut fonts, HOUSES, Arc::new(bytes))) {
+        if houses.is_some_and(|bytes| !add(&mut fonts, OPERATOR_FAMILY, Arc::new(bytes))) {
             tracing::error!("`ticket_font_file` is no font: tickets are printed without it");
         }
         fonts.load_system_fonts();
@@ -123,7 +124,7 @@ impl Typesetter {
         }
     }
 
-    fn lay_out(&mut self, text: &str, size: f32, room: Room, family: &str) -> Buffer {
+    fn lay_out(&mut self, text: &str, size: f32, room: TextBounds, family: &str) -> Buffer {
         let metrics = Metrics::new(size, size * LEADING);
         let mut buffer = Buffer::new(&mut self.fonts, metrics);
         buffer.set_size(Some(room.width), None);
@@ -136,11 +137,15 @@ impl Typesetter {
     }
 
     /// The text in the first family that has all of it, else in several.
-    fn lay_out_best(&mut self, text: &str, size: f32, room: Room) -> Buffer {
+    fn lay_out_best(&mut self, text: &str, size: f32, room: TextBounds) -> Buffer {
         // Emoji always use their own font.
-        let is_emojis = |face: &&FaceInfo| face.families.iter().any(|(name, _)| name == OWN[2].0);
+        let is_emojis = |face: &&FaceInfo| {
+            face.families
+                .iter()
+                .any(|(name, _)| name == BUILT_IN_FAMILIES[2].0)
+        };
         let emojis = self.fonts.db().faces().find(is_emojis).map(|face| face.id);
-        let own = self.lay_out(text, size, room, OWN[0].0);
+        let own = self.lay_out(text, size, room, BUILT_IN_FAMILIES[0].0);
         if is_of_one_font(&own, emojis) {
             return own;
         }
@@ -165,7 +170,7 @@ impl Typesetter {
         surface: &mut Surface<'_>,
         text: &str,
         (left, top): (f32, f32),
-        (size, room): (f32, Room),
+        (size, room): (f32, TextBounds),
     ) -> f32 {
         let text = text.split_whitespace().collect::<Vec<_>>().join(" ");
         let mut laid_out = self.lay_out_best(&text, size, room);
@@ -223,7 +228,7 @@ impl Typesetter {
         let characters = new.iter().map(|one| format!("U+{:04X}", u32::from(*one)));
         tracing::warn!(
             characters = characters.collect::<Vec<_>>().join(" "),
-            "no font here has what stands on tickets, so it was left out: install one that has it (Debian: fonts-noto), or name \
+            "no font has some characters on a ticket, so they were left out: install a font that has them (Debian: fonts-noto), or name \
              it as gateway.ticket_font_file"
         );
         self.missing.extend(new);
@@ -269,7 +274,7 @@ fn missing(laid_out: &Buffer) -> BTreeSet<char> {
 mod tests {
     use super::*;
 
-    const ROOM: Room = Room {
+    const ROOM: TextBounds = TextBounds {
         width: 340.0,
         lines: 3,
     };
@@ -323,7 +328,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_too_long_is_cut_and_nothing_is_wider_than_the_page() {
+    fn long_text_is_truncated_to_the_page_width() {
         let mut typesetter = Typesetter::new(None);
         for text in ["a b c ".repeat(60), "W".repeat(300), "夜".repeat(300)] {
             let laid_out = typesetter.lay_out_best(&text, 24.0, ROOM);

@@ -23,7 +23,7 @@ fn ceremony() -> Ceremony {
 }
 
 #[test]
-fn a_passkey_logs_in_with_its_own_key_and_what_it_signed() {
+fn a_passkey_login_needs_the_registered_key_and_the_signed_data() {
     let device = Authenticator::new();
     let made = device.create(CHALLENGE, ORIGIN);
     assert_eq!(registered(&made), Ok(ceremony()));

@@ -169,7 +169,7 @@ mod tests {
     }
 
     #[test]
-    fn the_longest_message_is_what_every_service_takes() {
+    fn the_longest_message_fits_the_size_that_every_service_accepts() {
         let browser = Browser::new();
         let sealed = |bytes| seal(&browser.p256dh(), &browser.auth(), &vec![b'a'; bytes]);
         assert_eq!(sealed(TEXT_BYTES_MAX).map(|body| body.len()), Ok(4096));

@@ -84,7 +84,7 @@ mod tests {
     }
 
     #[test]
-    fn nothing_else_is_however_it_is_spelled() {
+    fn unlisted_endpoints_are_rejected_in_any_spelling() {
         let long = format!("https://push.example/{}", "a".repeat(ENDPOINT_BYTES_MAX));
         for endpoint in [
             "",

@@ -92,12 +92,12 @@ pub struct Mailer {
     from: Mailbox,
     pages_url: String,
     texts: Arc<Texts>,
-    facts: TemplateSource,
-    troubles: Arc<Outages>,
+    variables: TemplateSource,
+    outages: Arc<Outages>,
     /// The emails in a row that have failed for a reason of the server.
     server_failures: Arc<AtomicU32>,
     /// The timeout for sending one email.
-    patience: Duration,
+    timeout: Duration,
     /// Without it, no web push is sent.
     pushes: Option<Arc<Pushes>>,
 }
@@ -116,7 +116,7 @@ impl Mailer {
     pub fn new(
         settings: &MailSettings,
         own_pages: &str,
-        facts: TemplateSource,
+        variables: TemplateSource,
     ) -> Result<Self, MailError> {
         let server = match &settings.server_url {
             None => None,
@@ -141,10 +141,10 @@ impl Mailer {
             from: from.map_err(|_| MailError::From(settings.from.clone()))?,
             pages_url: pages_url.trim_end_matches('/').to_owned(),
             texts: Arc::new(Texts::read(settings.texts_dir.as_deref())?),
-            facts,
-            troubles: Arc::default(),
+            variables,
+            outages: Arc::default(),
             server_failures: Arc::default(),
-            patience: MAIL_TIMEOUT,
+            timeout: MAIL_TIMEOUT,
             pushes: None,
         })
     }
@@ -166,12 +166,13 @@ impl Mailer {
         let Some(pushes) = &self.pushes else {
             return Attempt::Done(MailOutcome::Nowhere);
         };
-        let written = (self.facts)(user, mail.clone(), language.clone())
+        let written = (self.variables)(user, mail.clone(), language.clone())
             .await
-            .and_then(|(facts, _)| {
+            .and_then(|(variables, _)| {
                 let RenderedMail { subject, lead, .. } =
-                    self.texts.write(language.as_deref(), mail.kind, &facts)?;
-                let page = |name: &str| facts["pages"][name].as_str();
+                    self.texts
+                        .write(language.as_deref(), mail.kind, &variables)?;
+                let page = |name: &str| variables["pages"][name].as_str();
                 Ok(PushPayload {
                     title: subject,
                     body: lead,
@@ -207,9 +208,9 @@ impl Mailer {
             Err(why) => return Attempt::Failed(why),
         };
         let began = Instant::now();
-        let sending = tokio::time::timeout(self.patience, server.send(message));
+        let sending = tokio::time::timeout(self.timeout, server.send(message));
         let (attempt, is_of_server) = match sending.await {
-            Err(_) => (Attempt::Failed(silent()), true),
+            Err(_) => (Attempt::Failed(timeout_error()), true),
             Ok(Ok(_)) => (Attempt::Done(MailOutcome::Sent), false),
             Ok(Err(error)) => {
                 let attempt = match RetryAdvice::of(&error) {
@@ -221,18 +222,18 @@ impl Mailer {
             }
         };
         count(&attempt);
-        let went = match &attempt {
-            Attempt::Failed(why) if is_of_server => RequestOutcome::Wrong(why),
-            _ => RequestOutcome::Well,
+        let request_outcome = match &attempt {
+            Attempt::Failed(why) if is_of_server => RequestOutcome::Failed(why),
+            _ => RequestOutcome::Responded,
         };
-        match went {
-            RequestOutcome::Wrong(_) => _ = self.server_failures.fetch_add(1, Ordering::Relaxed),
+        match request_outcome {
+            RequestOutcome::Failed(_) => _ = self.server_failures.fetch_add(1, Ordering::Relaxed),
             _ => self.server_failures.store(0, Ordering::Relaxed),
         }
-        let took = began.elapsed().min(self.patience);
-        self.troubles.note(MAIL, "mail", took, went);
+        let took = began.elapsed().min(self.timeout);
+        self.outages.note(MAIL, "mail", took, request_outcome);
         if let Attempt::Tomorrow(why) = &attempt {
-            self.troubles.note_postponed(why);
+            self.outages.note_postponed(why);
         }
         attempt
     }
@@ -246,26 +247,26 @@ impl Mailer {
         self.server.as_ref().map(|_| MonitoredService {
             name: MAIL,
             host: self.host.clone(),
-            troubles: Arc::clone(&self.troubles),
+            outages: Arc::clone(&self.outages),
         })
     }
 
     /// Probes the server if it was failing and has had no emails since.
-    pub(crate) async fn try_left(&self) {
-        let Some(server) = self.server.as_ref().filter(|_| self.troubles.wants_trial()) else {
+    pub(crate) async fn probe_idle(&self) {
+        let Some(server) = self.server.as_ref().filter(|_| self.outages.needs_probe()) else {
             return;
         };
         let began = Instant::now();
-        let wrong = match tokio::time::timeout(self.patience, server.test_connection()).await {
-            Err(_) => Some(silent()),
+        let wrong = match tokio::time::timeout(self.timeout, server.test_connection()).await {
+            Err(_) => Some(timeout_error()),
             Ok(Ok(_)) => None,
             Ok(Err(error)) => Some(reason(&error)),
         };
-        let went = wrong
+        let request_outcome = wrong
             .as_deref()
-            .map_or(RequestOutcome::Well, RequestOutcome::Wrong);
-        let took = began.elapsed().min(self.patience);
-        self.troubles.note_trial(MAIL, took, went);
+            .map_or(RequestOutcome::Responded, RequestOutcome::Failed);
+        let took = began.elapsed().min(self.timeout);
+        self.outages.note_probe(MAIL, took, request_outcome);
     }
 
     /// Renders the email; `None` if the address is invalid.
@@ -278,21 +279,21 @@ impl Mailer {
         let Some(address) = address(&addressee.mail) else {
             return Ok(None);
         };
-        let (mut facts, files) =
-            (self.facts)(user, mail.clone(), addressee.language.clone()).await?;
-        self.lead_to_pages(&mut facts);
+        let (mut variables, files) =
+            (self.variables)(user, mail.clone(), addressee.language.clone()).await?;
+        self.make_links_absolute(&mut variables);
         // Otherwise a user could send any text to strangers, by entering it as their name.
         let name = addressee.name.filter(|_| !addressee.is_unproven);
-        facts["name"] = name.clone().into();
-        facts["code"] = addressee.code.into();
+        variables["name"] = name.clone().into();
+        variables["code"] = addressee.code.into();
         let is_page = |(_, media_type, _): &MailAttachment| *media_type == "application/pdf";
-        facts["has_files"] = files.iter().any(is_page).into();
+        variables["has_files"] = files.iter().any(is_page).into();
         let language = addressee.language.as_deref();
         let RenderedMail {
             subject,
             text,
             lead,
-        } = self.texts.write(language, mail.kind, &facts)?;
+        } = self.texts.write(language, mail.kind, &variables)?;
         // Without an envelope, the builder would parse the addresses back out of the headers.
         let envelope = Envelope::new(Some(self.from.email.clone()), vec![address.clone()]);
         let to = Mailbox::new(name, address);
@@ -305,7 +306,7 @@ impl Mailer {
             .message_id(Some(format!("<{key}@{domain}>")));
         // Marks the email as automatic, so that it triggers no auto-replies.
         message = message.raw_header(header("Auto-Submitted", "auto-generated")?);
-        if let Some(stop) = facts["pages"]["stop"].as_str() {
+        if let Some(stop) = variables["pages"]["stop"].as_str() {
             message = message
                 .raw_header(header("List-Unsubscribe", &format!("<{stop}>"))?)
                 .raw_header(header(
@@ -330,23 +331,23 @@ impl Mailer {
     }
 
     /// Prefixes the page paths with the base URL.
-    fn lead_to_pages(&self, facts: &mut Value) {
+    fn make_links_absolute(&self, variables: &mut Value) {
         let whole = |path: &mut Value| {
             if let Some(text) = path.as_str() {
                 *path = format!("{}{text}", self.pages_url).into();
             }
         };
-        if let Some(pages) = facts["pages"].as_object_mut() {
+        if let Some(pages) = variables["pages"].as_object_mut() {
             pages.values_mut().for_each(whole);
         }
-        if let Some(page) = facts.pointer_mut("/event/page") {
+        if let Some(page) = variables.pointer_mut("/event/page") {
             whole(page);
         }
     }
 }
 
 /// The error for a server that times out.
-fn silent() -> String {
+fn timeout_error() -> String {
     format!(
         "it takes the connection and says nothing for {} s",
         MAIL_TIMEOUT.as_secs()
@@ -402,16 +403,16 @@ mod tests {
     const STOP: &str = "/stop-mail?user=1&about=tickets&sign=aaaa";
 
     fn mailer(server_url: Option<String>) -> Mailer {
-        let facts = serde_json::json!({"pages": {"orders": "/orders", "stop": STOP}});
-        let facts: TemplateSource = Arc::new(move |_, _, _| {
-            let told = Ok((facts.clone(), Vec::new()));
+        let variables = serde_json::json!({"pages": {"orders": "/orders", "stop": STOP}});
+        let variables: TemplateSource = Arc::new(move |_, _, _| {
+            let told = Ok((variables.clone(), Vec::new()));
             Box::pin(std::future::ready(told))
         });
         let settings = MailSettings {
             server_url,
             ..MailSettings::default()
         };
-        Mailer::new(&settings, "https://tickets.example/", facts).expect("settings")
+        Mailer::new(&settings, "https://tickets.example/", variables).expect("settings")
     }
 
     fn ann(is_unproven: bool) -> Addressee {
@@ -439,7 +440,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn mail_programs_find_how_such_mails_are_stopped() {
+    async fn emails_have_an_unsubscribe_header() {
         let written = written(false).await;
         let link = format!("List-Unsubscribe: <https://tickets.example{STOP}>\r\n");
         assert!(written.contains(&link), "{written}");
@@ -448,7 +449,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn nobodys_words_go_to_an_address_that_is_not_confirmed() {
+    async fn user_supplied_text_is_not_sent_to_an_unconfirmed_address() {
         assert!(written(false).await.contains("prize.example"));
         let unproven = written(true).await;
         assert!(!unproven.contains("prize.example"), "{unproven}");
@@ -483,7 +484,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_house_that_has_sent_its_mails_for_today_goes_on_tomorrow() {
+    async fn an_exhausted_daily_quota_defers_emails_to_tomorrow() {
         let attempt = async |answer| {
             let mailer = mailer(Some(server(answer).await));
             mailer
@@ -502,19 +503,19 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_server_that_never_greets_is_in_trouble_and_one_that_defers_a_mail_is_not() {
+    async fn a_silent_server_is_an_outage_but_a_deferred_email_is_not() {
         let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await;
         let listener = listener.expect("a free port");
         let url = format!("smtp://{}", listener.local_addr().expect("bound"));
         // The kernel accepts the connection, but no server reads from it.
         let mut silent = mailer(Some(url));
-        silent.patience = Duration::from_millis(100);
+        silent.timeout = Duration::from_millis(100);
         let attempt = silent
             .attempt(WHO, Some(ann(false)), &tickets_ready())
             .await;
         assert!(matches!(attempt, Attempt::Failed(_)), "{attempt:?}");
         let trouble = silent.watched().and_then(|server| server.read().trouble);
-        let error = trouble.expect("it is in trouble").error;
+        let error = trouble.expect("an outage is reported").error;
         assert!(error.contains("says nothing"), "{error}");
 
         let defers = mailer(Some(server("450 4.2.0 Greylisted").await));

@@ -54,8 +54,8 @@ impl RetryAdvice {
             Some(400..=499) if has(&QUOTA_WORDS) => Self::Tomorrow,
             Some(400..=499) => Self::Soon,
             Some(code) => {
-                let is_unknown = match finer(&text) {
-                    Some(finer) => UNKNOWN.contains(&finer),
+                let is_unknown = match enhanced_code(&text) {
+                    Some(enhanced) => UNKNOWN.contains(&enhanced),
                     None => matches!(code, 550 | 551 | 553) && has(&UNKNOWN_WORDS),
                 };
                 match is_unknown {
@@ -78,13 +78,13 @@ fn is_of_all(code: Option<u16>, text: &str) -> bool {
         // RFC 5321: it is closing; RFC 4954: it cannot check logins, wants one, or another one.
         Some(421 | 432 | 454 | 521 | 530 | 534 | 535 | 538) => true,
         // RFC 3463: the mail system.
-        Some(400..=499) => finer(text).is_some_and(|finer| finer.starts_with("4.3.")),
+        Some(400..=499) => enhanced_code(text).is_some_and(|enhanced| enhanced.starts_with("4.3.")),
         Some(_) => false,
     }
 }
 
 /// The enhanced status code (RFC 3463) in a server's reply.
-fn finer(text: &str) -> Option<&str> {
+fn enhanced_code(text: &str) -> Option<&str> {
     let is_number = |word: &&str| {
         let parts = word.split('.');
         word.starts_with(['4', '5'])
@@ -168,7 +168,7 @@ mod tests {
     }
 
     #[test]
-    fn a_mail_that_waits_is_no_trouble_with_the_server() {
+    fn a_deferred_email_is_not_a_server_outage() {
         for (code, text, is_of_server) in [
             (None, "Connection error", true),
             (Some(421), "4.3.2 Shutting down", true),

@@ -80,13 +80,13 @@ impl Language {
     }
 
     /// Formats all amounts among the template variables, including those of each lot.
-    fn write_amounts(&self, facts: &mut Value) {
+    fn write_amounts(&self, variables: &mut Value) {
         for field in ["money", "balance", "hammer", "commission"] {
-            if let Some(Value::String(money)) = facts.get_mut(field) {
+            if let Some(Value::String(money)) = variables.get_mut(field) {
                 *money = self.write_money(money);
             }
         }
-        let lots = facts.get_mut("lots").and_then(Value::as_array_mut);
+        let lots = variables.get_mut("lots").and_then(Value::as_array_mut);
         for lot in lots.into_iter().flatten() {
             self.write_amounts(lot);
         }
@@ -172,16 +172,16 @@ impl Texts {
         &self,
         wanted: Option<&str>,
         kind: MailKind,
-        facts: &Value,
+        variables: &Value,
     ) -> Result<RenderedMail, String> {
         let language = self.language(wanted, kind);
         let language = language.ok_or("there is no language")?;
         let text = language.mails.get(&kind).ok_or("there is no such text")?;
-        let mut facts = facts.clone();
-        write_dates(&mut facts, &language.date);
-        language.write_amounts(&mut facts);
+        let mut variables = variables.clone();
+        write_dates(&mut variables, &language.date);
+        language.write_amounts(&mut variables);
         let write = |template: &str| {
-            let written = self.compiled.render(template, &facts);
+            let written = self.compiled.render(template, &variables);
             written.map_err(|error| error.to_string())
         };
         let parts = [&language.greeting, &text.text, &language.closing];
@@ -245,16 +245,16 @@ fn write_date(at: &Zoned, format: &str) -> Option<String> {
 }
 
 /// Formats all times among the template variables.
-fn write_dates(facts: &mut Value, format: &str) {
+fn write_dates(variables: &mut Value, format: &str) {
     let write = |value: &mut Value| {
         let at = value.as_str().and_then(|text| text.parse::<Zoned>().ok());
         let text = at.and_then(|at| write_date(&at, format));
         *value = text.map_or(Value::Null, Value::String);
     };
     for field in ["/event/starts_at", "/event/return_until", "/until"] {
-        facts.pointer_mut(field).into_iter().for_each(write);
+        variables.pointer_mut(field).into_iter().for_each(write);
     }
-    let steps = facts.get_mut("returns").and_then(Value::as_array_mut);
+    let steps = variables.get_mut("returns").and_then(Value::as_array_mut);
     let deadlines = steps
         .into_iter()
         .flatten()
@@ -411,11 +411,11 @@ mod tests {
     fn mails_promise_only_the_refunds_that_there_are() {
         let texts = Texts::read(None).expect("built in");
         let text = |kind, change: Value| {
-            let mut facts = sample_values();
+            let mut variables = sample_values();
             for (name, value) in change.as_object().expect("an object") {
-                facts[name] = value.clone();
+                variables[name] = value.clone();
             }
-            texts.write(None, kind, &facts).expect("written").text
+            texts.write(None, kind, &variables).expect("written").text
         };
         let returnable = text(MailKind::TicketsReady, json!({}));
         assert!(
@@ -435,11 +435,11 @@ mod tests {
 
     /// Renders an email from the sample values, with some of them replaced.
     fn text_with(texts: &Texts, language: &str, kind: MailKind, changes: &Value) -> String {
-        let mut facts = sample_values();
+        let mut variables = sample_values();
         for (name, value) in changes.as_object().expect("an object") {
-            facts[name] = value.clone();
+            variables[name] = value.clone();
         }
-        let written = texts.write(Some(language), kind, &facts);
+        let written = texts.write(Some(language), kind, &variables);
         written.expect("written").text
     }
 
@@ -519,7 +519,7 @@ mod tests {
     }
 
     #[test]
-    fn a_language_that_nobody_knows_is_the_nearest_one() {
+    fn an_unknown_language_falls_back_to_the_nearest_one() {
         let texts = Texts::read(None).expect("built in");
         let subject = |language| {
             let written = texts.write(language, MailKind::Code, &sample_values());
@@ -531,7 +531,7 @@ mod tests {
     }
 
     #[test]
-    fn texts_of_before_there_were_some_mails_go_on() {
+    fn a_template_file_that_lacks_newer_emails_still_works() {
         let folder = tempfile::tempdir().expect("temporary");
         let (older, _) = BUILT_IN[1]
             .1
@@ -559,7 +559,7 @@ mod tests {
     }
 
     #[test]
-    fn the_houses_own_texts_come_first_and_their_faults_are_named() {
+    fn the_operators_templates_take_precedence_and_their_errors_are_reported() {
         let folder = tempfile::tempdir().expect("temporary");
         let own = BUILT_IN[1].1.replace("is your code", "it is");
         let path = folder.path().join("IT.toml");

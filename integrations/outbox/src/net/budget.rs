@@ -12,30 +12,30 @@ use parking_lot::Mutex;
 const BURST_S: f64 = 0.5;
 /// Under demand and without rate-limit errors, a budget grows to the provider's maximum in this many seconds.
 const GROWTH_S: f64 = 20.0;
-/// The least that a node asks, in requests a second.
+/// A node's lowest rate, in requests per second.
 const RATE_MIN: f64 = 1.0;
-/// Requests that are under way at a time: providers limit that too.
-const UNDER_WAY_MAX: usize = 64;
+/// The most concurrent requests, which providers limit too.
+const IN_FLIGHT_MAX: usize = 64;
 /// The retry delay when too many requests are in flight.
-const CROWDED: Duration = Duration::from_millis(5);
+const IN_FLIGHT_RETRY_DELAY: Duration = Duration::from_millis(5);
 /// The longest sleep of a queued request, after which the budget may have grown.
 const SLEEP_MAX: Duration = Duration::from_millis(250);
 
-/// Who comes first, the most urgent above.
+/// A request's priority, highest first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Urgency {
     /// A buyer is back from paying.
-    Look,
+    BuyerReturned,
     /// A buyer waits for a page.
     Open,
     /// A payment's time ends.
     End,
     /// All open payments at once.
-    Roll,
+    BulkPoll,
     /// One open payment.
     Watch,
-    /// Money that goes back.
-    Back,
+    /// A refund, a receipt, or the end of a card hold.
+    Refund,
     /// Fetches changes that were made outside the grid.
     Review,
 }
@@ -43,71 +43,71 @@ pub(crate) enum Urgency {
 /// A provider's rate limits, in requests per second.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(crate) struct Limits {
-    /// In all.
+    /// For all endpoints together.
     pub(crate) account: f64,
-    /// Of one kind.
+    /// For each endpoint.
     pub(crate) endpoint: f64,
 }
 
-/// Room for requests of one kind, as it comes with time.
+/// The rate limit of an endpoint or of the account. Each request takes one token.
 #[derive(Debug)]
-struct Pace {
+struct TokenBucket {
     /// The provider's limit for all nodes together.
-    most: f64,
+    rate_max: f64,
     rate: f64,
-    room: f64,
+    tokens: f64,
     at: Instant,
     /// Whether a request has had to wait since then.
-    is_wanted: bool,
+    has_demand: bool,
     closed_until: Option<Instant>,
 }
 
-impl Pace {
-    fn new(most: f64, nodes: f64, now: Instant) -> Self {
-        let rate = (most / nodes).max(RATE_MIN);
+impl TokenBucket {
+    fn new(rate_max: f64, nodes: f64, now: Instant) -> Self {
+        let rate = (rate_max / nodes).max(RATE_MIN);
         Self {
-            most,
+            rate_max,
             rate,
-            room: (rate * BURST_S).max(1.0),
+            tokens: (rate * BURST_S).max(1.0),
             at: now,
-            is_wanted: false,
+            has_demand: false,
             closed_until: None,
         }
     }
 
-    fn go_on(&mut self, now: Instant) {
+    fn refill(&mut self, now: Instant) {
         let open_since = self.closed_until.max(Some(self.at)).unwrap_or(now);
         let passed_s = now.saturating_duration_since(open_since).as_secs_f64();
         self.at = now;
-        if std::mem::take(&mut self.is_wanted) {
-            let more = self.most * passed_s.min(1.0) / GROWTH_S;
-            self.rate = (self.rate + more).min(self.most);
+        if std::mem::take(&mut self.has_demand) {
+            let more = self.rate_max * passed_s.min(1.0) / GROWTH_S;
+            self.rate = (self.rate + more).min(self.rate_max);
         }
-        let room_max = (self.rate * BURST_S).max(1.0);
-        self.room = (self.room + passed_s * self.rate).min(room_max);
+        let tokens_max = (self.rate * BURST_S).max(1.0);
+        self.tokens = (self.tokens + passed_s * self.rate).min(tokens_max);
     }
 
-    /// How long until there is room for one more, beside those before it.
+    /// The time until a token is free for a request that has `before` others ahead of it.
     fn wait(&mut self, before: usize, now: Instant) -> Duration {
-        self.go_on(now);
+        self.refill(now);
         if let Some(until) = self.closed_until.filter(|until| now < *until) {
             return until - now;
         }
-        let missing = before as f64 + 1.0 - self.room;
+        let missing = before as f64 + 1.0 - self.tokens;
         if missing <= 0.0 {
             return Duration::ZERO;
         }
-        self.is_wanted = true;
+        self.has_demand = true;
         Duration::from_secs_f64(missing / self.rate)
     }
 
-    /// It was too much, and nothing may be asked for some time.
-    fn fall_back(&mut self, pause: Duration, now: Instant) {
-        // Those that were under way together say it together.
+    /// Halves the rate, and blocks requests for `pause`.
+    fn back_off(&mut self, pause: Duration, now: Instant) {
+        // Concurrent requests are throttled together, and halve the rate only once.
         if self.closed_until.is_none_or(|until| until <= now) {
             self.rate = (self.rate / 2.0).max(RATE_MIN);
         }
-        self.room = self.room.min(1.0);
+        self.tokens = self.tokens.min(1.0);
         self.closed_until = self.closed_until.max(Some(now + pause));
     }
 }
@@ -116,69 +116,69 @@ impl Pace {
 type Rank = (&'static str, Urgency, u64);
 
 #[derive(Debug)]
-struct Line {
+struct Limiter {
     limits: Limits,
     nodes: f64,
-    account: Pace,
-    endpoints: BTreeMap<&'static str, Pace>,
+    account: TokenBucket,
+    endpoints: BTreeMap<&'static str, TokenBucket>,
     waiting: BTreeSet<Rank>,
-    came: u64,
-    under_way: usize,
+    arrivals: u64,
+    in_flight: usize,
 }
 
-impl Line {
+impl Limiter {
     fn new(limits: Limits, now: Instant) -> Self {
         Self {
             limits,
             nodes: 1.0,
-            account: Pace::new(limits.account, 1.0, now),
+            account: TokenBucket::new(limits.account, 1.0, now),
             endpoints: BTreeMap::new(),
             waiting: BTreeSet::new(),
-            came: 0,
-            under_way: 0,
+            arrivals: 0,
+            in_flight: 0,
         }
     }
 
     fn enter(&mut self, endpoint: &'static str, urgency: Urgency) -> Rank {
-        self.came += 1;
-        let place = (endpoint, urgency, self.came);
+        self.arrivals += 1;
+        let place = (endpoint, urgency, self.arrivals);
         self.waiting.insert(place);
         place
     }
 
-    fn endpoint(&mut self, endpoint: &'static str, now: Instant) -> &mut Pace {
-        let (most, nodes) = (self.limits.endpoint, self.nodes);
+    fn endpoint(&mut self, endpoint: &'static str, now: Instant) -> &mut TokenBucket {
+        let (rate_max, nodes) = (self.limits.endpoint, self.nodes);
         let known = self.endpoints.entry(endpoint);
-        known.or_insert_with(|| Pace::new(most, nodes, now))
+        known.or_insert_with(|| TokenBucket::new(rate_max, nodes, now))
     }
 
     /// Admits a request if it is its turn, or returns its minimum wait.
-    fn step(&mut self, place: Rank, now: Instant) -> Option<Duration> {
+    fn try_admit(&mut self, place: Rank, now: Instant) -> Option<Duration> {
         let (endpoint, urgency, _) = place;
-        if self.under_way >= UNDER_WAY_MAX {
-            return Some(CROWDED);
+        if self.in_flight >= IN_FLIGHT_MAX {
+            return Some(IN_FLIGHT_RETRY_DELAY);
         }
-        let first = (endpoint, Urgency::Look, 0);
+        let first = (endpoint, Urgency::BuyerReturned, 0);
         let before = self.waiting.range(first..place).count();
         let wait = self.endpoint(endpoint, now).wait(before, now);
         // Background requests leave room for urgent ones.
-        let is_patient = urgency >= Urgency::Roll;
-        let left = usize::from(is_patient && self.account.rate > 2.0 / BURST_S);
+        let is_background = urgency >= Urgency::BulkPoll;
+        let left = usize::from(is_background && self.account.rate > 2.0 / BURST_S);
         let wait = wait.max(self.account.wait(left, now));
         if !wait.is_zero() {
             return Some(wait);
         }
         self.waiting.remove(&place);
-        self.account.room -= 1.0;
-        self.endpoint(endpoint, now).room -= 1.0;
-        self.under_way += 1;
+        self.account.tokens -= 1.0;
+        self.endpoint(endpoint, now).tokens -= 1.0;
+        self.in_flight += 1;
         None
     }
 }
 
 /// This node's share of a provider's rate limits.
 #[derive(Debug)]
-pub(crate) struct Budget(Mutex<Line>);
+pub(crate) struct Budget(Mutex<Limiter>);
 
 /// A request's place in the queue.
 struct QueuedRequest<'a>(&'a Budget, Rank);
@@ -195,28 +195,28 @@ pub(crate) struct Permit<'a>(&'a Budget);
 
 impl Drop for Permit<'_> {
     fn drop(&mut self) {
-        self.0.0.lock().under_way -= 1;
+        self.0.0.lock().in_flight -= 1;
     }
 }
 
 impl Budget {
     pub(crate) fn new(limits: Limits) -> Self {
-        Self(Mutex::new(Line::new(limits, Instant::now())))
+        Self(Mutex::new(Limiter::new(limits, Instant::now())))
     }
 
-    /// Shares it with so many nodes, this one among them.
+    /// Divides the limits among `nodes` nodes, including this one.
     pub(crate) fn share_among(&self, nodes: usize) {
         let nodes = nodes.max(1) as f64;
-        let line = &mut *self.0.lock();
-        if (line.nodes - nodes).abs() < f64::EPSILON {
+        let limiter = &mut *self.0.lock();
+        if (limiter.nodes - nodes).abs() < f64::EPSILON {
             return;
         }
-        line.nodes = nodes;
+        limiter.nodes = nodes;
         let now = Instant::now();
-        for pace in line.endpoints.values_mut().chain([&mut line.account]) {
-            *pace = Pace {
-                closed_until: pace.closed_until,
-                ..Pace::new(pace.most, nodes, now)
+        for bucket in limiter.endpoints.values_mut().chain([&mut limiter.account]) {
+            *bucket = TokenBucket {
+                closed_until: bucket.closed_until,
+                ..TokenBucket::new(bucket.rate_max, nodes, now)
             };
         }
     }
@@ -226,7 +226,7 @@ impl Budget {
         let place = self.0.lock().enter(endpoint, urgency);
         let waiting = QueuedRequest(self, place);
         loop {
-            let wait = self.0.lock().step(waiting.1, Instant::now());
+            let wait = self.0.lock().try_admit(waiting.1, Instant::now());
             match wait {
                 None => return Permit(self),
                 Some(wait) => tokio::time::sleep(wait.min(SLEEP_MAX)).await,
@@ -237,20 +237,20 @@ impl Budget {
     /// Whether a new request would have to wait.
     pub(crate) fn is_busy(&self, endpoint: &'static str) -> bool {
         let now = Instant::now();
-        let mut line = self.0.lock();
-        let has_room = line.endpoint(endpoint, now).wait(0, now).is_zero();
-        !has_room || line.waiting.iter().any(|(waits, ..)| *waits == endpoint)
+        let mut limiter = self.0.lock();
+        let has_room = limiter.endpoint(endpoint, now).wait(0, now).is_zero();
+        !has_room || limiter.waiting.iter().any(|(waits, ..)| *waits == endpoint)
     }
 
-    /// Notes that the provider was asked too much: of this kind, or in all.
-    pub(crate) fn fall_back(&self, endpoint: Option<&'static str>, pause: Duration) {
+    /// Backs off after the provider has throttled an endpoint, or with `None` the whole account.
+    pub(crate) fn back_off(&self, endpoint: Option<&'static str>, pause: Duration) {
         let now = Instant::now();
-        let mut line = self.0.lock();
-        let pace = match endpoint {
-            Some(endpoint) => line.endpoint(endpoint, now),
-            None => &mut line.account,
+        let mut limiter = self.0.lock();
+        let bucket = match endpoint {
+            Some(endpoint) => limiter.endpoint(endpoint, now),
+            None => &mut limiter.account,
         };
-        pace.fall_back(pause, now);
+        bucket.back_off(pause, now);
     }
 }
 
@@ -266,81 +266,81 @@ mod tests {
     };
 
     /// How many of those that wait for a kind are let go within some milliseconds.
-    fn let_go(line: &mut Line, places: &mut VecDeque<Rank>, from: Instant, ms: u64) -> usize {
+    fn let_go(limiter: &mut Limiter, places: &mut VecDeque<Rank>, from: Instant, ms: u64) -> usize {
         let before = places.len();
         for at in (0..ms).step_by(50) {
             let now = from + Duration::from_millis(at);
             while let Some(place) = places.pop_front() {
-                if line.step(place, now).is_some() {
+                if limiter.try_admit(place, now).is_some() {
                     places.push_front(place);
                     break;
                 }
             }
-            line.under_way = 0;
+            limiter.in_flight = 0;
         }
         before - places.len()
     }
 
     #[test]
-    fn a_node_asks_its_share_at_first_and_then_what_others_leave() {
+    fn a_node_starts_with_its_share_and_grows_into_unused_capacity() {
         let start = Instant::now();
-        let mut line = Line::new(STRIPE, start);
-        line.nodes = 5.0;
+        let mut limiter = Limiter::new(STRIPE, start);
+        limiter.nodes = 5.0;
         let mut places: VecDeque<_> = (0..1_000)
-            .map(|_| line.enter("session", Urgency::Look))
+            .map(|_| limiter.enter("session", Urgency::BuyerReturned))
             .collect();
-        let first = let_go(&mut line, &mut places, start, 1_000);
+        let first = let_go(&mut limiter, &mut places, start, 1_000);
         assert!((5..=9).contains(&first), "{first}: 5 a second, and a burst");
         let mut last = 0;
         for second in 1..30 {
             let from = start + Duration::from_secs(second);
-            last = let_go(&mut line, &mut places, from, 1_000);
+            last = let_go(&mut limiter, &mut places, from, 1_000);
         }
         assert!((24..=26).contains(&last), "{last}: all that Stripe allows");
         let now = start + Duration::from_secs(30);
         let pause = Duration::from_secs(2);
         for _ in 0..3 {
             // Three requests in flight get the error, and it counts once.
-            line.endpoint("session", now).fall_back(pause, now);
+            limiter.endpoint("session", now).back_off(pause, now);
         }
-        assert_eq!(let_go(&mut line, &mut places, now, 1_999), 0);
-        let later = let_go(&mut line, &mut places, now + pause, 1_000);
+        assert_eq!(let_go(&mut limiter, &mut places, now, 1_999), 0);
+        let later = let_go(&mut limiter, &mut places, now + pause, 1_000);
         assert!((11..=15).contains(&later), "{later}: half of it");
     }
 
     #[test]
     fn the_urgent_go_first_and_find_room_beside_others() {
         let now = Instant::now();
-        let mut line = Line::new(STRIPE, now);
+        let mut limiter = Limiter::new(STRIPE, now);
         let refunds: Vec<_> = (0..200)
-            .map(|_| line.enter("refund", Urgency::Back))
+            .map(|_| limiter.enter("refund", Urgency::Refund))
             .collect();
         let mut later: Vec<_> = (0..20)
-            .map(|_| line.enter("session", Urgency::Watch))
+            .map(|_| limiter.enter("session", Urgency::Watch))
             .collect();
-        let buyer = line.enter("session", Urgency::Look);
+        let buyer = limiter.enter("session", Urgency::BuyerReturned);
         for place in refunds {
-            line.step(place, now);
+            limiter.try_admit(place, now);
         }
-        line.under_way = 0;
-        assert_eq!(line.step(buyer, now), None, "beside 200 refunds");
-        later.retain(|place| line.step(*place, now).is_some());
+        limiter.in_flight = 0;
+        assert_eq!(limiter.try_admit(buyer, now), None, "beside 200 refunds");
+        later.retain(|place| limiter.try_admit(*place, now).is_some());
         assert_eq!(later.len(), 9, "the rest of half a second's room");
-        let another = line.enter("session", Urgency::Look);
-        let waits = |line: &mut Line, place| line.step(place, now).expect("no room");
-        assert!(waits(&mut line, another) < waits(&mut line, later[0]));
+        let another = limiter.enter("session", Urgency::BuyerReturned);
+        let waits = |limiter: &mut Limiter, place| limiter.try_admit(place, now).expect("no room");
+        assert!(waits(&mut limiter, another) < waits(&mut limiter, later[0]));
     }
 
     #[tokio::test]
-    async fn whoever_stops_waiting_stands_in_nobodys_way() {
+    async fn a_cancelled_request_leaves_the_queue() {
         let budget = Budget::new(Limits {
             account: 2.0,
             endpoint: 2.0,
         });
-        let turn = budget.turn("refund", Urgency::Back).await;
+        let turn = budget.turn("refund", Urgency::Refund).await;
         assert!(budget.is_busy("refund"));
         assert!(!budget.is_busy("session"));
-        let second = budget.turn("refund", Urgency::Back);
+        let second = budget.turn("refund", Urgency::Refund);
         tokio::select! {
             biased;
             _ = second => panic!("there is no room"),
@@ -348,6 +348,6 @@ mod tests {
         }
         assert!(budget.0.lock().waiting.is_empty());
         drop(turn);
-        assert_eq!(budget.0.lock().under_way, 0);
+        assert_eq!(budget.0.lock().in_flight, 0);
     }
 }

@@ -15,9 +15,9 @@ use crate::net::budget::{Budget, Limits, Urgency};
 use crate::outages;
 
 /// The timeout of a request.
-pub(crate) const ANSWER_TIMEOUT: Duration = Duration::from_secs(10);
+pub(crate) const RESPONSE_TIMEOUT: Duration = Duration::from_secs(10);
 /// The longest response, in bytes.
-const ANSWER_BYTES_MAX: usize = 1 << 22;
+const RESPONSE_BYTES_MAX: usize = 1 << 22;
 /// A service's error message is cut to this many characters.
 const REASON_CHARS_MAX: usize = 200;
 /// The number of attempts of a request that is rate limited.
@@ -39,7 +39,7 @@ pub(crate) enum RequestError {
         answer: Value,
     },
     /// A retry may succeed: the service is unreachable, rejects our credentials, or sent an unexpected response.
-    Later(String),
+    Retryable(String),
     /// The service is rate limiting. This does not count as a failure.
     Busy,
 }
@@ -83,7 +83,7 @@ impl From<String> for Retry {
 
 /// The error for a status that this build does not know.
 pub(crate) fn unknown(what: &str, state: &str) -> RequestError {
-    RequestError::Later(format!("{what} in a state that is not known: {state}"))
+    RequestError::Retryable(format!("{what} in a state that is not known: {state}"))
 }
 
 impl RequestError {
@@ -103,7 +103,7 @@ pub(crate) type Reason = fn(&Value) -> Option<&str>;
 pub(crate) struct Service {
     url: String,
     /// The `Authorization` header, if the service needs one.
-    login: Option<String>,
+    authorization: Option<String>,
     reason: Reason,
     client: BoundedClient,
     /// The rate limit, shared by all clones.
@@ -121,14 +121,18 @@ impl std::fmt::Debug for Service {
 impl Service {
     /// # Errors
     /// If the system has no root certificates.
-    pub(crate) fn new(url: &str, login: Option<String>, reason: Reason) -> io::Result<Self> {
+    pub(crate) fn new(
+        url: &str,
+        authorization: Option<String>,
+        reason: Reason,
+    ) -> io::Result<Self> {
         let limits = http_client::Limits {
-            timeout: ANSWER_TIMEOUT,
-            response_bytes_max: ANSWER_BYTES_MAX,
+            timeout: RESPONSE_TIMEOUT,
+            response_bytes_max: RESPONSE_BYTES_MAX,
         };
         Ok(Self {
             url: url.trim_end_matches('/').to_owned(),
-            login,
+            authorization,
             reason,
             client: BoundedClient::new(url, None, limits)?,
             budget: None,
@@ -161,22 +165,22 @@ impl Service {
 
     /// Starts a `GET` request to a path of the service.
     pub(crate) fn get(&self, path: &str) -> Builder {
-        self.known(Request::get(format!("{}{path}", self.url)))
+        self.authorised(Request::get(format!("{}{path}", self.url)))
     }
 
     /// Starts a `POST` request to a path of the service.
     pub(crate) fn post(&self, path: &str) -> Builder {
-        self.known(Request::post(format!("{}{path}", self.url)))
+        self.authorised(Request::post(format!("{}{path}", self.url)))
     }
 
     /// Starts a `PATCH` request to a path of the service.
     pub(crate) fn patch(&self, path: &str) -> Builder {
-        self.known(Request::patch(format!("{}{path}", self.url)))
+        self.authorised(Request::patch(format!("{}{path}", self.url)))
     }
 
-    fn known(&self, request: Builder) -> Builder {
-        match &self.login {
-            Some(login) => request.header(header::AUTHORIZATION, login),
+    fn authorised(&self, request: Builder) -> Builder {
+        match &self.authorization {
+            Some(authorization) => request.header(header::AUTHORIZATION, authorization),
             None => request,
         }
     }
@@ -204,8 +208,9 @@ impl Service {
         // 202 is no success: the service is still working, and expects the request again.
         if status == StatusCode::OK || status == StatusCode::CREATED {
             let read = serde_json::from_slice(&body);
-            return read
-                .map_err(|error| RequestError::Later(format!("an unexpected answer: {error}")));
+            return read.map_err(|error| {
+                RequestError::Retryable(format!("an unexpected answer: {error}"))
+            });
         }
         let answer: Value = serde_json::from_slice(&body).unwrap_or_default();
         // Drop email addresses, which the service may echo.
@@ -226,7 +231,7 @@ impl Service {
         let is_page = body.trim_ascii_start().starts_with(b"<");
         Err(match is_final && !is_page {
             true => RequestError::Refused { why, answer },
-            false => RequestError::Later(match status {
+            false => RequestError::Retryable(match status {
                 StatusCode::UNAUTHORIZED | StatusCode::FORBIDDEN => {
                     format!("it does not take the house's key: {why}")
                 }
@@ -236,7 +241,7 @@ impl Service {
     }
 
     /// Requests a resource that may not exist, and returns the response with any status.
-    pub(crate) async fn look(
+    pub(crate) async fn call_any_status(
         &self,
         endpoint: &'static str,
         request: Builder,
@@ -253,33 +258,36 @@ impl Service {
         body: String,
     ) -> Result<(StatusCode, Bytes), RequestError> {
         let request = request.body(Bytes::from(body));
-        let request = request.map_err(|error| RequestError::Later(error.to_string()))?;
+        let request = request.map_err(|error| RequestError::Retryable(error.to_string()))?;
         let Some(budget) = self.budget() else {
-            let answered = self.exchange(request).await.map_err(RequestError::Later)?;
-            return Ok((answered.status(), answered.into_body()));
+            let response = self
+                .exchange(request)
+                .await
+                .map_err(RequestError::Retryable)?;
+            return Ok((response.status(), response.into_body()));
         };
         for _ in 0..TRIES_WHEN_BUSY {
             let turn = budget.turn(endpoint, self.urgency).await;
-            let answered = self
+            let response = self
                 .exchange(request.clone())
                 .await
-                .map_err(RequestError::Later)?;
+                .map_err(RequestError::Retryable)?;
             drop(turn);
-            if answered.status() == StatusCode::SERVICE_UNAVAILABLE
-                && let Some(pause) = retry_after(answered.headers()).filter(|it| !it.is_zero())
+            if response.status() == StatusCode::SERVICE_UNAVAILABLE
+                && let Some(pause) = retry_after(response.headers()).filter(|it| !it.is_zero())
             {
-                budget.fall_back(Some(endpoint), pause.min(BUSY_MAX));
+                budget.back_off(Some(endpoint), pause.min(BUSY_MAX));
             }
-            if answered.status() != StatusCode::TOO_MANY_REQUESTS {
-                return Ok((answered.status(), answered.into_body()));
+            if response.status() != StatusCode::TOO_MANY_REQUESTS {
+                return Ok((response.status(), response.into_body()));
             }
-            let headers = answered.headers();
+            let headers = response.headers();
             let pause = retry_after(headers).unwrap_or(BUSY).min(BUSY_MAX);
             // Stripe names the limit that was hit.
             let reason = headers.get("stripe-rate-limited-reason");
             let reason = reason.and_then(|value| value.to_str().ok());
             let is_of_all = reason.is_some_and(|reason| reason.starts_with("global"));
-            budget.fall_back((!is_of_all).then_some(endpoint), pause);
+            budget.back_off((!is_of_all).then_some(endpoint), pause);
         }
         Err(RequestError::Busy)
     }
@@ -336,7 +344,7 @@ mod tests {
         let service = Service::new(&url, None, |_| None).expect("a client");
         let service = service.within(Limits { account, endpoint });
         let asked = service.call::<Value>("open", service.get("/"), String::new());
-        assert!(matches!(asked.await, Err(RequestError::Later(_))));
+        assert!(matches!(asked.await, Err(RequestError::Retryable(_))));
         let budget = service.budget().expect("it has limits");
         assert!(budget.is_busy("open") && !budget.is_busy("refund"));
     }

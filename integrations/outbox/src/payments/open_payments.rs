@@ -22,7 +22,7 @@ const PAUSE_MS_MAX: u64 = 15_000;
 const PAUSE_MS_WITH_WEBHOOKS: u64 = 5_000;
 const PAUSE_MS_MAX_WITH_WEBHOOKS: u64 = 60_000;
 /// How long a returning buyer waits for the list.
-const SOON: Duration = Duration::from_secs(5);
+const NEXT_POLL_TIMEOUT: Duration = Duration::from_secs(5);
 
 #[derive(Clone, Copy, Debug)]
 struct OpenPayment {
@@ -40,16 +40,16 @@ struct State {
     begun: u64,
 }
 
-/// See the module.
+/// The watched payments of one provider.
 #[derive(Debug)]
 pub(crate) struct OpenPayments {
     state: Mutex<State>,
     /// The number of the last finished reading.
     read: watch::Sender<u64>,
     /// Signals the first waiter.
-    came: Notify,
+    first_waiter: Notify,
     /// Requests a reading before the next scheduled one.
-    hurry: Notify,
+    poll_now: Notify,
     has_webhooks: bool,
 }
 
@@ -73,8 +73,8 @@ impl OpenPayments {
         Self {
             state: Mutex::default(),
             read: watch::Sender::new(0),
-            came: Notify::new(),
-            hurry: Notify::new(),
+            first_waiter: Notify::new(),
+            poll_now: Notify::new(),
             has_webhooks,
         }
     }
@@ -82,7 +82,7 @@ impl OpenPayments {
     fn enter<'a>(&'a self, reference: &'a str, since: Timestamp) -> WaiterGuard<'a> {
         let mut state = self.state.lock();
         if state.open.is_empty() {
-            self.came.notify_one();
+            self.first_waiter.notify_one();
         }
         let new = OpenPayment {
             since,
@@ -119,7 +119,7 @@ impl OpenPayments {
     }
 
     /// The status of a watched payment in the next reading of the list. Returns `None` if it is still open or unknown.
-    pub(crate) async fn soon(&self, reference: &str) -> Option<PaymentStatus> {
+    pub(crate) async fn next_status(&self, reference: &str) -> Option<PaymentStatus> {
         let (open, begun) = {
             let state = self.state.lock();
             (*state.open.get(reference)?, state.begun)
@@ -129,9 +129,9 @@ impl OpenPayments {
         }
         let _waiting = self.enter(reference, open.since);
         let mut read = self.read.subscribe();
-        self.hurry.notify_one();
+        self.poll_now.notify_one();
         let reading = read.wait_for(|read| *read > begun);
-        let _ = tokio::time::timeout(SOON, reading).await;
+        let _ = tokio::time::timeout(NEXT_POLL_TIMEOUT, reading).await;
         self.status(reference)
     }
 
@@ -159,7 +159,7 @@ impl OpenPayments {
     }
 
     /// Reads the list once from `oldest` on, and notifies the waiters.
-    async fn go_through<F>(&self, oldest: Timestamp, list: &impl Fn(i64) -> F)
+    async fn poll_once<F>(&self, oldest: Timestamp, list: &impl Fn(i64) -> F)
     where
         F: Future<Output = Result<Vec<(String, PaymentStatus)>, RequestError>>,
     {
@@ -185,20 +185,20 @@ impl OpenPayments {
     }
 
     /// Polls the list whenever there are waiters. Never returns.
-    pub(crate) async fn keep<F>(&self, list: impl Fn(i64) -> F)
+    pub(crate) async fn poll<F>(&self, list: impl Fn(i64) -> F)
     where
         F: Future<Output = Result<Vec<(String, PaymentStatus)>, RequestError>>,
     {
         loop {
-            let came = self.came.notified();
+            let first_waiter = self.first_waiter.notified();
             let Some((oldest, newest, count)) = self.span() else {
                 // The remaining waiters may already have their result.
-                let _ = tokio::time::timeout(Duration::from_millis(PAUSE_MS), came).await;
+                let _ = tokio::time::timeout(Duration::from_millis(PAUSE_MS), first_waiter).await;
                 continue;
             };
-            self.go_through(oldest, &list).await;
+            self.poll_once(oldest, &list).await;
             let pause = self.pause(newest, count, now());
-            let _ = tokio::time::timeout(pause, self.hurry.notified()).await;
+            let _ = tokio::time::timeout(pause, self.poll_now.notified()).await;
         }
     }
 }
@@ -217,11 +217,11 @@ mod tests {
     const LONG: Duration = Duration::from_secs(60);
 
     #[tokio::test]
-    async fn one_reading_tells_all_who_wait() {
-        let roll = OpenPayments::new(false);
+    async fn one_poll_of_the_list_notifies_all_waiters() {
+        let open_payments = OpenPayments::new(false);
         let since = Timestamp::from_millis(600_000);
         let [first, second, third] =
-            ["cs_1", "cs_2", "cs_3"].map(|one| roll.wait(one, since, LONG));
+            ["cs_1", "cs_2", "cs_3"].map(|one| open_payments.wait(one, since, LONG));
         tokio::pin!(third);
         let list = |since_s| async move {
             assert_eq!(since_s, 600 - OPENED_BEFORE_S);
@@ -236,24 +236,32 @@ mod tests {
         };
         let reading = async {
             tokio::task::yield_now().await;
-            assert_eq!(roll.span(), Some((since, since, 3)));
-            roll.go_through(since, &list).await;
+            assert_eq!(open_payments.span(), Some((since, since, 3)));
+            open_payments.poll_once(since, &list).await;
         };
         let told = async { tokio::join!(first, second, reading) };
         tokio::select! {
             biased;
-            _ = &mut third => panic!("nobody has paid"),
+            _ = &mut third => panic!("no payment has ended"),
             (first, second, ()) = told => {
                 assert_eq!((first, second), (Some(PaymentStatus::Paid), Some(PaymentStatus::Paid)));
             }
         }
-        assert_eq!(roll.span(), Some((since, since, 1)), "the others have gone");
+        assert_eq!(
+            open_payments.span(),
+            Some((since, since, 1)),
+            "the others have gone"
+        );
     }
 
     #[tokio::test]
     async fn a_buyer_who_is_back_has_the_list_read_at_once() {
-        let roll = OpenPayments::new(true);
-        assert_eq!(roll.soon("cs_1").await, None, "nobody watches it");
+        let open_payments = OpenPayments::new(true);
+        assert_eq!(
+            open_payments.next_status("cs_1").await,
+            None,
+            "the payment has no waiter"
+        );
         let has_paid = Cell::new(false);
         let list = |_| {
             let status = match has_paid.get() {
@@ -262,21 +270,21 @@ mod tests {
             };
             async move { Ok(vec![("cs_1".to_owned(), status)]) }
         };
-        let _watched = roll.enter("cs_1", now());
-        let mut read = roll.read.subscribe();
+        let _watched = open_payments.enter("cs_1", now());
+        let mut read = open_payments.read.subscribe();
         let back = async {
             read.changed().await.expect("read once");
             has_paid.set(true);
-            roll.soon("cs_1").await
+            open_payments.next_status("cs_1").await
         };
         tokio::select! {
-            () = roll.keep(list) => {}
+            () = open_payments.poll(list) => {}
             status = back => assert_eq!(status, Some(PaymentStatus::Paid)),
         }
     }
 
     #[test]
-    fn the_list_is_read_less_often_where_few_pay_or_the_provider_tells() {
+    fn the_list_is_polled_less_often_with_few_payments_or_with_webhooks() {
         let pause = |has_webhooks, count, open_s: u64| {
             let now = Timestamp::from_millis(open_s * 1_000);
             let pause = OpenPayments::new(has_webhooks).pause(Timestamp::ZERO, count, now);

@@ -18,7 +18,7 @@ pub(crate) struct PaymentRequest {
     /// The idempotency key.
     pub(crate) key: String,
     pub(crate) payment_id: Uuid,
-    /// Whose payment it is, in the grid's words.
+    /// The payment's owner in the grid.
     pub(crate) entity: Uuid,
     /// Decimal text.
     pub(crate) amount: String,
@@ -52,7 +52,7 @@ pub(crate) struct PaymentResponse {
     /// The currency of the refunds and disputes.
     #[serde(default)]
     pub(crate) currency: String,
-    /// Money that went back, by whomever it was sent.
+    /// All refunds, including those made outside the grid.
     #[serde(default)]
     pub(crate) refunds: Vec<RefundResponse>,
     #[serde(default)]
@@ -99,7 +99,7 @@ pub(crate) struct ChangedPayment {
 #[serde(rename_all = "snake_case")]
 pub(crate) enum State {
     Open,
-    /// The person has done all they can, and their bank takes its time.
+    /// The payer has finished, and their bank has yet to confirm.
     Processing,
     /// Their card holds the money.
     Held,
@@ -143,7 +143,7 @@ const LIMITS: Limits = Limits {
     endpoint: 2_000.0,
 };
 
-/// See the module.
+/// The client of a provider that implements the plain protocol.
 #[derive(Clone, Debug)]
 pub(crate) struct Plain(Service);
 
@@ -156,7 +156,9 @@ fn money(amount: &str, currency: &str) -> Result<Money, RequestError> {
         let minor = currency.parse_amount(amount).ok()?;
         Some(Money { minor, currency })
     });
-    read.ok_or_else(|| RequestError::Later(format!("money that went back: {amount} {currency:?}")))
+    read.ok_or_else(|| {
+        RequestError::Retryable(format!("money that went back: {amount} {currency:?}"))
+    })
 }
 
 impl Plain {
@@ -177,11 +179,11 @@ impl Plain {
         self.0.host()
     }
 
-    fn payment_request(mark: PaymentIds<'_>, money: Money, what: &str) -> PaymentRequest {
+    fn payment_request(ids: PaymentIds<'_>, money: Money, what: &str) -> PaymentRequest {
         PaymentRequest {
-            key: mark.job_key.to_string(),
-            payment_id: mark.payment_id,
-            entity: mark.entity,
+            key: ids.job_key.to_string(),
+            payment_id: ids.payment_id,
+            entity: ids.entity,
             amount: money.currency.format_amount(money.minor),
             currency: money.currency.to_string(),
             what: what.to_owned(),
@@ -191,17 +193,17 @@ impl Plain {
     }
 
     pub(crate) async fn open(&self, opening: &NewPayment<'_>) -> Result<Page, RequestError> {
-        let asked = PaymentRequest {
+        let body = PaymentRequest {
             may_take_days: opening.may_take_days,
             hold: opening.is_hold,
-            ..Self::payment_request(opening.mark, opening.money, opening.what)
+            ..Self::payment_request(opening.ids, opening.money, opening.what)
         };
         let request = self.0.post("/payments");
-        let told: PaymentResponse = self.0.call_json("open", request, &asked).await?;
+        let response: PaymentResponse = self.0.call_json("open", request, &body).await?;
         // The user may have paid since an earlier attempt, so the status is fetched next.
         Ok(Page {
-            reference: told.reference,
-            url: told.url,
+            reference: response.reference,
+            url: response.url,
         })
     }
 
@@ -236,20 +238,20 @@ impl Plain {
         self.order(reference, what).await
     }
 
-    pub(crate) async fn send_back(
+    pub(crate) async fn send_refund(
         &self,
         returning: &NewRefund<'_>,
     ) -> Result<RefundStatus, RequestError> {
         let Money { minor, currency } = returning.money;
-        let asked = RefundRequest {
-            key: returning.mark.job_key.to_string(),
+        let body = RefundRequest {
+            key: returning.ids.job_key.to_string(),
             refund_id: returning.refund_id,
             amount: currency.format_amount(minor),
         };
         let path = format!("/payments/{}/refunds", returning.reference);
         let request = self.0.post(&path);
-        let told: PaymentResponse = self.0.call_json("refund", request, &asked).await?;
-        Ok(told.state.into())
+        let response: PaymentResponse = self.0.call_json("refund", request, &body).await?;
+        Ok(response.state.into())
     }
 
     pub(crate) async fn refunds(&self, reference: &str) -> Result<Vec<SentBack>, RequestError> {
@@ -257,19 +259,19 @@ impl Plain {
     }
 
     pub(crate) async fn gone(&self, reference: &str) -> Result<Gone, RequestError> {
-        let told = self.fetch_payment(reference).await?;
-        let refunds = told.refunds.into_iter().map(|back| {
+        let response = self.fetch_payment(reference).await?;
+        let refunds = response.refunds.into_iter().map(|back| {
             Ok(SentBack {
                 reference: back.reference,
                 refund_id: back.refund_id,
-                money: money(&back.amount, &told.currency)?,
+                money: money(&back.amount, &response.currency)?,
                 state: back.state,
             })
         });
-        let disputes = told.disputes.into_iter().map(|dispute| {
+        let disputes = response.disputes.into_iter().map(|dispute| {
             Ok(Disputed {
                 reference: dispute.reference,
-                money: money(&dispute.amount, &told.currency)?,
+                money: money(&dispute.amount, &response.currency)?,
                 state: dispute.state,
             })
         });
@@ -282,17 +284,18 @@ impl Plain {
     /// Payments of which something has changed since a time in seconds; none where the provider has no such list.
     pub(crate) async fn changes(&self, since_s: i64) -> Result<Vec<PaymentOwner>, RequestError> {
         let request = self.0.get(&format!("/changes?since={since_s}"));
-        let (status, body) = self.0.look("changes", request).await?;
+        let (status, body) = self.0.call_any_status("changes", request).await?;
         let changes: Changes = match status {
-            StatusCode::OK => serde_json::from_slice(&body)
-                .map_err(|error| RequestError::Later(format!("an unexpected answer: {error}")))?,
+            StatusCode::OK => serde_json::from_slice(&body).map_err(|error| {
+                RequestError::Retryable(format!("an unexpected answer: {error}"))
+            })?,
             // The body is ignored: it is often the web server's default page.
             StatusCode::NOT_FOUND
             | StatusCode::BAD_REQUEST
             | StatusCode::METHOD_NOT_ALLOWED
             | StatusCode::NOT_IMPLEMENTED => Changes::default(),
             _ => {
-                return Err(RequestError::Later(format!(
+                return Err(RequestError::Retryable(format!(
                     "the provider responded with HTTP status {}",
                     status.as_u16()
                 )));
@@ -309,12 +312,12 @@ impl Plain {
 
     pub(crate) async fn pay_out(
         &self,
-        mark: PaymentIds<'_>,
+        ids: PaymentIds<'_>,
         money: Money,
     ) -> Result<PaymentStatus, RequestError> {
-        let asked = Self::payment_request(mark, money, "Payout");
+        let body = Self::payment_request(ids, money, "Payout");
         let request = self.0.post("/payouts");
-        let told: PaymentResponse = self.0.call_json("payout", request, &asked).await?;
-        Ok(told.state.into())
+        let response: PaymentResponse = self.0.call_json("payout", request, &body).await?;
+        Ok(response.state.into())
     }
 }

@@ -18,7 +18,7 @@ use crate::payments::plain::Plain;
 use crate::payments::providers::{ConfiguredProvider, PaymentOwner, Provider, Providers};
 
 /// The cache is cleared when it has this many payments.
-const KNOWN_MAX: usize = 10_000;
+const CACHED_MAX: usize = 10_000;
 /// The longest name that a provider has for a payment, in bytes.
 const REFERENCE_BYTES_MAX: usize = 255;
 /// The webhooks that are handled concurrently. Providers retry the others.
@@ -32,7 +32,7 @@ const CHANGES_S: i64 = 3_600;
 #[derive(Debug)]
 pub(crate) struct LookupCache {
     room: Semaphore,
-    whose: Mutex<BTreeMap<String, Option<PaymentOwner>>>,
+    owners: Mutex<BTreeMap<String, Option<PaymentOwner>>>,
     /// When a list of changes was asked for last.
     changes: tokio::sync::Mutex<Option<(Instant, i64)>>,
 }
@@ -41,7 +41,7 @@ impl Default for LookupCache {
     fn default() -> Self {
         Self {
             room: Semaphore::new(AT_A_TIME),
-            whose: Mutex::default(),
+            owners: Mutex::default(),
             changes: tokio::sync::Mutex::default(),
         }
     }
@@ -50,7 +50,7 @@ impl Default for LookupCache {
 /// The subject of a webhook.
 #[derive(Debug, PartialEq, Eq)]
 enum Subject<'a> {
-    /// Nothing that the grid does not know.
+    /// The webhook reports nothing new.
     Nothing,
     /// A payment of ours.
     Ours(PaymentOwner),
@@ -106,56 +106,59 @@ fn is_ordered_here(refund: &Value) -> bool {
     number.is_some_and(|number| Uuid::try_parse(number).is_ok())
 }
 
-/// Whether it can be a payment's name: it becomes a part of an address.
-fn is_name(reference: &str) -> bool {
+/// Whether the text is a valid payment ID, and so safe in a URL.
+fn is_valid_reference(reference: &str) -> bool {
     let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || byte == b'_' || byte == b'-';
     (1..=REFERENCE_BYTES_MAX).contains(&reference.len()) && reference.bytes().all(is_plain)
 }
 
 impl ConfiguredProvider {
-    /// Whose a payment is.
-    pub(crate) async fn whose(&self, payment: &str) -> Result<Option<PaymentOwner>, RequestError> {
-        if !is_name(payment) {
+    /// Looks up a payment's owner, in the cache first.
+    pub(crate) async fn owner_of(
+        &self,
+        payment: &str,
+    ) -> Result<Option<PaymentOwner>, RequestError> {
+        if !is_valid_reference(payment) {
             return Ok(None);
         }
-        if let Some(known) = self.found.whose.lock().get(payment) {
+        if let Some(known) = self.found.owners.lock().get(payment) {
             return Ok(*known);
         }
-        let asked = match &self.provider.at(Urgency::Review) {
+        let response = match &self.provider.at(Urgency::Review) {
             Provider::Plain(_) => Ok(None),
-            Provider::Stripe(provider) => provider.whose(payment).await,
-            Provider::YooKassa(provider) => provider.whose(payment).await,
+            Provider::Stripe(provider) => provider.owner_of(payment).await,
+            Provider::YooKassa(provider) => provider.owner_of(payment).await,
         };
-        let whose = match asked {
+        let owner = match response {
             Err(RequestError::Refused { .. }) => None,
-            asked => asked?,
+            response => response?,
         };
-        let mut known = self.found.whose.lock();
-        if known.len() >= KNOWN_MAX {
+        let mut known = self.found.owners.lock();
+        if known.len() >= CACHED_MAX {
             known.clear();
         }
-        known.insert(payment.to_owned(), whose);
-        Ok(whose)
+        known.insert(payment.to_owned(), owner);
+        Ok(owner)
     }
 
     async fn has_updates_for(&self, payment: &str) -> Result<bool, RequestError> {
-        let asked = match &self.provider.at(Urgency::Review) {
+        let response = match &self.provider.at(Urgency::Review) {
             Provider::Plain(_) => Ok(true),
-            _ if !is_name(payment) => Ok(false),
+            _ if !is_valid_reference(payment) => Ok(false),
             Provider::Stripe(provider) => provider.has_updates_for(payment).await,
             Provider::YooKassa(provider) => provider.has_updates_for(payment).await,
         };
-        match asked {
+        match response {
             Err(RequestError::Refused { .. }) => Ok(false),
-            asked => asked,
+            response => response,
         }
     }
 
-    /// Payments that have changed since this was asked last. Of many who ask at once, one gets the answer.
+    /// The payments that have changed since the last call. Only one of several concurrent callers gets them.
     async fn changed(&self, provider: &Plain) -> Result<Vec<PaymentOwner>, RequestError> {
         let came = Instant::now();
         let mut last = self.found.changes.lock().await;
-        if last.is_some_and(|(asked, _)| asked > came) {
+        if last.is_some_and(|(listed_at, _)| listed_at > came) {
             return Ok(Vec::new());
         }
         let (now, now_s) = (Instant::now(), jiff::Timestamp::now().as_second());
@@ -170,7 +173,7 @@ impl ConfiguredProvider {
         let room = self.found.room.try_acquire();
         let payment = match subject {
             Subject::Nothing => return Ok(Vec::new()),
-            Subject::Ours(whose) => return Ok(vec![whose]),
+            Subject::Ours(owner) => return Ok(vec![owner]),
             _ if room.is_err() => return Err(RequestError::Busy),
             Subject::Payment(payment) => payment,
             Subject::Perhaps(payment) if self.has_updates_for(payment).await? => payment,
@@ -178,7 +181,7 @@ impl ConfiguredProvider {
         };
         match &self.provider {
             Provider::Plain(provider) => self.changed(provider).await,
-            _ => Ok(self.whose(payment).await?.into_iter().collect()),
+            _ => Ok(self.owner_of(payment).await?.into_iter().collect()),
         }
     }
 }
@@ -192,7 +195,7 @@ impl Providers {
         let known = known.or_else(|| self.all.iter().find(|known| known.name.is_empty()));
         let Some(known) = known else {
             return Some(match subject {
-                Subject::Ours(whose) => vec![whose],
+                Subject::Ours(owner) => vec![owner],
                 _ => Vec::new(),
             });
         };
@@ -211,11 +214,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn news_are_read_for_the_payment_alone() {
+    fn only_the_payment_is_read_from_a_webhook() {
         let (entity, payment_id) = (Uuid::from_u128(1), Uuid::from_u128(2));
         let ours = json!({"entity": entity, "payment_id": payment_id});
         let own = json!({"refund_id": Uuid::from_u128(3)});
-        let whose = Subject::Ours(PaymentOwner { entity, payment_id });
+        let owner = Subject::Ours(PaymentOwner { entity, payment_id });
         let stripe = |kind: &str, metadata: &Value| {
             let object = json!({"payment_intent": "pi_1", "metadata": metadata});
             json!({"type": kind, "data": {"object": object}})
@@ -228,7 +231,7 @@ mod tests {
         let paid = json!({"type": "notification", "event": "payment.succeeded", "object": {"metadata": ours}});
         let ordered = Uuid::from_u128(3).to_string();
         for (webhook, subject) in [
-            (stripe("checkout.session.completed", &ours), &whose),
+            (stripe("checkout.session.completed", &ours), &owner),
             (
                 stripe("checkout.session.completed", &json!({})),
                 &Subject::Nothing,
@@ -239,8 +242,8 @@ mod tests {
             (stripe("refund.created", &own), &Subject::Nothing),
             (stripe("refund.created", &json!({})), &payment),
             (stripe("refund.failed", &own), &payment),
-            (stripe("refund.updated", &ours), &whose),
-            (paid, &whose),
+            (stripe("refund.updated", &ours), &owner),
+            (paid, &owner),
             (yookassa("refund.succeeded", ""), &payment),
             (yookassa("refund.succeeded", &ordered), &Subject::Nothing),
             (json!("a word"), &Subject::Nothing),
@@ -248,7 +251,7 @@ mod tests {
             assert_eq!(&Subject::of(&webhook), subject, "{webhook}");
         }
         for wrong in ["", "../refunds", "pi_1?expand=", "pi 1", "ü"] {
-            assert!(!is_name(wrong), "{wrong}");
+            assert!(!is_valid_reference(wrong), "{wrong}");
         }
     }
 }

@@ -15,7 +15,7 @@ use serde_json::Value;
 use uuid::Uuid;
 
 use crate::net::budget::{Budget, Urgency};
-use crate::net::service::{ANSWER_TIMEOUT, RequestError};
+use crate::net::service::{RESPONSE_TIMEOUT, RequestError};
 use crate::outages::{MonitoredService, Outages, RequestOutcome};
 use crate::payments::open_payments::OpenPayments;
 use crate::payments::plain::Plain;
@@ -111,7 +111,7 @@ pub(crate) struct Page {
 /// A payment that is to be opened.
 #[derive(Clone, Debug)]
 pub(crate) struct NewPayment<'a> {
-    pub(crate) mark: PaymentIds<'a>,
+    pub(crate) ids: PaymentIds<'a>,
     pub(crate) money: Money,
     /// The description shown to the payer.
     pub(crate) what: &'a str,
@@ -148,7 +148,7 @@ pub(crate) struct PaymentIds<'a> {
 /// A refund to send.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct NewRefund<'a> {
-    pub(crate) mark: PaymentIds<'a>,
+    pub(crate) ids: PaymentIds<'a>,
     pub(crate) reference: &'a str,
     pub(crate) refund_id: Uuid,
     pub(crate) money: Money,
@@ -249,8 +249,8 @@ pub(crate) struct ConfiguredProvider {
     currencies: Vec<Currency>,
     pub(crate) provider: Provider,
     /// Its list of open payments, if it offers one.
-    pub(crate) roll: Option<Arc<OpenPayments>>,
-    pub(crate) troubles: Arc<Outages>,
+    pub(crate) open_payments: Option<Arc<OpenPayments>>,
+    pub(crate) outages: Arc<Outages>,
     pub(crate) found: Arc<LookupCache>,
 }
 
@@ -260,14 +260,14 @@ impl ConfiguredProvider {
             name,
             currencies,
             provider,
-            roll: None,
-            troubles: Arc::default(),
+            open_payments: None,
+            outages: Arc::default(),
             found: Arc::default(),
         }
     }
 
     fn with_polling(mut self, has_webhooks: bool) -> Self {
-        self.roll = Some(Arc::new(OpenPayments::new(has_webhooks)));
+        self.open_payments = Some(Arc::new(OpenPayments::new(has_webhooks)));
         self
     }
 
@@ -286,23 +286,23 @@ impl ConfiguredProvider {
         began: Instant,
         done: &Result<T, RequestError>,
     ) {
-        self.troubles
+        self.outages
             .note(self.title(), kind, took(began), RequestOutcome::of(done));
     }
 
     /// Probes the provider with the cheapest request, to detect that it has recovered.
-    async fn try_it(&self) {
+    async fn probe(&self) {
         let (began, now_s) = (Instant::now(), jiff::Timestamp::now().as_second());
         let provider = &self.provider.at(Urgency::Review);
         let done = each!(provider, one => one.changes(now_s).await.map(drop));
-        self.troubles
-            .note_trial(self.title(), took(began), RequestOutcome::of(&done));
+        self.outages
+            .note_probe(self.title(), took(began), RequestOutcome::of(&done));
     }
 }
 
 /// A request's duration, capped at the timeout. Any excess was spent waiting for the rate limit, or with this process stalled.
 fn took(began: Instant) -> Duration {
-    began.elapsed().min(ANSWER_TIMEOUT)
+    began.elapsed().min(RESPONSE_TIMEOUT)
 }
 
 /// Why payments cannot be taken as configured.
@@ -424,35 +424,37 @@ impl Providers {
         self.all.iter().map(|known| MonitoredService {
             name: known.title(),
             host: each!(&known.provider, one => one.host()),
-            troubles: Arc::clone(&known.troubles),
+            outages: Arc::clone(&known.outages),
         })
     }
 
     /// Probes the providers that were failing and have had no requests since.
-    pub(crate) async fn try_left(&self) {
+    pub(crate) async fn probe_idle(&self) {
         for known in &self.all {
-            if known.troubles.wants_trial() {
-                known.try_it().await;
+            if known.outages.needs_probe() {
+                known.probe().await;
             }
         }
     }
 
     /// Polls each provider's list of payments, for as long as a job is waiting for one of them.
-    pub(crate) async fn keep_rolls(&self) {
+    pub(crate) async fn poll_open_payments(&self) {
         let keeping = self.all.iter().map(|known| async move {
-            let Some(roll) = &known.roll else { return };
-            let provider = &known.provider.at(Urgency::Roll);
+            let Some(open_payments) = &known.open_payments else {
+                return;
+            };
+            let provider = &known.provider.at(Urgency::BulkPoll);
             let list = |since_s| async move {
                 let began = Instant::now();
                 let list = match provider {
                     Provider::Plain(_) => Ok(Vec::new()),
-                    Provider::Stripe(provider) => provider.roll(since_s).await,
-                    Provider::YooKassa(provider) => provider.roll(since_s).await,
+                    Provider::Stripe(provider) => provider.list_statuses(since_s).await,
+                    Provider::YooKassa(provider) => provider.list_statuses(since_s).await,
                 };
                 known.note("list", began, &list);
                 list
             };
-            roll.keep(list).await;
+            open_payments.poll(list).await;
         });
         futures_util::future::join_all(keeping).await;
     }

@@ -18,14 +18,14 @@ use crate::net::service::RequestError;
 use crate::payments::providers::{Change, ConfiguredProvider, PaymentOwner, Provider, Providers};
 
 /// The interval between checks whether a reconciliation is due, and so its longest delay after a start.
-const LOOK_PERIOD: Duration = Duration::from_secs(300);
+const CHECK_INTERVAL: Duration = Duration::from_secs(300);
 /// The interval between reconciliations.
 const DAY: Duration = Duration::from_secs(86_400);
 /// The period that is reconciled, in seconds. Banks can return money weeks later.
-const BACK_S: i64 = 40 * 86_400;
+const LOOKBACK_S: i64 = 40 * 86_400;
 /// The most changes that are remembered as reported, so that an order is not refreshed daily for the same change.
 const REPORTED_MAX: usize = 100_000;
-/// Orders that are looked at do not come all at once.
+/// The pause between refreshes, which spreads their load.
 const PAUSE: Duration = Duration::from_millis(50);
 /// The timeout for refreshing one payment.
 const REFRESH_TIMEOUT: Duration = Duration::from_secs(5);
@@ -34,7 +34,7 @@ const REFRESH_TIMEOUT: Duration = Duration::from_secs(5);
 #[derive(Debug, Default)]
 struct ReportedChanges {
     changes: BTreeSet<String>,
-    /// Up to when, in seconds, where a provider lists by the time of the change.
+    /// The Unix time in seconds up to which changes were listed, if the provider lists by time of change.
     until_s: Option<i64>,
 }
 
@@ -46,12 +46,12 @@ pub(crate) async fn run(client: &GridClient<Unit>, providers: &Providers) {
         .map(|known| (known, ReportedChanges::default(), None::<Instant>))
         .collect();
     loop {
-        tokio::time::sleep(LOOK_PERIOD).await;
-        for (known, told, done_at) in &mut all {
+        tokio::time::sleep(CHECK_INTERVAL).await;
+        for (known, reported, done_at) in &mut all {
             let is_time = done_at.is_none_or(|at| at.elapsed() >= DAY);
             if is_time && leads(client) {
                 let began = Instant::now();
-                let done = go_through(client, known, told).await;
+                let done = reconcile(client, known, reported).await;
                 known.note("changes", began, &done);
                 *done_at = done.ok().map(|()| Instant::now());
             }
@@ -65,36 +65,36 @@ fn leads(client: &GridClient<Unit>) -> bool {
     leadership.is_ok_and(|leadership| leadership.borrow().is_local)
 }
 
-async fn go_through(
+async fn reconcile(
     client: &GridClient<Unit>,
     known: &ConfiguredProvider,
-    told: &mut ReportedChanges,
+    reported: &mut ReportedChanges,
 ) -> Result<(), RequestError> {
     let now_s = jiff::Timestamp::now().as_second();
-    let since_s = now_s - BACK_S;
+    let since_s = now_s - LOOKBACK_S;
     let changes = match &known.provider.at(Urgency::Review) {
         Provider::Plain(provider) => {
-            let since_s = told.until_s.unwrap_or(since_s);
-            for whose in provider.changes(since_s).await? {
-                refresh_payment(client, whose).await?;
+            let since_s = reported.until_s.unwrap_or(since_s);
+            for owner in provider.changes(since_s).await? {
+                refresh_payment(client, owner).await?;
             }
-            told.until_s = Some(now_s);
+            reported.until_s = Some(now_s);
             return Ok(());
         }
         Provider::Stripe(provider) => provider.changes(since_s).await?,
         Provider::YooKassa(provider) => provider.changes(since_s).await?,
     };
     for Change { what, payment } in changes {
-        if told.changes.contains(&what) {
+        if reported.changes.contains(&what) {
             continue;
         }
-        if let Some(whose) = known.whose(&payment).await? {
-            refresh_payment(client, whose).await?;
+        if let Some(owner) = known.owner_of(&payment).await? {
+            refresh_payment(client, owner).await?;
         }
-        if told.changes.len() >= REPORTED_MAX {
-            told.changes.clear();
+        if reported.changes.len() >= REPORTED_MAX {
+            reported.changes.clear();
         }
-        told.changes.insert(what);
+        reported.changes.insert(what);
     }
     Ok(())
 }
@@ -102,11 +102,11 @@ async fn go_through(
 /// Has the grid refresh a payment from its provider.
 async fn refresh_payment(
     client: &GridClient<Unit>,
-    whose: PaymentOwner,
+    owner: PaymentOwner,
 ) -> Result<(), RequestError> {
-    let partition = client.layout().partition_of(whose.entity);
+    let partition = client.layout().partition_of(owner.entity);
     for command in
-        provider_events::commands((whose.entity, whose.payment_id), client.feature_level())
+        provider_events::commands((owner.entity, owner.payment_id), client.feature_level())
     {
         let request = CommandRequest {
             key: IdempotencyKey(Uuid::new_v4().as_u128()),
@@ -114,9 +114,9 @@ async fn refresh_payment(
             command,
         };
         let deadline = Instant::now() + REFRESH_TIMEOUT;
-        let told = client.execute(partition, request, deadline).await;
+        let response = client.execute(partition, request, deadline).await;
         tokio::time::sleep(PAUSE).await;
-        match told.map_or(EventOutcome::Busy, |executed| {
+        match response.map_or(EventOutcome::Busy, |executed| {
             EventOutcome::from(&executed.reply)
         }) {
             EventOutcome::Taken => break,

@@ -18,19 +18,19 @@ use crate::payments::providers::{
 /// an earlier attempt can be looked up.
 const TRIES_BY_KEY: u32 = 3;
 /// For this long after opening, in ms, payments are polled together; then one by one, with backoff.
-const ROLL_MS: u64 = 30 * 60_000;
+const BULK_POLL_MS: u64 = 30 * 60_000;
 /// How long a watch waits for the list before it checks whether its job is still needed.
 const WAIT_MAX: Duration = Duration::from_secs(10);
 
 /// The result of waiting for a payment.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum WaitOutcome {
-    /// It is over.
+    /// The payment has ended.
     Done(TaskResult),
-    /// It is still open.
+    /// The payment is still open.
     Open,
-    /// It is to be asked about by itself.
-    Ask,
+    /// The payment's status needs a request of its own.
+    PollSingly,
 }
 
 impl PaymentStatus {
@@ -83,7 +83,7 @@ impl ConfiguredProvider {
         match provider {
             Provider::Plain(provider) => provider.close(reference).await?,
             Provider::Stripe(provider) => provider.close(reference).await?,
-            // It has no way to: the payment runs out by itself.
+            // YooKassa cannot cancel a pending payment, which expires by itself.
             Provider::YooKassa(_) => {}
         }
         // The user may have paid at that moment.
@@ -95,13 +95,13 @@ impl ConfiguredProvider {
     /// status afterwards decides.
     async fn end_hold(
         &self,
-        (mark, reference): (PaymentIds<'_>, &str),
+        (ids, reference): (PaymentIds<'_>, &str),
         end: HoldEnd,
     ) -> Result<Option<TaskResult>, RequestError> {
-        let provider = &self.provider.at(Urgency::Back);
-        let answered = match each!(provider, one => one.end_hold((mark, reference), end).await) {
+        let provider = &self.provider.at(Urgency::Refund);
+        let answered = match each!(provider, one => one.end_hold((ids, reference), end).await) {
             answered @ (Ok(()) | Err(RequestError::Refused { .. })) => answered,
-            Err(trouble) => return Err(trouble),
+            Err(error) => return Err(error),
         };
         match each!(provider, one => one.status(reference).await)? {
             PaymentStatus::Paid => Ok(Some(TaskResult::Paid)),
@@ -131,11 +131,13 @@ impl ConfiguredProvider {
         }
     }
 
-    async fn look(&self, reference: &str) -> Result<Option<TaskResult>, RequestError> {
-        let provider = &self.provider.at(Urgency::Look);
+    async fn check_on_return(&self, reference: &str) -> Result<Option<TaskResult>, RequestError> {
+        let provider = &self.provider.at(Urgency::BuyerReturned);
         // When many come back at once, one list answers them all.
-        let listed = match &self.roll {
-            Some(roll) if !provider.has_room() => roll.soon(reference).await,
+        let listed = match &self.open_payments {
+            Some(open_payments) if !provider.has_room() => {
+                open_payments.next_status(reference).await
+            }
             _ => None,
         };
         let listed = listed.and_then(PaymentStatus::result);
@@ -158,7 +160,7 @@ impl ConfiguredProvider {
         match refund.map(|refund| refund.state) {
             Some(SentBackState::WithBank) => Ok(None),
             Some(state) => Ok(RefundStatus::from(state).result()),
-            None => Err(RequestError::Later(format!(
+            None => Err(RequestError::Retryable(format!(
                 "refund {refund_id} is not there"
             ))),
         }
@@ -181,24 +183,24 @@ impl ConfiguredProvider {
 
     async fn pay_out(
         &self,
-        mark: PaymentIds<'_>,
+        ids: PaymentIds<'_>,
         money: Money,
     ) -> Result<Option<TaskResult>, RequestError> {
         let Provider::Plain(provider) = &self.provider else {
             return Err(RequestError::refused("nobody pays out"));
         };
-        Ok(match provider.pay_out(mark, money).await? {
+        Ok(match provider.pay_out(ids, money).await? {
             PaymentStatus::Open | PaymentStatus::Promised | PaymentStatus::Held => None,
             PaymentStatus::Paid => Some(TaskResult::Paid),
             PaymentStatus::Declined | PaymentStatus::Lapsed => Some(TaskResult::Declined),
         })
     }
 
-    /// Tries a task once; `None` where it is to be tried again in time.
-    async fn carry_out(
+    /// Attempts a task once. Returns `None` if it has no result yet.
+    async fn run_task(
         &self,
         (task, reference): (&Task, &str),
-        (mark, now): (PaymentIds<'_>, Timestamp),
+        (ids, now): (PaymentIds<'_>, Timestamp),
         (return_url, address): (&str, Option<&str>),
     ) -> Result<Option<TaskResult>, RequestError> {
         match task {
@@ -212,7 +214,7 @@ impl ConfiguredProvider {
                 ..
             } => {
                 let opening = NewPayment {
-                    mark,
+                    ids,
                     money: *money,
                     what: what.as_deref().unwrap_or("Payment"),
                     items,
@@ -246,9 +248,9 @@ impl ConfiguredProvider {
                 self.watch(reference, *is_promised, is_over).await
             }
             Task::Close { .. } => self.end(reference).await.map(Some),
-            Task::Capture { .. } => self.end_hold((mark, reference), HoldEnd::Capture).await,
-            Task::Release { .. } => self.end_hold((mark, reference), HoldEnd::Release).await,
-            Task::Look { .. } => self.look(reference).await,
+            Task::Capture { .. } => self.end_hold((ids, reference), HoldEnd::Capture).await,
+            Task::Release { .. } => self.end_hold((ids, reference), HoldEnd::Release).await,
+            Task::Look { .. } => self.check_on_return(reference).await,
             Task::Refund {
                 refund_id,
                 money,
@@ -256,15 +258,15 @@ impl ConfiguredProvider {
                 ..
             } => {
                 let returning = NewRefund {
-                    mark,
+                    ids,
                     reference,
                     refund_id: *refund_id,
                     money: *money,
                     items,
                     address,
                 };
-                let provider = &self.provider.at(Urgency::Back);
-                let back = each!(provider, one => one.send_back(&returning).await)?;
+                let provider = &self.provider.at(Urgency::Refund);
+                let back = each!(provider, one => one.send_refund(&returning).await)?;
                 Ok(back.result())
             }
             Task::Follow { refund_id, .. } => self.follow(reference, *refund_id).await,
@@ -273,10 +275,10 @@ impl ConfiguredProvider {
                 Ok(Some(TaskResult::Reviewed(gone)))
             }
             Task::Receipt { money, items, .. } => {
-                let is_given = match &self.provider.at(Urgency::Back) {
+                let is_given = match &self.provider.at(Urgency::Refund) {
                     Provider::YooKassa(provider) => {
                         provider
-                            .settle((mark, reference), (*money, items), address)
+                            .settle((ids, reference), (*money, items), address)
                             .await?
                     }
                     _ => true,
@@ -286,7 +288,7 @@ impl ConfiguredProvider {
                     false => TaskResult::Declined,
                 }))
             }
-            Task::PayOut { money, .. } => self.pay_out(mark, *money).await,
+            Task::PayOut { money, .. } => self.pay_out(ids, *money).await,
         }
     }
 }
@@ -326,7 +328,7 @@ const fn request(task: &Task) -> &'static str {
 
 impl Providers {
     /// The provider of a task, and its ID of the payment.
-    fn whose_task<'a>(&self, task: &'a Task) -> Result<(&ConfiguredProvider, &'a str), Attempt> {
+    fn provider_of<'a>(&self, task: &'a Task) -> Result<(&ConfiguredProvider, &'a str), Attempt> {
         if let Some(reference) = reference(task) {
             return self.by_reference(reference).ok_or_else(|| {
                 let text = "the payment is of a provider that is not configured any more";
@@ -338,14 +340,14 @@ impl Providers {
             _ => self.all.iter().find(|known| known.name.is_empty()),
         };
         known.map(|known| (known, "")).ok_or_else(|| {
-            tracing::warn!(payment = %task.payment_id(), "nobody takes such payments; see [payments]");
+            tracing::warn!(payment = %task.payment_id(), "no configured provider accepts this payment; see [payments]");
             Attempt::Done(TaskResult::Declined)
         })
     }
 
-    /// Whose mail address a task needs, for a receipt. `owner` is whose wallet it is for, if it is for one.
+    /// The user whose email address a task needs for a receipt. `owner` is the wallet's owner, for a task of a wallet.
     pub(crate) fn addressee(&self, task: &Task, owner: Option<UserId>) -> Option<UserId> {
-        let (known, _) = self.whose_task(task).ok()?;
+        let (known, _) = self.provider_of(task).ok()?;
         let Provider::YooKassa(provider) = &known.provider else {
             return None;
         };
@@ -358,8 +360,8 @@ impl Providers {
     }
 
     /// The URL to return to after paying. For a sale, it is the sale's page on the host of `payments.return_url`.
-    fn way_back(&self, (matter, entity): (PaymentDomain, Uuid), task: &Task) -> String {
-        let page = match (matter, task) {
+    fn return_url_for(&self, (domain, entity): (PaymentDomain, Uuid), task: &Task) -> String {
+        let page = match (domain, task) {
             (
                 PaymentDomain::Sale,
                 Task::Open {
@@ -386,50 +388,48 @@ impl Providers {
     pub(crate) async fn attempt_for(
         &self,
         this: JobAttempt,
-        (matter, task): (PaymentDomain, &Task),
+        (domain, task): (PaymentDomain, &Task),
         address: Option<&str>,
     ) -> Attempt {
-        let (known, reference) = match self.whose_task(task) {
-            Ok(whose) => whose,
+        let (known, reference) = match self.provider_of(task) {
+            Ok(found) => found,
             Err(attempt) => return attempt,
         };
         let key = format!("{}-{}", this.key, this.failures / TRIES_BY_KEY);
-        let mark = PaymentIds {
+        let ids = PaymentIds {
             entity: this.entity,
             payment_id: task.payment_id(),
             job_key: this.key,
             key: &key,
         };
-        let way_back = self.way_back((matter, this.entity), task);
-        let to = (way_back.as_str(), address);
+        let return_url = self.return_url_for((domain, this.entity), task);
+        let to = (return_url.as_str(), address);
         let began = Instant::now();
-        let done = known
-            .carry_out((task, reference), (mark, this.now), to)
-            .await;
+        let done = known.run_task((task, reference), (ids, this.now), to).await;
         known.note(request(task), began, &done);
         match done {
             Ok(Some(result)) => Attempt::Done(result),
             Ok(None) => Attempt::NotYet,
             Err(RequestError::Busy) => Attempt::Busy,
-            Err(RequestError::Later(why)) => Attempt::Failed(why),
+            Err(RequestError::Retryable(why)) => Attempt::Failed(why),
             Err(RequestError::Refused { why, .. }) => {
-                tracing::warn!(payment = %task.payment_id(), why, "a payment provider said no");
+                tracing::warn!(payment = %task.payment_id(), why, "a payment provider rejected a request");
                 match task {
                     Task::Open { .. }
                     | Task::Refund { .. }
                     | Task::Receipt { .. }
                     | Task::PayOut { .. } => Attempt::Done(TaskResult::Declined),
-                    // How it stands must be found out, whatever is said now.
+                    // A rejection says nothing about the payment's status, which is still needed.
                     _ => Attempt::Refused(why),
                 }
             }
         }
     }
 
-    /// Whether the open payments of a task's provider are asked about together.
-    pub(crate) fn has_roll(&self, task: &Task) -> bool {
-        let whose = self.whose_task(task);
-        whose.is_ok_and(|(known, _)| known.roll.is_some())
+    /// Whether the open payments of a task's provider are polled in bulk.
+    pub(crate) fn polls_in_bulk(&self, task: &Task) -> bool {
+        let found = self.provider_of(task);
+        found.is_ok_and(|(known, _)| known.open_payments.is_some())
     }
 
     /// Waits for a payment to end, at a provider whose open payments are polled together. `since` is the start of its polling.
@@ -445,23 +445,26 @@ impl Providers {
             ..
         } = task
         else {
-            return WaitOutcome::Ask;
+            return WaitOutcome::PollSingly;
         };
         let Some((known, reference)) = self.by_reference(reference) else {
-            return WaitOutcome::Ask;
+            return WaitOutcome::PollSingly;
         };
         let left = until.map_or(WAIT_MAX, |until| {
             Duration::from_millis(until.millis_since(now))
         });
-        let (Some(roll), false) = (&known.roll, left.is_zero()) else {
-            return WaitOutcome::Ask;
+        let (Some(open_payments), false) = (&known.open_payments, left.is_zero()) else {
+            return WaitOutcome::PollSingly;
         };
-        if now.millis_since(since) > ROLL_MS {
-            return WaitOutcome::Ask;
+        if now.millis_since(since) > BULK_POLL_MS {
+            return WaitOutcome::PollSingly;
         }
-        match roll.wait(reference, since, left.min(WAIT_MAX)).await {
+        match open_payments
+            .wait(reference, since, left.min(WAIT_MAX))
+            .await
+        {
             None | Some(PaymentStatus::Open) => WaitOutcome::Open,
-            Some(PaymentStatus::Promised) => WaitOutcome::Ask,
+            Some(PaymentStatus::Promised) => WaitOutcome::PollSingly,
             Some(status) => status.result().map_or(WaitOutcome::Open, WaitOutcome::Done),
         }
     }
@@ -474,7 +477,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_try_that_was_made_counts_or_else_the_last() {
+    fn a_refund_keeps_its_successful_attempt_or_else_the_last() {
         let currency = Currency::from_code("EUR").expect("known");
         let refund = |reference: &str, refund_id: Option<u128>, state| SentBack {
             reference: reference.to_owned(),

@@ -53,8 +53,11 @@ async fn notify_one(apple: &BoundedClient, push: &ApplePush, to: &str) -> Result
     let (head, body) = response
         .map_err(|error| format!("Apple: {error}"))?
         .into_parts();
-    let said: Value = serde_json::from_slice(&body).unwrap_or_default();
-    match (head.status, said["reason"].as_str().unwrap_or_default()) {
+    let error_body: Value = serde_json::from_slice(&body).unwrap_or_default();
+    match (
+        head.status,
+        error_body["reason"].as_str().unwrap_or_default(),
+    ) {
         // The pass was removed from the phone, or the token was never valid.
         (StatusCode::GONE, _) | (_, "BadDeviceToken") => Ok(false),
         (status, _) if status.is_success() => Ok(true),
@@ -71,14 +74,14 @@ pub(super) async fn notify(
     devices: Vec<(Uuid, String)>,
 ) -> Result<Vec<Uuid>, Retry> {
     let apple = connect(push)?;
-    let telling = devices.into_iter().map(|(device, to)| {
+    let pushes = devices.into_iter().map(|(device, to)| {
         let apple = &apple;
         async move { (device, notify_one(apple, push, &to).await) }
     });
-    let mut telling = stream::iter(telling).buffer_unordered(AT_A_TIME);
+    let mut pushes = stream::iter(pushes).buffer_unordered(AT_A_TIME);
     let mut gone = Vec::new();
-    while let Some((device, told)) = telling.next().await {
-        if !told? {
+    while let Some((device, result)) = pushes.next().await {
+        if !result? {
             gone.push(device);
         }
     }

@@ -20,7 +20,7 @@ fn reason(answer: &Value) -> Option<&str> {
 }
 
 /// Updates an event at Google, or creates it there.
-pub(super) async fn keep(class: &GoogleClass) -> Result<(), Retry> {
+pub(super) async fn upsert_event(class: &GoogleClass) -> Result<(), Retry> {
     let away = |error: std::io::Error| error.to_string();
     let tokens = Service::new(&class.token_url, None, reason).map_err(away)?;
     let form = form_urlencoded::Serializer::new(String::new())

@@ -33,7 +33,7 @@ type RemoveDevices = dyn Fn(Vec<Uuid>) -> BoxFuture<'static, ()> + Send + Sync;
 /// Updates saved passes at Apple and Google.
 #[derive(Clone)]
 pub struct Phones {
-    look: Arc<LookUpPasses>,
+    look_up: Arc<LookUpPasses>,
     forget: Arc<RemoveDevices>,
 }
 
@@ -46,22 +46,22 @@ impl std::fmt::Debug for Phones {
 impl Phones {
     /// Takes its callbacks from a gateway, which knows the tickets' content.
     pub fn new(
-        look: impl Fn(EventId) -> BoxFuture<'static, Result<SavedPasses, String>>
+        look_up: impl Fn(EventId) -> BoxFuture<'static, Result<SavedPasses, String>>
         + Send
         + Sync
         + 'static,
         forget: impl Fn(Vec<Uuid>) -> BoxFuture<'static, ()> + Send + Sync + 'static,
     ) -> Self {
         Self {
-            look: Arc::new(look),
+            look_up: Arc::new(look_up),
             forget: Arc::new(forget),
         }
     }
 
     pub(crate) async fn notify(&self, event_id: EventId) -> Result<(), Retry> {
-        let SavedPasses { google, apple } = (self.look)(event_id).await?;
+        let SavedPasses { google, apple } = (self.look_up)(event_id).await?;
         if let Some(class) = google {
-            google::keep(&class).await?;
+            google::upsert_event(&class).await?;
         }
         if let Some((push, devices)) = apple.filter(|(_, devices)| !devices.is_empty()) {
             let gone = apple::notify(&push, devices).await?;
@@ -75,12 +75,12 @@ impl Phones {
 
 /// Registers an event with Google, so that the links that save its tickets can be short. Returns whether that succeeded.
 pub async fn introduce(class: GoogleClass) -> bool {
-    match google::keep(&class).await {
+    match google::upsert_event(&class).await {
         Ok(()) => true,
         Err(retry) => {
             tracing::warn!(
                 error = retry.reason,
-                "Google could not be told of an event; links to its wallet say all of it"
+                "cannot register an event with Google; its wallet links will carry the event's details"
             );
             false
         }
@@ -106,15 +106,15 @@ mod tests {
 
     /// A mock of Google's API that knows no events at first.
     async fn google() -> (String, ReceivedRequests) {
-        let asked = ReceivedRequests::default();
-        let answer = |State(asked): State<ReceivedRequests>,
+        let requests = ReceivedRequests::default();
+        let answer = |State(requests): State<ReceivedRequests>,
                       method: Method,
                       uri: Uri,
                       headers: HeaderMap| async move {
             let login = headers.get("authorization").map(|login| login.to_str());
             let login = login.and_then(Result::ok).unwrap_or_default();
             let line = (method, uri.path().to_owned(), login.to_owned());
-            asked.lock().push(line.clone());
+            requests.lock().push(line.clone());
             match (line.0, line.1.as_str()) {
                 (_, "/token") => (StatusCode::OK, Json(json!({"access_token": "t"}))),
                 (Method::PATCH, _) => (StatusCode::NOT_FOUND, Json(Value::Null)),
@@ -123,27 +123,27 @@ mod tests {
         };
         let router = Router::new()
             .fallback(answer)
-            .with_state(Arc::clone(&asked));
+            .with_state(Arc::clone(&requests));
         let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await;
         let listener = listener.expect("a free port");
         let url = format!("http://{}", listener.local_addr().expect("bound"));
         tokio::spawn(async move { axum::serve(listener, router).await });
-        (url, asked)
+        (url, requests)
     }
 
     #[tokio::test]
-    async fn google_is_told_of_an_event_that_it_does_not_know() {
-        let (url, asked) = google().await;
+    async fn an_event_that_google_does_not_know_is_created_there() {
+        let (url, requests) = google().await;
         let class = GoogleClass {
             api_url: url.clone(),
             token_url: format!("{url}/token"),
             assertion: "signed".to_owned(),
             class: json!({"id": "1.2"}),
         };
-        google::keep(&class).await.expect("told");
+        google::upsert_event(&class).await.expect("accepted");
         let bearer = "Bearer t".to_owned();
         assert_eq!(
-            *asked.lock(),
+            *requests.lock(),
             [
                 (Method::POST, "/token".to_owned(), String::new()),
                 (
@@ -188,7 +188,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn phones_are_told_and_those_that_are_gone_are_forgotten() {
+    async fn phones_are_notified_and_unreachable_ones_are_removed() {
         let made = rcgen::generate_simple_self_signed(["house".to_owned()]).expect("made");
         let push = ApplePush {
             url: apple().await,
@@ -200,7 +200,7 @@ mod tests {
         };
         let device = |number: u128, to: &str| (Uuid::from_u128(number), to.to_owned());
         let devices = vec![device(1, "a1"), device(2, "b2"), device(3, "../x")];
-        let mut gone = apple::notify(&push, devices).await.expect("told");
+        let mut gone = apple::notify(&push, devices).await.expect("accepted");
         gone.sort_unstable();
         assert_eq!(gone, [Uuid::from_u128(2), Uuid::from_u128(3)]);
         let wrong = apple::notify(&push, vec![device(1, "zz")]).await;

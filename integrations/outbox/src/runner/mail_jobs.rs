@@ -14,7 +14,7 @@ use uuid::Uuid;
 use crate::mail::Mailer;
 use crate::payments::providers::Attempt;
 
-/// How long a partition may take to say it.
+/// The timeout for querying a recipient.
 const QUERY_TIMEOUT: Duration = Duration::from_secs(5);
 
 async fn query_domain(
@@ -88,7 +88,7 @@ pub(crate) async fn addressee(
     }
 }
 
-/// Writes to a person. `key` is the same for each try.
+/// Sends an email to a user. `key` is the same for all attempts.
 pub(crate) async fn mail(
     (client, mailer): (&GridClient<Unit>, Option<&Mailer>),
     (user, key): (UserId, Uuid),

@@ -38,12 +38,12 @@ use batched_results::{BatchedResults, RECHECK_AFTER};
 use ownership::RestoreHold;
 use progress::Progress;
 use queues::Queues;
-use schedule::{BANKS, ErrorUpdate, JobId, JobState, NextAttempt, PEOPLE};
+use schedule::{BANK_POLLING, ErrorUpdate, JobId, JobState, NextAttempt, PAYER_POLLING};
 
 /// Attempts after which a rejected job or an undeliverable email is left to an operator. With backoff they take an hour.
 const FAILURES_MAX: u32 = 64;
 /// The interval of full scans of the outbox, which pick up leader changes and jobs that an operator has retried.
-const LOOK_PERIOD: Duration = Duration::from_secs(1);
+const SCAN_INTERVAL: Duration = Duration::from_secs(1);
 /// The timeout for committing a job's outcome to the log.
 const COMMIT_TIMEOUT: Duration = Duration::from_secs(5);
 /// The delay of a job whose provider is rate limiting.
@@ -56,7 +56,7 @@ const TOMORROWS_MS_MAX: u64 = 7 * 86_400_000;
 const FOLLOW_MS_MAX: u64 = 40 * 86_400_000;
 
 /// The interval of checks for failing, idle services that need a probe.
-const TRIAL_PERIOD: Duration = Duration::from_secs(30);
+const PROBE_INTERVAL: Duration = Duration::from_secs(30);
 
 /// The outside services that outbox jobs use.
 #[derive(Clone, Debug, Default)]
@@ -87,12 +87,12 @@ impl Outside {
     }
 
     /// Periodically probes the services that were failing and have had no requests since. Never returns.
-    async fn try_left(&self) {
+    async fn probe_idle(&self) {
         loop {
-            tokio::time::sleep(TRIAL_PERIOD).await;
-            self.providers.try_left().await;
+            tokio::time::sleep(PROBE_INTERVAL).await;
+            self.providers.probe_idle().await;
             if let Some(mailer) = &self.mailer {
-                mailer.try_left().await;
+                mailer.probe_idle().await;
             }
         }
     }
@@ -107,21 +107,21 @@ pub async fn run(
 ) {
     let outside = Arc::new(outside);
     // Dropping this set aborts the background tasks.
-    let mut beside = JoinSet::new();
+    let mut background = JoinSet::new();
     let providers = outside.providers.clone();
-    beside.spawn(async move { providers.keep_rolls().await });
-    let (providers, asking) = (outside.providers.clone(), client.clone());
-    beside.spawn(async move { reconciliation::run(&asking, &providers).await });
-    let trying = Arc::clone(&outside);
-    beside.spawn(async move { trying.try_left().await });
+    background.spawn(async move { providers.poll_open_payments().await });
+    let (providers, grid_client) = (outside.providers.clone(), client.clone());
+    background.spawn(async move { reconciliation::run(&grid_client, &providers).await });
+    let probed = Arc::clone(&outside);
+    background.spawn(async move { probed.probe_idle().await });
     let (batch, committing) = BatchedResults::new(client.clone());
-    beside.spawn(committing);
+    background.spawn(committing);
     let mut queues = Queues::new(&progress);
     // The highest job number of each partition that is already queued.
     let mut seen: BTreeMap<PartitionId, u64> = BTreeMap::new();
     let mut hold = RestoreHold::default();
     let mut urls = webhook_jobs::AssignedUrls::default();
-    let mut look_at = Instant::now();
+    let mut scan_at = Instant::now();
     loop {
         // Subscribe before scanning, so that no job added meanwhile is missed.
         let mut opened: Vec<_> = client
@@ -129,21 +129,21 @@ pub async fn run(
             .filter_map(|partition| client.jobs_opened(partition))
             .collect();
         let now = Instant::now();
-        if look_at <= now {
-            look_at = now + LOOK_PERIOD;
+        if scan_at <= now {
+            scan_at = now + SCAN_INTERVAL;
             seen.clear();
             for (partition, receiver) in urls.refresh(&client) {
-                progress.signals.lock().restart(partition, receiver, now);
+                progress.webhooks.lock().restart(partition, receiver, now);
             }
             outside.providers.share_among(client.gateways().len());
         }
-        look(&client, &mut queues, &mut seen, &mut hold).await;
+        scan(&client, &mut queues, &mut seen, &mut hold).await;
         let is_mail_down = outside.mailer.as_ref().is_some_and(Mailer::is_server_down);
         queues.set_mail_down(is_mail_down, Instant::now());
-        queues.begin(|place, course| {
-            let job = client.job(place.0, place.1)?;
+        queues.begin(|job_id, job_state| {
+            let job = client.job(job_id.0, job_id.1)?;
             let (client, outside, batch) = (client.clone(), Arc::clone(&outside), batch.clone());
-            Some(async move { attempt(&client, &outside, &batch, place, &job, course).await })
+            Some(async move { attempt(&client, &outside, &batch, job_id, &job, job_state).await })
         });
         let wakeups = opened.iter_mut().map(|opened| async {
             // A replica that was removed adds no more jobs.
@@ -152,7 +152,7 @@ pub async fn run(
             }
         });
         let mut wakeups: FuturesUnordered<_> = wakeups.collect();
-        let wake = queues.next().map_or(look_at, |next| next.min(look_at));
+        let wake = queues.next().map_or(scan_at, |next| next.min(scan_at));
         tokio::select! {
             () = stop.cancelled() => return,
             () = queues.settle() => {}
@@ -163,15 +163,15 @@ pub async fn run(
 }
 
 /// Queues new jobs. If `seen` is empty, scans all jobs and also drops the queued ones that no longer exist.
-async fn look(
+async fn scan(
     client: &GridClient<Unit>,
     queues: &mut Queues,
     seen: &mut BTreeMap<PartitionId, u64>,
     hold: &mut RestoreHold,
 ) {
     let now = Instant::now();
-    let is_whole = seen.is_empty();
-    let mut there = BTreeSet::new();
+    let is_full_scan = seen.is_empty();
+    let mut open_jobs = BTreeSet::new();
     for partition in client.local_partitions() {
         let after = seen.get(&partition).copied().unwrap_or(0);
         let Some(OpenJobs { grid, errands }) = client.jobs_after(partition, after) else {
@@ -191,15 +191,15 @@ async fn look(
         seen.insert(partition, last);
         let waiting = errands.into_iter().filter(|job| job.given_up.is_none());
         for job in waiting {
-            let place = (partition, job.number);
-            queues.add(place, &job, now);
-            if is_whole {
-                there.insert(place);
+            let job_id = (partition, job.number);
+            queues.add(job_id, &job, now);
+            if is_full_scan {
+                open_jobs.insert(job_id);
             }
         }
     }
-    if is_whole {
-        queues.retain(&there);
+    if is_full_scan {
+        queues.retain(&open_jobs);
     }
 }
 
@@ -214,7 +214,7 @@ enum Step {
     /// The service is rate limiting, which does not count against the job.
     Busy,
     /// The service is unreachable. The job is retried without limit, after this delay if one is given.
-    Away(Option<Duration>, String),
+    Unreachable(Option<Duration>, String),
     /// The service rejected the job. It is left to an operator if that persists.
     Refused(String),
     /// As `Refused`, with at least the delay that the service requested.
@@ -232,16 +232,16 @@ async fn attempt(
     batch: &BatchedResults,
     (partition, number): JobId,
     job: &OutboxJob,
-    course: JobState,
+    job_state: JobState,
 ) -> Option<NextAttempt> {
     let now_ms = u64::try_from(jiff::Timestamp::now().as_millisecond()).unwrap_or_default();
-    let this = JobAttempt {
+    let job_attempt = JobAttempt {
         entity: job.entity,
         key: job.key,
-        failures: course.failures,
+        failures: job_state.failures,
         now: Timestamp::from_millis(now_ms),
     };
-    let (owner, when) = (UserId(job.entity), (this, job.at));
+    let (owner, when) = (UserId(job.entity), (job_attempt, job.at));
     let writer = (client, outside.mailer.as_ref());
     let task = read_task(&job.body);
     let is_login_mail = matches!(&task, Some(Task::Mail(mail)) if mail.kind == MailKind::LoginCode);
@@ -255,14 +255,14 @@ async fn attempt(
             pay(client, outside, when, (PaymentDomain::Sale, &task)).await
         }
         Some(Task::Mail(mail)) => {
-            after_writing(mail_jobs::mail(writer, (owner, this.key), &mail).await)
+            mail_step(mail_jobs::mail(writer, (owner, job_attempt.key), &mail).await)
         }
         Some(Task::Push(push)) => {
-            let attempt = mail_jobs::push(writer, (owner, this.key), &push).await;
-            let age = Duration::from_millis(this.now.millis_since(job.at));
-            after_writing(unless_stale(attempt, push.says.kind.is_passing(), age))
+            let attempt = mail_jobs::push(writer, (owner, job_attempt.key), &push).await;
+            let age = Duration::from_millis(job_attempt.now.millis_since(job.at));
+            mail_step(unless_stale(attempt, push.says.kind.is_passing(), age))
         }
-        Some(Task::Signal(signal)) => deliver_webhook(outside, when, &signal).await,
+        Some(Task::Signal(webhook)) => deliver_webhook(outside, when, &webhook).await,
         Some(Task::UnitWebhook(job)) => {
             deliver_unit_webhook((client, partition), outside, when, &job).await
         }
@@ -274,45 +274,45 @@ async fn attempt(
             },
         },
     };
-    let go_on = |course, pause, word| {
+    let next_attempt = |job_state, pause, error| {
         Some(NextAttempt {
-            course,
+            job_state,
             pause,
-            word,
+            error,
         })
     };
     let failed = |pause: Option<Duration>, reason: String| {
-        let (course, usual) = course.failed();
-        go_on(course, pause.unwrap_or(usual), ErrorUpdate::Kept(reason))
+        let (job_state, usual) = job_state.failed();
+        next_attempt(job_state, pause.unwrap_or(usual), ErrorUpdate::Set(reason))
     };
     let update = match step {
         Step::Done(result) => JobUpdate::Done { number, result },
-        Step::Again(pause) => return go_on(JobState::default(), pause, ErrorUpdate::Well),
+        Step::Again(pause) => return next_attempt(JobState::default(), pause, ErrorUpdate::Clear),
         Step::Waits(pause, why) => {
-            return go_on(JobState::default(), pause, ErrorUpdate::Kept(why));
+            return next_attempt(JobState::default(), pause, ErrorUpdate::Set(why));
         }
-        Step::Busy => return go_on(course, BUSY_PAUSE, ErrorUpdate::None),
-        Step::Away(pause, reason) => {
-            tracing::debug!(%partition, number, reason, "an errand could not be carried out");
+        Step::Busy => return next_attempt(job_state, BUSY_PAUSE, ErrorUpdate::Unchanged),
+        Step::Unreachable(pause, reason) => {
+            tracing::debug!(%partition, number, reason, "an outbox job failed, and will be retried");
             return failed(pause, reason);
         }
-        Step::Tomorrow(reason) if this.now.millis_since(job.at) < TOMORROWS_MS_MAX => {
+        Step::Tomorrow(reason) if job_attempt.now.millis_since(job.at) < TOMORROWS_MS_MAX => {
             tracing::debug!(%partition, number, reason, "a mail is tried again tomorrow");
-            return go_on(JobState::default(), TOMORROW, ErrorUpdate::Kept(reason));
+            return next_attempt(JobState::default(), TOMORROW, ErrorUpdate::Set(reason));
         }
-        Step::Refused(reason) if course.failures + 1 < FAILURES_MAX => {
-            tracing::debug!(%partition, number, reason, "an errand could not be carried out");
+        Step::Refused(reason) if job_state.failures + 1 < FAILURES_MAX => {
+            tracing::debug!(%partition, number, reason, "an outbox job failed, and will be retried");
             return failed(None, reason);
         }
-        Step::RetryAfter(delay, reason) if course.failures + 1 < FAILURES_MAX => {
+        Step::RetryAfter(delay, reason) if job_state.failures + 1 < FAILURES_MAX => {
             tracing::debug!(%partition, number, reason, ?delay, "an outbox job is retried");
-            return failed(Some(delay.max(course.failed().1)), reason);
+            return failed(Some(delay.max(job_state.failed().1)), reason);
         }
         Step::Refused(reason)
         | Step::RetryAfter(_, reason)
         | Step::GivenUp(reason)
         | Step::Tomorrow(reason) => {
-            tracing::warn!(%partition, number, reason, "an errand is given up; see `grid outbox list`");
+            tracing::warn!(%partition, number, reason, "an outbox job is given up; see `grid outbox list`");
             JobUpdate::GivenUp { number, reason }
         }
     };
@@ -320,11 +320,14 @@ async fn attempt(
         && matches!(update, JobUpdate::Done { .. })
         && batch.try_queue(partition, &update)
     {
-        return go_on(JobState::default(), RECHECK_AFTER, ErrorUpdate::Well);
+        return next_attempt(JobState::default(), RECHECK_AFTER, ErrorUpdate::Clear);
     }
     match commit_update(client, partition, update).await {
         true => None,
-        false => failed(None, "the grid does not take what came of it".to_owned()),
+        false => failed(
+            None,
+            "the job's result could not be committed to the grid".to_owned(),
+        ),
     }
 }
 
@@ -332,21 +335,21 @@ async fn attempt(
 async fn pay(
     client: &GridClient<Unit>,
     outside: &Outside,
-    (this, since): (JobAttempt, Timestamp),
-    (matter, task): (PaymentDomain, &payment::Task),
+    (job_attempt, since): (JobAttempt, Timestamp),
+    (domain, task): (PaymentDomain, &payment::Task),
 ) -> Step {
     let providers = &outside.providers;
     let is_followed = client.feature_level() >= LEVEL_MONEY;
-    let taken_ms = this.now.millis_since(since);
-    let mut rhythm = PEOPLE;
+    let taken_ms = job_attempt.now.millis_since(since);
+    let mut interval = PAYER_POLLING;
     let mut until = None;
     match task {
         payment::Task::Refund {
             not_before: Some(at),
             ..
-        } if *at > this.now => {
-            let pause = Duration::from_millis(at.millis_since(this.now));
-            let why = "the provider has too little of the house's money for it";
+        } if *at > job_attempt.now => {
+            let pause = Duration::from_millis(at.millis_since(job_attempt.now));
+            let why = "the operator's balance at the provider is too low for the refund";
             return Step::Waits(pause, why.to_owned());
         }
         payment::Task::Follow { .. } if taken_ms > FOLLOW_MS_MAX => {
@@ -356,53 +359,55 @@ async fn pay(
         payment::Task::Follow { .. }
         | payment::Task::Watch {
             is_promised: true, ..
-        } => rhythm = BANKS,
+        } => interval = BANK_POLLING,
         // The payment was abandoned, so it can only arrive late: poll slowly.
-        payment::Task::Watch { until: None, .. } if is_followed && providers.has_roll(task) => {
-            rhythm = BANKS;
+        payment::Task::Watch { until: None, .. }
+            if is_followed && providers.polls_in_bulk(task) =>
+        {
+            interval = BANK_POLLING;
         }
         payment::Task::Watch { until: over_at, .. } => {
             until = *over_at;
-            match providers.wait(task, (since, this.now)).await {
+            match providers.wait(task, (since, job_attempt.now)).await {
                 WaitOutcome::Done(result) => return Step::Done(domains::write_result(&result)),
                 WaitOutcome::Open => return Step::Again(Duration::ZERO),
-                WaitOutcome::Ask => {}
+                WaitOutcome::PollSingly => {}
             }
         }
         _ => {}
     }
-    let owner = (matter == PaymentDomain::Wallet).then_some(UserId(this.entity));
+    let owner = (domain == PaymentDomain::Wallet).then_some(UserId(job_attempt.entity));
     let address = match providers.addressee(task, owner) {
         None => None,
         Some(user) => match mail_jobs::addressee(client, person::Query::Payer { user }).await {
             Ok(addressee) => addressee.map(|addressee| addressee.mail),
-            Err(why) => return Step::Away(None, why),
+            Err(why) => return Step::Unreachable(None, why),
         },
     };
     let attempted = providers
-        .attempt_for(this, (matter, task), address.as_deref())
+        .attempt_for(job_attempt, (domain, task), address.as_deref())
         .await;
     let attempted = match attempted {
-        Attempt::Done(result) if !is_followed => as_before(result),
+        Attempt::Done(result) if !is_followed => for_older_builds(result),
         attempted => attempted,
     };
     match attempted.written() {
         Attempt::Done(result) => Step::Done(result),
         Attempt::NotYet => {
-            let pause = rhythm.pause(taken_ms);
-            let left_ms = until.map(|until| until.millis_since(this.now));
+            let pause = interval.pause(taken_ms);
+            let left_ms = until.map(|until| until.millis_since(job_attempt.now));
             let left = left_ms.filter(|left_ms| *left_ms > 0);
             Step::Again(left.map_or(pause, |left_ms| pause.min(Duration::from_millis(left_ms))))
         }
         Attempt::Busy => Step::Busy,
-        Attempt::Failed(reason) => Step::Away(None, reason),
-        Attempt::RetryAfter(delay, reason) => Step::Away(Some(delay), reason),
+        Attempt::Failed(reason) => Step::Unreachable(None, reason),
+        Attempt::RetryAfter(delay, reason) => Step::Unreachable(Some(delay), reason),
         Attempt::Refused(reason) | Attempt::Tomorrow(reason) => Step::Refused(reason),
     }
 }
 
 /// Maps a provider's result to one that older builds know, for a grid that still has such nodes.
-fn as_before(result: TaskResult) -> Attempt {
+fn for_older_builds(result: TaskResult) -> Attempt {
     match result {
         TaskResult::WithBank => Attempt::Done(TaskResult::Paid),
         TaskResult::NoFunds => Attempt::Done(TaskResult::Declined),
@@ -411,7 +416,7 @@ fn as_before(result: TaskResult) -> Attempt {
     }
 }
 
-fn after_writing(attempt: Attempt<MailOutcome>) -> Step {
+fn mail_step(attempt: Attempt<MailOutcome>) -> Step {
     match attempt.written() {
         Attempt::Done(result) => Step::Done(result),
         Attempt::NotYet | Attempt::Busy => Step::Busy,
@@ -440,7 +445,7 @@ async fn deliver_webhook(
 ) -> Step {
     match webhook_jobs::deliver(outside.signals.as_ref(), when, webhook).await {
         DeliveryOutcome::Over(outcome) => Step::Done(domains::write_result(&outcome)),
-        DeliveryOutcome::Again(pause, reason) => Step::Away(Some(pause), reason),
+        DeliveryOutcome::Again(pause, reason) => Step::Unreachable(Some(pause), reason),
     }
 }
 
@@ -450,6 +455,6 @@ async fn commit_update(
     update: JobUpdate,
 ) -> bool {
     let deadline = Instant::now() + COMMIT_TIMEOUT;
-    let told = client.update_job(partition, update, deadline).await;
-    told.is_ok()
+    let response = client.update_job(partition, update, deadline).await;
+    response.is_ok()
 }

@@ -10,17 +10,17 @@ use processing_unit::domains::JobKind;
 
 use crate::runner::schedule::{JobAttempts, Schedule};
 
-/// Whatever something has kept for so long is stuck.
+/// A job that has been blocked for this long counts as stuck.
 const STUCK_AFTER: Duration = Duration::from_secs(60);
 
-/// See the module. Clones show the same.
+/// A handle to the runner's schedules. Clones share them.
 #[derive(Clone, Debug, Default)]
 pub struct Progress {
     pub(crate) pages: Arc<Mutex<Schedule>>,
     pub(crate) watches: Arc<Mutex<Schedule>>,
     pub(crate) refunds: Arc<Mutex<Schedule>>,
     pub(crate) mails: Arc<Mutex<Schedule>>,
-    pub(crate) signals: Arc<Mutex<Schedule>>,
+    pub(crate) webhooks: Arc<Mutex<Schedule>>,
     pub(crate) pushes: Arc<Mutex<Schedule>>,
 }
 
@@ -31,7 +31,7 @@ impl Progress {
             &self.watches,
             &self.refunds,
             &self.mails,
-            &self.signals,
+            &self.webhooks,
             &self.pushes,
         ]
     }
@@ -53,7 +53,7 @@ impl Progress {
     /// The number of undelivered webhooks, which each receiver gets in order.
     #[must_use]
     pub fn webhooks_waiting(&self) -> usize {
-        self.signals.lock().len()
+        self.webhooks.lock().len()
     }
 
     /// The number of jobs of each kind that have been failing for over a minute.
@@ -64,7 +64,7 @@ impl Progress {
             return stuck;
         };
         for schedule in self.schedules() {
-            for kind in schedule.lock().kept_since(since) {
+            for kind in schedule.lock().blocked_since(since) {
                 *stuck.entry(kind).or_default() += 1;
             }
         }

@@ -64,12 +64,14 @@ impl Queue {
         let now = Instant::now();
         while self.free() > 0 && self.probe_at.is_none_or(|at| at <= now) {
             let due = self.schedule.lock().take(now, self.free());
-            let Some((place, course)) = due else { return };
-            let Some(attempt) = start(place, course) else {
-                self.schedule.lock().end(place);
+            let Some((job_id, job_state)) = due else {
+                return;
+            };
+            let Some(attempt) = start(job_id, job_state) else {
+                self.schedule.lock().end(job_id);
                 continue;
             };
-            self.attempts.spawn(async move { (place, attempt.await) });
+            self.attempts.spawn(async move { (job_id, attempt.await) });
             self.probe_at = self.probe_at.map(|_| now + PROBE_PAUSE);
         }
     }
@@ -82,10 +84,12 @@ impl Queue {
     async fn settle(&mut self) {
         match self.attempts.join_next().await {
             None => std::future::pending().await,
-            Some(Ok((place, Some(next)))) => {
-                self.schedule.lock().go_on(place, next, Instant::now());
+            Some(Ok((job_id, Some(next)))) => {
+                self.schedule
+                    .lock()
+                    .reschedule(job_id, next, Instant::now());
             }
-            Some(Ok((place, None))) => self.schedule.lock().end(place),
+            Some(Ok((job_id, None))) => self.schedule.lock().end(job_id),
             // The next scan finds the job again.
             Some(Err(_)) => {}
         }
@@ -104,7 +108,7 @@ pub(super) struct Queues {
     watches: Queue,
     refunds: Queue,
     mails: Queue,
-    signals: Queue,
+    webhooks: Queue,
     pushes: Queue,
 }
 
@@ -115,7 +119,7 @@ impl Queues {
             watches: Queue::new(WATCHES_AT_A_TIME, &progress.watches),
             refunds: Queue::new(REFUNDS_AT_A_TIME, &progress.refunds),
             mails: Queue::new(MAILS_AT_A_TIME, &progress.mails),
-            signals: Queue::new(WEBHOOKS_AT_A_TIME, &progress.signals),
+            webhooks: Queue::new(WEBHOOKS_AT_A_TIME, &progress.webhooks),
             pushes: Queue::new(PUSHES_AT_A_TIME, &progress.pushes),
         }
     }
@@ -126,17 +130,17 @@ impl Queues {
             watches,
             refunds,
             mails,
-            signals,
+            webhooks,
             pushes,
         } = self;
-        [pages, watches, refunds, mails, signals, pushes]
+        [pages, watches, refunds, mails, webhooks, pushes]
     }
 
-    pub(super) fn add(&mut self, place: JobId, job: &OutboxJob, now: Instant) {
+    pub(super) fn add(&mut self, job_id: JobId, job: &OutboxJob, now: Instant) {
         if self
             .all()
             .iter()
-            .any(|queue| queue.schedule.lock().knows(place))
+            .any(|queue| queue.schedule.lock().knows(job_id))
         {
             return;
         }
@@ -153,7 +157,7 @@ impl Queues {
         let queue = match task {
             Some(Task::Mail(_)) => &mut self.mails,
             Some(Task::Push(_)) => &mut self.pushes,
-            Some(Task::Signal(_) | Task::UnitWebhook(_)) => &mut self.signals,
+            Some(Task::Signal(_) | Task::UnitWebhook(_)) => &mut self.webhooks,
             Some(Task::Wallet(task) | Task::Order(task) | Task::Saleroom(task)) => match task {
                 payment::Task::Watch { .. } => &mut self.watches,
                 payment::Task::Refund { .. }
@@ -172,7 +176,7 @@ impl Queues {
             priority,
             receiver,
         };
-        queue.schedule.lock().add(place, profile, now);
+        queue.schedule.lock().add(job_id, profile, now);
     }
 
     /// Forgets the jobs that are not in `open`.
@@ -218,7 +222,7 @@ impl Queues {
             watches,
             refunds,
             mails,
-            signals,
+            webhooks,
             pushes,
         } = self;
         tokio::select! {
@@ -226,7 +230,7 @@ impl Queues {
             () = watches.settle() => {}
             () = refunds.settle() => {}
             () = mails.settle() => {}
-            () = signals.settle() => {}
+            () = webhooks.settle() => {}
             () = pushes.settle() => {}
         }
     }
@@ -243,9 +247,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn signals_wait_behind_nothing_else() {
+    fn webhooks_wait_behind_no_other_jobs() {
         let progress = Progress::default();
-        let signal = Task::Signal(Webhook {
+        let webhook = Task::Signal(Webhook {
             receiver: Uuid::nil(),
             url: "https://orders.example".to_owned(),
             number: 1,
@@ -259,10 +263,10 @@ mod tests {
             key: Uuid::nil(),
             at: Timestamp::ZERO,
             given_up: None,
-            body: domains::write_result(&signal),
+            body: domains::write_result(&webhook),
         };
-        let place = (PartitionId(0), 1);
-        Queues::new(&progress).add(place, &job, Instant::now());
+        let job_id = (PartitionId(0), 1);
+        Queues::new(&progress).add(job_id, &job, Instant::now());
         assert_eq!(progress.webhooks_waiting(), 1);
         let others = [
             &progress.pages,
@@ -270,6 +274,6 @@ mod tests {
             &progress.refunds,
             &progress.mails,
         ];
-        assert!(others.iter().all(|schedule| !schedule.lock().knows(place)));
+        assert!(others.iter().all(|schedule| !schedule.lock().knows(job_id)));
     }
 }

@@ -22,22 +22,22 @@ pub(crate) struct PollInterval {
     ms_max: u64,
 }
 
-/// For people who pay: most do so at once. In a day that is 300 times.
-pub(crate) const PEOPLE: PollInterval = PollInterval {
+/// Most payers finish at once. An abandoned payment is polled about 300 times in its first day.
+pub(crate) const PAYER_POLLING: PollInterval = PollInterval {
     part: 30,
     ms_min: 500,
     ms_max: 3_600_000,
 };
 
 /// For banks: minutes at first, then hours.
-pub(crate) const BANKS: PollInterval = PollInterval {
+pub(crate) const BANK_POLLING: PollInterval = PollInterval {
     part: 10,
     ms_min: 60_000,
     ms_max: 6 * 3_600_000,
 };
 
 impl PollInterval {
-    /// The pause for something that has taken so long.
+    /// The pause before the next poll of an operation that has taken `taken_ms`.
     pub(crate) fn pause(self, taken_ms: u64) -> Duration {
         Duration::from_millis((taken_ms / self.part).clamp(self.ms_min, self.ms_max))
     }
@@ -49,7 +49,7 @@ pub(crate) type JobId = (PartitionId, u64);
 /// The state of an unfinished job.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct JobState {
-    /// How many tries have failed since one went well.
+    /// The number of consecutive failed attempts.
     pub(crate) failures: u32,
 }
 
@@ -65,20 +65,20 @@ impl JobState {
 /// How an attempt changes a job's last error.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum ErrorUpdate {
-    /// It goes as it should.
-    Well,
+    /// The attempt succeeded.
+    Clear,
     /// The previous error still applies.
-    None,
+    Unchanged,
     /// The error that blocks the job.
-    Kept(String),
+    Set(String),
 }
 
 /// The schedule of a job after an attempt.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct NextAttempt {
-    pub(crate) course: JobState,
+    pub(crate) job_state: JobState,
     pub(crate) pause: Duration,
-    pub(crate) word: ErrorUpdate,
+    pub(crate) error: ErrorUpdate,
 }
 
 /// The properties of a job that decide its turn.
@@ -95,21 +95,21 @@ struct ScheduledJob {
     profile: JobProfile,
     /// Whether the running attempt uses settings that have changed since.
     is_outdated: bool,
-    course: JobState,
+    job_state: JobState,
     /// `None` while it is being tried.
     at: Option<Instant>,
     tries: u32,
-    kept: Option<Blocker>,
+    blocker: Option<Blocker>,
 }
 
 impl ScheduledJob {
-    fn bring_forward(&mut self, place: JobId, due: &mut Turns, now: Instant) {
+    fn bring_forward(&mut self, job_id: JobId, due: &mut Turns, now: Instant) {
         let priority = self.profile.priority;
         if let Some(at) = self.at.filter(|at| *at > now)
-            && due.remove(&(priority, at, place))
+            && due.remove(&(priority, at, job_id))
         {
             self.at = Some(now);
-            due.insert((priority, now, place));
+            due.insert((priority, now, job_id));
         }
     }
 }
@@ -166,34 +166,34 @@ impl Turns {
     }
 }
 
-/// See the module.
+/// The jobs of one queue, ordered by priority and due time.
 #[derive(Debug, Default)]
 pub(crate) struct Schedule {
     known: BTreeMap<JobId, ScheduledJob>,
     due: Turns,
     busy: BTreeMap<Uuid, BusyReceiver>,
     /// The most recent error text, shared because one outage blocks thousands of jobs.
-    last_word: Option<Arc<str>>,
+    last_error: Option<Arc<str>>,
 }
 
 impl Schedule {
     /// Adds a job, unless it is known.
-    pub(crate) fn add(&mut self, place: JobId, profile: JobProfile, now: Instant) {
-        if let std::collections::btree_map::Entry::Vacant(free) = self.known.entry(place) {
+    pub(crate) fn add(&mut self, job_id: JobId, profile: JobProfile, now: Instant) {
+        if let std::collections::btree_map::Entry::Vacant(free) = self.known.entry(job_id) {
             free.insert(ScheduledJob {
                 profile,
                 is_outdated: false,
-                course: JobState::default(),
+                job_state: JobState::default(),
                 at: Some(now),
                 tries: 0,
-                kept: None,
+                blocker: None,
             });
-            self.due.insert((profile.priority, now, place));
+            self.due.insert((profile.priority, now, job_id));
         }
     }
 
-    pub(crate) fn knows(&self, place: JobId) -> bool {
-        self.known.contains_key(&place)
+    pub(crate) fn knows(&self, job_id: JobId) -> bool {
+        self.known.contains_key(&job_id)
     }
 
     /// The next job that is due. A receiver gets no more attempts than the queue has `free` places, so one that hangs leaves
@@ -202,8 +202,8 @@ impl Schedule {
         loop {
             let turn = self.due.first_turns().find(|(_, at, _)| *at <= now)?;
             self.due.remove(&turn);
-            let (.., place) = turn;
-            let known = self.known.get_mut(&place)?;
+            let (.., job_id) = turn;
+            let known = self.known.get_mut(&job_id)?;
             if let Some(receiver) = known.profile.receiver {
                 let busy = self.busy.entry(receiver).or_default();
                 if busy.running >= free {
@@ -214,7 +214,7 @@ impl Schedule {
             }
             known.at = None;
             known.tries = known.tries.saturating_add(1);
-            return Some((place, known.course));
+            return Some((job_id, known.job_state));
         }
     }
 
@@ -235,17 +235,17 @@ impl Schedule {
     /// Ends the backoff of a receiver's jobs in a partition, because its settings have changed.
     pub(crate) fn restart(&mut self, partition: PartitionId, receiver: Uuid, now: Instant) {
         let jobs = self.known.range_mut((partition, 0)..=(partition, u64::MAX));
-        for (place, job) in jobs.filter(|(_, job)| job.profile.receiver == Some(receiver)) {
-            (job.course, job.is_outdated) = (JobState::default(), job.at.is_none());
-            job.bring_forward(*place, &mut self.due, now);
+        for (job_id, job) in jobs.filter(|(_, job)| job.profile.receiver == Some(receiver)) {
+            (job.job_state, job.is_outdated) = (JobState::default(), job.at.is_none());
+            job.bring_forward(*job_id, &mut self.due, now);
         }
     }
 
     /// Ends the backoff of all jobs that have failed, because their service is back.
     pub(crate) fn end_backoffs(&mut self, now: Instant) {
         let jobs = self.known.iter_mut();
-        for (place, job) in jobs.filter(|(_, job)| job.course.failures > 0) {
-            job.bring_forward(*place, &mut self.due, now);
+        for (job_id, job) in jobs.filter(|(_, job)| job.job_state.failures > 0) {
+            job.bring_forward(*job_id, &mut self.due, now);
         }
     }
 
@@ -255,75 +255,79 @@ impl Schedule {
     }
 
     /// Reschedules a job after an attempt.
-    pub(crate) fn go_on(&mut self, place: JobId, next: NextAttempt, now: Instant) {
-        let Some(known) = self.known.get_mut(&place) else {
+    pub(crate) fn reschedule(&mut self, job_id: JobId, next: NextAttempt, now: Instant) {
+        let Some(known) = self.known.get_mut(&job_id) else {
             return;
         };
-        let (at, course) = match std::mem::take(&mut known.is_outdated) {
+        let (at, job_state) = match std::mem::take(&mut known.is_outdated) {
             true => (now, JobState::default()),
-            false => (now + next.pause, next.course),
+            false => (now + next.pause, next.job_state),
         };
-        (known.at, known.course) = (Some(at), course);
+        (known.at, known.job_state) = (Some(at), job_state);
         let profile = known.profile;
-        match next.word {
-            ErrorUpdate::None => {}
-            ErrorUpdate::Well => known.kept = None,
-            ErrorUpdate::Kept(word) => {
-                let by = self.last_word.take().filter(|last| **last == *word);
-                let by = by.unwrap_or_else(|| word.into());
-                self.last_word = Some(Arc::clone(&by));
-                let since = known.kept.as_ref().map_or(now, |kept| kept.since);
-                known.kept = Some(Blocker { since, by });
+        match next.error {
+            ErrorUpdate::Unchanged => {}
+            ErrorUpdate::Clear => known.blocker = None,
+            ErrorUpdate::Set(error) => {
+                let by = self.last_error.take().filter(|last| **last == *error);
+                let by = by.unwrap_or_else(|| error.into());
+                self.last_error = Some(Arc::clone(&by));
+                let since = known.blocker.as_ref().map_or(now, |blocker| blocker.since);
+                known.blocker = Some(Blocker { since, by });
             }
         }
-        self.due.insert((profile.priority, at, place));
+        self.due.insert((profile.priority, at, job_id));
         self.finish_attempt(profile.receiver);
     }
 
-    /// How many are in it.
+    /// The number of waiting and running jobs.
     pub(crate) fn len(&self) -> usize {
         self.known.len()
     }
 
-    pub(crate) fn tried(&self, place: JobId, now: Instant) -> Option<JobAttempts> {
-        let known = self.known.get(&place)?;
+    pub(crate) fn tried(&self, job_id: JobId, now: Instant) -> Option<JobAttempts> {
+        let known = self.known.get(&job_id)?;
         Some(JobAttempts {
             tries: known.tries,
-            last_error: known.kept.as_ref().map(|kept| Arc::clone(&kept.by)),
+            last_error: known
+                .blocker
+                .as_ref()
+                .map(|blocker| Arc::clone(&blocker.by)),
             next_in: known.at.map(|at| at.saturating_duration_since(now)),
         })
     }
 
-    /// The kinds of those that something has kept since a time.
-    pub(crate) fn kept_since(&self, time: Instant) -> impl Iterator<Item = JobKind> {
-        let kept = self.known.values().filter(move |known| {
-            let kept = known.kept.as_ref();
-            kept.is_some_and(|kept| kept.since <= time)
+    /// The kind of each job that has been blocked since `time` or earlier.
+    pub(crate) fn blocked_since(&self, time: Instant) -> impl Iterator<Item = JobKind> {
+        let blocked = self.known.values().filter(move |known| {
+            let blocker = known.blocker.as_ref();
+            blocker.is_some_and(|blocker| blocker.since <= time)
         });
-        kept.map(|known| known.profile.kind)
+        blocked.map(|known| known.profile.kind)
     }
 
     /// Removes a finished job.
-    pub(crate) fn end(&mut self, place: JobId) {
-        let Some(ScheduledJob { at, profile, .. }) = self.known.remove(&place) else {
+    pub(crate) fn end(&mut self, job_id: JobId) {
+        let Some(ScheduledJob { at, profile, .. }) = self.known.remove(&job_id) else {
             return;
         };
         let Some(at) = at else {
             return self.finish_attempt(profile.receiver);
         };
-        let turn = (profile.priority, at, place);
+        let turn = (profile.priority, at, job_id);
         self.due.remove(&turn);
         if let Some(busy) = profile.receiver.and_then(|id| self.busy.get_mut(&id)) {
             busy.held.remove(&turn);
         }
     }
 
-    /// Forgets all but these. Those that are being tried stay until that is over.
-    pub(crate) fn retain(&mut self, there: &BTreeSet<JobId>) {
+    /// Removes the jobs that are not in `open_jobs`, except those with a running attempt.
+    pub(crate) fn retain(&mut self, open_jobs: &BTreeSet<JobId>) {
         let gone = self.known.iter();
-        let gone = gone.filter(|(place, known)| known.at.is_some() && !there.contains(*place));
-        for place in gone.map(|(place, _)| *place).collect::<Vec<_>>() {
-            self.end(place);
+        let gone =
+            gone.filter(|(job_id, known)| known.at.is_some() && !open_jobs.contains(*job_id));
+        for job_id in gone.map(|(job_id, _)| *job_id).collect::<Vec<_>>() {
+            self.end(job_id);
         }
     }
 }
@@ -334,33 +338,36 @@ mod tests {
 
     #[test]
     fn pauses_grow_and_are_bounded() {
-        let mut course = JobState::default();
+        let mut job_state = JobState::default();
         let mut waits = Vec::new();
         for _ in 0..12 {
             let wait;
-            (course, wait) = course.failed();
+            (job_state, wait) = job_state.failed();
             waits.push(wait.as_millis());
         }
         assert_eq!((waits[0], waits[1], waits[11]), (500, 1_000, 60_000));
-        assert_eq!(course.failures, 12);
+        assert_eq!(job_state.failures, 12);
     }
 
-    /// How often something is looked at until so long after it began.
-    fn looks(rhythm: PollInterval, until_ms: u64) -> usize {
-        let (mut at_ms, mut looks) = (0, 0);
+    /// The number of polls within the first `until_ms`.
+    fn polls(interval: PollInterval, until_ms: u64) -> usize {
+        let (mut at_ms, mut polls) = (0, 0);
         while at_ms < until_ms {
-            at_ms += rhythm.pause(at_ms).as_millis() as u64;
-            looks += 1;
+            at_ms += interval.pause(at_ms).as_millis() as u64;
+            polls += 1;
         }
-        looks
+        polls
     }
 
     #[test]
-    fn what_takes_long_is_looked_at_seldom() {
-        assert_eq!(looks(PEOPLE, 15_000), 30, "twice a second");
-        assert!(looks(PEOPLE, 86_400_000) < 350, "an abandoned payment");
+    fn slow_operations_are_polled_rarely() {
+        assert_eq!(polls(PAYER_POLLING, 15_000), 30, "twice a second");
         assert!(
-            looks(BANKS, 40 * 86_400_000) < 250,
+            polls(PAYER_POLLING, 86_400_000) < 350,
+            "an abandoned payment"
+        );
+        assert!(
+            polls(BANK_POLLING, 40 * 86_400_000) < 250,
             "a refund that never ends"
         );
     }
@@ -372,76 +379,76 @@ mod tests {
         receiver: None,
     };
 
-    fn next(pause: Duration, word: ErrorUpdate) -> NextAttempt {
-        let course = JobState::default();
+    fn next(pause: Duration, error: ErrorUpdate) -> NextAttempt {
+        let job_state = JobState::default();
         NextAttempt {
-            course,
+            job_state,
             pause,
-            word,
+            error,
         }
     }
 
     #[test]
-    fn errands_are_tried_in_the_order_of_time_and_one_at_a_time() {
+    fn jobs_run_in_order_of_due_time_with_one_attempt_each_at_a_time() {
         let now = Instant::now();
         let second = Duration::from_secs(1);
         let later = now + second;
-        let place = |number| (PartitionId(1), number);
+        let job_id = |number| (PartitionId(1), number);
         let mut schedule = Schedule::default();
-        schedule.add(place(2), PLAIN, now);
-        schedule.add(place(1), PLAIN, now);
+        schedule.add(job_id(2), PLAIN, now);
+        schedule.add(job_id(1), PLAIN, now);
         let (first, _) = schedule.take(now, 1).expect("due");
-        assert_eq!(first, place(1));
-        schedule.add(place(1), PLAIN, now);
+        assert_eq!(first, job_id(1));
+        schedule.add(job_id(1), PLAIN, now);
         assert_eq!(
-            schedule.take(now, 1).map(|(place, _)| place),
-            Some(place(2))
+            schedule.take(now, 1).map(|(job_id, _)| job_id),
+            Some(job_id(2))
         );
         assert_eq!(schedule.take(later, 1), None, "both are being tried");
-        schedule.go_on(first, next(second, ErrorUpdate::Well), now);
+        schedule.reschedule(first, next(second, ErrorUpdate::Clear), now);
         assert_eq!(
             (schedule.take(now, 1), schedule.next()),
             (None, Some(later))
         );
         schedule.retain(&BTreeSet::new());
         assert_eq!(schedule.next(), None);
-        schedule.end(place(2));
-        schedule.add(place(2), PLAIN, now);
+        schedule.end(job_id(2));
+        schedule.add(job_id(2), PLAIN, now);
         assert_eq!(
-            schedule.take(now, 1).map(|(place, _)| place),
-            Some(place(2))
+            schedule.take(now, 1).map(|(job_id, _)| job_id),
+            Some(job_id(2))
         );
     }
 
     #[test]
-    fn it_is_known_what_keeps_an_errand_until_it_goes_on() {
+    fn a_jobs_last_error_is_reported_until_an_attempt_succeeds() {
         let start = Instant::now();
         let at = |s| start + Duration::from_secs(s);
-        let place = (PartitionId(1), 1);
+        let job_id = (PartitionId(1), 1);
         let mut schedule = Schedule::default();
-        schedule.add(place, PLAIN, start);
-        let mut goes_on = |s, word| {
+        schedule.add(job_id, PLAIN, start);
+        let mut goes_on = |s, error| {
             schedule.take(at(s), 1).expect("due");
-            assert_eq!(schedule.tried(place, at(s)).expect("there").next_in, None);
-            schedule.go_on(place, next(Duration::from_secs(5), word), at(s));
-            let tried = schedule.tried(place, at(s + 1)).expect("there");
+            assert_eq!(schedule.tried(job_id, at(s)).expect("there").next_in, None);
+            schedule.reschedule(job_id, next(Duration::from_secs(5), error), at(s));
+            let tried = schedule.tried(job_id, at(s + 1)).expect("there");
             assert_eq!(tried.next_in, Some(Duration::from_secs(4)));
-            let kept = schedule.kept_since(at(0)).collect::<Vec<_>>();
+            let blocker = schedule.blocked_since(at(0)).collect::<Vec<_>>();
             (
                 tried.tries,
                 tried.last_error.as_deref() == Some("away"),
-                kept,
+                blocker,
             )
         };
-        let away = || ErrorUpdate::Kept("away".to_owned());
+        let away = || ErrorUpdate::Set("away".to_owned());
         assert_eq!(goes_on(0, away()), (1, true, vec![KIND]));
         assert_eq!(
             goes_on(10, away()),
             (2, true, vec![KIND]),
             "since the first"
         );
-        assert_eq!(goes_on(20, ErrorUpdate::None), (3, true, vec![KIND]));
-        assert_eq!(goes_on(30, ErrorUpdate::Well), (4, false, vec![]));
+        assert_eq!(goes_on(20, ErrorUpdate::Unchanged), (3, true, vec![KIND]));
+        assert_eq!(goes_on(30, ErrorUpdate::Clear), (4, false, vec![]));
         assert_eq!(goes_on(40, away()), (5, true, vec![]), "anew");
     }
 
@@ -465,17 +472,17 @@ mod tests {
         assert_eq!(started, [Some(1), Some(2), Some(4), None]);
 
         let backoff = NextAttempt {
-            course: JobState { failures: 9 },
+            job_state: JobState { failures: 9 },
             pause: Duration::from_secs(3_600),
-            word: ErrorUpdate::None,
+            error: ErrorUpdate::Unchanged,
         };
-        schedule.go_on((partition, 1), backoff.clone(), now);
+        schedule.reschedule((partition, 1), backoff.clone(), now);
         assert_eq!(
             [9, 9].map(|free| take(&mut schedule, free)),
             [Some(3), None]
         );
         schedule.restart(partition, hanging, now);
-        schedule.go_on((partition, 2), backoff, now);
+        schedule.reschedule((partition, 2), backoff, now);
         assert_eq!(
             [9, 9].map(|free| take(&mut schedule, free)),
             [Some(1), Some(2)]
@@ -505,13 +512,13 @@ mod tests {
         assert_eq!(take(&mut schedule), Some(4));
 
         let backoff = NextAttempt {
-            course: JobState { failures: 9 },
-            ..next(Duration::from_secs(60), ErrorUpdate::None)
+            job_state: JobState { failures: 9 },
+            ..next(Duration::from_secs(60), ErrorUpdate::Unchanged)
         };
-        schedule.go_on((partition, 4), backoff, at(10));
+        schedule.reschedule((partition, 4), backoff, at(10));
         assert_eq!(take(&mut schedule), Some(3));
-        let tomorrow = next(Duration::from_secs(86_400), ErrorUpdate::None);
-        schedule.go_on((partition, 3), tomorrow, at(10));
+        let tomorrow = next(Duration::from_secs(86_400), ErrorUpdate::Unchanged);
+        schedule.reschedule((partition, 3), tomorrow, at(10));
         assert_eq!(take(&mut schedule), Some(1));
 
         schedule.end_backoffs(at(10));

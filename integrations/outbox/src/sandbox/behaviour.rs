@@ -15,26 +15,26 @@ use super::book::ScheduledState;
 use super::webhooks::WebhookEndpoint;
 use crate::payments::plain::State;
 
-/// How long a bank takes for which nothing else was ordered, in ms: a person at the page sees it happen.
+/// A bank's default delay, in ms: short enough for a user to watch.
 const SLOW_BANK_MS: u64 = 5_000;
 
 /// The outcomes of payments that no user completes on the page.
 #[derive(Clone, Debug, Default, Deserialize, Serialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Behaviour {
-    /// Payments are made so long after they were opened. Without it, people choose at the page.
+    /// The delay until a payment completes automatically. Without it, the payer chooses on the page.
     pub pays_after_ms: Option<u64>,
-    /// So many of a hundred are declined.
+    /// The percentage of payments that are declined.
     pub declines_percent: u8,
-    /// So many are made late, ...
+    /// The percentage of payments that complete late.
     pub late_percent: u8,
-    /// ... after so long.
+    /// The delay of a late payment.
     pub late_ms: u64,
-    /// So many of a hundred requests are carried out, and answered with an error.
+    /// The percentage of requests that take effect, but get an error response.
     pub fails_percent: u8,
-    /// It does not answer for so long.
+    /// The duration of a simulated outage.
     pub away_ms: u64,
-    /// Money is not sent back.
+    /// Whether refunds are rejected.
     pub refuses_refunds: bool,
     /// The receiver of webhooks.
     pub news: Option<WebhookEndpoint>,
@@ -62,9 +62,9 @@ pub struct Behaviour {
 #[derive(Clone, Copy, Debug, Default, Deserialize, Serialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Banks {
-    /// The percentage of payments of this kind, if the operator accepts them, ...
+    /// The percentage of payments of this kind, if the operator accepts them.
     pub slow_percent: u8,
-    /// ... and take so long.
+    /// The delay until the bank confirms.
     pub slow_ms: Option<u64>,
     /// Also if the operator does not accept them.
     pub unasked: bool,
@@ -74,17 +74,17 @@ pub struct Banks {
 #[derive(Clone, Copy, Debug, Default, Deserialize, Serialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Refunds {
-    /// So many of a hundred are with the bank before they are made, ...
+    /// The percentage of refunds that are first pending at the bank.
     pub with_bank_percent: u8,
-    /// ... for so long.
+    /// How long such a refund is pending.
     pub with_bank_ms: u64,
-    /// So many come back: those that are with the bank instead of being made, the others after they were made, ...
+    /// The percentage of refunds that bounce: pending ones instead of succeeding, the others after succeeding.
     pub come_back_percent: u8,
-    /// ... and so much later.
+    /// The delay until a successful refund bounces.
     pub come_back_ms: u64,
-    /// The percentage that fails because the operator's balance is too low, ...
+    /// The percentage that fails because the operator's balance is too low.
     pub no_funds_percent: u8,
-    /// ... until so long after this was ordered.
+    /// How long the balance stays too low, from when this behaviour was set.
     pub no_funds_ms: u64,
 }
 
@@ -92,9 +92,9 @@ pub struct Refunds {
 #[derive(Clone, Copy, Debug, Default, Deserialize, Serialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Elsewhere {
-    /// So many payments of a hundred are sent back whole, ...
+    /// The percentage of payments that are refunded in full.
     pub percent: u8,
-    /// ... so long after they were made.
+    /// The delay after the payment.
     pub after_ms: u64,
 }
 
@@ -102,9 +102,9 @@ pub struct Elsewhere {
 #[derive(Clone, Copy, Debug, Default, Deserialize, Serialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Disputes {
-    /// So many payments of a hundred, ...
+    /// The percentage of payments that are disputed.
     pub percent: u8,
-    /// ... so long after they were made.
+    /// The delay after the payment.
     pub after_ms: u64,
     /// The delay until the decision. Without it, a request decides.
     pub decided_ms: Option<u64>,
@@ -118,9 +118,9 @@ pub struct Disputes {
 pub struct Answers {
     /// Requests a second; those beyond are answered with 429. 0 for any number.
     pub per_second: u32,
-    /// So many of a hundred are not carried out, and answered with a page for people.
+    /// The percentage of requests that have no effect, and get an HTML error page.
     pub pages_percent: u8,
-    /// So many of a hundred have a state that no document names.
+    /// The percentage of responses with an undocumented status.
     pub unknown_percent: u8,
 }
 
@@ -135,7 +135,7 @@ struct Requests {
 }
 
 impl Requests {
-    /// Whether it is the turn of one in so many of a hundred, spread evenly.
+    /// Selects a percentage of consecutive numbers, spread evenly.
     fn falls(counter: &AtomicU64, percent: u8) -> bool {
         let number = counter.fetch_add(1, Ordering::Relaxed);
         number * 37 % 100 < u64::from(percent)
@@ -160,7 +160,7 @@ pub(super) struct Choice {
     pub(super) bank_ms: Option<u64>,
 }
 
-/// Whether something happens to one of a hundred: the same for one number each time.
+/// Whether a fault with this percentage applies. The same ID always gives the same result.
 fn falls(number: &str, what: &str, percent: u8) -> bool {
     let drawn = digest::digest(&digest::SHA256, format!("{what} {number}").as_bytes());
     let drawn = drawn.as_ref().iter().take(4);
@@ -183,18 +183,18 @@ impl Behaviour {
     }
 
     /// Whether this request is one too many in its second.
-    pub(super) fn is_too_much(&self) -> bool {
+    pub(super) fn is_rate_limited(&self) -> bool {
         let limit = self.answers.per_second;
         if limit == 0 {
             return false;
         }
         let mut second = self.requests.second.lock();
         let now = Instant::now();
-        let (began, asked) = second
+        let (began, count_in_second) = second
             .filter(|(began, _)| now.duration_since(*began) < Duration::from_secs(1))
             .unwrap_or((now, 0));
-        *second = Some((began, asked + 1));
-        asked >= limit
+        *second = Some((began, count_in_second + 1));
+        count_in_second >= limit
     }
 
     /// Whether this request is answered with a page.
@@ -212,7 +212,11 @@ impl Behaviour {
         Requests::falls(&self.requests.states, self.answers.unknown_percent)
     }
 
-    pub(super) fn fate_of(&self, reference: &str, may_take_days: bool) -> Option<PlannedOutcome> {
+    pub(super) fn planned_outcome(
+        &self,
+        reference: &str,
+        may_take_days: bool,
+    ) -> Option<PlannedOutcome> {
         let after_ms = self.pays_after_ms?;
         let is_late = falls(reference, "late", self.late_percent);
         let is_slow = (may_take_days || self.banks.unasked)
@@ -243,7 +247,7 @@ impl Behaviour {
     }
 
     /// The initial and the final status of a refund.
-    pub(super) fn course_of(
+    pub(super) fn refund_states(
         &self,
         reference: &str,
         now_ms: i64,
@@ -267,7 +271,7 @@ impl Behaviour {
         falls(reference, "elsewhere", percent).then_some(after_ms)
     }
 
-    /// The same for a bank that wants it back.
+    /// The delay until a payment is disputed, if it is.
     pub(super) fn disputed_after_ms(&self, reference: &str) -> Option<u64> {
         let Disputes {
             percent, after_ms, ..

@@ -19,7 +19,7 @@ use crate::payments::plain::{PaymentRequest, State};
 
 /// The lifetime of an unpaid payment.
 const LAPSE_MS: i64 = 3_600_000;
-/// And a card holds money for so long.
+/// The lifetime of a card hold.
 const HOLD_MS: i64 = 7 * 86_400_000;
 
 /// A state that begins at a time.
@@ -42,7 +42,7 @@ impl<T: Copy> ScheduledState<T> {
     }
 
     /// Applies the states that are due, and returns the time of the last.
-    fn carry_out(state: &mut T, next: &mut Vec<Self>, now_ms: i64) -> Option<i64> {
+    fn apply_due(state: &mut T, next: &mut Vec<Self>, now_ms: i64) -> Option<i64> {
         let due = next.iter().filter(|next| next.at_ms <= now_ms);
         let last = due.max_by_key(|next| next.at_ms).copied()?;
         *state = last.state;
@@ -86,7 +86,7 @@ pub(super) struct StoredPayment {
     pub(super) went_back_at_ms: i64,
 }
 
-/// Money that went back, or was to.
+/// A refund, which may be pending or failed.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(super) struct StoredRefund {
     /// The sandbox's ID.
@@ -120,9 +120,9 @@ pub(super) fn now_ms() -> i64 {
 }
 
 impl StoredPayment {
-    /// The same with everything that has become of it since.
-    fn grown(mut self, now_ms: i64) -> Self {
-        ScheduledState::carry_out(&mut self.state, &mut self.next, now_ms);
+    /// The payment after all scheduled changes that are due.
+    fn with_due_states(mut self, now_ms: i64) -> Self {
+        ScheduledState::apply_due(&mut self.state, &mut self.next, now_ms);
         let age_ms = now_ms - self.opened_at_s * 1_000;
         match self.state {
             State::Open if age_ms > LAPSE_MS => self.state = State::Lapsed,
@@ -131,10 +131,10 @@ impl StoredPayment {
         }
         let refunds = self.refunds.iter_mut();
         let refunds =
-            refunds.map(|sent| ScheduledState::carry_out(&mut sent.state, &mut sent.next, now_ms));
+            refunds.map(|sent| ScheduledState::apply_due(&mut sent.state, &mut sent.next, now_ms));
         let disputes = self.disputes.iter_mut();
         let disputes =
-            disputes.map(|one| ScheduledState::carry_out(&mut one.state, &mut one.next, now_ms));
+            disputes.map(|one| ScheduledState::apply_due(&mut one.state, &mut one.next, now_ms));
         let last = refunds.chain(disputes).flatten().max();
         self.went_back_at_ms = self.went_back_at_ms.max(last.unwrap_or(0));
         self
@@ -183,11 +183,11 @@ enum Line {
     Payment(String, Box<StoredPayment>),
 }
 
-/// See the module.
+/// The ledger of payments, in memory and in its file.
 pub(super) struct Book {
     file: File,
     pub(super) port: u16,
-    /// By the key that it was asked under, which is also its reference.
+    /// By idempotency key, which is also the payment's reference.
     payments: BTreeMap<String, StoredPayment>,
 }
 
@@ -203,8 +203,8 @@ impl Book {
         for line in BufReader::new(file).lines() {
             match serde_json::from_str(&line?) {
                 Ok(Line::Port(port)) => book.port = port,
-                Ok(Line::Payment(reference, kept)) => {
-                    book.payments.insert(reference, *kept);
+                Ok(Line::Payment(reference, stored)) => {
+                    book.payments.insert(reference, *stored);
                 }
                 // The last one was cut off when the machine stopped.
                 Err(error) if error.is_eof() => {}
@@ -227,49 +227,49 @@ impl Book {
         self.write(&Line::Port(port))
     }
 
-    /// A payment that is asked for, the same one for the same key; and whether it is new.
+    /// Creates a payment, or finds the one with the same key. Also returns whether it is new.
     pub(super) fn take(
         &mut self,
-        asked: PaymentRequest,
+        request: PaymentRequest,
         state: State,
     ) -> io::Result<(String, StoredPayment, bool)> {
-        let reference = asked.key;
-        if let Some(kept) = self.get(&reference) {
-            return Ok((reference, kept, false));
+        let reference = request.key;
+        if let Some(stored) = self.get(&reference) {
+            return Ok((reference, stored, false));
         }
-        let kept = StoredPayment {
-            payment_id: asked.payment_id,
-            entity: asked.entity,
-            amount: asked.amount,
-            currency: asked.currency,
-            what: asked.what,
+        let stored = StoredPayment {
+            payment_id: request.payment_id,
+            entity: request.entity,
+            amount: request.amount,
+            currency: request.currency,
+            what: request.what,
             state,
             next: Vec::new(),
             opened_at_s: Timestamp::now().as_second(),
             stays_open: false,
             was_slow: false,
-            may_take_days: asked.may_take_days,
-            is_hold: asked.hold,
+            may_take_days: request.may_take_days,
+            is_hold: request.hold,
             refunds: Vec::new(),
             disputes: Vec::new(),
             went_back_at_ms: 0,
         };
-        self.write(&Line::Payment(reference.clone(), Box::new(kept.clone())))?;
-        self.payments.insert(reference.clone(), kept.clone());
-        Ok((reference, kept, true))
+        self.write(&Line::Payment(reference.clone(), Box::new(stored.clone())))?;
+        self.payments.insert(reference.clone(), stored.clone());
+        Ok((reference, stored, true))
     }
 
     /// The current state of a payment.
     pub(super) fn get(&self, reference: &str) -> Option<StoredPayment> {
-        let kept = self.payments.get(reference)?;
-        Some(kept.clone().grown(now_ms()))
+        let stored = self.payments.get(reference)?;
+        Some(stored.clone().with_due_states(now_ms()))
     }
 
     /// All of them.
     pub(super) fn payments(&self) -> impl Iterator<Item = (&String, StoredPayment)> {
         let now_ms = now_ms();
         let payments = self.payments.iter();
-        payments.map(move |(reference, kept)| (reference, kept.clone().grown(now_ms)))
+        payments.map(move |(reference, stored)| (reference, stored.clone().with_due_states(now_ms)))
     }
 
     /// Changes a payment, if it exists. Returns its new state and the result of the change.
@@ -278,14 +278,14 @@ impl Book {
         reference: &str,
         change: impl FnOnce(&mut StoredPayment) -> T,
     ) -> io::Result<Option<(StoredPayment, T)>> {
-        let Some(mut kept) = self.get(reference) else {
+        let Some(mut stored) = self.get(reference) else {
             return Ok(None);
         };
-        let said = change(&mut kept);
-        let line = Line::Payment(reference.to_owned(), Box::new(kept.clone()));
+        let result = change(&mut stored);
+        let line = Line::Payment(reference.to_owned(), Box::new(stored.clone()));
         self.write(&line)?;
-        self.payments.insert(reference.to_owned(), kept.clone());
-        Ok(Some((kept, said)))
+        self.payments.insert(reference.to_owned(), stored.clone());
+        Ok(Some((stored, result)))
     }
 }
 
@@ -300,17 +300,17 @@ mod tests {
 {"payment":["k1",{"payment_id":"0000"#;
 
     #[test]
-    fn what_released_builds_wrote_opens() {
+    fn a_ledger_of_a_released_build_opens() {
         let file = tempfile::NamedTempFile::new().expect("temporary");
         std::fs::write(file.path(), WRITTEN_BEFORE).expect("written");
         let book = Book::open(file.path()).expect("readable");
-        let kept = book.get("k1").expect("there");
+        let stored = book.get("k1").expect("there");
         assert_eq!(
-            (book.port, kept.state, kept.left()),
+            (book.port, stored.state, stored.left()),
             (40_123, State::Paid, 1_000)
         );
-        assert_eq!(kept.refunds[0].state, SentBackState::Sent);
-        assert_eq!(kept.refunds[0].refund_id, Some(Uuid::from_u128(3)));
+        assert_eq!(stored.refunds[0].state, SentBackState::Sent);
+        assert_eq!(stored.refunds[0].refund_id, Some(Uuid::from_u128(3)));
         for port in [1, 2] {
             let mut book = Book::open(file.path()).expect("readable after a line that was cut off");
             book.listens_on(port).expect("written");
@@ -318,17 +318,17 @@ mod tests {
     }
 
     #[test]
-    fn a_refund_becomes_what_is_written_of_it_also_after_a_start() {
+    fn a_refund_reaches_its_scheduled_states_also_after_a_restart() {
         let file = tempfile::NamedTempFile::new().expect("temporary");
         std::fs::write(file.path(), WRITTEN_BEFORE.lines().nth(2).expect("a line")).expect("kept");
         let mut book = Book::open(file.path()).expect("readable");
         let now_ms = now_ms();
         let state_at = |book: &Book, ms| {
-            let kept = book.payments["k1"].clone().grown(now_ms + ms);
-            (kept.refunds[0].state, kept.left())
+            let stored = book.payments["k1"].clone().with_due_states(now_ms + ms);
+            (stored.refunds[0].state, stored.left())
         };
-        book.change("k1", |kept| {
-            let sent = &mut kept.refunds[0];
+        book.change("k1", |stored| {
+            let sent = &mut stored.refunds[0];
             sent.state = SentBackState::WithBank;
             sent.next = vec![
                 ScheduledState::new(now_ms, 60_000, SentBackState::Sent),

@@ -7,7 +7,7 @@ use std::io;
 use std::net::SocketAddr;
 use std::sync::Arc;
 
-use axum::extract::{Path as At, State as Shared};
+use axum::extract::{Path as UrlPath, State as AppState};
 use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
@@ -87,10 +87,10 @@ fn to(mail: &Message<'_>) -> String {
 fn answer(title: &str, main: &str) -> Response {
     let title = escaped(title);
     let main = format!("<h1 class=\"small\">{title}</h1>{main}");
-    framed(&title, "Sandbox: nobody was written to", &main)
+    framed(&title, "Sandbox: no email is delivered", &main)
 }
 
-async fn list(Shared(mails): Shared<SharedMails>) -> Response {
+async fn list(AppState(mails): AppState<SharedMails>) -> Response {
     let mails = mails.lock();
     let parser = MessageParser::default();
     let item = |(number, bytes): (usize, &Vec<u8>)| {
@@ -110,8 +110,8 @@ async fn list(Shared(mails): Shared<SharedMails>) -> Response {
 }
 
 async fn show(
-    Shared(mails): Shared<SharedMails>,
-    At(number): At<usize>,
+    AppState(mails): AppState<SharedMails>,
+    UrlPath(number): UrlPath<usize>,
 ) -> Result<Response, StatusCode> {
     let mails = mails.lock();
     let parser = MessageParser::default();
@@ -134,8 +134,8 @@ async fn show(
 }
 
 async fn file(
-    Shared(mails): Shared<SharedMails>,
-    At((number, place)): At<(usize, usize)>,
+    AppState(mails): AppState<SharedMails>,
+    UrlPath((number, place)): UrlPath<(usize, usize)>,
 ) -> Result<Response, StatusCode> {
     let mails = mails.lock();
     let parser = MessageParser::default();
@@ -158,10 +158,10 @@ async fn file(
 }
 
 /// For programs, the newest first.
-async fn all(Shared(mails): Shared<SharedMails>) -> Json<Vec<Value>> {
+async fn all(AppState(mails): AppState<SharedMails>) -> Json<Vec<Value>> {
     let mails = mails.lock();
     let parser = MessageParser::default();
-    let told = mails.iter().filter_map(|(number, bytes)| {
+    let summaries = mails.iter().filter_map(|(number, bytes)| {
         let mail = parser.parse(bytes)?;
         let files = mail.attachments().map(|part| part.attachment_name());
         Some(json!({
@@ -174,5 +174,5 @@ async fn all(Shared(mails): Shared<SharedMails>) -> Json<Vec<Value>> {
             "files": files.collect::<Vec<_>>(),
         }))
     });
-    Json(told.collect())
+    Json(summaries.collect())
 }

@@ -26,7 +26,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-use axum::extract::{Form, Path as At, Query, State as Shared};
+use axum::extract::{Form, Path as UrlPath, Query, State as AppState};
 use axum::http::{HeaderMap, StatusCode, header};
 use axum::response::{Html, IntoResponse, Redirect, Response};
 use axum::routing::{get, post};
@@ -43,7 +43,7 @@ use behaviour::{Choice, PlannedOutcome};
 use book::{Book, ScheduledState, StoredPayment, now_ms};
 pub use mailbox::smtp::serve as serve_smtp;
 pub(crate) use page::paragraphs;
-use refunds::AtTheDesk;
+use refunds::DashboardAction;
 pub use webhooks::WebhookEndpoint;
 
 struct Provider {
@@ -84,25 +84,25 @@ pub async fn start(file: &Path) -> io::Result<Sandbox> {
         .route("/payments/{reference}/close", post(close))
         .route("/payments/{reference}/capture", post(capture))
         .route("/payments/{reference}/release", post(release))
-        .route("/payments/{reference}/refunds", post(refunds::send_back))
+        .route("/payments/{reference}/refunds", post(refunds::send_refund))
         .route("/payouts", post(pay_out))
         .route("/changes", get(refunds::changes))
         .layer(axum::middleware::from_fn_with_state(
             Arc::clone(&provider),
-            behave,
+            inject_request_faults,
         ));
     let (mail_address, mails) = mailbox::start().await?;
     let router = Router::new()
         .merge(api)
         .route(
             "/payments/{reference}/refunds-elsewhere",
-            post(refunds::send_elsewhere),
+            post(refunds::refund_in_dashboard),
         )
         .route("/payments/{reference}/disputes", post(refunds::dispute))
         .route("/book", get(all))
         .route("/book/{reference}", post(act))
         .route("/behaviour", post(order))
-        .route("/pay/{reference}", get(look).post(choose))
+        .route("/pay/{reference}", get(checkout_page).post(choose))
         .with_state(provider)
         .merge(mails);
     tokio::spawn(async move {
@@ -118,14 +118,14 @@ pub async fn start(file: &Path) -> io::Result<Sandbox> {
 
 impl Provider {
     /// The response to a request that reads or changes a payment.
-    fn payment_response(&self, reference: &str, kept: &StoredPayment, state: State) -> Response {
-        let refunds = kept.refunds.iter().map(|sent| RefundResponse {
+    fn payment_response(&self, reference: &str, stored: &StoredPayment, state: State) -> Response {
+        let refunds = stored.refunds.iter().map(|sent| RefundResponse {
             reference: sent.reference.clone(),
             refund_id: sent.refund_id,
             amount: sent.amount.clone(),
             state: sent.state,
         });
-        let disputes = kept.disputes.iter().map(|disputed| DisputeResponse {
+        let disputes = stored.disputes.iter().map(|disputed| DisputeResponse {
             reference: disputed.reference.clone(),
             amount: disputed.amount.clone(),
             state: disputed.state,
@@ -138,14 +138,14 @@ impl Provider {
             "reference": reference,
             "state": state,
             "url": format!("http://{}/pay/{reference}", self.address),
-            "currency": kept.currency,
+            "currency": stored.currency,
             "refunds": refunds.collect::<Vec<_>>(),
             "disputes": disputes.collect::<Vec<_>>(),
         }))
         .into_response()
     }
 
-    /// Changes a payment, and keeps that.
+    /// Changes a payment and stores it.
     fn change<T>(
         &self,
         reference: &str,
@@ -156,7 +156,7 @@ impl Provider {
         changed.ok_or(StatusCode::NOT_FOUND)
     }
 
-    /// Has something happen later.
+    /// Runs an action after a delay.
     fn after(self: &Arc<Self>, wait: Duration, what: impl FnOnce(&Arc<Self>) + Send + 'static) {
         let provider = Arc::clone(self);
         tokio::spawn(async move {
@@ -171,25 +171,25 @@ impl Provider {
         reference: &str,
         choice: Choice,
     ) -> Result<StoredPayment, StatusCode> {
-        let (kept, is_new) = self.change(reference, |kept| {
-            if kept.state != State::Open {
+        let (stored, is_new) = self.change(reference, |stored| {
+            if stored.state != State::Open {
                 return false;
             }
             match choice.bank_ms {
-                None if kept.is_hold && choice.state == State::Paid => kept.state = State::Held,
-                None => kept.state = choice.state,
+                None if stored.is_hold && choice.state == State::Paid => stored.state = State::Held,
+                None => stored.state = choice.state,
                 Some(bank_ms) => {
-                    kept.state = State::Processing;
-                    kept.was_slow = true;
-                    kept.next = vec![ScheduledState::new(now_ms(), bank_ms, choice.state)];
+                    stored.state = State::Processing;
+                    stored.was_slow = true;
+                    stored.next = vec![ScheduledState::new(now_ms(), bank_ms, choice.state)];
                 }
             }
             true
         })?;
         if is_new {
-            self.went_on(reference, &kept);
+            self.announce_status(reference, &stored);
         }
-        Ok(kept)
+        Ok(stored)
     }
 
     /// Captures or releases a card hold. Any other payment stays unchanged.
@@ -198,31 +198,31 @@ impl Provider {
         reference: &str,
         end: State,
     ) -> Result<StoredPayment, StatusCode> {
-        let (kept, is_new) = self.change(reference, |kept| {
-            let is_held = kept.state == State::Held;
+        let (stored, is_new) = self.change(reference, |stored| {
+            let is_held = stored.state == State::Held;
             if is_held {
-                kept.state = end;
+                stored.state = end;
             }
             is_held
         })?;
         if is_new {
-            self.went_on(reference, &kept);
+            self.announce_status(reference, &stored);
         }
-        Ok(kept)
+        Ok(stored)
     }
 
     /// Sends webhooks with a payment's status, now and when its bank has decided.
-    fn went_on(self: &Arc<Self>, reference: &str, kept: &StoredPayment) {
-        self.send_payment_webhook(reference, kept);
-        if let Some(wait) = kept.next.first().map(ScheduledState::wait) {
+    fn announce_status(self: &Arc<Self>, reference: &str, stored: &StoredPayment) {
+        self.send_payment_webhook(reference, stored);
+        if let Some(wait) = stored.next.first().map(ScheduledState::wait) {
             let reference = reference.to_owned();
             self.after(wait, move |provider| {
                 let known = provider.book.lock().get(&reference);
-                if let Some(kept) = known {
-                    provider.went_on(&reference, &kept);
+                if let Some(stored) = known {
+                    provider.announce_status(&reference, &stored);
                 }
             });
-        } else if kept.state == State::Paid {
+        } else if stored.state == State::Paid {
             self.inject_faults(reference);
         }
     }
@@ -233,9 +233,9 @@ fn unwritten(error: &io::Error) -> StatusCode {
     StatusCode::INTERNAL_SERVER_ERROR
 }
 
-/// Is away, busy, or fails after the work is done, where that was ordered.
-async fn behave(
-    Shared(provider): Shared<Arc<Provider>>,
+/// Middleware that injects the configured outages, rate limits and errors.
+async fn inject_request_faults(
+    AppState(provider): AppState<Arc<Provider>>,
     request: axum::extract::Request,
     next: axum::middleware::Next,
 ) -> Response {
@@ -243,7 +243,7 @@ async fn behave(
     if behaviour.is_away() {
         return StatusCode::SERVICE_UNAVAILABLE.into_response();
     }
-    if behaviour.is_too_much() {
+    if behaviour.is_rate_limited() {
         let later = [(header::RETRY_AFTER, "1")];
         return (StatusCode::TOO_MANY_REQUESTS, later).into_response();
     }
@@ -259,79 +259,79 @@ async fn behave(
 }
 
 async fn open(
-    Shared(provider): Shared<Arc<Provider>>,
-    Json(asked): Json<PaymentRequest>,
+    AppState(provider): AppState<Arc<Provider>>,
+    Json(params): Json<PaymentRequest>,
 ) -> Result<Response, StatusCode> {
-    let opened = provider.book.lock().take(asked, State::Open);
-    let (reference, kept, is_new) = opened.map_err(|error| unwritten(&error))?;
+    let opened = provider.book.lock().take(params, State::Open);
+    let (reference, stored, is_new) = opened.map_err(|error| unwritten(&error))?;
     let behaviour = provider.behaviour.lock().clone();
-    let fate = behaviour.fate_of(&reference, kept.may_take_days);
-    if let Some(fate) = fate.filter(|_| is_new) {
+    let planned = behaviour.planned_outcome(&reference, stored.may_take_days);
+    if let Some(planned) = planned.filter(|_| is_new) {
         let PlannedOutcome {
             after_ms,
             choice,
             is_late,
-        } = fate;
-        provider.change(&reference, |kept| kept.stays_open = is_late)?;
+        } = planned;
+        provider.change(&reference, |stored| stored.stays_open = is_late)?;
         let reference = reference.clone();
         provider.after(Duration::from_millis(after_ms), move |provider| {
             // It may have been closed meanwhile.
             let _ = provider.settle(&reference, choice);
         });
     }
-    Ok(provider.payment_response(&reference, &kept, kept.state))
+    Ok(provider.payment_response(&reference, &stored, stored.state))
 }
 
 async fn pay_out(
-    Shared(provider): Shared<Arc<Provider>>,
-    Json(asked): Json<PaymentRequest>,
+    AppState(provider): AppState<Arc<Provider>>,
+    Json(params): Json<PaymentRequest>,
 ) -> Result<Response, StatusCode> {
-    let paid = provider.book.lock().take(asked, State::Paid);
-    let (reference, kept, _) = paid.map_err(|error| unwritten(&error))?;
-    Ok(provider.payment_response(&reference, &kept, kept.state))
+    let paid = provider.book.lock().take(params, State::Paid);
+    let (reference, stored, _) = paid.map_err(|error| unwritten(&error))?;
+    Ok(provider.payment_response(&reference, &stored, stored.state))
 }
 
 async fn show(
-    Shared(provider): Shared<Arc<Provider>>,
-    At(reference): At<String>,
+    AppState(provider): AppState<Arc<Provider>>,
+    UrlPath(reference): UrlPath<String>,
 ) -> Result<Response, StatusCode> {
     let known = provider.book.lock().get(&reference);
-    let kept = known.ok_or(StatusCode::NOT_FOUND)?;
-    Ok(provider.payment_response(&reference, &kept, kept.state))
+    let stored = known.ok_or(StatusCode::NOT_FOUND)?;
+    Ok(provider.payment_response(&reference, &stored, stored.state))
 }
 
 async fn close(
-    Shared(provider): Shared<Arc<Provider>>,
-    At(reference): At<String>,
+    AppState(provider): AppState<Arc<Provider>>,
+    UrlPath(reference): UrlPath<String>,
 ) -> Result<Response, StatusCode> {
-    let (kept, is_new) = provider.change(&reference, |kept| {
+    let (stored, is_new) = provider.change(&reference, |stored| {
         // One that pays late on purpose does so in spite of that.
-        let is_open = kept.state == State::Open && !kept.stays_open;
+        let is_open = stored.state == State::Open && !stored.stays_open;
         if is_open {
-            kept.state = State::Lapsed;
+            stored.state = State::Lapsed;
         }
         is_open
     })?;
     if is_new {
-        provider.went_on(&reference, &kept);
+        provider.announce_status(&reference, &stored);
     }
-    Ok(provider.payment_response(&reference, &kept, kept.state))
+    Ok(provider.payment_response(&reference, &stored, stored.state))
 }
 
 async fn capture(
-    Shared(provider): Shared<Arc<Provider>>,
-    At(reference): At<String>,
+    AppState(provider): AppState<Arc<Provider>>,
+    UrlPath(reference): UrlPath<String>,
 ) -> Result<Response, StatusCode> {
-    let kept = provider.end_hold(&reference, State::Paid)?;
-    Ok(provider.payment_response(&reference, &kept, kept.state))
+    let stored = provider.end_hold(&reference, State::Paid)?;
+    Ok(provider.payment_response(&reference, &stored, stored.state))
 }
 
 async fn release(
-    Shared(provider): Shared<Arc<Provider>>,
-    At(reference): At<String>,
+    AppState(provider): AppState<Arc<Provider>>,
+    UrlPath(reference): UrlPath<String>,
 ) -> Result<Response, StatusCode> {
-    let kept = provider.end_hold(&reference, State::Lapsed)?;
-    Ok(provider.payment_response(&reference, &kept, kept.state))
+    let stored = provider.end_hold(&reference, State::Lapsed)?;
+    Ok(provider.payment_response(&reference, &stored, stored.state))
 }
 
 /// A payment with its reference.
@@ -339,11 +339,11 @@ async fn release(
 struct Entry<'a> {
     reference: &'a str,
     #[serde(flatten)]
-    kept: StoredPayment,
+    stored: StoredPayment,
 }
 
 /// Lists all payments: as a page for browsers, and as JSON for other clients.
-async fn all(Shared(provider): Shared<Arc<Provider>>, headers: HeaderMap) -> Response {
+async fn all(AppState(provider): AppState<Arc<Provider>>, headers: HeaderMap) -> Response {
     let accepted = headers.get(header::ACCEPT);
     let accepted = accepted.and_then(|accepted| accepted.to_str().ok());
     let book = provider.book.lock();
@@ -351,12 +351,12 @@ async fn all(Shared(provider): Shared<Arc<Provider>>, headers: HeaderMap) -> Res
         return page::book(book.payments());
     }
     let entries = book.payments();
-    let entries = entries.map(|(reference, kept)| Entry { reference, kept });
+    let entries = entries.map(|(reference, stored)| Entry { reference, stored });
     Json(entries.collect::<Vec<_>>()).into_response()
 }
 
 async fn order(
-    Shared(provider): Shared<Arc<Provider>>,
+    AppState(provider): AppState<Arc<Provider>>,
     Json(behaviour): Json<Behaviour>,
 ) -> StatusCode {
     *provider.behaviour.lock() = behaviour.begun();
@@ -377,24 +377,25 @@ struct CheckoutForm {
     back: String,
 }
 
-async fn look(
-    Shared(provider): Shared<Arc<Provider>>,
-    At(reference): At<String>,
+async fn checkout_page(
+    AppState(provider): AppState<Arc<Provider>>,
+    UrlPath(reference): UrlPath<String>,
     Query(ReturnQuery { back }): Query<ReturnQuery>,
 ) -> Result<Response, StatusCode> {
     let known = provider.book.lock().get(&reference);
-    let kept = known.ok_or(StatusCode::NOT_FOUND)?;
-    Ok(page::written(&kept, &back))
+    let stored = known.ok_or(StatusCode::NOT_FOUND)?;
+    Ok(page::written(&stored, &back))
 }
 
 async fn choose(
-    Shared(provider): Shared<Arc<Provider>>,
-    At(reference): At<String>,
+    AppState(provider): AppState<Arc<Provider>>,
+    UrlPath(reference): UrlPath<String>,
     Form(CheckoutForm { choice, back }): Form<CheckoutForm>,
 ) -> Result<Response, StatusCode> {
     let behaviour = provider.behaviour.lock().clone();
     let known = provider.book.lock().get(&reference);
-    let takes_slow_banks = known.is_some_and(|kept| kept.may_take_days) || behaviour.banks.unasked;
+    let takes_slow_banks =
+        known.is_some_and(|stored| stored.may_take_days) || behaviour.banks.unasked;
     let (state, is_slow) = match choice.as_str() {
         "pay" => (State::Paid, false),
         "transfer" => (State::Paid, true),
@@ -405,23 +406,23 @@ async fn choose(
         return Err(StatusCode::BAD_REQUEST);
     }
     let bank_ms = is_slow.then(|| behaviour.bank_ms());
-    let kept = provider.settle(&reference, Choice { state, bank_ms })?;
-    Ok(page::written(&kept, &back))
+    let stored = provider.settle(&reference, Choice { state, bank_ms })?;
+    Ok(page::written(&stored, &back))
 }
 
 /// Applies an action from the page that lists the payments.
 async fn act(
-    Shared(provider): Shared<Arc<Provider>>,
-    At(reference): At<String>,
+    AppState(provider): AppState<Arc<Provider>>,
+    UrlPath(reference): UrlPath<String>,
     Form(CheckoutForm { choice, .. }): Form<CheckoutForm>,
 ) -> Result<Redirect, StatusCode> {
-    let all = AtTheDesk::default();
+    let all = DashboardAction::default();
     match choice.as_str() {
         "lapse" => provider.end_hold(&reference, State::Lapsed),
-        "send-back" => provider.send_elsewhere(&reference, &all),
+        "send-back" => provider.refund_in_dashboard(&reference, &all),
         "dispute" => provider.dispute(&reference, &all),
-        "won" => provider.dispute(&reference, &AtTheDesk::decided(DisputeState::Won)),
-        "lost" => provider.dispute(&reference, &AtTheDesk::decided(DisputeState::Lost)),
+        "won" => provider.dispute(&reference, &DashboardAction::decided(DisputeState::Won)),
+        "lost" => provider.dispute(&reference, &DashboardAction::decided(DisputeState::Lost)),
         _ => return Err(StatusCode::BAD_REQUEST),
     }?;
     Ok(Redirect::to("/book"))

@@ -12,41 +12,43 @@ use crate::payments::plain::State;
 const BOOK_PAYMENTS_MAX: usize = 100;
 
 /// The page that a person sees.
-pub(super) fn written(kept: &StoredPayment, back: &str) -> Response {
+pub(super) fn written(stored: &StoredPayment, back: &str) -> Response {
     let escape = |text: &str| html_escape::encode_double_quoted_attribute(text).into_owned();
     // Only to a web page: `javascript:` would run here.
     let is_page = back.starts_with("http://") || back.starts_with("https://");
     let back = if is_page { escape(back) } else { String::new() };
-    let sum = format!("{} {}", escape(&kept.amount), escape(&kept.currency));
-    let for_what = escape(&kept.what);
-    let way_back = match back.as_str() {
+    let sum = format!("{} {}", escape(&stored.amount), escape(&stored.currency));
+    let for_what = escape(&stored.what);
+    let back_link = match back.as_str() {
         "" => "<p>You can close this page.</p>".to_owned(),
         back => format!("<p><a class=\"button\" href=\"{back}\">Back to the shop</a></p>"),
     };
-    let transfers = match kept.may_take_days {
+    let transfers = match stored.may_take_days {
         true => TRANSFERS,
         false => "",
     };
-    let (deed, only_held) = match kept.is_hold {
+    let (action, only_held) = match stored.is_hold {
         true => ("Have your card hold", ONLY_HELD),
         false => ("Pay", ""),
     };
-    let what = match kept.state {
+    let what = match stored.state {
         State::Processing | State::WithBank | State::NoFunds => {
-            format!("<p role=\"status\">The bank takes its time.</p>{way_back}")
+            format!("<p role=\"status\">The bank takes its time.</p>{back_link}")
         }
         State::Open => format!(
             "{only_held}<form method=\"post\"><input type=\"hidden\" name=\"back\" value=\"{back}\">\
-             <button name=\"choice\" value=\"pay\">{deed} {sum}</button>{transfers}\
+             <button name=\"choice\" value=\"pay\">{action} {sum}</button>{transfers}\
              <button class=\"quiet\" name=\"choice\" value=\"decline\">Have it declined</button></form>\
              <p class=\"hint\">Leave this page, and the payment lapses by itself.</p>"
         ),
         State::Held => {
-            format!("<p role=\"status\">Your card holds {sum}.</p>{ONLY_HELD}{way_back}")
+            format!("<p role=\"status\">Your card holds {sum}.</p>{ONLY_HELD}{back_link}")
         }
-        State::Paid => format!("<p role=\"status\">Paid: {sum}.</p>{way_back}"),
-        State::Declined => format!("<p role=\"status\">Declined. Nothing was paid.</p>{way_back}"),
-        State::Lapsed => format!("<p role=\"status\">This payment has lapsed.</p>{way_back}"),
+        State::Paid => format!("<p role=\"status\">Paid: {sum}.</p>{back_link}"),
+        State::Declined => {
+            format!("<p role=\"status\">Declined. Nothing was paid.</p>{back_link}")
+        }
+        State::Lapsed => format!("<p role=\"status\">This payment has lapsed.</p>{back_link}"),
     };
     let main = format!("<h1>{sum}</h1><p>{for_what}</p>{what}");
     framed("Sandbox payment", "Sandbox: no money moves", &main)
@@ -62,12 +64,12 @@ const TRANSFERS: &str = "<button class=\"quiet\" name=\"choice\" value=\"transfe
 /// The list of payments, newest first, with the actions of the operator and the banks.
 pub(super) fn book<'a>(payments: impl Iterator<Item = (&'a String, StoredPayment)>) -> Response {
     let mut payments: Vec<_> = payments.collect();
-    payments.sort_by_key(|(_, kept)| std::cmp::Reverse(kept.opened_at_s));
+    payments.sort_by_key(|(_, stored)| std::cmp::Reverse(stored.opened_at_s));
     let count = payments.len();
     payments.truncate(BOOK_PAYMENTS_MAX);
     let rows = payments
         .iter()
-        .map(|(reference, kept)| row(reference, kept));
+        .map(|(reference, stored)| row(reference, stored));
     let main = format!(
         "<h1 class=\"small\">Payments: {count}</h1><ul>{}</ul>",
         rows.collect::<String>()
@@ -85,39 +87,42 @@ fn words(state: &impl Serialize) -> String {
     name.as_str().unwrap_or_default().replace('_', " ")
 }
 
-fn row(reference: &str, kept: &StoredPayment) -> String {
+fn row(reference: &str, stored: &StoredPayment) -> String {
     let escape = |text: &str| html_escape::encode_double_quoted_attribute(text).into_owned();
-    let currency = escape(&kept.currency);
-    let refunds = kept.refunds.iter().map(|sent| {
-        let whose = match sent.refund_id {
+    let currency = escape(&stored.currency);
+    let refunds = stored.refunds.iter().map(|sent| {
+        let origin = match sent.refund_id {
             Some(_) => "",
             None => ", from here",
         };
         let (amount, state) = (escape(&sent.amount), words(&sent.state));
-        format!("<br>{amount} {currency} back: {state}{whose}")
+        format!("<br>{amount} {currency} back: {state}{origin}")
     });
-    let disputes = kept.disputes.iter().map(|disputed| {
+    let disputes = stored.disputes.iter().map(|disputed| {
         let (amount, state) = (escape(&disputed.amount), words(&disputed.state));
         format!("<br>{amount} {currency} disputed: {state}")
     });
-    let is_disputed = kept
+    let is_disputed = stored
         .disputes
         .iter()
         .any(|one| one.state == DisputeState::Open);
-    let choices: &[_] = match (is_disputed, kept.state == State::Paid && kept.left() > 0) {
+    let choices: &[_] = match (
+        is_disputed,
+        stored.state == State::Paid && stored.left() > 0,
+    ) {
         (true, _) => &[("won", "The house wins"), ("lost", "The bank takes it")],
         (_, true) => &[
             ("send-back", "Send it back"),
             ("dispute", "The bank wants it back"),
         ],
-        _ if kept.state == State::Held => &[("lapse", "The hold lapses")],
+        _ if stored.state == State::Held => &[("lapse", "The hold lapses")],
         _ => &[],
     };
     let buttons = choices.iter().map(|(choice, words)| {
         format!("<button class=\"quiet\" name=\"choice\" value=\"{choice}\">{words}</button>")
     });
-    let (reference, what) = (escape(reference), escape(&kept.what));
-    let (amount, state) = (escape(&kept.amount), words(&kept.state));
+    let (reference, what) = (escape(reference), escape(&stored.what));
+    let (amount, state) = (escape(&stored.amount), words(&stored.state));
     let (back, disputed) = (refunds.collect::<String>(), disputes.collect::<String>());
     format!(
         "<li><a href=\"/pay/{reference}\">{amount} {currency}: {state}</a>{what}{back}{disputed}\

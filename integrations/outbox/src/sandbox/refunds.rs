@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use axum::Json;
-use axum::extract::{Path as At, Query, State as Shared};
+use axum::extract::{Path as UrlPath, Query, State as AppState};
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 use processing_unit::payments::payment::{DisputeState, SentBackState};
@@ -21,14 +21,14 @@ use crate::payments::plain::{ChangedPayment, Changes, RefundRequest, State};
 /// An action in the provider's dashboard.
 #[derive(Debug, Default, Deserialize)]
 #[serde(default, deny_unknown_fields)]
-pub(super) struct AtTheDesk {
-    /// All that is left, unless it says so.
+pub(super) struct DashboardAction {
+    /// Defaults to the payment's remainder.
     amount: Option<String>,
     /// Of a dispute: open, unless it says so. One that is open is decided, or a new one opened.
     state: Option<DisputeState>,
 }
 
-impl AtTheDesk {
+impl DashboardAction {
     pub(super) fn decided(state: DisputeState) -> Self {
         Self {
             state: Some(state),
@@ -46,46 +46,46 @@ const fn refund_state(state: SentBackState) -> State {
     }
 }
 
-/// How much is meant, if there is so much of it left.
-fn within(kept: &StoredPayment, amount: Option<&str>) -> Option<String> {
+/// The requested amount, unless it exceeds the payment's remainder.
+fn within(stored: &StoredPayment, amount: Option<&str>) -> Option<String> {
     let minor = match amount {
-        Some(amount) => kept.minor(amount)?,
-        None => kept.left(),
+        Some(amount) => stored.minor(amount)?,
+        None => stored.left(),
     };
-    let is_there = kept.state == State::Paid && minor > 0 && minor <= kept.left();
-    is_there.then(|| kept.written(minor))
+    let is_there = stored.state == State::Paid && minor > 0 && minor <= stored.left();
+    is_there.then(|| stored.written(minor))
 }
 
 /// `POST /payments/{reference}/refunds`: the grid sends money back.
-pub(super) async fn send_back(
-    Shared(provider): Shared<Arc<Provider>>,
-    At(reference): At<String>,
-    Json(asked): Json<RefundRequest>,
+pub(super) async fn send_refund(
+    AppState(provider): AppState<Arc<Provider>>,
+    UrlPath(reference): UrlPath<String>,
+    Json(params): Json<RefundRequest>,
 ) -> Result<Response, StatusCode> {
     let behaviour = provider.behaviour.lock().clone();
-    // A key is a try: it is repeated until it is answered, and always gets the same.
-    let refund = format!("refund-{}-{}", asked.refund_id, asked.key);
-    let (kept, (state, is_new)) = provider.change(&reference, |kept| {
-        let tries = kept.refunds.iter();
+    // A repeated idempotency key gets the same response.
+    let refund = format!("refund-{}-{}", params.refund_id, params.key);
+    let (stored, (state, is_new)) = provider.change(&reference, |stored| {
+        let tries = stored.refunds.iter();
         let known = tries
-            .filter(|sent| sent.refund_id == Some(asked.refund_id))
+            .filter(|sent| sent.refund_id == Some(params.refund_id))
             .find(|sent| sent.state != SentBackState::Failed || sent.reference == refund);
         if let Some(known) = known {
             return (refund_state(known.state), false);
         }
-        let Some(amount) = within(kept, Some(asked.amount.as_str())) else {
+        let Some(amount) = within(stored, Some(params.amount.as_str())) else {
             return (State::Declined, false);
         };
         if behaviour.refuses_refunds {
             return (State::Declined, false);
         }
-        if behaviour.lacks_funds_for(&asked.refund_id.to_string()) {
+        if behaviour.lacks_funds_for(&params.refund_id.to_string()) {
             return (State::NoFunds, false);
         }
-        let (state, next) = behaviour.course_of(&refund, now_ms());
-        kept.add_refund(StoredRefund {
+        let (state, next) = behaviour.refund_states(&refund, now_ms());
+        stored.add_refund(StoredRefund {
             reference: refund.clone(),
-            refund_id: Some(asked.refund_id),
+            refund_id: Some(params.refund_id),
             amount,
             state,
             next,
@@ -95,32 +95,32 @@ pub(super) async fn send_back(
     if is_new {
         provider.send_refund_webhooks(&reference, &refund, true);
     }
-    Ok(provider.payment_response(&reference, &kept, state))
+    Ok(provider.payment_response(&reference, &stored, state))
 }
 
 /// `POST /payments/{reference}/refunds-elsewhere`: a refund made in the provider's dashboard.
-pub(super) async fn send_elsewhere(
-    Shared(provider): Shared<Arc<Provider>>,
-    At(reference): At<String>,
-    asked: Option<Json<AtTheDesk>>,
+pub(super) async fn refund_in_dashboard(
+    AppState(provider): AppState<Arc<Provider>>,
+    UrlPath(reference): UrlPath<String>,
+    params: Option<Json<DashboardAction>>,
 ) -> Result<Response, StatusCode> {
-    let asked = asked.map(|Json(asked)| asked).unwrap_or_default();
-    let kept = provider.send_elsewhere(&reference, &asked)?;
-    Ok(provider.payment_response(&reference, &kept, kept.state))
+    let params = params.map(|Json(params)| params).unwrap_or_default();
+    let stored = provider.refund_in_dashboard(&reference, &params)?;
+    Ok(provider.payment_response(&reference, &stored, stored.state))
 }
 
 /// `POST /payments/{reference}/disputes`: a bank wants the money back, or has decided.
 pub(super) async fn dispute(
-    Shared(provider): Shared<Arc<Provider>>,
-    At(reference): At<String>,
-    asked: Option<Json<AtTheDesk>>,
+    AppState(provider): AppState<Arc<Provider>>,
+    UrlPath(reference): UrlPath<String>,
+    params: Option<Json<DashboardAction>>,
 ) -> Result<Response, StatusCode> {
-    let asked = asked.map(|Json(asked)| asked).unwrap_or_default();
-    let kept = provider.dispute(&reference, &asked)?;
-    Ok(provider.payment_response(&reference, &kept, kept.state))
+    let params = params.map(|Json(params)| params).unwrap_or_default();
+    let stored = provider.dispute(&reference, &params)?;
+    Ok(provider.payment_response(&reference, &stored, stored.state))
 }
 
-/// Since when.
+/// The query of `GET /changes`.
 #[derive(Debug, Deserialize)]
 pub(super) struct ChangesQuery {
     #[serde(default)]
@@ -129,16 +129,16 @@ pub(super) struct ChangesQuery {
 
 /// `GET /changes`: payments of which money went or came back since a time, in seconds.
 pub(super) async fn changes(
-    Shared(provider): Shared<Arc<Provider>>,
+    AppState(provider): AppState<Arc<Provider>>,
     Query(ChangesQuery { since }): Query<ChangesQuery>,
 ) -> Response {
     let book = provider.book.lock();
-    let changed = book
-        .payments()
-        .filter(|(_, kept)| kept.went_back_at_ms > 0 && kept.went_back_at_ms / 1_000 >= since);
-    let payments = changed.map(|(_, kept)| ChangedPayment {
-        entity: kept.entity,
-        payment_id: kept.payment_id,
+    let changed = book.payments().filter(|(_, stored)| {
+        stored.went_back_at_ms > 0 && stored.went_back_at_ms / 1_000 >= since
+    });
+    let payments = changed.map(|(_, stored)| ChangedPayment {
+        entity: stored.entity,
+        payment_id: stored.payment_id,
     });
     Json(Changes {
         payments: payments.collect(),
@@ -147,17 +147,17 @@ pub(super) async fn changes(
 }
 
 impl Provider {
-    pub(super) fn send_elsewhere(
+    pub(super) fn refund_in_dashboard(
         self: &Arc<Self>,
         reference: &str,
-        asked: &AtTheDesk,
+        params: &DashboardAction,
     ) -> Result<StoredPayment, StatusCode> {
         let refund = format!("refund-{}", Uuid::new_v4());
-        let (kept, is_there) = self.change(reference, |kept| {
-            let amount = within(kept, asked.amount.as_deref());
+        let (stored, is_there) = self.change(reference, |stored| {
+            let amount = within(stored, params.amount.as_deref());
             let is_there = amount.is_some();
             if let Some(amount) = amount {
-                kept.add_refund(StoredRefund {
+                stored.add_refund(StoredRefund {
                     reference: refund.clone(),
                     refund_id: None,
                     amount,
@@ -171,18 +171,18 @@ impl Provider {
             return Err(StatusCode::CONFLICT);
         }
         self.send_refund_webhooks(reference, &refund, true);
-        Ok(kept)
+        Ok(stored)
     }
 
     pub(super) fn dispute(
         self: &Arc<Self>,
         reference: &str,
-        asked: &AtTheDesk,
+        params: &DashboardAction,
     ) -> Result<StoredPayment, StatusCode> {
-        let state = asked.state.unwrap_or(DisputeState::Open);
+        let state = params.state.unwrap_or(DisputeState::Open);
         let behaviour = self.behaviour.lock().clone();
-        let (kept, dispute) = self.change(reference, |kept| {
-            let mut known = kept.disputes.iter_mut();
+        let (stored, dispute) = self.change(reference, |stored| {
+            let mut known = stored.disputes.iter_mut();
             let open = known.find(|one| one.state == DisputeState::Open);
             let dispute = match open {
                 Some(_) if state == DisputeState::Open => None,
@@ -192,7 +192,7 @@ impl Provider {
                     Some(open.reference.clone())
                 }
                 None => {
-                    let amount = within(kept, asked.amount.as_deref())?;
+                    let amount = within(stored, params.amount.as_deref())?;
                     let dispute = format!("dispute-{}", Uuid::new_v4());
                     let end = match behaviour.is_won(reference) {
                         true => DisputeState::Won,
@@ -200,7 +200,7 @@ impl Provider {
                     };
                     let decided = behaviour.disputes.decided_ms;
                     let decided = decided.filter(|_| state == DisputeState::Open);
-                    kept.disputes.push(StoredDispute {
+                    stored.disputes.push(StoredDispute {
                         reference: dispute.clone(),
                         amount,
                         state,
@@ -213,13 +213,13 @@ impl Provider {
                 }
             };
             if dispute.is_some() {
-                kept.went_back_at_ms = now_ms();
+                stored.went_back_at_ms = now_ms();
             }
             dispute
         })?;
         let dispute = dispute.ok_or(StatusCode::CONFLICT)?;
         self.send_dispute_webhooks(reference, &dispute);
-        Ok(kept)
+        Ok(stored)
     }
 
     /// Applies the configured faults to a successful payment.
@@ -229,13 +229,13 @@ impl Provider {
         if let Some(after_ms) = behaviour.sent_back_after_ms(reference) {
             let reference = reference.to_owned();
             self.after(Duration::from_millis(after_ms), move |provider| {
-                let _ = provider.send_elsewhere(&reference, &AtTheDesk::default());
+                let _ = provider.refund_in_dashboard(&reference, &DashboardAction::default());
             });
         }
         if let Some(after_ms) = behaviour.disputed_after_ms(reference) {
             let reference = reference.to_owned();
             self.after(Duration::from_millis(after_ms), move |provider| {
-                let _ = provider.dispute(&reference, &AtTheDesk::default());
+                let _ = provider.dispute(&reference, &DashboardAction::default());
             });
         }
     }

@@ -119,7 +119,7 @@ async fn a_payment_is_opened_once_and_stays_as_it_was_chosen() {
 }
 
 #[tokio::test]
-async fn what_nobody_pays_is_closed_and_faults_come_as_ordered() {
+async fn an_unpaid_payment_is_closed_and_configured_faults_are_injected() {
     let directory = tempfile::tempdir().expect("temporary");
     let sandbox = start(&directory.path().join("book"))
         .await
@@ -130,8 +130,8 @@ async fn what_nobody_pays_is_closed_and_faults_come_as_ordered() {
     assert_eq!(lapsed, Attempt::Done(TaskResult::Lapsed));
 
     let order = |behaviour: Value| {
-        let asked = http_client::plain().post(format!("{}/behaviour", sandbox.url));
-        asked.json(&behaviour).send()
+        let request = http_client::plain().post(format!("{}/behaviour", sandbox.url));
+        request.json(&behaviour).send()
     };
     order(json!({"away_ms": 60_000})).await.expect("taken");
     let away = client.attempt(a_try(9), &watch(&reference, 1_000)).await;
@@ -187,8 +187,8 @@ struct TestClient {
 
 impl TestClient {
     async fn post(&self, path: &str, body: Value) -> Value {
-        let asked = self.http.post(format!("{}{path}", self.origin)).json(&body);
-        let answer = asked.send().await.expect("there");
+        let request = self.http.post(format!("{}{path}", self.origin)).json(&body);
+        let answer = request.send().await.expect("there");
         let status = answer.status().as_u16();
         let text = answer.text().await.expect("text");
         serde_json::from_str(&text).unwrap_or(json!(status))
@@ -205,11 +205,11 @@ impl TestClient {
 
     /// Opens a payment of 20.00 EUR.
     async fn open(&self, key: &str, may_take_days: bool) {
-        let asked = json!({
+        let request = json!({
             "key": key, "payment_id": Uuid::from_u128(8), "entity": Uuid::from_u128(1),
             "amount": "20.00", "currency": "EUR", "may_take_days": may_take_days,
         });
-        assert_eq!(self.post("/payments", asked).await["state"], "open");
+        assert_eq!(self.post("/payments", request).await["state"], "open");
     }
 
     async fn choose(&self, key: &str, choice: &str) -> u16 {
@@ -221,15 +221,15 @@ impl TestClient {
 
     /// Requests a refund, and returns the response.
     async fn refund(&self, refund: u128, key: &str, amount: &str) -> Value {
-        let asked = json!({"key": key, "refund_id": Uuid::from_u128(refund), "amount": amount});
-        self.post("/payments/k/refunds", asked).await["state"].clone()
+        let request = json!({"key": key, "refund_id": Uuid::from_u128(refund), "amount": amount});
+        self.post("/payments/k/refunds", request).await["state"].clone()
     }
 
     /// The payment's refunds and disputes.
     async fn gone(&self) -> (Vec<Value>, Vec<Value>) {
-        let told = self.get("/payments/k").await;
+        let response = self.get("/payments/k").await;
         let states = |what: &str| {
-            let all = told[what].as_array().expect("a list").iter();
+            let all = response[what].as_array().expect("a list").iter();
             all.map(|one| one["state"].clone()).collect()
         };
         (states("refunds"), states("disputes"))
@@ -240,46 +240,46 @@ impl TestClient {
 async fn paid() -> (tempfile::TempDir, TestClient) {
     let directory = tempfile::tempdir().expect("temporary");
     let started = start(&directory.path().join("book")).await;
-    let asking = TestClient {
+    let client = TestClient {
         http: http_client::plain(),
         origin: started.expect("started").url,
     };
-    asking.open("k", false).await;
-    assert_eq!(asking.choose("k", "pay").await, 200);
-    (directory, asking)
+    client.open("k", false).await;
+    assert_eq!(client.choose("k", "pay").await, 200);
+    (directory, client)
 }
 
 const HOUR_MS: u64 = 3_600_000;
 
 #[tokio::test]
 async fn a_refund_that_came_back_is_sent_anew_under_another_key_and_made_once() {
-    let (_directory, asking) = paid().await;
-    asking
+    let (_directory, client) = paid().await;
+    client
         .behave(json!({"refunds": {"come_back_percent": 100}}))
         .await;
-    assert_eq!(asking.refund(3, "a", "5.00").await, "paid");
-    assert_eq!(asking.gone().await.0, ["failed"], "after it was made");
+    assert_eq!(client.refund(3, "a", "5.00").await, "paid");
+    assert_eq!(client.gone().await.0, ["failed"], "after it was made");
     assert_eq!(
-        asking.refund(3, "a", "5.00").await,
+        client.refund(3, "a", "5.00").await,
         "declined",
         "the same try"
     );
-    asking
+    client
         .behave(json!({"refunds": {"with_bank_percent": 100, "with_bank_ms": HOUR_MS}}))
         .await;
     for key in ["b", "b", "c"] {
-        assert_eq!(asking.refund(3, key, "5.00").await, "with_bank");
+        assert_eq!(client.refund(3, key, "5.00").await, "with_bank");
     }
-    assert_eq!(asking.gone().await.0, ["failed", "with_bank"]);
+    assert_eq!(client.gone().await.0, ["failed", "with_bank"]);
 
-    asking
+    client
         .behave(json!({"refunds": {"no_funds_percent": 100, "no_funds_ms": HOUR_MS}}))
         .await;
-    assert_eq!(asking.refund(4, "d", "5.00").await, "no_funds");
-    asking.behave(json!({})).await;
-    assert_eq!(asking.refund(4, "d", "5.00").await, "paid");
+    assert_eq!(client.refund(4, "d", "5.00").await, "no_funds");
+    client.behave(json!({})).await;
+    assert_eq!(client.refund(4, "d", "5.00").await, "paid");
     assert_eq!(
-        asking.refund(5, "e", "10.01").await,
+        client.refund(5, "e", "10.01").await,
         "declined",
         "10.00 are left"
     );
@@ -287,59 +287,63 @@ async fn a_refund_that_came_back_is_sent_anew_under_another_key_and_made_once() 
 
 #[tokio::test]
 async fn money_goes_back_without_the_grid_and_only_once() {
-    let (_directory, asking) = paid().await;
-    assert_eq!(asking.get("/changes?since=0").await["payments"], json!([]));
+    let (_directory, client) = paid().await;
+    assert_eq!(client.get("/changes?since=0").await["payments"], json!([]));
     let elsewhere = "/payments/k/refunds-elsewhere";
-    asking.post(elsewhere, json!({"amount": "5.00"})).await;
-    let told = asking.get("/payments/k").await;
-    assert_eq!(told["refunds"][0]["amount"], "5.00", "{told}");
-    assert_eq!(told["refunds"][0]["refund_id"], Value::Null, "{told}");
-    assert_eq!(asking.refund(3, "a", "20.00").await, "declined");
+    client.post(elsewhere, json!({"amount": "5.00"})).await;
+    let response = client.get("/payments/k").await;
+    assert_eq!(response["refunds"][0]["amount"], "5.00", "{response}");
+    assert_eq!(
+        response["refunds"][0]["refund_id"],
+        Value::Null,
+        "{response}"
+    );
+    assert_eq!(client.refund(3, "a", "20.00").await, "declined");
     let changed = json!([{"entity": Uuid::from_u128(1), "payment_id": Uuid::from_u128(8)}]);
-    assert_eq!(asking.get("/changes?since=0").await["payments"], changed);
+    assert_eq!(client.get("/changes?since=0").await["payments"], changed);
     let tomorrow = jiff::Timestamp::now().as_second() + 86_400;
-    let later = asking.get(&format!("/changes?since={tomorrow}")).await;
+    let later = client.get(&format!("/changes?since={tomorrow}")).await;
     assert_eq!(later["payments"], json!([]));
 
     let disputes = "/payments/k/disputes";
-    asking.post(disputes, json!({})).await;
+    client.post(disputes, json!({})).await;
     assert_eq!(
-        asking.refund(4, "b", "1.00").await,
+        client.refund(4, "b", "1.00").await,
         "declined",
         "the bank has it"
     );
-    assert_eq!(asking.post(disputes, json!({})).await, json!(409));
-    asking.post(disputes, json!({"state": "won"})).await;
-    assert_eq!(asking.refund(4, "b", "1.00").await, "paid");
-    asking.post(disputes, json!({"state": "lost"})).await;
-    assert_eq!(asking.gone().await.1, ["won", "lost"]);
-    assert_eq!(asking.post(elsewhere, json!({})).await, json!(409));
+    assert_eq!(client.post(disputes, json!({})).await, json!(409));
+    client.post(disputes, json!({"state": "won"})).await;
+    assert_eq!(client.refund(4, "b", "1.00").await, "paid");
+    client.post(disputes, json!({"state": "lost"})).await;
+    assert_eq!(client.gone().await.1, ["won", "lost"]);
+    assert_eq!(client.post(elsewhere, json!({})).await, json!(409));
 }
 
 #[tokio::test]
-async fn slow_banks_are_offered_where_the_house_takes_them() {
-    let (_directory, asking) = paid().await;
-    asking.open("quick", false).await;
-    assert_eq!(asking.choose("quick", "transfer").await, 400);
+async fn slow_payment_methods_are_offered_if_the_operator_accepts_them() {
+    let (_directory, client) = paid().await;
+    client.open("quick", false).await;
+    assert_eq!(client.choose("quick", "transfer").await, 400);
     for (key, choice, end) in [
         ("slow", "transfer", "paid"),
         ("refused", "transfer-refused", "declined"),
     ] {
-        asking.behave(json!({"banks": {"slow_ms": HOUR_MS}})).await;
-        asking.open(key, true).await;
-        assert_eq!(asking.choose(key, choice).await, 200);
+        client.behave(json!({"banks": {"slow_ms": HOUR_MS}})).await;
+        client.open(key, true).await;
+        assert_eq!(client.choose(key, choice).await, 200);
         let path = format!("/payments/{key}");
-        asking.post(&format!("{path}/close"), json!({})).await;
-        assert_eq!(asking.get(&path).await["state"], "processing");
+        client.post(&format!("{path}/close"), json!({})).await;
+        assert_eq!(client.get(&path).await["state"], "processing");
 
-        asking.behave(json!({"banks": {"slow_ms": 0}})).await;
+        client.behave(json!({"banks": {"slow_ms": 0}})).await;
         let quick = format!("{key}-now");
-        asking.open(&quick, true).await;
-        asking.choose(&quick, choice).await;
-        let state = asking.get(&format!("/payments/{quick}")).await;
+        client.open(&quick, true).await;
+        client.choose(&quick, choice).await;
+        let state = client.get(&format!("/payments/{quick}")).await;
         assert_eq!(state["state"], end);
     }
-    let page = asking.http.get(format!("{}/book", asking.origin));
+    let page = client.http.get(format!("{}/book", client.origin));
     let page = page.header("accept", "text/html").send().await;
     let page = page.expect("there").text().await.expect("text");
     assert!(page.contains("20.00 EUR: processing"), "{page}");
@@ -347,29 +351,29 @@ async fn slow_banks_are_offered_where_the_house_takes_them() {
 
 #[tokio::test]
 async fn too_many_requests_pages_and_unknown_states_come_as_ordered() {
-    let (_directory, asking) = paid().await;
-    asking.behave(json!({"answers": {"per_second": 1}})).await;
+    let (_directory, client) = paid().await;
+    client.behave(json!({"answers": {"per_second": 1}})).await;
     let refused = loop {
-        let url = format!("{}/payments/k", asking.origin);
-        let answer = asking.http.get(url).send().await.expect("there");
+        let url = format!("{}/payments/k", client.origin);
+        let answer = client.http.get(url).send().await.expect("there");
         if answer.status() == 429 {
             break answer;
         }
     };
     assert_eq!(refused.headers()["retry-after"], "1");
-    asking
+    client
         .behave(json!({"answers": {"pages_percent": 100}}))
         .await;
-    let page = asking.post("/payments/k/close", json!({})).await;
+    let page = client.post("/payments/k/close", json!({})).await;
     assert_eq!(page, json!(200), "no JSON");
-    asking
+    client
         .behave(json!({"answers": {"unknown_percent": 100}}))
         .await;
-    assert_eq!(asking.get("/payments/k").await["state"], "under_review");
+    assert_eq!(client.get("/payments/k").await["state"], "under_review");
 }
 
 #[tokio::test]
-async fn news_of_refunds_and_disputes_name_the_payment_only() {
+async fn webhooks_of_refunds_and_disputes_name_only_the_payment() {
     let (heard, mut news) = tokio::sync::mpsc::unbounded_channel();
     let listener = TcpListener::bind(("127.0.0.1", 0)).await.expect("a port");
     let url = format!("http://{}/news", listener.local_addr().expect("bound"));
@@ -380,14 +384,14 @@ async fn news_of_refunds_and_disputes_name_the_payment_only() {
     let hearing = Router::new().route("/news", post(hear));
     tokio::spawn(async move { axum::serve(listener, hearing).await });
 
-    let (_directory, asking) = paid().await;
-    asking
+    let (_directory, client) = paid().await;
+    client
         .behave(json!({"news": {"url": url}, "repeats_percent": 100}))
         .await;
-    asking.refund(3, "a", "5.00").await;
-    asking.post("/payments/k/disputes", json!({})).await;
-    asking.open("other", false).await;
-    asking.choose("other", "pay").await;
+    client.refund(3, "a", "5.00").await;
+    client.post("/payments/k/disputes", json!({})).await;
+    client.open("other", false).await;
+    client.choose("other", "pay").await;
     let mut kinds = Vec::new();
     for _ in 0..6 {
         let event = news.recv().await.expect("news");
@@ -411,7 +415,7 @@ async fn news_of_refunds_and_disputes_name_the_payment_only() {
 }
 
 #[tokio::test]
-async fn a_card_holds_money_until_it_is_taken_or_let_go_or_lapses() {
+async fn a_card_hold_is_captured_or_released_or_lapses() {
     let directory = tempfile::tempdir().expect("temporary");
     let sandbox = start(&directory.path().join("book"))
         .await

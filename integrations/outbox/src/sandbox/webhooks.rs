@@ -46,8 +46,8 @@ impl WebhookEndpoint {
                 .post("")
                 .header("stripe-signature", self.signature(&body));
             let request = request.header("content-type", "application/json");
-            let told = service.send(request, body.clone()).await;
-            if told.is_ok_and(|response| response.status().is_success()) {
+            let result = service.send(request, body.clone()).await;
+            if result.is_ok_and(|response| response.status().is_success()) {
                 return;
             }
             tokio::time::sleep(RETRY_PAUSE * 2_u32.pow(failures)).await;
@@ -63,9 +63,9 @@ impl WebhookEndpoint {
 }
 
 /// The event type and object for a payment that has changed.
-fn of_payment(reference: &str, kept: &StoredPayment) -> (&'static str, Value) {
-    let was_slow = kept.was_slow;
-    let (kind, payment_status) = match kept.state {
+fn of_payment(reference: &str, stored: &StoredPayment) -> (&'static str, Value) {
+    let was_slow = stored.was_slow;
+    let (kind, payment_status) = match stored.state {
         State::Paid if was_slow => ("checkout.session.async_payment_succeeded", "paid"),
         State::Paid => ("checkout.session.completed", "paid"),
         State::Processing | State::Held => ("checkout.session.completed", "unpaid"),
@@ -74,7 +74,7 @@ fn of_payment(reference: &str, kept: &StoredPayment) -> (&'static str, Value) {
     };
     let object = json!({
         "id": reference, "object": "checkout.session", "payment_status": payment_status,
-        "metadata": {"entity": kept.entity, "payment_id": kept.payment_id},
+        "metadata": {"entity": stored.entity, "payment_id": stored.payment_id},
     });
     (kind, object)
 }
@@ -109,8 +109,8 @@ fn of_dispute(reference: &str, disputed: &StoredDispute) -> (&'static str, Value
 }
 
 impl Provider {
-    pub(super) fn send_payment_webhook(&self, reference: &str, kept: &StoredPayment) {
-        self.send_webhook(of_payment(reference, kept));
+    pub(super) fn send_payment_webhook(&self, reference: &str, stored: &StoredPayment) {
+        self.send_webhook(of_payment(reference, stored));
     }
 
     /// Sends a webhook for a refund, and another after each change of its status.
@@ -121,7 +121,7 @@ impl Provider {
         is_new: bool,
     ) {
         let known = self.book.lock().get(reference);
-        let mut refunds = known.iter().flat_map(|kept| &kept.refunds);
+        let mut refunds = known.iter().flat_map(|stored| &stored.refunds);
         let Some(sent) = refunds.find(|sent| sent.reference == refund) else {
             return;
         };
@@ -137,7 +137,7 @@ impl Provider {
     /// Sends a webhook for a dispute, and another after each change of its status.
     pub(super) fn send_dispute_webhooks(self: &Arc<Self>, reference: &str, dispute: &str) {
         let known = self.book.lock().get(reference);
-        let mut disputes = known.iter().flat_map(|kept| &kept.disputes);
+        let mut disputes = known.iter().flat_map(|stored| &stored.disputes);
         let Some(disputed) = disputes.find(|one| one.reference == dispute) else {
             return;
         };
@@ -153,7 +153,7 @@ impl Provider {
     /// Sends a webhook, if an endpoint is configured. Without one the grid polls.
     fn send_webhook(&self, (kind, object): (&str, Value)) {
         let behaviour = self.behaviour.lock().clone();
-        let Some(news) = behaviour.news.clone() else {
+        let Some(endpoint) = behaviour.news.clone() else {
             return;
         };
         // The events of one object differ in type or status, so this ID is unique.
@@ -162,12 +162,12 @@ impl Provider {
         let (times, is_late) = behaviour.webhook_faults(&id);
         let event = json!({"id": id, "object": "event", "type": kind, "data": {"object": object}});
         for _ in 0..times {
-            let (news, event) = (news.clone(), event.to_string());
+            let (endpoint, event) = (endpoint.clone(), event.to_string());
             tokio::spawn(async move {
                 if is_late {
                     tokio::time::sleep(LATE).await;
                 }
-                news.send(event).await;
+                endpoint.send(event).await;
             });
         }
     }

@@ -23,17 +23,17 @@ impl FailingReceivers {
     /// Notes a try that failed, and took so long.
     pub(super) fn note(&self, job_key: Uuid, host: &str, took: Duration, why: &str) {
         let mut known = self.0.lock();
-        known.retain(|_, one| !one.troubles.is_over(FORGOTTEN_AFTER));
+        known.retain(|_, one| !one.outages.is_over(FORGOTTEN_AFTER));
         if known.len() < REPORTED_MAX || known.contains_key(&job_key) {
             let one = known.entry(job_key).or_insert_with(|| MonitoredService {
                 name: WEBHOOK_RECEIVER,
                 host: host.to_owned(),
-                troubles: Arc::default(),
+                outages: Arc::default(),
             });
             // The URL may have been corrected since the last attempt.
             host.clone_into(&mut one.host);
-            one.troubles
-                .note(host, WEBHOOK_RECEIVER, took, RequestOutcome::Wrong(why));
+            one.outages
+                .note(host, WEBHOOK_RECEIVER, took, RequestOutcome::Failed(why));
         }
     }
 
@@ -45,7 +45,7 @@ impl FailingReceivers {
     /// The failing receivers and their errors.
     pub(crate) fn read(&self) -> Vec<OutsideService> {
         let mut known = self.0.lock();
-        known.retain(|_, one| !one.troubles.is_over(FORGOTTEN_AFTER));
+        known.retain(|_, one| !one.outages.is_over(FORGOTTEN_AFTER));
         known.values().map(MonitoredService::read).collect()
     }
 }

@@ -43,19 +43,19 @@ pub(crate) use failing_receivers::FailingReceivers;
 use receivers::{Guard, Receiver};
 pub use secrets::Secrets;
 
-/// How long a receiver may take, from the look at its name to the end of its answer.
-const ANSWER_TIMEOUT: Duration = Duration::from_secs(15);
-/// How long is waited for the rest of an answer of which the beginning is there.
+/// The timeout of a delivery, from the DNS lookup to the end of the response.
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(15);
+/// The timeout for the response body.
 const REST_TIMEOUT: Duration = Duration::from_millis(500);
-/// So much of an answer is read, in bytes.
-const ANSWER_BYTES_MAX: u64 = 64 << 10;
+/// The most bytes that are read of a response.
+const RESPONSE_BYTES_MAX: u64 = 64 << 10;
 /// The pause after the first failure; each one after it is twice as long, up to ...
 const PAUSE: Duration = Duration::from_secs(5);
 /// ... this.
 const PAUSE_MAX: Duration = Duration::from_secs(3_600);
-/// A receiver may be away for so long, in ms.
-const AWAY_MS_MAX: u64 = 3 * 86_400_000;
-/// But so often it is tried: the grid itself may have been away.
+/// How long a webhook is retried, in ms.
+const RETRY_PERIOD_MS: u64 = 3 * 86_400_000;
+/// The minimum number of attempts, because the grid itself may have been down for that period.
 const TRIES_MIN: u32 = 8;
 /// The length of a redirect's target in error messages, in characters.
 const LOCATION_CHARS_MAX: usize = 200;
@@ -70,18 +70,18 @@ const FINAL: [StatusCode; 4] = [
 /// The result of a delivery attempt.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum DeliveryOutcome {
-    /// It was the last one.
+    /// The webhook was delivered or given up.
     Over(WebhookOutcome),
-    /// There is another one after so long, and why.
+    /// The delivery is retried after this delay, because of this error.
     Again(Duration, String),
 }
 
-/// Why a signal was not taken.
+/// Why a delivery failed.
 #[derive(Debug)]
 struct DeliveryFailure {
     status: Option<StatusCode>,
     reason: String,
-    /// For how long the receiver wants to be left alone.
+    /// The delay that the receiver requested.
     wait: Duration,
 }
 
@@ -97,10 +97,10 @@ impl From<String> for DeliveryFailure {
 }
 
 impl DeliveryFailure {
-    /// How it goes on with a signal that is so old, in ms, and that failed so often before.
+    /// Decides whether and when to retry, from the webhook's age in ms and its earlier failures.
     fn next(self, age_ms: u64, failures: u32) -> DeliveryOutcome {
         let is_final = self.status.is_some_and(|status| FINAL.contains(&status));
-        if is_final || (age_ms > AWAY_MS_MAX && failures >= TRIES_MIN) {
+        if is_final || (age_ms > RETRY_PERIOD_MS && failures >= TRIES_MIN) {
             return DeliveryOutcome::Over(WebhookOutcome::Refused {
                 status: self.status.map(|status| status.as_u16()),
                 reason: self.reason,
@@ -118,8 +118,8 @@ pub struct WebhookSender {
     secrets: Secrets,
     tls: TlsConnector,
     pub(crate) away: FailingReceivers,
-    /// How long it waits for an answer.
-    patience: Duration,
+    /// The timeout of one delivery.
+    timeout: Duration,
 }
 
 impl std::fmt::Debug for WebhookSender {
@@ -130,9 +130,9 @@ impl std::fmt::Debug for WebhookSender {
 
 /// The ID by which a receiver detects duplicates. It stays the same when a lead resends the webhook as a new job. It covers the content,
 /// because a grid that was restored to an earlier time reuses numbers.
-fn id_of(signal: &Webhook) -> uuid::Uuid {
-    let said = format!("{} {} {}", signal.receiver, signal.number, signal.body);
-    let digest = ring::digest::digest(&ring::digest::SHA256, said.as_bytes());
+fn id_of(webhook: &Webhook) -> uuid::Uuid {
+    let content = format!("{} {} {}", webhook.receiver, webhook.number, webhook.body);
+    let digest = ring::digest::digest(&ring::digest::SHA256, content.as_bytes());
     let bytes = std::array::from_fn(|place| digest.as_ref()[place]);
     uuid::Builder::from_custom_bytes(bytes).into_uuid()
 }
@@ -149,42 +149,43 @@ impl WebhookSender {
             secrets,
             tls: connector(tls::system_roots().unwrap_or_else(|_| RootCertStore::empty())),
             away: FailingReceivers::default(),
-            patience: ANSWER_TIMEOUT,
+            timeout: RESPONSE_TIMEOUT,
         }
     }
 
     /// Makes one attempt to deliver a webhook that has been pending from `since` on.
     pub(crate) async fn attempt(
         &self,
-        this: JobAttempt,
+        job_attempt: JobAttempt,
         since: Timestamp,
-        signal: &Webhook,
+        webhook: &Webhook,
     ) -> DeliveryOutcome {
-        let Some(receiver) = Receiver::read(&signal.url) else {
+        let Some(receiver) = Receiver::read(&webhook.url) else {
             let reason = "its address is none, such as https://orders.example/signals".to_owned();
             let status = None;
-            return over(signal, WebhookOutcome::Refused { status, reason });
+            return finish(webhook, WebhookOutcome::Refused { status, reason });
         };
         let began = Instant::now();
-        let delivery = tokio::time::timeout(self.patience, self.deliver(&receiver, this, signal));
-        let told = delivery.await.unwrap_or_else(|_| {
-            let timeout_s = ANSWER_TIMEOUT.as_secs();
+        let delivery =
+            tokio::time::timeout(self.timeout, self.deliver(&receiver, job_attempt, webhook));
+        let result = delivery.await.unwrap_or_else(|_| {
+            let timeout_s = RESPONSE_TIMEOUT.as_secs();
             Err(format!("it does not answer within {timeout_s} s").into())
         });
-        let next = match told {
+        let next = match result {
             Ok(status) => DeliveryOutcome::Over(WebhookOutcome::Taken {
                 status: status.as_u16(),
             }),
-            Err(missed) => missed.next(this.now.millis_since(since), this.failures),
+            Err(missed) => missed.next(job_attempt.now.millis_since(since), job_attempt.failures),
         };
         match next {
             DeliveryOutcome::Over(outcome) => {
-                self.away.end(this.key);
-                over(signal, outcome)
+                self.away.end(job_attempt.key);
+                finish(webhook, outcome)
             }
             DeliveryOutcome::Again(pause, why) => {
-                let took = began.elapsed().min(self.patience);
-                self.away.note(this.key, &receiver.host, took, &why);
+                let took = began.elapsed().min(self.timeout);
+                self.away.note(job_attempt.key, &receiver.host, took, &why);
                 DeliveryOutcome::Again(pause, format!("{}: {why}", receiver.host))
             }
         }
@@ -193,12 +194,14 @@ impl WebhookSender {
     async fn deliver(
         &self,
         receiver: &Receiver,
-        this: JobAttempt,
-        signal: &Webhook,
+        job_attempt: JobAttempt,
+        webhook: &Webhook,
     ) -> Result<StatusCode, DeliveryFailure> {
-        let at_s = this.now.as_millis() / 1_000;
-        let id = id_of(signal);
-        let signature = self.secrets.sign(signal.receiver, (id, at_s), &signal.body);
+        let at_s = job_attempt.now.as_millis() / 1_000;
+        let id = id_of(webhook);
+        let signature = self
+            .secrets
+            .sign(webhook.receiver, (id, at_s), &webhook.body);
         let request = Request::post(Uri::from(receiver.path.clone()))
             .header(header::HOST, &receiver.authority)
             .header(header::USER_AGENT, "Spacegrid")
@@ -207,7 +210,7 @@ impl WebhookSender {
             .header("webhook-id", id.to_string())
             .header("webhook-timestamp", at_s)
             .header("webhook-signature", signature)
-            .body(Full::from(signal.body.clone()));
+            .body(Full::from(webhook.body.clone()));
         let request = request.map_err(|error| error.to_string())?;
         let addresses = self.guard.addresses(receiver).await?;
         let stream = TcpStream::connect(&addresses[..]).await;
@@ -225,13 +228,13 @@ impl WebhookSender {
     }
 }
 
-/// Sends a request, and returns how the answer begins.
+/// Sends a request, and returns the response's head.
 async fn exchange(
     stream: impl AsyncRead + AsyncWrite,
     request: Request<Full<Bytes>>,
 ) -> Result<response::Parts, String> {
     let (read, write) = tokio::io::split(stream);
-    let stream = TokioIo::new(tokio::io::join(read.take(ANSWER_BYTES_MAX), write));
+    let stream = TokioIo::new(tokio::io::join(read.take(RESPONSE_BYTES_MAX), write));
     let connected = http1::handshake(stream).await;
     let (mut requests, connection) = connected.map_err(|error| cause(&error))?;
     let asking = async {
@@ -280,13 +283,13 @@ fn judge(answer: &response::Parts) -> Result<StatusCode, DeliveryFailure> {
     })
 }
 
-/// Counts a signal that has ended, and has the operator read why one was not taken.
-fn over(signal: &Webhook, outcome: WebhookOutcome) -> DeliveryOutcome {
+/// Counts a finished webhook, and logs the reason if it was not delivered.
+fn finish(webhook: &Webhook, outcome: WebhookOutcome) -> DeliveryOutcome {
     let word = match &outcome {
         WebhookOutcome::Taken { .. } => "taken",
         WebhookOutcome::Refused { reason, .. } => {
-            let (receiver, number) = (signal.receiver, signal.number);
-            tracing::warn!(%receiver, number, reason, "a receiver has not taken a signal, and is not told again");
+            let (receiver, number) = (webhook.receiver, webhook.number);
+            tracing::warn!(%receiver, number, reason, "a webhook was not delivered, and will not be retried");
             "refused"
         }
     };

@@ -14,7 +14,7 @@ use grid_config::{Network, WebhookSettings};
 use http_client::cause;
 
 /// The globally allocated addresses: all of IPv4, and a part of IPv6.
-const GIVEN_OUT: [&str; 2] = ["0.0.0.0/0", "2000::/3"];
+const ALLOCATED: [&str; 2] = ["0.0.0.0/0", "2000::/3"];
 /// The ranges among them that are not public, by IANA's registries of special addresses.
 const SPECIAL: [&str; 19] = [
     "0.0.0.0/8",
@@ -43,16 +43,16 @@ const SPECIAL: [&str; 19] = [
 
 fn is_public(address: IpAddr) -> bool {
     let is_in = |network: &&str| Network::parse(network).is_none_or(|one| one.contains(address));
-    GIVEN_OUT.iter().any(is_in) && !SPECIAL.iter().any(is_in)
+    ALLOCATED.iter().any(is_in) && !SPECIAL.iter().any(is_in)
 }
 
-/// An address as signals name it, read.
+/// A receiver's parsed URL.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Receiver {
     pub(super) is_encrypted: bool,
     pub(super) host: String,
     port: u16,
-    /// The host as requests name it, with its port if that is said.
+    /// The `Host` header, with the port if the URL has one.
     pub(super) authority: String,
     pub(super) path: PathAndQuery,
 }
@@ -175,7 +175,7 @@ mod tests {
     }
 
     #[test]
-    fn an_address_is_read_as_it_is_asked() {
+    fn a_receivers_url_is_parsed_into_the_parts_of_its_request() {
         let read = |url: &str| {
             let receiver = Receiver::read(url)?;
             let path = receiver.path.to_string();

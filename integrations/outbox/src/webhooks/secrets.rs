@@ -10,7 +10,7 @@ use uuid::Uuid;
 pub struct Secrets(hmac::Key);
 
 impl Secrets {
-    /// Those of a grid.
+    /// Derives a grid's secrets.
     #[must_use]
     pub fn new(ticket_key: &[u8; 32]) -> Self {
         let key = hmac::Key::new(hmac::HMAC_SHA256, ticket_key);
@@ -24,7 +24,7 @@ impl Secrets {
         format!("whsec_{}", STANDARD.encode(self.secret(receiver)))
     }
 
-    /// The signature of a signal, for one try of it.
+    /// Signs one delivery attempt.
     pub(super) fn sign(&self, receiver: Uuid, (id, at_s): (Uuid, u64), body: &str) -> String {
         let signed = format!("{id}.{at_s}.{body}");
         signature(self.secret(receiver).as_ref(), &signed)

@@ -29,7 +29,7 @@ type ReceivedRequests = Arc<Mutex<Vec<String>>>;
 async fn answer(
     mut stream: impl AsyncRead + AsyncWrite + Unpin,
     with: &str,
-    asked: &ReceivedRequests,
+    requests: &ReceivedRequests,
 ) -> bool {
     let (mut request, mut part) = (Vec::new(), [0; 4_096]);
     while !request.ends_with(BODY.as_bytes()) {
@@ -38,7 +38,9 @@ async fn answer(
             Ok(read) => request.extend_from_slice(&part[..read]),
         }
     }
-    asked.lock().push(String::from_utf8(request).expect("text"));
+    requests
+        .lock()
+        .push(String::from_utf8(request).expect("text"));
     stream.write_all(with.as_bytes()).await.is_ok() && stream.shutdown().await.is_ok()
 }
 
@@ -47,15 +49,15 @@ async fn receiver(answers: &[&str]) -> (SocketAddr, ReceivedRequests) {
     let answers: Vec<String> = answers.iter().map(|&text| text.to_owned()).collect();
     let listener = TcpListener::bind("127.0.0.1:0").await.expect("a free port");
     let address = listener.local_addr().expect("bound");
-    let asked = ReceivedRequests::default();
-    let seen = Arc::clone(&asked);
+    let requests = ReceivedRequests::default();
+    let seen = Arc::clone(&requests);
     tokio::spawn(async move {
         while let Ok((stream, _)) = listener.accept().await {
             let number = seen.lock().len().min(answers.len() - 1);
             answer(stream, &answers[number], &seen).await;
         }
     });
-    (address, asked)
+    (address, requests)
 }
 
 fn new_sender(allowed: &[&str]) -> WebhookSender {
@@ -139,7 +141,7 @@ fn verified<'a>(request: &'a str, secret: &str) -> (&'a str, &'a str) {
 
 #[tokio::test]
 async fn each_try_is_signed_anew_and_has_the_same_id() {
-    let (address, asked) = receiver(&[AWAY, TAKEN]).await;
+    let (address, requests) = receiver(&[AWAY, TAKEN]).await;
     let sender = new_sender(&["127.0.0.1"]);
     let url = format!("http://{address}/in?from=house");
     let first = try_at(&sender, url.clone(), (1_700_000_000, 0)).await;
@@ -151,9 +153,9 @@ async fn each_try_is_signed_anew_and_has_the_same_id() {
     assert_eq!(second, taken(204));
     assert_eq!(sender.away.read(), []);
 
-    let asked = asked.lock();
+    let requests = requests.lock();
     let secret = sender.secrets.of(Uuid::from_u128(1));
-    let tries: Vec<_> = asked
+    let tries: Vec<_> = requests
         .iter()
         .map(|request| verified(request, &secret))
         .collect();
@@ -166,11 +168,11 @@ async fn each_try_is_signed_anew_and_has_the_same_id() {
         [(id.as_str(), "1700000000"), (id.as_str(), "1700000005")]
     );
     assert!(
-        asked[0].starts_with("POST /in?from=house HTTP/1.1\r\n"),
+        requests[0].starts_with("POST /in?from=house HTTP/1.1\r\n"),
         "{}",
-        asked[0]
+        requests[0]
     );
-    assert_eq!(header(&asked[0], "host"), address.to_string());
+    assert_eq!(header(&requests[0], "host"), address.to_string());
 }
 
 #[tokio::test]
@@ -185,14 +187,14 @@ async fn a_receiver_that_hangs_holds_up_no_other() {
         sent = try_once(&sender, hanging.clone()) => panic!("{sent:?}"),
         sent = try_once(&sender, format!("http://{address}")) => assert_eq!(sent, taken(204)),
     }
-    sender.patience = Duration::from_millis(100);
+    sender.timeout = Duration::from_millis(100);
     let reason = reason(try_once(&sender, hanging).await);
     assert_eq!(reason, "127.0.0.1: it does not answer within 15 s");
 }
 
 #[tokio::test]
 async fn a_redirect_is_named_and_not_followed() {
-    let (elsewhere, asked) = receiver(&[TAKEN]).await;
+    let (elsewhere, requests) = receiver(&[TAKEN]).await;
     let redirect =
         format!("HTTP/1.1 301 Moved\r\nlocation: http://{elsewhere}/in?key=secret\r\n\r\n");
     let (address, _) = receiver(&[&redirect]).await;
@@ -200,11 +202,11 @@ async fn a_redirect_is_named_and_not_followed() {
     let reason = reason(try_once(&sender, format!("http://{address}")).await);
     let expected = format!("it answers 301 Moved Permanently, to http://{elsewhere}/in: redirects");
     assert!(reason.contains(&expected), "{reason}");
-    assert!(asked.lock().is_empty());
+    assert!(requests.lock().is_empty());
 }
 
 #[tokio::test]
-async fn a_receiver_that_wants_no_more_is_told_no_more() {
+async fn a_webhook_is_not_retried_after_status_410_or_with_an_invalid_url() {
     let (address, _) = receiver(&["HTTP/1.1 410 Gone\r\n\r\n"]).await;
     let sent = try_once(&new_sender(&["127.0.0.0/8"]), format!("http://{address}")).await;
     let refused = WebhookOutcome::Refused {
@@ -238,7 +240,7 @@ async fn of_a_long_answer_little_is_read() {
 }
 
 #[tokio::test]
-async fn an_answer_counts_from_its_beginning_on() {
+async fn a_delivery_succeeds_without_the_response_body() {
     let listener = TcpListener::bind("127.0.0.1:0").await.expect("a free port");
     let url = format!("http://{}", listener.local_addr().expect("bound"));
     let answering = async {
@@ -258,19 +260,19 @@ async fn an_answer_counts_from_its_beginning_on() {
 
 /// Resolves every name to this machine, and counts the lookups.
 fn mock(sender: &mut WebhookSender) -> Arc<AtomicUsize> {
-    let looks = Arc::new(AtomicUsize::new(0));
-    let counted = Arc::clone(&looks);
+    let lookups = Arc::new(AtomicUsize::new(0));
+    let counted = Arc::clone(&lookups);
     sender.guard.look_up = Arc::new(move |_, port| {
         counted.fetch_add(1, Ordering::Relaxed);
         let found = vec![SocketAddr::from(([127, 0, 0, 1], port))];
         Box::pin(std::future::ready(Ok(found)))
     });
-    looks
+    lookups
 }
 
 #[tokio::test]
-async fn a_name_of_a_private_address_is_told_only_where_that_is_allowed() {
-    let (address, asked) = receiver(&[TAKEN]).await;
+async fn a_name_with_a_private_address_gets_webhooks_only_if_allowed() {
+    let (address, requests) = receiver(&[TAKEN]).await;
     let url = format!("http://orders.example:{}/", address.port());
     for (allowed, is_allowed) in [
         (&[][..], false),
@@ -278,12 +280,16 @@ async fn a_name_of_a_private_address_is_told_only_where_that_is_allowed() {
         (&["127.0.0.0/8"], true),
         (&["Orders.example"], true),
     ] {
-        asked.lock().clear();
+        requests.lock().clear();
         let mut sender = new_sender(allowed);
-        let looks = mock(&mut sender);
+        let lookups = mock(&mut sender);
         let sent = try_once(&sender, url.clone()).await;
-        assert_eq!(looks.load(Ordering::Relaxed), 1, "{allowed:?}");
-        assert_eq!(asked.lock().len(), usize::from(is_allowed), "{allowed:?}");
+        assert_eq!(lookups.load(Ordering::Relaxed), 1, "{allowed:?}");
+        assert_eq!(
+            requests.lock().len(),
+            usize::from(is_allowed),
+            "{allowed:?}"
+        );
         match is_allowed {
             true => assert_eq!(sent, taken(204)),
             false => assert!(reason(sent).contains("webhooks.allowed"), "{allowed:?}"),
@@ -292,7 +298,7 @@ async fn a_name_of_a_private_address_is_told_only_where_that_is_allowed() {
 }
 
 #[tokio::test]
-async fn signals_go_out_encrypted_to_whoever_the_name_belongs_to() {
+async fn webhooks_use_tls_and_verify_the_receivers_name() {
     let made = rcgen::generate_simple_self_signed(["orders.example".to_owned()]).expect("made");
     let certificate = made.cert.der().clone();
     let key = PrivateKeyDer::Pkcs8(made.signing_key.serialize_der().into());
@@ -335,12 +341,12 @@ async fn signals_go_out_encrypted_to_whoever_the_name_belongs_to() {
 }
 
 #[test]
-fn a_receiver_may_be_away_for_three_days_and_says_when_to_come_again() {
+fn deliveries_are_retried_for_three_days_and_honour_retry_after() {
     let missed = |wait_s| DeliveryFailure {
         wait: Duration::from_secs(wait_s),
         ..DeliveryFailure::from("away".to_owned())
     };
-    let pause = |wait_s, failures| match missed(wait_s).next(AWAY_MS_MAX, failures) {
+    let pause = |wait_s, failures| match missed(wait_s).next(RETRY_PERIOD_MS, failures) {
         DeliveryOutcome::Again(pause, _) => pause.as_secs(),
         DeliveryOutcome::Over(outcome) => panic!("{outcome:?}"),
     };
@@ -349,7 +355,7 @@ fn a_receiver_may_be_away_for_three_days_and_says_when_to_come_again() {
         [5, 10, 2_560, 3_600, 3_600]
     );
     assert_eq!([60, 99_999].map(|wait_s| pause(wait_s, 1)), [60, 3_600]);
-    let late = |failures| missed(0).next(AWAY_MS_MAX + 1, failures);
+    let late = |failures| missed(0).next(RETRY_PERIOD_MS + 1, failures);
     assert!(matches!(late(TRIES_MIN - 1), DeliveryOutcome::Again(..)));
     let refused = WebhookOutcome::Refused {
         status: None,

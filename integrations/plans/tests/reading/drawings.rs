@@ -178,7 +178,7 @@ fn a_draft_of_seatmap_pro_is_laid_out_and_numbered() {
 }
 
 #[test]
-fn what_is_read_is_read_again_as_the_same_hall() {
+fn an_imported_plan_is_read_back_as_the_same_hall() {
     let club = include_str!("../../../../samples/club.seatsio.json");
     let plan = read(
         club,

@@ -6,7 +6,7 @@ use crate::drawings::row;
 use crate::{priced, read};
 
 #[test]
-fn what_is_no_hall_is_told_why() {
+fn an_invalid_plan_is_rejected_with_its_reason() {
     let pretix = |rows| json!({"zones": [{"name": "Nave", "rows": rows}]}).to_string();
     let own = |row| json!({"sections": [{"name": "A", "price": "1", "rows": [row]}]}).to_string();
     let twice = [row("4", 0, &[("7", 0, "")]), row("4", 0, &[("7", 90, "")])];

@@ -90,7 +90,7 @@ fn a_hall_without_sections_is_one() {
 }
 
 #[test]
-fn what_would_be_sold_wrongly_is_refused_by_its_line() {
+fn lines_that_would_sell_seats_wrongly_are_rejected_by_line_number() {
     let header = "section,row,seat_from,seat_to,by,price,status\n";
     for (lines, line, place) in [
         ("A,1,1,4,,20,SOLD\n", 2, "status"),

@@ -264,7 +264,7 @@ impl Entry {
     }
 
     /// Whether a row has only words and pictures that go with the lot above it.
-    fn goes_on(&self) -> bool {
+    fn continues_lot(&self) -> bool {
         let words = ["description", "condition"];
         let is_empty = self.values.is_empty() && self.images.is_empty();
         !is_empty && self.values.keys().all(|name| words.contains(name))
@@ -296,7 +296,11 @@ fn entries(table: &Table, mistakes: &mut Vec<Mistake>) -> Vec<Entry> {
                     .get("lot")
                     .is_none_or(|it| Some(it) == last.get("lot"))
             };
-            if let Some(last) = entries.last_mut().filter(is_same).filter(|_| own.goes_on()) {
+            if let Some(last) = entries
+                .last_mut()
+                .filter(is_same)
+                .filter(|_| own.continues_lot())
+            {
                 last.append(own);
                 continue;
             }

@@ -24,7 +24,7 @@ fn cells_that_a_spreadsheet_has_spoilt_are_rejected_in_used_columns() {
 }
 
 #[test]
-fn units_below_the_headings_belong_to_them_and_totals_to_nobody() {
+fn units_join_the_headings_above_them_and_totals_are_skipped() {
     let text = "lot,title,price\n-,,€\n1,Oak,5\nTotal:,,5\n";
     let found = table(text.as_bytes()).expect("a table");
     assert_eq!(found.layout.headings, ["lot", "title", "price (€)"]);
@@ -35,7 +35,7 @@ fn units_below_the_headings_belong_to_them_and_totals_to_nobody() {
 }
 
 #[test]
-fn what_separates_cells_is_found_out() {
+fn the_cell_separator_is_detected() {
     for text in [
         "lot,title\n1,Oak\n",
         "sep=;\nlot;title\n1;Oak\n",

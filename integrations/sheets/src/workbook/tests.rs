@@ -194,12 +194,12 @@ fn a_spoilt_or_ambiguous_cell_is_rejected_with_its_address() {
         (
             "reserve",
             Number(500.0, "[$CHF-807] #,##0", "CHF 500"),
-            "“CHF” does not stand for EUR",
+            "“CHF” is not a symbol of EUR",
         ),
         (
             "reserve",
             Number(500.0, "0 \"kr\"", "500 kr"),
-            "“kr” does not stand for EUR",
+            "“kr” is not a symbol of EUR",
         ),
         ("reserve", Number(1.234, "General", "1.234"), "1.2340"),
         ("reserve", Formula(None), "lacks the result of this formula"),

@@ -42,7 +42,7 @@ const LIMITS_OF_TESTS: Limits = Limits {
 /// The maximum number of pages read from one list. A page has 100 objects, newest first.
 const PAGES_MAX: usize = 100;
 /// The same limit for the list of open payments, which is polled repeatedly.
-const PAGES_OF_ROLL_MAX: usize = 20;
+const POLLED_PAGES_MAX: usize = 20;
 /// The payment method that supports holds; most others do not.
 const CARD: &str = "card";
 
@@ -100,7 +100,8 @@ impl Session {
     fn currency(&self) -> Result<Currency, RequestError> {
         let code = self.currency.as_deref().unwrap_or_default();
         let currency = Currency::from_code(&code.to_ascii_uppercase());
-        currency.ok_or_else(|| RequestError::Later(format!("a session in the currency {code:?}")))
+        currency
+            .ok_or_else(|| RequestError::Retryable(format!("a session in the currency {code:?}")))
     }
 }
 
@@ -165,7 +166,7 @@ impl Stripe {
             Err(RequestError::Refused { why, answer })
                 if answer["error"]["type"] == "idempotency_error" =>
             {
-                Err(RequestError::Later(why))
+                Err(RequestError::Retryable(why))
             }
             done => done,
         }
@@ -203,7 +204,7 @@ impl Stripe {
             .map(|until| until.as_millis() + SESSION_MS_MORE);
         let until_ms = until_ms.filter(|until_ms| *until_ms < now_ms + SESSION_MS_MAX);
         let back = opening.return_url.to_owned();
-        let (entity, payment_id) = (opening.mark.entity, opening.mark.payment_id);
+        let (entity, payment_id) = (opening.ids.entity, opening.ids.payment_id);
         let amount = amounts::to_charge(opening.money).map_err(RequestError::refused)?;
         let hold_mark = format!("metadata[{HOLD_MARK}]");
         let mut fields = vec![
@@ -243,11 +244,11 @@ impl Stripe {
         }
         fields.extend(until_ms.map(|until_ms| ("expires_at", (until_ms / 1_000).to_string())));
         let session: Session = self
-            .post("open", "checkout/sessions", opening.mark.key, &fields)
+            .post("open", "checkout/sessions", opening.ids.key, &fields)
             .await?;
         let url = session
             .url
-            .ok_or_else(|| RequestError::Later("a session without a page".to_owned()))?;
+            .ok_or_else(|| RequestError::Retryable("a session without a page".to_owned()))?;
         Ok(Page {
             reference: session.id,
             url,
@@ -281,13 +282,13 @@ impl Stripe {
     }
 
     /// The status of each completed session that was created since a Unix time in seconds.
-    pub(crate) async fn roll(
+    pub(crate) async fn list_statuses(
         &self,
         since_s: i64,
     ) -> Result<Vec<(String, PaymentStatus)>, RequestError> {
         let filter = format!("status=complete&created%5Bgte%5D={since_s}");
         let list = ("checkout/sessions", filter.as_str());
-        let sessions = self.list("sessions", list, PAGES_OF_ROLL_MAX, |session: &Session| {
+        let sessions = self.list("sessions", list, POLLED_PAGES_MAX, |session: &Session| {
             &session.id
         });
         let sessions = sessions.await?.into_iter();
@@ -301,7 +302,7 @@ impl Stripe {
 
     pub(crate) async fn end_hold(
         &self,
-        (mark, reference): (PaymentIds<'_>, &str),
+        (ids, reference): (PaymentIds<'_>, &str),
         end: HoldEnd,
     ) -> Result<(), RequestError> {
         let intent = self.session(reference).await?.payment_intent;
@@ -311,7 +312,7 @@ impl Stripe {
             HoldEnd::Release => "cancel",
         };
         let path = format!("payment_intents/{intent}/{what}");
-        let _: Intent = self.post(what, &path, mark.key, &[]).await?;
+        let _: Intent = self.post(what, &path, ids.key, &[]).await?;
         Ok(())
     }
 
@@ -322,7 +323,7 @@ impl Stripe {
         match self.post::<Session>("expire", &path, &key, &[]).await {
             // The session is no longer open. Its status is queried next.
             Ok(_) | Err(RequestError::Refused { .. }) => Ok(()),
-            Err(trouble) => Err(trouble),
+            Err(error) => Err(error),
         }
     }
 }

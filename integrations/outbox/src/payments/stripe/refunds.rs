@@ -85,11 +85,11 @@ impl Stripe {
             .await
     }
 
-    pub(crate) async fn send_back(
+    pub(crate) async fn send_refund(
         &self,
         returning: &NewRefund<'_>,
     ) -> Result<RefundStatus, RequestError> {
-        let mark = returning.mark;
+        let ids = returning.ids;
         let session = self.session(returning.reference).await?;
         let intent = session.payment_intent;
         let intent = intent.ok_or_else(|| RequestError::refused("nobody has paid"))?;
@@ -100,7 +100,7 @@ impl Stripe {
             let is_it = refund.refund_id() == Some(returning.refund_id);
             if state == SentBackState::Failed {
                 // A failure counts only for the job that caused it. Another job is a new attempt.
-                own_failed |= is_it && refund.metadata["errand"] == mark.job_key.to_string();
+                own_failed |= is_it && refund.metadata["errand"] == ids.job_key.to_string();
                 continue;
             }
             if is_it {
@@ -119,17 +119,17 @@ impl Stripe {
             ("amount", amount.to_string()),
             ("reason", "requested_by_customer".to_owned()),
             ("metadata[refund_id]", returning.refund_id.to_string()),
-            ("metadata[errand]", mark.job_key.to_string()),
-            ("metadata[entity]", mark.entity.to_string()),
-            ("metadata[payment_id]", mark.payment_id.to_string()),
+            ("metadata[errand]", ids.job_key.to_string()),
+            ("metadata[entity]", ids.entity.to_string()),
+            ("metadata[payment_id]", ids.payment_id.to_string()),
         ];
-        let made: Result<Refund, _> = self.post("refund", "refunds", mark.key, &fields).await;
+        let made: Result<Refund, _> = self.post("refund", "refunds", ids.key, &fields).await;
         match made {
             Ok(refund) => Ok(refund.state()?.into()),
             Err(RequestError::Refused { answer, .. }) if is_without_funds(&answer) => {
                 Ok(RefundStatus::NoFunds)
             }
-            Err(trouble) => Err(trouble),
+            Err(error) => Err(error),
         }
     }
 
@@ -213,7 +213,10 @@ impl Stripe {
     }
 
     /// The payment's owner; `None` if it belongs to another application or grid that uses the same account.
-    pub(crate) async fn whose(&self, intent: &str) -> Result<Option<PaymentOwner>, RequestError> {
+    pub(crate) async fn owner_of(
+        &self,
+        intent: &str,
+    ) -> Result<Option<PaymentOwner>, RequestError> {
         let path = format!("checkout/sessions?payment_intent={intent}&limit=1");
         let found: List<Session> = self.get("sessions", &path).await?;
         let session = found.data.first();

@@ -92,7 +92,7 @@ async fn stripe_holds_by_cards_alone_and_its_intent_says_so() {
 }
 
 #[tokio::test]
-async fn how_a_hold_stands_at_stripe_counts_and_not_what_is_answered() {
+async fn the_status_of_a_hold_at_stripe_overrides_the_response_to_ending_it() {
     let scene = Scene::new().await;
     let [capture, release] = capture_and_release("stripe:cs_test_a1");
     let page = marked(session("complete", "unpaid"));
@@ -155,7 +155,7 @@ async fn yookassa_holds_takes_and_cancels() {
     assert_eq!(
         attempt,
         Attempt::NotYet,
-        "who asked for no hold hears of none"
+        "a payment without a hold reports none"
     );
 
     let [capture, release] = capture_and_release("yookassa:p1");
@@ -200,7 +200,7 @@ async fn yookassa_holds_takes_and_cancels() {
 }
 
 #[tokio::test]
-async fn a_house_that_takes_no_cards_charges_at_once() {
+async fn an_account_that_accepts_no_cards_charges_at_once() {
     let scene = Scene::with(None, |settings| {
         settings.stripe.as_mut().expect("set").ways = vec!["ideal".to_owned()];
         settings.yookassa.as_mut().expect("set").way = Some("sbp".to_owned());
@@ -219,7 +219,7 @@ async fn a_house_that_takes_no_cards_charges_at_once() {
 }
 
 #[tokio::test]
-async fn a_provider_of_the_house_hears_of_holds_only_where_one_is_wanted() {
+async fn the_plain_provider_gets_the_hold_field_only_for_holds() {
     let scene = plain::scene().await;
     let (_, came) = scene
         .attempt(&open("EUR"), &[payment_response("open")])
@@ -242,7 +242,7 @@ async fn a_provider_of_the_house_hears_of_holds_only_where_one_is_wanted() {
 }
 
 #[tokio::test]
-async fn who_paid_for_a_sale_comes_back_to_its_page() {
+async fn the_payer_of_a_sale_returns_to_the_sales_page() {
     let scene = Scene::new().await;
     for (is_invoice, page) in [(false, "catalogue"), (true, "invoice")] {
         let task = of_sale("EUR", is_invoice);

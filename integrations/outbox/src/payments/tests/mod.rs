@@ -57,7 +57,7 @@ async fn serve(
         key: header("idempotency-key") + &header("idempotence-key"),
     });
     let answer = service.answers.lock().pop_front();
-    let (status, body) = answer.unwrap_or((599, json!({"error": "nobody expected this"})));
+    let (status, body) = answer.unwrap_or((599, json!({"error": "an unexpected request"})));
     let status = StatusCode::from_u16(status).expect("a status");
     // A page, where it is no JSON.
     let body = body.as_str().map_or(body.to_string(), str::to_owned);
@@ -153,7 +153,10 @@ impl Scene {
         self.service.answers.lock().extend(answers.iter().cloned());
         let done = asking.await;
         let left = std::mem::take(&mut *self.service.answers.lock());
-        assert!(left.is_empty(), "{done:?}, and nobody asked for {left:?}");
+        assert!(
+            left.is_empty(),
+            "{done:?}, and these requests never came: {left:?}"
+        );
         (done, std::mem::take(&mut *self.service.came.lock()))
     }
 }
@@ -260,7 +263,7 @@ fn lines(came: &[ReceivedRequest]) -> Vec<&str> {
 }
 
 #[tokio::test]
-async fn a_currency_that_nobody_takes_is_declined() {
+async fn a_currency_that_no_provider_accepts_is_declined() {
     let scene = Scene::new().await;
     let (attempt, came) = scene.attempt(&open("JPY"), &[]).await;
     assert_eq!(
@@ -270,7 +273,7 @@ async fn a_currency_that_nobody_takes_is_declined() {
 }
 
 #[tokio::test]
-async fn what_makes_no_sense_is_never_an_answer() {
+async fn an_invalid_response_never_completes_a_job() {
     let scene = Scene::new().await;
     let page = json!("<html><title>404 Not Found</title></html>");
     for (reference, state) in [

@@ -63,7 +63,7 @@ async fn refunds_and_disputes_come_with_the_payment() {
 }
 
 #[tokio::test]
-async fn of_many_news_at_once_two_have_the_list_read() {
+async fn many_concurrent_webhooks_cause_two_reads_of_the_list() {
     let scene = scene().await;
     let object = json!({"object": "refund", "payment_intent": "p1"});
     let webhook = json!({"type": "refund.failed", "data": {"object": object}});

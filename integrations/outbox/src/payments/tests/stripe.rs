@@ -44,7 +44,7 @@ fn sent_back(id: &str, status: &str, job_key: Option<u128>) -> Value {
 }
 
 #[tokio::test]
-async fn stripe_opens_a_session_for_what_is_bought() {
+async fn stripe_opens_a_session_for_the_ordered_items() {
     let scene = Scene::new().await;
     let (attempt, came) = scene
         .attempt(&open("EUR"), &[session("open", "unpaid")])
@@ -86,7 +86,7 @@ async fn stripe_opens_a_session_for_what_is_bought() {
     assert_eq!(
         field("payment_intent_data[metadata][payment_id]"),
         Some(payment_id.as_str()),
-        "later news are of the money"
+        "later webhooks are about the payment intent, so it needs the metadata"
     );
     let ways = sent
         .iter()
@@ -109,7 +109,7 @@ async fn stripe_opens_a_session_for_what_is_bought() {
 }
 
 #[tokio::test]
-async fn where_seats_can_wait_people_pay_as_they_like() {
+async fn any_payment_method_is_allowed_if_the_seats_can_wait() {
     let scene = Scene::new().await;
     let mut task = open("EUR");
     if let Task::Open { may_take_days, .. } = &mut task {
@@ -124,7 +124,7 @@ async fn where_seats_can_wait_people_pay_as_they_like() {
 }
 
 #[tokio::test]
-async fn what_stripe_says_of_a_session_is_understood() {
+async fn each_status_of_a_stripe_session_is_mapped() {
     let scene = Scene::new().await;
     for (status, payment_status, expected) in [
         ("open", "unpaid", Attempt::NotYet),
@@ -161,7 +161,7 @@ async fn what_stripe_says_of_a_session_is_understood() {
 }
 
 #[tokio::test]
-async fn banks_that_take_days_are_told_of_once() {
+async fn a_delayed_bank_payment_is_reported_once() {
     let scene = Scene::new().await;
     let complete = session("complete", "unpaid");
     let promised = |until| {
@@ -242,7 +242,7 @@ async fn errors_of_stripe_are_final_or_tried_again() {
 }
 
 #[tokio::test]
-async fn what_is_too_much_for_stripe_is_asked_again_and_no_failure() {
+async fn a_request_that_stripe_rate_limits_is_retried_and_is_no_failure() {
     let scene = Scene::new().await;
     let busy = (429, stripe_error("invalid_request_error", "rate_limit"));
     let answers = [busy.clone(), busy.clone(), session("complete", "paid")];
@@ -319,7 +319,7 @@ async fn half_of_a_dinar_goes_back_rounded_up() {
 }
 
 #[tokio::test]
-async fn what_went_back_is_told_whoever_sent_it() {
+async fn a_review_reports_refunds_from_any_source() {
     let scene = Scene::new().await;
     let (_, mut paid) = session("complete", "paid");
     paid["currency"] = "eur".into();
@@ -369,7 +369,7 @@ async fn what_went_back_is_told_whoever_sent_it() {
 }
 
 #[tokio::test]
-async fn news_without_a_name_are_looked_into_once() {
+async fn the_owner_of_a_webhook_without_metadata_is_looked_up_once() {
     let scene = Scene::new().await;
     let (_, mut known) = session("complete", "paid");
     known["metadata"] = metadata();
@@ -442,9 +442,9 @@ async fn lists_are_read_page_by_page() {
         session("complete", "paid").1,
         session("complete", "odd").1
     ]));
-    let (roll, came) = scene.exchange(&[sessions], stripe.roll(77)).await;
+    let (statuses, came) = scene.exchange(&[sessions], stripe.list_statuses(77)).await;
     assert_eq!(
-        roll,
+        statuses,
         Ok(vec![("cs_test_a1".to_owned(), PaymentStatus::Paid)])
     );
     assert_eq!(

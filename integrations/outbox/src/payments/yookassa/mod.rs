@@ -39,11 +39,11 @@ const LIMITS: Limits = Limits {
 /// The most pages that are read of a list. A page has 100 items, newest first.
 const PAGES_MAX: usize = 100;
 /// The same limit for the list of open payments, which is polled repeatedly.
-const PAGES_OF_ROLL_MAX: usize = 20;
+const POLLED_PAGES_MAX: usize = 20;
 /// The way of paying that holds money long enough.
 const CARD: &str = "bank_card";
 
-/// See the module.
+/// The client of one YooKassa shop.
 #[derive(Clone, Debug)]
 pub(crate) struct YooKassa {
     service: Service,
@@ -74,7 +74,7 @@ impl Amount {
             Some(Money { minor, currency })
         });
         let text = || format!("an amount of {} {}", self.value, self.currency);
-        read.ok_or_else(|| RequestError::Later(text()))
+        read.ok_or_else(|| RequestError::Retryable(text()))
     }
 }
 
@@ -172,7 +172,7 @@ fn reason(answer: &Value) -> Option<&str> {
     answer["description"].as_str()
 }
 
-/// The key of a request. A receipt may have another address than at the last try, and is another request then.
+/// The idempotency key. It changes with the receipt's email address, because the request then differs.
 fn key_of(key: &str, body: &Value) -> String {
     if body["receipt"].is_null() {
         return key.to_owned();
@@ -261,14 +261,14 @@ impl YooKassa {
     }
 
     pub(crate) async fn open(&self, opening: &NewPayment<'_>) -> Result<Page, RequestError> {
-        let mark = opening.mark;
+        let ids = opening.ids;
         let what: String = opening.what.chars().take(DESCRIPTION_CHARS_MAX).collect();
         let mut body = json!({
             "amount": Amount::from(opening.money),
             "capture": true,
             "confirmation": {"type": "redirect", "return_url": opening.return_url},
             "description": what,
-            "metadata": {"entity": mark.entity, "payment_id": mark.payment_id},
+            "metadata": {"entity": ids.entity, "payment_id": ids.payment_id},
         });
         if opening.is_hold && self.way.as_ref().is_none_or(|way| way == CARD) {
             body["capture"] = false.into();
@@ -282,9 +282,10 @@ impl YooKassa {
             let address = opening.address.ok_or_else(without_address)?;
             body["receipt"] = receipts::receipt(settings, address, of);
         }
-        let payment: Payment = self.post("open", "payments", mark.key, &body).await?;
+        let payment: Payment = self.post("open", "payments", ids.key, &body).await?;
         let url = payment.confirmation["confirmation_url"].as_str();
-        let url = url.ok_or_else(|| RequestError::Later("a payment without a page".to_owned()))?;
+        let url =
+            url.ok_or_else(|| RequestError::Retryable("a payment without a page".to_owned()))?;
         Ok(Page {
             url: url.to_owned(),
             reference: payment.id,
@@ -301,7 +302,7 @@ impl YooKassa {
 
     pub(crate) async fn end_hold(
         &self,
-        (mark, reference): (PaymentIds<'_>, &str),
+        (ids, reference): (PaymentIds<'_>, &str),
         end: HoldEnd,
     ) -> Result<(), RequestError> {
         let what = match end {
@@ -309,18 +310,18 @@ impl YooKassa {
             HoldEnd::Release => "cancel",
         };
         let path = format!("payments/{reference}/{what}");
-        let _: Payment = self.post(what, &path, mark.key, &json!({})).await?;
+        let _: Payment = self.post(what, &path, ids.key, &json!({})).await?;
         Ok(())
     }
 
     /// The status of each payment opened since a time in seconds.
-    pub(crate) async fn roll(
+    pub(crate) async fn list_statuses(
         &self,
         since_s: i64,
     ) -> Result<Vec<(String, PaymentStatus)>, RequestError> {
         let filter = format!("created_at.gte={}", moment(since_s));
-        let payments = self.list("payments", &filter, PAGES_OF_ROLL_MAX).await?;
-        // One in a state that makes no sense is looked at by itself.
+        let payments = self.list("payments", &filter, POLLED_PAGES_MAX).await?;
+        // A payment with an unknown status is left to be polled singly.
         let payments = payments.into_iter().filter_map(|payment: Payment| {
             let status = payment.status().ok()?;
             Some((payment.id, status))
@@ -333,12 +334,12 @@ impl YooKassa {
         self.list("refunds", &filter, PAGES_MAX).await
     }
 
-    pub(crate) async fn send_back(
+    pub(crate) async fn send_refund(
         &self,
         returning: &NewRefund<'_>,
     ) -> Result<RefundStatus, RequestError> {
         let NewRefund {
-            mark,
+            ids,
             reference,
             refund_id,
             money,
@@ -353,7 +354,7 @@ impl YooKassa {
             match refund.back()? {
                 // For a different job this is no result: that job makes a new attempt.
                 back @ (RefundStatus::Refused | RefundStatus::NoFunds)
-                    if refund.is_of(mark.job_key) =>
+                    if refund.is_of(ids.job_key) =>
                 {
                     own_failed = Some(back);
                 }
@@ -367,14 +368,14 @@ impl YooKassa {
         let mut body = json!({
             "payment_id": reference,
             "amount": Amount::from(money),
-            "description": format!("{refund_id} {}", mark.job_key),
+            "description": format!("{refund_id} {}", ids.job_key),
         });
-        // Without one YooKassa goes by the receipt of the payment, where all of it goes back.
+        // A full refund needs no receipt: YooKassa uses the payment's.
         if let (Some(settings), Some(address)) = (&self.receipts, returning.address) {
             let of = (returning.items, "Refund", money);
             body["receipt"] = receipts::receipt(settings, address, of);
         }
-        let refund: Refund = self.post("refund", "refunds", mark.key, &body).await?;
+        let refund: Refund = self.post("refund", "refunds", ids.key, &body).await?;
         refund.back()
     }
 
@@ -395,7 +396,7 @@ impl YooKassa {
     /// Issues the final receipt for a prepaid service. Returns whether the cash register accepted it.
     pub(crate) async fn settle(
         &self,
-        (mark, reference): (PaymentIds<'_>, &str),
+        (ids, reference): (PaymentIds<'_>, &str),
         (money, items): (Money, &[Item]),
         address: Option<&str>,
     ) -> Result<bool, RequestError> {
@@ -405,7 +406,7 @@ impl YooKassa {
         };
         let address = address.ok_or_else(without_address)?;
         let body = receipts::second(settings, address, (reference, items, money));
-        let receipt: Receipt = self.post("receipt", "receipts", mark.key, &body).await?;
+        let receipt: Receipt = self.post("receipt", "receipts", ids.key, &body).await?;
         match receipt.status.as_str() {
             "pending" | "succeeded" => Ok(true),
             "canceled" => Ok(false),
@@ -435,7 +436,7 @@ impl YooKassa {
     }
 
     /// The owner of a payment. There is none if another grid that uses the same shop opened it.
-    pub(crate) async fn whose(
+    pub(crate) async fn owner_of(
         &self,
         reference: &str,
     ) -> Result<Option<PaymentOwner>, RequestError> {

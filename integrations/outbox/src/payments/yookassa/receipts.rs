@@ -134,7 +134,7 @@ mod tests {
     }
 
     #[test]
-    fn items_add_up_to_what_is_paid() {
+    fn receipt_items_add_up_to_the_amount_paid() {
         let item = |what: &str, minor| Item {
             what: what.to_owned(),
             money: rubles(minor),

@@ -19,7 +19,7 @@ pub async fn serve(listener: TcpListener, keep: impl Fn(Vec<u8>) + Clone + Send 
         let keep = keep.clone();
         tokio::spawn(async move {
             if let Err(error) = talk(stream, keep).await {
-                tracing::debug!(%error, "a mailer has gone away");
+                tracing::debug!(%error, "an SMTP client has disconnected");
             }
         });
     }

@@ -70,7 +70,7 @@ fn an_existing_lot_gets_only_the_cells_that_have_a_value() {
 }
 
 #[test]
-fn new_lots_stand_where_the_file_has_them() {
+fn new_lots_keep_their_position_in_the_file() {
     let text = "lot,title,starting_price\n1,A,5\n1a,B,5\n1b,C,5\n2,D,5\n3,E,5\n";
     let lots = read(text, &["01", "02"]).expect("right").lots;
     let after: Vec<_> = lots.iter().map(|lot| lot.after.as_deref()).collect();
@@ -100,7 +100,7 @@ fn consignors_are_collected_from_their_rows() {
 }
 
 #[test]
-fn every_mistake_is_named_with_its_line() {
+fn every_error_is_reported_with_its_line() {
     let text = "lot,title,starting_price,currency,tax,closing\n\
                 1,Jug,5,EUR,119,\n2,Map,5,USD,,tomorrow\n3,Bed,0,EUR,,\n4,,5,EUR,0.2,\n";
     let expected = [
