@@ -1,5 +1,5 @@
 //! End-to-end tests of the built binary, with real processes, real sockets, and a real database if the machine has one. Tests
-//! wait for a condition, never for a fixed time, and fail after `PATIENCE`.
+//! wait for a condition, never for a fixed time, and fail after `TIMEOUT`.
 
 #![expect(clippy::print_stdout, reason = "tests print their measurements")]
 

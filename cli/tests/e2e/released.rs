@@ -176,13 +176,13 @@ fn move_to_free_ports(data_dir: &Path) {
 /// Sends a GET as a manager with the admin token. A user ID may follow the path after `#`.
 async fn get_as_manager(grid: &Grid, path: &str) -> Value {
     let (path, user) = path.split_once('#').unwrap_or((path, MANAGER));
-    let asked = http_client::plain()
+    let request = http_client::plain()
         .get(format!("{}{path}", grid.gateway(0)))
         .header("x-user-id", user)
         .header("x-roles", "manager")
         .bearer_auth(grid.admin_token())
         .send();
-    let answer = asked.await.expect("an answer");
+    let answer = request.await.expect("an answer");
     let status = answer.status();
     let answer = answer.text().await.expect("a body");
     assert!(status.is_success(), "{path}: {status} {answer}");
@@ -204,7 +204,7 @@ pub(crate) async fn list(grid: &Grid, path: &str) -> Vec<Value> {
     }
 }
 
-async fn auctions_are_there(grid: &Grid, release: &Release) {
+async fn check_auctions(grid: &Grid, release: &Release) {
     let bids = release.table("bids");
     for row in release.compared_rows("auctions", "auction_id") {
         let id = &row["auction_id"];
@@ -232,8 +232,8 @@ async fn auctions_are_there(grid: &Grid, release: &Release) {
         let stored: BTreeMap<String, Value> = of_auction
             .map(|bid| {
                 let amount = decimal(&bid["amount"], digits);
-                let facts = json!([amount, bid["withdrawn"] == "t", bid["bidder"]]);
-                (bid["bid_id"].clone(), facts)
+                let fields = json!([amount, bid["withdrawn"] == "t", bid["bidder"]]);
+                (bid["bid_id"].clone(), fields)
             })
             .collect();
         let bidders = list(grid, &format!("/admin/v1/auctions/{id}/bidders")).await;
@@ -242,19 +242,19 @@ async fn auctions_are_there(grid: &Grid, release: &Release) {
             all.find(|bidder| bidder["bid_id"] == bid["bid_id"])
                 .map(|bidder| bidder["bidder_id"].clone())
         };
-        let told = list(grid, &format!("/v1/auctions/{id}/bids")).await;
-        let told: BTreeMap<String, Value> = told
+        let actual = list(grid, &format!("/v1/auctions/{id}/bids")).await;
+        let actual: BTreeMap<String, Value> = actual
             .iter()
             .map(|bid| {
-                let facts = json!([bid["amount"]["amount"], bid["withdrawn"], bidder(bid)]);
-                (text(&bid["bid_id"]).to_owned(), facts)
+                let fields = json!([bid["amount"]["amount"], bid["withdrawn"], bidder(bid)]);
+                (text(&bid["bid_id"]).to_owned(), fields)
             })
             .collect();
-        assert_eq!(told, stored, "{}", row["title"]);
+        assert_eq!(actual, stored, "{}", row["title"]);
     }
 }
 
-async fn seats_and_tickets_are_there(grid: &Grid, release: &Release) {
+async fn check_seats_and_tickets(grid: &Grid, release: &Release) {
     let seats = release.compared_rows("seats", "event_id");
     let tickets = release.table("tickets");
     let events: BTreeSet<&String> = seats.iter().map(|seat| &seat["event_id"]).collect();
@@ -263,55 +263,57 @@ async fn seats_and_tickets_are_there(grid: &Grid, release: &Release) {
             .iter()
             .filter(|row| row["event_id"] == *event)
             .collect();
-        let mut told = BTreeMap::new();
+        let mut actual = BTreeMap::new();
         let sections: BTreeSet<&String> = of_event.iter().map(|seat| &seat["section"]).collect();
         for section in sections {
             let section =
                 get_as_manager(grid, &format!("/v1/events/{event}/seats/{section}")).await;
             let labels = section["labels"].as_array().expect("labels").iter();
             let states = text(&section["states"]).chars();
-            told.extend(labels.map(|label| text(label).to_owned()).zip(states));
+            actual.extend(labels.map(|label| text(label).to_owned()).zip(states));
         }
-        assert_eq!(told.len(), of_event.len());
+        assert_eq!(actual.len(), of_event.len());
         for seat in of_event {
-            let state = told[&seat["label"]];
-            let is_kept = match seat["state"].as_str() {
+            let state = actual[&seat["label"]];
+            let is_preserved = match seat["state"].as_str() {
                 "sold" => state == 's',
                 "available" => state == 'a',
                 // A hold may have run out since.
                 _ => state != 's',
             };
-            assert!(is_kept, "{seat:?} became {state}");
+            assert!(is_preserved, "{seat:?} became {state}");
         }
 
         let of_event = tickets.iter().filter(|ticket| ticket["event_id"] == *event);
         let stored: BTreeMap<&str, [&str; 3]> = of_event
             .map(|ticket| {
-                let facts = ["buyer", "hold_id", "seat_index"].map(|name| ticket[name].as_str());
-                (ticket["ticket_id"].as_str(), facts)
+                let fields = ["buyer", "hold_id", "seat_index"].map(|name| ticket[name].as_str());
+                (ticket["ticket_id"].as_str(), fields)
             })
             .collect();
-        let told = list(grid, &format!("/v1/events/{event}/tickets")).await;
-        assert_eq!(told.len(), stored.len());
-        for ticket in &told {
-            let facts = stored[text(&ticket["ticket_id"])];
+        let actual = list(grid, &format!("/v1/events/{event}/tickets")).await;
+        assert_eq!(actual.len(), stored.len());
+        for ticket in &actual {
+            let fields = stored[text(&ticket["ticket_id"])];
             let seat = ticket["seat_index"].to_string();
             let found = [text(&ticket["buyer_id"]), text(&ticket["hold_id"]), &seat];
-            assert_eq!(found, facts, "{ticket}");
+            assert_eq!(found, fields, "{ticket}");
         }
     }
 }
 
 /// Whether a response has every stored field unchanged. It may have more fields.
-fn has_all(told: &Value, stored: &Value) -> bool {
-    match (told, stored) {
-        (Value::Object(told), Value::Object(stored)) => stored
-            .iter()
-            .all(|(name, value)| told.get(name).is_some_and(|told| has_all(told, value))),
-        (Value::Array(told), Value::Array(stored)) => {
-            told.len() == stored.len() && told.iter().zip(stored).all(|(a, b)| has_all(a, b))
+fn has_all(actual: &Value, stored: &Value) -> bool {
+    match (actual, stored) {
+        (Value::Object(actual), Value::Object(stored)) => stored.iter().all(|(name, value)| {
+            actual
+                .get(name)
+                .is_some_and(|actual| has_all(actual, value))
+        }),
+        (Value::Array(actual), Value::Array(stored)) => {
+            actual.len() == stored.len() && actual.iter().zip(stored).all(|(a, b)| has_all(a, b))
         }
-        (told, stored) => told == stored,
+        (actual, stored) => actual == stored,
     }
 }
 
@@ -328,7 +330,7 @@ async fn records(grid: &Grid) -> BTreeMap<[String; 3], Value> {
 }
 
 /// Wallets, orders, lots and all other records.
-async fn records_are_there(grid: &Grid, release: &Release) {
+async fn check_records(grid: &Grid, release: &Release) {
     let mut found = records(grid).await;
     for row in release.table("records") {
         let key = RECORD_KEY.map(|name| row[name].clone());
@@ -360,10 +362,10 @@ async fn responses_are_the_same(grid: &Grid, release: &Release) {
     }
 }
 
-async fn everything_is_there(grid: &Grid, release: &Release) {
-    auctions_are_there(grid, release).await;
-    seats_and_tickets_are_there(grid, release).await;
-    records_are_there(grid, release).await;
+async fn check_all_data(grid: &Grid, release: &Release) {
+    check_auctions(grid, release).await;
+    check_seats_and_tickets(grid, release).await;
+    check_records(grid, release).await;
     responses_are_the_same(grid, release).await;
 }
 
@@ -378,7 +380,7 @@ async fn commands_keep_working(grid: &Grid, level: u16) -> Vec<String> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn what_released_builds_stored_opens_whole_and_goes_on() {
+async fn the_data_of_every_release_opens_complete_and_stays_usable() {
     // Open payments and emails of the release find no server, and stay open.
     let (_socket, nowhere) = closed_port();
     let (provider, mail) = (format!("http://{nowhere}"), format!("smtp://{nowhere}"));
@@ -394,8 +396,8 @@ async fn what_released_builds_stored_opens_whole_and_goes_on() {
         move_to_free_ports(&data_dir);
         let mut arguments = vec!["--no-database"];
         arguments.extend(path.ends_with(OLDEST).then_some("--demo"));
-        let grid = Grid::up_as_it_is(&data_dir, &arguments, &settings);
-        everything_is_there(&grid, &release).await;
+        let grid = Grid::up_without_defaults(&data_dir, &arguments, &settings);
+        check_all_data(&grid, &release).await;
         let changed = clients_keep_working(&grid, &release).await;
         release.skipped.extend(changed);
 
@@ -415,7 +417,7 @@ async fn what_released_builds_stored_opens_whole_and_goes_on() {
             );
         }
         grid.run(&["upgrade", "finish"]).done();
-        everything_is_there(&grid, &release).await;
+        check_all_data(&grid, &release).await;
         secrets_still_work(&grid, &release).await;
         stored_calls_get_their_responses(&grid, &release).await;
         // A deployment adds a record, so it follows the comparison.

@@ -8,12 +8,12 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::watch;
 
 use crate::support::nodes::NODES;
-use crate::support::{Grid, kill_at_once, text, wait_for};
+use crate::support::{Grid, sigkill, text, wait_for};
 
 /// A mail server that the test can take down. It is also the only push service.
 pub(crate) struct Mails {
     pub(crate) sandbox: Sandbox,
-    is_there: watch::Sender<bool>,
+    is_up: watch::Sender<bool>,
     /// The configuration of a grid that uses this server.
     pub(crate) config: String,
 }
@@ -21,7 +21,7 @@ pub(crate) struct Mails {
 impl Mails {
     pub(crate) async fn start(folder: &Path) -> Self {
         let started = outbox::sandbox::start(&folder.join("book")).await;
-        let sandbox = started.expect("it listens");
+        let sandbox = started.expect("the sandbox listens");
         let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port");
         let settings = format!(
             "[mail]\nserver_url = \"smtp://{}\"\n[gateway.identity]\npush_services = [\"{}\"]\n",
@@ -31,15 +31,15 @@ impl Mails {
         let config = folder.join("mails.toml");
         std::fs::write(&config, settings).expect("written");
         let server = sandbox.mail_url.trim_start_matches("smtp://").to_owned();
-        let (is_there, stands) = watch::channel(true);
+        let (is_up, availability) = watch::channel(true);
         tokio::spawn(async move {
             while let Ok((mut client, _)) = listener.accept().await {
-                let (mut stands, server) = (stands.clone(), server.clone());
+                let (mut availability, server) = (availability.clone(), server.clone());
                 tokio::spawn(async move {
                     let mut server = TcpStream::connect(server).await.expect("the sandbox");
                     tokio::select! {
                         biased;
-                        _ = stands.wait_for(|is_there| !is_there) => {}
+                        _ = availability.wait_for(|is_up| !is_up) => {}
                         _ = tokio::io::copy_bidirectional(&mut client, &mut server) => {}
                     }
                 });
@@ -47,20 +47,20 @@ impl Mails {
         });
         Self {
             sandbox,
-            is_there,
+            is_up,
             config: config.display().to_string(),
         }
     }
 
     /// The texts of the emails to `address` that contain `words`.
     async fn to(&self, address: &str, words: &str) -> Vec<String> {
-        let asked = http_client::plain()
+        let response = http_client::plain()
             .get(format!("{}/mail.json", self.sandbox.url))
             .send()
             .await;
-        let all: Vec<Value> = asked.expect("mails").json().await.expect("JSON");
-        let its = all.iter().filter(|mail| mail["to"] == address);
-        let texts = its.map(|mail| text(&mail["text"]).to_owned());
+        let all: Vec<Value> = response.expect("mails").json().await.expect("JSON");
+        let received = all.iter().filter(|mail| mail["to"] == address);
+        let texts = received.map(|mail| text(&mail["text"]).to_owned());
         texts.filter(|text| text.contains(words)).collect()
     }
 
@@ -92,7 +92,7 @@ pub(crate) async fn send(grid: &Grid, login: Option<&Value>, path: &str, body: V
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_old_address_is_told_though_the_mail_server_was_away_and_all_leaders_died() {
+async fn the_old_address_is_notified_despite_a_mail_outage_and_killed_leaders() {
     let folder = tempfile::tempdir().expect("temporary directory");
     let mails = Mails::start(folder.path()).await;
     let arguments = ["--no-database", "--config", &mails.config];
@@ -102,16 +102,16 @@ async fn the_old_address_is_told_though_the_mail_server_was_away_and_all_leaders
     let ann = send(&grid, None, "/v1/accounts/login", shown).await;
     let change = json!({"mail": new, "code": mails.code(&grid, new).await});
 
-    mails.is_there.send_replace(false);
+    mails.is_up.send_replace(false);
     send(&grid, Some(&ann), "/v1/account/change", change).await;
     for node in NODES {
-        kill_at_once(grid.node_pid(node));
+        sigkill(grid.node_pid(node));
     }
-    let told = async |address| mails.to(address, "was changed").await.len();
-    assert_eq!(told(old).await, 0);
-    mails.is_there.send_replace(true);
-    wait_for("both addresses are told", async || {
-        (told(old).await > 0 && told(new).await > 0).then_some(())
+    let notice_count = async |address| mails.to(address, "was changed").await.len();
+    assert_eq!(notice_count(old).await, 0);
+    mails.is_up.send_replace(true);
+    wait_for("both addresses are notified", async || {
+        (notice_count(old).await > 0 && notice_count(new).await > 0).then_some(())
     })
     .await;
     grid.stop().await;

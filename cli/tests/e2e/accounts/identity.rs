@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use crate::support::{Grid, grid as grid_alone, person, text, wait_for};
 
 /// Without a data directory, a command authenticates with the token that it is given.
-fn sells_from_elsewhere(folder: &Path, gateway: &str, token: &str) {
+fn sell_without_data_dir(folder: &Path, gateway: &str, token: &str) {
     let file = folder.join("host.token");
     std::fs::write(&file, token).expect("written");
     let create = |more: &[&str]| {
@@ -39,7 +39,7 @@ fn concert() -> Value {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_token_buys_a_seat_until_it_is_taken_back_on_every_gateway() {
+async fn a_token_buys_a_seat_until_it_is_revoked_on_every_gateway() {
     let folder = tempfile::tempdir().expect("temporary directory");
     let data = folder.path().join("data");
     let config = folder.path().join("token.toml");
@@ -52,8 +52,8 @@ async fn a_token_buys_a_seat_until_it_is_taken_back_on_every_gateway() {
         .done();
     assert_eq!(issued["roles"], json!(["bidder"]));
     let token = text(&issued["token"]);
-    let nobody = running.run(&["token", "issue"]);
-    assert_eq!(nobody.code, 2, "{}", nobody.json);
+    let without_user = running.run(&["token", "issue"]);
+    assert_eq!(without_user.code, 2, "{}", without_user.json);
 
     let http = http_client::plain();
     let call = async |gateway: usize, method: Method, path: &str, token: &str, body: Value| {
@@ -71,12 +71,12 @@ async fn a_token_buys_a_seat_until_it_is_taken_back_on_every_gateway() {
     let (status, refused) = call(0, Method::POST, "/v1/events", token, event.clone()).await;
     assert_eq!(status, StatusCode::FORBIDDEN, "{refused}");
     let hosting = text(&hosting["token"]);
-    sells_from_elsewhere(folder.path(), running.gateway(1), hosting);
+    sell_without_data_dir(folder.path(), running.gateway(1), hosting);
     let (status, made) = call(0, Method::POST, "/v1/events", hosting, event).await;
     assert_eq!(status, StatusCode::CREATED, "{made}");
     let holds = format!("/v1/events/{}/holds", text(&made["event_id"]));
-    let wish = json!({"seats": ["A-1-1"]});
-    let (status, held) = call(1, Method::POST, &holds, token, wish).await;
+    let seat_request = json!({"seats": ["A-1-1"]});
+    let (status, held) = call(1, Method::POST, &holds, token, seat_request).await;
     assert_eq!(status, StatusCode::CREATED, "{held}");
     let confirm = format!("{holds}/{}/confirm", text(&held["hold_id"]));
     let payment = json!({"payment_reference": "card-secret-1"});
@@ -118,7 +118,7 @@ async fn a_token_buys_a_seat_until_it_is_taken_back_on_every_gateway() {
         json!({"event": "refusal", "action": "origin", "origin": "https://evil.example"}),
         json!({"event": "refusal", "action": "admin", "outcome": "wrong_token"}),
     ];
-    wait_for("it is in the audit log", async || {
+    wait_for("the audit log has the entries", async || {
         let log = std::fs::read_to_string(data.join("node-2/audit.log")).ok()?;
         assert!(
             !log.contains("card-secret") && !log.contains("eyJ"),

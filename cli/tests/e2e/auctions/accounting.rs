@@ -41,7 +41,7 @@ async fn top_up(grid: &Grid, user: u128, amount: &str) {
         .post(page)
         .header("content-type", "application/x-www-form-urlencoded");
     paying.body("choice=pay").send().await.expect("paid");
-    wait_for("the money is there", async || {
+    wait_for("the wallet is credited", async || {
         (wallets().await["wallets"][0]["balance"]["available"] == euros(amount)).then_some(())
     })
     .await;
@@ -181,9 +181,9 @@ fn replay(data_dir: &Path, sale_id: &str, words: &[&str]) -> String {
         .arg("--data-dir")
         .arg(data_dir)
         .args(["replay", sale_id]);
-    let told = command.args(words).output().expect("it runs");
-    assert!(told.status.success(), "{told:?}");
-    String::from_utf8(told.stdout).expect("text")
+    let output = command.args(words).output().expect("grid replay runs");
+    assert!(output.status.success(), "{output:?}");
+    String::from_utf8(output.stdout).expect("text")
 }
 
 fn the_replay_hides_the_maximum(grid: &Grid, data_dir: &Path, sale_id: &str) {
@@ -200,7 +200,7 @@ fn the_replay_hides_the_maximum(grid: &Grid, data_dir: &Path, sale_id: &str) {
     );
     let lot = replay(data_dir, sale_id, &["--lot=1"]);
     let mut rest = lot.as_str();
-    for said in [
+    for phrase in [
         "paddle 1      bids: paddle 1 leads at 10.00 EUR, the start",
         "paddle 2      bids: paddle 1 leads at 40.00 EUR, at most a step above the next bid",
         "paddle 1      the hammer falls: sold for 40.00 EUR",
@@ -208,8 +208,8 @@ fn the_replay_hides_the_maximum(grid: &Grid, data_dir: &Path, sale_id: &str) {
         "-0001 is paid from the wallet",
     ] {
         rest = rest
-            .split_once(said)
-            .unwrap_or_else(|| panic!("{said}: {lot}"))
+            .split_once(phrase)
+            .unwrap_or_else(|| panic!("{phrase}: {lot}"))
             .1;
     }
     for elsewhere in ["credit note", "sold for 20.00", &person(ANN).to_string()] {
@@ -222,7 +222,7 @@ fn the_replay_hides_the_maximum(grid: &Grid, data_dir: &Path, sale_id: &str) {
     assert_eq!(grid.run(&["replay", sale_id, "--lot=4"]).code, 2);
 }
 
-fn ann_is_handed_what_is_hers(grid: &Grid) {
+fn check_data_export(grid: &Grid) {
     let all = grid
         .run(&["person", "export", &person(ANN).to_string()])
         .done();
@@ -254,11 +254,11 @@ async fn a_lost_posting_is_found(grid: &Grid, data_dir: &Path) {
         "{verdict:?}"
     );
     let differences = verdict.json["differences"].to_string();
-    for said in [
+    for phrase in [
         "money in EUR adds up to -107.10, and 1 wallets",
         "are off by 214.20 EUR",
     ] {
-        assert!(differences.contains(said), "{differences}");
+        assert!(differences.contains(phrase), "{differences}");
     }
 }
 
@@ -308,7 +308,7 @@ async fn sales_are_watched_outlive_their_leader_and_add_up_in_the_books() {
         assert_eq!(verdict["money"]["adds_up"], true, "{verdict:#}");
         reports_are_as_worked_out_by_hand(&grid, &sale_id);
         the_replay_hides_the_maximum(&grid, folder.path(), &sale_id);
-        ann_is_handed_what_is_hers(&grid);
+        check_data_export(&grid);
         a_lost_posting_is_found(&grid, folder.path()).await;
     }
     grid.stop().await;

@@ -46,7 +46,7 @@ async fn the_demo_has_its_sales(grid: &Grid, browser: &Client) {
     }
 }
 
-async fn what_is_unfit_is_refused_with_its_cause(grid: &Grid, browser: &Client) {
+async fn invalid_uploads_are_rejected_with_a_reason(grid: &Grid, browser: &Client) {
     let address = format!("{}/v1/pictures", grid.gateway(0));
     for (file, status, cause) in [
         (vec![0; 50_000_000], 413, "25 MB"),
@@ -233,7 +233,7 @@ async fn the_demo_and_an_imported_catalogue_are_sales_with_pictures() {
     if grid.has_database() {
         let browser = http_client::plain();
         the_demo_has_its_sales(&grid, &browser).await;
-        what_is_unfit_is_refused_with_its_cause(&grid, &browser).await;
+        invalid_uploads_are_rejected_with_a_reason(&grid, &browser).await;
         a_catalogue_becomes_one_sale_once(&grid, folder.path()).await;
         a_dry_run_fails_as_the_import_does_and_neither_changes_anything(&grid, folder.path());
     }

@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
 use uuid::Uuid;
 
-use crate::support::{Grid, has_media_server, is_running, kill_at_once, person, text, wait_for};
+use crate::support::{Grid, has_media_server, is_running, person, sigkill, text, wait_for};
 
 /// The default user of the command line, who hosts the demo's sales.
 const OPERATOR: Uuid = Uuid::from_u128(0x0e7a_7042_0000_4000_8000_0000_0000_0001);
@@ -78,8 +78,8 @@ impl Showcase {
         std::fs::write(folder.join(&name), frames).expect("written");
         let empty = folder.join(name.replace("-000000", "-000001"));
         std::fs::write(&empty, "ftyp").expect("written");
-        let killed = pid_in(&pid_file).expect("it runs");
-        kill_at_once(killed);
+        let killed = pid_in(&pid_file).expect("the media server's process ID");
+        sigkill(killed);
 
         let marker = folder.join(&name).with_extension("sha256");
         let logged = wait_for("the hash is logged", async || {
@@ -97,7 +97,7 @@ impl Showcase {
         let answer = async || self.status(Method::POST, text(&whep)).await;
         assert_eq!(wait_for("the media server returns", answer).await, 404);
         let restarted = async || pid_in(&pid_file).filter(|pid| *pid != killed);
-        wait_for("it has a new process", restarted).await
+        wait_for("the media server has a new process", restarted).await
     }
 
     async fn the_scripted_clerk_stops_when_a_person_acts(&self) {

@@ -7,7 +7,7 @@ use grid_core::SlotLayout;
 use serde_json::{Value, json};
 use uuid::Uuid;
 
-use crate::cluster::network_faults::Scene;
+use crate::cluster::network_faults::LoadedCluster;
 use crate::support::nodes::{NODES, Nodes};
 use crate::support::preload;
 use crate::support::{person, text, wait_for};
@@ -122,11 +122,11 @@ fn create_auction(nodes: &Nodes, duration: &str) -> Uuid {
 }
 
 /// An auction in the partition that the buyers write to.
-fn auction(scene: &Scene, duration: &str) -> String {
+fn auction(cluster: &LoadedCluster, duration: &str) -> String {
     let layout = SlotLayout::new(4).expect("in range");
     loop {
-        let id = create_auction(&scene.nodes, duration);
-        if layout.partition_of(id).0 == scene.partition {
+        let id = create_auction(&cluster.nodes, duration);
+        if layout.partition_of(id).0 == cluster.partition {
             return id.to_string();
         }
     }
@@ -137,16 +137,16 @@ fn status(nodes: &Nodes, auction: &str) -> String {
     text(&shown.done()["status"]).to_owned()
 }
 
-async fn ends(nodes: &Nodes, auction: &str) {
-    wait_for("what is due ends", async || {
+async fn await_auction_end(nodes: &Nodes, auction: &str) {
+    wait_for("the due auction ends", async || {
         (status(nodes, auction) == "ended").then_some(())
     })
     .await;
 }
 
 /// How far a node's clock is ahead of another's, in seconds.
-async fn ahead_s(scene: &Scene, node: u64, other: u64) -> Option<i64> {
-    let status = scene.nodes.status(other).await?;
+async fn ahead_s(cluster: &LoadedCluster, node: u64, other: u64) -> Option<i64> {
+    let status = cluster.nodes.status(other).await?;
     let clock = |node: u64| status["nodes"][node as usize - 1]["status"]["clock_ms"].as_i64();
     Some((clock(node)? - clock(other)?) / 1_000)
 }
@@ -157,28 +157,28 @@ async fn a_leaders_clock_that_jumps_an_hour_ends_no_hold_and_no_auction_early_or
     let Some(clocks) = FaultyClocks::build(folder.path()) else {
         return;
     };
-    let scene = Scene::of(clocks.start_nodes().await).await;
-    let open = auction(&scene, "30m");
+    let cluster = LoadedCluster::of(clocks.start_nodes().await).await;
+    let open = auction(&cluster, "30m");
     for jump_s in [HOUR_S, -HOUR_S] {
         let leader = wait_for("the partition is led", async || {
-            scene.nodes.leader(1, scene.partition).await
+            cluster.nodes.leader(1, cluster.partition).await
         })
         .await;
         clocks.set(leader, jump_s);
         wait_for("the node's clock is wrong", async || {
-            let ahead_s = ahead_s(&scene, leader, leader % 3 + 1).await?;
+            let ahead_s = ahead_s(&cluster, leader, leader % 3 + 1).await?;
             (ahead_s.signum() == jump_s.signum() && ahead_s.abs() > HOUR_S / 2).then_some(())
         })
         .await;
         // If the leader trusted its clock, its next entry would fire every deadline up to that time.
-        scene.crowd.holds(&NODES, ENOUGH).await;
-        assert_eq!(status(&scene.nodes, &open), "open", "{jump_s} s");
-        let short = auction(&scene, "1s");
-        ends(&scene.nodes, &short).await;
+        cluster.crowd.holds(&NODES, ENOUGH).await;
+        assert_eq!(status(&cluster.nodes, &open), "open", "{jump_s} s");
+        let short = auction(&cluster, "1s");
+        await_auction_end(&cluster.nodes, &short).await;
         clocks.set(leader, 0);
     }
     // Every hold is still there.
-    scene.close().await;
+    cluster.close().await;
 }
 
 /// Stops all nodes, and starts them with their machine's clock `ahead_s` seconds ahead.
@@ -202,20 +202,23 @@ fn restart(nodes: &mut Nodes, clocks: &FaultyClocks, ahead_s: i64, is_machine_re
 /// Waits until a node reports that it is not ready because of its clock.
 async fn await_clock_doubt(nodes: &Nodes, node: u64) {
     let url = format!("{}/ready", nodes.url(node));
-    let said = wait_for("the node asks about its clock", async || {
+    let readiness = wait_for("the node reports the clock jump", async || {
         let response = http_client::plain().get(&url).send().await.ok()?;
-        assert!(!response.status().is_success(), "it is ready");
-        let said: Value = response.json().await.ok()?;
-        Some(said["clock"].as_str()?.to_owned())
+        assert!(
+            !response.status().is_success(),
+            "the node must not be ready"
+        );
+        let readiness: Value = response.json().await.ok()?;
+        Some(readiness["clock"].as_str()?.to_owned())
     })
     .await;
     for word in ["30 days after", "`grid clock confirm`"] {
-        assert!(said.contains(word), "{said}");
+        assert!(readiness.contains(word), "{readiness}");
     }
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_start_with_a_clock_a_month_ahead_ends_no_auction_before_somebody_confirms_it() {
+async fn a_start_with_a_clock_a_month_ahead_ends_no_auction_until_an_operator_confirms() {
     let folder = tempfile::tempdir().expect("temporary directory");
     let Some(clocks) = FaultyClocks::build(folder.path()) else {
         return;
@@ -224,19 +227,19 @@ async fn a_start_with_a_clock_a_month_ahead_ends_no_auction_before_somebody_conf
     let open = create_auction(&nodes, "30m").to_string();
     for node in NODES {
         let noted = nodes.node_directory(node).join("clock.json");
-        wait_for("the time is noted", async || noted.exists().then_some(())).await;
+        wait_for("the time is stored", async || noted.exists().then_some(())).await;
     }
 
     // Without a reboot, the machine has measured how long the grid was stopped, so the new time is accepted.
     restart(&mut nodes, &clocks, MONTH_S, false);
     for node in NODES {
-        nodes.becomes_ready(node).await;
+        nodes.await_ready(node).await;
     }
     let all = "node 1, node 2, node 3";
     let finding = nodes.finding(&NODES, "clock_jumped", all, &[]).await;
     assert!(text(&finding["cause"]).contains("30 days ahead"));
     let short = create_auction(&nodes, "1s").to_string();
-    ends(&nodes, &short).await;
+    await_auction_end(&nodes, &short).await;
     assert_eq!(status(&nodes, &open), "open");
 
     // After a reboot, the downtime cannot be measured.
@@ -263,9 +266,9 @@ async fn a_start_with_a_clock_a_month_ahead_ends_no_auction_before_somebody_conf
         clocks.set(node, 0);
     }
     for node in NODES {
-        nodes.becomes_ready(node).await;
+        nodes.await_ready(node).await;
     }
-    nodes.passes("clock_jumped").await;
+    nodes.await_no_finding("clock_jumped").await;
     assert_eq!(status(&nodes, &open), "open");
 
     restart(&mut nodes, &clocks, MONTH_S, true);
@@ -273,5 +276,5 @@ async fn a_start_with_a_clock_a_month_ahead_ends_no_auction_before_somebody_conf
         await_clock_doubt(&nodes, node).await;
     }
     nodes.run(&NODES, &["clock", "confirm"]).done();
-    ends(&nodes, &open).await;
+    await_auction_end(&nodes, &open).await;
 }

@@ -2,7 +2,7 @@
 
 use nix::sys::signal::Signal;
 
-use crate::cluster::network_faults::Scene;
+use crate::cluster::network_faults::LoadedCluster;
 use crate::support::link::LinkState;
 use crate::support::nodes::{NODES, Nodes};
 use crate::support::wait_for;
@@ -15,36 +15,40 @@ const BYTES_PER_S: u32 = 256 << 10;
 const REMOVED: i32 = 8;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn nodes_restarted_while_another_is_emptied_over_narrow_lines_lose_nothing() {
+async fn restarts_while_a_node_drains_over_slow_links_lose_no_write() {
     let folder = tempfile::tempdir().expect("temporary directory");
     let all = [&NODES[..], &[LEAVING]].concat();
     let nodes = Nodes::start_of(&all, folder.path(), "--no-database", &[]).await;
-    let mut scene = Scene::of(nodes).await;
-    scene.nodes.set_all_ways(LinkState::Narrow {
+    let mut cluster = LoadedCluster::of(nodes).await;
+    cluster.nodes.set_all_links(LinkState::Narrow {
         bytes_per_s: BYTES_PER_S,
     });
     let order = ["node", "remove", "4", "--drain", "--no-wait"];
-    scene.nodes.run(&NODES, &order).done();
+    cluster.nodes.run(&NODES, &order).done();
     wait_for("a replica is on its way", async || {
-        let list = scene.nodes.run(&NODES, &["node", "list"]).json;
+        let list = cluster.nodes.run(&NODES, &["node", "list"]).json;
         (!list["moving"].is_null()).then_some(())
     })
     .await;
     for node in NODES {
-        scene.nodes.signal(node, Signal::SIGTERM);
-        assert_eq!(scene.nodes.ends(node).await, Some(0), "in good order");
-        let log = scene.nodes.log(node);
+        cluster.nodes.signal(node, Signal::SIGTERM);
+        assert_eq!(
+            cluster.nodes.await_exit(node).await,
+            Some(0),
+            "a clean exit"
+        );
+        let log = cluster.nodes.log(node);
         let ended = log
             .lines()
             .find(|line| line.contains("the handover has ended"));
-        let ended = ended.expect("it was handed over");
+        let ended = ended.expect("the log reports the handover");
         assert!(ended.contains("left=0"), "{ended}");
-        scene.nodes.run_node(node);
-        scene.nodes.becomes_ready(node).await;
+        cluster.nodes.run_node(node);
+        cluster.nodes.await_ready(node).await;
     }
-    assert_eq!(scene.nodes.ends(LEAVING).await, Some(REMOVED));
-    scene.nodes.set_all_ways(LinkState::Open);
-    let history = scene.close().await;
+    assert_eq!(cluster.nodes.await_exit(LEAVING).await, Some(REMOVED));
+    cluster.nodes.set_all_links(LinkState::Open);
+    let history = cluster.close().await;
     println!(
         "MEASURED restarts over narrow lines: longest time without a hold {:.1} s",
         history.longest_gap().as_secs_f64()

@@ -9,7 +9,7 @@ use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
 use uuid::Uuid;
 
-use crate::support::{Grid, PATIENCE, kill_at_once, person, short_or_full, text, wait_for};
+use crate::support::{Grid, TIMEOUT, person, short_or_full, sigkill, text, wait_for};
 
 /// The number of buyers with a hold in flight at each kill.
 const BUYERS: u128 = 24;
@@ -31,7 +31,7 @@ fn leader_of(grid: &Grid, partition: u32) -> Option<u64> {
 
 /// Retries a hold with one idempotency key until it succeeds, and returns the hold's ID.
 async fn hold(http: &reqwest::Client, url: &str, buyer: Uuid, key: &str) -> String {
-    let deadline = Instant::now() + PATIENCE;
+    let deadline = Instant::now() + TIMEOUT;
     while Instant::now() < deadline {
         let sent = http
             .post(url)
@@ -93,9 +93,9 @@ async fn a_retry_after_a_killed_leader_has_one_effect() {
             (finished >= done).then_some(())
         })
         .await;
-        kill_at_once(process);
+        sigkill(process);
         for asking in asking {
-            let (first, again) = asking.await.expect("it ends");
+            let (first, again) = asking.await.expect("the buyer's task ends");
             assert_eq!(first, again, "the remembered reply");
             assert!(holds.insert(first), "every buyer has a hold of their own");
         }

@@ -17,8 +17,8 @@ const REPORT_WAIT: Duration = Duration::from_millis(2_500);
 async fn hold(grid: &Grid, event_id: &str, buyers: std::ops::Range<u128>) {
     let holds = format!("/v1/events/{event_id}/holds");
     for buyer in buyers {
-        let wish = json!({"quantity": 1, "best_available": true});
-        grid.post(&holds, person(buyer), wish).await;
+        let seat_request = json!({"quantity": 1, "best_available": true});
+        grid.post(&holds, person(buyer), seat_request).await;
     }
 }
 
@@ -34,7 +34,7 @@ async fn held(grid: &Grid, event_id: &str) -> u64 {
 }
 
 /// Flips a bit in the second record of a node's log. A second call restores it.
-fn flip(node: &Path) {
+fn flip_log_bit(node: &Path) {
     let files = std::fs::read_dir(node.join("wal")).expect("a log");
     let files = files.map(|file| file.expect("a file").path());
     let segment: PathBuf = files
@@ -59,7 +59,7 @@ fn copy(from: &Path, to: &Path) {
 }
 
 /// For each node, the reason in the ready line why it is not serving.
-fn staying_out(grid: &Grid) -> Vec<Option<String>> {
+fn start_failures(grid: &Grid) -> Vec<Option<String>> {
     let nodes = grid.ready["nodes"].as_array().expect("nodes").iter();
     nodes
         .map(|node| node["stays_out"].as_str().map(str::to_owned))
@@ -67,13 +67,13 @@ fn staying_out(grid: &Grid) -> Vec<Option<String>> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_grid_starts_without_a_node_that_refuses_and_takes_it_back() {
+async fn a_grid_starts_without_a_failing_node_which_rejoins_later() {
     let folder = tempfile::tempdir().expect("temporary directory");
     let node = |id: u64| folder.path().join(format!("node-{id}"));
     let up = || Grid::up_with(folder.path(), &["--no-database", "--public-url", PUBLIC]);
 
     let grid = up();
-    assert_eq!(staying_out(&grid), [None, None, None]);
+    assert_eq!(start_failures(&grid), [None, None, None]);
     let sale = json!({
         "name": "Concert", "starts_at": "2099-01-01T00:00:00Z", "on_sale_at": "2020-01-01T00:00:00Z",
         "currency": "EUR", "max_seats_per_buyer": 8, "hold_seconds": 3_600,
@@ -96,20 +96,20 @@ async fn a_grid_starts_without_a_node_that_refuses_and_takes_it_back() {
     std::fs::rename(&old, node(3)).expect("ours");
     let grid = up();
     // The node stops at its start, or as soon as a peer reports that its disk is outdated.
-    assert_eq!(staying_out(&grid)[..2], [None, None]);
+    assert_eq!(start_failures(&grid)[..2], [None, None]);
     assert_eq!(held(&grid, &event_id).await, 20);
     hold(&grid, &event_id, 20..25).await;
-    let status = wait_for("the status says so", async || {
+    let status = wait_for("the status lists the failed node", async || {
         let status = grid.run(&["status"]).done();
         (status["not_started"][0]["node_id"] == 3).then_some(status)
     })
     .await;
-    let told = text(&status["not_started"][0]["reason"]);
+    let reported = text(&status["not_started"][0]["reason"]);
     for words in [
         "older than the one the grid knows",
         "put the newer disk back",
     ] {
-        assert!(told.contains(words), "{told}");
+        assert!(reported.contains(words), "{reported}");
     }
     let routes = grid.get("/v1/route", person(1)).await;
     let urls: Vec<&Value> = routes["gateways"]
@@ -118,7 +118,7 @@ async fn a_grid_starts_without_a_node_that_refuses_and_takes_it_back() {
         .iter()
         .map(|place| &place["url"])
         .collect();
-    assert_eq!(urls, [PUBLIC], "one address stands for all");
+    assert_eq!(urls, [PUBLIC], "all nodes share one public URL");
     // The suggested remedy works: with an empty directory, the node gets replicas from the others.
     std::fs::rename(node(3), folder.path().join("older")).expect("ours");
     wait_for("the node has a vote everywhere", async || {
@@ -137,17 +137,17 @@ async fn a_grid_starts_without_a_node_that_refuses_and_takes_it_back() {
     grid.stop().await;
 
     // Two damaged logs of three leave no majority.
-    flip(&node(2));
-    flip(&node(3));
+    flip_log_bit(&node(2));
+    flip_log_bit(&node(3));
     let path = folder.path().to_str().expect("a plain path");
     let refused = grid_alone(&["--data-dir", path, "up", "--port", "0", "--no-database"]);
     assert_eq!(refused.code, 7, "{refused:?}");
     let message = text(&refused.json["error"]["message"]);
     assert!(message.contains("is damaged at offset 96"), "{message}");
 
-    flip(&node(3));
+    flip_log_bit(&node(3));
     let grid = up();
-    let out = staying_out(&grid);
+    let out = start_failures(&grid);
     let reason = out[1].as_deref().expect("the second stays out");
     assert!(reason.contains("move the directory away"), "{reason}");
     assert_eq!((&out[0], &out[2]), (&None, &None));

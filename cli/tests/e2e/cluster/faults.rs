@@ -5,11 +5,11 @@ use std::io::Read;
 use serde_json::{Value, json};
 
 use crate::support::{
-    Grid, grid as grid_alone, is_running, kill_at_once, person, short_or_full, sold, text, wait_for,
+    Grid, grid as grid_alone, is_running, person, short_or_full, sigkill, sold, text, wait_for,
 };
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_killed_node_costs_nothing_that_was_acknowledged() {
+async fn a_killed_node_loses_no_acknowledged_write() {
     let folder = tempfile::tempdir().expect("temporary directory");
     let grid = Grid::up(folder.path());
     let event = grid.import_venue();
@@ -32,7 +32,7 @@ async fn a_killed_node_costs_nothing_that_was_acknowledged() {
     .await;
     let victim = leader_of_most(&grid);
     let before = grid.node_pid(victim);
-    kill_at_once(before);
+    sigkill(before);
     let mut output = String::new();
     let read = load
         .stdout
@@ -78,7 +78,7 @@ fn leader_of_most(grid: &Grid) -> u64 {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn everything_killed_comes_back() {
+async fn a_grid_recovers_after_all_its_processes_are_killed() {
     let folder = tempfile::tempdir().expect("temporary directory");
     let grid = Grid::up(folder.path());
     let event = grid.import_venue();
@@ -102,13 +102,13 @@ async fn everything_killed_comes_back() {
 
     let gateways = grid.ready["gateways"].clone();
     let nodes: Vec<i32> = (1..=3).map(|node| grid.node_pid(node)).collect();
-    kill_at_once(grid.up_pid());
-    nodes.iter().copied().for_each(kill_at_once);
+    sigkill(grid.up_pid());
+    nodes.iter().copied().for_each(sigkill);
     drop(grid);
     let grid = Grid::up(folder.path());
     assert_eq!(
         grid.ready["gateways"], gateways,
-        "clients find it where it was"
+        "the grid keeps its addresses"
     );
     for (buyer, bought) in (0..).zip(&tickets) {
         let mine = grid.get("/v1/me/tickets", person(buyer)).await;
@@ -130,7 +130,7 @@ async fn everything_killed_comes_back() {
 
     // Nodes and database do not outlive a `grid up` that is killed.
     let nodes: Vec<i32> = (1..=3).map(|node| grid.node_pid(node)).collect();
-    kill_at_once(grid.up_pid());
+    sigkill(grid.up_pid());
     wait_for("the nodes end", async || {
         (!nodes.iter().copied().any(is_running)).then_some(())
     })

@@ -15,9 +15,7 @@ use reqwest::Method;
 use serde_json::{Value, json};
 
 use crate::support::buyers::Crowd;
-use crate::support::{
-    Grid, grid_command, kill_at_once, person, ready_line, sample, text, wait_for,
-};
+use crate::support::{Grid, grid_command, person, ready_line, sample, sigkill, text, wait_for};
 
 /// The number of bids by the bidder whose requests must all succeed.
 const BIDS: u32 = 60;
@@ -25,9 +23,9 @@ const BIDS: u32 = 60;
 /// Sells two seats through a gateway.
 async fn sell(grid: &Grid, gateway: &str, event_id: &str) {
     let holds = format!("/v1/events/{event_id}/holds");
-    let wish = json!({"quantity": 2, "best_available": true});
+    let seat_request = json!({"quantity": 2, "best_available": true});
     let (status, hold) = grid
-        .call_at(gateway, Method::POST, &holds, person(1), wish)
+        .call_at(gateway, Method::POST, &holds, person(1), seat_request)
         .await;
     assert_eq!(status, 201, "{hold}");
     let confirm = format!("{holds}/{}/confirm", text(&hold["hold_id"]));
@@ -69,7 +67,7 @@ async fn bid(
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_gateway_of_its_own_sells_while_nodes_and_leaders_go() {
+async fn a_standalone_gateway_sells_while_nodes_and_leaders_fail() {
     let folder = tempfile::tempdir().expect("temporary directory");
     let grid = Grid::up_with(folder.path(), &["--no-database", "--gateways", "2"]);
     let (one, two) = (grid.gateway_process(0), grid.gateway_process(1));
@@ -80,9 +78,9 @@ async fn a_gateway_of_its_own_sells_while_nodes_and_leaders_go() {
     wait_for("five gateways are known at each of them", async || {
         let mut known = Vec::new();
         for gateway in [one, two, grid.gateway(0), grid.gateway(2)] {
-            let nobody = person(0);
+            let any_user = person(0);
             let route = grid
-                .call_at(gateway, Method::GET, "/v1/route", nobody, json!({}))
+                .call_at(gateway, Method::GET, "/v1/route", any_user, json!({}))
                 .await;
             known.push(route.1["gateways"].as_array().map(Vec::len));
         }
@@ -105,14 +103,14 @@ async fn a_gateway_of_its_own_sells_while_nodes_and_leaders_go() {
 
     // A bidder sends each request only once, while the leaders move and then one of them is killed.
     let auction_id = auction(&grid);
-    let crowd = Crowd::come(
+    let crowd = Crowd::start(
         &BTreeMap::from([(1, one.to_owned()), (2, two.to_owned())]),
         text(&event["event_id"]),
     );
     let restarting = grid.spawn(&["restart", "--node", "1"]);
     for number in 0..BIDS {
         if number == BIDS / 2 {
-            kill_at_once(grid.node_pid(2));
+            sigkill(grid.node_pid(2));
         }
         let bidder = u128::from(number % 2) + 3;
         let (status, answer) = bid(&grid, one, &auction_id, bidder, 10 * (number + 1)).await;
@@ -128,7 +126,7 @@ async fn a_gateway_of_its_own_sells_while_nodes_and_leaders_go() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_clients_of_a_killed_gateway_go_on_at_another_with_their_cursors() {
+async fn the_clients_of_a_killed_gateway_resume_at_another_with_their_cursors() {
     let folder = tempfile::tempdir().expect("temporary directory");
     let grid = Grid::up_with(folder.path(), &["--no-database", "--gateways", "2"]);
     let (one, two) = (grid.gateway_process(0), grid.gateway_process(1));
@@ -141,8 +139,8 @@ async fn the_clients_of_a_killed_gateway_go_on_at_another_with_their_cursors() {
     let seen = client.next_of("bid_placed").await;
 
     let pid = grid.gateway_process_pid(0);
-    kill_at_once(pid);
-    assert_eq!(client.next_text().await, None, "it is gone");
+    sigkill(pid);
+    assert_eq!(client.next_text().await, None, "the connection is closed");
     assert_eq!(bid(&grid, two, &auction_id, 4, 11).await.0, 201);
     assert_eq!(bid(&grid, two, &auction_id, 3, 12).await.0, 201);
     let mut resume = subscribe.clone();
@@ -187,11 +185,11 @@ fn first_port(data: &Path) -> u64 {
 }
 
 /// An independent implementation of the peer protocol that claims to be a gateway.
-struct Rogue {
+struct FakeGateway {
     socket: TcpStream,
 }
 
-impl Rogue {
+impl FakeGateway {
     fn connect(port: u64) -> Self {
         let (socket, is_welcome) = Self::greet(port);
         assert!(is_welcome);
@@ -200,7 +198,7 @@ impl Rogue {
 
     /// Sends the handshake to a node. Returns the socket, and whether the node accepted it.
     fn greet(port: u64) -> (TcpStream, bool) {
-        let mut socket = TcpStream::connect(format!("127.0.0.1:{port}")).expect("it listens");
+        let mut socket = TcpStream::connect(format!("127.0.0.1:{port}")).expect("the node listens");
         let mut body = Vec::new();
         body.extend([0; 16]); // any grid ID
         body.extend(99_u64.to_le_bytes());
@@ -246,7 +244,7 @@ impl Rogue {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_gateway_that_asks_what_only_nodes_may_is_refused_and_counted() {
+async fn a_gateways_requests_for_node_only_services_are_rejected_and_counted() {
     const REQUEST: u8 = 1;
     const OPEN: u8 = 4;
     const REJECT: u8 = 3;
@@ -254,13 +252,13 @@ async fn a_gateway_that_asks_what_only_nodes_may_is_refused_and_counted() {
     let folder = tempfile::tempdir().expect("temporary directory");
     let arguments = ["--no-database", "--nodes", "1", "--gateways", "1"];
     let grid = Grid::up_with(folder.path(), &arguments);
-    let mut rogue = Rogue::connect(first_port(folder.path()));
+    let mut rogue = FakeGateway::connect(first_port(folder.path()));
     // The services for consensus, node status, notifications, the cluster map and its commands, membership, and rebuilding.
-    let asked = [
+    let requested = [
         1, 13, 14, 20, 21, 22, 23, 24, 25, 26, 27, 40, 41, 42, 43, 60,
     ];
     let mut id = 0;
-    for service in asked {
+    for service in requested {
         id += 1;
         let answer = rogue.request(REQUEST, id, service, &[0; 8]);
         assert_eq!(answer, REJECT, "service {service}");
@@ -274,7 +272,7 @@ async fn a_gateway_that_asks_what_only_nodes_may_is_refused_and_counted() {
     }
     let status = grid.run(&["status"]).done();
     let counts = &status["nodes"][0]["status"]["refused_connections"];
-    let expected = (asked.len() + opened.len()) as u64;
+    let expected = (requested.len() + opened.len()) as u64;
     assert_eq!(counts["forbidden_to_gateways"], expected, "{counts}");
     // The well-behaved gateway is not affected.
     let event = grid.import_venue();
@@ -302,7 +300,7 @@ fn open_to_others(directory: &Path) -> Vec<PathBuf> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn other_accounts_of_the_machine_are_kept_out() {
+async fn other_local_users_cannot_access_the_grids_files_or_peer_port() {
     let folder = tempfile::tempdir().expect("temporary directory");
     let (data, config) = (folder.path().join("data"), folder.path().join("grid.toml"));
     std::fs::write(&config, "[gateway.identity]\nmode = \"token\"\n").expect("written");
@@ -316,7 +314,10 @@ async fn other_accounts_of_the_machine_are_kept_out() {
     ];
     // The grid's own gateway has the secret; otherwise it would not be ready.
     let grid = Grid::up_with(&data, &arguments);
-    assert!(!Rogue::greet(first_port(&data)).1, "a gateway without it");
+    assert!(
+        !FakeGateway::greet(first_port(&data)).1,
+        "a gateway without it"
+    );
     let places = [data.join("node-1"), data.join("gateway-1")];
     let all_open = || {
         places
@@ -339,13 +340,13 @@ async fn other_accounts_of_the_machine_are_kept_out() {
     }
     let grid = Grid::up_with(&data, &arguments);
     assert_eq!(all_open(), Vec::<PathBuf>::new());
-    let found = std::fs::metadata(&old[0]).expect("there");
+    let found = std::fs::metadata(&old[0]).expect("the path exists");
     assert_eq!(found.permissions().mode() & 0o077, 0);
     grid.stop().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn gateways_of_their_own_over_mutual_tls_need_a_certificate_of_their_own() {
+async fn standalone_gateways_need_their_own_certificate_under_mutual_tls() {
     let folder = tempfile::tempdir().expect("temporary directory");
     let data = folder.path().join("data");
     let arguments = ["--tls", "--no-database", "--gateways", "1"];
@@ -389,7 +390,7 @@ async fn gateways_of_their_own_over_mutual_tls_need_a_certificate_of_their_own()
         .send()
         .await;
     assert!(metrics.expect("served").status().is_success());
-    wait_for("it is on the list", async || {
+    wait_for("the gateway is listed", async || {
         listed(&grid, &url).then_some(())
     })
     .await;
@@ -399,13 +400,16 @@ async fn gateways_of_their_own_over_mutual_tls_need_a_certificate_of_their_own()
     let subscribe = json!({"type": "subscribe", "id": 1, "auction_id": auction_id});
     client.send(&subscribe).await;
     client.next_of("snapshot").await;
-    let pid = i32::try_from(gateway.id()).expect("a process number");
+    let pid = i32::try_from(gateway.id()).expect("a process ID");
     kill(Pid::from_raw(pid), Signal::SIGTERM).expect("our child");
     let goodbye = client.next_of("goodbye").await;
     assert_eq!(goodbye["data"]["reason"], "draining", "{goodbye}");
-    let status = wait_for("it ends", async || gateway.try_wait().expect("our child")).await;
+    let status = wait_for("the gateway exits", async || {
+        gateway.try_wait().expect("our child")
+    })
+    .await;
     assert!(status.success(), "{status}");
-    assert!(!listed(&grid, &url), "it has said goodbye");
+    assert!(!listed(&grid, &url), "the stopped gateway is unlisted");
     grid.stop().await;
 }
 

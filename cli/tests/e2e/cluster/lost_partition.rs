@@ -270,7 +270,7 @@ async fn pages_show_the_rest(page: &mut Page, left: usize, gone: usize) {
     ))
     .await;
     page.picture("lost-partition-tickets.png").await;
-    page.speak("de").await;
+    page.set_language("de").await;
     page.eval("location.assign('/events')").await;
     page.until(&format!(
         "location.pathname === '/events' && {warns} && document.querySelector('#events li')"

@@ -5,7 +5,7 @@ use std::process::Child;
 
 use serde_json::{Value, json};
 
-use crate::support::{Grid, is_running, kill_at_once, person, ready_line, text, wait_for};
+use crate::support::{Grid, is_running, person, ready_line, sigkill, text, wait_for};
 
 /// A `grid node join`. Dropping it kills it.
 pub(crate) struct JoinProcess {
@@ -37,8 +37,8 @@ fn node(list: &Value, id: u64) -> &Value {
 }
 
 /// Waits until no replica moves and the members satisfy `wanted`.
-async fn at_rest(grid: &Grid, what: &str, wanted: impl Fn(&Value) -> bool) -> Value {
-    wait_for(what, async || {
+async fn await_settled(grid: &Grid, condition: &str, wanted: impl Fn(&Value) -> bool) -> Value {
+    wait_for(condition, async || {
         let list = grid.run(&["node", "list"]).done();
         let rests = list["moving"].is_null() && list["moves"] == json!([]);
         (rests && wanted(&list)).then_some(list)
@@ -73,7 +73,7 @@ async fn a_fourth_node_joins_and_another_is_drained_and_removed_while_selling() 
         buyers += 1;
     };
     sell().await;
-    let list = at_rest(&grid, "the fourth node holds its share", |list| {
+    let list = await_settled(&grid, "the fourth node holds its share", |list| {
         node(list, 4)["replicas"].as_u64() > Some(2)
     })
     .await;
@@ -124,7 +124,7 @@ async fn a_fourth_node_joins_and_another_is_drained_and_removed_while_selling() 
     let grid = Grid::up(folder.path());
     let joined = JoinProcess::start(&grid, &["--node-id", "4"]);
     assert_eq!(joined.ready["node_id"], 4);
-    let list = at_rest(&grid, "all is as before", |list| {
+    let list = await_settled(&grid, "all is as before", |list| {
         node(list, 4)["reachable"] == true
     })
     .await;
@@ -142,8 +142,8 @@ async fn a_killed_node_with_an_emptied_directory_is_rebuilt() {
     let before = grid.run(&["node", "list"]).done();
     // Node 1 founded the grid, and is started again at once after it is killed.
     empty(&folder.path().join("node-1"));
-    kill_at_once(grid.node_pid(1));
-    let after = at_rest(&grid, "node 1 is rebuilt", |list| {
+    sigkill(grid.node_pid(1));
+    let after = await_settled(&grid, "node 1 is rebuilt", |list| {
         let (now, then) = (node(list, 1), node(&before, 1));
         now["incarnation"] != then["incarnation"] && now["replicas"] == then["replicas"]
     })
@@ -162,13 +162,16 @@ async fn a_node_that_joins_a_grid_without_a_database_wants_none() {
     let folder = tempfile::tempdir().expect("temporary directory");
     let grid = Grid::up_with(folder.path(), &["--nodes=1", "--no-database"]);
     let _joined = JoinProcess::start(&grid, &[]);
-    let wanted = wait_for("both nodes say what they want", async || {
-        let status = grid.run(&["status"]).done();
-        let nodes = status["nodes"].as_array().expect("nodes");
-        let wanted = |node: &Value| node["status"]["attached"]["pump"]["wanted"].as_bool();
-        let said: Vec<bool> = nodes.iter().filter_map(wanted).collect();
-        (said.len() == 2).then_some(said)
-    })
+    let wanted = wait_for(
+        "both nodes report whether they expect a database",
+        async || {
+            let status = grid.run(&["status"]).done();
+            let nodes = status["nodes"].as_array().expect("nodes");
+            let wanted = |node: &Value| node["status"]["attached"]["pump"]["wanted"].as_bool();
+            let reported: Vec<bool> = nodes.iter().filter_map(wanted).collect();
+            (reported.len() == 2).then_some(reported)
+        },
+    )
     .await;
     assert_eq!(wanted, [false, false]);
 }

@@ -7,7 +7,7 @@ use std::time::Duration;
 use serde_json::{Value, json};
 
 use crate::support::buyers::Crowd;
-use crate::support::{Grid, kill_at_once, sample, short_or_full, text, wait_for};
+use crate::support::{Grid, sample, short_or_full, sigkill, text, wait_for};
 
 /// In each round, all replicas of a node move away and back. A source is killed in one direction, a target in the other.
 const ROUNDS_SHORT: u64 = 1;
@@ -15,8 +15,8 @@ const ROUNDS_SHORT: u64 = 1;
 const ROUNDS_FULL: u64 = 50;
 const NODES: [u64; 4] = [1, 2, 3, 4];
 /// Between two polls of all gateways. A status is expensive in a debug build.
-const LOOK_PAUSE_SHORT: Duration = Duration::from_millis(200);
-const LOOK_PAUSE_FULL: Duration = Duration::from_millis(20);
+const POLL_INTERVAL_SHORT: Duration = Duration::from_millis(200);
+const POLL_INTERVAL_FULL: Duration = Duration::from_millis(20);
 
 /// The observed owners and leaders.
 #[derive(Default)]
@@ -30,7 +30,7 @@ struct Owners {
 }
 
 impl Owners {
-    fn see_members(&mut self, members: &Value) {
+    fn record_members(&mut self, members: &Value) {
         let Some(groups) = members["groups"].as_array() else {
             return;
         };
@@ -46,7 +46,7 @@ impl Owners {
         }
     }
 
-    fn see_status(&mut self, status: &Value) {
+    fn record_status(&mut self, status: &Value) {
         for node in status["nodes"].as_array().into_iter().flatten() {
             let replicas = node["status"]["replicas"].as_array().into_iter().flatten();
             for replica in replicas.filter(|replica| replica["role"] == "leader") {
@@ -94,13 +94,13 @@ impl Observer {
                     let status = get(format!("{gateway}/admin/v1/status")).await;
                     let mut owners = seen.lock().unwrap_or_else(PoisonError::into_inner);
                     if let Some(members) = members {
-                        owners.see_members(&members);
+                        owners.record_members(&members);
                     }
                     if let Some(status) = status {
-                        owners.see_status(&status);
+                        owners.record_status(&status);
                     }
                 }
-                tokio::time::sleep(short_or_full(LOOK_PAUSE_SHORT, LOOK_PAUSE_FULL)).await;
+                tokio::time::sleep(short_or_full(POLL_INTERVAL_SHORT, POLL_INTERVAL_FULL)).await;
             }
         });
         Self { owners, task }
@@ -118,7 +118,7 @@ impl Observer {
     }
 }
 
-async fn at_rest(grid: &Grid) -> Value {
+async fn await_settled(grid: &Grid) -> Value {
     wait_for("nothing moves", async || {
         let list = grid.run(&["node", "list"]).json;
         let rests = list["moving"].is_null() && list["moves"] == json!([]);
@@ -147,10 +147,16 @@ fn replicas(list: &Value) -> BTreeMap<String, BTreeSet<u64>> {
 }
 
 /// Runs a command that moves replicas, and kills the source or the target node as soon as a move begins.
-async fn kill_amid_moves(grid: &Grid, order: &str, node: u64, kills_source: bool, after: Duration) {
+async fn kill_amid_moves(
+    grid: &Grid,
+    subcommand: &str,
+    node: u64,
+    kills_source: bool,
+    after: Duration,
+) {
     let number = node.to_string();
     let before = replicas(&grid.run(&["node", "list"]).done());
-    grid.run(&["node", order, &number, "--no-wait"]).done();
+    grid.run(&["node", subcommand, &number, "--no-wait"]).done();
     let (source, target) = wait_for("a replica is being moved", async || {
         let list = grid.run(&["node", "list"]).json;
         let group = list["moving"].to_string();
@@ -165,7 +171,7 @@ async fn kill_amid_moves(grid: &Grid, order: &str, node: u64, kills_source: bool
     // A different moment of the move each time.
     tokio::time::sleep(after).await;
     let before = grid.node_pid(victim);
-    kill_at_once(before);
+    sigkill(before);
     wait_for("the node is started again", async || {
         (grid.node_pid(victim) != before).then_some(())
     })
@@ -173,7 +179,7 @@ async fn kill_amid_moves(grid: &Grid, order: &str, node: u64, kills_source: bool
 }
 
 /// Waits until each partition's replicas are exactly those in the cluster map, and all are voters.
-async fn everything_is_in_its_place(grid: &Grid) {
+async fn await_target_placement(grid: &Grid) {
     wait_for("all replicas are where the map says", async || {
         let list = grid.run(&["node", "list"]).json;
         let status = grid.run(&["status"]).json;
@@ -217,19 +223,19 @@ async fn sources_and_targets_killed_amid_moves_leave_one_owner() {
         .zip(0..)
         .map(|(node, place)| (node, grid.gateway(place).to_owned()))
         .collect();
-    let crowd = Crowd::come(&urls, text(&event["event_id"]));
+    let crowd = Crowd::start(&urls, text(&event["event_id"]));
     let observer = Observer::begin(&grid);
     crowd.holds(&NODES, 10).await;
     for round in 0..rounds {
         let node = NODES[round as usize % NODES.len()];
         let after = Duration::from_millis(round * 97 % 400);
         kill_amid_moves(&grid, "drain", node, round % 2 == 0, after).await;
-        let list = at_rest(&grid).await;
+        let list = await_settled(&grid).await;
         let drained = &list["nodes"][node as usize - 1];
         assert_eq!(drained["replicas"], 0, "{list}");
         kill_amid_moves(&grid, "activate", node, round % 2 == 1, after).await;
-        at_rest(&grid).await;
-        everything_is_in_its_place(&grid).await;
+        await_settled(&grid).await;
+        await_target_placement(&grid).await;
         crowd.holds(&NODES, 10).await;
     }
     for node in NODES {

@@ -19,7 +19,7 @@ const ENOUGH: usize = 25;
 const FRESH_ENOUGH: Duration = Duration::from_millis(500);
 
 /// Three nodes with buyers at each.
-pub(crate) struct Scene {
+pub(crate) struct LoadedCluster {
     pub(crate) nodes: Nodes,
     pub(crate) crowd: Crowd,
     /// The partition that the buyers write to, and its initial leader.
@@ -27,7 +27,7 @@ pub(crate) struct Scene {
     pub(crate) leader: u64,
 }
 
-impl Scene {
+impl LoadedCluster {
     pub(crate) async fn open(directory: &Path) -> Self {
         Self::of(Nodes::start(directory, "--no-database").await).await
     }
@@ -39,7 +39,7 @@ impl Scene {
         let event_id = text(&event["event_id"]);
         let id = event_id.parse().expect("an id");
         let partition = SlotLayout::new(4).expect("in range").partition_of(id).0;
-        let crowd = Crowd::come(nodes.urls(), event_id);
+        let crowd = Crowd::start(nodes.urls(), event_id);
         crowd.holds(&NODES, ENOUGH).await;
         let leader = wait_for("the partition is led", async || {
             nodes.leader(1, partition).await
@@ -64,7 +64,7 @@ impl Scene {
         for node in NODES {
             self.crowd.holds(&[node], 1).await;
         }
-        self.nodes.is("healthy").await;
+        self.nodes.await_state("healthy").await;
         let history = self.crowd.close().await;
         let verdict = self.nodes.run(&NODES, &["verify", "--no-database"]).done();
         assert_eq!(verdict["ok"], true, "{verdict}");
@@ -81,13 +81,13 @@ pub(crate) fn others(leader: u64) -> [u64; 2] {
 struct IsolatedLeader {
     name: &'static str,
     leader: u64,
-    /// The time from the cut until the majority had acknowledged [`ENOUGH`] holds. `goes_on` is that instant.
+    /// The time from the cut until the majority had acknowledged [`ENOUGH`] holds. `resumed_at` is that instant.
     took: Duration,
-    goes_on: Instant,
-    mended: Instant,
+    resumed_at: Instant,
+    healed_at: Instant,
 }
 
-impl Scene {
+impl LoadedCluster {
     /// Isolates the leader, checks that it rejects writes while the majority continues, and then heals the network.
     async fn cut_off_the_leader(
         &self,
@@ -102,14 +102,14 @@ impl Scene {
         let others = others(leader);
         let set = |outwards: LinkState, inwards: LinkState| {
             for other in others {
-                self.nodes.set_way(leader, other, outwards);
-                self.nodes.set_way(other, leader, inwards);
+                self.nodes.set_link(leader, other, outwards);
+                self.nodes.set_link(other, leader, inwards);
             }
         };
         let cut = Instant::now();
         set(outwards, inwards);
         // The majority elects a new leader and serves its clients. The old leader has no quorum.
-        let goes_on = self.crowd.holds(&others, ENOUGH).await;
+        let resumed_at = self.crowd.holds(&others, ENOUGH).await;
         self.crowd.await_rejection(leader).await;
         self.crowd.holds(&others, ENOUGH).await;
         wait_for("another node leads", async || {
@@ -117,15 +117,15 @@ impl Scene {
             (now != leader).then_some(())
         })
         .await;
-        let mended = Instant::now();
+        let healed_at = Instant::now();
         set(LinkState::Open, LinkState::Open);
         self.crowd.holds(&[leader], ENOUGH).await;
         IsolatedLeader {
             name,
             leader,
-            took: goes_on - cut,
-            goes_on,
-            mended,
+            took: resumed_at - cut,
+            resumed_at,
+            healed_at,
         }
     }
 
@@ -133,7 +133,7 @@ impl Scene {
     async fn close_after(self, cuts: &[IsolatedLeader]) {
         let history = self.close().await;
         for cut in cuts {
-            let answered = history.answered(cut.leader, cut.goes_on, cut.mended);
+            let answered = history.answered(cut.leader, cut.resumed_at, cut.healed_at);
             assert_eq!(answered, 0, "{}: the leader answers nothing", cut.name);
             println!(
                 "MEASURED {}: the majority had taken {ENOUGH} holds {:.1} s after the cut",
@@ -149,107 +149,120 @@ impl Scene {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_leader_that_loses_the_others_refuses_and_the_majority_goes_on() {
+async fn an_isolated_leader_rejects_writes_and_the_majority_continues() {
     let folder = tempfile::tempdir().expect("temporary directory");
-    let scene = Scene::open(folder.path()).await;
+    let cluster = LoadedCluster::open(folder.path()).await;
     let mut cuts = Vec::new();
     for (name, outwards, inwards) in [
         ("cut off", LinkState::Silent, LinkState::Silent),
-        ("only hears", LinkState::Silent, LinkState::Open),
-        ("only speaks", LinkState::Open, LinkState::Silent),
+        ("only receives", LinkState::Silent, LinkState::Open),
+        ("only sends", LinkState::Open, LinkState::Silent),
     ] {
-        cuts.push(scene.cut_off_the_leader(name, outwards, inwards).await);
+        cuts.push(cluster.cut_off_the_leader(name, outwards, inwards).await);
     }
-    scene.close_after(&cuts).await;
+    cluster.close_after(&cuts).await;
 }
 
 /// The final check of the history verifies that an isolated follower's reads were no older than it claimed.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_lonely_follower_disturbs_nobody_and_answers_no_old_reads() {
+async fn an_isolated_follower_causes_no_election_and_serves_no_outdated_reads() {
     let folder = tempfile::tempdir().expect("temporary directory");
-    let scene = Scene::open(folder.path()).await;
-    let (leader, [other, lonely]) = (scene.leader, scene.others());
+    let cluster = LoadedCluster::open(folder.path()).await;
+    let (leader, [other, isolated]) = (cluster.leader, cluster.others());
     let term = |status: &serde_json::Value, node: u64| {
         let node = &status["nodes"][node as usize - 1];
         let replicas = node["status"]["replicas"].as_array()?;
         let mut found = replicas
             .iter()
-            .filter(|replica| replica["partition"] == scene.partition);
+            .filter(|replica| replica["partition"] == cluster.partition);
         found.next()?["term"].as_u64()
     };
-    scene.nodes.set_way(leader, lonely, LinkState::Silent);
-    scene.nodes.set_way(lonely, leader, LinkState::Silent);
-    wait_for("both miss each other", async || {
-        let status = scene.nodes.status(other).await?;
+    cluster.nodes.set_link(leader, isolated, LinkState::Silent);
+    cluster.nodes.set_link(isolated, leader, LinkState::Silent);
+    wait_for("both nodes report the broken link", async || {
+        let status = cluster.nodes.status(other).await?;
         let misses = |one: u64, missed: u64| {
             let unreachable = status["nodes"][one as usize - 1]["status"]["unreachable"].as_array();
             unreachable.is_some_and(|all| all.contains(&missed.into()))
         };
-        (misses(leader, lonely) && misses(lonely, leader)).then_some(())
+        (misses(leader, isolated) && misses(isolated, leader)).then_some(())
     })
     .await;
-    scene.crowd.holds(&[leader, other], ENOUGH).await;
+    cluster.crowd.holds(&[leader, other], ENOUGH).await;
     // The follower can no longer bound its staleness, so it forwards the read to a replica that can.
-    wait_for("another replica answers for it", async || {
-        let answers = scene.crowd.answers_stale(lonely, FRESH_ENOUGH).await;
+    wait_for("another replica serves the follower's reads", async || {
+        let answers = cluster
+            .crowd
+            .serves_stale_read(isolated, FRESH_ENOUGH)
+            .await;
         answers.then_some(())
     })
     .await;
-    let status = scene.nodes.status(other).await.expect("it answers");
-    let (lonely_term, term) = (term(&status, lonely), term(&status, leader));
+    let status = cluster
+        .nodes
+        .status(other)
+        .await
+        .expect("the node's status");
+    let (isolated_term, term) = (term(&status, isolated), term(&status, leader));
     assert!(
-        lonely_term.is_some() && lonely_term <= term,
-        "it asks before it stands, and never overtakes: {lonely_term:?}, {term:?}"
+        isolated_term.is_some() && isolated_term <= term,
+        "pre-vote keeps the isolated follower's term from overtaking: {isolated_term:?}, {term:?}"
     );
     // The follower loses its link to the other follower too.
-    scene.nodes.set_way(lonely, other, LinkState::Silent);
-    scene.nodes.set_way(other, lonely, LinkState::Silent);
-    scene.crowd.holds(&[leader, other], ENOUGH).await;
-    wait_for("it is too old", async || {
-        let answers = scene.crowd.answers_stale(lonely, FRESH_ENOUGH).await;
+    cluster.nodes.set_link(isolated, other, LinkState::Silent);
+    cluster.nodes.set_link(other, isolated, LinkState::Silent);
+    cluster.crowd.holds(&[leader, other], ENOUGH).await;
+    wait_for("the follower's state is too stale", async || {
+        let answers = cluster
+            .crowd
+            .serves_stale_read(isolated, FRESH_ENOUGH)
+            .await;
         (!answers).then_some(())
     })
     .await;
-    assert!(scene.crowd.answers_stale(other, FRESH_ENOUGH).await);
-    scene.nodes.set_all_ways(LinkState::Open);
-    scene.crowd.holds(&[lonely], ENOUGH).await;
-    wait_for("it is up to date again", async || {
-        let answers = scene.crowd.answers_stale(lonely, FRESH_ENOUGH).await;
+    assert!(cluster.crowd.serves_stale_read(other, FRESH_ENOUGH).await);
+    cluster.nodes.set_all_links(LinkState::Open);
+    cluster.crowd.holds(&[isolated], ENOUGH).await;
+    wait_for("the follower catches up", async || {
+        let answers = cluster
+            .crowd
+            .serves_stale_read(isolated, FRESH_ENOUGH)
+            .await;
         answers.then_some(())
     })
     .await;
-    scene.close().await;
+    cluster.close().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_network_that_comes_and_goes_or_is_slow_and_lossy_loses_nothing() {
+async fn a_flapping_slow_or_lossy_network_loses_no_write() {
     let folder = tempfile::tempdir().expect("temporary directory");
-    let scene = Scene::open(folder.path()).await;
+    let cluster = LoadedCluster::open(folder.path()).await;
     // Every node is cut off in turn, one way or the other, for a part of an election and for longer.
     // The short form keeps six turns that cover each node both ways, from the shortest cut to the longest.
     let turns = short_or_full(vec![0, 5, 8, 9, 10, 13], (0..18_u64).collect());
     for turn in turns {
         let node = NODES[turn as usize % NODES.len()];
         for other in others(node) {
-            scene.nodes.set_way(node, other, LinkState::Silent);
+            cluster.nodes.set_link(node, other, LinkState::Silent);
             if turn % 2 == 0 {
-                scene.nodes.set_way(other, node, LinkState::Silent);
+                cluster.nodes.set_link(other, node, LinkState::Silent);
             }
         }
         tokio::time::sleep(Duration::from_millis(100 + turn * 53 % 700)).await;
-        scene.nodes.set_all_ways(LinkState::Open);
+        cluster.nodes.set_all_links(LinkState::Open);
         tokio::time::sleep(Duration::from_millis(50 + turn * 31 % 300)).await;
     }
-    scene.nodes.is("healthy").await;
-    scene.nodes.set_all_ways(LinkState::Bad {
+    cluster.nodes.await_state("healthy").await;
+    cluster.nodes.set_all_links(LinkState::Bad {
         delay: Duration::from_millis(15),
         lost_one_in: 25,
     });
     for node in NODES {
-        scene.crowd.holds(&[node], ENOUGH).await;
+        cluster.crowd.holds(&[node], ENOUGH).await;
     }
-    scene.nodes.set_all_ways(LinkState::Open);
-    let history = scene.close().await;
+    cluster.nodes.set_all_links(LinkState::Open);
+    let history = cluster.close().await;
     println!(
         "MEASURED bad network: longest time without a hold {:.1} s",
         history.longest_gap().as_secs_f64()
@@ -258,7 +271,7 @@ async fn a_network_that_comes_and_goes_or_is_slow_and_lossy_loses_nothing() {
 
 /// The same faults with real packet loss, if the machine allows network namespaces.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn dropped_packets_are_borne_and_a_leader_that_loses_all_refuses() {
+async fn packet_loss_is_tolerated_and_an_isolated_leader_rejects_writes() {
     let folder = tempfile::tempdir().expect("temporary directory");
     let namespaces = match Namespaces::make("a", &NODES) {
         Ok(namespaces) => namespaces,
@@ -268,22 +281,22 @@ async fn dropped_packets_are_borne_and_a_leader_that_loses_all_refuses() {
             );
         }
     };
-    let scene = Scene::of(Nodes::start_in(namespaces, folder.path()).await).await;
+    let cluster = LoadedCluster::of(Nodes::start_in(namespaces, folder.path()).await).await;
     let mut cuts = Vec::new();
     for (name, outwards) in [
         ("packets dropped", LinkState::Silent),
         ("packets dropped one way", LinkState::Open),
     ] {
-        let cut = scene.cut_off_the_leader(name, outwards, LinkState::Silent);
+        let cut = cluster.cut_off_the_leader(name, outwards, LinkState::Silent);
         cuts.push(cut.await);
     }
-    lose_packets(&scene).await;
-    scene.close_after(&cuts).await;
+    lose_packets(&cluster).await;
+    cluster.close_after(&cuts).await;
 }
 
-async fn lose_packets(scene: &Scene) {
+async fn lose_packets(cluster: &LoadedCluster) {
     const LOSS_ROUNDS_MAX: usize = 20;
-    let namespaces = scene.nodes.namespaces();
+    let namespaces = cluster.nodes.namespaces();
     let how = match namespaces.lose_packets() {
         Ok(how) => how,
         Err(why) => return test_support::skip!("lost packets: {why}"),
@@ -291,13 +304,13 @@ async fn lose_packets(scene: &Scene) {
     let mut is_any_lost = false;
     for _ in 0..LOSS_ROUNDS_MAX {
         for node in NODES {
-            scene.crowd.holds(&[node], ENOUGH).await;
+            cluster.crowd.holds(&[node], ENOUGH).await;
         }
         is_any_lost = NODES.iter().any(|node| namespaces.lost_packets(*node) > 0);
         if is_any_lost {
             break;
         }
     }
-    namespaces.lose_none();
+    namespaces.stop_losing_packets();
     assert!(is_any_lost, "no packet was lost {how}");
 }

@@ -2,7 +2,7 @@
 
 use nix::sys::signal::Signal;
 
-use crate::cluster::network_faults::{Scene, others};
+use crate::cluster::network_faults::{LoadedCluster, others};
 use crate::support::nodes::{NODES, Nodes};
 use crate::support::{short_or_full, wait_for};
 
@@ -15,15 +15,15 @@ const PAUSES_FULL: usize = 8;
 const ENOUGH: usize = 25;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_leader_that_was_stopped_wakes_up_and_tells_nothing_old() {
+async fn a_paused_leader_serves_no_stale_read_after_it_resumes() {
     let folder = tempfile::tempdir().expect("temporary directory");
-    let mut scene = Scene::open(folder.path()).await;
-    let (leader, others) = (scene.leader, scene.others());
-    scene.nodes.signal(leader, Signal::SIGSTOP);
-    scene.crowd.holds(&others, ENOUGH).await;
+    let mut cluster = LoadedCluster::open(folder.path()).await;
+    let (leader, others) = (cluster.leader, cluster.others());
+    cluster.nodes.signal(leader, Signal::SIGSTOP);
+    cluster.crowd.holds(&others, ENOUGH).await;
     // The peers drop its connections after about six seconds, which the paused node does not notice either.
-    wait_for("the others have given it up", async || {
-        let status = scene.nodes.status(others[0]).await?;
+    wait_for("the other nodes consider the paused one down", async || {
+        let status = cluster.nodes.status(others[0]).await?;
         let unreachable = status["nodes"][others[0] as usize - 1]["status"]["unreachable"].clone();
         unreachable
             .as_array()?
@@ -31,14 +31,14 @@ async fn a_leader_that_was_stopped_wakes_up_and_tells_nothing_old() {
             .then_some(())
     })
     .await;
-    scene.crowd.holds(&others, ENOUGH).await;
+    cluster.crowd.holds(&others, ENOUGH).await;
     // These reads start after all those holds, and reach a process that has not noticed the pause.
-    scene.crowd.read_later(leader, READS_WAITING);
-    scene.crowd.holds(&others, 5).await;
-    scene.nodes.signal(leader, Signal::SIGCONT);
-    scene.crowd.holds(&[leader], ENOUGH).await;
-    old_answers_give_a_leader_that_was_stopped_no_lease(&mut scene).await;
-    let history = scene.close().await;
+    cluster.crowd.read_later(leader, READS_WAITING);
+    cluster.crowd.holds(&others, 5).await;
+    cluster.nodes.signal(leader, Signal::SIGCONT);
+    cluster.crowd.holds(&[leader], ENOUGH).await;
+    old_acknowledgements_give_a_paused_leader_no_lease(&mut cluster).await;
+    let history = cluster.close().await;
     println!(
         "MEASURED stopped leader: longest time without a hold {:.1} s",
         history.longest_gap().as_secs_f64()
@@ -47,25 +47,25 @@ async fn a_leader_that_was_stopped_wakes_up_and_tells_nothing_old() {
 
 /// When a leader wakes up, its followers' earlier answers wait in its sockets. They must not count as answers to its new
 /// heartbeats.
-async fn old_answers_give_a_leader_that_was_stopped_no_lease(scene: &mut Scene) {
+async fn old_acknowledgements_give_a_paused_leader_no_lease(cluster: &mut LoadedCluster) {
     for _ in 0..short_or_full(PAUSES_SHORT, PAUSES_FULL) {
         let leader = wait_for("the partition is led", async || {
-            scene.nodes.leader(1, scene.partition).await
+            cluster.nodes.leader(1, cluster.partition).await
         })
         .await;
         let others = others(leader);
-        scene.nodes.signal(leader, Signal::SIGSTOP);
-        scene.crowd.holds(&others, 5).await;
-        scene.crowd.read_later(leader, READS_WAITING);
-        scene.crowd.holds(&others, 5).await;
-        scene.nodes.signal(leader, Signal::SIGCONT);
-        scene.crowd.holds(&[leader], 5).await;
+        cluster.nodes.signal(leader, Signal::SIGSTOP);
+        cluster.crowd.holds(&others, 5).await;
+        cluster.crowd.read_later(leader, READS_WAITING);
+        cluster.crowd.holds(&others, 5).await;
+        cluster.nodes.signal(leader, Signal::SIGCONT);
+        cluster.crowd.holds(&[leader], 5).await;
     }
 }
 
 /// The processor time of a process so far, in ticks of 10 ms.
 fn ticks(pid: i32) -> u64 {
-    let stat = std::fs::read_to_string(format!("/proc/{pid}/stat")).expect("it runs");
+    let stat = std::fs::read_to_string(format!("/proc/{pid}/stat")).expect("the process runs");
     let (_, fields) = stat.rsplit_once(") ").expect("a name in brackets");
     let fields: Vec<&str> = fields.split(' ').collect();
     let read = |place: usize| fields[place].parse::<u64>().expect("a number");
@@ -79,7 +79,7 @@ async fn disconnects(nodes: &Nodes, node: u64) -> f64 {
         .get(url)
         .send()
         .await
-        .expect("it answers")
+        .expect("the node's metrics")
         .text()
         .await;
     let text = text.expect("text");
@@ -94,7 +94,7 @@ async fn disconnects(nodes: &Nodes, node: u64) -> f64 {
 async fn a_dead_node_costs_the_idle_others_nothing() {
     let folder = tempfile::tempdir().expect("temporary directory");
     let mut nodes = Nodes::start(folder.path(), "--no-database").await;
-    nodes.is("healthy").await;
+    nodes.await_state("healthy").await;
     let survivors = [1, 2];
     let window = std::time::Duration::from_secs(short_or_full(1, 3));
     let measure = async |nodes: &Nodes| {
@@ -126,7 +126,7 @@ async fn a_dead_node_costs_the_idle_others_nothing() {
          dead (other tests run meanwhile)"
     );
     nodes.run_node(3);
-    nodes.is("healthy").await;
+    nodes.await_state("healthy").await;
     let verdict = nodes.run(&NODES, &["verify", "--no-database"]).done();
     assert_eq!(verdict["ok"], true, "{verdict}");
 }

@@ -9,11 +9,11 @@ use nix::unistd::Pid;
 use serde_json::{Value, json};
 
 use crate::support::{
-    Client, Grid, is_running, kill_at_once, person, short_or_full, sold, text, wait_for,
+    Client, Grid, is_running, person, short_or_full, sigkill, sold, text, wait_for,
 };
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_rolling_restart_fails_no_request_and_a_stopped_node_gives_its_leaders_away() {
+async fn a_rolling_restart_fails_no_request_and_a_stopping_node_transfers_leadership() {
     let folder = tempfile::tempdir().expect("temporary directory");
     let grid = Grid::up(folder.path());
     let event = grid.import_venue();
@@ -32,11 +32,11 @@ async fn nodes_are_started_again_after_an_upgrade_has_replaced_the_program() {
     let install = || std::fs::copy(built, &program).expect("copied");
     install();
     let alone = ["--nodes", "1", "--partitions", "1", "--no-database"];
-    let grid = Grid::up_by(Command::new(&program), folder.path(), &alone, &[]);
+    let grid = Grid::up_with_program(Command::new(&program), folder.path(), &alone, &[]);
     let before = grid.node_pid(1);
     std::fs::remove_file(&program).expect("ours");
     install();
-    kill_at_once(before);
+    sigkill(before);
     wait_for("the node runs again", async || {
         let now = grid.node_pid(1);
         (now != before && is_running(now)).then_some(())
@@ -87,7 +87,7 @@ async fn restart_all(grid: &Grid, event_id: &str) {
 /// A stopping node sends `goodbye` to its clients after it has handed over its leadership.
 async fn stop_one(grid: &Grid, data_dir: &Path, event_id: &str) {
     let mut client: Client = grid.connect(0, person(1)).await;
-    wait_for("the node leads something", async || {
+    wait_for("the node leads a partition", async || {
         let status = grid.run(&["status"]).json;
         let own = &status["nodes"][0]["status"]["replicas"];
         let mut replicas = own.as_array()?.iter();
@@ -99,19 +99,19 @@ async fn stop_one(grid: &Grid, data_dir: &Path, event_id: &str) {
     let first = grid.node_pid(1);
     kill(Pid::from_raw(first), Signal::SIGTERM).expect("our grandchild");
     // Every request before the goodbye is answered.
-    let mut asked = 0;
+    let mut request_id = 0;
     let goodbye = loop {
-        asked += 1;
+        request_id += 1;
         let hold = json!({
-            "type": "hold_seats", "id": asked, "key": format!("k{asked}"), "event_id": event_id,
-            "seats": [format!("Floor A-A-{}", 1 + asked % 20)],
+            "type": "hold_seats", "id": request_id, "key": format!("k{request_id}"), "event_id": event_id,
+            "seats": [format!("Floor A-A-{}", 1 + request_id % 20)],
         });
         client.send(&hold).await;
         let answer = client.next().await;
         if answer["type"] == "goodbye" {
             break answer;
         }
-        assert_eq!(answer["id"], asked, "{answer}");
+        assert_eq!(answer["id"], request_id, "{answer}");
     };
     assert_eq!(goodbye["data"]["reason"], "draining", "{goodbye}");
     assert!(
@@ -126,11 +126,11 @@ async fn stop_one(grid: &Grid, data_dir: &Path, event_id: &str) {
     let ended = log
         .lines()
         .rfind(|line| line.contains("the handover has ended"));
-    let ended = ended.expect("it was handed over");
+    let ended = ended.expect("the log reports the handover");
     assert!(ended.contains("left=0"), "{ended}");
     assert!(
         !ended.contains("handed_over=0"),
-        "it led something: {ended}"
+        "the node led a partition: {ended}"
     );
 
     let refused = grid.run(&["restart", "--node", "9"]);

@@ -16,7 +16,7 @@ use serde_json::{Value, json};
 use uuid::Uuid;
 
 use crate::support::nodes::leader_in;
-use crate::support::{Client, Grid, PATIENCE, kill_at_once, person, short_or_full, text, wait_for};
+use crate::support::{Client, Grid, TIMEOUT, person, short_or_full, sigkill, text, wait_for};
 
 const ROUNDS_VARIABLE: &str = "TEST_WATCHER_ROUNDS";
 const ROUNDS_SHORT: u32 = 1;
@@ -31,7 +31,7 @@ const NODES: u64 = 3;
 /// The pause between two bids, and between two purchases.
 const PACE: Duration = Duration::from_millis(60);
 /// A client tries another gateway after this time without a response.
-const ANSWER_WAIT: Duration = Duration::from_secs(3);
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(3);
 const ROWS: usize = 100;
 const SEATS_A_ROW: usize = 100;
 
@@ -95,7 +95,7 @@ fn rank(state: &str) -> u8 {
 }
 
 /// `A-3-7` is the seventh seat of the third row.
-fn place_of(label: &str) -> usize {
+fn seat_index(label: &str) -> usize {
     let mut parts = label.split('-').skip(1);
     let mut number = || -> usize { parts.next().expect("a part").parse().expect("a number") };
     (number() - 1) * SEATS_A_ROW + number() - 1
@@ -116,8 +116,8 @@ impl Watcher {
     }
 
     /// Connects to a gateway, and resumes from the last cursors. Returns `None` if the gateway is down.
-    async fn come(&mut self, gateway: &str) -> Option<Client> {
-        let opening = tokio::time::timeout(ANSWER_WAIT, Client::open(gateway, self.who));
+    async fn connect(&mut self, gateway: &str) -> Option<Client> {
+        let opening = tokio::time::timeout(RESPONSE_TIMEOUT, Client::open(gateway, self.who));
         let mut client = opening.await.ok()??;
         for (field, id) in [
             ("auction_id", self.topics.auction.clone()),
@@ -136,7 +136,7 @@ impl Watcher {
 
     /// Processes the next message. Returns `None` if the watcher must switch gateways.
     async fn listen(&mut self, client: &mut Client) -> Option<Option<UpdateKind>> {
-        let next = tokio::time::timeout(ANSWER_WAIT, client.next_text()).await;
+        let next = tokio::time::timeout(RESPONSE_TIMEOUT, client.next_text()).await;
         let message: Value = serde_json::from_str(&next.ok()??).expect("JSON");
         self.receive(&message)
     }
@@ -153,7 +153,7 @@ impl Watcher {
                 let bids = data["bids"].as_u64().expect("a number");
                 assert!(bids >= self.bids, "back from {} bids: {message}", self.bids);
                 self.bids = bids;
-                self.move_on(message, false);
+                self.advance_cursor(message, false);
                 None
             }
             "snapshot" => {
@@ -162,7 +162,7 @@ impl Watcher {
                 for place in 0..states.len() {
                     self.seat(place, rank(&states[place..=place]));
                 }
-                self.move_on(message, false);
+                self.advance_cursor(message, false);
                 None
             }
             "resumed" => {
@@ -173,7 +173,7 @@ impl Watcher {
                 None
             }
             "bid_placed" => {
-                self.move_on(message, true);
+                self.advance_cursor(message, true);
                 // No duplicate and no gap.
                 assert_eq!(
                     data["bids"],
@@ -185,9 +185,9 @@ impl Watcher {
                 Some(UpdateKind::Bid)
             }
             "seats_changed" => {
-                self.move_on(message, true);
+                self.advance_cursor(message, true);
                 for seat in data["seats"].as_array().expect("seats") {
-                    self.seat(place_of(text(&seat[0])), rank(text(&seat[1])));
+                    self.seat(seat_index(text(&seat[0])), rank(text(&seat[1])));
                 }
                 Some(UpdateKind::Seats)
             }
@@ -205,7 +205,7 @@ impl Watcher {
     }
 
     /// The cursor of a topic never goes back, and each event has a later one.
-    fn move_on(&mut self, message: &Value, is_event: bool) {
+    fn advance_cursor(&mut self, message: &Value, is_event: bool) {
         let id = message["auction_id"]
             .as_str()
             .or(message["event_id"].as_str());
@@ -233,11 +233,11 @@ impl Watcher {
         from: usize,
         mut is_enough: impl FnMut(&Self, Option<UpdateKind>) -> bool,
     ) -> (usize, Client) {
-        let until = Instant::now() + PATIENCE;
+        let until = Instant::now() + TIMEOUT;
         for turn in from.. {
-            assert!(Instant::now() < until, "nobody tells {} anything", self.who);
+            assert!(Instant::now() < until, "watcher {} timed out", self.who);
             let place = turn % gateways.len();
-            if let Some(mut client) = self.come(&gateways[place]).await {
+            if let Some(mut client) = self.connect(&gateways[place]).await {
                 while let Some(update) = self.listen(&mut client).await {
                     if is_enough(self, update) {
                         return (place, client);
@@ -258,24 +258,24 @@ struct Crowd {
 }
 
 /// Retries a POST with one idempotency key until it succeeds, and returns the response.
-async fn insist(
+async fn post_with_retries(
     http: &reqwest::Client,
     gateways: &[String],
     path: &str,
     who: Uuid,
     body: &Value,
 ) -> Value {
-    let until = Instant::now() + PATIENCE;
+    let until = Instant::now() + TIMEOUT;
     let key = Uuid::from_u128(who.as_u128() ^ path.len() as u128).to_string();
     for turn in 0.. {
-        assert!(Instant::now() < until, "nobody takes {path}");
+        assert!(Instant::now() < until, "no gateway accepts {path}");
         let sent = http
             .post(format!("{}{path}", gateways[turn % gateways.len()]))
             .header("x-user-id", who.to_string())
             .header("idempotency-key", &key)
             .header("content-type", "application/json")
             .body(body.to_string())
-            .timeout(ANSWER_WAIT)
+            .timeout(RESPONSE_TIMEOUT)
             .send()
             .await;
         let Ok(answer) = sent else { continue };
@@ -293,7 +293,7 @@ async fn insist(
 }
 
 impl Crowd {
-    fn come(gateways: &[String], topics: &Topics) -> Self {
+    fn start(gateways: &[String], topics: &Topics) -> Self {
         let (stop, bids) = (
             Arc::new(AtomicBool::new(false)),
             Arc::new(AtomicU64::new(0)),
@@ -307,7 +307,7 @@ impl Crowd {
                 while !stop.load(Ordering::Relaxed) {
                     let number = bids.load(Ordering::Relaxed) + 1;
                     let bid = json!({"amount": format!("{number}.00")});
-                    insist(
+                    post_with_retries(
                         &http,
                         &gateways,
                         &path,
@@ -328,11 +328,13 @@ impl Crowd {
                     if stop.load(Ordering::Relaxed) {
                         return;
                     }
-                    let wish = json!({"quantity": 1, "best_available": true});
-                    let hold = insist(&http, &gateways, &holds, person(buyer), &wish).await;
+                    let seat_request = json!({"quantity": 1, "best_available": true});
+                    let hold =
+                        post_with_retries(&http, &gateways, &holds, person(buyer), &seat_request)
+                            .await;
                     let confirm = format!("{holds}/{}/confirm", text(&hold["hold_id"]));
                     let payment = json!({"payment_reference": "card"});
-                    insist(&http, &gateways, &confirm, person(buyer), &payment).await;
+                    post_with_retries(&http, &gateways, &confirm, person(buyer), &payment).await;
                     tokio::time::sleep(PACE).await;
                 }
             }
@@ -342,10 +344,10 @@ impl Crowd {
     }
 
     /// Stops after the requests in flight, and returns the number of bids.
-    async fn leave(self) -> u64 {
+    async fn finish(self) -> u64 {
         self.stop.store(true, Ordering::Relaxed);
         for task in self.tasks {
-            task.await.expect("they were served");
+            task.await.expect("the crowd's requests succeed");
         }
         self.bids.load(Ordering::Relaxed)
     }
@@ -374,13 +376,13 @@ async fn open(grid: &Grid) -> Topics {
 }
 
 async fn is_ready(gateway: &str) -> bool {
-    let asked = http_client::plain().get(format!("{gateway}/ready")).send();
-    let answer = tokio::time::timeout(ANSWER_WAIT, asked).await;
+    let request = http_client::plain().get(format!("{gateway}/ready")).send();
+    let answer = tokio::time::timeout(RESPONSE_TIMEOUT, request).await;
     matches!(answer, Ok(Ok(answer)) if answer.status().is_success())
 }
 
 /// Waits until the node serves from a process other than `before`.
-async fn is_back(grid: &Grid, node: u64, before: i32) {
+async fn await_restart(grid: &Grid, node: u64, before: i32) {
     let gateway = grid.gateway(node as usize - 1);
     wait_for("the node is back", async || {
         (grid.node_pid(node) != before && is_ready(gateway).await).then_some(())
@@ -422,20 +424,20 @@ async fn rounds(
         };
         let from = node as usize - 1;
         let mut seen = 0;
-        let told = |_: &Watcher, heard: Option<UpdateKind>| {
-            seen += u32::from(heard == Some(update));
+        let is_done = |_: &Watcher, received: Option<UpdateKind>| {
+            seen += u32::from(received == Some(update));
             // By then the watcher has caught up, and receives live events.
             seen > 2 + round % 4
         };
-        let (place, client) = watcher.watch(gateways, from, told).await;
+        let (place, client) = watcher.watch(gateways, from, is_done).await;
         let victim = place as u64 + 1;
         let pid = grid.node_pid(victim);
-        kill_at_once(pid);
+        sigkill(pid);
         drop(client);
         let next = place + 1 + round as usize % 2;
-        let told = |_: &Watcher, heard: Option<UpdateKind>| heard == Some(update);
-        drop(watcher.watch(gateways, next, told).await);
-        is_back(grid, victim, pid).await;
+        let is_done = |_: &Watcher, received: Option<UpdateKind>| received == Some(update);
+        drop(watcher.watch(gateways, next, is_done).await);
+        await_restart(grid, victim, pid).await;
     }
     watcher.resumed
 }
@@ -457,9 +459,9 @@ async fn storm(
                 while Instant::now() < until {
                     let from = draw.below(NODES) as usize;
                     let leaves = Instant::now() + Duration::from_millis(draw.below(STAY_MS_MAX));
-                    let told = |_: &Watcher, _: Option<UpdateKind>| Instant::now() > leaves;
+                    let is_done = |_: &Watcher, _: Option<UpdateKind>| Instant::now() > leaves;
                     // The connection is dropped at an arbitrary point of the stream.
-                    drop(watcher.watch(&gateways, from, told).await);
+                    drop(watcher.watch(&gateways, from, is_done).await);
                 }
                 watcher
             })
@@ -490,13 +492,13 @@ async fn storm(
     }
     let mut watchers = Vec::new();
     for task in watching {
-        watchers.push(task.await.expect("nobody was sent back"));
+        watchers.push(task.await.expect("no watcher went back in time"));
     }
     (watchers, faults)
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn watchers_of_killed_nodes_go_on_elsewhere_and_never_back() {
+async fn watchers_of_killed_nodes_resume_elsewhere_without_gaps_or_repeats() {
     let usual = short_or_full(ROUNDS_SHORT, ROUNDS_FULL);
     let count =
         std::env::var(ROUNDS_VARIABLE).map_or(usual, |text| text.parse().expect("a number"));
@@ -506,7 +508,7 @@ async fn watchers_of_killed_nodes_go_on_elsewhere_and_never_back() {
         .map(|place| grid.gateway(place).to_owned())
         .collect();
     let topics = open(&grid).await;
-    let crowd = Crowd::come(&gateways, &topics);
+    let crowd = Crowd::start(&gateways, &topics);
     for update in [UpdateKind::Bid, UpdateKind::Seats] {
         let resumed = rounds(&grid, &gateways, &topics, update, count).await;
         println!("MEASURED {count} nodes killed after {update:?}: {resumed:?}");
@@ -514,7 +516,7 @@ async fn watchers_of_killed_nodes_go_on_elsewhere_and_never_back() {
     let (watchers, faults) = storm(&grid, &gateways, &topics, count * STORM_EACH).await;
 
     // In the end, every watcher has received every event.
-    let bids = crowd.leave().await;
+    let bids = crowd.finish().await;
     let path = format!("/v1/events/{}/seats/A", topics.event);
     let states = grid.get(&path, person(0)).await["states"].clone();
     let states: Vec<u8> = text(&states)
@@ -523,14 +525,15 @@ async fn watchers_of_killed_nodes_go_on_elsewhere_and_never_back() {
         .collect();
     let (mut events, mut resumed) = (0, 0);
     for (place, mut watcher) in watchers.into_iter().enumerate() {
-        let knows_all =
-            |told: &Watcher, _: Option<UpdateKind>| told.bids == bids && told.seats == states;
+        let knows_all = |current: &Watcher, _: Option<UpdateKind>| {
+            current.bids == bids && current.seats == states
+        };
         drop(watcher.watch(&gateways, place, knows_all).await);
         events += watcher.events;
         resumed += watcher.resumed.replayed + watcher.resumed.with_a_snapshot;
     }
     println!(
-        "MEASURED {faults} faults in {:?}: {STORM_WATCHERS} watchers resumed {resumed} times and were told {events} \
+        "MEASURED {faults} faults in {:?}: {STORM_WATCHERS} watchers resumed {resumed} times and received {events} \
          events of {bids} bids",
         count * STORM_EACH
     );

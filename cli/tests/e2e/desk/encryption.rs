@@ -50,29 +50,29 @@ async fn open_desk_request(grid: &Grid) -> Vec<String> {
     let filed = grid.post("/v1/requests/file", client, question).await;
     let id = &filed["request_id"];
     let say = async |path, text| {
-        let said = json!({"request_id": id, "text": text});
-        grid.post(path, staff, said).await;
+        let input = json!({"request_id": id, "text": text});
+        grid.post(path, staff, input).await;
     };
     say("/v1/requests/note", NOTE).await;
     say("/v1/requests/write", "Yes, it is").await;
     let subscribed = json!({"type": "ping", "id": 2});
-    let mut heard = Vec::new();
+    let mut received = Vec::new();
     for (listener, last) in listeners
         .iter_mut()
         .zip(["own_request_changed", "", "request_changed"])
     {
         // The staff's reply is the last change, and the request's second message.
-        let is_last = |told: &Value| {
-            let request = &told["data"]["request"];
-            told["type"] == last && request["messages"] == 2 || told["type"] == "reply"
+        let is_last = |message: &Value| {
+            let request = &message["data"]["request"];
+            message["type"] == last && request["messages"] == 2 || message["type"] == "reply"
         };
         if last.is_empty() {
             listener.send(&subscribed).await;
         }
         loop {
-            let told = listener.next().await;
-            heard.push(told.to_string());
-            if is_last(&told) {
+            let message = listener.next().await;
+            received.push(message.to_string());
+            if is_last(&message) {
                 break;
             }
         }
@@ -86,13 +86,15 @@ async fn open_desk_request(grid: &Grid) -> Vec<String> {
     assert_eq!(own["messages"][1]["name"], "Eve", "{own}");
     let for_staff = grid.get(&path, staff).await;
     assert_eq!(for_staff["messages"][1]["text"], NOTE, "{for_staff}");
-    heard.extend([refused.to_string(), own.to_string()]);
-    heard
+    received.extend([refused.to_string(), own.to_string()]);
+    received
 }
 
 /// The processes' log files.
 fn program_logs(data_dir: &Path) -> Vec<Vec<u8>> {
-    let nodes = std::fs::read_dir(data_dir).expect("there").flatten();
+    let nodes = std::fs::read_dir(data_dir)
+        .expect("the path exists")
+        .flatten();
     let logs = nodes.flat_map(|node| ["node.log", "audit.log"].map(|name| node.path().join(name)));
     logs.filter_map(|log| std::fs::read(log).ok()).collect()
 }
@@ -121,7 +123,7 @@ async fn archive(sql: &mut PgConnection) -> Vec<Vec<u8>> {
 }
 
 /// Asserts that neither the database nor the logs contain a secret.
-async fn assert_kept(sql: &mut PgConnection, data_dir: &Path) {
+async fn assert_no_plaintext(sql: &mut PgConnection, data_dir: &Path) {
     let earlier = zstd::encode_all(SECRETS[1].as_bytes(), 1).expect("compressed");
     assert!(is_readable(&[b"as it was".as_slice(), &earlier].concat()));
     let archived = archive(sql).await;
@@ -135,14 +137,14 @@ async fn assert_kept(sql: &mut PgConnection, data_dir: &Path) {
     }
 }
 
-async fn change(sql: &mut PgConnection, statement: &'static str) {
+async fn execute(sql: &mut PgConnection, statement: &'static str) {
     let changed = sqlx::query(statement).execute(sql).await;
     assert!(changed.expect("changed").rows_affected() > 0, "{statement}");
 }
 
 /// Archives a snapshot of each partition.
 async fn archive_states(sql: &mut PgConnection) {
-    change(
+    execute(
         sql,
         "UPDATE log_archive SET entry_bytes = entry_bytes + 1000000000",
     )
@@ -178,7 +180,7 @@ fn archive_findings(report: &Value) -> Vec<String> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn nobody_reads_in_the_database_what_people_wrote_and_a_restore_does() {
+async fn users_texts_are_encrypted_in_the_database_and_decrypted_by_a_restore() {
     let folder = tempfile::tempdir().expect("temporary directory");
     let Some(database) = server(folder.path()).await else {
         return;
@@ -187,10 +189,10 @@ async fn nobody_reads_in_the_database_what_people_wrote_and_a_restore_does() {
     let with_database = ["--database-url", database.url.as_str()];
     let grid = Grid::up_with(&place("first"), &with_database);
     let [name, mail, _] = SECRETS;
-    let said = json!({"name": name, "mail": mail});
-    grid.post("/v1/person/set", person(1), said.clone()).await;
-    for heard in open_desk_request(&grid).await {
-        assert!(!is_readable(heard.as_bytes()), "{heard}");
+    let input = json!({"name": name, "mail": mail});
+    grid.post("/v1/person/set", person(1), input.clone()).await;
+    for received in open_desk_request(&grid).await {
+        assert!(!is_readable(received.as_bytes()), "{received}");
     }
     verify(&grid);
     let mut sql = PgConnection::connect(&database.url)
@@ -200,12 +202,12 @@ async fn nobody_reads_in_the_database_what_people_wrote_and_a_restore_does() {
     // Also cover the log entries after the snapshots.
     grid.post("/v1/person/set", person(1), json!({"name": "Ann"}))
         .await;
-    grid.post("/v1/person/set", person(1), said).await;
+    grid.post("/v1/person/set", person(1), input).await;
     verify(&grid);
-    let told = grid.get("/v1/person", person(1)).await;
+    let profile = grid.get("/v1/person", person(1)).await;
     grid.stop().await;
 
-    assert_kept(&mut sql, &place("first")).await;
+    assert_no_plaintext(&mut sql, &place("first")).await;
 
     let other = place("other.key");
     std::fs::write(&other, "5c".repeat(32)).expect("written");
@@ -229,7 +231,7 @@ async fn nobody_reads_in_the_database_what_people_wrote_and_a_restore_does() {
     );
     let edit = "UPDATE log_entries SET entries = set_byte(entries, 70, get_byte(entries, 70) # 1)
                 WHERE (partition, last_index) IN (SELECT partition, max(last_index) FROM log_entries GROUP BY 1)";
-    change(&mut sql, edit).await;
+    execute(&mut sql, edit).await;
     let edited = audit(&database, &place("first"));
     let findings = archive_findings(&edited);
     assert_eq!(
@@ -250,16 +252,16 @@ async fn nobody_reads_in_the_database_what_people_wrote_and_a_restore_does() {
         message.contains("the block of entries") && message.contains("altered"),
         "{message}"
     );
-    change(&mut sql, edit).await;
+    execute(&mut sql, edit).await;
 
     restore(&database, &place("second"), &key).done();
     let grid = Grid::up_with(&place("second"), &with_database);
-    assert_eq!(grid.get("/v1/person", person(1)).await, told);
+    assert_eq!(grid.get("/v1/person", person(1)).await, profile);
     grid.stop().await;
 
     // The key is lost. Soon the new key decrypts all the data that a restore needs.
     let lost = place("second").join("ticket.key");
-    std::fs::remove_file(&lost).expect("there");
+    std::fs::remove_file(&lost).expect("the path exists");
     let grid = Grid::up_with(
         &place("second"),
         &[&with_database[..], &["--new-keys"]].concat(),
@@ -276,7 +278,7 @@ async fn nobody_reads_in_the_database_what_people_wrote_and_a_restore_does() {
     .await;
     grid.stop().await;
     let grid = Grid::up_with(&place("third"), &["--no-database"]);
-    assert_eq!(grid.get("/v1/person", person(1)).await, told);
+    assert_eq!(grid.get("/v1/person", person(1)).await, profile);
     grid.stop().await;
     sql.close().await.expect("closed");
     database.stop().await.expect("stops");

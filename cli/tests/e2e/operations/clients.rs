@@ -44,8 +44,8 @@ async fn a_python_client_buys_and_bids() {
         .env("NO_PROXY", "127.0.0.1");
     let output = tokio::task::spawn_blocking(move || command.output())
         .await
-        .expect("it ends")
-        .expect("it starts");
+        .expect("the client exits")
+        .expect("the client starts");
     let errors = String::from_utf8_lossy(&output.stderr);
     assert!(output.status.success(), "{errors}");
     let done: Value = serde_json::from_slice(&output.stdout).expect("JSON");

@@ -57,19 +57,22 @@ fn catalogue(grid: &Grid) {
         titles
     };
     let first = "lot,title,starting_price\n1,Clock,10\n2,Oak chiar,10\n3,Cup,10\n";
-    let mended = first.replace("chiar", "chair");
+    let corrected = first.replace("chiar", "chair");
     assert_eq!(import(first, &[])["created"], 3);
     assert_eq!(import(first, &[])["known"], 3);
-    let told = import(&mended, &[]);
-    assert_eq!((&told["created"], &told["known"]), (&json!(0), &json!(2)));
-    assert_eq!(told["changed"][0]["fields"], json!(["title"]), "{told}");
+    let report = import(&corrected, &[]);
+    assert_eq!(
+        (&report["created"], &report["known"]),
+        (&json!(0), &json!(2))
+    );
+    assert_eq!(report["changed"][0]["fields"], json!(["title"]), "{report}");
     assert_eq!(titles()[1], "Lot 2: Oak chiar");
-    let replaced = import(&mended, &["--replace"]);
+    let replaced = import(&corrected, &["--replace"]);
     assert_eq!(replaced["replaced"].as_array().map(Vec::len), Some(1));
-    assert_eq!(import(&mended, &["--replace"])["known"], 3);
+    assert_eq!(import(&corrected, &["--replace"])["known"], 3);
     assert_eq!(titles(), ["Lot 1: Clock", "Lot 2: Oak chair", "Lot 3: Cup"]);
     assert_eq!(import(first, &["--batch=other"])["created"], 3);
-    assert_eq!(import(&mended, &["--batch=other"])["known"], 3);
+    assert_eq!(import(&corrected, &["--batch=other"])["known"], 3);
 }
 
 /// A waiting room from its creation to its lottery.
@@ -133,7 +136,7 @@ async fn replace(grid: &Grid) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn orders_do_what_they_say() {
+async fn auction_import_waiting_room_upgrade_and_replace_commands_take_effect() {
     let folder = tempfile::tempdir().expect("temporary directory");
     let grid = Grid::up_with(folder.path(), &["--nodes=4", "--no-database"]);
     auctions(&grid);

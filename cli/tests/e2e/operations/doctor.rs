@@ -9,7 +9,7 @@ use crate::support::nodes::Nodes;
 use crate::support::{Grid, closed_port, person, text, wait_for};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_cut_off_node_a_dead_one_and_a_stopped_database_are_told_apart() {
+async fn the_doctor_distinguishes_an_isolated_node_a_dead_node_and_a_stopped_database() {
     let folder = tempfile::tempdir().expect("temporary directory");
     let (_socket, address) = closed_port();
     let database = format!("--database-url=postgres://nobody@{address}/nothing");
@@ -39,9 +39,9 @@ async fn a_cut_off_node_a_dead_one_and_a_stopped_database_are_told_apart() {
         text(&cut_off["cause"]).contains("its process runs"),
         "{cut_off}"
     );
-    nodes.is("degraded").await;
+    nodes.await_state("degraded").await;
     nodes.set_reachable(3, true);
-    nodes.passes("partitioned_node").await;
+    nodes.await_no_finding("partitioned_node").await;
 
     nodes.kill(3);
     let dead = nodes
@@ -60,11 +60,11 @@ async fn a_cut_off_node_a_dead_one_and_a_stopped_database_are_told_apart() {
             &["partitioned_node"],
         )
         .await;
-    nodes.is("read-only").await;
+    nodes.await_state("read-only").await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_full_disk_is_named() {
+async fn the_doctor_reports_a_full_disk() {
     let folder = tempfile::tempdir().expect("temporary directory");
     let directory = folder.path().join("node-2");
     // One segment of the log fits, the next one does not.
@@ -86,7 +86,7 @@ async fn a_full_disk_is_named() {
 }
 
 /// Changes the state hash in a snapshot and fixes the checksum, to simulate a diverged replica.
-fn falsify(path: &Path) {
+fn alter_state_hash(path: &Path) {
     const MAGIC_BYTES: usize = 8;
     const FRAME_PREFIX_BYTES: usize = 8;
     let mut bytes = std::fs::read(path).expect("a snapshot");
@@ -136,12 +136,12 @@ async fn a_diverged_replica_is_named_and_rebuilt() {
     let busiest = busiest
         .iter()
         .max_by_key(|replica| replica["applied_index"].as_u64());
-    let partition = busiest.expect("one")["partition"]
+    let partition = busiest.expect("a partition")["partition"]
         .as_u64()
         .expect("a number");
     grid.run(&["snapshot", "take"]).done();
     grid.stop().await;
-    falsify(&newest_snapshot(folder.path(), 3, partition));
+    alter_state_hash(&newest_snapshot(folder.path(), 3, partition));
 
     let grid = Grid::up(folder.path());
     let subject = format!("partition {partition} on node 3");
@@ -172,7 +172,7 @@ async fn a_diverged_replica_is_named_and_rebuilt() {
     ];
     let rebuilt = grid.run(&rebuild).done();
     assert_eq!(rebuilt["node_id"], 3, "{rebuilt}");
-    wait_for("the doctor is content", async || {
+    wait_for("the doctor has no finding", async || {
         let outcome = grid.run(&["doctor"]);
         (outcome.code == 0).then_some(())
     })

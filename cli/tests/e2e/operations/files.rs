@@ -51,8 +51,8 @@ fn a_dry_run_shows_how_a_file_is_read_without_a_grid() {
 }
 
 #[test]
-fn what_a_file_says_is_no_command_to_the_terminal() {
-    let said = |lots: &str| {
+fn terminal_control_characters_from_a_file_are_escaped() {
+    let printed = |lots: &str| {
         let lots = file(lots);
         let mut command = grid_command();
         command.args(["import", "lots", path(&lots), "--dry-run"]);
@@ -63,9 +63,9 @@ fn what_a_file_says_is_no_command_to_the_terminal() {
         "lot,title,starting_price,currency,\u{1b}[2Jby\n1,Clock,10.00,EUR,x\n",
         "lot,title,starting_price,currency\n1,Clock,\u{1b}[2J10,EUR\n",
     ] {
-        let said = said(lots);
-        assert!(said.contains("\\u{1b}[2J"), "{said:?}");
-        assert!(!said.contains('\u{1b}'), "{said:?}");
+        let printed = printed(lots);
+        assert!(printed.contains("\\u{1b}[2J"), "{printed:?}");
+        assert!(!printed.contains('\u{1b}'), "{printed:?}");
     }
 }
 
@@ -109,7 +109,7 @@ fn failures_have_their_exit_codes() {
     assert_eq!(
         grid(&["--url", "http://127.0.0.1:1", "status"]).code,
         3,
-        "nobody listens"
+        "the port is closed"
     );
     assert_eq!(grid(&["--url", "ftp://here", "status"]).code, 2);
     assert_eq!(grid(&["no-such-command"]).code, 2);
@@ -148,7 +148,7 @@ fn failures_have_their_exit_codes() {
 }
 
 #[test]
-fn the_samples_are_right() {
+fn the_sample_files_are_valid() {
     for (kind, name) in [("venue", "arena.json"), ("lots", "lots.csv")] {
         let outcome = grid(&["--url", "http://127.0.0.1:1", "import", kind, &sample(name)]);
         assert_eq!(outcome.code, 3, "only the grid is missing: {outcome:?}");

@@ -63,7 +63,7 @@ fn the_number_of_compilers_fits_the_cores_and_the_memory() {
 fn the_program_itself_carries_the_allocator_options() {
     let mut grid = grid_command();
     let grid = grid.env("_RJEM_MALLOC_CONF", "confirm_conf:true");
-    let output = grid.arg("--version").output().expect("it runs");
+    let output = grid.arg("--version").output().expect("grid runs");
     let sources = String::from_utf8_lossy(&output.stderr);
     let expected = r#"global variable malloc_conf): "thp:always,max_background_threads:1""#;
     assert!(sources.contains(expected), "{sources}");

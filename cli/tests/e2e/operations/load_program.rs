@@ -22,7 +22,10 @@ fn the_load_generator_takes_the_command_line_as_it_was_typed() {
         "{measurements}"
     );
     assert_eq!(help(&["help", "load"]), measurements);
-    assert!(help(&["--help"]).contains("\n  load "), "it is listed");
+    assert!(
+        help(&["--help"]).contains("\n  load "),
+        "the help lists load"
+    );
 
     let unknown = grid(&["load", "nonsense"]);
     assert_eq!(unknown.code, 2, "{unknown:?}");
@@ -95,7 +98,7 @@ impl BuildFolder {
             .args(["load", "onsale"])
             .env("PATH", folder.join("programs"))
             .output()
-            .expect("it runs")
+            .expect("grid runs")
     }
 
     fn calls(&self) -> String {
@@ -115,7 +118,7 @@ fn assert_explains_how_to_build(output: &Output) {
 }
 
 #[test]
-fn in_a_checkout_the_load_generator_is_built_when_it_is_first_asked_for() {
+fn in_a_checkout_the_load_generator_is_built_on_first_use() {
     let grid_load = "#!/bin/sh\necho measured $*";
     let script = format!(
         "PATH=/usr/bin:/bin\necho noise\necho '{grid_load}' >target/release/grid-load\n\
@@ -139,11 +142,15 @@ fn in_a_checkout_the_load_generator_is_built_when_it_is_first_asked_for() {
     let second = checkout.load();
     assert_eq!(second.stdout, first.stdout);
     assert_eq!(second.stderr, b"", "{second:?}");
-    assert_eq!(checkout.calls(), calls, "what is there is not built again");
+    assert_eq!(
+        checkout.calls(),
+        calls,
+        "an existing program is not rebuilt"
+    );
 }
 
 #[test]
-fn a_load_generator_that_cannot_be_built_is_no_success() {
+fn a_failed_build_of_the_load_generator_fails_the_command() {
     let checkout = BuildFolder::new().with_sources().with_cargo("exit 101");
     let output = checkout.load();
     assert_eq!(output.status.code(), Some(1), "{output:?}");
@@ -152,7 +159,7 @@ fn a_load_generator_that_cannot_be_built_is_no_success() {
 }
 
 #[test]
-fn where_the_load_generator_cannot_be_built_it_is_said_how() {
+fn grid_load_prints_build_instructions_if_it_cannot_build_the_generator() {
     let without_sources = BuildFolder::new().with_cargo("exit 1");
     assert_explains_how_to_build(&without_sources.load());
     assert_eq!(without_sources.calls(), "");

@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use crate::support::{Grid, Outcome, kill_at_once, person, sample, text, wait_for};
+use crate::support::{Grid, Outcome, person, sample, sigkill, text, wait_for};
 
 /// The memory that a flood may add to a node. Its queues are bounded, and it keeps records of its commands for a while.
 const FLOOD_MIB_MAX: u64 = 128;
@@ -87,7 +87,7 @@ struct DetachedNode(i32);
 
 impl Drop for DetachedNode {
     fn drop(&mut self) {
-        kill_at_once(self.0);
+        sigkill(self.0);
     }
 }
 
@@ -145,7 +145,7 @@ async fn metric(grid: &Grid, name: &str, label: &str) -> u64 {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_flood_is_shed_and_passes() {
+async fn a_flood_is_shed_and_the_grid_recovers() {
     let folder = tempfile::tempdir().expect("temporary directory");
     // A low limit, so that the clients overload the gateway on any machine.
     let bounds = [("SPACEGRID_GATEWAY__WORK_MAX", "64")];
@@ -174,7 +174,7 @@ async fn a_flood_is_shed_and_passes() {
     }
     let refused = async || metric(&grid, "gateway_requests_total", "code=\"overloaded\"").await;
     let shed = refused().await;
-    assert!(shed > 0, "more was asked for than is taken: {report:#}");
+    assert!(shed > 0, "the flood exceeds the capacity: {report:#}");
     // The queues are bounded, and so is the growth of the nodes' memory.
     let most = |phase: &Value, node: usize| phase["rss_mib"][node][1].as_u64();
     for node in 0..3 {
@@ -188,7 +188,7 @@ async fn a_flood_is_shed_and_passes() {
         let hold = json!({"quantity": 1, "best_available": true});
         grid.post(&holds, person(buyer), hold).await;
     }
-    assert_eq!(refused().await, shed, "nobody is refused any more");
+    assert_eq!(refused().await, shed, "no request is shed after the flood");
     println!(
         "MEASURED flood: {} of the peak, {shed} refused, as before after {} s",
         report["goodput_ratio"], report["recovered_in_s"]
@@ -199,10 +199,10 @@ async fn a_flood_is_shed_and_passes() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn hundreds_of_watchers_cut_off_at_once_miss_nothing_and_ask_an_idle_grid_for_nothing() {
+async fn hundreds_of_watchers_reconnect_at_once_with_no_gaps_and_few_queries() {
     let folder = tempfile::tempdir().expect("temporary directory");
     let grid = Grid::up_with(folder.path(), &["--no-database"]);
-    what_idleness_costs(&grid);
+    measure_idle_cost(&grid);
     let run = |order: &[&str]| tokio::task::block_in_place(|| grid.run(order)).done();
     let watched = run(&[
         "load",
@@ -224,16 +224,16 @@ async fn hundreds_of_watchers_cut_off_at_once_miss_nothing_and_ask_an_idle_grid_
     );
     let served = json!({"gateway": 400, "grid": 0, "snapshot": 0});
     assert_eq!(stormed["served_from"], served, "{stormed:#}");
-    let asked = queries().await - before;
+    let query_count = queries().await - before;
     assert!(
-        asked < 40,
-        "400 came twice, and replicas were asked {asked} times"
+        query_count < 40,
+        "400 watchers connected twice, and replicas were queried {query_count} times"
     );
     grid.stop().await;
 }
 
 /// Measures the cost of an idle grid. The report also states whether the grid was idle.
-fn what_idleness_costs(grid: &Grid) {
+fn measure_idle_cost(grid: &Grid) {
     let measure = || grid.run(&["load", "idle", "--duration=2s"]).done();
     let report = measure();
     assert_eq!(report["entries"], 0, "{report:#}");

@@ -33,11 +33,11 @@ async fn mail_server() -> (Link, Inbox) {
 }
 
 /// Fails only if the count stops growing, however long the whole takes.
-async fn wait_for_count(what: &str, wanted: usize, count: impl AsyncFn() -> usize) {
+async fn wait_for_count(condition: &str, wanted: usize, count: impl AsyncFn() -> usize) {
     let mut reached = count().await;
     while reached < wanted {
         let before = reached;
-        reached = wait_for(what, async || {
+        reached = wait_for(condition, async || {
             Some(count().await).filter(|now| *now > before)
         })
         .await;
@@ -95,7 +95,7 @@ async fn every_holder_gets_the_cancellation_and_a_login_code_goes_first() {
     let url = format!("smtp://{}", server.address);
     let arguments = ["--nodes=1", "--partitions=1", "--no-database"];
     let environment = [("SPACEGRID_MAIL__SERVER_URL", url.as_str())];
-    let grid = Grid::up_as_it_is(folder.path(), &arguments, &environment);
+    let grid = Grid::up_without_defaults(folder.path(), &arguments, &environment);
     let event_id = sell_to(&grid, holders).await;
     wait_for_count("the confirmation codes", holders, received).await;
     wait_for("an empty outbox", async || {

@@ -13,7 +13,7 @@ use crate::support::{Grid, person, text};
 const PROMTOOL: &str = "target/lint/prometheus/usr/bin/promtool";
 
 /// promtool's expected warning about a released name. That metric counts hourly records, and is not a duration.
-const PROMTOOL_SAYS: &str =
+const EXPECTED_WARNING: &str =
     "pump_served_hours_dropped_total use base unit \"seconds\" instead of \"hours\"";
 
 /// The metrics of a gateway, read once.
@@ -87,20 +87,25 @@ pub(super) fn check(reading: &Scrape) {
     let mut command = Command::new(promtool);
     command.args(["check", "metrics"]).stdin(Stdio::piped());
     let Ok(mut check) = command.stderr(Stdio::piped()).spawn() else {
-        test_support::skip!("what promtool says of the metrics, because it is not installed");
+        test_support::skip!("promtool's check of the metrics, because it is not installed");
         return;
     };
     let mut input = check.stdin.take().expect("piped");
-    input.write_all(reading.text.as_bytes()).expect("it reads");
+    input
+        .write_all(reading.text.as_bytes())
+        .expect("promtool reads its input");
     drop(input);
-    let output = check.wait_with_output().expect("it ends");
-    let said = String::from_utf8_lossy(&output.stderr);
-    let new: Vec<_> = said.lines().filter(|line| *line != PROMTOOL_SAYS).collect();
+    let output = check.wait_with_output().expect("promtool exits");
+    let warnings = String::from_utf8_lossy(&output.stderr);
+    let new: Vec<_> = warnings
+        .lines()
+        .filter(|line| *line != EXPECTED_WARNING)
+        .collect();
     assert!(new.is_empty(), "{new:#?}");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn everything_that_the_manual_names_is_exported_from_the_first_reading_on_and_no_more() {
+async fn exactly_the_documented_metrics_are_exported_from_the_first_scrape() {
     let folder = tempfile::tempdir().expect("temporary directory");
     let grid = Grid::up_with(folder.path(), &["--tls", "--gateways=1"]);
     let event = grid.import_venue();

@@ -22,9 +22,9 @@ fn refused(data_dir: &Path, arguments: &[&str]) -> Outcome {
 }
 
 fn findings(grid: &Grid) -> Vec<(String, String)> {
-    let told = grid.run(&["doctor"]).json;
-    let findings = told["findings"].as_array().cloned();
-    let findings = findings.unwrap_or_else(|| panic!("{told}")).into_iter();
+    let report = grid.run(&["doctor"]).json;
+    let findings = report["findings"].as_array().cloned();
+    let findings = findings.unwrap_or_else(|| panic!("{report}")).into_iter();
     // Many tests share the machine, so its disk may be slow and the database may lag.
     let of_nodes = [
         "dead_node",
@@ -59,7 +59,7 @@ async fn another_mail_server_is_reported(grid: &Grid, folder: &Path) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn replaced_nodes_a_reboot_and_lost_keys() {
+async fn a_restart_remembers_replaced_nodes_and_options_and_detects_lost_keys() {
     let folder = tempfile::tempdir().expect("temporary directory");
     let data_dir = folder.path().join("data");
     let config = folder.path().join("house.toml");
@@ -76,16 +76,20 @@ async fn replaced_nodes_a_reboot_and_lost_keys() {
     for (old, new) in [("2", "4"), ("3", "5")] {
         grid.run(&["node", "replace", old, "--with", new]).done();
     }
-    assert_eq!(findings(&grid), [], "the old ones are missed by nobody");
+    assert_eq!(findings(&grid), [], "the replaced nodes cause no finding");
     another_mail_server_is_reported(&grid, folder.path()).await;
     drop(joined);
     grid.stop().await;
 
-    let grid = Grid::up_as_it_is(&data_dir, &[], &[]);
+    let grid = Grid::up_without_defaults(&data_dir, &[], &[]);
     let nodes = grid.ready["nodes"].as_array().expect("nodes");
     let ids: Vec<&Value> = nodes.iter().map(|node| &node["id"]).collect();
     assert_eq!(ids, [1, 4, 5], "{}", grid.ready);
-    assert_eq!(grid.ready["config"], json!(config), "said once");
+    assert_eq!(
+        grid.ready["config"],
+        json!(config),
+        "the option is remembered"
+    );
     assert_eq!(grid.get("/v1/me/tickets", person(1)).await, tickets);
     buy(&grid, &event_id, 2).await;
     assert_eq!(findings(&grid), []);
@@ -93,26 +97,31 @@ async fn replaced_nodes_a_reboot_and_lost_keys() {
     grid.stop().await;
 
     let key = data_dir.join("ticket.key");
-    let kept = std::fs::read(&key).expect("there");
+    let original_key = std::fs::read(&key).expect("the file exists");
     std::fs::remove_file(&key).expect("removed");
     let lost = refused(&data_dir, &[]);
     assert_eq!(lost.code, 6, "{lost:?}");
     assert!(lost.json.to_string().contains("ticket.key"), "{lost:?}");
     std::fs::write(&key, "ab".repeat(32)).expect("written");
-    assert_eq!(refused(&data_dir, &[]).code, 6, "it is another one");
+    assert_eq!(
+        refused(&data_dir, &[]).code,
+        6,
+        "the key is a different one"
+    );
     // If the data directory has no record of its keys, the grid's state still has one.
     let file = data_dir.join("grid.json");
-    let known: Value = serde_json::from_slice(&std::fs::read(&file).expect("there")).expect("JSON");
-    let mut unknowing = known.clone();
-    unknowing["told"]["keys"] = json!({});
-    std::fs::write(&file, unknowing.to_string()).expect("written");
+    let known: Value =
+        serde_json::from_slice(&std::fs::read(&file).expect("the file exists")).expect("JSON");
+    let mut without_keys = known.clone();
+    without_keys["told"]["keys"] = json!({});
+    std::fs::write(&file, without_keys.to_string()).expect("written");
     let refused = refused(&data_dir, &[]);
     assert!(
         refused.json.to_string().contains("ticket key"),
         "{refused:?}"
     );
 
-    std::fs::write(&key, kept).expect("written");
+    std::fs::write(&key, original_key).expect("written");
     std::fs::write(&file, known.to_string()).expect("written");
     std::fs::remove_file(&config).expect("removed");
     assert_eq!(
@@ -120,7 +129,7 @@ async fn replaced_nodes_a_reboot_and_lost_keys() {
         2,
         "the settings are gone"
     );
-    let grid = Grid::up_as_it_is(&data_dir, &["--forget-options"], &[]);
+    let grid = Grid::up_without_defaults(&data_dir, &["--forget-options"], &[]);
     assert_eq!(grid.ready["config"], Value::Null);
     assert_eq!(grid.get("/v1/me/tickets", person(1)).await, tickets);
     grid.stop().await;
@@ -146,7 +155,7 @@ fn up_at_terminal(data_dir: &Path, environment: &[(&str, String)]) -> Child {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_machine_that_was_off_for_a_day_starts_with_one_command_and_an_answer() {
+async fn a_machine_that_was_off_for_a_day_starts_after_one_confirmation() {
     let folder = tempfile::tempdir().expect("temporary directory");
     let Some(clocks) = FaultyClocks::build(folder.path()) else {
         return;
@@ -163,7 +172,7 @@ async fn a_machine_that_was_off_for_a_day_starts_with_one_command_and_an_answer(
     grid.post(&holds, person(1), hold).await;
     for node in 1..=3 {
         let noted = data_dir.join(format!("node-{node}/clock.json"));
-        wait_for("the time is noted", async || noted.exists().then_some(())).await;
+        wait_for("the time is stored", async || noted.exists().then_some(())).await;
     }
     grid.stop().await;
     for node in 1..=3 {
@@ -186,10 +195,10 @@ async fn a_machine_that_was_off_for_a_day_starts_with_one_command_and_an_answer(
         }
         (shown, String::from_utf8_lossy(&all).into_owned())
     };
-    let (mut shown, asked) = tokio::task::spawn_blocking(move || until("[y/N]"))
+    let (mut shown, prompt) = tokio::task::spawn_blocking(move || until("[y/N]"))
         .await
-        .expect("asked");
-    assert!(asked.contains("ATTENTION"), "{asked}");
+        .expect("a prompt");
+    assert!(prompt.contains("ATTENTION"), "{prompt}");
     terminal.write_all(b"y\n").expect("answered");
     let ready = tokio::task::spawn_blocking(move || {
         let mut line = String::new();
@@ -201,6 +210,6 @@ async fn a_machine_that_was_off_for_a_day_starts_with_one_command_and_an_answer(
     });
     let _shown = ready.await.expect("ready");
     terminal.write_all(b"\x03").expect("Ctrl-C");
-    let ended = wait_for("it stops", async || up.try_wait().expect("our child")).await;
+    let ended = wait_for("grid up exits", async || up.try_wait().expect("our child")).await;
     assert!(ended.success(), "{ended}");
 }

@@ -10,7 +10,7 @@ use crate::support::link::{Link, LinkState};
 use crate::support::{Grid, person, text, wait_for};
 
 /// A proxy in front of one of the sandbox's services.
-async fn way_to(url: &str) -> Link {
+async fn proxy_to(url: &str) -> Link {
     let (_, address) = url.split_once("://").expect("a URL");
     Link::new(address.parse::<SocketAddr>().expect("on this machine")).await
 }
@@ -26,23 +26,25 @@ fn config(folder: &Path, provider: &Link, mail: &Link) -> String {
 }
 
 /// Waits for an outbox job of this kind that satisfies the predicate.
-async fn await_job(grid: &Grid, kind: &str, is_so: impl Fn(&Value) -> bool) {
+async fn await_job(grid: &Grid, kind: &str, predicate: impl Fn(&Value) -> bool) {
     wait_for(kind, async || {
         let listed = grid.run(&["outbox", "list"]).done();
         let mut jobs = listed.as_array().expect("a list").iter();
-        jobs.any(|job| job["kind"] == kind && is_so(job))
+        jobs.any(|job| job["kind"] == kind && predicate(job))
             .then_some(())
     })
     .await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_provider_and_a_mail_server_that_are_away_are_seen_until_they_are_back() {
+async fn provider_and_mail_outages_are_reported_until_they_end() {
     let folder = tempfile::tempdir().expect("temporary directory");
     let book = folder.path().join("book");
-    let sandbox = outbox::sandbox::start(&book).await.expect("it listens");
-    let provider = way_to(&sandbox.url).await;
-    let mail = way_to(&sandbox.mail_url).await;
+    let sandbox = outbox::sandbox::start(&book)
+        .await
+        .expect("the sandbox listens");
+    let provider = proxy_to(&sandbox.url).await;
+    let mail = proxy_to(&sandbox.mail_url).await;
     provider.set(LinkState::Refused);
     mail.set(LinkState::Refused);
     let config = config(folder.path(), &provider, &mail);
@@ -61,17 +63,17 @@ async fn a_provider_and_a_mail_server_that_are_away_are_seen_until_they_are_back
     let address = json!({"mail": "ann@example.com"});
     grid.post("/v1/person/set", buyer, address).await;
 
-    let is_kept = |job: &Value| {
+    let is_retrying = |job: &Value| {
         let error = job["last_error"].as_str();
         error.is_some_and(|error| error.starts_with("it cuts the connection"))
             && job["tries"].as_u64() > Some(1)
             && job["next_try_at"].is_string()
     };
-    await_job(&grid, "payment", is_kept).await;
-    await_job(&grid, "mail", is_kept).await;
-    let trouble = |service| format!("grid_outside_trouble_seconds{{service=\"{service}\"}}");
-    let services = ["provider", "mail"].map(trouble);
-    wait_for("both are in trouble for a second", async || {
+    await_job(&grid, "payment", is_retrying).await;
+    await_job(&grid, "mail", is_retrying).await;
+    let outage_metric = |service| format!("grid_outside_trouble_seconds{{service=\"{service}\"}}");
+    let services = ["provider", "mail"].map(outage_metric);
+    wait_for("both services have failed for a second", async || {
         let metrics = Scrape::of(grid.gateway(0)).await;
         let lasts = services.iter().all(|service| metrics.value(service) >= 1.0);
         lasts.then_some(())
@@ -83,7 +85,7 @@ async fn a_provider_and_a_mail_server_that_are_away_are_seen_until_they_are_back
     provider.set(LinkState::Open);
     mail.set(LinkState::Open);
     await_job(&grid, "payment", |job| job["last_error"].is_null()).await;
-    wait_for("both are back", async || {
+    wait_for("both services recover", async || {
         let metrics = Scrape::of(grid.gateway(0)).await;
         let is_over = services.iter().all(|service| metrics.value(service) == 0.0);
         let sent = metrics.value("grid_mails_total{outcome=\"sent\"}");

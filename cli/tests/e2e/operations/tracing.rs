@@ -6,7 +6,7 @@ use crate::support::nodes::Nodes;
 use crate::support::{person, wait_for};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_request_is_followed_to_where_it_was_applied() {
+async fn a_request_id_is_logged_by_the_gateway_and_every_replica() {
     let folder = tempfile::tempdir().expect("temporary directory");
     let nodes = Nodes::start(folder.path(), "--no-database").await;
     let response = http_client::plain()

@@ -58,7 +58,7 @@ fn with_misspelt_state() -> Vec<u8> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn metrics_and_the_doctor_follow_a_unit_through_a_faulty_upgrade() {
     let folder = tempfile::tempdir().expect("temporary directory");
-    let grid = Grid::up_as_it_is(folder.path(), &["--no-database", "--partitions=2"], &[]);
+    let grid = Grid::up_without_defaults(folder.path(), &["--no-database", "--partitions=2"], &[]);
     deploy(&grid, &with_misspelt_state(), &["--webhook", "full="]);
     open(&grid, "old");
     wait_for_sum(&grid, "grid_unit_entities", 1.0).await;

@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 use tokio::sync::mpsc;
 
 use super::ticketing::tickets::{click, go_to_pay, hold_seats, pay_there};
-use super::{Browser, Grid, PHONE, Page, assert_usable, chromium, says, shows};
+use super::{Browser, Grid, PHONE, Page, assert_usable, chromium, has_text, shows};
 use crate::pages::node_count;
 use crate::support::{person, text, wait_for};
 
@@ -22,16 +22,19 @@ const WEBHOOK_SETTINGS: [(&str, &str); 2] = [
 
 /// A webhook receiver that rejects the first delivery, and accepts all others.
 struct Receiver {
-    came: mpsc::Receiver<(HeaderMap, Bytes)>,
+    deliveries: mpsc::Receiver<(HeaderMap, Bytes)>,
     key: hmac::Key,
 }
 
 impl Receiver {
     async fn of(grid: &Grid) -> Self {
-        let (tell, came) = mpsc::channel(8);
+        let (sender, deliveries) = mpsc::channel(8);
         let refuses = std::sync::Arc::new(std::sync::atomic::AtomicBool::new(true));
         let take = async move |headers: HeaderMap, body: Bytes| {
-            tell.send((headers, body)).await.expect("the test listens");
+            sender
+                .send((headers, body))
+                .await
+                .expect("the test listens");
             match refuses.swap(false, std::sync::atomic::Ordering::Relaxed) {
                 true => StatusCode::UNPROCESSABLE_ENTITY,
                 false => StatusCode::NO_CONTENT,
@@ -52,12 +55,12 @@ impl Receiver {
             .done();
         let secret = STANDARD.decode(text(&secret["secret"]).trim_start_matches("whsec_"));
         let key = hmac::Key::new(hmac::HMAC_SHA256, &secret.expect("base64"));
-        Self { came, key }
+        Self { deliveries, key }
     }
 
     /// The ID and the body of the next webhook, which must be signed.
     async fn next(&mut self) -> (String, Value) {
-        let (headers, body) = wait_for("a signal", async || self.came.try_recv().ok()).await;
+        let (headers, body) = wait_for("a webhook", async || self.deliveries.try_recv().ok()).await;
         let header = |name: &str| headers[name].to_str().expect("text");
         let head = format!("{}.{}.", header("webhook-id"), header("webhook-timestamp"));
         let signature = hmac::sign(&self.key, &[head.as_bytes(), &body].concat());
@@ -111,14 +114,18 @@ async fn buy_and_open_request(client: &mut Page) {
     assert_usable(client).await;
     client.picture("desk-1-asking.png").await;
     send(client, "question", "Can I come <b>later</b>? 🙏").await;
-    client.until(&says("messages", "<b>later</b>? 🙏")).await;
-    client.until(&says("request-status", "Sent")).await;
+    client
+        .until(&has_text("messages", "<b>later</b>? 🙏"))
+        .await;
+    client.until(&has_text("request-status", "Sent")).await;
     assert_usable(client).await;
 }
 
 /// The agent with the fewest requests is assigned the new one, and opens it.
 async fn open(staff: &mut Page) {
-    staff.until(&says("mine", "Can I come <b>later</b>?")).await;
+    staff
+        .until(&has_text("mine", "Can I come <b>later</b>?"))
+        .await;
     assert_usable(staff).await;
     staff.picture("desk-2-waiting.png").await;
     click(staff, "#mine a").await;
@@ -131,7 +138,7 @@ async fn send_again(staff: &mut Page, receiver: &mut Receiver) {
     assert_eq!(refused.1["type"], "request.solved");
     click(staff, "#back").await;
     click(staff, "#views a[href$=settings]").await;
-    staff.until(&says("receivers", "failed")).await;
+    staff.until(&has_text("receivers", "failed")).await;
     staff
         .eval("document.getElementById('receivers').scrollIntoView()")
         .await;
@@ -142,7 +149,7 @@ async fn send_again(staff: &mut Page, receiver: &mut Receiver) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_question_about_a_ticket_is_answered_and_ends_with_the_money_back() {
+async fn a_support_request_about_a_ticket_is_answered_and_refunded() {
     let Some(program) = chromium() else {
         return;
     };
@@ -166,9 +173,9 @@ async fn a_question_about_a_ticket_is_answered_and_ends_with_the_money_back() {
     open(&mut staff).await;
 
     send(&mut staff, "message", "Until nine. Shall we refund it?").await;
-    client.until(&says("messages", "Until nine.")).await;
+    client.until(&has_text("messages", "Until nine.")).await;
     send(&mut client, "message", "Yes, please").await;
-    staff.until(&says("messages", "Yes, please")).await;
+    staff.until(&has_text("messages", "Yes, please")).await;
     click(&mut staff, "#as-note").await;
     send(&mut staff, "message", "Came by bus").await;
     staff.until(&shows("#messages .note", 1)).await;
@@ -176,7 +183,7 @@ async fn a_question_about_a_ticket_is_answered_and_ends_with_the_money_back() {
     staff.picture("desk-3-talking.png").await;
 
     click(&mut staff, "#facts summary").await;
-    staff.until(&says("known", "lowest workload")).await;
+    staff.until(&has_text("known", "lowest workload")).await;
     click(&mut staff, "#refund").await;
     staff
         .until("document.getElementById('refund-dialog').open")
@@ -186,10 +193,10 @@ async fn a_question_about_a_ticket_is_answered_and_ends_with_the_money_back() {
         .await;
     staff.picture("desk-4-money-back.png").await;
     click(&mut staff, "#refund-dialog button[value=yes]").await;
-    staff.until(&says("known", "refunded")).await;
-    staff.until(&says("head-line", "Solved")).await;
+    staff.until(&has_text("known", "refunded")).await;
+    staff.until(&has_text("head-line", "Solved")).await;
 
-    client.until(&says("request-status", "Solved")).await;
+    client.until(&has_text("request-status", "Solved")).await;
     // The client does not see internal notes.
     assert_eq!(client.eval(&shows("#messages li", 3)).await, true);
     client.picture("desk-5-solved.png").await;
@@ -197,6 +204,6 @@ async fn a_question_about_a_ticket_is_answered_and_ends_with_the_money_back() {
     client.assert_clean();
     staff.assert_clean();
     client.eval("location.assign('/orders')").await;
-    client.until(&says("past", "refunded")).await;
+    client.until(&has_text("past", "refunded")).await;
     grid.stop().await;
 }

@@ -10,7 +10,7 @@ use super::accounts::people::phone::DemoSite;
 use super::auctions::saleroom::Sale;
 use super::ticketing::shop::{Evening, a_show_is_found_shared_and_bought};
 use super::ticketing::tickets::click;
-use super::{Browser, Grid, PHONE, Page, arena, auction, says, stage};
+use super::{Browser, Grid, PHONE, Page, arena, auction, has_text, set_up};
 use crate::support::{person, short_or_full, text};
 
 pub(super) const AXE: &str = "target/lint/node_modules/axe-core/axe.min.js";
@@ -49,7 +49,7 @@ struct Visitor {
 }
 
 impl Visitor {
-    async fn come(grid: &Grid, browser: &Browser) -> Self {
+    async fn create(grid: &Grid, browser: &Browser) -> Self {
         let (auction, event) = (auction(grid).await, arena(grid).await);
         let mut page = browser.page(grid.gateway(0), PHONE).await;
         let user = user_of(&mut page).await;
@@ -112,13 +112,13 @@ impl Visitor {
             address.replace("{id}", id)
         });
         let lot = format!("/catalogue/{}?lot=1", led.id);
-        let told = format!("/event/{}", own.event);
-        addresses.chain([lot, told]).collect()
+        let event_path = format!("/event/{}", own.event);
+        addresses.chain([lot, event_path]).collect()
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn no_page_has_a_barrier_in_any_language() {
+async fn every_page_is_accessible_in_every_language() {
     if !in_project(AXE).exists() {
         test_support::skip!("barriers on the pages, because there is no axe: run ./test --all");
         return;
@@ -126,12 +126,12 @@ async fn no_page_has_a_barrier_in_any_language() {
     let Some((site, grid)) = DemoSite::open().await else {
         return;
     };
-    let mut visitor = Visitor::come(&grid, &site.browser).await;
+    let mut visitor = Visitor::create(&grid, &site.browser).await;
     let (mut member, members_addresses) = member(&site, &grid, &visitor).await;
     let addresses = visitor.addresses(&grid).await;
-    let mut found = barriers(&mut member, &members_addresses).await;
+    let mut found = accessibility_violations(&mut member, &members_addresses).await;
     member.close().await;
-    found.extend(barriers(&mut visitor.page, &addresses).await);
+    found.extend(accessibility_violations(&mut visitor.page, &addresses).await);
     assert!(found.is_empty(), "{found:#?}");
     grid.stop().await;
 }
@@ -173,7 +173,7 @@ fn languages() -> Vec<String> {
 
 /// The accessibility faults at these addresses. The full form opens each page in every language. The short form opens it
 /// once for each colour scheme, and the languages take turns.
-async fn barriers(page: &mut Page, addresses: &[String]) -> Vec<String> {
+async fn accessibility_violations(page: &mut Page, addresses: &[String]) -> Vec<String> {
     let axe = json!({"source": read(AXE)});
     page.call("Page.enable", json!({})).await;
     page.call("Page.addScriptToEvaluateOnNewDocument", axe)
@@ -188,13 +188,13 @@ async fn barriers(page: &mut Page, addresses: &[String]) -> Vec<String> {
             let media = json!({"features": [{"name": "prefers-color-scheme", "value": scheme}]});
             page.call("Emulation.setEmulatedMedia", media).await;
         }
-        let look = format!("({script})({}, {})", PHONE.0, scheme.is_some());
+        let audit = format!("({script})({}, {})", PHONE.0, scheme.is_some());
         for (number, address) in addresses.iter().enumerate() {
             let language = languages[(number + visit) % languages.len()].as_str();
-            page.speak(language).await;
+            page.set_language(language).await;
             open(page, address).await;
             assert_eq!(page.eval("document.documentElement.lang").await, language);
-            let here = page.eval(&look).await;
+            let here = page.eval(&audit).await;
             let here = here.as_array().expect("a list").iter();
             found.extend(here.map(|one| format!("{language} {address}: {}", text(one))));
         }
@@ -203,31 +203,31 @@ async fn barriers(page: &mut Page, addresses: &[String]) -> Vec<String> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn pages_speak_the_visitors_language_and_stay_true() {
-    let Some((_folder, grid, browser)) = stage() else {
+async fn pages_use_the_visitors_language_and_stay_up_to_date() {
+    let Some((_folder, grid, browser)) = set_up() else {
         return;
     };
-    let mut visitor = Visitor::come(&grid, &browser).await;
+    let mut visitor = Visitor::create(&grid, &browser).await;
     the_browser_chooses_and_then_the_visitor(&grid, &mut visitor).await;
     rejections_are_readable(&mut visitor.page).await;
-    who_is_outbid_does_not_lead(&grid, &mut visitor).await;
+    an_outbid_visitor_is_not_shown_as_leading(&grid, &mut visitor).await;
     a_cancelled_event_says_so(&grid, &mut visitor).await;
     a_show_is_found_shared_and_bought(&grid, &browser).await;
     grid.stop().await;
 }
 
 async fn the_browser_chooses_and_then_the_visitor(grid: &Grid, visitor: &mut Visitor) {
-    visitor.page.speak("pt-BR,de-AT,en").await;
+    visitor.page.set_language("pt-BR,de-AT,en").await;
     open(&mut visitor.page, "/").await;
     let page = &mut visitor.page;
-    page.until(&says("mine", "2 Tickets")).await;
+    page.until(&has_text("mine", "2 Tickets")).await;
     assert_eq!(page.eval("document.title").await, "Programm · Spacegrid");
     let loaded = "performance.getEntriesByType('resource').flatMap(one => one.name.match(/languages.\\w+/) ?? [])";
     assert_eq!(page.eval(loaded).await, json!(["languages/de"]));
 
     click(page, "footer button[lang=ru]").await;
-    page.until(&says("mine", "2 билета")).await;
-    page.until(&says("own-bids", "100,00\u{a0}€")).await;
+    page.until(&has_text("mine", "2 билета")).await;
+    page.until(&has_text("own-bids", "100,00\u{a0}€")).await;
     page.picture("home-russian.png").await;
     assert_eq!(page.eval("document.cookie").await, "");
     let known = grid.get("/v1/person", visitor.user).await;
@@ -235,7 +235,7 @@ async fn the_browser_chooses_and_then_the_visitor(grid: &Grid, visitor: &mut Vis
 }
 
 async fn rejections_are_readable(page: &mut Page) {
-    let said = "(async () => {
+    let error_texts = "(async () => {
         const [{ failureText }, { grid }] = await Promise.all([import('/web/refusals.js'), import('/web/client.js')]);
         const refused = (body) => grid.post('/v1/person/set', body).catch(failureText);
         return [await refused({name: 'a'.repeat(999)}), await refused({language: '?'}), failureText(new TypeError('x is null'))];
@@ -245,12 +245,15 @@ async fn rejections_are_readable(page: &mut Page) {
         "Данные введены неверно. Проверьте их и попробуйте ещё раз.",
         "У нас что-то пошло не так. Попробуйте ещё раз.",
     ];
-    assert_eq!(page.eval(said).await, json!(right));
+    assert_eq!(page.eval(error_texts).await, json!(right));
 }
 
-async fn who_is_outbid_does_not_lead(grid: &Grid, visitor: &mut Visitor) {
+async fn an_outbid_visitor_is_not_shown_as_leading(grid: &Grid, visitor: &mut Visitor) {
     open(&mut visitor.page, "/bids").await;
-    let (leads, is_outbid) = (says("own-bids", "лидируете"), says("own-bids", "перебита"));
+    let (leads, is_outbid) = (
+        has_text("own-bids", "лидируете"),
+        has_text("own-bids", "перебита"),
+    );
     visitor.page.until(&leads).await;
     // This page does not poll, so the update must come from its subscription.
     visitor.bid(grid, person(1), "110.00").await;
@@ -259,16 +262,16 @@ async fn who_is_outbid_does_not_lead(grid: &Grid, visitor: &mut Visitor) {
     visitor.page.until(&leads).await;
     let close = format!("/v1/auctions/{}/close", visitor.auction);
     grid.post(&close, person(99), json!({})).await;
-    visitor.page.until(&says("own-bids", "выиграли")).await;
+    visitor.page.until(&has_text("own-bids", "выиграли")).await;
 }
 
 async fn a_cancelled_event_says_so(grid: &Grid, visitor: &mut Visitor) {
     open(&mut visitor.page, "/").await;
-    visitor.page.until(&says("events", "В продаже")).await;
-    let has_tickets = says("mine", "2 билета");
+    visitor.page.until(&has_text("events", "В продаже")).await;
+    let has_tickets = has_text("mine", "2 билета");
     visitor.page.until(&has_tickets).await;
     let event = json!({"event_id": visitor.event});
     grid.post("/v1/sales/cancel", person(99), event).await;
-    visitor.page.until(&says("events", "Отменено")).await;
+    visitor.page.until(&has_text("events", "Отменено")).await;
     visitor.page.until(&format!("!{has_tickets}")).await;
 }

@@ -16,7 +16,7 @@ use serde_json::{Value, json};
 use tempfile::TempDir;
 
 use crate::support::browser::{Browser, Page, chromium};
-use crate::support::{Grid, kill_at_once, person, short_or_full, sold, text, wait_for};
+use crate::support::{Grid, person, short_or_full, sigkill, sold, text, wait_for};
 
 const PHONE: (u32, u32) = (360, 800);
 const DESKTOP: (u32, u32) = (1_280, 800);
@@ -78,25 +78,29 @@ async fn assert_usable(page: &mut Page) {
     let width = page.eval("document.documentElement.scrollWidth").await;
     assert!(
         width.as_u64() <= Some(page.width()),
-        "it is wider than the screen: {width}"
+        "the page is wider than the screen: {width}"
     );
     let unnamed = "[...document.querySelectorAll('input, select')].filter(field => field.labels.length === 0)
         .concat([...document.querySelectorAll('button, a')].filter(one => !one.innerText && !one.textContent.trim()
             && !one.ariaLabel)).map(one => one.outerHTML)";
-    assert_eq!(page.eval(unnamed).await, json!([]), "without a name");
+    assert_eq!(
+        page.eval(unnamed).await,
+        json!([]),
+        "controls without an accessible name"
+    );
 }
 
 /// A data folder, a grid and a browser. `None` if the machine has no browser.
-fn stage() -> Option<(TempDir, Grid, Browser)> {
-    stage_of(node_count())
+fn set_up() -> Option<(TempDir, Grid, Browser)> {
+    set_up_with(node_count())
 }
 
-/// Like `stage` with three nodes, for a test that needs several gateways or kills one.
-fn stage_of_three() -> Option<(TempDir, Grid, Browser)> {
-    stage_of("--nodes=3")
+/// Like `set_up` with three nodes, for a test that needs several gateways or kills one.
+fn set_up_three_nodes() -> Option<(TempDir, Grid, Browser)> {
+    set_up_with("--nodes=3")
 }
 
-fn stage_of(nodes: &str) -> Option<(TempDir, Grid, Browser)> {
+fn set_up_with(nodes: &str) -> Option<(TempDir, Grid, Browser)> {
     let program = chromium()?;
     let folder = tempfile::tempdir().expect("temporary directory");
     let grid = Grid::up_with(&folder.path().join("data"), &["--no-database", nodes]);
@@ -104,7 +108,7 @@ fn stage_of(nodes: &str) -> Option<(TempDir, Grid, Browser)> {
 }
 
 /// A JavaScript condition: the element's text contains these words.
-fn says(id: &str, words: &str) -> String {
+fn has_text(id: &str, words: &str) -> String {
     format!("document.getElementById('{id}').textContent.includes('{words}')")
 }
 
@@ -113,18 +117,18 @@ fn shows(selector: &str, count: usize) -> String {
     format!("document.querySelectorAll('{selector}').length === {count}")
 }
 
-async fn bidding_is_open(page: &mut Page) {
+async fn await_bidding_form(page: &mut Page) {
     page.until("document.getElementById('bidding').hidden === false")
         .await;
 }
 
 /// Waits until the front page shows an event.
-async fn an_event_is_listed(page: &mut Page) {
+async fn await_event_list(page: &mut Page) {
     page.until("document.querySelector('#events a.card')").await;
 }
 
 /// Waits until an event's page has loaded completely.
-async fn the_sale_is_shown(page: &mut Page) {
+async fn await_event_page(page: &mut Page) {
     page.until("document.querySelector('main.sale')?.getAttribute('aria-busy') === 'false'")
         .await;
 }
@@ -151,7 +155,7 @@ async fn lead(page: &mut Page) {
         bid(page).await;
         page.until("!document.getElementById('place').disabled && !document.getElementById('bid-message').hidden")
             .await;
-        if page.eval(&says("bid-message", "is in")).await == true {
+        if page.eval(&has_text("bid-message", "is in")).await == true {
             return;
         }
     }
@@ -171,22 +175,22 @@ async fn pay(page: &mut Page, reference: &str) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_bid_from_another_browser_is_on_the_screen() {
-    let Some((_folder, grid, browser)) = stage_of_three() else {
+    let Some((_folder, grid, browser)) = set_up_three_nodes() else {
         return;
     };
     let id = auction(&grid).await;
     let address = |gateway: usize| format!("{}/auction/{id}", grid.gateway(gateway));
     let mut phone = browser.page(&address(0), PHONE).await;
     let mut desktop = browser.page(&address(1), DESKTOP).await;
-    let price = |amount: &str| says("price", amount);
-    let standing = |words: &str| says("standing", words);
+    let price = |amount: &str| has_text("price", amount);
+    let bid_status = |words: &str| has_text("standing", words);
     for page in [&mut phone, &mut desktop] {
         page.until(&price("100.00")).await;
-        bidding_is_open(page).await;
+        await_bidding_form(page).await;
         assert_usable(page).await;
     }
     bid(&mut phone).await;
-    phone.until(&standing("You lead")).await;
+    phone.until(&bid_status("You lead")).await;
     let before = Instant::now();
     lead(&mut desktop).await;
     phone.until(&price("101.00")).await;
@@ -194,21 +198,21 @@ async fn a_bid_from_another_browser_is_on_the_screen() {
         "from the key in one browser to the price in the other: {} ms",
         before.elapsed().as_millis()
     );
-    phone.until(&standing("outbid")).await;
+    phone.until(&bid_status("outbid")).await;
     desktop.until(&price("101.00")).await;
-    desktop.until(&standing("You lead")).await;
+    desktop.until(&bid_status("You lead")).await;
     // The bid is too low, and the error states the minimum.
     phone
         .eval("document.getElementById('amount').value = '50'")
         .await;
     bid(&mut phone).await;
-    phone.until(&says("bid-message", "102.00")).await;
+    phone.until(&has_text("bid-message", "102.00")).await;
     phone.picture("auction-phone.png").await;
     desktop.picture("auction-desktop.png").await;
     let path = format!("/v1/auctions/{id}/close");
     grid.post(&path, person(99), json!({})).await;
-    desktop.until(&standing("You won at")).await;
-    phone.until(&standing("You did not win")).await;
+    desktop.until(&bid_status("You won at")).await;
+    phone.until(&bid_status("You did not win")).await;
     phone.assert_clean();
     grid.stop().await;
 }
@@ -216,7 +220,7 @@ async fn a_bid_from_another_browser_is_on_the_screen() {
 /// From the front page to the tickets without a mouse.
 async fn buy(grid: &Grid, browser: &Browser, size: (u32, u32), name: &str) {
     let mut page = browser.page(grid.gateway(0), size).await;
-    an_event_is_listed(&mut page).await;
+    await_event_list(&mut page).await;
     assert_usable(&mut page).await;
     page.picture(&format!("home-{name}.png")).await;
     page.tab_to("query").await;
@@ -231,8 +235,9 @@ async fn buy(grid: &Grid, browser: &Browser, size: (u32, u32), name: &str) {
     page.until("document.activeElement.matches('#events a.card')")
         .await;
     page.press("Enter").await;
-    the_sale_is_shown(&mut page).await;
-    page.until(&says("available", "000 seats available")).await;
+    await_event_page(&mut page).await;
+    page.until(&has_text("available", "000 seats available"))
+        .await;
     assert_usable(&mut page).await;
     page.picture(&format!("event-{name}.png")).await;
     page.tab_to("seats").await;
@@ -263,7 +268,7 @@ const LOADED: &str = "(() => {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn seats_are_bought_with_the_keyboard_alone() {
-    let Some((_folder, grid, browser)) = stage() else {
+    let Some((_folder, grid, browser)) = set_up() else {
         return;
     };
     let event = arena(&grid).await;
@@ -292,11 +297,11 @@ async fn seats_are_bought_with_the_keyboard_alone() {
 /// Buys the best available seats, without the seat map.
 async fn buy_on_desktop(grid: &Grid, browser: &Browser) {
     let mut page = browser.page(grid.last_gateway(), DESKTOP).await;
-    an_event_is_listed(&mut page).await;
+    await_event_list(&mut page).await;
     page.picture("home-desktop.png").await;
     page.eval("document.querySelector('#events a.card').click()")
         .await;
-    the_sale_is_shown(&mut page).await;
+    await_event_page(&mut page).await;
     assert_usable(&mut page).await;
     page.picture("event-desktop.png").await;
     enter_at(&mut page, "quantity").await;
@@ -307,15 +312,15 @@ async fn buy_on_desktop(grid: &Grid, browser: &Browser) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_page_whose_gateway_dies_comes_back_and_misses_nothing() {
-    let Some((_folder, grid, browser)) = stage_of_three() else {
+async fn a_page_whose_gateway_dies_reconnects_and_misses_no_bid() {
+    let Some((_folder, grid, browser)) = set_up_three_nodes() else {
         return;
     };
     let id = auction(&grid).await;
     let mut page = browser
         .page(&format!("{}/auction/{id}", grid.gateway(0)), PHONE)
         .await;
-    bidding_is_open(&mut page).await;
+    await_bidding_form(&mut page).await;
     // Record whether the connection banner appears, however briefly.
     page.eval(
         "globalThis.bannerSeen = false;
@@ -323,7 +328,7 @@ async fn a_page_whose_gateway_dies_comes_back_and_misses_nothing() {
             .observe(document.getElementById('connection'), {attributes: true})",
     )
     .await;
-    kill_at_once(grid.node_pid(1));
+    sigkill(grid.node_pid(1));
     let path = format!("/v1/auctions/{id}/bids");
     for (bidder, amount) in [(1, "100.00"), (2, "110.00")] {
         wait_for("the bid is in", async || {
@@ -335,7 +340,7 @@ async fn a_page_whose_gateway_dies_comes_back_and_misses_nothing() {
         })
         .await;
     }
-    page.until(&says("price", "110.00")).await;
+    page.until(&has_text("price", "110.00")).await;
     page.until(&shows("#history li", 2)).await;
     page.until("document.getElementById('connection').hidden")
         .await;
@@ -346,14 +351,14 @@ async fn a_page_whose_gateway_dies_comes_back_and_misses_nothing() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_client_file_sells_and_bids_in_a_browser() {
-    let Some((_folder, grid, browser)) = stage() else {
+    let Some((_folder, grid, browser)) = set_up() else {
         return;
     };
     let (auction, event) = (auction(&grid).await, arena(&grid).await);
     let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/e2e/pages/client.js");
     let script = std::fs::read_to_string(script).expect("a script");
     let mut page = browser.page(grid.gateway(0), DESKTOP).await;
-    an_event_is_listed(&mut page).await;
+    await_event_list(&mut page).await;
     let done = page
         .eval(&format!("({script})('{auction}', '{event}')"))
         .await;
@@ -370,8 +375,8 @@ async fn the_client_file_sells_and_bids_in_a_browser() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn silence_sleep_and_corrected_clocks_are_noticed_at_once() {
-    let Some((_folder, grid, browser)) = stage() else {
+async fn the_client_detects_stalled_connections_sleep_and_clock_corrections() {
+    let Some((_folder, grid, browser)) = set_up() else {
         return;
     };
     let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/e2e/pages/line.js");
@@ -382,7 +387,7 @@ async fn silence_sleep_and_corrected_clocks_are_noticed_at_once() {
     page.until("document.querySelector('main').getAttribute('aria-busy') === 'false'")
         .await;
     let found = page.eval(&format!("({script})()")).await;
-    assert_eq!(found["quietMs"], 120_000, "a quiet line is no dead one");
+    assert_eq!(found["quietMs"], 120_000, "an idle connection stays open");
     assert_eq!(found["wrongAfterCorrectionMs"], 0);
     assert_eq!(found["isLiveAfterCorrection"], true);
     assert!(found["noticedMs"].as_u64() <= Some(30_000), "{found}");

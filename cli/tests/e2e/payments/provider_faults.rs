@@ -5,10 +5,10 @@ use serde_json::json;
 use crate::support::{Grid, short_or_full};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn with_a_killed_leader_and_a_provider_that_is_away_every_payment_has_seats_or_its_money() {
+async fn every_payment_gets_seats_or_a_refund_despite_a_killed_leader_and_a_provider_outage() {
     let folder = tempfile::tempdir().expect("temporary directory");
     let (grid, _sandbox) = Grid::up_with_sandbox(folder.path(), &[]).await;
-    edits_reach_everybody_and_buyers_pay_what_they_were_shown(&grid);
+    edits_reach_all_watchers_and_buyers_pay_the_shown_price(&grid);
     let event = grid.import_venue();
     let arguments = [
         "load",
@@ -52,7 +52,7 @@ async fn with_a_killed_leader_and_a_provider_that_is_away_every_payment_has_seat
 }
 
 /// Must run before the sandbox injects faults.
-fn edits_reach_everybody_and_buyers_pay_what_they_were_shown(grid: &Grid) {
+fn edits_reach_all_watchers_and_buyers_pay_the_shown_price(grid: &Grid) {
     let small = [
         "load",
         "edits",

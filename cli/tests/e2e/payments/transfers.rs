@@ -6,7 +6,7 @@ use std::process::Child;
 use serde_json::{Value, json};
 
 use crate::released::list;
-use crate::support::{Grid, grid as grid_alone, kill_at_once, text, wait_for};
+use crate::support::{Grid, grid as grid_alone, sigkill, text, wait_for};
 
 const ACCOUNTS: i64 = 500;
 /// The balance that `grid load transfers` gives each wallet.
@@ -14,11 +14,11 @@ const ACCOUNT_CENTS: i64 = 1_000_000;
 const PARTITIONS: u32 = 4;
 
 /// Waits until more money has moved. On a slow machine the load may have ended before.
-async fn money_is_under_way(grid: &Grid, load: &mut Child) {
-    let before = carried_out(grid);
+async fn await_more_transfers(grid: &Grid, load: &mut Child) {
+    let before = applied_commands(grid);
     wait_for("money is under way", async || {
         let has_ended = load.try_wait().expect("our child").is_some();
-        (has_ended || carried_out(grid) > before + 500).then_some(())
+        (has_ended || applied_commands(grid) > before + 500).then_some(())
     })
     .await;
 }
@@ -38,13 +38,13 @@ async fn cents_in_wallets(grid: &Grid) -> i64 {
     cents
 }
 
-fn amount(text_of_it: &Value) -> i64 {
-    let digits = text(text_of_it).replace('.', "");
+fn amount(decimal: &Value) -> i64 {
+    let digits = text(decimal).replace('.', "");
     digits.parse().expect("an amount")
 }
 
 /// The number of commands that the leaders have idempotency records of.
-fn carried_out(grid: &Grid) -> u64 {
+fn applied_commands(grid: &Grid) -> u64 {
     let status = grid.run(&["status"]).done();
     let nodes = status["nodes"].as_array().expect("nodes");
     let replicas = nodes
@@ -72,12 +72,12 @@ async fn killed_leaders_neither_make_nor_lose_money() {
     ]);
     let backup = folder.path().join("backup");
     let backup = backup.to_str().expect("plain");
-    money_is_under_way(&grid, &mut load).await;
+    await_more_transfers(&grid, &mut load).await;
     grid.run(&["backup", "create", backup]).done();
     for node in [1, 2] {
-        money_is_under_way(&grid, &mut load).await;
+        await_more_transfers(&grid, &mut load).await;
         let pid = grid.node_pid(node);
-        kill_at_once(pid);
+        sigkill(pid);
         wait_for("the node is started again", async || {
             (grid.node_pid(node) != pid).then_some(())
         })

@@ -23,15 +23,15 @@ async fn execute(connection: &mut PgConnection, sql: String) {
 }
 
 /// The verdict of the documented Python verifier. Without Python, reports the check as skipped and returns `None`.
-fn by_python(proof: &str, key: &str) -> Option<(bool, String)> {
+fn verify_with_python(proof: &str, key: &str) -> Option<(bool, String)> {
     let script = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/audit/verify_proof.py");
     let ran = Command::new("python3")
         .args(["-B", script, proof, key])
         .output();
     match ran {
         Ok(output) => {
-            let said = String::from_utf8_lossy(&output.stdout).into_owned();
-            Some((output.status.success(), said))
+            let printed = String::from_utf8_lossy(&output.stdout).into_owned();
+            Some((output.status.success(), printed))
         }
         Err(error) => {
             test_support::skip!("the verifier in Python, because python3 does not run: {error}");
@@ -53,7 +53,7 @@ async fn bid(grid: &Grid) -> String {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn what_is_edited_in_sql_is_found_and_a_bid_is_proved() {
+async fn the_audit_detects_edits_in_sql_and_proves_a_bid() {
     let folder = tempfile::tempdir().expect("temporary directory");
     let config = folder.path().join("audit.toml");
     std::fs::write(&config, "[pump]\naudit_root_interval_s = 1\n").expect("written");
@@ -101,12 +101,16 @@ async fn what_is_edited_in_sql_is_found_and_a_bid_is_proved() {
         grid(&["audit", "check", &proof, "--key", &other_key]).code,
         1
     );
-    if let Some((is_right, said)) = by_python(&proof, key) {
-        assert!(is_right && said.contains(&bid_id), "{said}");
-        let (is_right, said) = by_python(&forged, key).expect("it ran before");
-        assert!(!is_right && said.contains("not under the root"), "{said}");
-        let (is_right, said) = by_python(&proof, &other_key).expect("it ran before");
-        assert!(!is_right && said.contains("another key"), "{said}");
+    if let Some((is_valid, printed)) = verify_with_python(&proof, key) {
+        assert!(is_valid && printed.contains(&bid_id), "{printed}");
+        let (is_valid, printed) = verify_with_python(&forged, key).expect("Python is installed");
+        assert!(
+            !is_valid && printed.contains("not under the root"),
+            "{printed}"
+        );
+        let (is_valid, printed) =
+            verify_with_python(&proof, &other_key).expect("Python is installed");
+        assert!(!is_valid && printed.contains("another key"), "{printed}");
     }
 
     let mut sql = database(folder.path()).await;

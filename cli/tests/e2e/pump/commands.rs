@@ -7,7 +7,7 @@ use reqwest::Method;
 use serde_json::{Value, json};
 use sqlx::{AssertSqlSafe, Connection, PgConnection};
 
-use crate::support::{Grid, kill_at_once, person, text, wait_for};
+use crate::support::{Grid, person, sigkill, text, wait_for};
 
 async fn database(folder: &std::path::Path) -> PgConnection {
     let file = std::fs::read_to_string(folder.join("grid.json")).expect("written");
@@ -70,14 +70,14 @@ async fn await_event(sql: &mut PgConnection) {
 }
 
 /// The identifier of a dead-lettered change.
-fn place_of(dead_lettered: &Value) -> String {
+fn change_id(dead_lettered: &Value) -> String {
     let part = |name: &str| dead_lettered[name].to_string();
     [part("partition"), part("log_index"), part("seq")].join(":")
 }
 
 /// Waits until one change is dead-lettered, and returns its listing.
 async fn one_dead_lettered(grid: &Grid) -> Value {
-    wait_for("the hold is parked", async || {
+    wait_for("the hold is dead-lettered", async || {
         let list = grid.run(&["pump", "dlq", "list"]).done();
         (list["parked"] == 1).then_some(list)
     })
@@ -102,7 +102,7 @@ async fn a_paused_pump_stays_paused_when_its_leader_dies() {
     let paused = grid.run(&["pump", "pause", "--reason", "a dump"]).done();
     assert_eq!(paused["paused"], json!([0, 1, 2, 3]));
     hold(&grid, &event_id, 1, 2).await;
-    wait_for("every lane has noticed", async || {
+    wait_for("the doctor reports the pause", async || {
         findings(&grid)
             .contains(&"pump_paused".to_owned())
             .then_some(())
@@ -118,7 +118,7 @@ async fn a_paused_pump_stays_paused_when_its_leader_dies() {
     // The next leader finds the pump paused.
     let leader = partitions[0]["node_id"].as_u64().expect("a leader");
     let before = grid.node_pid(leader);
-    kill_at_once(before);
+    sigkill(before);
     wait_for("paused under another leader", async || {
         let partitions = all_in_state(&grid, "paused")?;
         let moved =
@@ -175,14 +175,14 @@ async fn a_paused_pump_stays_paused_when_its_leader_dies() {
     .await;
     let found = grid.run(&["pump", "resync"]);
     assert_eq!(found.code, 1, "{found:?}");
-    let facts = |report: &Value, field: &str| {
+    let counts = |report: &Value, field: &str| {
         let differences = report["differences"].as_array().expect("a list").iter();
-        let facts: Vec<_> = differences.map(|found| found[field].as_u64()).collect();
-        facts
+        let counts: Vec<_> = differences.map(|found| found[field].as_u64()).collect();
+        counts
     };
-    assert_eq!(facts(&found.json, "facts"), [Some(6), Some(2), Some(1)]);
-    let mended = grid.run(&["pump", "resync", "--repair"]).done();
-    assert_eq!(facts(&mended, "left"), [Some(0); 3]);
+    assert_eq!(counts(&found.json, "facts"), [Some(6), Some(2), Some(1)]);
+    let repaired = grid.run(&["pump", "resync", "--repair"]).done();
+    assert_eq!(counts(&repaired, "left"), [Some(0); 3]);
     let again = grid.run(&["pump", "resync"]).done();
     assert_eq!(again["differences"], json!([]));
     drop(sql);
@@ -190,7 +190,7 @@ async fn a_paused_pump_stays_paused_when_its_leader_dies() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn what_the_database_refuses_is_listed_retried_and_dropped() {
+async fn changes_that_the_database_rejects_are_listed_retried_and_dropped() {
     let folder = tempfile::tempdir().expect("temporary directory");
     let grid = Grid::up(folder.path());
     if !grid.has_database() {
@@ -215,13 +215,13 @@ async fn what_the_database_refuses_is_listed_retried_and_dropped() {
     assert_eq!(dead_lettered["entity"], event["event_id"]);
     // A later, valid change of the same event waits behind the dead-lettered one.
     hold(&grid, &event_id, 2, 1).await;
-    wait_for("the next is parked", async || {
+    wait_for("the next change is dead-lettered", async || {
         (grid.run(&["pump", "dlq", "list"]).done()["parked"] == 2).then_some(())
     })
     .await;
     assert!(findings(&grid).contains(&"parked_changes".to_owned()));
 
-    let place = place_of(dead_lettered);
+    let place = change_id(dead_lettered);
     let shown = grid.run(&["pump", "dlq", "show", &place]).done();
     let held = &shown["payload"]["BoxOffice"]["SeatsHeld"];
     assert_eq!(held["event_id"], event["event_id"], "{shown}");
@@ -248,7 +248,7 @@ async fn what_the_database_refuses_is_listed_retried_and_dropped() {
     hold(&grid, &event_id, 3, 4).await;
     let list = one_dead_lettered(&grid).await;
     let dead_lettered = &list["changes"][0];
-    let place = place_of(dead_lettered);
+    let place = change_id(dead_lettered);
     let refused = grid.run(&["pump", "dlq", "drop", &place, "--reason", "tried"]);
     assert_eq!(refused.code, 2, "{refused:?}");
     let dropped = grid.run(&[
@@ -280,7 +280,7 @@ async fn what_the_database_refuses_is_listed_retried_and_dropped() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn how_a_gateway_of_its_own_serves_is_written_by_a_node() {
+async fn a_node_stores_the_request_statistics_of_a_standalone_gateway() {
     let folder = tempfile::tempdir().expect("temporary directory");
     let grid = Grid::up_with(folder.path(), &["--nodes", "1", "--gateways", "1"]);
     if !grid.has_database() {
@@ -295,7 +295,7 @@ async fn how_a_gateway_of_its_own_serves_is_written_by_a_node() {
         assert_eq!(status, 200, "{events}");
     }
     // The gateway flushes its remaining records before it exits.
-    kill(Pid::from_raw(grid.gateway_process_pid(0)), Signal::SIGTERM).expect("it runs");
+    kill(Pid::from_raw(grid.gateway_process_pid(0)), Signal::SIGTERM).expect("the gateway runs");
     let mut sql = database(folder.path()).await;
     wait_for("its requests are in the database", async || {
         let served = "SELECT coalesce(sum(requests), 0)::bigint FROM served_requests
@@ -311,7 +311,7 @@ async fn how_a_gateway_of_its_own_serves_is_written_by_a_node() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn who_tried_to_buy_is_written_down_with_the_address_at_any_gateway() {
+async fn purchase_attempts_at_any_gateway_are_logged_with_the_client_address() {
     let folder = tempfile::tempdir().expect("temporary directory");
     let grid = Grid::up_with(&folder.path().join("data"), &["--gateways", "1"]);
     if !grid.has_database() {

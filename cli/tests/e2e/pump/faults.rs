@@ -13,7 +13,7 @@ use uuid::Uuid;
 use crate::support::buyers::Crowd;
 use crate::support::nodes::{NODES, leader_in};
 use crate::support::sql_proxy::{Point, SqlProxy, StoppedTransaction};
-use crate::support::{Grid, PATIENCE, kill_at_once, person, sample, text, wait_for};
+use crate::support::{Grid, TIMEOUT, person, sample, sigkill, text, wait_for};
 
 const USER: &str = "spacegrid";
 const LIVE: &str = "live";
@@ -122,9 +122,9 @@ impl Rig {
             .into_iter()
             .find(|node| self.grid.node_pid(*node) == killed);
         let node = node.expect("a node's transaction");
-        kill_at_once(killed);
+        sigkill(killed);
         drop(caught);
-        self.comes_back(node, killed).await;
+        self.await_restart(node, killed).await;
     }
 
     /// The node that leads the event's partition.
@@ -138,7 +138,7 @@ impl Rig {
     }
 
     /// Waits until the grid has recovered from a killed node.
-    async fn comes_back(&self, node: u64, killed: i32) {
+    async fn await_restart(&self, node: u64, killed: i32) {
         wait_for("the node is back", async || {
             (self.grid.node_pid(node) != killed).then_some(())
         })
@@ -168,9 +168,9 @@ impl Rig {
         self.await_written().await;
         let mut verifier = Verifier::connect(&self.live_url()).await.expect("answers");
         let event_id: Uuid = self.event_id.parse().expect("an id");
-        let facts = verifier.sale_totals(event_id).await.expect("read");
-        assert!(facts.is_whole(), "{facts:?}");
-        assert_eq!(facts.holds, self.holds);
+        let totals = verifier.sale_totals(event_id).await.expect("read");
+        assert!(totals.is_whole(), "{totals:?}");
+        assert_eq!(totals.holds, self.holds);
         assert_eq!(verifier.torn_entries().await.expect("read"), 0);
         let verdict = self.grid.run(&["verify"]).done();
         assert_eq!(verdict["ok"], true, "{verdict}");
@@ -198,7 +198,7 @@ async fn a_pump_killed_at_any_point_of_a_transaction_loses_and_repeats_nothing()
     for point in [Point::BeforeBegin, Point::AfterRows, Point::AfterCommit] {
         let stopped = rig.proxy.stop_at(point);
         rig.hold().await;
-        let caught = tokio::time::timeout(PATIENCE, stopped).await;
+        let caught = tokio::time::timeout(TIMEOUT, stopped).await;
         let caught = caught.expect("a transaction in time").expect("caught");
         // Confirm that the transaction stopped at the intended point.
         let expected = rig.holds - u64::from(point != Point::AfterCommit);
@@ -215,7 +215,7 @@ async fn a_pump_killed_at_any_point_of_a_transaction_loses_and_repeats_nothing()
     let before = rig.fences();
     let stopped = rig.proxy.stop_at(Point::AfterCommit);
     rig.hold().await;
-    let caught = tokio::time::timeout(PATIENCE, stopped).await;
+    let caught = tokio::time::timeout(TIMEOUT, stopped).await;
     drop(caught.expect("a transaction in time").expect("caught"));
     wait_for("the database was found ahead", async || {
         (rig.fences().0 > before.0).then_some(())
@@ -227,7 +227,7 @@ async fn a_pump_killed_at_any_point_of_a_transaction_loses_and_repeats_nothing()
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 3)]
-async fn a_leader_killed_while_the_database_is_away_leaves_nothing_out_and_repeats_nothing() {
+async fn a_leader_killed_during_a_database_outage_loses_and_repeats_no_change() {
     // The crowd would sell a small venue out.
     let arena = |grid: &Grid| grid.run(&["import", "venue", &sample("arena.json")]).done();
     let Some(mut rig) = Rig::start(arena).await else {
@@ -235,17 +235,17 @@ async fn a_leader_killed_while_the_database_is_away_leaves_nothing_out_and_repea
     };
     let gateways = (0..NODES.len()).map(|place| rig.grid.gateway(place).to_owned());
     let urls: BTreeMap<u64, String> = NODES.into_iter().zip(gateways).collect();
-    let crowd = Crowd::come(&urls, &rig.event_id);
+    let crowd = Crowd::start(&urls, &rig.event_id);
     crowd.holds(&NODES, ENOUGH).await;
     rig.proxy.set_open(false);
     crowd.holds(&NODES, ENOUGH).await;
     let written = rig.written().await;
     let leader = rig.leader().await;
     let process = rig.grid.node_pid(leader);
-    kill_at_once(process);
-    rig.comes_back(leader, process).await;
+    sigkill(process);
+    rig.await_restart(leader, process).await;
     crowd.holds(&NODES, ENOUGH).await;
-    assert_eq!(rig.written().await, written, "the database is away");
+    assert_eq!(rig.written().await, written, "the database is down");
     rig.proxy.set_open(true);
     crowd.holds(&NODES, ENOUGH).await;
     rig.holds = crowd.close().await.holds();
@@ -254,7 +254,7 @@ async fn a_leader_killed_while_the_database_is_away_leaves_nothing_out_and_repea
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 3)]
-async fn a_database_that_goes_back_in_time_is_noticed_while_nobody_buys_and_filled_again() {
+async fn a_rolled_back_database_is_detected_and_refilled_while_the_grid_is_idle() {
     let Some(mut rig) = Rig::start(Grid::import_venue).await else {
         return;
     };
@@ -287,7 +287,11 @@ async fn a_database_that_goes_back_in_time_is_noticed_while_nobody_buys_and_fill
         sqlx::raw_sql(sql_text).execute(&mut sql).await.ok()
     })
     .await;
-    assert_eq!(rig.written().await, Some(3), "it is the older one");
+    assert_eq!(
+        rig.written().await,
+        Some(3),
+        "the database has the backup's state"
+    );
     rig.proxy.set_open(true);
     // The pump detects the restored database without any new write.
     rig.verify().await;

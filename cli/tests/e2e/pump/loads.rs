@@ -6,15 +6,15 @@ use crate::operations::loads::measure_small;
 use crate::support::{Grid, short_or_full};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_database_that_is_behind_away_or_killed_with_its_pumps_lacks_and_repeats_no_fact() {
+async fn database_lag_outages_and_kills_lose_and_repeat_no_change() {
     let folder = tempfile::tempdir().expect("temporary directory");
     let grid = Grid::up(folder.path());
     if !grid.has_database() {
         return;
     }
-    is_behind(&grid);
-    is_away(&grid);
-    is_killed(&grid);
+    measure_lag(&grid);
+    run_outage(&grid);
+    run_kills(&grid);
     let verdict = grid.run(&["verify"]).done();
     assert_eq!(verdict["ok"], true, "{verdict}");
     grid.stop().await;
@@ -29,7 +29,7 @@ fn assert_checked(report: &Value) {
 }
 
 /// Kills pumps and their database repeatedly.
-fn is_killed(grid: &Grid) {
+fn run_kills(grid: &Grid) {
     // Both seeds kill the database before a node in one round, and after a node in another.
     let (kills, seed) = short_or_full((2, "--seed=2"), (4, "--seed=7"));
     let report = measure_small(grid, &["pump-faults", &format!("--kills={kills}"), seed]);
@@ -44,7 +44,7 @@ fn is_killed(grid: &Grid) {
 }
 
 /// A database outage causes no rejections, and the pump catches up afterwards.
-fn is_away(grid: &Grid) {
+fn run_outage(grid: &Grid) {
     let away = [
         "database-away",
         "--warm-up=1s",
@@ -66,7 +66,7 @@ fn is_away(grid: &Grid) {
 }
 
 /// Measures the pump's lag, and the latency with and without the pump.
-fn is_behind(grid: &Grid) {
+fn measure_lag(grid: &Grid) {
     let lag = ["pump-lag", "--duration=2s", "--rounds=2"];
     let report = measure_small(grid, &lag);
     assert_checked(&report);

@@ -40,7 +40,7 @@ async fn the_empty_database_of_an_old_grid_is_filled_from_its_memory() {
     .done();
 
     let grid = Grid::up(&folder.path().join("second"));
-    wait_for("every pump has looked", async || {
+    wait_for("every pump has read its checkpoint", async || {
         let status = grid.run(&["pump", "status"]).json;
         let partitions = status["partitions"].as_array()?.clone();
         let has_looked =

@@ -6,7 +6,7 @@ use std::process::Stdio;
 use reqwest::Method;
 use serde_json::{Value, json};
 
-use crate::support::{Client, Grid, grid_command, kill_at_once, person, text, wait_for};
+use crate::support::{Client, Grid, grid_command, person, sigkill, text, wait_for};
 
 /// A command's output and exit code.
 struct ReplayOutput {
@@ -77,7 +77,7 @@ impl Watcher {
     async fn until(&mut self, grid: &Grid, kind: &str) -> Value {
         loop {
             let Some(text) = self.client.next_text().await else {
-                self.come_back(grid).await;
+                self.reconnect(grid).await;
                 continue;
             };
             let message: Value = serde_json::from_str(&text).expect("JSON");
@@ -90,7 +90,7 @@ impl Watcher {
         }
     }
 
-    async fn come_back(&mut self, grid: &Grid) {
+    async fn reconnect(&mut self, grid: &Grid) {
         self.gateway = (self.gateway + 1) % 3;
         let last = self.events.last().expect("saw something before the cut");
         let last: Value = serde_json::from_str(last).expect("JSON");
@@ -146,7 +146,7 @@ async fn create_auction(grid: &Grid) -> String {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_auction_is_told_byte_for_byte_as_to_its_watchers() {
+async fn an_auctions_replay_matches_its_watchers_events_byte_for_byte() {
     let folder = tempfile::tempdir().expect("temporary directory");
     let grid = Grid::up(folder.path());
     let id = create_auction(&grid).await;
@@ -169,9 +169,9 @@ async fn an_auction_is_told_byte_for_byte_as_to_its_watchers() {
     // The leader is killed midway, and the clients of its gateway reconnect.
     let cursor: grid_core::Cursor = text(&last["cursor"]).parse().expect("a cursor");
     let leader = leader_of(&grid, cursor.partition.0.into());
-    kill_at_once(grid.node_pid(leader));
+    sigkill(grid.node_pid(leader));
     let alive = usize::from(leader == 1);
-    wait_for("another leads", async || {
+    wait_for("another node leads", async || {
         let answer = http_client::plain()
             .get(format!("{}/ready", grid.gateway(alive)))
             .send()
@@ -270,9 +270,12 @@ fn until_and_since_cut_the_history(folder: &tempfile::TempDir, id: &str, events:
     ];
     assert_eq!(lines(folder.path(), &until), before);
     let too_early = ["--from", "grid", "--until", "2020-01-01", id];
-    let said = lines(folder.path(), &too_early);
-    assert_eq!(said.len(), 1, "{said:?}");
-    assert!(said[0].starts_with("there was nothing yet"), "{said:?}");
+    let printed = lines(folder.path(), &too_early);
+    assert_eq!(printed.len(), 1, "{printed:?}");
+    assert!(
+        printed[0].starts_with("there was nothing yet"),
+        "{printed:?}"
+    );
     let since: Vec<_> = events
         .iter()
         .filter(|event| time(event) >= moment)
@@ -307,7 +310,7 @@ async fn the_database_gives_the_same_history(
     .await
     .iter()
     .zip(events)
-    .for_each(|(told, seen)| assert_eq!(told, seen));
+    .for_each(|(replayed, seen)| assert_eq!(replayed, seen));
     // The replay needs no grid, so it works from an empty data directory.
     let elsewhere = tempfile::tempdir().expect("temporary directory");
     let file = std::fs::read_to_string(folder.path().join("grid.json")).expect("written");
@@ -358,12 +361,12 @@ fn pictures_and_files(folder: &tempfile::TempDir, id: &str, events: usize) {
     let written = std::fs::read_to_string(&file).expect("written");
     assert_eq!(written.lines().count(), events);
 
-    let nobody = replay(folder.path(), &[&person(99).to_string()]);
-    assert_eq!(nobody.code, 1, "{}", nobody.errors);
+    let unknown = replay(folder.path(), &[&person(99).to_string()]);
+    assert_eq!(unknown.code, 1, "{}", unknown.errors);
     assert!(
-        nobody.errors.contains("no such auction or event"),
+        unknown.errors.contains("no such auction or event"),
         "{}",
-        nobody.errors
+        unknown.errors
     );
     let no_file = replay(folder.path(), &[id, "--format", "svg"]);
     assert_eq!(no_file.code, 2, "{}", no_file.errors);
@@ -396,7 +399,7 @@ fn entry_of(update: &Value) -> u64 {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_sale_is_told_entry_by_entry_and_adds_up_to_what_clients_saw() {
+async fn an_on_sales_replay_adds_up_to_the_clients_seat_maps() {
     let folder = tempfile::tempdir().expect("temporary directory");
     let grid = Grid::up(folder.path());
     let event = grid.import_venue();
@@ -422,14 +425,14 @@ async fn a_sale_is_told_entry_by_entry_and_adds_up_to_what_clients_saw() {
                 .await;
         }
     }
-    let told: Vec<Value> = lines(folder.path(), &[&id, "--format", "json", "--from", "grid"])
+    let replayed: Vec<Value> = lines(folder.path(), &[&id, "--format", "json", "--from", "grid"])
         .iter()
         .map(|line| serde_json::from_str(line).expect("JSON"))
         .collect();
-    let end = told.last().map(entry_of).expect("something happened");
+    let end = replayed.last().map(entry_of).expect("an update");
 
     // Each merged update equals the combined effect of the entries that it covers.
-    let mut steps = told.iter().peekable();
+    let mut steps = replayed.iter().peekable();
     let mut covered = 0;
     while covered < end {
         let seen = client.next_of("seats_changed").await;

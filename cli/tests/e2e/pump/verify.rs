@@ -31,7 +31,9 @@ async fn verify_finds_an_altered_draft_and_altered_missing_and_surplus_records()
     }
     assert_eq!(grid.run(&["verify"]).done()["events"], 1);
 
-    let mut sql = PgConnection::connect(&database.url).await.expect("there");
+    let mut sql = PgConnection::connect(&database.url)
+        .await
+        .expect("a connection");
     let alter = sqlx::raw_sql(
         "UPDATE events SET name = 'Other';
          UPDATE records SET part = 'surplus' WHERE kind = 'request' AND data ->> 'number' = '1';

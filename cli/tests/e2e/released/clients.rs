@@ -51,7 +51,7 @@ fn has_fields(value: &Value, fields: &[&str]) {
 }
 
 /// A bidder's session in a scheduled auction, as the first release documented it.
-async fn an_auction_goes_on(grid: &Grid, row: &Row) {
+async fn bid_in_stored_auction(grid: &Grid, row: &Row) {
     let id = &row["auction_id"];
     let host: Uuid = row["host"].parse().expect("an id");
     let started = grid
@@ -137,7 +137,7 @@ async fn an_auction_goes_on(grid: &Grid, row: &Row) {
 }
 
 /// A buyer's session at an event that is on sale. `sold` is a sold seat of that event.
-async fn a_sale_goes_on(grid: &Grid, sold: &Row) {
+async fn buy_at_stored_event(grid: &Grid, sold: &Row) {
     let event = &sold["event_id"];
     let holds = format!("/v1/events/{event}/holds");
     let (status, taken) = grid
@@ -155,8 +155,8 @@ async fn a_sale_goes_on(grid: &Grid, sold: &Row) {
         "{taken}"
     );
     assert_eq!(taken["data"]["seats"], json!([sold["label"]]), "{taken}");
-    let wish = json!({"section": sold["section"], "quantity": 2, "best_available": true});
-    let held = grid.post(&holds, person(3), wish).await;
+    let seat_request = json!({"section": sold["section"], "quantity": 2, "best_available": true});
+    let held = grid.post(&holds, person(3), seat_request).await;
     has_fields(&held, &["hold_id", "seats", "total", "expires_at"]);
     let confirm = format!("{holds}/{}/confirm", text(&held["hold_id"]));
     let bought = grid
@@ -180,13 +180,13 @@ pub(super) async fn clients_keep_working(grid: &Grid, release: &Release) -> [Str
     let auctions = release.compared_rows("auctions", "auction_id");
     let scheduled = auctions.iter().find(|row| row["status"] == "scheduled");
     let scheduled = scheduled.expect("a scheduled auction");
-    an_auction_goes_on(grid, scheduled).await;
+    bid_in_stored_auction(grid, scheduled).await;
 
     let mut sold = release.compared_rows("seats", "event_id");
     sold.retain(|row| row["state"] == "sold");
     let sold_of = |event: &str| sold.iter().filter(|row| row["event_id"] == event).count();
     let seat = sold.iter().max_by_key(|row| sold_of(&row["event_id"]));
     let seat = seat.expect("a sold seat");
-    a_sale_goes_on(grid, seat).await;
+    buy_at_stored_event(grid, seat).await;
     [scheduled["auction_id"].clone(), seat["event_id"].clone()]
 }

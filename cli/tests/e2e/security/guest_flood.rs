@@ -15,7 +15,7 @@ use tokio_tungstenite::tungstenite::client::IntoClientRequest;
 use tokio_tungstenite::tungstenite::{Bytes, Message};
 
 use crate::support::nodes::NODES;
-use crate::support::{Grid, PATIENCE, person, short_or_full, text, wait_for};
+use crate::support::{Grid, TIMEOUT, person, short_or_full, text, wait_for};
 
 const GUESTS: usize = 200;
 const GROWTH_BYTES_MAX: u64 = 200_000_000;
@@ -201,7 +201,7 @@ async fn flood_socket(guest: &User, message: &Message, responses: &AtomicUsize) 
 
 /// A figure of `/proc/PID/status`, in bytes.
 fn memory(pid: i32, name: &str) -> u64 {
-    let status = std::fs::read_to_string(format!("/proc/{pid}/status")).expect("it runs");
+    let status = std::fs::read_to_string(format!("/proc/{pid}/status")).expect("the process runs");
     let line = status.lines().find_map(|line| line.strip_prefix(name));
     let kib = line.and_then(|line| line.split_whitespace().next()?.parse::<u64>().ok());
     kib.expect("a size") << 10
@@ -262,7 +262,7 @@ async fn flood_and_buy(of_guests: &tokio::runtime::Handle) {
     let grid = Grid::up_with(&folder.path().join("data"), &arguments);
     let client = || {
         http_client::plain_builder()
-            .timeout(PATIENCE)
+            .timeout(TIMEOUT)
             .build()
             .expect("a client")
     };

@@ -9,7 +9,7 @@ use std::sync::Arc;
 use reqwest::Method;
 use serde_json::{Value, json};
 
-use crate::support::{Grid, grid, kill_at_once, person, text, wait_for};
+use crate::support::{Grid, grid, person, sigkill, text, wait_for};
 
 /// The nodes as `grid status` shows them; `None` while one of them does not answer.
 fn nodes(grid: &Grid) -> Option<Vec<Value>> {
@@ -39,7 +39,7 @@ async fn a_grid_over_mutual_tls_sells_and_survives_a_kill() {
 
     let item = json!({"name": "Vase", "images": ["https://x/1.jpg"]});
     let made = running.post("/v1/items", person(1), item).await;
-    kill_at_once(running.node_pid(2));
+    sigkill(running.node_pid(2));
     let path = format!("/v1/items/{}", text(&made["item_id"]));
     let found = running.get(&path, person(1)).await;
     assert_eq!(found["name"], "Vase");
@@ -54,7 +54,7 @@ async fn a_grid_over_mutual_tls_sells_and_survives_a_kill() {
     let file = std::fs::read(data.join("grid.json")).expect("written");
     let file: Value = serde_json::from_slice(&file).expect("JSON");
     let port = file["nodes"][0]["raft_port"].as_u64().expect("a port");
-    let mut stranger = TcpStream::connect(format!("127.0.0.1:{port}")).expect("it listens");
+    let mut stranger = TcpStream::connect(format!("127.0.0.1:{port}")).expect("the node listens");
     stranger.write_all(b"GET / HTTP/1.1\r\n\r\n").expect("sent");
     // The node closes or resets the connection without a response.
     let mut answer = Vec::new();
@@ -89,20 +89,23 @@ async fn a_grid_over_mutual_tls_sells_and_survives_a_kill() {
     ];
     let short = [short.as_slice(), &[certs.to_str().expect("plain")]].concat();
     again.run(&short).done();
-    let finding = wait_for("a certificate that ends tomorrow is told", async || {
-        let told = again.run(&["doctor"]).json;
-        let mut findings = told["findings"].as_array()?.iter();
-        findings
-            .find(|finding| finding["code"] == "certificate_ends")
-            .cloned()
-    })
+    let finding = wait_for(
+        "the doctor reports a certificate that expires tomorrow",
+        async || {
+            let report = again.run(&["doctor"]).json;
+            let mut findings = report["findings"].as_array()?.iter();
+            findings
+                .find(|finding| finding["code"] == "certificate_ends")
+                .cloned()
+        },
+    )
     .await;
     assert_eq!(finding["subject"], "node 2", "{finding}");
     again.stop().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_command_line_shows_the_admin_token_by_itself_and_others_are_refused() {
+async fn the_cli_sends_the_admin_token_and_requests_without_it_are_rejected() {
     let folder = tempfile::tempdir().expect("temporary directory");
     let data = folder.path().join("data");
     let running = Grid::up_with(&data, &["--no-database", "--nodes", "1"]);
@@ -159,7 +162,7 @@ fn ready_over_tls(
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn clients_are_served_over_tls_and_a_new_certificate_is_taken_up() {
+async fn clients_are_served_over_tls_and_a_new_certificate_is_reloaded() {
     let folder = tempfile::tempdir().expect("temporary directory");
     let (path, config) = (folder.path(), folder.path().join("grid.toml"));
     let settings = format!(

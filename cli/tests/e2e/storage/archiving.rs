@@ -93,7 +93,7 @@ pub(super) async fn change(sql: &mut PgConnection, statement: &'static str) {
 
 /// Empties the pack tables. Without any read, the nodes write the packs in use again, and none that an erasure or a change replaced.
 async fn lose_all_packs(url: &str) {
-    let mut sql = PgConnection::connect(url).await.expect("there");
+    let mut sql = PgConnection::connect(url).await.expect("a connection");
     let lose = "CREATE TEMP TABLE old_packs AS TABLE packs; CREATE TEMP TABLE old_holdings AS TABLE pack_holdings;
                 TRUNCATE packs, pack_holdings";
     sqlx::raw_sql(lose).execute(&mut sql).await.expect("lost");
@@ -124,7 +124,7 @@ async fn await_expiry_of_copies(data: &Path) {
     for node in 1..=3 {
         wait_for("the expired copies are deleted", async || {
             let copies = std::fs::read_dir(data.join(format!("node-{node}/packs")));
-            (copies.expect("it had copies").count() == 0).then_some(())
+            (copies.expect("the folder of copies").count() == 0).then_some(())
         })
         .await;
     }
@@ -143,7 +143,7 @@ async fn lost_packs_are_read_and_erased_after_their_only_replica_has_moved() {
         &database.url,
     ];
     let data = folder.path().join("grid");
-    let grid = Grid::up_as_it_is(&data, &words, &[("SPACEGRID_CLUSTER__REPLICAS", "1")]);
+    let grid = Grid::up_without_defaults(&data, &words, &[("SPACEGRID_CLUSTER__REPLICAS", "1")]);
     let (event, _) = sold_event(&grid).await;
     let question = json!({"subject": "Parking", "text": "Is there a car park?"});
     let filed = grid.post("/v1/requests/file", person(3), question).await;
@@ -166,7 +166,9 @@ async fn lost_packs_are_read_and_erased_after_their_only_replica_has_moved() {
     grid.run(&["node", "remove", "1", "--drain"]).done();
     wait_for("node 1 exits", async || (!is_running(pid)).then_some(())).await;
 
-    let mut sql = PgConnection::connect(&database.url).await.expect("there");
+    let mut sql = PgConnection::connect(&database.url)
+        .await
+        .expect("a connection");
     change(&mut sql, "DELETE FROM packs").await;
     let path = format!("/v1/events/{event}");
     let (status, shown) = grid
@@ -190,7 +192,7 @@ async fn lost_packs_are_read_and_erased_after_their_only_replica_has_moved() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn what_has_ended_is_read_from_the_database_and_comes_back_to_be_changed() {
+async fn archived_entities_are_read_from_the_database_and_reloaded_for_changes() {
     let folder = tempfile::tempdir().expect("temporary directory");
     let (Some(database), Some(clocks)) = (
         server(&folder.path().join("sql")).await,
@@ -245,7 +247,7 @@ async fn what_has_ended_is_read_from_the_database_and_comes_back_to_be_changed()
         let (_, refused) = request_as_buyer(&grid, Method::POST, path, body).await;
         assert_eq!(refused["code"], code, "{refused}");
     }
-    assert_eq!(read(&grid, &lists("")).await, none, "nothing came back");
+    assert_eq!(read(&grid, &lists("")).await, none, "still archived");
     assert_eq!(grid.run(&["verify"]).done()["ok"], true);
 
     refund_at_a_desk(&grid, (&event, &hold)).await;
@@ -262,7 +264,9 @@ async fn what_has_ended_is_read_from_the_database_and_comes_back_to_be_changed()
     grid.stop().await;
 
     // Two days later the event's second pack and the sale's third are written. Both are evicted once those are a day old.
-    let mut sql = PgConnection::connect(&database.url).await.expect("there");
+    let mut sql = PgConnection::connect(&database.url)
+        .await
+        .expect("a connection");
     clocks.set(1, 2 * DAY_S);
     let [preload, clock] = clocks.environment();
     let by_age = ("SPACEGRID_PUMP__ARCHIVE_ENDED_AFTER_DAYS", "1");

@@ -106,7 +106,10 @@ async fn a_backup_becomes_a_grid_with_the_same_sales() {
         ])
     };
     let restored = restore("second").done();
-    assert_ne!(restored["grid_id"], made["grid_id"], "it is another grid");
+    assert_ne!(
+        restored["grid_id"], made["grid_id"],
+        "a restored grid has a new ID"
+    );
     assert_eq!(restore("second").code, 6, "a directory in use is refused");
     let (grid, _sandbox) = Grid::up_with_sandbox(&folder.path().join("second"), &[]).await;
     assert_eq!(policy(&grid), old_policy);

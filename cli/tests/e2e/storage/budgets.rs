@@ -31,7 +31,7 @@ async fn gauge(grid: &Grid, name: &str) -> f64 {
         .get(format!("{}/metrics", grid.gateway(0)))
         .send()
         .await
-        .expect("it answers");
+        .expect("the metrics");
     let scrape = scrape.text().await.expect("text");
     let line = scrape
         .lines()
@@ -115,7 +115,7 @@ async fn an_event_with_large_replies_is_saved_often_and_the_grid_backs_up_and_re
         folder.path().join("data"),
         ["--nodes=1", "--partitions=1", "--no-database"],
     );
-    let grid = Grid::up_as_it_is(&data_dir, &arguments, &[]);
+    let grid = Grid::up_without_defaults(&data_dir, &arguments, &[]);
     let outline: Vec<_> = (0..100).map(|corner| [1_000, 1_000 + corner]).collect();
     let landmarks = vec![json!({"label": "Bar", "outline": outline}); 200];
     let event_id = event(
@@ -153,11 +153,11 @@ async fn an_event_with_large_replies_is_saved_often_and_the_grid_backs_up_and_re
         .args(["backup", "verify"])
         .arg(&backup)
         .output()
-        .expect("it runs");
+        .expect("the command runs");
     assert!(verified.status.success(), "{verified:?}");
     grid.stop().await;
 
-    let grid = Grid::up_as_it_is(&data_dir, &arguments, &[]);
+    let grid = Grid::up_without_defaults(&data_dir, &arguments, &[]);
     grid.post(
         "/v1/shows/edit",
         person(HOST),
@@ -172,7 +172,7 @@ async fn an_event_with_large_replies_is_saved_often_and_the_grid_backs_up_and_re
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_large_event_is_archived_and_brought_back() {
     let folder = tempfile::tempdir().expect("temporary directory");
-    let grid = Grid::up_as_it_is(folder.path(), &["--partitions=1"], &[]);
+    let grid = Grid::up_without_defaults(folder.path(), &["--partitions=1"], &[]);
     if !grid.has_database() {
         return;
     }

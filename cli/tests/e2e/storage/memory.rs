@@ -69,7 +69,7 @@ fn up(directory: &Path, setting_bytes: u64) -> Grid {
         "SPACEGRID_NODE__MEMORY_LIMIT_BYTES",
         &*setting_bytes.to_string(),
     )];
-    Grid::up_by(
+    Grid::up_with_program(
         program,
         directory,
         &["--partitions", "4", "--no-database"],

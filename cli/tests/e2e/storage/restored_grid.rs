@@ -165,7 +165,7 @@ async fn a_restored_grid_pays_lists_its_archive_and_verifies() {
     };
     let sandbox = outbox::sandbox::start(&path("book"))
         .await
-        .expect("it listens");
+        .expect("the sandbox listens");
     let provider = [("SPACEGRID_PAYMENTS__PROVIDER_URL", sandbox.url.as_str())];
     let up = |name: &str, url: &str| {
         Grid::up_under(

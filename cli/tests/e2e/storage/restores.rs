@@ -9,9 +9,7 @@ use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use serde_json::{Value, json};
 
-use crate::support::{
-    Grid, Outcome, grid as grid_alone, kill_at_once, person, sold, text, wait_for,
-};
+use crate::support::{Grid, Outcome, grid as grid_alone, person, sigkill, sold, text, wait_for};
 
 /// A PostgreSQL server that is independent of the grid, and so outlives its nodes.
 pub(crate) async fn server(folder: &Path) -> Option<Database> {
@@ -83,7 +81,7 @@ pub(crate) async fn pay_in(grid: &Grid, payer: u128) {
     let form = form.header("content-type", "application/x-www-form-urlencoded");
     let paid = form.send().await.expect("an answer");
     assert!(paid.status().is_success(), "{paid:?}");
-    wait_for("the money is there", async || {
+    wait_for("the wallet is credited", async || {
         let wallets = grid.get("/v1/wallets", payer).await;
         (wallets["payments"] == json!([])).then_some(())
     })
@@ -106,7 +104,7 @@ fn kill_all(grid: Grid) {
     }
     drop(grid);
     for node in nodes {
-        kill_at_once(node);
+        sigkill(node);
     }
 }
 
@@ -117,7 +115,7 @@ pub(crate) fn verify(grid: &Grid) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_grid_that_was_stopped_comes_back_from_the_database_alone() {
+async fn a_stopped_grid_is_restored_from_the_database_alone() {
     let folder = tempfile::tempdir().expect("temporary directory");
     let Some(database) = server(folder.path()).await else {
         return;
@@ -152,16 +150,16 @@ async fn a_grid_that_was_stopped_comes_back_from_the_database_alone() {
         unmounted.json.to_string().contains("mounted"),
         "{unmounted:?}"
     );
-    let kept = folder.path().join("kept");
-    std::fs::create_dir(&kept).expect("made");
+    let saved_keys = folder.path().join("kept");
+    std::fs::create_dir(&saved_keys).expect("made");
     for key in ["ticket.key", "identity.key", "audit.key"] {
-        std::fs::copy(first.join(key), kept.join(key)).expect("copied");
+        std::fs::copy(first.join(key), saved_keys.join(key)).expect("copied");
     }
     std::fs::remove_dir_all(&first).expect("removed");
 
     let second = folder.path().join("second");
-    let kept = ["--keys", kept.to_str().expect("plain")];
-    let restored = restore(&database, &second, &kept).done();
+    let saved_keys = ["--keys", saved_keys.to_str().expect("plain")];
+    let restored = restore(&database, &second, &saved_keys).done();
     assert_eq!(restored["from_grid"], grid_id, "{restored}");
     assert_eq!(restored["continued"], true);
     assert_eq!(restored["accepted_data_loss"], false);
@@ -171,7 +169,7 @@ async fn a_grid_that_was_stopped_comes_back_from_the_database_alone() {
         let (proven, index) = (&partition["proven_index"], &partition["index"]);
         assert_eq!(proven, index, "{partition}");
     }
-    let again = restore(&database, &second, &kept);
+    let again = restore(&database, &second, &saved_keys);
     assert_eq!(again.code, 6, "a directory in use is refused: {again:?}");
 
     let (grid, _sandbox) = Grid::up_with_sandbox(&second, &with_database).await;
@@ -196,7 +194,7 @@ async fn a_grid_that_was_stopped_comes_back_from_the_database_alone() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn what_may_be_lost_must_be_accepted_and_the_old_grid_is_locked_out() {
+async fn a_restore_needs_consent_to_possible_loss_and_fences_the_old_grid() {
     let folder = tempfile::tempdir().expect("temporary directory");
     let Some(database) = server(folder.path()).await else {
         return;

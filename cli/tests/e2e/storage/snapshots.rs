@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Instant;
 
-use crate::cluster::network_faults::Scene;
+use crate::cluster::network_faults::LoadedCluster;
 use crate::support::nodes::NODES;
 
 /// The number of snapshots per replica.
@@ -12,10 +12,10 @@ const ROUNDS: usize = 5;
 const HOLDS_BETWEEN: usize = 50;
 
 /// The term of each partition on each node.
-async fn terms(scene: &Scene) -> BTreeMap<(u64, u64), u64> {
+async fn terms(cluster: &LoadedCluster) -> BTreeMap<(u64, u64), u64> {
     let mut terms = BTreeMap::new();
     for node in NODES {
-        let status = scene.nodes.status(node).await.expect("it answers");
+        let status = cluster.nodes.status(node).await.expect("the node's status");
         let own = &status["nodes"][node as usize - 1]["status"];
         for replica in own["replicas"].as_array().expect("replicas") {
             let number = |name: &str| replica[name].as_u64().expect("a number");
@@ -28,10 +28,10 @@ async fn terms(scene: &Scene) -> BTreeMap<(u64, u64), u64> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn snapshots_under_writes_cause_no_election_and_lose_nothing() {
     let folder = tempfile::tempdir().expect("temporary directory");
-    let scene = Scene::open(folder.path()).await;
+    let cluster = LoadedCluster::open(folder.path()).await;
     // Wait for the initial balancing: a node that leads one group too many hands it over once, soon after the start.
-    scene.nodes.is("healthy").await;
-    let before = terms(&scene).await;
+    cluster.nodes.await_state("healthy").await;
+    let before = terms(&cluster).await;
     assert_eq!(
         before.len(),
         12,
@@ -42,14 +42,14 @@ async fn snapshots_under_writes_cause_no_election_and_lose_nothing() {
     for round in 0..ROUNDS {
         let began = Instant::now();
         let taken = tokio::task::block_in_place(|| {
-            let taken = scene.nodes.run(&NODES, &["snapshot", "take"]);
+            let taken = cluster.nodes.run(&NODES, &["snapshot", "take"]);
             taken.done()
         });
         longest = longest.max(began.elapsed().as_millis());
         let taken = taken["snapshots"].as_array().expect("a list").clone();
         assert_eq!(taken.len(), 12, "{taken:?}");
         for snapshot in &taken {
-            if snapshot["partition"] != scene.partition {
+            if snapshot["partition"] != cluster.partition {
                 continue;
             }
             let (node, index) = (snapshot["node_id"].as_u64(), snapshot["index"].as_u64());
@@ -59,10 +59,14 @@ async fn snapshots_under_writes_cause_no_election_and_lose_nothing() {
                 "round {round}: {taken:?}"
             );
         }
-        scene.crowd.holds(&NODES, HOLDS_BETWEEN).await;
+        cluster.crowd.holds(&NODES, HOLDS_BETWEEN).await;
     }
-    assert_eq!(terms(&scene).await, before, "somebody stood for election");
-    let history = scene.close().await;
+    assert_eq!(
+        terms(&cluster).await,
+        before,
+        "a snapshot caused an election"
+    );
+    let history = cluster.close().await;
     println!(
         "MEASURED snapshots of twelve replicas at a time: {longest} ms at most; longest time without a hold \
          {:.2} s",

@@ -14,7 +14,7 @@ use tokio::net::TcpStream;
 use tokio_tungstenite::tungstenite::Message;
 use tokio_tungstenite::{MaybeTlsStream, WebSocketStream, connect_async};
 
-use crate::support::{PATIENCE, text, wait_for};
+use crate::support::{TIMEOUT, text, wait_for};
 
 /// The executable names to search for. An environment variable can give the path instead.
 const NAMES: [&str; 4] = [
@@ -46,8 +46,8 @@ pub(crate) fn chromium() -> Option<PathBuf> {
         .find(|path| path.is_file());
     if found.is_none() {
         test_support::skip!(
-            "the web pages, because there is no {} here. `apt-get install chromium`, or say where \
-             it is by {PATH_VARIABLE}.",
+            "the web pages, because there is no {} here. `apt-get install chromium`, or set \
+             {PATH_VARIABLE} to its path.",
             NAMES.join(", ")
         );
     }
@@ -101,7 +101,9 @@ impl Browser {
                 }
             }
         });
-        let address = address.recv_timeout(PATIENCE).expect("it listens");
+        let address = address
+            .recv_timeout(TIMEOUT)
+            .expect("the browser prints its DevTools address");
         Self {
             process,
             address,
@@ -125,7 +127,7 @@ impl Browser {
             socket,
             session: Value::Null,
             next_id: 0,
-            faults: Vec::new(),
+            console_errors: Vec::new(),
             workers: Vec::new(),
             context,
             size,
@@ -163,7 +165,7 @@ pub(crate) struct Page {
     session: Value,
     next_id: u64,
     /// The errors in the page's console.
-    faults: Vec<String>,
+    console_errors: Vec<String>,
     /// The service worker registrations that the browser has reported.
     workers: Vec<Value>,
     /// The browser context, which holds the visitor's storage.
@@ -172,7 +174,7 @@ pub(crate) struct Page {
 }
 
 /// Saves a base64-encoded file in the folder `TEST_SCREENSHOTS`.
-pub(crate) fn keep(name: &str, data: &str) {
+pub(crate) fn save_artifact(name: &str, data: &str) {
     let Some(folder) = std::env::var_os("TEST_SCREENSHOTS") else {
         return;
     };
@@ -189,9 +191,9 @@ fn evaluation(expression: &str) -> Value {
 impl Page {
     /// Calls a DevTools method that must succeed.
     pub(crate) async fn call(&mut self, method: &str, parameters: Value) -> Value {
-        let answer = self.try_call(method, parameters).await;
-        assert!(answer.get("error").is_none(), "{method}: {answer}");
-        answer["result"].clone()
+        let response = self.try_call(method, parameters).await;
+        assert!(response.get("error").is_none(), "{method}: {response}");
+        response["result"].clone()
     }
 
     /// Returns the whole response, which may be an error.
@@ -203,7 +205,7 @@ impl Page {
         }
         let text = Message::text(request.to_string());
         self.socket.send(text).await.expect("sent");
-        let answer = async {
+        let response = async {
             loop {
                 let message = self.socket.next().await.expect("open").expect("a message");
                 let Message::Text(text) = message else {
@@ -213,20 +215,20 @@ impl Page {
                 if message["id"] == request["id"] {
                     return message;
                 }
-                self.note(&message);
+                self.record_event(&message);
             }
         };
-        tokio::time::timeout(PATIENCE, answer)
+        tokio::time::timeout(TIMEOUT, response)
             .await
             .unwrap_or_else(|_| panic!("{method} took too long"))
     }
 
-    fn note(&mut self, event: &Value) {
+    fn record_event(&mut self, event: &Value) {
         let parameters = &event["params"];
-        let is_fault = event["method"] == "Runtime.exceptionThrown"
+        let is_error = event["method"] == "Runtime.exceptionThrown"
             || (event["method"] == "Log.entryAdded" && parameters["entry"]["level"] == "error");
-        if is_fault {
-            self.faults.push(parameters.to_string());
+        if is_error {
+            self.console_errors.push(parameters.to_string());
         }
         if let Some(registrations) = parameters["registrations"].as_array() {
             self.workers.extend_from_slice(registrations);
@@ -235,31 +237,33 @@ impl Page {
 
     /// Evaluates a JavaScript expression.
     pub(crate) async fn eval(&mut self, expression: &str) -> Value {
-        let answer = self.call("Runtime.evaluate", evaluation(expression)).await;
+        let response = self.call("Runtime.evaluate", evaluation(expression)).await;
         assert!(
-            answer.get("exceptionDetails").is_none(),
-            "{expression}: {answer}"
+            response.get("exceptionDetails").is_none(),
+            "{expression}: {response}"
         );
-        answer["result"]["value"].clone()
+        response["result"]["value"].clone()
     }
 
     /// Waits until an expression is true.
     pub(crate) async fn until(&mut self, expression: &str) {
         let start = tokio::time::Instant::now();
         // The expression may throw in the previous document, before a navigation completes.
-        let asked = format!(
+        let guarded = format!(
             "Boolean((() => {{ try {{ return {expression}; }} catch {{ return false; }} }})())"
         );
         // During a navigation there is no document, and the browser returns an error.
-        while self.try_call("Runtime.evaluate", evaluation(&asked)).await["result"]["result"]["value"]
+        while self
+            .try_call("Runtime.evaluate", evaluation(&guarded))
+            .await["result"]["result"]["value"]
             != true
         {
-            if start.elapsed() > PATIENCE {
+            if start.elapsed() > TIMEOUT {
                 let text = self.eval("document.body.innerText").await;
                 // The condition comes last, because CI keeps only the end of a long message.
                 panic!(
                     "{text}\n{:#?}\nnever became true: {expression}",
-                    self.faults
+                    self.console_errors
                 );
             }
             // Each poll passes through two of the browser's processes, so a long wait polls less often.
@@ -312,23 +316,25 @@ impl Page {
     }
 
     /// Sets the browser's time zone.
-    pub(crate) async fn live_in(&mut self, zone: &str) {
+    pub(crate) async fn set_time_zone(&mut self, zone: &str) {
         let zone = json!({ "timezoneId": zone });
         self.call("Emulation.setTimezoneOverride", zone).await;
     }
 
     /// Sets the browser's preferred language, from the next navigation on.
-    pub(crate) async fn speak(&mut self, language: &str) {
+    pub(crate) async fn set_language(&mut self, language: &str) {
         let name = self.eval("navigator.userAgent").await;
-        let wish = json!({"userAgent": name, "acceptLanguage": language});
-        self.call("Emulation.setUserAgentOverride", wish).await;
+        let parameters = json!({"userAgent": name, "acceptLanguage": language});
+        self.call("Emulation.setUserAgentOverride", parameters)
+            .await;
     }
 
     /// Grants the permission to show notifications, for as long as this tab is open.
     pub(crate) async fn allow_notifications(&mut self) {
-        let wish = json!({"permissions": ["notifications"], "browserContextId": self.context});
+        let parameters =
+            json!({"permissions": ["notifications"], "browserContextId": self.context});
         let session = self.session.take();
-        self.call("Browser.grantPermissions", wish).await;
+        self.call("Browser.grantPermissions", parameters).await;
         self.session = session;
     }
 
@@ -353,7 +359,8 @@ impl Page {
         let worker = all.find(|one| {
             one["browserContextId"] == self.context && text(&one["url"]).contains(script)
         });
-        let attach = json!({"targetId": worker.expect("it runs")["targetId"], "flatten": true});
+        let attach =
+            json!({"targetId": worker.expect("a running worker")["targetId"], "flatten": true});
         self.session = self.call("Target.attachToTarget", attach).await["sessionId"].take();
         let value = self.eval(expression).await;
         self.session = session;
@@ -382,7 +389,7 @@ impl Page {
             }
             self.press("Tab").await;
         }
-        panic!("the keyboard does not get to {id}");
+        panic!("the Tab key does not reach {id}");
     }
 
     /// Saves a screenshot in the folder `TEST_SCREENSHOTS`, for manual review.
@@ -393,18 +400,18 @@ impl Page {
         let wanted = json!({"format": "png"});
         let shot = self.call("Page.captureScreenshot", wanted).await;
         let data = shot["data"].as_str().expect("a picture");
-        keep(name, data);
+        save_artifact(name, data);
     }
 
     /// Ignores the console's errors for an address that may reject a request, whatever its query.
-    pub(crate) fn forgive(&mut self, address_end: &str) {
+    pub(crate) fn ignore_errors_for(&mut self, address_end: &str) {
         for wanted in [format!("{address_end}\""), format!("{address_end}?")] {
-            self.faults.retain(|fault| !fault.contains(&wanted));
+            self.console_errors.retain(|error| !error.contains(&wanted));
         }
     }
 
     /// Asserts that the page caused no console error and no violation of its content security policy.
     pub(crate) fn assert_clean(&self) {
-        assert!(self.faults.is_empty(), "{:#?}", self.faults);
+        assert!(self.console_errors.is_empty(), "{:#?}", self.console_errors);
     }
 }

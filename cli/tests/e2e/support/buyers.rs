@@ -18,7 +18,7 @@ use std::time::{Duration, Instant};
 use reqwest::StatusCode;
 use serde_json::{Value, json};
 
-use crate::support::{PATIENCE, person, short_or_full, text, wait_for};
+use crate::support::{TIMEOUT, person, short_or_full, text, wait_for};
 
 /// The number of buyers at each gateway. Every second buyer fails over to the next gateway if it gets no response.
 const BUYERS_EACH: usize = 4;
@@ -62,7 +62,7 @@ impl HoldRequest {
 struct Hold {
     hold_request: HoldRequest,
     /// When the successful attempt was sent.
-    asked: Instant,
+    sent_at: Instant,
     ended: Instant,
     /// The node whose gateway acknowledged the hold.
     node: u64,
@@ -87,7 +87,7 @@ pub(crate) struct History {
     holds: Vec<Hold>,
     reads: Vec<HeldCount>,
     /// The node and the send time of each request that got `unavailable`.
-    refused: Vec<(u64, Instant)>,
+    rejected: Vec<(u64, Instant)>,
     unanswered: Vec<HoldRequest>,
 }
 
@@ -97,7 +97,9 @@ impl History {
         let within = |begun: Instant, ended: Instant| begun > from && ended < until;
         let holds = self.holds.iter().filter(|hold| hold.node == node);
         let reads = self.latest().filter(|read| read.node == node);
-        holds.filter(|hold| within(hold.asked, hold.ended)).count()
+        holds
+            .filter(|hold| within(hold.sent_at, hold.ended))
+            .count()
             + reads.filter(|read| within(read.begun, read.ended)).count()
     }
 
@@ -134,7 +136,7 @@ impl History {
             let most = begun.partition_point(|at| *at < read.ended) as u64;
             assert!(
                 (least..=most).contains(&read.held),
-                "node {} said that {} seats are held, but at least {least} and at most {most} were; \
+                "node {} reported that {} seats are held, but at least {least} and at most {most} were; \
                  stale by {:?}",
                 read.node,
                 read.held,
@@ -153,7 +155,7 @@ impl History {
             }
             assert!(
                 read.held >= most.0,
-                "node {} said {} after node {} had said {}",
+                "node {} reported {} after node {} had reported {}",
                 read.node,
                 read.held,
                 most.1,
@@ -173,14 +175,14 @@ struct Shared {
 }
 
 /// A gateway's response.
-enum Answer {
+enum HoldOutcome {
     Hold {
         hold_id: String,
         seats: Vec<String>,
     },
     Unavailable,
     /// No response.
-    Silence,
+    NoResponse,
 }
 
 impl Shared {
@@ -191,11 +193,13 @@ impl Shared {
     /// The node after this one.
     fn next_node(&self, node: u64) -> u64 {
         let later = self.urls.range(node + 1..).next();
-        let (next, _) = later.or_else(|| self.urls.first_key_value()).expect("some");
+        let (next, _) = later
+            .or_else(|| self.urls.first_key_value())
+            .expect("a gateway");
         *next
     }
 
-    async fn request_hold(&self, node: u64, hold_request: &HoldRequest) -> Answer {
+    async fn request_hold(&self, node: u64, hold_request: &HoldRequest) -> HoldOutcome {
         let sent = self
             .http
             .post(format!(
@@ -209,15 +213,15 @@ impl Shared {
             .timeout(ANSWER_WAIT)
             .send();
         let Ok(response) = sent.await else {
-            return Answer::Silence;
+            return HoldOutcome::NoResponse;
         };
         let status = response.status();
         let Ok(body) = response.bytes().await else {
-            return Answer::Silence;
+            return HoldOutcome::NoResponse;
         };
         let body: Value = serde_json::from_slice(&body).expect("JSON");
         match status {
-            StatusCode::CREATED => Answer::Hold {
+            StatusCode::CREATED => HoldOutcome::Hold {
                 hold_id: text(&body["hold_id"]).to_owned(),
                 seats: body["seats"]
                     .as_array()
@@ -226,19 +230,19 @@ impl Shared {
                     .map(|seat| text(seat).to_owned())
                     .collect(),
             },
-            StatusCode::SERVICE_UNAVAILABLE => Answer::Unavailable,
+            StatusCode::SERVICE_UNAVAILABLE => HoldOutcome::Unavailable,
             other => panic!("node {node} answered {other}: {body}"),
         }
     }
 
     /// Sends the request once, and records the outcome.
     async fn attempt(&self, node: u64, hold_request: &HoldRequest) -> bool {
-        let asked = Instant::now();
+        let sent_at = Instant::now();
         match self.request_hold(node, hold_request).await {
-            Answer::Hold { hold_id, seats } => {
+            HoldOutcome::Hold { hold_id, seats } => {
                 let hold = Hold {
                     hold_request: hold_request.clone(),
-                    asked,
+                    sent_at,
                     ended: Instant::now(),
                     node,
                     hold_id,
@@ -247,11 +251,11 @@ impl Shared {
                 self.history().holds.push(hold);
                 true
             }
-            Answer::Unavailable => {
-                self.history().refused.push((node, asked));
+            HoldOutcome::Unavailable => {
+                self.history().rejected.push((node, sent_at));
                 false
             }
-            Answer::Silence => false,
+            HoldOutcome::NoResponse => false,
         }
     }
 
@@ -295,7 +299,7 @@ impl Shared {
         Some((held.sum(), age))
     }
 
-    async fn buy(self: Arc<Self>, home: u64, roams: bool) {
+    async fn buy(self: Arc<Self>, home: u64, fails_over: bool) {
         let mut node = home;
         while !self.is_over.load(Ordering::Relaxed) {
             let hold_request = HoldRequest {
@@ -307,7 +311,7 @@ impl Shared {
                     self.history().unanswered.push(hold_request);
                     return;
                 }
-                if roams {
+                if fails_over {
                     node = self.next_node(node);
                 }
                 pause().await;
@@ -334,7 +338,7 @@ pub(crate) struct Crowd {
 
 impl Crowd {
     /// Starts the buyers and watchers. No other client may buy seats of this event.
-    pub(crate) fn come(urls: &BTreeMap<u64, String>, event_id: &str) -> Self {
+    pub(crate) fn start(urls: &BTreeMap<u64, String>, event_id: &str) -> Self {
         let http = http_client::plain();
         let shared = Arc::new(Shared {
             http,
@@ -366,7 +370,7 @@ impl Crowd {
                 let history = self.shared.history();
                 let new = history.holds[first..].iter();
                 let made = new
-                    .filter(|hold| hold.asked > since && nodes.contains(&hold.node))
+                    .filter(|hold| hold.sent_at > since && nodes.contains(&hold.node))
                     .count();
                 (made >= count).then_some(())
             },
@@ -380,16 +384,16 @@ impl Crowd {
         let since = Instant::now();
         wait_for(&format!("node {node} refuses"), async || {
             let history = self.shared.history();
-            let mut refused = history.refused.iter().rev();
-            refused
-                .any(|(by, asked)| *by == node && *asked > since)
+            let mut rejected = history.rejected.iter().rev();
+            rejected
+                .any(|(by, sent_at)| *by == node && *sent_at > since)
                 .then_some(())
         })
         .await;
     }
 
     /// Whether a node answers a stale read with this maximum age.
-    pub(crate) async fn answers_stale(&self, node: u64, age_max: Duration) -> bool {
+    pub(crate) async fn serves_stale_read(&self, node: u64, age_max: Duration) -> bool {
         let query = format!("{STALE}{}", age_max.as_millis());
         let answer = self.shared.held(node, &query).await;
         answer.is_some_and(|(_, age)| age <= Some(age_max))
@@ -412,10 +416,10 @@ impl Crowd {
         }
         let shared = self.shared;
         let unanswered = std::mem::take(&mut shared.history().unanswered);
-        let first = *shared.urls.first_key_value().expect("some").0;
+        let first = *shared.urls.first_key_value().expect("a gateway").0;
         for hold_request in unanswered {
             let mut node = first;
-            wait_for("an unanswered hold is found out about", async || {
+            wait_for("the outcome of an unanswered hold", async || {
                 node = shared.next_node(node);
                 shared.attempt(node, &hold_request).await.then_some(())
             })
@@ -431,26 +435,26 @@ impl Crowd {
 impl Shared {
     async fn check_holds(&self, history: &History) {
         let ids: BTreeSet<&str> = history.holds.iter().map(|hold| &*hold.hold_id).collect();
-        assert_eq!(ids.len(), history.holds.len(), "every hold is another");
+        assert_eq!(ids.len(), history.holds.len(), "hold IDs are unique");
         let seats = history.holds.iter().flat_map(|hold| &hold.seats);
         let seats: BTreeSet<&String> = seats.collect();
         assert_eq!(seats.len(), history.holds.len(), "no seat has two holders");
-        let first = *self.urls.first_key_value().expect("some").0;
+        let first = *self.urls.first_key_value().expect("a gateway").0;
         let counting = wait_for("the seats are counted", async || self.held(first, "").await);
         let (held, _) = counting.await;
         assert_eq!(held, history.holds.len() as u64, "none lost, none twice");
         let step = history.holds.len().div_ceil(RETRIED_MAX).max(1);
-        let deadline = Instant::now() + PATIENCE;
+        let deadline = Instant::now() + TIMEOUT;
         for hold in history.holds.iter().step_by(step) {
             let mut node = hold.node;
             loop {
-                if let Answer::Hold { hold_id, .. } =
+                if let HoldOutcome::Hold { hold_id, .. } =
                     self.request_hold(node, &hold.hold_request).await
                 {
                     assert_eq!(hold_id, hold.hold_id, "the first reply");
                     break;
                 }
-                assert!(Instant::now() < deadline, "asked again in vain");
+                assert!(Instant::now() < deadline, "retrying a hold timed out");
                 node = self.next_node(node);
                 pause().await;
             }

@@ -47,7 +47,7 @@ type LinkStates = [LinkState; 2];
 pub(crate) struct Link {
     /// The proxy's listening address.
     pub(crate) address: SocketAddr,
-    ways: watch::Sender<LinkStates>,
+    states: watch::Sender<LinkStates>,
 }
 
 impl Link {
@@ -55,35 +55,35 @@ impl Link {
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await;
         let listener = listener.expect("a free port");
         let address = listener.local_addr().expect("bound");
-        let (ways, seen) = watch::channel([LinkState::Open; 2]);
+        let (states, seen) = watch::channel([LinkState::Open; 2]);
         tokio::spawn(async move {
             while let Ok((client, _)) = listener.accept().await {
-                let mut ways = seen.clone();
-                if is_refused(&ways.borrow()) {
+                let mut states = seen.clone();
+                if is_refused(&states.borrow()) {
                     continue;
                 }
                 tokio::spawn(async move {
                     tokio::select! {
-                        () = forward(client, target, ways.clone()) => {}
-                        _ = ways.wait_for(is_refused) => {}
+                        () = forward(client, target, states.clone()) => {}
+                        _ = states.wait_for(is_refused) => {}
                     }
                 });
             }
         });
-        Self { address, ways }
+        Self { address, states }
     }
 
     /// Sets the state of both directions.
-    pub(crate) fn set(&self, way: LinkState) {
-        self.ways.send_replace([way; 2]);
+    pub(crate) fn set(&self, state: LinkState) {
+        self.states.send_replace([state; 2]);
     }
 }
 
-fn is_refused(ways: &LinkStates) -> bool {
-    ways.contains(&LinkState::Refused)
+fn is_refused(states: &LinkStates) -> bool {
+    states.contains(&LinkState::Refused)
 }
 
-async fn forward(client: TcpStream, target: SocketAddr, ways: watch::Receiver<LinkStates>) {
+async fn forward(client: TcpStream, target: SocketAddr, states: watch::Receiver<LinkStates>) {
     let Ok(server) = TcpStream::connect(target).await else {
         return;
     };
@@ -94,48 +94,50 @@ async fn forward(client: TcpStream, target: SocketAddr, ways: watch::Receiver<Li
     let (client_read, client_write) = client.into_split();
     let (server_read, server_write) = server.into_split();
     tokio::join!(
-        carry(client_read, server_write, ways.clone(), 0),
-        carry(server_read, client_write, ways, 1),
+        copy_bytes(client_read, server_write, states.clone(), 0),
+        copy_bytes(server_read, client_write, states, 1),
     );
 }
 
 /// Forwards bytes until one end closes.
-async fn carry(
+async fn copy_bytes(
     mut read: OwnedReadHalf,
     mut write: OwnedWriteHalf,
-    ways: watch::Receiver<LinkStates>,
+    states: watch::Receiver<LinkStates>,
     side: usize,
 ) {
     let (sender, mut pieces) = mpsc::channel::<(Instant, Vec<u8>)>(PIECES_MAX);
-    let mut reading_ways = ways.clone();
+    let mut reading_ways = states.clone();
     let reading = async move {
         let mut random = u64::from(read.peer_addr().map_or(1, |peer| peer.port()));
         let mut free_at = Instant::now();
-        while speaks(&mut reading_ways, side).await {
+        while wait_while_silent(&mut reading_ways, side).await {
             let mut piece = vec![0; PIECE_BYTES];
             let Ok(length @ 1..) = read.read(&mut piece).await else {
                 return;
             };
             piece.truncate(length);
-            let way = reading_ways.borrow()[side];
-            let due = match way {
+            let state = reading_ways.borrow()[side];
+            let due = match state {
                 LinkState::Narrow { bytes_per_s } => {
                     let takes = Duration::from_secs(length as u64) / bytes_per_s;
                     free_at = free_at.max(Instant::now()) + takes;
                     free_at
                 }
-                way => Instant::now() + delay(way, &mut random),
+                state => Instant::now() + delay(state, &mut random),
             };
             if sender.send((due, piece)).await.is_err() {
                 return;
             }
         }
     };
-    let mut writing_ways = ways;
+    let mut writing_ways = states;
     let writing = async move {
         while let Some((due, piece)) = pieces.recv().await {
             tokio::time::sleep_until(due).await;
-            if !speaks(&mut writing_ways, side).await || write.write_all(&piece).await.is_err() {
+            if !wait_while_silent(&mut writing_ways, side).await
+                || write.write_all(&piece).await.is_err()
+            {
                 return;
             }
         }
@@ -146,14 +148,15 @@ async fn carry(
 }
 
 /// Waits while the link is silent. Returns `false` when the test has ended.
-async fn speaks(ways: &mut watch::Receiver<LinkStates>, side: usize) -> bool {
-    ways.wait_for(|ways| ways[side] != LinkState::Silent)
+async fn wait_while_silent(states: &mut watch::Receiver<LinkStates>, side: usize) -> bool {
+    states
+        .wait_for(|states| states[side] != LinkState::Silent)
         .await
         .is_ok()
 }
 
-fn delay(way: LinkState, random: &mut u64) -> Duration {
-    let LinkState::Bad { delay, lost_one_in } = way else {
+fn delay(state: LinkState, random: &mut u64) -> Duration {
+    let LinkState::Bad { delay, lost_one_in } = state else {
         return Duration::ZERO;
     };
     *random = random
@@ -189,8 +192,12 @@ impl Links {
     }
 
     /// Sets the state of the traffic from `from` to `to`, whichever of them opened the connection.
-    pub(crate) fn set(&self, from: u64, to: u64, way: LinkState) {
-        self.0[&(from, to)].ways.send_modify(|ways| ways[0] = way);
-        self.0[&(to, from)].ways.send_modify(|ways| ways[1] = way);
+    pub(crate) fn set(&self, from: u64, to: u64, state: LinkState) {
+        self.0[&(from, to)]
+            .states
+            .send_modify(|states| states[0] = state);
+        self.0[&(to, from)]
+            .states
+            .send_modify(|states| states[1] = state);
     }
 }

@@ -31,12 +31,12 @@ use tokio_tungstenite::{MaybeTlsStream, WebSocketStream, connect_async};
 use uuid::Uuid;
 
 /// How long anything may take before the test fails.
-pub(crate) const PATIENCE: Duration = Duration::from_secs(90);
+pub(crate) const TIMEOUT: Duration = Duration::from_secs(90);
 /// The shortest pause between two polls of a condition.
-const LOOK_PAUSE_MIN: Duration = Duration::from_millis(25);
+const POLL_INTERVAL_MIN: Duration = Duration::from_millis(25);
 /// The longest pause. Many polls start a command, which takes the processor from the grid, so the pause grows with the
 /// cost of a poll and with the time waited.
-const LOOK_PAUSE_MAX: Duration = Duration::from_millis(400);
+const POLL_INTERVAL_MAX: Duration = Duration::from_millis(400);
 
 /// Whether heavy tests run in their full form: `./test --full` sets `TEST_FULL=1`.
 pub(crate) fn is_full() -> bool {
@@ -123,17 +123,20 @@ impl Outcome {
     }
 }
 
-/// Waits until `look` finds something.
-pub(crate) async fn wait_for<T>(what: &str, mut look: impl AsyncFnMut() -> Option<T>) -> T {
+/// Calls `poll` until it returns a value. `condition` is for the message after a timeout.
+pub(crate) async fn wait_for<T>(condition: &str, mut poll: impl AsyncFnMut() -> Option<T>) -> T {
     let start = Instant::now();
     loop {
         let began = Instant::now();
-        if let Some(found) = look().await {
+        if let Some(found) = poll().await {
             return found;
         }
-        assert!(start.elapsed() < PATIENCE, "waited in vain: {what}");
+        assert!(
+            start.elapsed() < TIMEOUT,
+            "timed out waiting for: {condition}"
+        );
         let pause = (began.elapsed() * 2).max(start.elapsed() / 16);
-        let pause = pause.clamp(LOOK_PAUSE_MIN, LOOK_PAUSE_MAX);
+        let pause = pause.clamp(POLL_INTERVAL_MIN, POLL_INTERVAL_MAX);
         tokio::time::sleep(pause).await;
     }
 }
@@ -144,7 +147,7 @@ pub(crate) fn is_running(pid: i32) -> bool {
     status.is_ok_and(|text| !text.contains(") Z "))
 }
 
-pub(crate) fn kill_at_once(pid: i32) {
+pub(crate) fn sigkill(pid: i32) {
     // The process may have exited already.
     let _ = kill(Pid::from_raw(pid), Signal::SIGKILL);
 }
@@ -169,7 +172,7 @@ pub(crate) fn ready_line(process: &mut Child) -> Value {
             .read_line(&mut line)
             .map(|_| sender.send(line));
     });
-    let line = line.recv_timeout(PATIENCE).expect("a ready line");
+    let line = line.recv_timeout(TIMEOUT).expect("a ready line");
     serde_json::from_str(&line).unwrap_or_else(|_| panic!("JSON: {line}"))
 }
 
@@ -185,11 +188,11 @@ pub(crate) struct Grid {
 
 /// The demo uploads pictures only for tests that set their number, to save processor time.
 fn without_pictures(arguments: &[&str]) -> Option<&'static str> {
-    let is_said = arguments
+    let has_count = arguments
         .iter()
         .any(|one| one.starts_with("--demo-pictures"));
     let is_demo = arguments.contains(&"--demo") || arguments.contains(&"--showcase");
-    (is_demo && !is_said).then_some("--demo-pictures=0")
+    (is_demo && !has_count).then_some("--demo-pictures=0")
 }
 
 impl Grid {
@@ -211,7 +214,7 @@ impl Grid {
     ) -> Self {
         let mut all = vec!["--partitions", "4"];
         all.extend(arguments);
-        Self::up_as_it_is(data_dir, &all, environment)
+        Self::up_without_defaults(data_dir, &all, environment)
     }
 
     /// Starts a grid with the sandbox as payment provider and mail server, but without the data of `--demo`, which takes
@@ -228,16 +231,16 @@ impl Grid {
     }
 
     /// Starts the grid in a directory without the default of four partitions.
-    pub(crate) fn up_as_it_is(
+    pub(crate) fn up_without_defaults(
         data_dir: &Path,
         arguments: &[&str],
         environment: &[(&str, &str)],
     ) -> Self {
-        Self::up_by(grid_command(), data_dir, arguments, environment)
+        Self::up_with_program(grid_command(), data_dir, arguments, environment)
     }
 
-    /// Like `up_as_it_is`, with the given executable.
-    pub(crate) fn up_by(
+    /// Like `up_without_defaults`, with the given executable.
+    pub(crate) fn up_with_program(
         mut program: Command,
         data_dir: &Path,
         arguments: &[&str],
@@ -269,7 +272,7 @@ impl Grid {
     /// Whether the grid has a database. Without PostgreSQL, SQL is not tested.
     pub(crate) fn has_database(&self) -> bool {
         let state = &self.ready["database"]["state"];
-        let has = state == "running" || (state == "starting" && self.gets_database());
+        let has = state == "running" || (state == "starting" && self.await_database());
         if !has {
             test_support::skip!(
                 "SQL, because there is no database: {}",
@@ -280,15 +283,15 @@ impl Grid {
     }
 
     /// Waits for a database that takes longer than `grid up` waits, as on a busy machine.
-    fn gets_database(&self) -> bool {
-        let deadline = Instant::now() + PATIENCE;
+    fn await_database(&self) -> bool {
+        let deadline = Instant::now() + TIMEOUT;
         while Instant::now() < deadline {
             let file = std::fs::read_to_string(self.data_dir.join("grid.json")).expect("written");
             let file: Value = serde_json::from_str(&file).unwrap_or_default();
             if file["database_url"].is_string() {
                 return true;
             }
-            std::thread::sleep(LOOK_PAUSE_MAX);
+            std::thread::sleep(POLL_INTERVAL_MAX);
         }
         false
     }
@@ -327,8 +330,8 @@ impl Grid {
             .expect("the binary is built")
     }
 
-    pub(crate) fn gateway(&self, place: usize) -> &str {
-        self.ready["gateways"][place].as_str().expect("an address")
+    pub(crate) fn gateway(&self, index: usize) -> &str {
+        self.ready["gateways"][index].as_str().expect("an address")
     }
 
     /// The gateway of the last node: another one than the first, unless the grid has a single node.
@@ -338,14 +341,14 @@ impl Grid {
     }
 
     /// The URL of a standalone gateway.
-    pub(crate) fn gateway_process(&self, place: usize) -> &str {
-        let process = &self.ready["gateway_processes"][place];
+    pub(crate) fn gateway_process(&self, index: usize) -> &str {
+        let process = &self.ready["gateway_processes"][index];
         process["gateway"].as_str().expect("an address")
     }
 
     /// The current process ID of a standalone gateway.
-    pub(crate) fn gateway_process_pid(&self, place: usize) -> i32 {
-        let path = format!("gateway-{0}/gateway.pid", place + 1);
+    pub(crate) fn gateway_process_pid(&self, index: usize) -> i32 {
+        let path = format!("gateway-{0}/gateway.pid", index + 1);
         std::fs::read_to_string(self.data_dir.join(path))
             .expect("written")
             .trim()
@@ -360,7 +363,7 @@ impl Grid {
     }
 
     pub(crate) fn up_pid(&self) -> i32 {
-        i32::try_from(self.up.id()).expect("a process number")
+        i32::try_from(self.up.id()).expect("a process ID")
     }
 
     /// A node's current process ID.
@@ -489,7 +492,7 @@ impl Client {
                 }
             }
         };
-        tokio::time::timeout(PATIENCE, next)
+        tokio::time::timeout(TIMEOUT, next)
             .await
             .expect("a message in time")
     }
@@ -505,7 +508,7 @@ impl Client {
                 }
             }
         };
-        tokio::time::timeout(PATIENCE, next)
+        tokio::time::timeout(TIMEOUT, next)
             .await
             .expect("a message in time")
     }

@@ -20,19 +20,19 @@ use nix::sched::{CloneFlags, setns};
 use crate::support::link::LinkState;
 
 /// An unused MAC address.
-const NOBODY: &str = "02:00:00:00:00:ff";
+const UNUSED_MAC: &str = "02:00:00:00:00:ff";
 
 type Job = Box<dyn FnOnce() + Send>;
 
 /// A thread inside a namespace. It lives as long as the test's process.
-struct Inside(mpsc::SyncSender<Job>);
+struct NamespaceThread(mpsc::SyncSender<Job>);
 
-impl Inside {
+impl NamespaceThread {
     fn enter(namespace: &str) -> Self {
         let file = File::open(format!("/var/run/netns/{namespace}")).expect("just made");
         let (jobs, queue) = mpsc::sync_channel::<Job>(64);
         std::thread::spawn(move || {
-            setns(file, CloneFlags::CLONE_NEWNET).expect("whoever makes a namespace may enter it");
+            setns(file, CloneFlags::CLONE_NEWNET).expect("a namespace's creator may enter it");
             while let Ok(job) = queue.recv() {
                 job();
             }
@@ -55,7 +55,7 @@ impl Inside {
 /// The namespaces. Dropping them removes them.
 pub(crate) struct Namespaces {
     prefix: String,
-    nodes: Vec<(u64, Inside)>,
+    nodes: Vec<(u64, NamespaceThread)>,
 }
 
 fn ip(arguments: &[&str]) -> Result<(), String> {
@@ -138,7 +138,7 @@ impl Namespaces {
             let address = format!("{}/24", Self::ip_of(node));
             ip(&["-n", &namespace, "addr", "add", &address, "dev", "eth0"])?;
             ip(&["-n", &namespace, "link", "set", "eth0", "up"])?;
-            made.nodes.push((node, Inside::enter(&namespace)));
+            made.nodes.push((node, NamespaceThread::enter(&namespace)));
         }
         for &from in nodes {
             for &to in nodes.iter().filter(|to| **to != from) {
@@ -166,7 +166,7 @@ impl Namespaces {
         address.parse().expect("written so")
     }
 
-    fn inside(&self, node: u64) -> &Inside {
+    fn inside(&self, node: u64) -> &NamespaceThread {
         let found = self.nodes.iter().find(|(known, _)| *known == node);
         &found.expect("one of the nodes").1
     }
@@ -178,7 +178,7 @@ impl Namespaces {
     }
 
     /// Returns a local address that forwards to `target` in a node's namespace.
-    pub(crate) async fn door_into(&self, node: u64, target: SocketAddr) -> SocketAddr {
+    pub(crate) async fn forward_port(&self, node: u64, target: SocketAddr) -> SocketAddr {
         let listener = tokio::net::TcpListener::bind(("127.0.0.1", 0)).await;
         let listener = listener.expect("a free port");
         let address = listener.local_addr().expect("bound");
@@ -208,13 +208,13 @@ impl Namespaces {
     }
 
     /// Sets the state of the link from one node to another.
-    pub(crate) fn set(&self, from: u64, to: u64, way: LinkState) {
+    pub(crate) fn set(&self, from: u64, to: u64, state: LinkState) {
         let address = Self::ip_of(to);
-        let hardware = match way {
+        let hardware = match state {
             LinkState::Open => mac(to),
-            LinkState::Silent => NOBODY.to_owned(),
+            LinkState::Silent => UNUSED_MAC.to_owned(),
             LinkState::Bad { .. } | LinkState::Narrow { .. } | LinkState::Refused => {
-                panic!("not in namespaces: {way:?}")
+                panic!("not in namespaces: {state:?}")
             }
         };
         let namespace = self.namespace(from);
@@ -231,7 +231,7 @@ impl Namespaces {
             "nud",
             "permanent",
         ])
-        .expect("it was allowed before");
+        .expect("the link's state is set");
     }
 
     /// Drops outgoing packets of every node: at random if the kernel supports that, or else by a low rate limit with a tiny queue.
@@ -242,9 +242,9 @@ impl Namespaces {
         let mut how = Ok("by chance");
         for (node, _) in &self.nodes {
             let namespace = self.namespace(*node);
-            let set = |what: &[&str]| {
+            let set = |discipline: &[&str]| {
                 let base = ["-n", &namespace, "qdisc", "replace", "dev", "eth0", "root"];
-                tool("tc", &[&base[..], what].concat())
+                tool("tc", &[&base[..], discipline].concat())
             };
             if set(&by_chance).is_err() {
                 set(&narrow)?;
@@ -260,7 +260,7 @@ impl Namespaces {
         let shown = Command::new("tc")
             .args(["-n", &namespace, "-s", "qdisc", "show", "dev", "eth0"])
             .output()
-            .expect("it was used before");
+            .expect("the packet counters are readable");
         let text = String::from_utf8_lossy(&shown.stdout).into_owned();
         let dropped = text.split("dropped ").nth(1);
         dropped
@@ -270,14 +270,14 @@ impl Namespaces {
     }
 
     /// Ends the packet loss.
-    pub(crate) fn lose_none(&self) {
+    pub(crate) fn stop_losing_packets(&self) {
         for (node, _) in &self.nodes {
             let namespace = self.namespace(*node);
             tool(
                 "tc",
                 &["-n", &namespace, "qdisc", "del", "dev", "eth0", "root"],
             )
-            .expect("it was set");
+            .expect("the packet loss is removed");
         }
     }
 }

@@ -14,7 +14,7 @@ use serde_json::Value;
 use crate::free_ports::free_ports;
 use crate::support::link::{LinkState, Links};
 use crate::support::namespaces::Namespaces;
-use crate::support::{Outcome, PATIENCE, grid, grid_command, is_running, person, wait_for};
+use crate::support::{Outcome, TIMEOUT, grid, grid_command, is_running, person, wait_for};
 
 /// The lines of each node's log that a failed test prints.
 const LOG_LINES_SHOWN: usize = 40;
@@ -104,9 +104,9 @@ impl Nodes {
     pub(crate) async fn start_in(namespaces: Namespaces, directory: &Path) -> Self {
         let members = NODES.map(|id| format!("{id}={}", Namespaces::address(id)));
         let gateway: SocketAddr = (Ipv4Addr::LOCALHOST, 7700).into();
-        let mut doors = BTreeMap::new();
+        let mut forwarded = BTreeMap::new();
         for id in NODES {
-            doors.insert(id, namespaces.door_into(id, gateway).await);
+            forwarded.insert(id, namespaces.forward_port(id, gateway).await);
         }
         let mut nodes = Self::new(directory, Network::Namespaces(namespaces));
         for id in NODES {
@@ -117,7 +117,7 @@ impl Nodes {
                 format!("--gateway-listen={gateway}"),
                 "--no-database".to_owned(),
             ];
-            nodes.add(id, format!("http://{}", doors[&id]), own);
+            nodes.add(id, format!("http://{}", forwarded[&id]), own);
         }
         nodes.ready().await;
         nodes
@@ -184,13 +184,13 @@ impl Nodes {
 
     async fn ready(&self) {
         for id in self.urls.keys() {
-            self.becomes_ready(*id).await;
+            self.await_ready(*id).await;
         }
     }
 
-    pub(crate) async fn becomes_ready(&self, id: u64) {
+    pub(crate) async fn await_ready(&self, id: u64) {
         let url = &self.urls[&id];
-        let pid = i32::try_from(self.children[&id].id()).expect("a process number");
+        let pid = i32::try_from(self.children[&id].id()).expect("a process ID");
         wait_for(&format!("node {id} is ready"), async || {
             assert!(is_running(pid), "node {id} has ended");
             let response = http_client::plain()
@@ -204,14 +204,14 @@ impl Nodes {
     }
 
     /// Waits until a node exits by itself, and returns its exit code.
-    pub(crate) async fn ends(&mut self, id: u64) -> Option<i32> {
-        let child = self.children.get_mut(&id).expect("one of three");
+    pub(crate) async fn await_exit(&mut self, id: u64) -> Option<i32> {
+        let child = self.children.get_mut(&id).expect("a started node");
         let status = wait_for("a node ends", async || child.try_wait().expect("our child"));
         status.await.code()
     }
 
-    pub(crate) fn runs(&mut self, id: u64) -> bool {
-        let child = self.children.get_mut(&id).expect("one of three");
+    pub(crate) fn is_running(&mut self, id: u64) -> bool {
+        let child = self.children.get_mut(&id).expect("a started node");
         child.try_wait().expect("our child").is_none()
     }
 
@@ -220,8 +220,8 @@ impl Nodes {
     }
 
     /// Runs a command against all gateways, or against those of some nodes.
-    pub(crate) fn run(&self, of: &[u64], arguments: &[&str]) -> Outcome {
-        let urls: Vec<&str> = of.iter().map(|id| self.urls[id].as_str()).collect();
+    pub(crate) fn run(&self, via: &[u64], arguments: &[&str]) -> Outcome {
+        let urls: Vec<&str> = via.iter().map(|id| self.urls[id].as_str()).collect();
         let urls = urls.join(",");
         let directory = self.directory.join("no-grid-here");
         let token = self.directory.join("admin.token");
@@ -261,59 +261,59 @@ impl Nodes {
     }
 
     /// Sets the state of the link from one node to another.
-    pub(crate) fn set_way(&self, from: u64, to: u64, way: LinkState) {
+    pub(crate) fn set_link(&self, from: u64, to: u64, state: LinkState) {
         match &self.network {
-            Network::Links(links) => links.set(from, to, way),
-            Network::Namespaces(namespaces) => namespaces.set(from, to, way),
+            Network::Links(links) => links.set(from, to, state),
+            Network::Namespaces(namespaces) => namespaces.set(from, to, state),
         }
     }
 
     /// Sets the state of every link.
-    pub(crate) fn set_all_ways(&self, way: LinkState) {
+    pub(crate) fn set_all_links(&self, state: LinkState) {
         for from in self.urls.keys() {
             for to in self.urls.keys().filter(|to| *to != from) {
-                self.set_way(*from, *to, way);
+                self.set_link(*from, *to, state);
             }
         }
     }
 
     /// Opens or closes every link to and from a node. Closing ends their connections.
     pub(crate) fn set_reachable(&self, node: u64, is_open: bool) {
-        let way = if is_open {
+        let state = if is_open {
             LinkState::Open
         } else {
             LinkState::Refused
         };
         for other in NODES.into_iter().filter(|other| *other != node) {
-            self.set_way(node, other, way);
-            self.set_way(other, node, way);
+            self.set_link(node, other, state);
+            self.set_link(other, node, state);
         }
     }
 
     pub(crate) fn pid(&self, node: u64) -> i32 {
-        i32::try_from(self.children[&node].id()).expect("a process number")
+        i32::try_from(self.children[&node].id()).expect("a process ID")
     }
 
     /// The grid's status according to one node; `None` if the node does not respond.
     pub(crate) async fn status(&self, node: u64) -> Option<Value> {
-        let asked = http_client::plain()
+        let request = http_client::plain()
             .get(format!("{}/admin/v1/status", self.urls[&node]))
             .header("x-user-id", person(0).to_string())
             .header("x-roles", "manager")
             .bearer_auth(ADMIN_TOKEN)
-            .timeout(PATIENCE)
+            .timeout(TIMEOUT)
             .send();
-        serde_json::from_slice(&asked.await.ok()?.bytes().await.ok()?).ok()
+        serde_json::from_slice(&request.await.ok()?.bytes().await.ok()?).ok()
     }
 
     /// A partition's leader according to one node. If two replicas claim to lead, the one with the later term wins.
-    pub(crate) async fn leader(&self, asked: u64, partition: u32) -> Option<u64> {
-        leader_in(&self.status(asked).await?, partition)
+    pub(crate) async fn leader(&self, observer: u64, partition: u32) -> Option<u64> {
+        leader_in(&self.status(observer).await?, partition)
     }
 
     /// Kills a node. It is not restarted automatically.
     pub(crate) fn kill(&mut self, node: u64) {
-        let child = self.children.get_mut(&node).expect("one of three");
+        let child = self.children.get_mut(&node).expect("a started node");
         child.kill().expect("our child");
         child.wait().expect("our child");
     }
@@ -322,20 +322,20 @@ impl Nodes {
         kill(Pid::from_raw(self.pid(node)), signal).expect("our child");
     }
 
-    /// Waits until the doctor finds something about a subject, and nothing with one of `not`.
+    /// Waits until the doctor finds something about a subject, and nothing with one of `absent`.
     pub(crate) async fn finding(
         &self,
-        of: &[u64],
+        via: &[u64],
         code: &str,
         subject: &str,
-        not: &[&str],
+        absent: &[&str],
     ) -> Value {
-        let what = format!("the doctor finds {code} of {subject}, and not {not:?}");
-        wait_for(&what, async || {
-            let outcome = self.run(of, &["doctor"]);
+        let condition = format!("the doctor finds {code} of {subject}, and not {absent:?}");
+        wait_for(&condition, async || {
+            let outcome = self.run(via, &["doctor"]);
             let findings = outcome.json["findings"].as_array()?;
             let has = |code: &str| findings.iter().any(|finding| finding["code"] == code);
-            if outcome.code != 1 || not.iter().any(|code| has(code)) {
+            if outcome.code != 1 || absent.iter().any(|code| has(code)) {
                 return None;
             }
             findings
@@ -347,18 +347,18 @@ impl Nodes {
     }
 
     /// Waits until the first node reports this state of the grid. On a timeout, prints the last status.
-    pub(crate) async fn is(&self, state: &str) {
-        let mut said = LastOutput(Value::Null);
+    pub(crate) async fn await_state(&self, state: &str) {
+        let mut last = LastOutput(Value::Null);
         wait_for(&format!("the grid is {state}"), async || {
-            said.0 = self.run(&[1], &["status"]).json;
-            (said.0["state"] == state).then_some(())
+            last.0 = self.run(&[1], &["status"]).json;
+            (last.0["state"] == state).then_some(())
         })
         .await;
     }
 
     /// Waits until the doctor has no finding with this code.
-    pub(crate) async fn passes(&self, code: &str) {
-        wait_for(&format!("{code} passes"), async || {
+    pub(crate) async fn await_no_finding(&self, code: &str) {
+        wait_for(&format!("the finding {code} disappears"), async || {
             let outcome = self.run(&NODES, &["doctor"]);
             let findings = outcome.json["findings"].as_array()?;
             let is_there = findings.iter().any(|finding| finding["code"] == code);
@@ -403,7 +403,7 @@ struct LastOutput(Value);
 impl Drop for LastOutput {
     fn drop(&mut self) {
         if std::thread::panicking() {
-            println!("--- the last answer:\n{:#}", self.0);
+            println!("--- the last output:\n{:#}", self.0);
         }
     }
 }

@@ -139,8 +139,8 @@ async fn serve(client: UnixStream, shared: Arc<Shared>) {
     let pid = peer.unwrap_or(0);
     tokio::select! {
         // Both directions end when either side closes, or the proxy does.
-        _ = forth(client_read, server_write, &shared, pid, expected) => {}
-        _ = back(server_read, client_write, &shared, pid, expecting) => {}
+        _ = forward_requests(client_read, server_write, &shared, pid, expected) => {}
+        _ = forward_responses(server_read, client_write, &shared, pid, expecting) => {}
         _ = open.wait_for(|open| !open) => {}
     }
 }
@@ -211,7 +211,7 @@ impl Transaction {
 }
 
 /// From the node to the server.
-async fn forth(
+async fn forward_requests(
     mut from: OwnedReadHalf,
     mut to: OwnedWriteHalf,
     shared: &Shared,
@@ -225,7 +225,7 @@ async fn forth(
     assert_ne!(
         code,
         Some(SSL_REQUEST),
-        "nobody asks for TLS over a socket file"
+        "a node must not request TLS over a socket file"
     );
     let is_pump = contains(&startup, "spacegrid-pump");
     write_message(&mut to, None, &startup).await?;
@@ -254,7 +254,7 @@ async fn forth(
 }
 
 /// From the server to the node.
-async fn back(
+async fn forward_responses(
     mut from: OwnedReadHalf,
     mut to: OwnedWriteHalf,
     shared: &Shared,

@@ -25,7 +25,7 @@ fn rush(grid: &Grid, arguments: &[&str]) -> Value {
     report
 }
 
-async fn proves(grid: &Grid, event: &str) {
+async fn verify_order(grid: &Grid, event: &str) {
     // This gateway may belong to the killed node.
     let ready = format!("{}/ready", grid.gateway(0));
     wait_for("the gateway that the script asks is ready", async || {
@@ -54,14 +54,14 @@ async fn proves(grid: &Grid, event: &str) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_killed_leader_takes_nobodys_place_in_the_waiting_room() {
+async fn waiting_room_positions_survive_a_killed_leader() {
     let folder = tempfile::tempdir().expect("temporary directory");
     let grid = Grid::up_with(folder.path(), &["--no-database"]);
     let report = rush(&grid, &["--kill-node-after=2s"]);
     assert!(report["killed"]["pid"].is_i64(), "{report:#}");
     assert!(report["early"].as_u64() > Some(0), "{report:#}");
     let event = report["event_id"].as_str().expect("an event");
-    proves(&grid, event).await;
+    verify_order(&grid, event).await;
     let shown = grid.run(&["waitingroom", "show", event]).done();
     assert_eq!(shown["entries"], 60, "{shown}");
     grid.stop().await;

@@ -364,7 +364,7 @@ async fn a_faulty_unit_is_contained(grid: &Grid) {
         .0,
         200
     );
-    let retried = wait_for("a refusal is not remembered", async || {
+    let retried = wait_for("a rejection is not remembered", async || {
         Some(call("spin", &keys[refused]).await).filter(|(status, _)| *status != 503)
     });
     assert_eq!(retried.await.1["data"]["reason"], "fuel");

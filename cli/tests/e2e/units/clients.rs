@@ -17,7 +17,7 @@ use tokio::time::timeout;
 use super::deploy;
 use crate::support::browser::{Browser, Page, chromium};
 use crate::support::link::{Link, LinkState};
-use crate::support::{Grid, PATIENCE, grid, kill_at_once, person, text, wait_for};
+use crate::support::{Grid, TIMEOUT, grid, person, sigkill, text, wait_for};
 
 const VISITS: &str = "counter/counter/visits";
 const LIKES: &str = "counter/counter/likes";
@@ -74,7 +74,7 @@ impl SecureGrid {
     }
 
     async fn connect(&self, identity: Identity) -> Result<Client, Error> {
-        Client::connect_as_within(self.gateways(self.url(), "certs"), identity, PATIENCE).await
+        Client::connect_as_within(self.gateways(self.url(), "certs"), identity, TIMEOUT).await
     }
 
     fn token(&self, lifetime: &str) -> String {
@@ -103,7 +103,7 @@ fn summary(update: UnitUpdate) -> String {
 }
 
 async fn next(client: &mut Client) -> Result<String, Error> {
-    let update = timeout(PATIENCE, client.next_unit_update()).await;
+    let update = timeout(TIMEOUT, client.next_unit_update()).await;
     update.expect("an update in time").map(summary)
 }
 
@@ -152,8 +152,8 @@ async fn the_rust_client_calls_a_unit_over_tls_with_a_token() {
         (secure.gateways(&plain_port, "certs"), "TLS port"),
     ] {
         // The error must not wait for the client's deadline.
-        let connecting = Client::connect_as_within(gateways, identity.clone(), PATIENCE * 2);
-        let failed = timeout(PATIENCE, connecting).await.expect("no retries");
+        let connecting = Client::connect_as_within(gateways, identity.clone(), TIMEOUT * 2);
+        let failed = timeout(TIMEOUT, connecting).await.expect("no retries");
         let message = failed.expect_err(advice).to_string();
         assert!(message.contains(advice), "{message}");
     }
@@ -213,7 +213,7 @@ async fn unit_subscriptions_resume_after_their_gateway_is_killed() {
     spare.set(LinkState::Refused);
     let both = [grid.gateway_process(0), &format!("ws://{}", spare.address)];
     let both = Gateways::new(both).expect("addresses");
-    let watcher = Client::connect_within(both, person(1), PATIENCE).await;
+    let watcher = Client::connect_within(both, person(1), TIMEOUT).await;
     let mut watcher = watcher.expect("connected");
     let mut writer = Client::connect(node, person(2)).await.expect("connected");
     for entity in [VISITS, LIKES] {
@@ -226,7 +226,7 @@ async fn unit_subscriptions_resume_after_their_gateway_is_killed() {
     assert_eq!(first, format!("{VISITS} changed 1"));
 
     add(&mut watcher, VISITS, 1).await.expect("added");
-    kill_at_once(grid.gateway_process_pid(0));
+    sigkill(grid.gateway_process_pid(0));
     for (entity, amount) in [(VISITS, 1), (LIKES, 7), (VISITS, 1)] {
         add(&mut writer, entity, amount).await.expect("added");
     }
@@ -249,7 +249,7 @@ async fn unit_subscriptions_resume_after_their_gateway_is_killed() {
     watcher.subscribe(auction, None).await.expect("subscribed");
     add(&mut writer, VISITS, 1).await.expect("added");
     let mut next_any = async || {
-        let update = timeout(PATIENCE, watcher.next_any_update()).await;
+        let update = timeout(TIMEOUT, watcher.next_any_update()).await;
         update.expect("in time").expect("an update")
     };
     assert!(matches!(next_any().await, AnyUpdate::BuiltIn(update) if update.topic == auction));
@@ -264,8 +264,10 @@ async fn unit_subscriptions_resume_after_their_gateway_is_killed() {
 async fn run(command: &mut Command, folder: &Path) -> String {
     let command = command.current_dir(folder).stdin(Stdio::null());
     let running = command.env("npm_config_cache", folder.join("npm-cache"));
-    let output = timeout(PATIENCE, running.kill_on_drop(true).output()).await;
-    let output = output.expect("it ends").expect("it starts");
+    let output = timeout(TIMEOUT, running.kill_on_drop(true).output()).await;
+    let output = output
+        .expect("the program exits in time")
+        .expect("the program starts");
     let printed = String::from_utf8_lossy(&output.stdout);
     let errors = String::from_utf8_lossy(&output.stderr);
     assert!(output.status.success(), "{command:?}: {printed}{errors}");

@@ -16,7 +16,7 @@ use serde_json::{Value, json};
 
 use super::deploy;
 use crate::support::{
-    Grid, grid as run_grid, is_full, kill_at_once, person, short_or_full, text, wait_for,
+    Grid, grid as run_grid, is_full, person, short_or_full, sigkill, text, wait_for,
 };
 use broker::{Broker, Consumer, SECRET};
 use emitter::{BATCH, Caller, MODULE, Order};
@@ -27,12 +27,12 @@ fn start(folder: &Path, name: &str, config: &str, arguments: &[&str]) -> Grid {
     std::fs::write(&file, config).expect("written");
     let file = file.to_str().expect("a plain path");
     let arguments = [&["--config", file], arguments].concat();
-    tokio::task::block_in_place(|| Grid::up_as_it_is(&folder.join(name), &arguments, &[]))
+    tokio::task::block_in_place(|| Grid::up_without_defaults(&folder.join(name), &arguments, &[]))
 }
 
 /// Waits until every partition's status passes the test, and returns the statuses.
-async fn until_all(grid: &Grid, what: &str, passes: impl Fn(&Value) -> bool) -> Vec<Value> {
-    wait_for(what, async || {
+async fn until_all(grid: &Grid, condition: &str, passes: impl Fn(&Value) -> bool) -> Vec<Value> {
+    wait_for(condition, async || {
         let status = tokio::task::block_in_place(|| grid.run(&["export", "status"]));
         assert!(!status.json.to_string().contains(SECRET));
         let partitions = status.json["partitions"].as_array()?.clone();
@@ -141,7 +141,7 @@ async fn events_arrive_once_and_in_order_while_the_broker_and_leaders_are_killed
             assert!(arrived, "the consumer has failed");
             match fault % 4 {
                 0 | 3 => broker.restart().await,
-                1 => kill_at_once(leader),
+                1 => sigkill(leader),
                 _ => depose(&grid, leader).await,
             }
         };

@@ -67,7 +67,7 @@ async fn views_follow_a_unit_through_upgrade_rollback_and_removal() {
     call(&grid, "parking/garage/north", "open", &opening);
     let north = "/v1/units/parking/garage/north";
     let (hold, release) = (format!("{north}/hold"), format!("{north}/release"));
-    let kept = grid.post(&hold, person(1), json!({"plate": "A 1"})).await;
+    let reserved = grid.post(&hold, person(1), json!({"plate": "A 1"})).await;
     let freed = grid.post(&hold, person(1), json!({"plate": "B 2"})).await;
 
     let sql = &mut database(folder).await;
@@ -83,7 +83,7 @@ async fn views_follow_a_unit_through_upgrade_rollback_and_removal() {
     grid.post(&release, person(1), by_id).await;
     let reservations =
         "SELECT id, key, status, created_at > '2020-01-01' FROM unit_parking.garage_reservations";
-    let reservation = format!("(north,{},held,t)", text(&kept["reservation_id"]));
+    let reservation = format!("(north,{},held,t)", text(&reserved["reservation_id"]));
     await_rows(sql, reservations, &[&reservation]).await;
     let first_version = "SELECT name, taken, state_version FROM unit_parking.garage";
     await_rows(sql, first_version, &["(North,1,1)"]).await;

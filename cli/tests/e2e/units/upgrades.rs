@@ -16,7 +16,7 @@ use super::{deploy, module_file};
 use crate::storage::restores::{restore, server, verify};
 use crate::support::nodes::leader_in;
 use crate::support::{
-    Grid, PATIENCE, grid as grid_alone, kill_at_once, person, short_or_full, text, wait_for,
+    Grid, TIMEOUT, grid as grid_alone, person, short_or_full, sigkill, text, wait_for,
 };
 
 const GARAGES: usize = 6;
@@ -37,7 +37,7 @@ struct Load {
 /// retries only with the same key, so a command that applied twice would leave a space taken or get `not_found`.
 async fn drive(gateways: Vec<String>, driver: usize, load: Arc<Load>) -> (String, Value) {
     let gateways = Gateways::new(&gateways).expect("addresses");
-    let mut client = Client::connect_within(gateways, person(driver as u128), PATIENCE)
+    let mut client = Client::connect_within(gateways, person(driver as u128), TIMEOUT)
         .await
         .expect("connected");
     let (from, to) = (garage(driver), garage(driver + 1));
@@ -56,7 +56,7 @@ async fn drive(gateways: Vec<String>, driver: usize, load: Arc<Load>) -> (String
             .unit_command(&from, "transfer", &transfer)
             .await
             .expect("offered");
-        let deadline = Instant::now() + PATIENCE;
+        let deadline = Instant::now() + TIMEOUT;
         while let Err(error) = client.unit_query::<Value>(&to, "find", &id).await {
             assert!(
                 error.to_string().contains("no such reservation") && Instant::now() < deadline,
@@ -113,7 +113,7 @@ async fn change_under_a_kill(grid: &Grid, arguments: &[&str], partition: u32) {
                 .is_none_or(|status| status.success())
         );
     }
-    kill_at_once(grid.node_pid(leader));
+    sigkill(grid.node_pid(leader));
     let status = wait_for("the change ends", async || {
         change.try_wait().expect("our child")
     })
@@ -140,7 +140,7 @@ fn plain(path: &Path) -> &str {
 async fn check_restores(
     folder: &Path,
     database: &Database,
-    kept: &BTreeMap<Uuid, (String, Value)>,
+    reservations: &BTreeMap<Uuid, (String, Value)>,
     next_version: u32,
 ) {
     let place = |name: &str| folder.join(name);
@@ -168,9 +168,9 @@ async fn check_restores(
         ("from-sql", &with_database[..]),
         ("from-backup", &["--no-database"]),
     ] {
-        let grid = Grid::up_as_it_is(&place(name), arguments, &[]);
+        let grid = Grid::up_without_defaults(&place(name), arguments, &[]);
         assert_eq!(taken(&grid).await, [1; GARAGES], "{name}");
-        for (driver, (garage, id)) in kept {
+        for (driver, (garage, id)) in reservations {
             let find = format!(
                 "/v1/units/{garage}/find?reservation_id={}",
                 text(&id["reservation_id"])
@@ -226,9 +226,9 @@ async fn parking_is_upgraded_and_rolled_back_under_load_and_kills_and_is_restore
     }
     more_rounds().await;
     load.is_over.store(true, Ordering::Relaxed);
-    let mut kept = BTreeMap::new();
+    let mut reservations = BTreeMap::new();
     for (number, driver) in (0..).zip(drivers) {
-        kept.insert(person(number), driver.await.expect("no request has failed"));
+        reservations.insert(person(number), driver.await.expect("no request has failed"));
     }
     wait_for("the transfers end", async || {
         (taken(&grid).await == [1; GARAGES]).then_some(())
@@ -255,6 +255,6 @@ async fn parking_is_upgraded_and_rolled_back_under_load_and_kills_and_is_restore
         .done();
     grid.stop().await;
 
-    check_restores(folder.path(), &database, &kept, cycles + 2).await;
+    check_restores(folder.path(), &database, &reservations, cycles + 2).await;
     database.stop().await.expect("stops");
 }

@@ -1,4 +1,4 @@
-//! The seeded clerks and bidders of a live sale. They see only the gateway's replies, and many of their commands are mistakes.
+//! The seeded clerks and bidders of a live sale. They see only the gateway's replies, and many of their commands are invalid.
 
 use std::time::{Duration, SystemTime};
 

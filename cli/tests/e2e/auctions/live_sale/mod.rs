@@ -66,7 +66,7 @@ async fn invoices(recorder: &Recorder<'_>, lots: &[Value]) -> Vec<Value> {
 }
 
 /// Raises the first online bid that lost a race far enough to be accepted.
-fn doctored(recorder: &Recorder<'_>) -> Vec<Value> {
+fn tampered_inputs(recorder: &Recorder<'_>) -> Vec<Value> {
     let mut inputs = recorder.inputs.clone();
     let mut replies = recorder.replies.iter();
     let at = replies.position(|reply| reply["outcome"] == "below_ask");
@@ -103,9 +103,11 @@ async fn a_model_in_python_computes_a_live_sale_from_its_inputs() {
         kinds.find_map(|kind| first_difference(kind, &model[kind], &actual[kind]))
     };
     if let Some(difference) = compare(&model) {
-        let kept = folder.keep();
-        std::fs::write(kept.join("grid.json"), actual.to_string()).expect("written");
-        panic!("TEST_SEED={seed}: {difference}\nThe inputs and the grid's results are in {kept:?}");
+        let saved = folder.keep();
+        std::fs::write(saved.join("grid.json"), actual.to_string()).expect("written");
+        panic!(
+            "TEST_SEED={seed}: {difference}\nThe inputs and the grid's results are in {saved:?}"
+        );
     }
     let (commands, seen) = (recorder.inputs.len(), model["seen"].take());
     println!(
@@ -119,9 +121,9 @@ async fn a_model_in_python_computes_a_live_sale_from_its_inputs() {
         assert_eq!(model["missing"], json!([]), "the sale lacks these cases");
     }
 
-    let doctored = run_model(folder.path(), &doctored(&recorder));
+    let tampered_inputs = run_model(folder.path(), &tampered_inputs(&recorder));
     assert!(
-        compare(&doctored).is_some(),
+        compare(&tampered_inputs).is_some(),
         "a changed input goes unnoticed"
     );
     grid.stop().await;

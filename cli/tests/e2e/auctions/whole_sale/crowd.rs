@@ -160,7 +160,12 @@ impl<'a> Crowd<'a> {
     }
 
     /// Returns `None` for a rejected command, which the model must reject too.
-    pub(super) async fn tries(&self, who: Uuid, call: &str, mut fields: Value) -> Option<Value> {
+    pub(super) async fn try_command(
+        &self,
+        who: Uuid,
+        call: &str,
+        mut fields: Value,
+    ) -> Option<Value> {
         fields["sale_id"] = json!(self.sale_id);
         let path = format!("/v1/{call}");
         let (status, answer) = self.grid.call(0, Method::POST, &path, who, fields).await;
@@ -168,17 +173,17 @@ impl<'a> Crowd<'a> {
         (status < 300).then_some(answer)
     }
 
-    pub(super) async fn does(&self, who: Uuid, call: &str, mut fields: Value) -> Value {
+    pub(super) async fn command(&self, who: Uuid, call: &str, mut fields: Value) -> Value {
         fields["sale_id"] = json!(self.sale_id);
         self.grid.post(&format!("/v1/{call}"), who, fields).await
     }
 
-    pub(super) async fn query(&self, what: &str, more: &str) -> Value {
-        self.query_as(host(), what, more).await
+    pub(super) async fn query(&self, name: &str, more: &str) -> Value {
+        self.query_as(host(), name, more).await
     }
 
-    pub(super) async fn query_as(&self, user: Uuid, what: &str, more: &str) -> Value {
-        let path = format!("/v1/saleroom/{what}?sale_id={}{more}", self.sale_id);
+    pub(super) async fn query_as(&self, user: Uuid, name: &str, more: &str) -> Value {
+        let path = format!("/v1/saleroom/{name}?sale_id={}{more}", self.sale_id);
         self.grid.get(&path, user).await
     }
 
@@ -230,13 +235,13 @@ impl<'a> Crowd<'a> {
         for lots in self.lots[..self.lots.len() * 19 / 20].chunks(100) {
             self.set_lots(lots).await;
         }
-        let sale = self.does(host(), "saleroom/publish", json!({})).await;
+        let sale = self.command(host(), "saleroom/publish", json!({})).await;
         self.seed_hash = text(&sale["promotion"]["seed_hash"]).to_owned();
     }
 
     pub(super) async fn set_lots(&self, lots: &[Value]) {
         let lots = json!({"lots": lots});
-        self.does(host(), "saleroom/set-lots", lots).await;
+        self.command(host(), "saleroom/set-lots", lots).await;
     }
 
     /// Returns the bidders whose deposits have failed.
@@ -248,7 +253,7 @@ impl<'a> Crowd<'a> {
                 "deposit_with": if at_provider(at) { "provider" } else { "wallet" },
                 "agrees_to_promoter": at % 4 > 0,
             });
-            let paddle = self.does(bidder(at), "saleroom/register", sent).await;
+            let paddle = self.command(bidder(at), "saleroom/register", sent).await;
             self.paddles.borrow_mut()[at] = paddle["paddle"].clone();
         })
         .await;
@@ -280,7 +285,7 @@ impl<'a> Crowd<'a> {
             _ => ("maximum", round),
         };
         let bid = json!({"lot": at + 1, kind: euros(cents)});
-        if let Some(taken) = self.tries(bidder(who), "saleroom/bid", bid).await {
+        if let Some(taken) = self.try_command(bidder(who), "saleroom/bid", bid).await {
             let known = &mut self.known.borrow_mut()[at];
             known.0 = self::cents(text(&taken["now"]["ask"]["amount"]));
             known.1.push(who);
@@ -303,7 +308,7 @@ impl<'a> Crowd<'a> {
         };
         edit["label"] = lot["label"].clone();
         let fields = json!({"lots": [edit], "confirm": true});
-        self.tries(host(), "saleroom/edit-lots", fields).await;
+        self.try_command(host(), "saleroom/edit-lots", fields).await;
     }
 
     async fn act(&self, lots: usize) {
@@ -326,14 +331,15 @@ impl<'a> Crowd<'a> {
             (25..33, _) => return self.correct(at).await,
             _ => return self.bid(at).await,
         };
-        self.tries(who, &format!("saleroom/{call}"), fields).await;
+        self.try_command(who, &format!("saleroom/{call}"), fields)
+            .await;
     }
 
     pub(super) async fn bid_for_all(&self) {
         let (all, first) = (self.lots.len(), self.lots.len() * 19 / 20);
         let acts = 0..all * ACTS_A_LOT / 2;
-        let everybody: Vec<_> = (0..self.bidders).collect();
-        let failed = self.register(&everybody, |at| at % 3 == 1).await;
+        let all_bidders: Vec<_> = (0..self.bidders).collect();
+        let failed = self.register(&all_bidders, |at| at % 3 == 1).await;
         for_all(acts.clone(), async |_| self.act(first).await).await;
         let mut added = self.lots[first..].to_vec();
         // A card hold does not last that long, so bidders who retry are charged the deposit.
@@ -355,7 +361,7 @@ impl<'a> Crowd<'a> {
     /// Returns whether the lot was open.
     pub(super) async fn hold_back(&self, lot: usize) -> bool {
         let fields = json!({"lot": lot, "act": "hold_back"});
-        self.tries(host(), "saleroom/run-lot", fields)
+        self.try_command(host(), "saleroom/run-lot", fields)
             .await
             .is_some()
     }
@@ -363,7 +369,7 @@ impl<'a> Crowd<'a> {
     pub(super) async fn release(&self, lot: usize, ends_in: Duration) {
         wait_for("the lot is released", async || {
             let fields = json!({"lot": lot, "act": "release", "ends_at": from_now(ends_in)});
-            self.tries(host(), "saleroom/run-lot", fields).await
+            self.try_command(host(), "saleroom/run-lot", fields).await
         })
         .await;
     }
@@ -397,24 +403,28 @@ impl<'a> Crowd<'a> {
     }
 
     async fn invoices_at_rest(&self) -> Vec<Value> {
-        wait_for("all is invoiced, and nobody is paying", async || {
-            let all = self.query("invoices", "").await;
-            let all = list(&all["invoices"]);
-            let lots = self.query("catalogue", "&limit=500").await;
-            let mut sold = list(&lots["lots"]).iter().map(|lot| &lot["now"]);
-            let lines = all.iter().flat_map(|it| list(&it["invoice"]["lines"]));
-            let invoiced: Vec<_> = lines.map(|line| &line["lot"]).collect();
-            let is_at_rest = sold.all(|it| it["state"] != "sold" || invoiced.contains(&&it["lot"]))
-                && all.iter().all(|it| it["payment"] != "under_way");
-            is_at_rest.then(|| all.iter().map(|it| it["invoice"].clone()).collect())
-        })
+        wait_for(
+            "all lots are invoiced, and no payment is pending",
+            async || {
+                let all = self.query("invoices", "").await;
+                let all = list(&all["invoices"]);
+                let lots = self.query("catalogue", "&limit=500").await;
+                let mut sold = list(&lots["lots"]).iter().map(|lot| &lot["now"]);
+                let lines = all.iter().flat_map(|it| list(&it["invoice"]["lines"]));
+                let invoiced: Vec<_> = lines.map(|line| &line["lot"]).collect();
+                let is_at_rest = sold
+                    .all(|it| it["state"] != "sold" || invoiced.contains(&&it["lot"]))
+                    && all.iter().all(|it| it["payment"] != "under_way");
+                is_at_rest.then(|| all.iter().map(|it| it["invoice"].clone()).collect())
+            },
+        )
         .await
     }
 
     /// Records a payment, or a refund if `cents` is negative. Returns whether the sale accepted it.
     pub(super) async fn record(&self, number: &Value, cents: i64) -> bool {
         let fields = json!({"number": number, "amount": euros(cents.abs()), "method": "bank_transfer", "is_refund": cents < 0});
-        self.tries(host(), "invoices/record-payment", fields)
+        self.try_command(host(), "invoices/record-payment", fields)
             .await
             .is_some()
     }
@@ -437,14 +447,14 @@ impl<'a> Crowd<'a> {
                 let is_sent = invoice["handover"] == "shipping";
                 let other = if is_sent { "pickup" } else { "shipping" };
                 let fields = json!({"number": number, "handover": other});
-                number = self.does(buyer, "invoices/correct", fields).await["number"].take();
+                number = self.command(buyer, "invoices/correct", fields).await["number"].take();
             }
             2 => {
                 let fields = json!({"number": number, "lots": [lines[0]["lot"]]});
-                self.does(host(), "invoices/credit", fields).await;
+                self.command(host(), "invoices/credit", fields).await;
             }
             4 => {
-                self.tries(buyer, "invoices/use-deposit", json!({"number": number}))
+                self.try_command(buyer, "invoices/use-deposit", json!({"number": number}))
                     .await;
                 return;
             }
@@ -458,7 +468,7 @@ impl<'a> Crowd<'a> {
         }
         let with = if turn % 3 == 0 { "provider" } else { "wallet" };
         let fields = json!({"number": number, "pay_with": with});
-        self.tries(buyer, "invoices/pay", fields).await;
+        self.try_command(buyer, "invoices/pay", fields).await;
     }
 
     /// Pays the invoices of the crowd, and takes two paid lots back.
@@ -490,6 +500,6 @@ impl<'a> Crowd<'a> {
     /// Sends the only `Watch`, which marks the end of the sale's commands in the log.
     pub(super) async fn finish(&self) {
         let lot = json!({"lot": 1});
-        self.tries(bidder(0), "saleroom/watch", lot).await;
+        self.try_command(bidder(0), "saleroom/watch", lot).await;
     }
 }

@@ -12,23 +12,23 @@ use super::crowd::{Crowd, list};
 
 const SCRIPT_LINES_MAX: usize = 50;
 
-pub(super) struct Stranger<'a> {
+pub(super) struct DrawVerifier<'a> {
     pub(super) folder: &'a Path,
     pub(super) gateway: &'a str,
 }
 
-impl Stranger<'_> {
-    fn checks(&self, arguments: &[&str], code: i32, words: &str) {
+impl DrawVerifier<'_> {
+    fn assert_result(&self, arguments: &[&str], code: i32, words: &str) {
         let mut python = Command::new("python3");
         python.arg(self.folder.join("verify_draws.py"));
         let run = || python.args(arguments).env("no_proxy", "*").output();
-        let output = tokio::task::block_in_place(run).expect("there is Python");
-        let said = String::from_utf8_lossy(&output.stdout);
+        let output = tokio::task::block_in_place(run).expect("Python is installed");
+        let printed = String::from_utf8_lossy(&output.stdout);
         assert_eq!(output.status.code(), Some(code), "{output:?}");
-        assert!(said.contains(words), "{said}");
+        assert!(printed.contains(words), "{printed}");
     }
 
-    pub(super) async fn comes_too_early(&self, sale_id: &str) {
+    pub(super) async fn check_before_the_end(&self, sale_id: &str) {
         let served = http_client::plain()
             .get(format!("{}/web/verify_draws.py", self.gateway))
             .send()
@@ -36,15 +36,15 @@ impl Stranger<'_> {
         let script = served.expect("served").text().await.expect("text");
         assert!(script.lines().count() <= SCRIPT_LINES_MAX, "{script}");
         std::fs::write(self.folder.join("verify_draws.py"), script).expect("written");
-        self.checks(&[self.gateway, sale_id], 2, "when the sale ends");
+        self.assert_result(&[self.gateway, sale_id], 2, "when the sale ends");
     }
 
-    pub(super) async fn checks_all(&self, crowd: &Crowd<'_>, count: usize) {
+    pub(super) async fn check_all(&self, crowd: &Crowd<'_>, count: usize) {
         let (sale_id, noted) = (crowd.sale_id.as_str(), crowd.seed_hash.as_str());
         let proven = format!("{count} draws: all are as the seed says");
-        self.checks(&[self.gateway, sale_id, noted], 0, &proven);
+        self.assert_result(&[self.gateway, sale_id, noted], 0, &proven);
         let other = "0".repeat(64);
-        self.checks(&[self.gateway, sale_id, &other], 1, "not have the hash");
+        self.assert_result(&[self.gateway, sale_id, &other], 1, "not have the hash");
 
         let page = crowd.query("draws", "").await;
         let mut draws = list(&page["draws"]).iter();
@@ -60,19 +60,19 @@ impl Stranger<'_> {
             (withheld, doubled.as_str()),
             (dropped, "draw 1 is missing"),
         ] {
-            self.checks(&[&gateway_that_serves(lie).await, sale_id], 1, words);
+            self.assert_result(&[&gateway_that_serves(lie).await, sale_id], 1, words);
         }
     }
 }
 
 async fn gateway_that_serves(page: Value) -> String {
-    let tell = move |RawQuery(query): RawQuery| async move {
+    let serve_draws = move |RawQuery(query): RawQuery| async move {
         match query.unwrap_or_default().ends_with("after=0") {
             true => Json(page),
             false => Json(json!({"sale": page["sale"], "draws": []})),
         }
     };
-    let router = Router::new().route("/v1/saleroom/draws", get(tell));
+    let router = Router::new().route("/v1/saleroom/draws", get(serve_draws));
     let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await;
     let listener = listener.expect("a port");
     let address = listener.local_addr().expect("bound");

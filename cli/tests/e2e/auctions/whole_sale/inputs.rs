@@ -119,7 +119,7 @@ impl Inputs {
         }
     }
 
-    pub(super) async fn read_on(&mut self) {
+    pub(super) async fn read_new_entries(&mut self) {
         for at in 0..self.logs.len() {
             let state = &self.logs[at].state;
             let (partition, read) = (state.partition(), state.applied_index());

@@ -16,7 +16,7 @@ use sqlx::{AssertSqlSafe, Connection as _, PgConnection};
 
 use crate::support::{Grid, text, wait_for};
 use crowd::{Crowd, TELLTALE, column, list};
-use draws::Stranger;
+use draws::DrawVerifier;
 use inputs::Inputs;
 use script::Script;
 
@@ -76,21 +76,21 @@ const CASES: &[&str] = &[
 /// The rows of each kind, from the gateway or from SQL.
 type RowsByKind = Vec<(&'static str, Vec<Value>)>;
 
-fn reckon(folder: &Path, lines: &[String]) -> Value {
+fn run_model(folder: &Path, lines: &[String]) -> Value {
     let file = folder.join("entries.jsonl");
     std::fs::write(&file, lines.join("\n")).expect("written");
     let mut python = Command::new("python3");
     let run = || python.args(["-B", MODEL]).arg(file).output();
-    let output = tokio::task::block_in_place(run).expect("there is Python");
+    let output = tokio::task::block_in_place(run).expect("Python is installed");
     let errors = String::from_utf8_lossy(&output.stderr);
     assert!(output.status.success(), "{errors}");
     serde_json::from_slice(&output.stdout).expect("JSON")
 }
 
 /// Every field that the model computes, of every row.
-fn differences(model: &Value, told: &RowsByKind) -> Vec<String> {
+fn differences(model: &Value, actual: &RowsByKind) -> Vec<String> {
     let mut found = Vec::new();
-    for (kind, rows) in told {
+    for (kind, rows) in actual {
         let expected = list(&model[kind]);
         if rows.len() != expected.len() {
             found.push(format!("{} {kind}, not {}", rows.len(), expected.len()));
@@ -185,7 +185,7 @@ async fn rows_from_sql(sql: &mut PgConnection) -> RowsByKind {
     // Summed, because a run can span two months.
     let taxes = "SELECT tax_rule, (tax_percent * 1000)::integer AS thousandths, sum(lots) AS lots,
         (sum(net) * 100)::bigint AS net, (sum(tax) * 100)::bigint AS tax FROM report_tax_by_rate GROUP BY 1, 2 ORDER BY 1, 2";
-    let mut told = Vec::new();
+    let mut actual = Vec::new();
     for (kind, query) in [
         ("lots", records("data -> 'now'", "lot_now")),
         ("paddles", records("data", "paddle")),
@@ -200,9 +200,9 @@ async fn rows_from_sql(sql: &mut PgConnection) -> RowsByKind {
     ] {
         let rows = texts(sql, query).await;
         let rows = rows.iter().map(|row| row.parse().expect("JSON"));
-        told.push((kind, rows.collect()));
+        actual.push((kind, rows.collect()));
     }
-    told
+    actual
 }
 
 /// An amount as a decimal, in cents, formatted for display, and in its stored encoding as hexadecimal digits.
@@ -222,9 +222,9 @@ async fn tables_with(sql: &mut PgConnection, words: &[String]) -> Vec<String> {
     let pattern = words.join("|").replace('.', "[.]");
     let mut found = Vec::new();
     for table in texts(sql, tables.to_owned()).await {
-        let look =
+        let search =
             format!("SELECT '{table}' FROM {table} AS it WHERE it::text ~ '{pattern}' LIMIT 1");
-        found.extend(texts(sql, look).await);
+        found.extend(texts(sql, search).await);
     }
     found
 }
@@ -245,13 +245,19 @@ async fn check_secrecy(grid: &Grid, sql: &mut PgConnection, sale_id: &str, price
         replay.wait_with_output().expect("it ends").stdout
     });
     let replay = String::from_utf8_lossy(&replay).into_owned();
-    for (what, told) in [("history", history), ("replay", replay)] {
-        assert!(told.contains(price), "{what} lacks {price}: {told:.500}");
-        assert!(!secret.iter().any(|it| told.contains(it)), "{what} has it");
+    for (source, content) in [("history", history), ("replay", replay)] {
+        assert!(
+            content.contains(price),
+            "{source} lacks {price}: {content:.500}"
+        );
+        assert!(
+            !secret.iter().any(|it| content.contains(it)),
+            "{source} reveals the maximum"
+        );
     }
 }
 
-async fn order_of(sandbox: &str, behaviour: &Value) {
+async fn configure_sandbox(sandbox: &str, behaviour: &Value) {
     let request = http_client::plain().post(format!("{sandbox}/behaviour"));
     let request = request.header("content-type", "application/json");
     let answer = request.body(behaviour.to_string()).send().await;
@@ -278,17 +284,17 @@ async fn a_model_in_python_computes_a_whole_sale_from_the_logs_inputs() {
         return;
     }
 
-    let news = json!({"url": format!("{}/v1/payment-news/sandbox", grid.gateway(0))});
-    let mut behaviour = json!({"pays_after_ms": 50, "news": news});
-    order_of(&sandbox, &behaviour).await;
+    let webhook = json!({"url": format!("{}/v1/payment-news/sandbox", grid.gateway(0))});
+    let mut behaviour = json!({"pays_after_ms": 50, "news": webhook});
+    configure_sandbox(&sandbox, &behaviour).await;
     let mut crowd = Crowd::new(&grid, lots);
     crowd.pay_in().await;
     behaviour["declines_percent"] = json!(15);
-    order_of(&sandbox, &behaviour).await;
+    configure_sandbox(&sandbox, &behaviour).await;
     crowd.publish().await;
     let gateway = grid.gateway(0);
-    let stranger = Stranger { folder, gateway };
-    stranger.comes_too_early(&crowd.sale_id).await;
+    let verifier = DrawVerifier { folder, gateway };
+    verifier.check_before_the_end(&crowd.sale_id).await;
     let script = Script { crowd: &crowd };
     script.register().await;
     crowd.bid_for_all().await;
@@ -303,22 +309,22 @@ async fn a_model_in_python_computes_a_whole_sale_from_the_logs_inputs() {
     let file: Value = file.parse().expect("JSON");
     let database_url = text(&file["database_url"]);
     let mut inputs = Inputs::open(&data, database_url, PARTITIONS).await;
-    wait_for("the archive has all of it", async || {
-        inputs.read_on().await;
+    wait_for("the archive has all inputs", async || {
+        inputs.read_new_entries().await;
         inputs.is_complete_with("Watch").then_some(())
     })
     .await;
-    let model = reckon(folder, &inputs.lines);
+    let model = run_model(folder, &inputs.lines);
     let (entries, commands, seen) = (inputs.lines.len(), inputs.commands, &model["seen"]);
     println!("{entries} entries with {commands} commands: {seen:#}");
 
     let mut sql = PgConnection::connect(database_url).await.expect("answers");
     let by_gateway = rows_from_gateway(&grid, &crowd).await;
     let by_sql = rows_from_sql(&mut sql).await;
-    for (who, told) in [("the gateway", &by_gateway), ("SQL", &by_sql)] {
-        let found = differences(&model, told);
+    for (who, actual) in [("the gateway", &by_gateway), ("SQL", &by_sql)] {
+        let found = differences(&model, actual);
         assert!(found.is_empty(), "{who}:\n{}", found.join("\n"));
-        let counts = told.iter().map(|(kind, rows)| (kind, rows.len()));
+        let counts = actual.iter().map(|(kind, rows)| (kind, rows.len()));
         println!("equal in {who}: {:?}", counts.collect::<Vec<_>>());
     }
     println!("the house has {}", model["house"]);
@@ -336,8 +342,8 @@ async fn a_model_in_python_computes_a_whole_sale_from_the_logs_inputs() {
         .find(|it| it.len() <= "999.99".len());
     check_secrecy(&grid, &mut sql, &crowd.sale_id, price.expect("a price")).await;
     let draws = list(&model["draws"]).len();
-    stranger.checks_all(&crowd, draws).await;
-    crate::ticketing::best_available::is_what_a_model_chooses(&grid);
+    verifier.check_all(&crowd, draws).await;
+    crate::ticketing::best_available::assert_seats_match_model(&grid);
     let verdict = tokio::task::block_in_place(|| grid.run(&["verify"])).done();
     assert_eq!(verdict["money"]["adds_up"], true, "{verdict:#}");
     grid.stop().await;

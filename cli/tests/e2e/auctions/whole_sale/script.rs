@@ -81,7 +81,7 @@ impl Script<'_> {
     }
 
     async fn staff(&self, call: &str, fields: Value) -> Value {
-        self.crowd.does(host(), call, fields).await
+        self.crowd.command(host(), call, fields).await
     }
 
     async fn own(&self, buyer: Uuid) -> Value {
@@ -104,13 +104,13 @@ impl Script<'_> {
             let billing = json!({"name": "Regular", "address": "Lyon", "tax_id": "FR40303265045"});
             let sent = json!({"billing": billing, "handover": "shipping", "deposit_with": with});
             self.crowd
-                .does(buyer, "saleroom/register", sent.clone())
+                .command(buyer, "saleroom/register", sent.clone())
                 .await;
             wait_for("a scripted buyer has left the deposit", async || {
                 let deposit = self.own(buyer).await["paddle"]["deposit"].take();
                 if deposit == "failed" {
                     self.crowd
-                        .does(buyer, "saleroom/register", sent.clone())
+                        .command(buyer, "saleroom/register", sent.clone())
                         .await;
                 }
                 (deposit == wanted).then_some(())
@@ -122,13 +122,13 @@ impl Script<'_> {
 
     async fn place_bid(&self, buyer: Uuid, place: usize, kind: &str, cents: i64) {
         let bid = json!({"lot": self.lot(place), kind: euros(cents)});
-        self.crowd.does(buyer, "saleroom/bid", bid).await;
+        self.crowd.command(buyer, "saleroom/bid", bid).await;
     }
 
     async fn withdraws(&self, buyer: Uuid, place: usize) -> bool {
         let lot = json!({"lot": self.lot(place)});
         self.crowd
-            .tries(buyer, "saleroom/withdraw-bid", lot)
+            .try_command(buyer, "saleroom/withdraw-bid", lot)
             .await
             .is_some()
     }
@@ -226,7 +226,7 @@ impl Script<'_> {
     async fn pay_from_wallet(&self, buyer: Uuid, invoice: &Value) {
         let number = &invoice["number"];
         self.crowd
-            .does(buyer, "invoices/pay", json!({"number": number}))
+            .command(buyer, "invoices/pay", json!({"number": number}))
             .await;
         wait_for("the wallet has paid", async || {
             let own = self.own(buyer).await;
@@ -247,7 +247,9 @@ impl Script<'_> {
     async fn use_deposit(&self, buyer: Uuid) -> Value {
         let invoice = self.await_invoice(buyer, "open").await;
         let fields = json!({"number": invoice["number"]});
-        self.crowd.does(buyer, "invoices/use-deposit", fields).await;
+        self.crowd
+            .command(buyer, "invoices/use-deposit", fields)
+            .await;
         invoice
     }
 
@@ -329,7 +331,10 @@ impl Script<'_> {
             json!({"payouts": payouts.collect::<Vec<_>>()})
         };
         let call = "saleroom/mark-sellers-paid";
-        assert_eq!(self.crowd.tries(host(), call, payouts(-1)).await, None);
+        assert_eq!(
+            self.crowd.try_command(host(), call, payouts(-1)).await,
+            None
+        );
         self.staff(call, payouts(retained)).await;
     }
 

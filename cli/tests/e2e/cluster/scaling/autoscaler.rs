@@ -3,7 +3,7 @@
 use grid_core::SlotLayout;
 use serde_json::{Value, json};
 
-use crate::support::{Grid, kill_at_once, person, short_or_full, text, wait_for};
+use crate::support::{Grid, person, short_or_full, sigkill, text, wait_for};
 
 const VENUE: &str = concat!(
     env!("CARGO_MANIFEST_DIR"),
@@ -13,7 +13,7 @@ const VENUE: &str = concat!(
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_grid_grows_and_shrinks_through_a_day_and_fails_no_request() {
     let folder = tempfile::tempdir().expect("temporary directory");
-    let grid = Grid::up_as_it_is(
+    let grid = Grid::up_without_defaults(
         folder.path(),
         &[
             "--no-database",
@@ -78,10 +78,10 @@ fn partition_of(id: &Value) -> u32 {
 
 async fn await_placement(
     grid: &Grid,
-    what: &str,
+    condition: &str,
     holds: impl Fn(&Value, &[Value]) -> bool,
 ) -> Value {
-    wait_for(what, async || {
+    wait_for(condition, async || {
         let placement = grid.run(&["placement"]).json;
         holds(&placement, placement["partitions"].as_array()?).then(|| placement.clone())
     })
@@ -133,7 +133,7 @@ async fn a_dedicated_event_gets_its_own_nodes_when_its_on_sale_is_moved_forward(
         (members["nodes"][3]["replicas"].as_u64() > Some(0)).then_some(())
     })
     .await;
-    kill_at_once(grid.node_pid(4));
+    sigkill(grid.node_pid(4));
     await_placement(
         &grid,
         "the event has three nodes and a leader to itself",

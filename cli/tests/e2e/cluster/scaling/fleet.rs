@@ -107,7 +107,7 @@ impl Fleet {
     }
 
     pub(super) fn kill(&mut self, id: u64) {
-        let mut child = self.running.remove(&id).expect("it was started");
+        let mut child = self.running.remove(&id).expect("a started process");
         child.kill().expect("our child");
         child.wait().expect("our child");
     }
@@ -123,7 +123,7 @@ impl Fleet {
 
     /// Waits until a process ends by itself, and returns its exit code.
     pub(super) async fn exit_code(&mut self, id: u64) -> Option<i32> {
-        let child = self.running.get_mut(&id).expect("it was started");
+        let child = self.running.get_mut(&id).expect("a started process");
         let ending = wait_for("the node ends", async || {
             child.try_wait().expect("our child")
         });
@@ -147,7 +147,7 @@ impl Fleet {
         Some(body)
     }
 
-    pub(super) async fn become_ready(&self, ids: impl IntoIterator<Item = u64>) {
+    pub(super) async fn await_ready(&self, ids: impl IntoIterator<Item = u64>) {
         for id in ids {
             wait_for(&format!("node {id} is ready"), async || {
                 (self.readiness(id).await?["ready"] == true).then_some(())
@@ -174,8 +174,12 @@ impl Fleet {
     }
 
     /// Waits until no replica moves and `wanted` holds of `grid node list`, and returns that list.
-    pub(super) async fn at_rest(&self, what: &str, wanted: impl Fn(&Value) -> bool) -> Value {
-        wait_for(what, async || {
+    pub(super) async fn await_settled(
+        &self,
+        condition: &str,
+        wanted: impl Fn(&Value) -> bool,
+    ) -> Value {
+        wait_for(condition, async || {
             let list = self.run(&["node", "list"]).json;
             let rests = list["moving"].is_null() && list["moves"] == json!([]);
             (rests && wanted(&list)).then_some(list)

@@ -125,7 +125,7 @@ async fn the_driver_resizes_a_statefulset_and_never_stops_a_member() {
         (kubelet.pods.len() == 3).then_some(())
     })
     .await;
-    kubelet.fleet.become_ready(1..=3).await;
+    kubelet.fleet.await_ready(1..=3).await;
     let event = kubelet
         .fleet
         .run(&["auction", "create", "Clock", "--starting-price", "10.00"])

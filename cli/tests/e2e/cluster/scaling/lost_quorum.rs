@@ -68,7 +68,7 @@ async fn buy(fleet: &Fleet, event_id: &str, buyer: u128) {
 async fn a_lost_quorum_is_reported_and_the_survivor_yields_a_backup() {
     let mut fleet = Fleet::new(3, "");
     (1..=3).for_each(|id| fleet.start(id, &[]));
-    fleet.become_ready(1..=3).await;
+    fleet.await_ready(1..=3).await;
     let led = async |fleet: &Fleet, count: usize| {
         let gauge = fleet.gauge(1, "grid_replica_has_leader").await;
         (gauge.len() == PARTITIONS && gauge.values().sum::<f64>() == count as f64).then_some(())
@@ -194,11 +194,11 @@ async fn partitions_without_a_surviving_replica_come_from_a_backup_or_start_empt
         ),
     );
     (1..=2).for_each(|id| fleet.start(id, &[]));
-    fleet.become_ready(1..=2).await;
-    let kept = fleet.gauge(1, "grid_replica_term").await;
-    let (kept, lost): (Vec<u64>, Vec<u64>) =
-        (0..PARTITIONS as u64).partition(|one| kept.contains_key(one));
-    let (payer, payee) = (user_in(lost[0]), user_in(kept[0]));
+    fleet.await_ready(1..=2).await;
+    let surviving = fleet.gauge(1, "grid_replica_term").await;
+    let (surviving, lost): (Vec<u64>, Vec<u64>) =
+        (0..PARTITIONS as u64).partition(|one| surviving.contains_key(one));
+    let (payer, payee) = (user_in(lost[0]), user_in(surviving[0]));
     top_up(&fleet, payer).await;
     let earlier = fleet.path("earlier");
     fleet.run(&["backup", "create", &earlier]).done();
@@ -213,7 +213,7 @@ async fn partitions_without_a_surviving_replica_come_from_a_backup_or_start_empt
         "the lost partitions still have a series to alert on",
         async || {
             let reachable = fleet.gauge(1, "grid_partition_reachable_replicas").await;
-            (reachable[&lost[0]] == 0.0 && reachable[&kept[0]] == 1.0).then_some(())
+            (reachable[&lost[0]] == 0.0 && reachable[&surviving[0]] == 1.0).then_some(())
         },
     )
     .await;
@@ -236,7 +236,7 @@ async fn partitions_without_a_surviving_replica_come_from_a_backup_or_start_empt
     .done();
     let report = &filled["salvage"];
     assert_eq!(report["partitions"][lost[0] as usize]["source"], "fallback");
-    let doubled = json!({"sender": lost[0], "receiver": kept[0], "behind": "sender"});
+    let doubled = json!({"sender": lost[0], "receiver": surviving[0], "behind": "sender"});
     assert_eq!(report["mismatches"], json!([doubled]));
     let restored = restore(&fleet, "filled");
     restored

@@ -20,8 +20,8 @@ fn on_terminal(fleet: &Fleet, arguments: &str, answer: &str) -> String {
     let mut script = script.expect("`script` of util-linux is installed");
     // Kept open until the end, because `script` forwards the end of its input.
     let mut keyboard = script.stdin.take().expect("piped");
-    writeln!(keyboard, "{answer}").expect("it reads");
-    let output = script.wait_with_output().expect("it ends");
+    writeln!(keyboard, "{answer}").expect("script reads its input");
+    let output = script.wait_with_output().expect("script exits");
     String::from_utf8_lossy(&output.stdout).into_owned()
 }
 
@@ -31,7 +31,7 @@ async fn deploy(fleet: &mut Fleet, instance: &str) -> Value {
     let is_in = |list: &Value| {
         node(list, 4)["replicas"].as_u64() > Some(0) && node(list, 4)["reachable"] == true
     };
-    let list = fleet.at_rest("node 4 holds replicas", is_in).await;
+    let list = fleet.await_settled("node 4 holds replicas", is_in).await;
     wait_for("the instance is recorded", async || {
         let recorded = std::fs::read_to_string(fleet.path("node-4/instance-id")).ok()?;
         (recorded == instance).then_some(())
@@ -46,7 +46,7 @@ async fn a_removed_node_joins_again_on_its_volume_only_as_a_new_instance() {
     for (id, zone) in [(1, "north"), (2, "north"), (3, "south")] {
         fleet.start(id, &["--zone", zone]);
     }
-    fleet.become_ready(1..=3).await;
+    fleet.await_ready(1..=3).await;
     let found = fleet.findings("quorum_in_one_zone");
     assert_eq!(
         (text(&found[0]["subject"]), text(&found[0]["severity"])),
@@ -91,5 +91,5 @@ async fn a_removed_node_joins_again_on_its_volume_only_as_a_new_instance() {
     let removed = fleet.run(&["node", "remove", "4", "--drain"]).done();
     assert_eq!(removed["warnings"][0]["code"], "quorum_in_one_zone");
     assert_ne!(deploy(&mut fleet, "d").await, second_disk);
-    fleet.become_ready([4]).await;
+    fleet.await_ready([4]).await;
 }

@@ -29,7 +29,7 @@ async fn set_replicas(fleet: &Fleet, crowd: &Crowd, replicas: usize) {
 }
 
 async fn series_are_those_of_local_replicas(fleet: &Fleet) {
-    let list = fleet.at_rest("nothing moves", |_| true).await;
+    let list = fleet.await_settled("nothing moves", |_| true).await;
     let groups = list["groups"].as_array().expect("groups");
     for id in 1..=5 {
         let local = groups.iter().filter(|group| {
@@ -66,10 +66,10 @@ async fn series_are_those_of_local_replicas(fleet: &Fleet) {
 async fn the_replica_count_goes_from_one_to_five_and_back_to_three_under_writes() {
     let mut fleet = Fleet::new(4, "replicas = 1\n");
     (1..=4).for_each(|id| fleet.start(id, &[]));
-    fleet.become_ready(1..=4).await;
+    fleet.await_ready(1..=4).await;
     assert_eq!(fleet.findings("setting_ignored"), [Value::Null; 0]);
     let urls = [1, 2].map(|id| (id, fleet.url(id))).into();
-    let crowd = Crowd::come(&urls, &fleet.import_event());
+    let crowd = Crowd::start(&urls, &fleet.import_event());
     crowd.holds(&[1, 2], 5).await;
 
     for (replicas, reason) in [("2", "1, 3, 5 or 7"), ("5", "add nodes first")] {
@@ -89,7 +89,7 @@ async fn the_replica_count_goes_from_one_to_five_and_back_to_three_under_writes(
     ));
     fleet.start(5, &[]);
     fleet
-        .at_rest("node 5 has joined", |list| {
+        .await_settled("node 5 has joined", |list| {
             node(list, 5)["replicas"].as_u64() > Some(0)
         })
         .await;
@@ -106,7 +106,7 @@ async fn the_replica_count_goes_from_one_to_five_and_back_to_three_under_writes(
     fleet.configure("[cluster]\npartitions = 8\nreplicas = 3\n");
     fleet.kill(5);
     fleet.start(5, &[]);
-    fleet.become_ready([5]).await;
+    fleet.await_ready([5]).await;
     assert!(
         fleet
             .log(5)

@@ -6,19 +6,19 @@ use tempfile::TempDir;
 use super::provider::{Kind, Provider};
 use crate::pages::ticketing::tickets::{MAIL, click, fill, mail};
 use crate::pages::{
-    DESKTOP, PHONE, assert_usable, await_payment_step, bid, enter_at, in_hours, node_count, pay,
-    says, the_sale_is_shown,
+    DESKTOP, PHONE, assert_usable, await_event_page, await_payment_step, bid, enter_at, has_text,
+    in_hours, node_count, pay,
 };
 use crate::support::browser::{Browser, Page, chromium};
 use crate::support::{Grid, person, text, wait_for};
 
 /// A grid with these settings, and a browser. `None` if the machine has no browser.
-fn guarded_stage(settings: &str) -> Option<(TempDir, Grid, Browser)> {
-    guarded_stage_with(settings, &[])
+fn set_up_in_token_mode(settings: &str) -> Option<(TempDir, Grid, Browser)> {
+    set_up_in_token_mode_with(settings, &[])
 }
 
-/// Like `guarded_stage`, with further arguments.
-fn guarded_stage_with(settings: &str, further: &[&str]) -> Option<(TempDir, Grid, Browser)> {
+/// Like `set_up_in_token_mode`, with further arguments.
+fn set_up_in_token_mode_with(settings: &str, further: &[&str]) -> Option<(TempDir, Grid, Browser)> {
     let program = chromium()?;
     let folder = tempfile::tempdir().expect("temporary directory");
     let config = folder.path().join("grid.toml");
@@ -60,8 +60,8 @@ async fn sale(grid: &Grid) -> String {
 }
 
 /// Waits until the header shows these words: the login link or the user's name.
-async fn header_says(page: &mut Page, words: &str) {
-    page.until(&says("visitor", words)).await;
+async fn await_header(page: &mut Page, words: &str) {
+    page.until(&has_text("visitor", words)).await;
 }
 
 /// Follows a link on the provider's page, to which the browser must have been redirected.
@@ -76,20 +76,20 @@ async fn answer_provider(page: &mut Page, provider: &Provider, link: &str) {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_guest_logs_in_at_the_provider_buys_and_logs_out() {
     let provider = Provider::start(Kind::Keycloak, 10).await;
-    let Some((_folder, grid, browser)) = guarded_stage(&provider.settings()) else {
+    let Some((_folder, grid, browser)) = set_up_in_token_mode(&provider.settings()) else {
         return;
     };
     let event = sale(&grid).await;
     let address = format!("{}/event/{event}?from=a-friend", grid.gateway(0));
     let mut page = browser.page(&address, PHONE).await;
-    the_sale_is_shown(&mut page).await;
-    header_says(&mut page, "Log in").await;
+    await_event_page(&mut page).await;
+    await_header(&mut page, "Log in").await;
     assert_usable(&mut page).await;
     page.picture("login-phone-guest.png").await;
     // A visitor who cancels the login sees a message, and can continue.
     enter_at(&mut page, "quantity").await;
     answer_provider(&mut page, &provider, "nobody").await;
-    page.until(&says("login-message", "You were not logged in"))
+    page.until(&has_text("login-message", "You were not logged in"))
         .await;
     assert_usable(&mut page).await;
     page.picture("login-phone-denied.png").await;
@@ -97,9 +97,9 @@ async fn a_guest_logs_in_at_the_provider_buys_and_logs_out() {
     answer_provider(&mut page, &provider, "anna").await;
     // The visitor is back on the original page and is shown by name. The login is stored only for this tab.
     page.until(&format!("location.href === '{address}'")).await;
-    header_says(&mut page, "Anna").await;
+    await_header(&mut page, "Anna").await;
     assert_eq!(page.eval("localStorage.length").await, 0);
-    the_sale_is_shown(&mut page).await;
+    await_event_page(&mut page).await;
     // The page refreshes its tokens automatically, and the connection stays open.
     page.eval(
         "globalThis.wasCut = false;
@@ -127,7 +127,7 @@ async fn a_guest_logs_in_at_the_provider_buys_and_logs_out() {
         "location.pathname === '/login' && sessionStorage.getItem('spacegrid.session') === null",
     )
     .await;
-    header_says(&mut page, "Log in").await;
+    await_header(&mut page, "Log in").await;
     page.assert_clean();
     // The gateway has ended the login too.
     let shown = format!(
@@ -139,7 +139,7 @@ async fn a_guest_logs_in_at_the_provider_buys_and_logs_out() {
 }
 
 /// Logs in at the provider, which the page offers alongside local accounts, and opens the account page.
-async fn come_by_provider(grid: &Grid, browser: &Browser, provider: &Provider) -> Page {
+async fn log_in_at_provider(grid: &Grid, browser: &Browser, provider: &Provider) -> Page {
     let address = format!("{}/account", grid.gateway(0));
     let mut page = browser.page(&address, PHONE).await;
     click(&mut page, "#no-account:not([hidden]) #to-login").await;
@@ -156,11 +156,11 @@ async fn come_by_provider(grid: &Grid, browser: &Browser, provider: &Provider) -
 async fn the_provider_leads_to_the_account_that_was_made_with_its_login() {
     let provider = Provider::start(Kind::Keycloak, 600).await;
     let settings = format!("{}accounts = true\n", provider.settings());
-    let Some((_folder, grid, browser)) = guarded_stage_with(&settings, &["--demo"]) else {
+    let Some((_folder, grid, browser)) = set_up_in_token_mode_with(&settings, &["--demo"]) else {
         return;
     };
-    let mut page = come_by_provider(&grid, &browser, &provider).await;
-    header_says(&mut page, "Anna").await;
+    let mut page = log_in_at_provider(&grid, &browser, &provider).await;
+    await_header(&mut page, "Anna").await;
     click(&mut page, "#no-account:not([hidden]) #to-login").await;
     fill(&mut page, "who", MAIL).await;
     click(&mut page, "#log-in").await;
@@ -168,39 +168,39 @@ async fn the_provider_leads_to_the_account_that_was_made_with_its_login() {
     let sent = mail(sandbox, "is your login code").await;
     fill(&mut page, "login-code", &text(&sent["subject"])[..6]).await;
     click(&mut page, "#prove").await;
-    page.until(&says("mail-now", MAIL)).await;
+    page.until(&has_text("mail-now", MAIL)).await;
 
-    let mut other = come_by_provider(&grid, &browser, &provider).await;
-    other.until(&says("mail-now", MAIL)).await;
+    let mut other = log_in_at_provider(&grid, &browser, &provider).await;
+    other.until(&has_text("mail-now", MAIL)).await;
     // The logout goes through the provider, and ends its session too.
     click(&mut other, "#leave").await;
     other.until("location.pathname === '/login'").await;
-    header_says(&mut other, "Log in").await;
+    await_header(&mut other, "Log in").await;
     grid.stop().await;
 }
 
 /// A guest logs in at a provider of this kind, and holds seats with a refreshed token.
 async fn buys_after_a_login_at(kind: Kind) {
     let provider = Provider::start(kind, 10).await;
-    let Some((_folder, grid, browser)) = guarded_stage(&provider.settings()) else {
+    let Some((_folder, grid, browser)) = set_up_in_token_mode(&provider.settings()) else {
         return;
     };
     let address = format!("{}/event/{}", grid.gateway(0), sale(&grid).await);
     let mut page = browser.page(&address, PHONE).await;
-    the_sale_is_shown(&mut page).await;
+    await_event_page(&mut page).await;
     enter_at(&mut page, "quantity").await;
     answer_provider(&mut page, &provider, "anna").await;
     page.until(&format!("location.href === '{address}'")).await;
-    header_says(&mut page, "Anna").await;
+    await_header(&mut page, "Anna").await;
     // A tab that was duplicated begins with a copy of the login.
     let mut twin = browser.tab(&page, &address).await;
-    the_sale_is_shown(&mut twin).await;
+    await_event_page(&mut twin).await;
     let login = page
         .eval("sessionStorage.getItem('spacegrid.session')")
         .await;
     let copy = format!("sessionStorage.setItem('spacegrid.session', {login}); location.reload()");
     twin.eval(&copy).await;
-    header_says(&mut twin, "Anna").await;
+    await_header(&mut twin, "Anna").await;
     wait_for("the login was renewed twice", async || {
         (provider.refreshes() >= 2).then_some(())
     })
@@ -208,16 +208,20 @@ async fn buys_after_a_login_at(kind: Kind) {
     let is_renewed = format!("sessionStorage.getItem('spacegrid.session') !== {login}");
     for page in [&mut page, &mut twin] {
         page.until(&is_renewed).await;
-        header_says(page, "Anna").await;
+        await_header(page, "Anna").await;
     }
-    the_sale_is_shown(&mut twin).await;
+    await_event_page(&mut twin).await;
     enter_at(&mut twin, "quantity").await;
     await_payment_step(&mut twin).await;
     page.assert_clean();
     twin.assert_clean();
-    assert!(!provider.is_over(), "a refresh token was shown twice");
+    assert!(!provider.is_revoked(), "a refresh token was used twice");
     let readable = "Object.values(localStorage).some((kept) => kept.includes('eyJ'))";
-    assert_eq!(page.eval(readable).await, false, "beyond the tab");
+    assert_eq!(
+        page.eval(readable).await,
+        false,
+        "a token is in localStorage"
+    );
     grid.stop().await;
 }
 
@@ -237,9 +241,9 @@ async fn a_guest_logs_in_at_google_which_gives_tokens_to_no_page() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_token_of_the_grids_own_key_lets_a_bidder_in() {
+async fn a_bidder_logs_in_with_a_token_signed_by_the_grids_key() {
     let settings = "[gateway.identity]\nmode = \"token\"\n";
-    let Some((_folder, grid, browser)) = guarded_stage(settings) else {
+    let Some((_folder, grid, browser)) = set_up_in_token_mode(settings) else {
         return;
     };
     let body = json!({
@@ -256,7 +260,7 @@ async fn a_token_of_the_grids_own_key_lets_a_bidder_in() {
     let mut page = browser.page(&address, DESKTOP).await;
     page.until("!document.getElementById('bidding').hidden")
         .await;
-    header_says(&mut page, "Log in").await;
+    await_header(&mut page, "Log in").await;
     bid(&mut page).await;
     page.until("document.querySelector('main.narrow')?.getAttribute('aria-busy') === 'false'")
         .await;
@@ -266,7 +270,7 @@ async fn a_token_of_the_grids_own_key_lets_a_bidder_in() {
     page.tab_to("token").await;
     page.write("nonsense").await;
     enter_at(&mut page, "use-token").await;
-    page.until(&says("login-message", "is not valid")).await;
+    page.until(&has_text("login-message", "is not valid")).await;
     page.eval("document.getElementById('token').value = ''")
         .await;
     page.tab_to("token").await;
@@ -276,13 +280,13 @@ async fn a_token_of_the_grids_own_key_lets_a_bidder_in() {
     page.until("!document.getElementById('bidding').hidden")
         .await;
     bid(&mut page).await;
-    page.until(&says("standing", "You lead")).await;
+    page.until(&has_text("standing", "You lead")).await;
     // An operator revokes the login. The page reports that, and continues as a guest.
     let user = person(71).to_string();
     grid.run(&["session", "revoke", "--user", &user]).done();
-    page.until(&says("session-text", "have been logged out"))
+    page.until(&has_text("session-text", "have been logged out"))
         .await;
-    header_says(&mut page, "Log in").await;
+    await_header(&mut page, "Log in").await;
     page.picture("login-desktop-revoked.png").await;
     grid.stop().await;
 }

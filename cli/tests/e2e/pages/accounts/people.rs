@@ -7,7 +7,7 @@ pub(crate) mod phone;
 use serde_json::json;
 
 use crate::pages::ticketing::tickets::{address_transfer, hold_seats, pay_there};
-use crate::pages::{bidding_is_open, shows};
+use crate::pages::{await_bidding_form, shows};
 use crate::support::{Grid, person, text, wait_for};
 use phone::{DemoSite, Phone};
 
@@ -90,7 +90,7 @@ async fn register_and_buy<'a>(site: &'a DemoSite, story: &Story) -> Phone<'a> {
     phone.fill("first-password", "short").await;
     phone.tap("#prove").await;
     phone.reads("#login-message", "10").await;
-    phone.page.forgive("/v1/accounts/login");
+    phone.page.ignore_errors_for("/v1/accounts/login");
     phone.fill("first-password", PASSWORD).await;
     phone.tap("#first-password + button").await;
     phone.sees("#first-password[type=text]").await;
@@ -177,7 +177,7 @@ async fn be_outbid(site: &DemoSite, grid: &Grid, story: &Story, phone: &mut Phon
     let id = text(&grid.ready["demo"]["auctions"][story.auction]);
     let path = format!("/auction/{id}");
     phone.open(&path).await;
-    bidding_is_open(&mut phone.page).await;
+    await_bidding_form(&mut phone.page).await;
     phone.tap("#place").await;
     phone.sees("#standing.good").await;
     phone.sees("#watch[aria-pressed=true]").await;
@@ -233,8 +233,8 @@ async fn log_out(phone: &mut Phone<'_>) {
     phone.tap("#visitor").await;
     phone.arrives_at("/account").await;
     phone.step("14-account").await;
-    let is_kept = "localStorage.getItem('spacegrid.pocket') !== null";
-    assert_eq!(phone.page.eval(is_kept).await, true);
+    let is_stored = "localStorage.getItem('spacegrid.pocket') !== null";
+    assert_eq!(phone.page.eval(is_stored).await, true);
     phone.tap("#leave").await;
     phone.arrives_at("/").await;
     let left = "[localStorage, sessionStorage].flatMap(Object.keys).filter(name => name !== 'spacegrid.visitor')";
@@ -242,7 +242,7 @@ async fn log_out(phone: &mut Phone<'_>) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn people_register_buy_transfer_hear_of_bids_and_have_their_tickets_without_a_network() {
+async fn users_register_buy_transfer_get_outbid_notifications_and_see_tickets_offline() {
     let Some((site, grid)) = DemoSite::open().await else {
         return;
     };

@@ -70,12 +70,12 @@ pub(crate) struct Provider {
     /// The lifetime of access tokens.
     life_s: u64,
     /// The parameters of the last authorization request.
-    asked: std::sync::Mutex<Parameters>,
+    auth_request: std::sync::Mutex<Parameters>,
     /// Whether access tokens have an audience.
     has_audience: AtomicBool,
     refreshes: AtomicU64,
     /// Whether a refresh token was reused.
-    is_over: AtomicBool,
+    is_revoked: AtomicBool,
 }
 
 fn key() -> EncodingKey {
@@ -83,13 +83,13 @@ fn key() -> EncodingKey {
 }
 
 /// An `invalid_grant` error with CORS headers.
-fn refused() -> Response {
+fn invalid_grant() -> Response {
     let body = json!({"error": "invalid_grant"}).to_string();
-    (StatusCode::BAD_REQUEST, readable(), body).into_response()
+    (StatusCode::BAD_REQUEST, cors_headers(), body).into_response()
 }
 
 /// CORS headers that allow any origin, as providers do for public clients.
-fn readable() -> [(header::HeaderName, &'static str); 2] {
+fn cors_headers() -> [(header::HeaderName, &'static str); 2] {
     [
         (header::ACCESS_CONTROL_ALLOW_ORIGIN, "*"),
         (header::CONTENT_TYPE, "application/json"),
@@ -126,10 +126,10 @@ impl Provider {
             token_endpoint,
             secret,
             life_s,
-            asked: std::sync::Mutex::default(),
+            auth_request: std::sync::Mutex::default(),
             has_audience: AtomicBool::new(false),
             refreshes: AtomicU64::new(0),
-            is_over: AtomicBool::new(false),
+            is_revoked: AtomicBool::new(false),
         });
         let routes = Router::new()
             .route("/.well-known/openid-configuration", get(describe))
@@ -197,8 +197,8 @@ impl Provider {
     }
 
     /// Whether the provider has ended a login because a refresh token was reused.
-    pub(crate) fn is_over(&self) -> bool {
-        self.is_over.load(Ordering::SeqCst)
+    pub(crate) fn is_revoked(&self) -> bool {
+        self.is_revoked.load(Ordering::SeqCst)
     }
 
     fn sign(&self, mut claims: Value) -> String {
@@ -243,18 +243,18 @@ impl Provider {
             let about = json!({"aud": CLIENT, "nonce": nonce, "name": "Anna"});
             answer["id_token"] = json!(self.sign(about));
         }
-        (readable(), answer.to_string()).into_response()
+        (cors_headers(), answer.to_string()).into_response()
     }
 
     /// Whether a refresh token is valid.
-    fn takes(&self, form: &Parameters) -> bool {
+    fn accepts_refresh(&self, form: &Parameters) -> bool {
         let is = |name: &str, value: &str| form.get(name).is_some_and(|given| given == value);
         match self.kind {
             Kind::Auth0 => {
                 if !is("refresh_token", &format!("refresh-{}", self.refreshes())) {
-                    self.is_over.store(true, Ordering::SeqCst);
+                    self.is_revoked.store(true, Ordering::SeqCst);
                 }
-                !self.is_over()
+                !self.is_revoked()
             }
             Kind::Entra => is("refresh_token", "refresh-0") && is("scope", self.scope()),
             Kind::Keycloak | Kind::Google => is("refresh_token", "refresh-0"),
@@ -271,15 +271,15 @@ async fn describe(State(provider): State<Arc<Provider>>) -> Response {
         "end_session_endpoint": format!("{place}/logout"),
         "jwks_uri": format!("{place}/certs")
     });
-    (readable(), body.to_string()).into_response()
+    (cors_headers(), body.to_string()).into_response()
 }
 
 /// The provider's login page.
 async fn authorize(
     State(provider): State<Arc<Provider>>,
-    Query(asked): Query<Parameters>,
+    Query(auth_request): Query<Parameters>,
 ) -> Result<Html<String>, StatusCode> {
-    let is = |name: &str, value: &str| asked.get(name).is_some_and(|given| given == value);
+    let is = |name: &str, value: &str| auth_request.get(name).is_some_and(|given| given == value);
     let own = match provider.kind {
         Kind::Auth0 => "audience",
         Kind::Google => "access_type",
@@ -290,19 +290,19 @@ async fn authorize(
         && is("response_type", "code")
         && is("code_challenge_method", "S256")
         && is("scope", provider.scope())
-        && asked.keys().all(is_known);
-    let back = asked.get("redirect_uri").filter(|_| is_right);
-    let back = back.ok_or(StatusCode::BAD_REQUEST)?;
-    let state = asked.get("state").ok_or(StatusCode::BAD_REQUEST)?;
+        && auth_request.keys().all(is_known);
+    let redirect_uri = auth_request.get("redirect_uri").filter(|_| is_right);
+    let redirect_uri = redirect_uri.ok_or(StatusCode::BAD_REQUEST)?;
+    let state = auth_request.get("state").ok_or(StatusCode::BAD_REQUEST)?;
     let page = format!(
         "<!doctype html><title>Who is there?</title><link rel=icon href='data:,'>\
-         <a id=anna href='{back}?code={CODE}&state={state}'>Anna</a> \
-         <a id=nobody href='{back}?error=access_denied&state={state}'>Nobody</a>"
+         <a id=anna href='{redirect_uri}?code={CODE}&state={state}'>Anna</a> \
+         <a id=nobody href='{redirect_uri}?error=access_denied&state={state}'>Nobody</a>"
     );
     provider
         .has_audience
         .store(is("audience", API), Ordering::SeqCst);
-    *provider.asked.lock().expect("not poisoned") = asked;
+    *provider.auth_request.lock().expect("not poisoned") = auth_request;
     Ok(Html(page))
 }
 
@@ -315,33 +315,34 @@ async fn token(State(provider): State<Arc<Provider>>, body: String) -> Response 
         _ => "",
     };
     if value("client_id") != CLIENT || value("client_secret") != secret {
-        return refused();
+        return invalid_grant();
     }
     if value("grant_type") == "refresh_token" {
-        if !provider.takes(&form) {
-            return refused();
+        if !provider.accepts_refresh(&form) {
+            return invalid_grant();
         }
         provider.refreshes.fetch_add(1, Ordering::SeqCst);
         return provider.tokens(None);
     }
     // An authorization code is single-use.
-    let asked = std::mem::take(&mut *provider.asked.lock().expect("not poisoned"));
+    let auth_request = std::mem::take(&mut *provider.auth_request.lock().expect("not poisoned"));
     let challenge = URL_SAFE_NO_PAD.encode(Sha256::digest(value("code_verifier")));
     let is_right = value("grant_type") == "authorization_code"
         && value("code") == CODE
-        && asked.get("redirect_uri").map(String::as_str) == Some(value("redirect_uri"))
-        && asked.get("code_challenge") == Some(&challenge);
+        && auth_request.get("redirect_uri").map(String::as_str) == Some(value("redirect_uri"))
+        && auth_request.get("code_challenge") == Some(&challenge);
     if is_right {
-        provider.tokens(asked.get("nonce"))
+        provider.tokens(auth_request.get("nonce"))
     } else {
-        refused()
+        invalid_grant()
     }
 }
 
-async fn logout(Query(asked): Query<Parameters>) -> Result<Redirect, StatusCode> {
-    let is_known = asked.get("client_id").is_some_and(|name| name == CLIENT);
-    let back = asked.get("post_logout_redirect_uri").filter(|_| is_known);
-    back.map(|back| Redirect::to(back))
+async fn logout(Query(query): Query<Parameters>) -> Result<Redirect, StatusCode> {
+    let is_known = query.get("client_id").is_some_and(|name| name == CLIENT);
+    let redirect_uri = query.get("post_logout_redirect_uri").filter(|_| is_known);
+    redirect_uri
+        .map(|redirect_uri| Redirect::to(redirect_uri))
         .ok_or(StatusCode::BAD_REQUEST)
 }
 

@@ -5,9 +5,10 @@ use nix::unistd::Pid;
 use serde_json::json;
 
 use crate::pages::languages::{open, user_of};
-use crate::pages::ticketing::buying::note_what_is_sent;
+use crate::pages::ticketing::buying::record_sent_messages;
 use crate::pages::{
-    PHONE, auction, auction_until, bidding_is_open, enter_at, lead, says, shows, stage_of_three,
+    PHONE, auction, auction_until, await_bidding_form, enter_at, has_text, lead,
+    set_up_three_nodes, shows,
 };
 use crate::support::browser::Page;
 use crate::support::{Grid, person, wait_for};
@@ -51,7 +52,7 @@ async fn be_outbid_during_a_cut(grid: &Grid, id: &str, page: &mut Page) {
     .await;
     write_amount(page, "160").await;
     page.press("Enter").await;
-    page.until(&says("standing", "You lead")).await;
+    page.until(&has_text("standing", "You lead")).await;
     page.call("Network.enable", json!({})).await;
     page.call("Network.setBlockedURLs", json!({"urls": ["*/bids?*"]}))
         .await;
@@ -59,8 +60,9 @@ async fn be_outbid_during_a_cut(grid: &Grid, id: &str, page: &mut Page) {
     page.until("globalThis.comeBack").await;
     bid_of_another(grid, id, "170.00").await;
     page.eval("comeBack()").await;
-    page.until(&says("price", "170.00")).await;
-    page.until(&says("standing", "You have been outbid")).await;
+    page.until(&has_text("price", "170.00")).await;
+    page.until(&has_text("standing", "You have been outbid"))
+        .await;
 }
 
 fn in_seconds(seconds: i64) -> String {
@@ -69,41 +71,42 @@ fn in_seconds(seconds: i64) -> String {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn what_is_typed_is_what_is_bid_and_a_slip_is_asked_about() {
-    let Some((_folder, grid, browser)) = stage_of_three() else {
+async fn the_typed_amount_is_bid_and_a_likely_typo_needs_confirmation() {
+    let Some((_folder, grid, browser)) = set_up_three_nodes() else {
         return;
     };
     let id = auction(&grid).await;
     let mut page = browser
         .page(&format!("{}/auction/{id}", grid.gateway(0)), PHONE)
         .await;
-    bidding_is_open(&mut page).await;
-    note_what_is_sent(&mut page).await;
+    await_bidding_form(&mut page).await;
+    record_sent_messages(&mut page).await;
     // Another bid arrives between two keystrokes, and exceeds the amount typed so far.
     write_amount(&mut page, "15").await;
     bid_of_another(&grid, &id, "120.00").await;
-    page.until(&says("price", "120.00")).await;
+    page.until(&has_text("price", "120.00")).await;
     page.write("0").await;
     let typed = "document.getElementById('amount').value";
     assert_eq!(page.eval(typed).await, "150");
     page.press("Enter").await;
-    page.until(&says("price", "150.00")).await;
-    page.until(&says("standing", "You lead")).await;
-    let asked = "sent.map(one => one.type).filter(type => ['follow', 'place_bid'].includes(type))";
-    assert_eq!(page.eval(asked).await, json!(["follow", "place_bid"]));
+    page.until(&has_text("price", "150.00")).await;
+    page.until(&has_text("standing", "You lead")).await;
+    let sent_types =
+        "sent.map(one => one.type).filter(type => ['follow', 'place_bid'].includes(type))";
+    assert_eq!(page.eval(sent_types).await, json!(["follow", "place_bid"]));
     // A bid far above the minimum needs confirmation. A second Enter returns to the amount instead of bidding.
     write_amount(&mut page, "15200").await;
     page.press("Enter").await;
     page.until("document.getElementById('sure-dialog').open")
         .await;
-    page.until(&says("sure-title", "15,200.00")).await;
+    page.until(&has_text("sure-title", "15,200.00")).await;
     page.picture("auction-phone-sure.png").await;
     page.press("Enter").await;
     page.until("!document.getElementById('sure-dialog').open")
         .await;
     enter_at(&mut page, "withdraw").await;
     enter_at(&mut page, "withdraw-sure").await;
-    page.until(&says("price", "120.00")).await;
+    page.until(&has_text("price", "120.00")).await;
     page.until(&shows("#history li.withdrawn", 1)).await;
     assert_eq!(page.eval(&shows("#history li", 2)).await, true);
     page.assert_clean();
@@ -112,8 +115,8 @@ async fn what_is_typed_is_what_is_bid_and_a_slip_is_asked_about() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_line_that_falls_silent_near_the_end_is_not_shown_as_live() {
-    let Some((_folder, grid, browser)) = stage_of_three() else {
+async fn a_connection_that_stalls_near_the_end_is_not_shown_as_live() {
+    let Some((_folder, grid, browser)) = set_up_three_nodes() else {
         return;
     };
     // The browser has started and cached the page before the short auction begins: a slow machine needs that long.
@@ -127,17 +130,19 @@ async fn a_line_that_falls_silent_near_the_end_is_not_shown_as_live() {
     let mut page = browser
         .page(&format!("{}/auction/{id}", grid.gateway(0)), PHONE)
         .await;
-    bidding_is_open(&mut page).await;
+    await_bidding_form(&mut page).await;
     lead(&mut page).await;
-    page.until(&says("standing", "You lead")).await;
+    page.until(&has_text("standing", "You lead")).await;
     let node = Pid::from_raw(grid.node_pid(1));
     kill(node, Signal::SIGSTOP).expect("running");
-    page.until(&says("standing", "No updates since then")).await;
+    page.until(&has_text("standing", "No updates since then"))
+        .await;
     page.until("document.querySelector('main.old')").await;
     page.picture("auction-phone-silent.png").await;
     bid_of_another(&grid, &id, "110.00").await;
-    kill(node, Signal::SIGCONT).expect("there");
-    page.until(&says("standing", "You have been outbid")).await;
+    kill(node, Signal::SIGCONT).expect("the node runs");
+    page.until(&has_text("standing", "You have been outbid"))
+        .await;
     page.until("!document.querySelector('main.old')").await;
     // Meanwhile the front page has noticed by itself that the other lot has ended.
     home.until(&format!("!document.querySelector('a[href$=\"{short}\"]')"))

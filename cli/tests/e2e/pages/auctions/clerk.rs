@@ -1,4 +1,4 @@
-//! The clerk's console on a slow line, in mode `token`: a script types a sale without waiting for replies.
+//! The clerk's console on a slow connection, in mode `token`: a script types a sale without waiting for replies.
 
 use std::process::Command;
 use std::time::Duration;
@@ -10,7 +10,7 @@ use super::saleroom::{Sale, euros, picture};
 use crate::pages::deployed::admit;
 use crate::pages::languages::{in_project, open};
 use crate::pages::ticketing::tickets::{click, fill};
-use crate::pages::{Browser, DESKTOP, Grid, PHONE, Page, assert_usable, chromium, says, shows};
+use crate::pages::{Browser, DESKTOP, Grid, PHONE, Page, assert_usable, chromium, has_text, shows};
 use crate::support::link::{Link, LinkState};
 use crate::support::{person, short_or_full, text};
 
@@ -75,7 +75,7 @@ async fn logged_in(browser: &Browser, site: &str, token: &str, size: (u32, u32))
     page
 }
 
-async fn look(page: &mut Page, name: &str) {
+async fn check_and_capture(page: &mut Page, name: &str) {
     assert_usable(page).await;
     page.picture(&format!("clerk-{name}.png")).await;
 }
@@ -102,7 +102,7 @@ async fn type_lots(clerk: &mut Page, lots: std::ops::RangeInclusive<u32>) {
     }
 }
 
-/// Makes the routine's lots, and three more for the slips. The last two have letters that are also keys.
+/// Makes the routine's lots, and three more for the typos. The last two have letters that are also keys.
 async fn publish(grid: &Grid, routine: u32) -> Sale<'_> {
     let photo = picture(grid, [190, 140, 40, 255]).await;
     let labels = (1..=routine).map(|lot| lot.to_string());
@@ -136,38 +136,38 @@ async fn take_cash(desk: &mut Page, sale: &Sale<'_>) {
 }
 
 /// A mistyped paddle fails, and the entries behind it must not reach this lot instead of the next.
-async fn slip_on_an_open_lot(clerk: &mut Page, room: &mut Page, screen: &mut Page) {
+async fn mistype_on_an_open_lot(clerk: &mut Page, room: &mut Page, screen: &mut Page) {
     let listed = enter(clerk, "n 150b 77s n 160b").await;
     assert_eq!(listed, "N ✓, 150 B ✓, 77 S ✕, N ✕, 160 B ✕");
     assert_eq!(enter(clerk, "2s").await, "2 S ✕");
-    clerk.until(&says("clerk-said", "press Escape")).await;
-    look(clerk, "2-halted").await;
+    clerk.until(&has_text("clerk-said", "press Escape")).await;
+    check_and_capture(clerk, "2-halted").await;
     click(clerk, "#clerk-continue").await;
     assert_eq!(enter(clerk, "2w").await, "2 W ✕");
     assert_eq!(enter(clerk, "1-60b").await, "1-60 B ✕");
     assert_eq!(enter(clerk, "1600b").await, "1600 B ?");
     assert_eq!(enter(clerk, "50i").await, "50 I ✓");
-    clerk.until(&says("clerk-increment", "€50.00")).await;
+    clerk.until(&has_text("clerk-increment", "€50.00")).await;
     assert_eq!(enter(clerk, "i").await, "I ✓");
 
-    room.until(&says("room-bid", "Bid €160.00")).await;
+    room.until(&has_text("room-bid", "Bid €160.00")).await;
     let press = "(button => button.ariaDisabled === 'false' && (button.click(), true))(document.getElementById('room-bid'))";
     room.until(press).await;
-    clerk.until(&says("clerk-buyer", "Ann Lee")).await;
-    room.until(&says("room-standing", "You lead")).await;
-    look(clerk, "3-online-bid").await;
-    look(screen, "4-projector").await;
+    clerk.until(&has_text("clerk-buyer", "Ann Lee")).await;
+    room.until(&has_text("room-standing", "You lead")).await;
+    check_and_capture(clerk, "3-online-bid").await;
+    check_and_capture(screen, "4-projector").await;
     assert_eq!(enter(clerk, "u").await, "U ✓");
-    let undone = says("room-standing", "has taken your bid back");
+    let undone = has_text("room-standing", "has taken your bid back");
     room.until(&undone).await;
-    look(room, "5-undone").await;
+    check_and_capture(room, "5-undone").await;
 
     assert_eq!(enter(clerk, "1s").await, "1 S ?");
-    let doubt = says("clerk-said", "Ann Lee has registered online");
+    let doubt = has_text("clerk-said", "Ann Lee has registered online");
     clerk.until(&doubt).await;
-    look(clerk, "6-doubt").await;
+    check_and_capture(clerk, "6-doubt").await;
     type_keys(clerk, "22").await;
-    clerk.until(&says("clerk-preview", "Cy Weber")).await;
+    clerk.until(&has_text("clerk-preview", "Cy Weber")).await;
     assert_eq!(enter(clerk, "s").await, "22 S ✓");
 }
 
@@ -175,18 +175,20 @@ async fn close_lots_below_their_reserves(clerk: &mut Page, room: &mut Page) {
     type_keys(clerk, "jn5").await;
     clerk.press("Enter").await;
     assert_eq!(enter(clerk, "f x").await, "F ✓, X ✓");
-    room.until(&says("ring-price-label", "Last bid")).await;
-    room.until(&says("room-standing", "Unsold")).await;
-    look(room, "7-passed").await;
+    room.until(&has_text("ring-price-label", "Last bid")).await;
+    room.until(&has_text("room-standing", "Unsold")).await;
+    check_and_capture(room, "7-passed").await;
 
     let listed = enter(clerk, "90aj 190b 305s").await;
     assert_eq!(listed, "90a J ✓, 190 B ✓, 305 S ?");
     type_keys(clerk, "s").await;
     save(clerk, &[("field-reason", "The seller agreed")]).await;
-    clerk.until(&says("clerk-ending", "The sale ends in")).await;
-    look(clerk, "8-ending").await;
+    clerk
+        .until(&has_text("clerk-ending", "The sale ends in"))
+        .await;
+    check_and_capture(clerk, "8-ending").await;
     assert_eq!(enter(clerk, "o").await, "O ✓");
-    clerk.until(&says("clerk-ending", "stays open")).await;
+    clerk.until(&has_text("clerk-ending", "stays open")).await;
 }
 
 async fn check_books(grid: &Grid, sale: &Sale<'_>, routine: u32, paid_at: u32) {
@@ -239,8 +241,9 @@ async fn a_clerk_types_a_sale_without_waiting_for_a_slow_line() {
     let mut desk = logged_in(&browser, gateway, &staff, DESKTOP).await;
     let mut room = logged_in(&browser, gateway, &bidder, PHONE).await;
     open(&mut room, &format!("/live/{}", sale.id)).await;
-    room.until(&says("room-standing", "Planned start")).await;
-    look(&mut room, "0-waiting").await;
+    room.until(&has_text("room-standing", "Planned start"))
+        .await;
+    check_and_capture(&mut room, "0-waiting").await;
     let screen = format!("{gateway}/screen/{}", sale.id);
     let mut screen = browser.page(&screen, PROJECTOR).await;
     // The delay applies in each direction.
@@ -252,16 +255,16 @@ async fn a_clerk_types_a_sale_without_waiting_for_a_slow_line() {
     type_lots(&mut clerk, 1..=paid_at).await;
     take_cash(&mut desk, &sale).await;
     type_lots(&mut clerk, paid_at + 1..=routine).await;
-    clerk.until(&says("clerk-results", "Cy Weber")).await;
+    clerk.until(&has_text("clerk-results", "Cy Weber")).await;
     clerk.until(&shows("#clerk-photo img", 1)).await;
-    look(&mut clerk, "1-results").await;
+    check_and_capture(&mut clerk, "1-results").await;
     let lowest_key = "document.getElementById('clerk-keys').getBoundingClientRect().bottom";
     let fits = format!("{lowest_key} <= innerHeight");
     assert_eq!(clerk.eval(&fits).await, true, "every key is on the screen");
     let languages = "document.getElementById('frame-languages').checkVisibility()";
     assert_eq!(screen.eval(languages).await, false);
 
-    slip_on_an_open_lot(&mut clerk, &mut room, &mut screen).await;
+    mistype_on_an_open_lot(&mut clerk, &mut room, &mut screen).await;
     close_lots_below_their_reserves(&mut clerk, &mut room).await;
     check_books(&grid, &sale, routine, paid_at).await;
     for page in [clerk, desk, room, screen] {

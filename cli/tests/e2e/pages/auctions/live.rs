@@ -8,9 +8,9 @@ use super::saleroom::{Sale, euros};
 use crate::pages::languages::{open, user_of};
 use crate::pages::ticketing::tickets::{click, fill, pay_there};
 use crate::pages::{
-    Browser, DESKTOP, Grid, PHONE, Page, assert_usable, chromium, node_count, says,
+    Browser, DESKTOP, Grid, PHONE, Page, assert_usable, chromium, has_text, node_count,
 };
-use crate::support::{has_media_server, kill_at_once, person, text, wait_for};
+use crate::support::{has_media_server, person, sigkill, text, wait_for};
 
 /// How far a clip's picture may be from the log's time.
 const OFFSET_MS_MAX: f64 = 500.0;
@@ -28,14 +28,14 @@ const PICTURE_TIME: &str = "((id) => {
     return ageMs < 3600000 ? Date.now() - ageMs : NaN;
 })";
 
-async fn look(page: &mut Page, name: &str) {
+async fn check_and_capture(page: &mut Page, name: &str) {
     assert_usable(page).await;
     page.picture(&format!("live-{name}.png")).await;
 }
 
 /// Types digits and a key on the console, until the element `id` has these words.
 async fn act(clerk: &mut Page, keys: &str, (id, words): (&str, &str)) {
-    let (is_done, is_unsent) = (says(id, words), says("clerk-said", "Not sent"));
+    let (is_done, is_unsent) = (has_text(id, words), has_text("clerk-said", "Not sent"));
     loop {
         clerk
             .until("document.getElementById('clerk-keys').dataset.state === 'ready'")
@@ -60,32 +60,34 @@ async fn sees_picture(bidder: &mut Page, later_ms: i64) {
 }
 
 async fn register(bidder: &mut Page) {
-    bidder.until(&says("room-bid", "Register to bid")).await;
+    bidder.until(&has_text("room-bid", "Register to bid")).await;
     click(bidder, "#room-bid").await;
     fill(bidder, "enrol-mail", "ann@example.com").await;
     fill(bidder, "enrol-name", "Ann Lee").await;
     fill(bidder, "enrol-address", "2 Low Road\nYork").await;
     click(bidder, "#enrol-go").await;
-    bidder.until(&says("paddle-title", "Your paddle")).await;
+    bidder.until(&has_text("paddle-title", "Your paddle")).await;
 }
 
 async fn outbid_the_floor(clerk: &mut Page, bidder: &mut Page) {
     act(clerk, "n", ("ring-lot", "A brass <b>astrolabe</b>")).await;
     act(clerk, "99f", ("clerk-said", "No bidder has this paddle")).await;
     act(clerk, "100b", ("ring-leader", "Floor bid")).await;
-    bidder.until(&says("room-bid", "Bid €110.00")).await;
+    bidder.until(&has_text("room-bid", "Bid €110.00")).await;
     let press = "(button => button.ariaDisabled === 'false' && (button.click(), true))(document.getElementById('room-bid'))";
     bidder.until(press).await;
-    bidder.until(&says("room-standing", "You lead")).await;
-    clerk.until(&says("ring-alert", "Online bid: €110")).await;
+    bidder.until(&has_text("room-standing", "You lead")).await;
+    clerk
+        .until(&has_text("ring-alert", "Online bid: €110"))
+        .await;
     act(clerk, "w", ("ring-phase", "Fair warning")).await;
-    bidder.until(&says("ring-phase", "Fair warning")).await;
-    look(clerk, "1-console").await;
-    look(bidder, "2-leading").await;
+    bidder.until(&has_text("ring-phase", "Fair warning")).await;
+    check_and_capture(clerk, "1-console").await;
+    check_and_capture(bidder, "2-leading").await;
     act(clerk, "s", ("ring-phase", "Sold")).await;
-    let sold = says("room-standing", "Sold to you for €110.00");
+    let sold = has_text("room-standing", "Sold to you for €110.00");
     bidder.until(&sold).await;
-    look(bidder, "3-won").await;
+    check_and_capture(bidder, "3-won").await;
 }
 
 /// The media server dies during the lot. The bidding goes on, and the console and the room reconnect by themselves.
@@ -93,9 +95,9 @@ async fn sell_across_an_interruption(grid: &Grid, clerk: &mut Page, bidder: &mut
     act(clerk, "n", ("ring-lot", "A sextant")).await;
     sees_picture(bidder, UNWRITTEN_MS).await;
     let pid = std::fs::read_to_string(text(&grid.ready["video"]["pid_file"]));
-    kill_at_once(pid.expect("a file").parse().expect("a process ID"));
+    sigkill(pid.expect("a file").parse().expect("a process ID"));
     act(clerk, "1t", ("ring-leader", "Phone bid")).await;
-    bidder.until(&says("ring-leader", "Phone bid")).await;
+    bidder.until(&has_text("ring-leader", "Phone bid")).await;
     sees_picture(bidder, 0).await;
     act(clerk, "s", ("ring-phase", "Sold")).await;
 }
@@ -107,7 +109,7 @@ async fn check_hammer_in_clip(page: &mut Page, sale: &Sale<'_>, lot: u32) {
     page.until(&picture_time).await;
     click(page, "[data-event=ended] button").await;
     let video = "document.getElementById('clip-video')";
-    let at_hammer = says("clip-step", "Sold to paddle");
+    let at_hammer = has_text("clip-step", "Sold to paddle");
     let is_wound = format!("{video}.currentTime > 0 && !{video}.seeking && {at_hammer}");
     page.until(&format!("{is_wound} && {picture_time}")).await;
     let measured = format!(
@@ -119,7 +121,7 @@ async fn check_hammer_in_clip(page: &mut Page, sale: &Sale<'_>, lot: u32) {
     println!("lot {lot}: the picture is {offset:.0} ms from the log, and {frame_age:.0} ms old");
     // A busy machine draws fewer frames, which is no error of the clip.
     assert!((offset + frame_age).abs() <= OFFSET_MS_MAX, "lot {lot}");
-    look(page, &format!("4-clip-{lot}")).await;
+    check_and_capture(page, &format!("4-clip-{lot}")).await;
 }
 
 /// The media server's status for a request. An empty offer that passes the access check gets 406 for WHIP.
@@ -199,12 +201,12 @@ async fn a_bidder_outbids_the_floor_pays_and_watches_the_hammer_in_the_clip() {
     open(&mut clerk, &format!("/clerk/{}", sale.id)).await;
     clerk.tab_to("publish-test").await;
     clerk.press("Enter").await;
-    clerk.until(&says("publish-state", "On air")).await;
+    clerk.until(&has_text("publish-state", "On air")).await;
     let room = format!("{}/live/{}", grid.gateway(0), sale.id);
     let mut bidder = browser.page(&room, PHONE).await;
     register(&mut bidder).await;
     sees_picture(&mut bidder, 0).await;
-    let is_recorded = says("stream-state", "arrives and is recorded");
+    let is_recorded = has_text("stream-state", "arrives and is recorded");
     clerk.until(&is_recorded).await;
     a_second_publisher_is_rejected(&sale).await;
     outbid_the_floor(&mut clerk, &mut bidder).await;
@@ -222,17 +224,17 @@ async fn a_bidder_outbids_the_floor_pays_and_watches_the_hammer_in_the_clip() {
         .await;
     click(&mut bidder, "#pay-provider").await;
     pay_there(&mut bidder).await;
-    bidder.until(&says("invoice-state", "Paid")).await;
+    bidder.until(&has_text("invoice-state", "Paid")).await;
 
     only_the_sale_is_public(&grid, &sale).await;
     for lot in [1, 2] {
         check_hammer_in_clip(&mut bidder, &sale, lot).await;
     }
-    let gap = says("clip-steps", "The video was interrupted");
+    let gap = has_text("clip-steps", "The video was interrupted");
     assert_eq!(bidder.eval(&gap).await, true);
     for mut page in [clerk, bidder] {
         // Requests to the media server failed while it was down.
-        page.forgive("network");
+        page.ignore_errors_for("network");
         page.assert_clean();
     }
     grid.stop().await;

@@ -6,8 +6,10 @@ use uuid::Uuid;
 use super::saleroom::euros;
 use crate::pages::languages::{open, user_of};
 use crate::pages::ticketing::tickets::{click, fill, pay_there};
-use crate::pages::{Browser, Grid, PHONE, Page, assert_usable, chromium, in_hours, says, shows};
-use crate::support::browser::keep;
+use crate::pages::{
+    Browser, Grid, PHONE, Page, assert_usable, chromium, has_text, in_hours, shows,
+};
+use crate::support::browser::save_artifact;
 use crate::support::{person, text, wait_for};
 
 const NO_DIALOG: &str = "!document.querySelector('dialog.question')";
@@ -106,8 +108,11 @@ async fn import_and_publish(host: &mut Page) {
         spreadsheet()
     );
     host.eval(&choose_file).await;
-    host.until(&says("import-status", "may affect money: Insurance fee"))
-        .await;
+    host.until(&has_text(
+        "import-status",
+        "may affect money: Insurance fee",
+    ))
+    .await;
     submit(host, &[]).await;
     is_rejected(host, "Nothing was imported").await;
     let leave_out = "(() => {
@@ -116,11 +121,12 @@ async fn import_and_publish(host: &mut Page) {
         field.dispatchEvent(new Event('change', {bubbles: true}));
     })()";
     host.eval(leave_out).await;
-    host.until(&says("import-status", "New lots: 50.")).await;
+    host.until(&has_text("import-status", "New lots: 50."))
+        .await;
     assert_usable(host).await;
     host.picture("office-1-import.png").await;
     save(host, &[]).await;
-    host.until(&says("office-lots", "Vase no. 50")).await;
+    host.until(&has_text("office-lots", "Vase no. 50")).await;
 
     // `edit_lots` would take this for an edit of lot 1.
     click(host, "#add-lot").await;
@@ -136,7 +142,7 @@ async fn import_and_publish(host: &mut Page) {
 
     click(host, "#publish").await;
     save(host, &[]).await;
-    host.until(&says("office-stage", "Published")).await;
+    host.until(&has_text("office-stage", "Published")).await;
 }
 
 /// The sale through the API, for the bidders without a browser and for the passing of time.
@@ -198,24 +204,25 @@ async fn bid_from_the_list_and_lower_the_reserve(buyer: &mut Page, host: &mut Pa
     buyer.until("document.getElementById('field-bid')").await;
     fill(buyer, "field-bid", "300").await;
     buyer
-        .until(&says("quick-cost", "Total to pay€390.00"))
+        .until(&has_text("quick-cost", "Total to pay€390.00"))
         .await;
     save(buyer, &[]).await;
 
-    host.until(&says("office-lots", "Reserve not met")).await;
+    host.until(&has_text("office-lots", "Reserve not met"))
+        .await;
     manage(host, "office-lots", "Reserve not met", "Edit").await;
     submit(host, &[("field-reserve", "250")]).await;
     is_rejected(host, "Please confirm").await;
-    host.forgive("/edit-lots");
+    host.ignore_errors_for("/edit-lots");
     click(host, "#field-confirm").await;
     save(host, &[]).await;
-    host.until(&says("account-bids", "€650.00")).await;
+    host.until(&has_text("account-bids", "€650.00")).await;
     assert_usable(host).await;
     host.picture("office-2-overview.png").await;
 }
 
 async fn record_the_transfer(host: &mut Page) {
-    host.until(&says("office-stage", "Ended")).await;
+    host.until(&has_text("office-stage", "Ended")).await;
     wait_for("all invoices", async || {
         click(host, "#tab-invoices").await;
         let are_all = host.eval(&shows("#office-invoices tr", 3)).await;
@@ -229,12 +236,12 @@ async fn record_the_transfer(host: &mut Page) {
     ] {
         manage(host, "office-invoices", "Ann Lee", action).await;
         save(host, &[]).await;
-        host.until(&says("account-unpaid", unpaid)).await;
-        host.until(&says("office-said", "Done")).await;
+        host.until(&has_text("account-unpaid", unpaid)).await;
+        host.until(&has_text("office-said", "Done")).await;
     }
     manage(host, "office-invoices", "Cy Weber", "Record a payment").await;
     save(host, &[("field-reference", "BK-7731")]).await;
-    host.until(&says("account-unpaid", "€350.00")).await;
+    host.until(&has_text("account-unpaid", "€350.00")).await;
 }
 
 /// The premium of 62.50 and the shipping of 10 include their tax, which the margin scheme hides.
@@ -251,16 +258,20 @@ async fn correct_the_invoice_and_pay_by_card(buyer: &mut Page, sale: &str) {
         "GB82WEST12345698765432",
     ];
     for words in printed {
-        assert_eq!(buyer.eval(&says("sheet", words)).await, true, "{words}");
+        assert_eq!(buyer.eval(&has_text("sheet", words)).await, true, "{words}");
     }
     for words in ["20%", "Works of art"] {
-        assert_eq!(buyer.eval(&says("sheet", words)).await, false, "{words}");
+        assert_eq!(
+            buyer.eval(&has_text("sheet", words)).await,
+            false,
+            "{words}"
+        );
     }
     buyer.until(&shows("#papers li", 2)).await;
     click(buyer, "#pay-provider").await;
     buyer.until("location.pathname.startsWith('/pay/')").await;
     pay_there(buyer).await;
-    buyer.until(&says("invoice-state", "Paid")).await;
+    buyer.until(&has_text("invoice-state", "Paid")).await;
 }
 
 async fn pay_from_the_wallet(buyer: &mut Page, sale: &str) {
@@ -268,18 +279,18 @@ async fn pay_from_the_wallet(buyer: &mut Page, sale: &str) {
     fill(buyer, "sum", "150").await;
     click(buyer, "#go").await;
     pay_there(buyer).await;
-    buyer.until(&says("balances", "€150.00")).await;
+    buyer.until(&has_text("balances", "€150.00")).await;
     open(buyer, &format!("/invoice/{sale}")).await;
     let tax_summary = "Tax, 20%€25.00€5.00€30.00";
-    assert_eq!(buyer.eval(&says("sheet", tax_summary)).await, true);
+    assert_eq!(buyer.eval(&has_text("sheet", tax_summary)).await, true);
     click(buyer, "#pay-wallet").await;
-    buyer.until(&says("invoice-state", "Paid")).await;
+    buyer.until(&has_text("invoice-state", "Paid")).await;
 }
 
 /// Each seller gets the hammer price less a tenth, and less the tax on that.
 async fn pay_the_sellers(host: &mut Page) {
     click(host, "#tab-sellers").await;
-    host.until(&says("account-proceeds", "€572.00")).await;
+    host.until(&has_text("account-proceeds", "€572.00")).await;
     click(host, "#issue-statements:not([hidden])").await;
     save(host, &[]).await;
 
@@ -301,7 +312,7 @@ async fn pay_the_sellers(host: &mut Page) {
     assert_usable(host).await;
     host.picture("office-3-sellers.png").await;
     click(host, "#tab-corrections").await;
-    host.until(&says("office-corrections", "Lot editedReserve"))
+    host.until(&has_text("office-corrections", "Lot editedReserve"))
         .await;
 }
 
@@ -311,12 +322,12 @@ async fn print_the_statements(host: &mut Page) {
     open(host, text(&address)).await;
     host.until(&shows(".statement", 5)).await;
     for words in ["Balance payable to you€220.00", "€25.0020%€5.00€30.00"] {
-        assert_eq!(host.eval(&says("main", words)).await, true, "{words}");
+        assert_eq!(host.eval(&has_text("main", words)).await, true, "{words}");
     }
     assert_usable(host).await;
     let paper = json!({"preferCSSPageSize": true});
     let printed = host.call("Page.printToPDF", paper).await;
-    keep("office-4-statements.pdf", text(&printed["data"]));
+    save_artifact("office-4-statements.pdf", text(&printed["data"]));
 }
 
 async fn record_a_dispute(host: &mut Page) {
@@ -327,16 +338,16 @@ async fn record_a_dispute(host: &mut Page) {
 }
 
 async fn remove_the_mark(buyer: &mut Page, host: &mut Page) {
-    buyer.until(&says("invoice-stand", "disputed")).await;
+    buyer.until(&has_text("invoice-stand", "disputed")).await;
     open(buyer, "/reputation").await;
     press(buyer, "#marks", "Object").await;
     save(buyer, &[("field-ground", "paid")]).await;
-    buyer.until(&says("marks", "You have objected")).await;
-    buyer.until(&says("index-title", "40 of 100")).await;
+    buyer.until(&has_text("marks", "You have objected")).await;
+    buyer.until(&has_text("index-title", "40 of 100")).await;
     open(host, "/reputation?manager").await;
     press(host, "#objections", "Remove the mark").await;
     save(host, &[]).await;
-    buyer.until(&says("index-title", "66 of 100")).await;
+    buyer.until(&has_text("index-title", "66 of 100")).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -379,7 +390,7 @@ async fn a_sale_is_run_from_the_consignors_spreadsheet_to_their_payouts() {
     print_the_statements(&mut host).await;
     remove_the_mark(&mut ben, &mut host).await;
     // No exchange rates are set.
-    ben.forgive("/v1/rates");
+    ben.ignore_errors_for("/v1/rates");
     for page in [host, ann, ben] {
         page.assert_clean();
     }

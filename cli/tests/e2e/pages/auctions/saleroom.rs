@@ -7,7 +7,7 @@ use uuid::Uuid;
 use crate::pages::deployed::{SITE, admit, deploy, logged_in};
 use crate::pages::languages::open;
 use crate::pages::ticketing::tickets::{click, fill, pay_there};
-use crate::pages::{DESKTOP, Grid, PHONE, Page, assert_usable, in_hours, says, shows};
+use crate::pages::{DESKTOP, Grid, PHONE, Page, assert_usable, has_text, in_hours, shows};
 use crate::support::{person, text, wait_for};
 
 const SIDE_PIXELS: u32 = 96;
@@ -124,9 +124,13 @@ pub(super) async fn picture(grid: &Grid, colour: [u8; 4]) -> Value {
         .post(format!("{}/v1/pictures", grid.gateway(0)))
         .bearer_auth(&grid.tokens[&person(99)])
         .body(jpeg.expect("a picture").bytes);
-    let kept = sending.send().await.expect("an answer").error_for_status();
-    let kept: Value = kept.expect("it is taken").json().await.expect("JSON");
-    kept["picture_id"].clone()
+    let uploaded = sending.send().await.expect("an answer").error_for_status();
+    let uploaded: Value = uploaded
+        .expect("the picture is accepted")
+        .json()
+        .await
+        .expect("JSON");
+    uploaded["picture_id"].clone()
 }
 
 async fn step(page: &mut Page, name: &str) {
@@ -141,25 +145,26 @@ async fn find_and_watch(page: &mut Page) {
     page.until(&shows("#found li", 1)).await;
     assert_eq!(page.eval("location.search").await, "?category=Astrolabes");
     fill(page, "query", "astrolobe").await;
-    page.until(&says("found-note", "similar")).await;
+    page.until(&has_text("found-note", "similar")).await;
     page.until("document.querySelector('#found img').naturalWidth > 0")
         .await;
     step(page, "2-found").await;
     click(page, "#found a").await;
-    page.until(&says("lot-title", "A brass <b>astrolabe</b>"))
+    page.until(&has_text("lot-title", "A brass <b>astrolabe</b>"))
         .await;
     click(page, "#lot-star").await;
     page.until("document.getElementById('lot-star').ariaPressed === 'true'")
         .await;
     // 100 plus a premium of 25%, plus 20% tax on the premium.
-    page.until(&says("offer-cost", "Total to pay€130.00")).await;
+    page.until(&has_text("offer-cost", "Total to pay€130.00"))
+        .await;
     step(page, "3-lot").await;
 }
 
 /// Registers with shipping. The wallet is empty, so the deposit is a hold on a card.
 async fn register(page: &mut Page, name: &str) {
     click(page, "#offer-go").await;
-    page.until(&says("enrol-wallet-text", "€0.00")).await;
+    page.until(&has_text("enrol-wallet-text", "€0.00")).await;
     let mail = format!("{}@example.com", name.replace(' ', ".").to_lowercase());
     fill(page, "enrol-mail", &mail).await;
     fill(page, "enrol-name", name).await;
@@ -167,13 +172,14 @@ async fn register(page: &mut Page, name: &str) {
     for choice in ["#enrol-shipping", "#enrol-wallet", "#enrol-go"] {
         click(page, choice).await;
     }
-    page.until(&says("enrol-said", "balance is too low")).await;
+    page.until(&has_text("enrol-said", "balance is too low"))
+        .await;
     step(page, "4-registering").await;
     click(page, "#enrol-provider").await;
     click(page, "#enrol-go").await;
     page.until("location.pathname.startsWith('/pay/')").await;
     pay_there(page).await;
-    page.until(&says("offer-paddle", "is held on your card"))
+    page.until(&has_text("offer-paddle", "is held on your card"))
         .await;
 }
 
@@ -181,14 +187,14 @@ async fn register(page: &mut Page, name: &str) {
 async fn bid(page: &mut Page, typed: &str, total: &str) {
     fill(page, "offer-amount", typed).await;
     let total = format!("Total to pay{total}");
-    page.until(&says("offer-cost", &total)).await;
+    page.until(&has_text("offer-cost", &total)).await;
     click(page, "#offer-go").await;
     page.until("document.getElementById('bind-dialog').open")
         .await;
-    assert_eq!(page.eval(&says("bind-cost", &total)).await, true);
+    assert_eq!(page.eval(&has_text("bind-cost", &total)).await, true);
     step(page, "5-binding").await;
     click(page, "#bind").await;
-    page.until(&says("lot-standing", "You lead")).await;
+    page.until(&has_text("lot-standing", "You lead")).await;
 }
 
 async fn the_cost_is_never_that_of_another_amount(page: &mut Page) {
@@ -205,24 +211,24 @@ async fn outbid_each_other(sale: &Sale<'_>, ann: &mut Page, ben: &mut Page) {
     bid(ann, "200", "€272.00").await;
     the_cost_is_never_that_of_another_amount(ann).await;
     open(ben, &format!("/catalogue/{}", sale.id)).await;
-    ben.until(&says("lots", "1 bid")).await;
+    ben.until(&has_text("lots", "1 bid")).await;
     click(ben, "#lots a").await;
-    ben.until(&says("lot-why", "no competing bid")).await;
+    ben.until(&has_text("lot-why", "no competing bid")).await;
     register(ben, "Ben Okri").await;
     bid(ben, "€ 300,00", "€402.00").await;
-    ann.until(&says("lot-standing", "You have been outbid"))
+    ann.until(&has_text("lot-standing", "You have been outbid"))
         .await;
-    ann.until(&says("lot-price", "€220.00")).await;
+    ann.until(&has_text("lot-price", "€220.00")).await;
     step(ann, "6-outbid").await;
     open(ben, "/bids").await;
-    ben.until(&says("own-sales", "You lead")).await;
+    ben.until(&has_text("own-sales", "You lead")).await;
     bid(ann, "1,000", "€1,312.00").await;
-    ann.until(&says(
+    ann.until(&has_text(
         "offer-paddle",
         "You have used €320.00 of your bidding limit",
     ))
     .await;
-    ben.until(&says("own-sales", "Outbid")).await;
+    ben.until(&has_text("own-sales", "Outbid")).await;
     step(ben, "7-bids").await;
 }
 
@@ -247,36 +253,37 @@ async fn a_lot_is_found_won_and_paid_and_its_seller_sees_the_money() {
     outbid_each_other(&sale, &mut ann, &mut ben).await;
     let catalogue = format!("{SITE}/catalogue/{}", sale.id);
     let mut desktop = browser.page(&catalogue, DESKTOP).await;
-    desktop.until(&says("lots", "€320.00")).await;
+    desktop.until(&has_text("lots", "€320.00")).await;
     step(&mut desktop, "catalogue-desktop").await;
 
     sale.end().await;
-    desktop.until(&says("lots", "Withdrawn")).await;
-    desktop.until(&says("sale-stand", "Ended")).await;
-    ben.until(&says("own-sales", "Sold to another bidder"))
+    desktop.until(&has_text("lots", "Withdrawn")).await;
+    desktop.until(&has_text("sale-stand", "Ended")).await;
+    ben.until(&has_text("own-sales", "Sold to another bidder"))
         .await;
-    ben.until(&says("own-sales", "is released")).await;
-    ann.until(&says("lot-standing", "You won at €320.00")).await;
+    ben.until(&has_text("own-sales", "is released")).await;
+    ann.until(&has_text("lot-standing", "You won at €320.00"))
+        .await;
     ann.until("document.getElementById('lot-onward').checkVisibility()")
         .await;
     step(&mut ann, "8-won").await;
 
     click(&mut ann, "#lot-onward").await;
-    ann.until(&says("main", "€428.00")).await;
+    ann.until(&has_text("main", "€428.00")).await;
     ann.until("document.getElementById('pay-provider').checkVisibility()")
         .await;
     step(&mut ann, "9-invoice").await;
     click(&mut ann, "#pay-deposit").await;
-    ann.until(&says("sheet", "Balance due€378.00")).await;
+    ann.until(&has_text("sheet", "Balance due€378.00")).await;
     click(&mut ann, "#pay-provider").await;
     ann.until("location.pathname.startsWith('/pay/')").await;
     pay_there(&mut ann).await;
-    ann.until(&says("invoice-state", "Paid")).await;
+    ann.until(&has_text("invoice-state", "Paid")).await;
     step(&mut ann, "10-paid").await;
 
     // 320 less 10% commission and the tax on the commission.
     open(&mut seller, &format!("/selling/{}", sale.id)).await;
-    seller.until(&says("account-proceeds", "€281.60")).await;
+    seller.until(&has_text("account-proceeds", "€281.60")).await;
     step(&mut seller, "11-account").await;
     for page in [ann, ben, seller, desktop] {
         page.assert_clean();

@@ -2,7 +2,7 @@
 
 use futures_util::{SinkExt, StreamExt};
 use nix::sys::signal::Signal;
-use reqwest::{Client, Method};
+use reqwest::Method;
 use tokio_tungstenite::connect_async;
 use tokio_tungstenite::tungstenite::Message;
 
@@ -72,7 +72,7 @@ async fn only_the_token_opens_anything(url: &str) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_last_node_of_three_says_what_is_wrong_and_only_to_the_tokens_holder() {
+async fn the_last_node_of_three_explains_the_outage_only_to_the_admin() {
     let Some(program) = chromium() else { return };
     let folder = tempfile::tempdir().expect("temporary directory");
     let mut nodes = Nodes::start(folder.path(), "--no-database").await;
@@ -116,7 +116,7 @@ async fn the_last_node_of_three_says_what_is_wrong_and_only_to_the_tokens_holder
     nodes.kill(2);
     page.until(&shows("#alarm", "What to do")).await;
     page.until(&shows("#tiles", "1 of 3")).await;
-    page.forgive("/drain");
+    page.ignore_errors_for("/drain");
     page.assert_clean();
 
     // A console that is opened only now needs no quorum either.
@@ -143,8 +143,8 @@ async fn the_last_node_of_three_says_what_is_wrong_and_only_to_the_tokens_holder
         );
     }
     assert!(!audit.contains(ADMIN_TOKEN) && !nodes.log(3).contains(ADMIN_TOKEN));
-    let kept = late.eval("JSON.stringify([location, localStorage, sessionStorage, document.cookie, performance.getEntries()])").await;
-    assert!(!kept.to_string().contains(ADMIN_TOKEN));
+    let browser_state = late.eval("JSON.stringify([location, localStorage, sessionStorage, document.cookie, performance.getEntries()])").await;
+    assert!(!browser_state.to_string().contains(ADMIN_TOKEN));
 
     nodes.kill(3);
     late.until(&shows("#stale", "Node 3 does not answer")).await;

@@ -141,7 +141,7 @@ fn start_and_replace_the_program(data_dir: &Path, program: &Path) -> Grid {
     let install = || std::fs::hard_link(built.get_program(), program).expect("one file system");
     install();
     let arguments = ["--partitions=4", "--showcase", "--showcase-rush=40"];
-    let grid = Grid::up_by(grid_command_at(program), data_dir, &arguments, &[]);
+    let grid = Grid::up_with_program(grid_command_at(program), data_dir, &arguments, &[]);
     std::fs::remove_file(program).expect("removed");
     install();
     grid

@@ -4,11 +4,11 @@ use crate::pages::node_count;
 use crate::pages::ticketing::tickets::{
     address_transfer, click, fill, go_to_pay, hold_seats, pay_there,
 };
-use crate::pages::{Browser, Grid, PHONE, Page, assert_usable, chromium, says, shows};
+use crate::pages::{Browser, Grid, PHONE, Page, assert_usable, chromium, has_text, shows};
 use crate::support::sample;
 
 /// Selects a tab, fills in its form, and submits it.
-async fn order(page: &mut Page, tab: &str, fields: &[(&str, &str)]) {
+async fn submit_form(page: &mut Page, tab: &str, fields: &[(&str, &str)]) {
     page.eval(&format!("document.getElementById('{tab}').click()"))
         .await;
     for (id, value) in fields {
@@ -22,7 +22,7 @@ async fn order(page: &mut Page, tab: &str, fields: &[(&str, &str)]) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn money_is_paid_in_exchanged_and_sent_to_somebody_who_sees_it_come() {
+async fn money_is_paid_in_exchanged_and_transferred_to_a_user_who_sees_it_arrive() {
     let Some(program) = chromium() else {
         return;
     };
@@ -44,7 +44,7 @@ async fn money_is_paid_in_exchanged_and_sent_to_somebody_who_sees_it_come() {
         assert_usable(page).await;
     }
 
-    order(&mut ann, "do-top-up", &[("currency", "USD"), ("sum", "40")]).await;
+    submit_form(&mut ann, "do-top-up", &[("currency", "USD"), ("sum", "40")]).await;
     ann.until(
         "location.pathname.startsWith('/pay/') && document.querySelector('button[value=pay]')",
     )
@@ -53,30 +53,30 @@ async fn money_is_paid_in_exchanged_and_sent_to_somebody_who_sees_it_come() {
         .await;
     ann.until("document.querySelector('a.button')").await;
     ann.eval("document.querySelector('a.button').click()").await;
-    ann.until(&says("balances", "40.00")).await;
+    ann.until(&has_text("balances", "40.00")).await;
 
     let exchange = [("currency", "USD"), ("buy", "EUR"), ("sum", "22")];
-    order(&mut ann, "do-exchange", &exchange).await;
+    submit_form(&mut ann, "do-exchange", &exchange).await;
     ann.until("document.getElementById('quote-dialog').open")
         .await;
     ann.eval("document.querySelector('#quote-dialog button[value=yes]').click()")
         .await;
     // 22 dollars are 20 euros, of which the operator keeps 1%.
-    ann.until(&says("balances", "19.80")).await;
-    ann.until(&says("balances", "18.00")).await;
+    ann.until(&has_text("balances", "19.80")).await;
+    ann.until(&has_text("balances", "18.00")).await;
 
     let number = ben
         .eval("document.getElementById('number').textContent")
         .await;
     let number = number.as_str().expect("a number").to_owned();
-    order(&mut ann, "do-send", &[("currency", "EUR"), ("sum", "5,50")]).await;
+    submit_form(&mut ann, "do-send", &[("currency", "EUR"), ("sum", "5,50")]).await;
     address_transfer(&mut ann, &number).await;
     fill(&mut ann, "transfer-note", "For the <b>tickets</b>").await;
     click(&mut ann, "#transfer-confirm").await;
-    ben.until(&says("balances", "5.50")).await;
-    ben.until(&says("movements", "For the <b>tickets</b>"))
+    ben.until(&has_text("balances", "5.50")).await;
+    ben.until(&has_text("movements", "For the <b>tickets</b>"))
         .await;
-    ann.until(&says("balances", "14.30")).await;
+    ann.until(&has_text("balances", "14.30")).await;
     assert_eq!(ben.eval(&shows("#balances .card", 1)).await, true);
     for (page, name) in [(&mut ann, "wallet-sent.png"), (&mut ben, "wallet-got.png")] {
         assert_usable(page).await;
@@ -87,7 +87,7 @@ async fn money_is_paid_in_exchanged_and_sent_to_somebody_who_sees_it_come() {
     // The wallet pays a part of a ticket, and the payment page asks for the rest.
     ann.eval("document.querySelector('a.brand').click()").await;
     hold_seats(&mut ann, 1).await;
-    ann.until(&says("wallet-text", "14.30")).await;
+    ann.until(&has_text("wallet-text", "14.30")).await;
     click(&mut ann, "#from-wallet").await;
     ann.until("!document.getElementById('rest-part').hidden")
         .await;
@@ -95,6 +95,6 @@ async fn money_is_paid_in_exchanged_and_sent_to_somebody_who_sees_it_come() {
     go_to_pay(&mut ann, "#confirm").await;
     pay_there(&mut ann).await;
     ann.until(&shows("ul.tickets > li", 1)).await;
-    ann.until(&says("past", "14.30 from your wallet")).await;
+    ann.until(&has_text("past", "14.30 from your wallet")).await;
     grid.stop().await;
 }

@@ -5,20 +5,21 @@ use serde_json::{Value, json};
 use super::tickets::{click, fill};
 use crate::pages::node_count;
 use crate::pages::{
-    Browser, DESKTOP, Grid, PHONE, Page, arena, assert_usable, await_payment_step, bidding_is_open,
-    chromium, enter_at, go_back, in_hours, pay, says, shows, stage, the_sale_is_shown,
+    Browser, DESKTOP, Grid, PHONE, Page, arena, assert_usable, await_bidding_form,
+    await_event_page, await_payment_step, chromium, enter_at, go_back, has_text, in_hours, pay,
+    set_up, shows,
 };
 use crate::support::{person, text};
 
 #[tokio::test(flavor = "multi_thread")]
-async fn chosen_seats_outlast_leaving_the_page_and_every_tab_knows_what_is_bought() {
-    let Some((_folder, grid, browser)) = stage() else {
+async fn chosen_seats_survive_navigation_and_every_tab_shows_the_purchase() {
+    let Some((_folder, grid, browser)) = set_up() else {
         return;
     };
     let event = arena(&grid).await;
     let address = format!("{}/event/{event}", grid.gateway(0));
     let mut page = browser.page(&address, DESKTOP).await;
-    the_sale_is_shown(&mut page).await;
+    await_event_page(&mut page).await;
     page.tab_to("seats").await;
     for key in ["PageDown", "Enter", "ArrowRight", "Enter"] {
         page.press(key).await;
@@ -41,12 +42,13 @@ async fn chosen_seats_outlast_leaving_the_page_and_every_tab_knows_what_is_bough
     // The not-found page links back to the site.
     let nowhere = format!("{}/nowhere", grid.gateway(0));
     let mut home = browser.tab(&page, &nowhere).await;
-    home.until(&says("missing-title", "Page not found")).await;
+    home.until(&has_text("missing-title", "Page not found"))
+        .await;
     assert_usable(&mut home).await;
-    home.forgive("/nowhere");
+    home.ignore_errors_for("/nowhere");
     home.eval("document.querySelector('main a').click()").await;
-    home.until(&says("mine", "2 tickets")).await;
-    home.until(&says("mine", "The big night")).await;
+    home.until(&has_text("mine", "2 tickets")).await;
+    home.until(&has_text("mine", "The big night")).await;
     // The browser logs an error for the first tab's connection, which it closed when the visitor left the page.
     other.assert_clean();
     home.assert_clean();
@@ -81,18 +83,18 @@ async fn club(grid: &Grid) -> String {
 async fn choose(page: &mut Page, selector: &str, value: &str) {
     let found = format!("document.querySelector({selector:?})");
     page.until(&found).await;
-    let tell = "dispatchEvent(new Event('change'))";
-    page.eval(&format!("{found}.value = {value:?}; {found}.{tell}"))
+    let dispatch = "dispatchEvent(new Event('change'))";
+    page.eval(&format!("{found}.value = {value:?}; {found}.{dispatch}"))
         .await;
 }
 
 /// Takes a wheelchair place by keyboard, a table from the list and two standing places, with a code before the sale.
 async fn hold_early(page: &mut Page) {
-    page.until(&says("sale-state", "Not on sale yet")).await;
-    page.until(&says("phase", "Early bird")).await;
+    page.until(&has_text("sale-state", "Not on sale yet")).await;
+    page.until(&has_text("phase", "Early bird")).await;
     page.tab_to("seats").await;
     page.press("PageDown").await;
-    page.until(&says(
+    page.until(&has_text(
         "announcer",
         "Stalls, row A, seat 1 · €40.00 · wheelchair space · available",
     ))
@@ -105,8 +107,8 @@ async fn hold_early(page: &mut Page) {
         click(page, ".stepper button:last-child").await;
     }
     let chosen = "Stalls, row A, seat 1; Gala, table 1, 4 seats; Pit, 2 standing tickets";
-    page.until(&says("next-seats", chosen)).await;
-    page.until(&says("hold", "7 seats for €400.00")).await;
+    page.until(&has_text("next-seats", chosen)).await;
+    page.until(&has_text("hold", "7 seats for €400.00")).await;
     let is_off = "document.getElementById('hold').disabled";
     assert_eq!(page.eval(is_off).await, true);
     click(page, "#price-code-part:not([hidden]) summary").await;
@@ -115,14 +117,15 @@ async fn hold_early(page: &mut Page) {
     page.until(&format!("!{is_off}")).await;
     assert_usable(page).await;
     click(page, "#hold").await;
-    page.until(&says("offer-yes", "Reserve for €360.00")).await;
+    page.until(&has_text("offer-yes", "Reserve for €360.00"))
+        .await;
     click(page, "#offer-yes").await;
     choose(page, "#held select", "Children").await;
-    page.until(&says("total", "€342.00")).await;
+    page.until(&has_text("total", "€342.00")).await;
     page.picture("hall-1-held.png").await;
     fill(page, "price-code", "").await;
     click(page, "#price-code-use").await;
-    page.until(&says("price-code-message", "from a presale"))
+    page.until(&has_text("price-code-message", "from a presale"))
         .await;
 }
 
@@ -150,27 +153,27 @@ async fn delay_the_hold_and_the_list_of_holds(page: &mut Page) {
 /// The organiser edits the hall during a purchase. The basket keeps its prices, and no seat is held at a price that was not shown.
 async fn buy_in_a_hall_that_changes(grid: &Grid, browser: &Browser) {
     let event = club(grid).await;
-    let edit = async |what: &str, mut body: Value| {
+    let edit = async |call: &str, mut body: Value| {
         body["event_id"] = json!(event);
-        let path = format!("/v1/shows/{what}");
+        let path = format!("/v1/shows/{call}");
         grid.post(&path, person(99), body).await;
     };
     let address = format!("{}/event/{event}", grid.gateway(0));
     let mut page = browser.page(&address, PHONE).await;
-    the_sale_is_shown(&mut page).await;
+    await_event_page(&mut page).await;
     hold_early(&mut page).await;
     edit(
         "edit",
         json!({"name": "Late", "sale": "open", "phases": []}),
     )
     .await;
-    page.until(&says("name", "Late")).await;
+    page.until(&has_text("name", "Late")).await;
     click(&mut page, "#price-code-use").await;
-    page.until(&says("price-code-message", "No promo code"))
+    page.until(&has_text("price-code-message", "No promo code"))
         .await;
     choose(&mut page, ".hall-list select", "Stalls").await;
     click(&mut page, ".hall-seats li:nth-child(2) button").await;
-    page.until(&says("hold", "€50.00")).await;
+    page.until(&has_text("hold", "€50.00")).await;
     // The page learns of the new name before its clock says that the sale is open.
     page.until("!document.getElementById('hold').disabled")
         .await;
@@ -182,20 +185,21 @@ async fn buy_in_a_hall_that_changes(grid: &Grid, browser: &Browser) {
     page.until("globalThis.sendHold && globalThis.deliverList")
         .await;
     page.eval("sendHold()").await;
-    page.until(&says("offer-text", "€60.00 in total instead of €50.00"))
+    page.until(&has_text("offer-text", "€60.00 in total instead of €50.00"))
         .await;
     click(&mut page, "#offer-yes").await;
-    page.until(&says("total", "€440.00")).await;
+    page.until(&has_text("total", "€440.00")).await;
     // The list was read before the new hold existed, and must not replace it.
     page.eval("deliverList()").await;
-    page.until(&says("available", "505 of 514")).await;
-    page.until(&says("held", "wheelchair space€20.00")).await;
-    assert_eq!(page.eval(&says("total", "€440.00")).await, true);
+    page.until(&has_text("available", "505 of 514")).await;
+    page.until(&has_text("held", "wheelchair space€20.00"))
+        .await;
+    assert_eq!(page.eval(&has_text("total", "€440.00")).await, true);
 
     let row =
         json!({"section": "Stalls", "row": "A", "seats": ["1", "2"], "seat_use": "taken_out"});
     edit("hall", json!({"changes": [row]})).await;
-    page.until(&says(
+    page.until(&has_text(
         "taken-out",
         "had reserved: Stalls, row A, seats 1, 2",
     ))
@@ -205,17 +209,18 @@ async fn buy_in_a_hall_that_changes(grid: &Grid, browser: &Browser) {
     fill(&mut page, "quantity", "3").await;
     choose(&mut page, "#section", "Stalls").await;
     click(&mut page, "#best").await;
-    page.until(&says("offer-title", "Sit separately?")).await;
+    page.until(&has_text("offer-title", "Sit separately?"))
+        .await;
     click(&mut page, "#offer-yes").await;
-    page.until(&says("total", "€180.00")).await;
+    page.until(&has_text("total", "€180.00")).await;
     edit("edit", json!({"sale": "close"})).await;
-    page.until(&says("sale-state", "Sales closed")).await;
+    page.until(&has_text("sale-state", "Sales closed")).await;
     assert_eq!(page.eval(&shows("#held li", 3)).await, true);
     page.assert_clean();
 }
 
 /// Records the page's outgoing WebSocket messages in `globalThis.sent`.
-pub(crate) async fn note_what_is_sent(page: &mut Page) {
+pub(crate) async fn record_sent_messages(page: &mut Page) {
     page.eval(
         "globalThis.sent = [];
          globalThis.plainSend = WebSocket.prototype.send;
@@ -229,7 +234,7 @@ pub(crate) async fn note_what_is_sent(page: &mut Page) {
 
 /// Reloads the page in a language, with its text twice as large.
 async fn enlarge_in(page: &mut Page, language: &str) {
-    page.speak(language).await;
+    page.set_language(language).await;
     page.eval("void setTimeout(() => location.reload())").await;
     page.until(&format!("document.documentElement.lang === '{language}'"))
         .await;
@@ -239,16 +244,16 @@ async fn enlarge_in(page: &mut Page, language: &str) {
 
 /// Holds two seats, and uses the bottom bar to reach the form and pay.
 async fn pay_by_the_bar(page: &mut Page) {
-    the_sale_is_shown(page).await;
-    note_what_is_sent(page).await;
+    await_event_page(page).await;
+    record_sent_messages(page).await;
     click(page, "#best").await;
     page.until(&shows("#held li", 2)).await;
     page.until("sent.some(one => one.type === 'follow' && one.data.hold_id)")
         .await;
     page.eval("scrollTo(0, 0)").await;
-    page.until(&says("next", "Continue")).await;
+    page.until(&has_text("next", "Continue")).await;
     click(page, "#next").await;
-    page.until(&says("next", "Order and pay")).await;
+    page.until(&has_text("next", "Order and pay")).await;
     // The form's first field is in the viewport, and its submit button is not.
     page.eval(
         "document.getElementById('buyer-name').scrollIntoView({block: 'end'}); scrollBy(0, 100)",
@@ -266,29 +271,29 @@ async fn be_declined(page: &mut Page) {
     page.until("location.pathname === '/orders'").await;
     click(page, "#waiting a[href^=\"/event/\"]").await;
     page.until(&shows("#held li", 2)).await;
-    page.until(&says("paying", "Your seats are still reserved"))
+    page.until(&has_text("paying", "Your seats are still reserved"))
         .await;
 }
 
 /// The host's page lists the order, and rescheduling without a change has no effect.
-async fn look_after_the_sale(host: &mut Page) {
+async fn check_host_page(host: &mut Page) {
     click(host, "#tab-orders").await;
     host.until(&shows("#orders-list > li", 1)).await;
     click(host, "#tab-rules").await;
     host.until("document.getElementById('new-start').value")
         .await;
     click(host, "#move button").await;
-    host.until(&says("said", "No emails were sent")).await;
-    let is_asked = "document.querySelector('dialog.question') !== null";
-    assert_eq!(host.eval(is_asked).await, false);
+    host.until(&has_text("said", "No emails were sent")).await;
+    let has_dialog = "document.querySelector('dialog.question') !== null";
+    assert_eq!(host.eval(has_dialog).await, false);
 }
 
 /// The bid increments suit the piano's price.
-async fn see_the_steps(page: &mut Page) {
-    bidding_is_open(page).await;
-    page.until(&says("quick", "€4,100.00")).await;
+async fn check_increments(page: &mut Page) {
+    await_bidding_form(page).await;
+    page.until(&has_text("quick", "€4,100.00")).await;
     enlarge_in(page, "ru").await;
-    page.until(&says("place", "обязывающую ставку")).await;
+    page.until(&has_text("place", "обязывающую ставку")).await;
     assert_usable(page).await;
 }
 
@@ -311,7 +316,7 @@ async fn the_bottom_bar_pays_and_open_pages_say_that_the_event_is_cancelled() {
     let mut bidder = browser
         .page(&address(format!("auction/{piano}")), PHONE)
         .await;
-    see_the_steps(&mut bidder).await;
+    check_increments(&mut bidder).await;
     bidder.close().await;
 
     let mut buyer = browser
@@ -321,25 +326,27 @@ async fn the_bottom_bar_pays_and_open_pages_say_that_the_event_is_cancelled() {
     be_declined(&mut buyer).await;
     enlarge_in(&mut buyer, "de").await;
     buyer
-        .until(&says("confirm", "Zahlungspflichtig bestellen"))
+        .until(&has_text("confirm", "Zahlungspflichtig bestellen"))
         .await;
-    buyer.until(&says("next-total", "2 Plätze")).await;
+    buyer.until(&has_text("next-total", "2 Plätze")).await;
     assert_usable(&mut buyer).await;
 
     let mut host = browser.page(&address(format!("sale/{event}")), PHONE).await;
-    look_after_the_sale(&mut host).await;
+    check_host_page(&mut host).await;
     let moved = json!({"event_id": event, "starts_at": in_hours(100), "venue": "City Hall"});
     grid.run(&["call", "move_event", "--with", &moved.to_string()])
         .done();
-    buyer.until(&says("place", "City Hall")).await;
+    buyer.until(&has_text("place", "City Hall")).await;
     let mut door = browser.page(&address(format!("door/{event}")), PHONE).await;
-    door.until(&says("about", "City Hall")).await;
+    door.until(&has_text("about", "City Hall")).await;
     let cancel = json!({"event_id": event, "reason": "No voice."}).to_string();
     grid.run(&["call", "cancel_event", "--with", &cancel])
         .done();
-    host.until(&says("cancelled", "This event is cancelled. No voice."))
+    host.until(&has_text("cancelled", "This event is cancelled. No voice."))
         .await;
-    buyer.until(&says("missing", "abgesagt. No voice.")).await;
+    buyer
+        .until(&has_text("missing", "abgesagt. No voice."))
+        .await;
     door.until("!document.getElementById('cancelled').hidden")
         .await;
     let is_offered = "document.getElementById('confirm').checkVisibility()";

@@ -7,9 +7,9 @@ use super::tickets::{MAIL, address_transfer, click, fill, go_to_pay, mail, press
 use crate::pages::accounts::login::{offer, token};
 use crate::pages::deployed::{SITE, deploy, logged_in};
 use crate::pages::{
-    Browser, Grid, PHONE, Page, assert_usable, in_hours, says, shows, the_sale_is_shown,
+    Browser, Grid, PHONE, Page, assert_usable, await_event_page, has_text, in_hours, shows,
 };
-use crate::support::browser::keep;
+use crate::support::browser::save_artifact;
 use crate::support::{text, wait_for};
 
 const NAME: &str = "نجيب محفوظ";
@@ -17,7 +17,7 @@ const NAME: &str = "نجيب محفوظ";
 /// Opens a page as a guest without an account.
 async fn guest(browser: &Browser) -> Page {
     let mut page = browser.page(&format!("{SITE}/login"), PHONE).await;
-    page.live_in("Asia/Tokyo").await;
+    page.set_time_zone("Asia/Tokyo").await;
     page.until("!document.getElementById('guest-part').hidden")
         .await;
     assert_usable(&mut page).await;
@@ -29,7 +29,7 @@ async fn guest(browser: &Browser) -> Page {
 /// Buys two seats, and closes the tab as soon as the provider has taken the payment. Returns the sandbox's URL.
 async fn buy_and_close(mut page: Page, sale: &str) -> String {
     page.eval(&format!("location.assign({sale:?})")).await;
-    the_sale_is_shown(&mut page).await;
+    await_event_page(&mut page).await;
     page.tab_to("seats").await;
     page.press("PageDown").await;
     for _ in 0..2 {
@@ -63,13 +63,13 @@ async fn print(page: &mut Page) {
                 reader.readAsDataURL(globalThis.saved); })";
     let data = page.eval(data).await;
     assert!(text(&data).starts_with("JVBERi0"), "a PDF");
-    keep("guest-5-ticket.pdf", text(&data));
+    save_artifact("guest-5-ticket.pdf", text(&data));
 }
 
 /// Follows the emailed link on a phone that has never visited the site.
-async fn come_back(browser: &Browser, link: &str) -> Page {
+async fn follow_emailed_link(browser: &Browser, link: &str) -> Page {
     let mut phone = browser.page("about:blank", PHONE).await;
-    phone.live_in("Asia/Tokyo").await;
+    phone.set_time_zone("Asia/Tokyo").await;
     phone.eval(&format!("location.assign({link:?})")).await;
     phone.until("location.pathname === '/orders'").await;
     phone.until(&shows("ul.tickets > li", 2)).await;
@@ -83,7 +83,7 @@ async fn come_back(browser: &Browser, link: &str) -> Page {
 }
 
 /// Transfers one of the two tickets to a friend, which requires a code.
-async fn give_away(phone: &mut Page, friend: &mut Page, sandbox: &str) {
+async fn transfer_ticket(phone: &mut Page, friend: &mut Page, sandbox: &str) {
     let number = friend
         .eval("document.getElementById('number').textContent")
         .await;
@@ -133,7 +133,7 @@ async fn check_in(door: &mut Page, guests: [&mut Page; 2]) {
             count + 1
         ))
         .await;
-        door.until(&says("verdict", "Welcome")).await;
+        door.until(&has_text("verdict", "Welcome")).await;
     }
     door.picture("guest-7-door.png").await;
     assert_usable(door).await;
@@ -141,13 +141,13 @@ async fn check_in(door: &mut Page, guests: [&mut Page; 2]) {
 
 /// A guest's ticket codes are dropped with the tab unless the guest opts to keep them. After registration, the same codes persist.
 async fn register(phone: &mut Page, sandbox: &str) {
-    let (code, is_kept) = (
+    let (code, is_stored) = (
         "document.querySelector('ul.tickets code').textContent",
         "localStorage.getItem('spacegrid.pocket') !== null",
     );
     let before = phone.eval(code).await;
     for is_wanted in [false, true] {
-        assert_eq!(phone.eval(is_kept).await, is_wanted);
+        assert_eq!(phone.eval(is_stored).await, is_wanted);
         click(phone, "#keep-part:not([hidden]) input").await;
     }
     click(phone, "#to-register").await;
@@ -157,12 +157,12 @@ async fn register(phone: &mut Page, sandbox: &str) {
     fill(phone, "login-code", &text(&sent["subject"])[..6]).await;
     click(phone, "#prove").await;
     phone.until(&format!("{code} === {before}")).await;
-    phone.until(is_kept).await;
-    phone.until(&says("visitor", NAME)).await;
+    phone.until(is_stored).await;
+    phone.until(&has_text("visitor", NAME)).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_guest_who_closes_the_tab_at_the_bank_has_tickets_by_mail_and_both_are_let_in() {
+async fn a_guest_who_closes_the_payment_tab_gets_tickets_by_email_and_both_are_checked_in() {
     let environment = [
         ("SPACEGRID_GATEWAY__IDENTITY__GUESTS_MAY_BUY", "true"),
         ("SPACEGRID_GATEWAY__IDENTITY__ACCOUNTS", "true"),
@@ -188,7 +188,7 @@ async fn a_guest_who_closes_the_tab_at_the_bank_has_tickets_by_mail_and_both_are
     assert_eq!(
         ready["files"].as_array().map(Vec::len),
         Some(3),
-        "two to print, and the day: {ready}"
+        "two printable tickets and a calendar entry: {ready}"
     );
     let words = text(&ready["text"]);
     assert!(
@@ -198,7 +198,7 @@ async fn a_guest_who_closes_the_tab_at_the_bank_has_tickets_by_mail_and_both_are
     let mut links = words.split_whitespace();
     let link = links.find(|word| word.contains("/login#orders="));
     let link = link.unwrap_or_else(|| panic!("the way back: {words}"));
-    let mut phone = come_back(&browser, link).await;
+    let mut phone = follow_emailed_link(&browser, link).await;
     print(&mut phone).await;
 
     let mut friend = guest(&browser).await;
@@ -206,7 +206,7 @@ async fn a_guest_who_closes_the_tab_at_the_bank_has_tickets_by_mail_and_both_are
     friend
         .until("document.getElementById('number')?.textContent")
         .await;
-    give_away(&mut phone, &mut friend, &sandbox).await;
+    transfer_ticket(&mut phone, &mut friend, &sandbox).await;
 
     let mut door = door(&browser, &grid, &event).await;
     check_in(&mut door, [&mut phone, &mut friend]).await;
@@ -226,7 +226,7 @@ async fn a_guest_who_closes_the_tab_at_the_bank_has_tickets_by_mail_and_both_are
     assert_usable(&mut person).await;
     let mut stranger = browser.page(&link[..link.len() - 1], PHONE).await;
     stranger
-        .until(&says("login-message", "This link is incomplete"))
+        .until(&has_text("login-message", "This link is incomplete"))
         .await;
     assert_usable(&mut stranger).await;
     register(&mut phone, &sandbox).await;

@@ -7,7 +7,7 @@ use uuid::Uuid;
 use super::tickets::{click, fill, go_to_pay, pay_there};
 use crate::pages::deployed::{admit, deploy, logged_in};
 use crate::pages::{
-    DESKTOP, Grid, PHONE, Page, assert_usable, in_hours, says, shows, the_sale_is_shown,
+    DESKTOP, Grid, PHONE, Page, assert_usable, await_event_page, has_text, in_hours, shows,
 };
 use crate::support::{person, text, wait_for};
 
@@ -24,7 +24,8 @@ const PRICES: [(&str, &str); 5] = [
 /// Waits until an element exists, possibly after a navigation, and contains these words.
 async fn sees(page: &mut Page, id: &str, words: &str) {
     let there = format!("document.getElementById('{id}')");
-    page.until(&format!("{there} && {}", says(id, words))).await;
+    page.until(&format!("{there} && {}", has_text(id, words)))
+        .await;
 }
 
 /// Fills in a field once the page has created it.
@@ -115,7 +116,7 @@ async fn two_edit_at_once(grid: &Grid, host: &mut Page, (user, event): (Uuid, &s
     click(host, "#details-save").await;
     sees(host, "details-said", "Saved").await;
     // Unless the other edit's notification arrived in time, the page learnt of the conflict from a rejection.
-    host.forgive("/v1/shows/edit");
+    host.ignore_errors_for("/v1/shows/edit");
     let path = format!("/v1/shows/one?event_id={event}");
     let about = &grid.get(&path, user).await["about"];
     assert_eq!(*about, json!({"description": "Mine", "least_age": 18}));
@@ -124,7 +125,7 @@ async fn two_edit_at_once(grid: &Grid, host: &mut Page, (user, event): (Uuid, &s
 async fn the_draft_is_previewed_and_published(host: &mut Page) {
     sees(host, "org-shop", "Preview").await;
     click(host, "#org-shop").await;
-    the_sale_is_shown(host).await;
+    await_event_page(host).await;
     sees(host, "sale-state", "Draft").await;
     sees(host, "return-policy", "Tickets cannot be returned").await;
     host.eval(
@@ -149,7 +150,7 @@ async fn select_in_gallery(host: &mut Page, rows: &str, seats: &str) {
 
 /// Buys the best seats of the gallery, and confirms the email address. Returns the sandbox's URL.
 async fn buy(phone: &mut Page, count: usize, address: &str) -> String {
-    the_sale_is_shown(phone).await;
+    await_event_page(phone).await;
     enter(phone, "section", "Gallery").await;
     enter(phone, "quantity", &count.to_string()).await;
     click(phone, "#best").await;

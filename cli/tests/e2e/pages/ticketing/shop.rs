@@ -6,7 +6,7 @@ use uuid::Uuid;
 
 use super::tickets::{click, fill, press};
 use crate::pages::languages::{open, user_of};
-use crate::pages::{Browser, Grid, PHONE, Page, in_hours, says, shows};
+use crate::pages::{Browser, Grid, PHONE, Page, has_text, in_hours, shows};
 use crate::support::{person, text, wait_for};
 
 const NAME: &str = "Harbour </script> \"Lights\"";
@@ -44,7 +44,7 @@ pub(crate) async fn a_show_is_found_shared_and_bought(grid: &Grid, browser: &Bro
     let evening = Evening::announce(grid, person(99)).await;
     search_engines_read_it_without_a_script(grid, &evening).await;
     let mut page = browser.page(grid.gateway(0), PHONE).await;
-    page.until(&says("events", "1 more date")).await;
+    page.until(&has_text("events", "1 more date")).await;
     page.until(&shows("#events .show-card", 2)).await;
     click(&mut page, "#events li:last-child a").await;
     page.until("document.querySelector('.told-facts')?.textContent.includes('Age 12 and over')")
@@ -54,9 +54,9 @@ pub(crate) async fn a_show_is_found_shared_and_bought(grid: &Grid, browser: &Bro
     page.until(&shows(".told .dates li", 1)).await;
     click(&mut page, ".told-artist").await;
     page.until(&shows("#artist-dates li", 2)).await;
-    who_was_moved_gets_everything_back(grid, &mut page, &evening.event).await;
+    a_moved_buyer_gets_a_full_refund(grid, &mut page, &evening.event).await;
     // A ticket can be refunded after the page has listed it and before it reads its terms.
-    page.forgive("/v1/tickets/return-terms");
+    page.ignore_errors_for("/v1/tickets/return-terms");
     page.assert_clean();
 }
 
@@ -89,19 +89,20 @@ async fn search_engines_read_it_without_a_script(grid: &Grid, evening: &Evening)
     assert!(read("/sitemap.xml", &address).await.contains(&artist));
 }
 
-async fn who_was_moved_gets_everything_back(grid: &Grid, page: &mut Page, event: &str) {
-    let wish = json!({"seats": ["Stalls-A-1", "Stalls-B-4"]});
+async fn a_moved_buyer_gets_a_full_refund(grid: &Grid, page: &mut Page, event: &str) {
+    let seat_request = json!({"seats": ["Stalls-A-1", "Stalls-B-4"]});
     let groups = json!([{"seat": "Stalls-A-1", "group": "Students"}]);
     let buyer = user_of(page).await;
-    let sale = json!({"event_id": event, "wish": wish, "groups": groups, "way": "terminal", "buyer": buyer});
+    let sale = json!({"event_id": event, "wish": seat_request, "groups": groups, "way": "terminal", "buyer": buyer});
     grid.post("/v1/shows/counter", person(99), sale).await;
     let row = json!({"section": "Stalls", "row": "A", "seat_use": "taken_out"});
     let edit = json!({"event_id": event, "changes": [row], "buyers": "move"});
     grid.post("/v1/shows/hall", person(99), edit).await;
     open(page, "/orders").await;
-    page.until(&says("events", "had to remove Stalls, row A, seat 1"))
+    page.until(&has_text("events", "had to remove Stalls, row A, seat 1"))
         .await;
-    page.until(&says("events", "Concession: Students")).await;
+    page.until(&has_text("events", "Concession: Students"))
+        .await;
     let sheets = |words| {
         format!("document.querySelector('.ticket-invoice')?.textContent.includes('{words}')")
     };
@@ -118,7 +119,7 @@ async fn who_was_moved_gets_everything_back(grid: &Grid, page: &mut Page, event:
     press(page, "Return").await;
     click(page, "#back-all").await;
     click(page, "#back-dialog button[value=yes]").await;
-    page.until(&says(
+    page.until(&has_text(
         "past",
         "Collect your refund of €42.00 at the box office",
     ))

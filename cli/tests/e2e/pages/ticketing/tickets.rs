@@ -5,8 +5,8 @@ use serde_json::{Value, json};
 
 use crate::pages::node_count;
 use crate::pages::{
-    Browser, Grid, PHONE, Page, an_event_is_listed, assert_usable, chromium, go_back, says, shows,
-    the_sale_is_shown,
+    Browser, Grid, PHONE, Page, assert_usable, await_event_list, await_event_page, chromium,
+    go_back, has_text, shows,
 };
 use crate::support::{text, wait_for};
 
@@ -79,9 +79,9 @@ async fn confirm_address(page: &mut Page, sandbox: &str) {
 
 /// Selects `count` seats on the map, and holds them.
 pub(crate) async fn hold_seats(page: &mut Page, count: usize) {
-    an_event_is_listed(page).await;
+    await_event_list(page).await;
     click(page, "#events a.card").await;
-    the_sale_is_shown(page).await;
+    await_event_page(page).await;
     page.tab_to("seats").await;
     page.press("PageDown").await;
     for _ in 0..count {
@@ -103,10 +103,10 @@ pub(crate) async fn go_to_pay(page: &mut Page, button: &str) {
     click(page, button).await;
     page.until("location.pathname.startsWith('/pay/') && document.querySelector('h1')")
         .await;
-    let asked = page
+    let charged = page
         .eval(&format!("document.querySelector('h1').{digits}"))
         .await;
-    assert_eq!(asked, sum);
+    assert_eq!(charged, sum);
 }
 
 /// Buys two seats, with screenshots of the buyer's view. Returns the sandbox's URL.
@@ -123,7 +123,8 @@ async fn pay_for_two(page: &mut Page) -> String {
         ))
         .await;
     }
-    page.until(&says("return-policy-due", "refund until")).await;
+    page.until(&has_text("return-policy-due", "refund until"))
+        .await;
     page.picture("ticket-2-held.png").await;
     assert_usable(page).await;
     go_to_pay(page, "#confirm").await;
@@ -132,8 +133,9 @@ async fn pay_for_two(page: &mut Page) -> String {
     pay_there(page).await;
     page.until("location.pathname === '/orders'").await;
     page.until(&shows("ul.tickets > li", 2)).await;
-    page.until(&says("confirmation-facts", "2 tickets")).await;
-    page.until(&says("confirmation-delivery", MAIL)).await;
+    page.until(&has_text("confirmation-facts", "2 tickets"))
+        .await;
+    page.until(&has_text("confirmation-delivery", MAIL)).await;
     page.until("[...document.querySelectorAll('ul.tickets img')].every(one => one.complete && !one.hidden)")
         .await;
     provider.as_str().expect("an address").to_owned()
@@ -151,7 +153,7 @@ async fn change_and_be_declined(page: &mut Page) {
     go_to_pay(page, "#confirm").await;
     go_back(page).await;
     page.until(&shows("#held li", 3)).await;
-    page.until(&says("paying", "already started a payment"))
+    page.until(&has_text("paying", "already started a payment"))
         .await;
     page.picture("ticket-2-changed.png").await;
     click(page, "#held button").await;
@@ -159,13 +161,13 @@ async fn change_and_be_declined(page: &mut Page) {
     go_to_pay(page, "#confirm").await;
     click(page, "button[value=decline]").await;
     click(page, "a.button").await;
-    page.until(&says("waiting", "Your seats stay reserved"))
+    page.until(&has_text("waiting", "Your seats stay reserved"))
         .await;
     page.picture("ticket-2-declined.png").await;
     assert_usable(page).await;
     click(page, "#waiting a.button").await;
     page.until(&shows("#held li", 2)).await;
-    page.until(&says("confirm", "Try again")).await;
+    page.until(&has_text("confirm", "Try again")).await;
 }
 
 /// Scans a code, and checks the result on the check-in page.
@@ -175,15 +177,15 @@ async fn scan(door: &mut Page, code: &str, expected: &str) {
            document.querySelector('#scan button[type=submit]').click(); }})()"
     );
     door.eval(&scanned).await;
-    let said = says("verdict", expected);
+    let has_verdict = has_text("verdict", expected);
     let early = "document.getElementById('early-dialog')";
-    door.until(&format!("{early}.open || {said}")).await;
+    door.until(&format!("{early}.open || {has_verdict}")).await;
     // The concert is in a month.
     door.eval(&format!(
         "{early}.open && {early}.querySelector('[value=yes]').click()"
     ))
     .await;
-    door.until(&said).await;
+    door.until(&has_verdict).await;
 }
 
 /// The API refuses dates in the past, so the event's year is replaced in the responses that the page reads.
@@ -195,13 +197,13 @@ async fn the_ticket_expires(page: &mut Page) {
         document.dispatchEvent(new Event('visibilitychange'));
     })()"#;
     page.eval(into_the_past).await;
-    page.until(&says("expired", "Expired")).await;
+    page.until(&has_text("expired", "Expired")).await;
     page.until(&shows("ul.tickets :is(img, code, button)", 0))
         .await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_ticket_is_paid_given_away_let_in_once_and_given_back() {
+async fn a_ticket_is_paid_transferred_checked_in_once_and_returned() {
     let Some(program) = chromium() else {
         return;
     };
@@ -220,7 +222,7 @@ async fn a_ticket_is_paid_given_away_let_in_once_and_given_back() {
     let words = text(&ready["text"]);
     assert!(
         words.starts_with("Hello,"),
-        "nobody had confirmed the address: {words}"
+        "the address was not confirmed: {words}"
     );
     assert!(words.contains("/orders"), "{words}");
     assert!(words.contains("% refund until"), "{words}");
@@ -242,12 +244,13 @@ async fn a_ticket_is_paid_given_away_let_in_once_and_given_back() {
         .await;
     press(&mut ann, "Transfer").await;
     // After a typo, the dialog stays open and keeps the input.
-    let slip = &text(&number)[1..];
-    fill(&mut ann, "transfer-to", slip).await;
+    let mistyped = &text(&number)[1..];
+    fill(&mut ann, "transfer-to", mistyped).await;
     click(&mut ann, "#transfer-next").await;
-    ann.until(&says("transfer-message", "Please enter")).await;
+    ann.until(&has_text("transfer-message", "Please enter"))
+        .await;
     let typed = "document.querySelector('dialog[open] #transfer-to').value";
-    assert_eq!(ann.eval(typed).await, slip);
+    assert_eq!(ann.eval(typed).await, mistyped);
     // Ben has not used the grid yet, so his user ID is unknown.
     let whom = address_transfer(&mut ann, text(&number)).await;
     assert!(whom.starts_with("We do not know the user ID"), "{whom}");
@@ -258,27 +261,23 @@ async fn a_ticket_is_paid_given_away_let_in_once_and_given_back() {
     let good = ben.eval(code).await;
     assert_ne!(good, ended);
     press(&mut ben, "Return").await;
-    ben.until(&says("back-text", "the person who paid")).await;
+    ben.until(&has_text("back-text", "the person who paid"))
+        .await;
     click(&mut ben, "#back-dialog button[value=no]").await;
 
     let address = format!("{}/door/{event}", grid.last_gateway());
     let mut door = browser.page(&address, PHONE).await;
     door.until("document.getElementById('about').textContent !== ''")
         .await;
-    scan(&mut door, ended.as_str().expect("a code"), "Not valid").await;
-    scan(&mut door, good.as_str().expect("a code"), "Welcome").await;
+    scan(&mut door, text(&ended), "Not valid").await;
+    scan(&mut door, text(&good), "Welcome").await;
     door.picture("ticket-5-welcome.png").await;
     // The code is scanned again a little later, or at another door.
     let mut other = browser.tab(&door, &address).await;
     other
         .until("document.getElementById('about').textContent !== ''")
         .await;
-    scan(
-        &mut other,
-        good.as_str().expect("a code"),
-        "Already checked in",
-    )
-    .await;
+    scan(&mut other, text(&good), "Already checked in").await;
     other.picture("ticket-6-already-in.png").await;
     assert_usable(&mut other).await;
 
@@ -293,7 +292,7 @@ async fn a_ticket_is_paid_given_away_let_in_once_and_given_back() {
     press(&mut ann, "Return").await;
     ann.picture("ticket-7-give-back.png").await;
     click(&mut ann, "#back-dialog button[value=yes]").await;
-    ann.until(&says("past", "refunded")).await;
+    ann.until(&has_text("past", "refunded")).await;
     ann.until(&shows("ul.tickets > li", 0)).await;
     // This grid has no database. The page reports that, and keeps its button.
     click(&mut ann, "#show-earlier").await;
@@ -312,17 +311,17 @@ async fn a_ticket_is_paid_given_away_let_in_once_and_given_back() {
 }
 
 /// Sets whether the sandbox rejects refunds.
-async fn refuses_refunds(provider: &str, refuses: bool) {
-    let told = http_client::plain()
+async fn set_rejects_refunds(provider: &str, rejects: bool) {
+    let response = http_client::plain()
         .post(format!("{provider}/behaviour"))
-        .json(&json!({"refuses_refunds": refuses}))
+        .json(&json!({"refuses_refunds": rejects}))
         .send();
-    let told = told.await.expect("the sandbox");
-    assert!(told.status().is_success(), "{told:?}");
+    let response = response.await.expect("the sandbox");
+    assert!(response.status().is_success(), "{response:?}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn whoever_runs_a_sale_sees_money_that_is_stuck_and_can_cancel_it_all() {
+async fn an_organiser_sees_failed_refunds_and_can_cancel_the_event() {
     let Some(program) = chromium() else {
         return;
     };
@@ -339,25 +338,25 @@ async fn whoever_runs_a_sale_sees_money_that_is_stuck_and_can_cancel_it_all() {
         .eval("document.querySelector('#events h2 a').pathname.split('/')[2]")
         .await;
     let event = event.as_str().expect("an event").to_owned();
-    refuses_refunds(&provider, true).await;
+    set_rejects_refunds(&provider, true).await;
     press(&mut ann, "Return").await;
     click(&mut ann, "#back-dialog button[value=yes]").await;
-    ann.until(&says("past", "failed. The organiser")).await;
+    ann.until(&has_text("past", "failed. The organiser")).await;
 
     let address = format!("{}/sale/{event}#activity", grid.last_gateway());
     let mut host = browser.page(&address, PHONE).await;
     host.until(&shows("#needing > li", 1)).await;
-    host.until(&says("needing", "failed")).await;
+    host.until(&has_text("needing", "failed")).await;
     host.picture("sale-1-stuck.png").await;
     assert_usable(&mut host).await;
     click(&mut host, "#needing [data-deed=settle]").await;
     host.picture("sale-1-settle.png").await;
     click(&mut host, "#question-yes").await;
     host.until(&shows("#needing > li", 0)).await;
-    ann.until(&says("past", "refunded directly by the organiser"))
+    ann.until(&has_text("past", "refunded directly by the organiser"))
         .await;
 
-    host.until(&says("deeds", "Refunded manually")).await;
+    host.until(&has_text("deeds", "Refunded manually")).await;
 
     // A rule with only one of its two fields is an error.
     click(&mut host, "#tab-rules").await;
@@ -365,15 +364,15 @@ async fn whoever_runs_a_sale_sees_money_that_is_stuck_and_can_cancel_it_all() {
     host.eval("document.getElementById('percent-0').value = ''")
         .await;
     click(&mut host, "#returns button[type=submit]").await;
-    host.until(&says("said", "both")).await;
+    host.until(&has_text("said", "both")).await;
     host.eval("document.getElementById('hours-0').value = ''")
         .await;
     click(&mut host, "#returns button[type=submit]").await;
-    host.until(&says("said", "Saved")).await;
+    host.until(&has_text("said", "Saved")).await;
 
     // Without a change, no email is sent.
     click(&mut host, "#move button").await;
-    host.until(&says("said", "No emails were sent")).await;
+    host.until(&has_text("said", "No emails were sent")).await;
     // After a rescheduling, buyers get a full refund regardless of the return rules.
     host.eval("document.getElementById('new-start').value = '2031-05-06T19:30'")
         .await;
@@ -381,11 +380,11 @@ async fn whoever_runs_a_sale_sees_money_that_is_stuck_and_can_cancel_it_all() {
         .await;
     click(&mut host, "#move button").await;
     click(&mut host, "#question-yes").await;
-    host.until(&says("about", "City Hall")).await;
-    host.until(&says("about", "2031")).await;
+    host.until(&has_text("about", "City Hall")).await;
+    host.until(&has_text("about", "2031")).await;
     ann.eval("location.reload()").await;
-    ann.until(&says("events", "Original date")).await;
-    ann.until(&says("events", "Return")).await;
+    ann.until(&has_text("events", "Original date")).await;
+    ann.until(&has_text("events", "Return")).await;
     ann.picture("ticket-9-moved.png").await;
     let moved = mail(&provider, "new date or venue").await;
     let words = text(&moved["text"]);
@@ -398,20 +397,23 @@ async fn whoever_runs_a_sale_sees_money_that_is_stuck_and_can_cancel_it_all() {
     fill(&mut host, "field-reason", "The singer has a <b>cold</b>.").await;
     host.picture("sale-2-cancel.png").await;
     click(&mut host, "#question-yes").await;
-    host.until(&says("about", "cancelled")).await;
+    host.until(&has_text("about", "cancelled")).await;
     ann.until(&shows("ul.tickets > li", 0)).await;
-    ann.until(&says("events", "cancelled. The singer has a <b>cold</b>."))
-        .await;
+    ann.until(&has_text(
+        "events",
+        "cancelled. The singer has a <b>cold</b>.",
+    ))
+    .await;
     ann.picture("ticket-9-cancelled.png").await;
     click(&mut host, "#tab-activity").await;
-    host.until(&says("needing", "failed")).await;
-    refuses_refunds(&provider, false).await;
+    host.until(&has_text("needing", "failed")).await;
+    set_rejects_refunds(&provider, false).await;
     click(&mut host, "#needing [data-deed=retry]").await;
     click(&mut host, "#question-yes").await;
     host.until(&shows("#needing > li", 0)).await;
     click(&mut host, "#tab-orders").await;
-    host.until(&says("orders-list", "refunded")).await;
-    ann.until(&says("past", "refunded")).await;
+    host.until(&has_text("orders-list", "refunded")).await;
+    ann.until(&has_text("past", "refunded")).await;
     host.picture("sale-3-cancelled.png").await;
     let cancelled = mail(&provider, "is cancelled").await;
     let page = text(&cancelled["page"]);
@@ -420,9 +422,9 @@ async fn whoever_runs_a_sale_sees_money_that_is_stuck_and_can_cancel_it_all() {
         assert_usable(page).await;
     }
     let mut home = browser.page(grid.gateway(0), PHONE).await;
-    home.until(&says("events", "Cancelled")).await;
+    home.until(&has_text("events", "Cancelled")).await;
     click(&mut home, &format!("#events a[href='/event/{event}']")).await;
-    home.until(&says("missing", "The singer has a <b>cold</b>."))
+    home.until(&has_text("missing", "The singer has a <b>cold</b>."))
         .await;
     grid.stop().await;
 }

@@ -3,11 +3,11 @@
 use serde_json::{Value, json};
 
 use crate::pages::{
-    DESKTOP, PHONE, assert_usable, await_payment_step, enter_at, in_hours, pay, says, shows,
-    stage_of_three, the_sale_is_shown,
+    DESKTOP, PHONE, assert_usable, await_event_page, await_payment_step, enter_at, has_text,
+    in_hours, pay, set_up_three_nodes, shows,
 };
 use crate::support::browser::Page;
-use crate::support::{Grid, kill_at_once, person, text};
+use crate::support::{Grid, person, sigkill, text};
 
 /// A small event whose waiting room opens in an hour, or when the host opens it.
 async fn sale_with_a_room(grid: &Grid, room: Value) -> String {
@@ -24,7 +24,7 @@ async fn sale_with_a_room(grid: &Grid, room: Value) -> String {
 }
 
 /// Sends a waiting room command as the host, such as pause or open.
-async fn order(grid: &Grid, event: &str, step: &str, body: Value) {
+async fn host_command(grid: &Grid, event: &str, step: &str, body: Value) {
     let path = format!("/v1/events/{event}/waiting-room/{step}");
     let (status, answer) = grid
         .call(1, reqwest::Method::POST, &path, person(99), body)
@@ -34,8 +34,9 @@ async fn order(grid: &Grid, event: &str, step: &str, body: Value) {
 
 /// Opens the page of a visitor who has not joined the waiting room yet.
 async fn arrive(page: &mut Page) {
-    the_sale_is_shown(page).await;
-    page.until(&says("queue-state", "drawn at random")).await;
+    await_event_page(page).await;
+    page.until(&has_text("queue-state", "drawn at random"))
+        .await;
     assert_eq!(page.eval(&is_hidden("best-part")).await, true);
     assert_usable(page).await;
 }
@@ -55,10 +56,11 @@ async fn check_the_draw(page: &mut Page, event: &str, name: &str) {
     page.until(&is_shown("draw-check")).await;
     enter_at(page, "draw-check").await;
     let fair = "The draw was fair: the order of 2 people";
-    page.until(&says("draw-result", fair)).await;
-    page.until(&says("draw-result", "You are on the list"))
+    page.until(&has_text("draw-result", fair)).await;
+    page.until(&has_text("draw-result", "You are on the list"))
         .await;
-    page.until(&says("proof-note", "saw before the draw")).await;
+    page.until(&has_text("proof-note", "saw before the draw"))
+        .await;
     assert_usable(page).await;
     page.picture(&format!("queue-{name}-draw.png")).await;
     page.eval(&format!(
@@ -79,7 +81,7 @@ async fn check_the_draw(page: &mut Page, event: &str, name: &str) {
         "does not match the fingerprint",
         "does not match the draw",
     ] {
-        page.until(&says("draw-result", wrong)).await;
+        page.until(&has_text("draw-result", wrong)).await;
     }
     page.eval("globalThis.fetch = honest; 0").await;
     page.eval("document.querySelector('#proof > summary').click()")
@@ -92,8 +94,8 @@ async fn number(page: &mut Page) -> Value {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_visitor_gathers_waits_is_admitted_and_buys() {
-    let Some((_folder, grid, browser)) = stage_of_three() else {
+async fn a_visitor_joins_the_pre_queue_waits_is_admitted_and_buys() {
+    let Some((_folder, grid, browser)) = set_up_three_nodes() else {
         return;
     };
     let room = json!({"rate_per_minute": 60_000, "opens_at": in_hours(1)});
@@ -105,7 +107,7 @@ async fn a_visitor_gathers_waits_is_admitted_and_buys() {
         arrive(page).await;
         page.picture(&format!("queue-{name}-outside.png")).await;
         enter_at(page, "queue-join").await;
-        page.until(&says("queue-state", "You are early")).await;
+        page.until(&has_text("queue-state", "You are early")).await;
         page.until(&is_shown("opening-part")).await;
         assert_usable(page).await;
         page.picture(&format!("queue-{name}-early.png")).await;
@@ -116,20 +118,21 @@ async fn a_visitor_gathers_waits_is_admitted_and_buys() {
         phone.press(key).await;
     }
     phone
-        .until(&says("announcer", "when it is your turn"))
+        .until(&has_text("announcer", "when it is your turn"))
         .await;
     assert_eq!(phone.eval(&shows("#picked li", 0)).await, true);
 
-    order(&grid, &event, "pause", json!({})).await;
-    order(&grid, &event, "open", json!({})).await;
+    host_command(&grid, &event, "pause", json!({})).await;
+    host_command(&grid, &event, "open", json!({})).await;
     for (page, name) in [(&mut phone, "phone"), (&mut desktop, "desktop")] {
-        page.until(&says("queue-state", "is paused")).await;
+        page.until(&has_text("queue-state", "is paused")).await;
         page.until(&is_shown("position-part")).await;
         page.picture(&format!("queue-{name}-paused.png")).await;
     }
-    order(&grid, &event, "resume", json!({})).await;
+    host_command(&grid, &event, "resume", json!({})).await;
     for (page, name) in [(&mut phone, "phone"), (&mut desktop, "desktop")] {
-        page.until(&says("queue-state", "It is your turn")).await;
+        page.until(&has_text("queue-state", "It is your turn"))
+            .await;
         page.until("/^(10:00|09:)/.test(document.getElementById('pass-clock').textContent)")
             .await;
         page.until("document.title.startsWith('Your turn!')").await;
@@ -139,11 +142,11 @@ async fn a_visitor_gathers_waits_is_admitted_and_buys() {
         enter_at(page, "quantity").await;
         await_payment_step(page).await;
         pay(page, "card-4713").await;
-        page.until(&says("queue-state", "You have your tickets"))
+        page.until(&has_text("queue-state", "You have your tickets"))
             .await;
         page.until(&is_hidden("pass")).await;
         page.picture(&format!("queue-{name}-bought.png")).await;
-        page.forgive("/queue");
+        page.ignore_errors_for("/queue");
         page.assert_clean();
     }
     grid.stop().await;
@@ -151,7 +154,7 @@ async fn a_visitor_gathers_waits_is_admitted_and_buys() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_reload_and_a_lost_gateway_keep_the_place_in_line() {
-    let Some((_folder, grid, browser)) = stage_of_three() else {
+    let Some((_folder, grid, browser)) = set_up_three_nodes() else {
         return;
     };
     let room = json!({"rate_per_minute": 60_000, "opens_at": in_hours(1), "pass_seconds": 5});
@@ -164,35 +167,37 @@ async fn a_reload_and_a_lost_gateway_keep_the_place_in_line() {
     let mut page = browser.page(&address, PHONE).await;
     arrive(&mut page).await;
     enter_at(&mut page, "queue-join").await;
-    page.until(&says("queue-state", "You are early")).await;
+    page.until(&has_text("queue-state", "You are early")).await;
     assert_eq!(number(&mut page).await, "30");
     grid.post(&join, person(31), json!({})).await;
     page.eval("globalThis.isOld = true; location.reload()")
         .await;
     page.until("!globalThis.isOld").await;
-    page.until(&says("queue-state", "You are early")).await;
+    page.until(&has_text("queue-state", "You are early")).await;
     assert_eq!(number(&mut page).await, "30");
 
-    order(&grid, &event, "pause", json!({})).await;
-    order(&grid, &event, "open", json!({})).await;
-    page.until(&says("queue-state", "is paused")).await;
-    kill_at_once(grid.node_pid(1));
+    host_command(&grid, &event, "pause", json!({})).await;
+    host_command(&grid, &event, "open", json!({})).await;
+    page.until(&has_text("queue-state", "is paused")).await;
+    sigkill(grid.node_pid(1));
     page.until(&is_shown("connection")).await;
     page.until(&is_hidden("connection")).await;
     // The notification arrives only if the new connection has rejoined the room.
-    order(&grid, &event, "resume", json!({})).await;
-    page.until(&says("queue-state", "It is your turn")).await;
+    host_command(&grid, &event, "resume", json!({})).await;
+    page.until(&has_text("queue-state", "It is your turn"))
+        .await;
     assert_eq!(number(&mut page).await, "30");
 
-    page.until(&says("queue-state", "Your time ran out")).await;
+    page.until(&has_text("queue-state", "Your time ran out"))
+        .await;
     assert_eq!(page.eval(&is_hidden("best-part")).await, true);
     page.picture("queue-phone-expired.png").await;
-    order(&grid, &event, "pause", json!({})).await;
+    host_command(&grid, &event, "pause", json!({})).await;
     enter_at(&mut page, "queue-join").await;
-    page.until(&says("queue-state", "is paused")).await;
+    page.until(&has_text("queue-state", "is paused")).await;
     assert_eq!(number(&mut page).await, "32");
     enter_at(&mut page, "queue-leave").await;
     enter_at(&mut page, "leave-sure").await;
-    page.until(&says("queue-state", "You left")).await;
+    page.until(&has_text("queue-state", "You left")).await;
     grid.stop().await;
 }

@@ -3,7 +3,7 @@
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 
-use super::{ALL, Buyer, import, is_whole, partition_of, status};
+use super::{ALL, Buyer, assert_healthy_and_verified, import, partition_of, status};
 use crate::support::nodes::Nodes;
 use crate::support::wait_for;
 
@@ -37,7 +37,7 @@ fn segment(nodes: &Nodes, node: u64) -> PathBuf {
 const IN_A_RECORD: u64 = 64 + 32 + 8;
 
 /// Waits until a node has detected a damaged file, and no longer needs it.
-async fn is_found_and_repaired(nodes: &Nodes, node: u64, path: &Path) {
+async fn await_repair(nodes: &Nodes, node: u64, path: &Path) {
     let file = path.display().to_string();
     let found = async || {
         let status = status(nodes, node)?;
@@ -77,9 +77,12 @@ async fn damage_on_a_running_node_is_found_and_repaired() {
     let flipped = oldest(&store, "snap").expect("a snapshot");
     let middle = std::fs::metadata(&flipped).expect("a snapshot").len() / 2;
     flip(&flipped, middle);
-    is_found_and_repaired(&nodes, 3, &flipped).await;
-    assert!(oldest(&store, "snap").is_some(), "another one was taken");
-    assert!(oldest(&store, "damaged").is_some(), "it was set aside");
+    await_repair(&nodes, 3, &flipped).await;
+    assert!(oldest(&store, "snap").is_some(), "a new snapshot was taken");
+    assert!(
+        oldest(&store, "damaged").is_some(),
+        "the damaged snapshot was set aside"
+    );
 
     let cut = oldest(
         &nodes
@@ -93,24 +96,24 @@ async fn damage_on_a_running_node_is_found_and_repaired() {
         .open(&cut)
         .expect("ours");
     file.set_len(middle).expect("cut");
-    is_found_and_repaired(&nodes, 2, &cut).await;
+    await_repair(&nodes, 2, &cut).await;
 
     let flipped = segment(&nodes, 3);
     flip(&flipped, IN_A_RECORD);
-    is_found_and_repaired(&nodes, 3, &flipped).await;
+    await_repair(&nodes, 3, &flipped).await;
     let lost = segment(&nodes, 2);
     std::fs::remove_file(&lost).expect("ours");
-    is_found_and_repaired(&nodes, 2, &lost).await;
+    await_repair(&nodes, 2, &lost).await;
 
     // The repaired files are intact: the nodes restart with them.
     for node in [2, 3] {
         nodes.kill(node);
         nodes.run_node(node);
-        nodes.becomes_ready(node).await;
+        nodes.await_ready(node).await;
     }
     buyer.holds(10).await;
     drop(buyer);
-    is_whole(&nodes).await;
+    assert_healthy_and_verified(&nodes).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -126,27 +129,27 @@ async fn damage_is_found_at_the_start_and_the_node_does_not_vote_with_it() {
 
     flip(&path, IN_A_RECORD);
     nodes.run_node(3);
-    assert_eq!(nodes.ends(3).await, Some(7));
+    assert_eq!(nodes.await_exit(3).await, Some(7));
     let log = nodes.log(3);
     assert!(log.contains("is damaged at offset 96"), "{log}");
     assert!(log.contains(&path.display().to_string()), "{log}");
 
     std::fs::write(&path, &sound[..10]).expect("written");
     nodes.run_node(3);
-    assert_eq!(nodes.ends(3).await, Some(7));
+    assert_eq!(nodes.await_exit(3).await, Some(7));
     assert!(nodes.log(3).contains("the end of the file is missing"));
 
     // A segment with another number does not hide the missing one.
     std::fs::rename(&path, path.with_file_name("wal-0000000000000002.seg")).expect("renamed");
     nodes.run_node(3);
-    assert_eq!(nodes.ends(3).await, Some(7));
+    assert_eq!(nodes.await_exit(3).await, Some(7));
     assert!(nodes.log(3).contains("the segment is missing"));
 
     buyer.holds(10).await;
     std::fs::remove_file(path.with_file_name("wal-0000000000000002.seg")).expect("ours");
     std::fs::write(&path, &sound).expect("written");
     nodes.run_node(3);
-    nodes.becomes_ready(3).await;
+    nodes.await_ready(3).await;
     drop(buyer);
-    is_whole(&nodes).await;
+    assert_healthy_and_verified(&nodes).await;
 }

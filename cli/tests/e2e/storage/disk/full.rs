@@ -5,7 +5,8 @@ use std::path::{Path, PathBuf};
 use std::time::Instant;
 
 use super::{
-    ALL, Buyer, import, is_whole, leader_of, leads_nothing, partition_of, request_hold, status,
+    ALL, Buyer, assert_healthy_and_verified, await_no_leaderships, import, leader_of, partition_of,
+    request_hold, status,
 };
 use crate::support::faulty_disk::{REAL_SEGMENTS, SmallDisk};
 use crate::support::nodes::Nodes;
@@ -47,7 +48,7 @@ fn is_writable(nodes: &Nodes, node: u64) -> Option<bool> {
     status(nodes, node)?["wal"]["writable"].as_bool()
 }
 
-async fn becomes_writable(nodes: &Nodes, node: u64, writable: bool) {
+async fn await_writable(nodes: &Nodes, node: u64, writable: bool) {
     wait_for(
         &format!("node {node} is writable: {writable}"),
         async || (is_writable(nodes, node) == Some(writable)).then_some(()),
@@ -56,14 +57,14 @@ async fn becomes_writable(nodes: &Nodes, node: u64, writable: bool) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn full_disks_refuse_lose_nothing_and_recover_by_themselves() {
+async fn full_disks_reject_writes_lose_nothing_and_recover_automatically() {
     let folder = tempfile::tempdir().expect("temporary directory");
     let Some((_disks, mut nodes)) = on_small_disks(folder.path()).await else {
         return;
     };
     let event_id = import(&nodes);
     for node in ALL {
-        becomes_writable(&nodes, node, true).await;
+        await_writable(&nodes, node, true).await;
     }
     let full = leader_of(&nodes, partition_of(&event_id)).await;
     let other = full % 3 + 1;
@@ -73,8 +74,8 @@ async fn full_disks_refuse_lose_nothing_and_recover_by_themselves() {
     // One disk of three is full: the other nodes lead, and sales continue.
     let eaten = fill(&nodes, full);
     let began = Instant::now();
-    becomes_writable(&nodes, full, false).await;
-    leads_nothing(&nodes, full).await;
+    await_writable(&nodes, full, false).await;
+    await_no_leaderships(&nodes, full).await;
     println!(
         "leaderships left a full disk in {} ms",
         began.elapsed().as_millis()
@@ -85,7 +86,7 @@ async fn full_disks_refuse_lose_nothing_and_recover_by_themselves() {
         .await;
     assert_eq!(finding["severity"], "critical", "{finding}");
     buyer.holds(50).await;
-    assert!(nodes.runs(full), "{}", nodes.log(full));
+    assert!(nodes.is_running(full), "{}", nodes.log(full));
 
     // All disks are full: new commands are rejected with a retry delay.
     let rest: Vec<PathBuf> = ALL
@@ -94,7 +95,7 @@ async fn full_disks_refuse_lose_nothing_and_recover_by_themselves() {
         .map(|node| fill(&nodes, node))
         .collect();
     for node in ALL {
-        becomes_writable(&nodes, node, false).await;
+        await_writable(&nodes, node, false).await;
     }
     let url = format!("{}/v1/events/{event_id}/holds", nodes.url(other));
     let refused = wait_for("new work is refused", async || {
@@ -105,7 +106,7 @@ async fn full_disks_refuse_lose_nothing_and_recover_by_themselves() {
     .await;
     assert!(refused.to_string().contains("retry_after_ms"), "{refused}");
     for node in ALL {
-        assert!(nodes.runs(node), "{}", nodes.log(node));
+        assert!(nodes.is_running(node), "{}", nodes.log(node));
     }
 
     for path in rest.into_iter().chain([eaten]) {
@@ -113,7 +114,7 @@ async fn full_disks_refuse_lose_nothing_and_recover_by_themselves() {
     }
     let began = Instant::now();
     for node in ALL {
-        becomes_writable(&nodes, node, true).await;
+        await_writable(&nodes, node, true).await;
     }
     println!(
         "writes were taken again {} ms after there was room",
@@ -121,9 +122,9 @@ async fn full_disks_refuse_lose_nothing_and_recover_by_themselves() {
     );
     buyer.holds(20).await;
     drop(buyer);
-    nodes.passes("disk_full").await;
-    is_whole(&nodes).await;
+    nodes.await_no_finding("disk_full").await;
+    assert_healthy_and_verified(&nodes).await;
     for node in ALL {
-        assert!(nodes.runs(node), "{}", nodes.log(node));
+        assert!(nodes.is_running(node), "{}", nodes.log(node));
     }
 }

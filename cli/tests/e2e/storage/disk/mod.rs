@@ -128,15 +128,15 @@ async fn hold(url: &str, number: u128) -> u16 {
         .map_or(0, |(status, _)| status)
 }
 
-async fn leads_nothing(nodes: &Nodes, node: u64) {
+async fn await_no_leaderships(nodes: &Nodes, node: u64) {
     wait_for("its leaderships are elsewhere", async || {
         led_by(nodes, node).filter(Vec::is_empty).map(drop)
     })
     .await;
 }
 
-async fn is_whole(nodes: &Nodes) {
-    nodes.is("healthy").await;
+async fn assert_healthy_and_verified(nodes: &Nodes) {
+    nodes.await_state("healthy").await;
     let verdict = nodes.run(&ALL, &["verify", "--no-database"]).done();
     assert_eq!(verdict["ok"], true, "{verdict}");
 }

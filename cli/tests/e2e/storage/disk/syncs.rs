@@ -3,7 +3,10 @@
 use std::path::Path;
 use std::time::Instant;
 
-use super::{ALL, Buyer, import, is_whole, leader_of, leads_nothing, led_by, partition_of, terms};
+use super::{
+    ALL, Buyer, assert_healthy_and_verified, await_no_leaderships, import, leader_of, led_by,
+    partition_of, terms,
+};
 use crate::support::faulty_disk::FaultySync;
 use crate::support::nodes::Nodes;
 use crate::support::{text, wait_for};
@@ -12,7 +15,7 @@ use crate::support::{text, wait_for};
 const EIO: i32 = 5;
 
 /// A directory in memory, so that the only sync delays are the injected ones.
-fn quick_directory() -> tempfile::TempDir {
+fn in_memory_directory() -> tempfile::TempDir {
     tempfile::tempdir_in("/dev/shm")
         .or_else(|_| tempfile::tempdir())
         .expect("temporary directory")
@@ -35,7 +38,7 @@ async fn start_under(folder: &Path, faulty: &FaultySync) -> Nodes {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_failed_sync_stops_the_node_which_says_so_and_comes_back() {
+async fn a_failed_sync_stops_the_node_which_logs_the_cause_and_can_restart() {
     let folder = tempfile::tempdir().expect("temporary directory");
     let Some(faulty) = faulty_sync(folder.path()) else {
         return;
@@ -47,22 +50,22 @@ async fn a_failed_sync_stops_the_node_which_says_so_and_comes_back() {
     let buyer = Buyer::start(&nodes, other, &event_id, 1);
     buyer.holds(3).await;
     faulty.set(victim, 0, EIO);
-    assert_eq!(nodes.ends(victim).await, Some(7));
+    assert_eq!(nodes.await_exit(victim).await, Some(7));
     let log = nodes.log(victim);
     assert!(log.contains("the log failed at"), "{log}");
     assert!(log.contains("Input/output error"), "{log}");
     buyer.holds(3).await;
     faulty.set(victim, 0, 0);
     nodes.run_node(victim);
-    nodes.becomes_ready(victim).await;
+    nodes.await_ready(victim).await;
     buyer.holds(3).await;
     drop(buyer);
-    is_whole(&nodes).await;
+    assert_healthy_and_verified(&nodes).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn leaders_leave_a_slow_disk_without_an_election_storm_and_may_come_back() {
-    let folder = quick_directory();
+    let folder = in_memory_directory();
     let Some(faulty) = faulty_sync(folder.path()) else {
         return;
     };
@@ -72,12 +75,12 @@ async fn leaders_leave_a_slow_disk_without_an_election_storm_and_may_come_back()
     let other = slow % 3 + 1;
     let buyer = Buyer::start(&nodes, other, &event_id, 1);
     buyer.holds(3).await;
-    let led = led_by(&nodes, slow).expect("it answers");
-    let before = terms(&nodes, other).expect("it answers");
+    let led = led_by(&nodes, slow).expect("the node's status");
+    let before = terms(&nodes, other).expect("the node's status");
 
     faulty.set(slow, 500, 0);
     let began = Instant::now();
-    leads_nothing(&nodes, slow).await;
+    await_no_leaderships(&nodes, slow).await;
     let took = began.elapsed().as_millis();
     println!(
         "{} leaderships left a disk with syncs of 500 ms in {took} ms",
@@ -90,7 +93,7 @@ async fn leaders_leave_a_slow_disk_without_an_election_storm_and_may_come_back()
         text(&finding["cause"]).contains("leads nothing"),
         "{finding}"
     );
-    let after = terms(&nodes, other).expect("it answers");
+    let after = terms(&nodes, other).expect("the node's status");
     for (partition, term) in &after {
         // One handover each, and no election.
         let most = before[partition] + u64::from(led.contains(partition));
@@ -108,11 +111,11 @@ async fn leaders_leave_a_slow_disk_without_an_election_storm_and_may_come_back()
     assert_eq!(terms(&nodes, other), Some(after));
 
     faulty.set(slow, 0, 0);
-    nodes.passes("slow_disk").await;
-    wait_for("it leads again", async || {
+    nodes.await_no_finding("slow_disk").await;
+    wait_for("the node leads again", async || {
         led_by(&nodes, slow).filter(|led| !led.is_empty())
     })
     .await;
     drop(buyer);
-    is_whole(&nodes).await;
+    assert_healthy_and_verified(&nodes).await;
 }

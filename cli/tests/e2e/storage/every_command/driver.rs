@@ -7,23 +7,23 @@ use tokio::time::Instant;
 
 use super::cases::{Case, Step};
 use super::template::{Values, beyond_limits};
-use crate::support::{Grid, PATIENCE, is_full, short_or_full, text};
+use crate::support::{Grid, TIMEOUT, is_full, short_or_full, text};
 
 /// An entity has stopped growing when this many rounds in a row leave it no larger than it has been.
 const STEADY_ROUNDS: usize = 3;
 /// Longer than the longest history that an entity keeps.
 const ROUNDS_MAX: usize = 300;
-const LOOK_PAUSE: Duration = Duration::from_millis(50);
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// A reply, or the body of a rejection.
-type Answer = Result<Value, Value>;
+type StepResult = Result<Value, Value>;
 
 pub(super) struct Driver<'a> {
     grid: &'a Grid,
     sandbox: &'a str,
     http: reqwest::Client,
     values: Values,
-    patience: Duration,
+    timeout: Duration,
 }
 
 impl<'a> Driver<'a> {
@@ -41,14 +41,14 @@ impl<'a> Driver<'a> {
             sandbox,
             http,
             values,
-            patience: PATIENCE,
+            timeout: TIMEOUT,
         }
     }
 
     /// Returns the case's entity.
     pub(super) async fn run(mut self, case: &Case) -> Result<Value, String> {
         if case.is_slow {
-            self.patience *= 3;
+            self.timeout *= 3;
         }
         self.accepted(&case.setup).await?;
         let entity = self.values.fill(&case.entity);
@@ -79,7 +79,7 @@ impl<'a> Driver<'a> {
 
     async fn accepted(&mut self, steps: &[Step]) -> Result<(), String> {
         for step in steps {
-            let answer = self.take(step, true).await;
+            let answer = self.run_step(step, true).await;
             answer.map_err(|rejection| format!("{} is rejected: {rejection}", step.call))?;
         }
         Ok(())
@@ -120,7 +120,7 @@ impl<'a> Driver<'a> {
             self.set_budget(entity, Some(budget)).await;
             let mut is_accepted = true;
             for step in steps {
-                if let Err(rejection) = self.take(step, is_accepted && budget > largest).await {
+                if let Err(rejection) = self.run_step(step, is_accepted && budget > largest).await {
                     first_rejection.get_or_insert_with(|| text(&rejection["code"]).to_owned());
                     is_accepted = false;
                 }
@@ -141,8 +141,8 @@ impl<'a> Driver<'a> {
     }
 
     /// Sends a step. With `waits`, a step that has an `until` is sent until that holds.
-    async fn take(&mut self, step: &Step, waits: bool) -> Answer {
-        let deadline = Instant::now() + self.patience;
+    async fn run_step(&mut self, step: &Step, waits: bool) -> StepResult {
+        let deadline = Instant::now() + self.timeout;
         if step.sender == "new" {
             let user = self.values.fill(&"$id".into());
             self.values.saved.insert("new".to_owned(), user);
@@ -156,7 +156,7 @@ impl<'a> Driver<'a> {
                     false => Err(json!({"code": "not_yet", "until": until, "reply": reply})),
                 });
                 if answer.is_err() && waits && Instant::now() < deadline {
-                    tokio::time::sleep(LOOK_PAUSE).await;
+                    tokio::time::sleep(POLL_INTERVAL).await;
                     continue;
                 }
             }
@@ -167,9 +167,9 @@ impl<'a> Driver<'a> {
         }
     }
 
-    async fn send(&self, sender: &str, name: &str, mut body: Value) -> Answer {
+    async fn send(&self, sender: &str, name: &str, mut body: Value) -> StepResult {
         if sender == "test" {
-            return self.outside(name, body).await;
+            return self.run_helper_step(name, body).await;
         }
         let call = gateway::calls::named(name).expect(name);
         let mut fields = call.address.iter();
@@ -222,7 +222,7 @@ impl<'a> Driver<'a> {
     }
 
     /// Runs the steps that are not calls to the grid.
-    async fn outside(&self, name: &str, body: Value) -> Answer {
+    async fn run_helper_step(&self, name: &str, body: Value) -> StepResult {
         let request = match name {
             "let" => return Ok(body),
             "mailed_code" => return Ok(self.mailed_code(&body["to"]).await),

@@ -70,13 +70,13 @@ fn restore(backup: &str, data_dir: &Path) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn no_command_grows_an_entity_without_end_and_all_of_it_is_read_again() {
+async fn no_command_grows_an_entity_without_bound_and_the_state_can_be_restored() {
     let seed = std::env::var("TEST_SEED").map_or(42, |seed| seed.parse().expect("a number"));
     let folder = tempfile::tempdir().expect("temporary directory");
     let path = |name: &str| folder.path().join(name);
     let sandbox = outbox::sandbox::start(&path("book"))
         .await
-        .expect("it listens");
+        .expect("the sandbox listens");
     let gone = start_server_that_is_gone().await;
     let servers = (sandbox.url.as_str(), gone.as_str());
     let settings = format!(

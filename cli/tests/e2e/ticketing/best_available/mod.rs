@@ -28,10 +28,10 @@ const CASES: [&str; 12] = [
 ];
 
 /// For a test that has a grid and Python anyway.
-pub(crate) fn is_what_a_model_chooses(grid: &Grid) {
+pub(crate) fn assert_seats_match_model(grid: &Grid) {
     let mut python = Command::new("python3");
     python.args(["-B", MODEL, grid.gateway(0), &format!("--sales={SALES}")]);
-    let output = tokio::task::block_in_place(|| python.output()).expect("there is Python");
+    let output = tokio::task::block_in_place(|| python.output()).expect("Python is installed");
     let errors = String::from_utf8_lossy(&output.stderr);
     assert!(output.status.success(), "{errors}");
     let seen: Value = serde_json::from_slice(&output.stdout).expect("JSON");

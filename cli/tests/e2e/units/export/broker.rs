@@ -13,7 +13,7 @@ use serde_json::Value;
 
 use super::emitter::Order;
 use crate::support::nodes::free_address;
-use crate::support::{PATIENCE, wait_for};
+use crate::support::{TIMEOUT, wait_for};
 
 /// The token, or the password.
 pub(super) const SECRET: &str = "n4ts-s3cret";
@@ -223,7 +223,7 @@ impl Consumer {
         let start = Instant::now();
         loop {
             assert!(
-                start.elapsed() < PATIENCE,
+                start.elapsed() < TIMEOUT,
                 "no message {}",
                 self.next_sequence
             );

@@ -27,7 +27,7 @@ const LOGIN_IS_OLD: &str = "{
 }";
 
 /// Ann buys a ticket as a guest on a separate phone, and then logs in there.
-async fn a_guests_tickets_move_in<'a>(site: &'a DemoSite, ben: &mut Phone<'_>) -> Phone<'a> {
+async fn a_guests_tickets_are_merged<'a>(site: &'a DemoSite, ben: &mut Phone<'_>) -> Phone<'a> {
     let mut other = site.phone("en").await;
     other.open("/person").await;
     other.fill("buyer-name", "Annie Guest").await;
@@ -79,22 +79,22 @@ async fn money_is_offered(site: &DemoSite, ann: &mut Phone<'_>, ben: &mut Phone<
     ann.tap("#go").await;
     pay_there(&mut ann.page).await;
     ann.reads("#balances", "30.00").await;
-    for deed in ["withdraw", "decline", "accept"] {
+    for action in ["withdraw", "decline", "accept"] {
         let from = site.next_mail().await;
         offer_money(ann).await;
         let mail = site.mail(BEN, from, "/gift#").await;
-        if deed == "withdraw" {
+        if action == "withdraw" {
             ann.step("21-money-offered").await;
             ann.tap("#offers button.withdraw").await;
             ann.sees("#offers [data-state=withdrawn]").await;
         }
         ben.close_tab().await;
         ben.open(&mail.link).await;
-        match deed {
+        match action {
             "withdraw" => ben.reads("#gift-state", "cancelled").await,
-            _ => ben.tap(&format!("#gift-{deed}")).await,
+            _ => ben.tap(&format!("#gift-{action}")).await,
         }
-        if deed != "accept" {
+        if action != "accept" {
             ann.reads("#balances", "30.00").await;
         }
     }
@@ -145,8 +145,8 @@ async fn a_lost_phone_is_logged_out(ann: &mut Phone<'_>, lost: &mut Phone<'_>) {
     ann.page.until(&shows("#sessions li", 1)).await;
     lost.reads("#session-text", "been logged out").await;
     lost.page.until(&shows("ul.tickets > li", 0)).await;
-    let kept = "['account', 'pocket'].map(name => localStorage.getItem(`spacegrid.${name}`))";
-    assert_eq!(lost.page.eval(kept).await, json!([null, null]));
+    let stored = "['account', 'pocket'].map(name => localStorage.getItem(`spacegrid.${name}`))";
+    assert_eq!(lost.page.eval(stored).await, json!([null, null]));
 }
 
 async fn a_forgotten_password_is_replaced(site: &DemoSite, phone: &mut Phone<'_>) {
@@ -261,7 +261,7 @@ async fn a_password_is_changed_and_all_is_erased(ben: &mut Phone<'_>) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_account_is_kept_changed_and_erased_on_its_pages() {
+async fn an_account_is_managed_and_erased_on_its_pages() {
     let Some((site, grid)) = DemoSite::open().await else {
         return;
     };
@@ -270,7 +270,7 @@ async fn an_account_is_kept_changed_and_erased_on_its_pages() {
         phone.open("/login").await;
         phone.register(name, mail, PASSWORD).await;
     }
-    let mut other = a_guests_tickets_move_in(&site, &mut ben).await;
+    let mut other = a_guests_tickets_are_merged(&site, &mut ben).await;
     money_is_offered(&site, &mut ann, &mut ben).await;
     details_are_changed(&site, &mut ann).await;
     a_lost_phone_is_logged_out(&mut ann, &mut other).await;

@@ -13,7 +13,7 @@ use crate::pages::node_count;
 use crate::pages::ticketing::tickets::{click, fill};
 use crate::pages::{PHONE, assert_usable};
 use crate::support::browser::{Browser, Page, chromium};
-use crate::support::{Grid, PATIENCE, text, wait_for};
+use crate::support::{Grid, TIMEOUT, text, wait_for};
 
 /// The capacity for unread pushes. Further ones are rejected.
 const PUSHES_MAX: usize = 64;
@@ -66,7 +66,7 @@ impl DemoSite {
     /// A phone that has never visited the site.
     pub(crate) async fn phone(&self, language: &'static str) -> Phone<'_> {
         let mut page = self.browser.page("about:blank", PHONE).await;
-        page.speak(language).await;
+        page.set_language(language).await;
         Phone {
             site: self,
             page,
@@ -127,7 +127,7 @@ impl DemoSite {
     pub(crate) async fn push(&self, keys: &credentials::testing::Browser, path: &str) -> Value {
         let mut pushes = self.pushes.lock().await;
         loop {
-            let sealed = tokio::time::timeout(PATIENCE, pushes.recv()).await;
+            let sealed = tokio::time::timeout(TIMEOUT, pushes.recv()).await;
             let sealed = sealed.expect("a push in time").expect("the service runs");
             let opened = keys.open(&sealed);
             let push = opened.map(|bytes| serde_json::from_slice::<Value>(&bytes).expect("JSON"));
@@ -172,7 +172,7 @@ impl Phone<'_> {
     /// Replaces the tab with an empty one.
     pub(crate) async fn close_tab(&mut self) {
         let mut empty = self.site.browser.tab(&self.page, "about:blank").await;
-        empty.speak(self.language).await;
+        empty.set_language(self.language).await;
         std::mem::replace(&mut self.page, empty).close().await;
     }
 
