@@ -1,6 +1,7 @@
 //! The console in a browser: the showcase's scenarios, the operator's actions, and a grid without a quorum.
 
 mod degraded;
+mod readme_pictures;
 mod showcase;
 mod units;
 
