@@ -16,7 +16,7 @@ pub(crate) async fn run(context: Context, command: Command) -> anyhow::Result<()
     let reads_at_length = command.reads_database_at_length();
     tokio::select! {
         done = Box::pin(dispatch(context, command)) => done,
-        error = sql::database::silence(&database_url), if reads_at_length => Err(error.into()),
+        error = sql::database::await_unresponsive(&database_url), if reads_at_length => Err(error.into()),
     }
 }
 

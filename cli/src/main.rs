@@ -71,7 +71,7 @@ fn run(cli: Cli) -> anyhow::Result<()> {
         process::allocator::prepare();
     }
     #[cfg(debug_assertions)]
-    process::planted_panic::plant_if_asked();
+    process::planted_panic::plant_if_configured();
     let runtime = process::runtime::build(cli.command.worker_threads())?;
     let context = match cli.command.is_about_a_grid() {
         true => Context::of_a_grid(cli.global),

@@ -79,7 +79,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_token_is_read_in_any_case_and_not_shown() {
+    fn an_admin_token_parses_case_insensitively_and_is_redacted() {
         let text = "0aF".repeat(21) + "9";
         let token = AdminToken::parse(&format!(" {text}\n")).expect("a token");
         assert_eq!(token.reveal(), text.to_lowercase());

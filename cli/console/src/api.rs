@@ -23,9 +23,9 @@ const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(20);
 const LONG_OPERATION_TIMEOUT: Duration = Duration::from_secs(6 * 3_600);
 const OPERATION_TIMEOUT: Duration = Duration::from_secs(130);
 /// How long a request is retried while the grid answers with retryable errors.
-const PATIENCE: Duration = Duration::from_secs(30);
+const RETRY_TIMEOUT: Duration = Duration::from_secs(30);
 /// How long a request is retried while no gateway is reachable.
-const CONNECT_PATIENCE: Duration = Duration::from_secs(3);
+const CONNECT_RETRY_TIMEOUT: Duration = Duration::from_secs(3);
 const RETRY_PAUSE: Duration = Duration::from_millis(100);
 /// Path prefix of the admin API.
 const ADMIN_PATHS: &str = "/admin/";
@@ -313,14 +313,14 @@ impl Api {
         timeout: Duration,
     ) -> anyhow::Result<T> {
         let body = serde_json::to_vec(body)?;
-        let order = Request {
+        let operation = Request {
             method: Method::POST,
             path,
             body: Some((JSON, &body)),
             key: None,
             timeout,
         };
-        self.request(order).await
+        self.request(operation).await
     }
 
     /// Uploads raw bytes to an idempotent route.
@@ -343,15 +343,21 @@ impl Api {
     /// # Errors
     /// As [`Self::get`].
     pub async fn has(&self, path: &str) -> anyhow::Result<bool> {
-        let asked = self.at_any_gateway(|gateway| async move {
-            let asking = self.prepare(Method::HEAD, gateway, path);
-            match answer(asking.timeout(ATTEMPT_TIMEOUT).send().await, gateway, path).await {
+        let probe = self.at_any_gateway(|gateway| async move {
+            let http_request = self.prepare(Method::HEAD, gateway, path);
+            match read_response(
+                http_request.timeout(ATTEMPT_TIMEOUT).send().await,
+                gateway,
+                path,
+            )
+            .await
+            {
                 Ok(_) => Ok(true),
                 Err(RequestError::Denied { status: 404, .. }) => Ok(false),
                 Err(error) => Err(error.into()),
             }
         });
-        Ok(asked.await?.1)
+        Ok(probe.await?.1)
     }
 
     /// Sends a GET request to one gateway, without retries.
@@ -364,24 +370,26 @@ impl Api {
         path: &str,
         timeout: Duration,
     ) -> Result<T, RequestError> {
-        let asking = self.prepare(Method::GET, gateway, path).timeout(timeout);
-        let text = answer(asking.send().await, gateway, path).await?;
+        let http_request = self.prepare(Method::GET, gateway, path).timeout(timeout);
+        let text = read_response(http_request.send().await, gateway, path).await?;
         serde_json::from_slice(&text)
-            .map_err(|error| RequestError::Refused(format!("it answered something else: {error}")))
+            .map_err(|error| RequestError::Refused(format!("its response is invalid: {error}")))
     }
 
     /// Sends an empty POST request to one gateway, without retries.
     ///
     /// # Errors
     /// See [`RequestError`].
-    pub async fn order_one(
+    pub async fn post_once(
         &self,
         gateway: &str,
         path: &str,
         timeout: Duration,
     ) -> Result<(), RequestError> {
-        let ordering = self.prepare(Method::POST, gateway, path).timeout(timeout);
-        answer(ordering.send().await, gateway, path).await.map(drop)
+        let http_request = self.prepare(Method::POST, gateway, path).timeout(timeout);
+        read_response(http_request.send().await, gateway, path)
+            .await
+            .map(drop)
     }
 
     /// Starts a large download from one gateway. `timeout` covers the whole transfer.
@@ -394,8 +402,8 @@ impl Api {
         path: &str,
         timeout: Duration,
     ) -> anyhow::Result<reqwest::Response> {
-        let asking = self.prepare(Method::GET, gateway, path).timeout(timeout);
-        Ok(asking.send().await?.error_for_status()?)
+        let http_request = self.prepare(Method::GET, gateway, path).timeout(timeout);
+        Ok(http_request.send().await?.error_for_status()?)
     }
 
     /// Builds a request with the caller's identity headers and bearer token.
@@ -430,7 +438,7 @@ impl Api {
             .at_any_gateway(|gateway| self.attempt(gateway, &request))
             .await?;
         serde_json::from_slice(&text)
-            .map_err(|error| anyhow::anyhow!("{gateway}{path} answered something else: {error}"))
+            .map_err(|error| anyhow::anyhow!("{gateway}{path} sent an invalid response: {error}"))
     }
 
     /// Tries the gateways in turn, until an attempt succeeds, is rejected, or time runs out.
@@ -441,7 +449,7 @@ impl Api {
         let started = Instant::now();
         let mut answered = Instant::now();
         let mut has_answered = false;
-        let mut away_in_turn = 0;
+        let mut consecutive_unreachable = 0;
         loop {
             let turn = self.current.load(Ordering::Relaxed);
             let gateway = &self.gateways[turn % self.gateways.len()];
@@ -456,8 +464,8 @@ impl Api {
                 }
                 Err(Attempt::Later(Problem { code, detail })) => {
                     (has_answered, answered) = (true, Instant::now());
-                    away_in_turn = 0;
-                    if started.elapsed() > PATIENCE {
+                    consecutive_unreachable = 0;
+                    if started.elapsed() > RETRY_TIMEOUT {
                         return Err(Failure::Refused {
                             code,
                             message: detail,
@@ -466,15 +474,17 @@ impl Api {
                     }
                 }
                 Err(Attempt::Away(why)) => {
-                    let patience = if has_answered {
-                        PATIENCE
+                    let retry_timeout = if has_answered {
+                        RETRY_TIMEOUT
                     } else {
-                        CONNECT_PATIENCE
+                        CONNECT_RETRY_TIMEOUT
                     };
                     let since = if has_answered { answered } else { started };
-                    away_in_turn += 1;
+                    consecutive_unreachable += 1;
                     // Try every gateway at least once, even if one of them was slow to fail.
-                    if since.elapsed() > patience && away_in_turn >= self.gateways.len() {
+                    if since.elapsed() > retry_timeout
+                        && consecutive_unreachable >= self.gateways.len()
+                    {
                         let text = format!(
                             "no gateway answers ({}: {why}); is the grid up? start it with `grid up`",
                             self.gateways.join(", ")
@@ -489,16 +499,18 @@ impl Api {
     }
 
     async fn attempt(&self, gateway: &str, request: &Request<'_>) -> Result<Vec<u8>, Attempt> {
-        let mut asking = self
+        let mut http_request = self
             .prepare(request.method.clone(), gateway, request.path)
             .timeout(request.timeout);
         if let Some((kind, body)) = request.body {
-            asking = asking.header("content-type", kind).body(body.to_vec());
+            http_request = http_request
+                .header("content-type", kind)
+                .body(body.to_vec());
         }
         if let Some(key) = request.key {
-            asking = asking.header("idempotency-key", key);
+            http_request = http_request.header("idempotency-key", key);
         }
-        answer(asking.send().await, gateway, request.path)
+        read_response(http_request.send().await, gateway, request.path)
             .await
             .map_err(Attempt::from)
     }
@@ -508,15 +520,15 @@ impl Api {
         gateway: &str,
         path: &str,
     ) -> Result<reqwest::Response, Attempt> {
-        let asking = self.prepare(Method::GET, gateway, path).send();
+        let http_request = self.prepare(Method::GET, gateway, path).send();
         // The timeout covers only the response headers.
-        let Ok(sent) = tokio::time::timeout(ATTEMPT_TIMEOUT, asking).await else {
-            return Err(Attempt::Away("it does not answer in time".to_owned()));
+        let Ok(sent) = tokio::time::timeout(ATTEMPT_TIMEOUT, http_request).await else {
+            return Err(Attempt::Away("the request timed out".to_owned()));
         };
         match sent {
             Ok(response) if response.status().is_success() => Ok(response),
-            other => match answer(other, gateway, path).await {
-                Ok(_) => Err(Attempt::Away("it answered something else".to_owned())),
+            other => match read_response(other, gateway, path).await {
+                Ok(_) => Err(Attempt::Away("its response is invalid".to_owned())),
                 Err(error) => Err(error.into()),
             },
         }
@@ -535,13 +547,13 @@ impl From<RequestError> for Attempt {
 }
 
 /// Returns the body of a successful response.
-async fn answer(
+async fn read_response(
     sent: Result<reqwest::Response, reqwest::Error>,
     gateway: &str,
     path: &str,
 ) -> Result<Vec<u8>, RequestError> {
     let away = |error: reqwest::Error| match error.is_timeout() {
-        true => RequestError::Silent("it does not answer in time".to_owned()),
+        true => RequestError::Silent("the request timed out".to_owned()),
         false => RequestError::Refused(root_cause(&error)),
     };
     let response = sent.map_err(away)?;
@@ -587,7 +599,8 @@ pub fn escape(part: &str) -> String {
 /// If the system's random number generator fails.
 pub fn random_uuid() -> anyhow::Result<Uuid> {
     let mut bytes = [0; 16];
-    getrandom::fill(&mut bytes).map_err(|error| anyhow::anyhow!("no random bytes: {error}"))?;
+    getrandom::fill(&mut bytes)
+        .map_err(|error| anyhow::anyhow!("cannot generate random bytes: {error}"))?;
     Ok(uuid::Builder::from_random_bytes(bytes).into_uuid())
 }
 
@@ -602,7 +615,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_grid_that_is_not_there_is_named() {
+    async fn an_unreachable_gateway_is_named_in_the_error() {
         let closed = std::net::TcpListener::bind("127.0.0.1:0").expect("a port");
         let address = format!("http://{}", closed.local_addr().expect("bound"));
         drop(closed);

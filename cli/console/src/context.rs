@@ -267,7 +267,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_services_grid_is_asked_where_there_is_none_here() {
+    fn the_service_data_directory_is_used_without_a_local_grid() {
         let folder = tempfile::tempdir().expect("temporary directory");
         let [here, service] = ["data", "service"].map(|name| folder.path().join(name));
         let known = || known_data_dir(&here, &service);

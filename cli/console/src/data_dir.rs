@@ -61,8 +61,8 @@ pub struct GridFile {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub sandbox: Option<SandboxPlace>,
     /// Options of `grid up` that persist until they are overridden.
-    #[serde(default)]
-    pub told: SavedOptions,
+    #[serde(default, rename = "told")]
+    pub saved_options: SavedOptions,
 }
 
 /// The addresses of the mock services that `grid up --demo` runs.
@@ -168,7 +168,7 @@ impl GridFile {
             database_url: None,
             no_database: false,
             sandbox: None,
-            told: SavedOptions::default(),
+            saved_options: SavedOptions::default(),
         }
     }
 
@@ -224,10 +224,10 @@ impl DataDir {
         // Leave the permissions alone if the user chose an existing directory that holds no grid.
         let is_own = !self.path.exists() || self.path.join("grid.json").exists();
         let made = fs::create_dir_all(&self.path).and_then(|()| fs::canonicalize(&self.path));
-        self.path = made.map_err(|error| self.unusable(&format!("cannot be made: {error}")))?;
+        self.path = made.map_err(|error| self.unusable(&format!("cannot be created: {error}")))?;
         if is_own {
-            let closed = private_file::close_files(&self.path);
-            closed.map_err(|error| self.unusable(&format!("cannot be closed: {error}")))?;
+            let closed = private_file::restrict_files(&self.path);
+            closed.map_err(|error| self.unusable(&format!("cannot be made private: {error}")))?;
         }
         Ok(())
     }
@@ -392,7 +392,7 @@ mod tests {
     }
 
     #[test]
-    fn a_secret_is_made_once_and_is_its_owners() {
+    fn a_secret_is_created_once_with_owner_only_permissions() {
         let (_folder, directory) = directory();
         let secret = directory.secret("ticket.key").expect("made");
         assert_eq!(directory.secret("ticket.key").expect("read"), secret);
@@ -401,7 +401,7 @@ mod tests {
     }
 
     #[test]
-    fn the_admin_token_is_made_once_and_is_its_owners() {
+    fn the_admin_token_is_created_once_with_owner_only_permissions() {
         let (_folder, directory) = directory();
         assert!(directory.known_admin_token().expect("readable").is_none());
         let token = directory.admin_token().expect("made");
@@ -428,7 +428,7 @@ mod tests {
     }
 
     #[test]
-    fn one_up_at_a_time() {
+    fn the_directory_lock_is_exclusive() {
         let (_folder, directory) = directory();
         let lock = directory.lock().expect("free");
         assert_eq!(

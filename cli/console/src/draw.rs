@@ -15,7 +15,7 @@ use crate::api::Api;
 
 /// The parts of a waiting room's status that commands use.
 #[derive(Clone, Debug, Deserialize)]
-#[expect(missing_docs, reason = "as the gateway names them")]
+#[expect(missing_docs, reason = "the fields match the gateway's JSON names")]
 pub struct Room {
     pub event_id: Uuid,
     pub phase: String,
@@ -157,7 +157,7 @@ pub fn verify(room: &Room, rows: &[Row]) -> anyhow::Result<Proof> {
             .and_then(|place| rows.get(place));
         if row.and_then(|row| row.rank) != Some(rank) {
             wrong.push(format!(
-                "rank {rank} is number {number}'s, and is not given so"
+                "rank {rank} belongs to entry number {number}, but the list disagrees"
             ));
             break;
         }
@@ -209,7 +209,7 @@ mod tests {
     }
 
     #[test]
-    fn a_true_order_is_proven_and_every_change_is_found() {
+    fn a_correct_draw_verifies_and_tampering_is_detected() {
         let (room, rows) = sample();
         assert_eq!(verify(&room, &rows).expect("open").wrong, [""; 0]);
 

@@ -151,8 +151,8 @@ pub fn conclude(output: Output, outcome: anyhow::Result<()>) -> ExitCode {
     let Err(error) = outcome else {
         return ExitCode::SUCCESS;
     };
-    let is_told = matches!(error.downcast_ref(), Some(Failure::Reported));
-    if !is_told {
+    let is_reported = matches!(error.downcast_ref(), Some(Failure::Reported));
+    if !is_reported {
         // A failure to write the error cannot be reported.
         let _ = match output.json {
             true => output.result(&json!({"error": error_report(&error)}), String::new),
@@ -170,7 +170,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_failure_that_another_program_told_is_told_again_as_it_was() {
+    fn an_error_report_round_trips_between_programs() {
         let away = anyhow::Error::new(Failure::Database("it is away".to_owned()));
         let first = error_report(&away.context("after 3 s"));
         assert_eq!(

@@ -131,7 +131,7 @@ mod tests {
     use crate::data_dir::DataDir;
 
     #[test]
-    fn replaced_nodes_are_gone_and_their_successors_there() {
+    fn the_node_list_drops_removed_nodes_and_adds_joined_ones() {
         let folder = tempfile::tempdir().expect("temporary directory");
         let data_dir = DataDir::new(folder.path().to_owned());
         let grid_id = Uuid::from_u128(7);

@@ -164,7 +164,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn no_name_is_a_command_to_a_terminal() {
+    fn terminal_control_characters_are_escaped() {
         assert_eq!(plain("Café\n\t\u{5d0} €"), "Café\n\t\u{5d0} €");
         for (name, shown) in [
             ("\u{1b}]0;owned\u{7}", "\\u{1b}]0;owned\\u{7}"),
@@ -177,7 +177,7 @@ mod tests {
     }
 
     #[test]
-    fn thousands_are_set_apart() {
+    fn numbers_get_thousands_separators() {
         for (number, text) in [
             (0, "0"),
             (999, "999"),

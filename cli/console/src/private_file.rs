@@ -35,15 +35,15 @@ fn replace_io(path: &Path, content: &[u8]) -> io::Result<()> {
 
 /// Warns if a secret file is accessible to all users. Group access is allowed, because container volumes rely on it.
 pub fn warn_if_open(path: &Path) {
-    if is_open(path) {
+    if is_world_readable(path) {
         tracing::warn!(
             path = %path.display(),
-            "every account of this machine may read this secret; make the file its owner's with chmod 600"
+            "every account of this machine may read this secret; restrict the file with chmod 600"
         );
     }
 }
 
-fn is_open(path: &Path) -> bool {
+fn is_world_readable(path: &Path) -> bool {
     fs::metadata(path).is_ok_and(|found| found.mode() & BY_EVERYBODY != 0)
 }
 
@@ -53,7 +53,7 @@ const BY_EVERYBODY: u32 = 0o007;
 const BY_OTHERS: u32 = 0o077;
 const OWN_DIRECTORY: u32 = 0o700;
 /// Also lets other users traverse the directory, to reach their own subdirectories.
-const OWN_PASSAGE: u32 = 0o711;
+const TRAVERSABLE_DIRECTORY: u32 = 0o711;
 /// Set on world-writable directories such as `/tmp`.
 const STICKY: u32 = 0o1000;
 
@@ -61,19 +61,19 @@ const STICKY: u32 = 0o1000;
 ///
 /// # Errors
 /// Any file system error.
-pub fn close_tree(directory: &Path) -> io::Result<()> {
-    close(directory)?;
+pub fn restrict_tree(directory: &Path) -> io::Result<()> {
+    restrict(directory)?;
     for entry in fs::read_dir(directory)? {
         let entry = entry?;
         let kind = entry.file_type()?;
         let closed = if kind.is_dir() {
-            close_tree(&entry.path())
+            restrict_tree(&entry.path())
         } else if kind.is_file() {
-            close(&entry.path())
+            restrict(&entry.path())
         } else {
             Ok(())
         };
-        ignore_gone(closed)?;
+        ignore_not_found(closed)?;
     }
     Ok(())
 }
@@ -83,26 +83,26 @@ pub fn close_tree(directory: &Path) -> io::Result<()> {
 ///
 /// # Errors
 /// Any file system error.
-pub fn close_files(directory: &Path) -> io::Result<()> {
+pub fn restrict_files(directory: &Path) -> io::Result<()> {
     let found = fs::metadata(directory)?;
     if found.mode() & STICKY != 0 {
         return Ok(());
     }
     let mode = match found.uid() {
-        0 => OWN_PASSAGE,
+        0 => TRAVERSABLE_DIRECTORY,
         _ => OWN_DIRECTORY,
     };
     fs::set_permissions(directory, fs::Permissions::from_mode(mode))?;
     for entry in fs::read_dir(directory)? {
         let entry = entry?;
         if entry.file_type()?.is_file() {
-            ignore_gone(close(&entry.path()))?;
+            ignore_not_found(restrict(&entry.path()))?;
         }
     }
     Ok(())
 }
 
-fn close(path: &Path) -> io::Result<()> {
+fn restrict(path: &Path) -> io::Result<()> {
     let mode = fs::metadata(path)?.permissions().mode();
     match mode & BY_OTHERS {
         0 => Ok(()),
@@ -111,7 +111,7 @@ fn close(path: &Path) -> io::Result<()> {
 }
 
 /// Ignores missing files, because a running grid replaces files concurrently.
-fn ignore_gone(outcome: io::Result<()>) -> io::Result<()> {
+fn ignore_not_found(outcome: io::Result<()>) -> io::Result<()> {
     match outcome {
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
         outcome => outcome,
@@ -123,17 +123,17 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_secret_is_open_where_everybody_may_read_it() {
+    fn a_world_readable_secret_is_detected() {
         let file = tempfile::NamedTempFile::new().expect("temporary file");
         for (mode, is_open_then) in [(0o600, false), (0o440, false), (0o644, true)] {
-            let mode_then = fs::Permissions::from_mode(mode);
-            fs::set_permissions(file.path(), mode_then).expect("set");
-            assert_eq!(is_open(file.path()), is_open_then, "{mode:o}");
+            let permissions = fs::Permissions::from_mode(mode);
+            fs::set_permissions(file.path(), permissions).expect("set");
+            assert_eq!(is_world_readable(file.path()), is_open_then, "{mode:o}");
         }
     }
 
     #[test]
-    fn what_was_open_to_others_is_closed() {
+    fn permissions_of_other_accounts_are_removed() {
         let folder = tempfile::tempdir().expect("temporary directory");
         let node = folder.path().join("node-1");
         let (wal, shared) = (node.join("wal"), folder.path().join("postgres"));
@@ -151,14 +151,18 @@ mod tests {
         for directory in [folder.path(), &node, &wal, &shared] {
             fs::set_permissions(directory, fs::Permissions::from_mode(0o755)).expect("set");
         }
-        close_files(folder.path()).expect("closed");
-        close_tree(&node).expect("closed");
+        restrict_files(folder.path()).expect("closed");
+        restrict_tree(&node).expect("closed");
         let mode = |path: &Path| fs::metadata(path).expect("there").mode() & 0o777;
         for file in &files {
             assert_eq!(mode(file), 0o600, "{}", file.display());
         }
         assert_eq!([mode(&node), mode(&wal)], [0o700; 2]);
-        assert_eq!(mode(folder.path()) & 0o066, 0, "nobody looks into it");
+        assert_eq!(
+            mode(folder.path()) & 0o066,
+            0,
+            "other accounts cannot list the directory"
+        );
         assert_eq!(mode(&shared), 0o755, "another account may have it");
     }
 }

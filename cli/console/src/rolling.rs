@@ -23,10 +23,10 @@ use crate::view::{ClusterView, NodeId, ReplicaView, Role};
 /// How long to wait for the grid to become healthy before stopping a node.
 pub const WHOLE_WAIT: Duration = Duration::from_secs(60);
 /// How long a node may take to exit after SIGTERM.
-const END_WAIT: Duration = Duration::from_secs(30);
+const EXIT_WAIT: Duration = Duration::from_secs(30);
 /// How long a node may take to restart, including reading its log.
 pub const BACK_WAIT: Duration = Duration::from_secs(120);
-const LOOK_PAUSE: Duration = Duration::from_millis(50);
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(2);
 /// A replica that lags by more entries could not take over immediately.
 const LAG_ENTRIES_MAX: u64 = 64;
@@ -90,7 +90,7 @@ pub fn millis(duration: Duration) -> u64 {
 pub async fn restart(data_dir: &DataDir, api: &Api, node: &NodeEntry) -> anyhow::Result<Restarted> {
     await_whole(api, WHOLE_WAIT).await.with_context(|| {
         format!(
-            "node {} is not restarted, for the grid could lose a partition",
+            "node {} is not restarted, because the grid could lose a partition",
             node.id
         )
     })?;
@@ -102,7 +102,7 @@ pub async fn restart(data_dir: &DataDir, api: &Api, node: &NodeEntry) -> anyhow:
     })?;
     let signalled = Instant::now();
     kill(Pid::from_raw(old), Signal::SIGTERM).context("the node cannot be signalled")?;
-    wait_for(END_WAIT, "it does not end", async || {
+    wait_for(EXIT_WAIT, "its process does not exit", async || {
         (process(data_dir, node.id) != Some(old)).then_some(())
     })
     .await
@@ -128,7 +128,7 @@ pub async fn await_back(
     node: &NodeEntry,
     old: i32,
 ) -> anyhow::Result<i32> {
-    let pid = wait_for(BACK_WAIT, "`grid up` does not start it again", async || {
+    let pid = wait_for(BACK_WAIT, "`grid up` does not restart it", async || {
         process(data_dir, node.id).filter(|pid| *pid != old)
     })
     .await
@@ -143,9 +143,12 @@ pub async fn await_back(
     })
     .await
     .with_context(|| format!("node {}", node.id))?;
-    await_whole(api, BACK_WAIT)
-        .await
-        .with_context(|| format!("node {} is back, but the grid is not whole", node.id))?;
+    await_whole(api, BACK_WAIT).await.with_context(|| {
+        format!(
+            "node {} is back, but the grid has not fully recovered",
+            node.id
+        )
+    })?;
     Ok(pid)
 }
 
@@ -153,8 +156,8 @@ pub async fn await_back(
 ///
 /// # Errors
 /// [`Failure::Refused`] on timeout, listing the remaining problems.
-pub async fn await_whole(api: &Api, patience: Duration) -> anyhow::Result<()> {
-    let deadline = Instant::now() + patience;
+pub async fn await_whole(api: &Api, timeout: Duration) -> anyhow::Result<()> {
+    let deadline = Instant::now() + timeout;
     loop {
         let gaps = gaps(&ClusterView::fetch(api).await?);
         if gaps.is_empty() {
@@ -167,24 +170,24 @@ pub async fn await_whole(api: &Api, patience: Duration) -> anyhow::Result<()> {
             };
             return Err(refused.into());
         }
-        tokio::time::sleep(LOOK_PAUSE).await;
+        tokio::time::sleep(POLL_INTERVAL).await;
     }
 }
 
 async fn wait_for<T>(
-    patience: Duration,
+    timeout: Duration,
     otherwise: &'static str,
-    mut look: impl AsyncFnMut() -> Option<T>,
+    mut poll: impl AsyncFnMut() -> Option<T>,
 ) -> anyhow::Result<T> {
-    let deadline = Instant::now() + patience;
+    let deadline = Instant::now() + timeout;
     loop {
-        if let Some(found) = look().await {
+        if let Some(found) = poll().await {
             return Ok(found);
         }
         if Instant::now() > deadline {
             return Err(Failure::NodeStopped(otherwise.to_owned()).into());
         }
-        tokio::time::sleep(LOOK_PAUSE).await;
+        tokio::time::sleep(POLL_INTERVAL).await;
     }
 }
 

@@ -135,17 +135,19 @@ pub fn px(value: f64) -> String {
 #[must_use]
 pub fn escaped(text: &str) -> String {
     let mut escaped = String::with_capacity(text.len());
-    for letter in text.chars() {
-        match letter {
+    for character in text.chars() {
+        match character {
             '&' => escaped.push_str("&amp;"),
             '<' => escaped.push_str("&lt;"),
             '>' => escaped.push_str("&gt;"),
             '"' => escaped.push_str("&quot;"),
             '\t' | '\n' | '\r' => escaped.push(' '),
-            letter if letter.is_control() || ('\u{fffe}'..='\u{ffff}').contains(&letter) => {
+            character
+                if character.is_control() || ('\u{fffe}'..='\u{ffff}').contains(&character) =>
+            {
                 escaped.push('\u{fffd}');
             }
-            letter => escaped.push(letter),
+            character => escaped.push(character),
         }
     }
     escaped
@@ -157,8 +159,8 @@ pub fn shortened(text: &str, chars_max: usize) -> String {
     if text.chars().count() <= chars_max {
         return text.to_owned();
     }
-    let kept: String = text.chars().take(chars_max.saturating_sub(1)).collect();
-    format!("{kept}…")
+    let prefix: String = text.chars().take(chars_max.saturating_sub(1)).collect();
+    format!("{prefix}…")
 }
 
 #[cfg(test)]
@@ -166,7 +168,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_people_wrote_stays_text() {
+    fn markup_in_user_text_is_escaped() {
         assert_eq!(
             escaped("a<b>&\"c\"\0\n"),
             "a&lt;b&gt;&amp;&quot;c&quot;\u{fffd} "

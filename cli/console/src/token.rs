@@ -68,7 +68,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_token_is_one_word_and_not_shown() {
+    fn a_token_has_no_whitespace_and_is_redacted() {
         let token = Token::parse(" abc.def\n").expect("a token");
         assert_eq!(token.reveal(), "abc.def");
         assert!(!format!("{token:?}").contains("abc"));

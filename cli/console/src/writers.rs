@@ -8,7 +8,7 @@ use crate::api::Api;
 use crate::view::{ClusterView, Fence, WriterView};
 
 /// Lag up to this is normal and causes no warning.
-const USUAL_MS: u64 = 1_000;
+const NORMAL_LAG_MS_MAX: u64 = 1_000;
 /// The status timeout for commands that need the lag only for a warning.
 const GLANCE_WAIT: Duration = Duration::from_secs(2);
 
@@ -59,8 +59,8 @@ impl Writers {
 
     /// Best-effort variant of [`Self::look`]: `None` if the grid does not answer promptly or has no database.
     pub async fn glance(api: &Api) -> Option<Self> {
-        let asked = tokio::time::timeout(GLANCE_WAIT, ClusterView::fetch(api)).await;
-        let cluster = asked.ok()?.ok()?;
+        let fetched = tokio::time::timeout(GLANCE_WAIT, ClusterView::fetch(api)).await;
+        let cluster = fetched.ok()?.ok()?;
         let is_wanted = cluster.pumps().any(|pump| pump.wanted);
         is_wanted.then(|| Self::of(&cluster))
     }
@@ -75,8 +75,8 @@ impl Writers {
         }
         let seconds = self.behind_ms as f64 / 1_000.0;
         let text =
-            || format!("the database is {seconds:.1} s behind the grid: what is newer is missing");
-        (self.behind_ms > USUAL_MS).then(text)
+            || format!("the database is {seconds:.1} s behind the grid: newer changes are missing");
+        (self.behind_ms > NORMAL_LAG_MS_MAX).then(text)
     }
 }
 
@@ -94,7 +94,7 @@ mod tests {
     }
 
     #[test]
-    fn a_reader_is_told_when_something_is_missing() {
+    fn a_lagging_or_missing_writer_causes_a_warning() {
         let warned = |writers: &[WriterView]| {
             let writers: Vec<&WriterView> = writers.iter().collect();
             Writers::sum(&writers, 2).warning().unwrap_or_default()

@@ -58,7 +58,7 @@ fn numbers(table: &ReportTable, name: &str) -> Result<Vec<f64>, ChartError> {
         None => Ok(0.0),
         Some(text) => text
             .parse()
-            .map_err(|_| ChartError::Unreadable(format!("`{name}` is no number: {text}"))),
+            .map_err(|_| ChartError::Unreadable(format!("`{name}` is not a number: {text}"))),
     };
     column(table, name)?.into_iter().map(read).collect()
 }
@@ -68,7 +68,7 @@ fn minutes(table: &ReportTable, name: &str) -> Result<Vec<i64>, ChartError> {
         let text = value.unwrap_or_default();
         text.parse::<Timestamp>()
             .map(|at| at.as_second().div_euclid(60))
-            .map_err(|_| ChartError::Unreadable(format!("`{name}` is no time: {text}")))
+            .map_err(|_| ChartError::Unreadable(format!("`{name}` is not a time: {text}")))
     };
     column(table, name)?.into_iter().map(read).collect()
 }
@@ -154,14 +154,14 @@ pub(super) fn rows(
             values.into_iter().next().flatten().map(str::to_owned)
         }
     };
-    let mut told = Vec::new();
+    let mut label_columns = Vec::new();
     let mut common = Vec::new();
     for (place, label) in labels.iter().enumerate() {
         let column = column(table, label)?;
         let differs = column.windows(2).any(|pair| pair[0] != pair[1]);
         let is_last = place + 1 == labels.len();
-        if differs || (is_last && told.is_empty()) {
-            told.push(column);
+        if differs || (is_last && label_columns.is_empty()) {
+            label_columns.push(column);
         } else if let Some(Some(label)) = column.first() {
             common.push(shortened(label));
         }
@@ -172,9 +172,12 @@ pub(super) fn rows(
         .collect::<Result<Vec<_>, _>>()?;
     let rows = (0..table.rows.len())
         .map(|row| {
-            let words: Vec<&str> = told.iter().filter_map(|column| column[row]).collect();
+            let label_parts: Vec<&str> = label_columns
+                .iter()
+                .filter_map(|column| column[row])
+                .collect();
             let parts = parts.iter().map(|column| column[row]).collect();
-            (shortened(&words.join(", ")), parts)
+            (shortened(&label_parts.join(", ")), parts)
         })
         .collect();
     Ok(Rows {
@@ -219,7 +222,7 @@ mod tests {
     }
 
     #[test]
-    fn minutes_are_put_together_until_they_fit() {
+    fn minutes_are_merged_until_the_bars_fit() {
         let names = ["minute", "bids", "title", "auction_id"];
         let short = timeline(&day(&[100, 101, 160]), names, "").expect("drawn");
         assert_eq!(

@@ -50,7 +50,7 @@ fn figure(value: f64) -> String {
 }
 
 /// Starts a chart with its title and legend. Also returns the y coordinate where the plot begins.
-fn headed(title: &str, names: &[&str], room_px: f64) -> (Svg, f64) {
+fn begin_chart(title: &str, names: &[&str], room_px: f64) -> (Svg, f64) {
     let (mut x, mut y) = (MARGIN_PX, LEGEND_TOP_PX);
     let mut places = Vec::new();
     for name in names {
@@ -74,7 +74,7 @@ fn headed(title: &str, names: &[&str], room_px: f64) -> (Svg, f64) {
 /// Draws counts over time as stacked bars.
 pub(super) fn timeline(title: &str, value: &str, timeline: &Timeline) -> String {
     let names: Vec<&str> = timeline.series.iter().map(|(name, _)| &**name).collect();
-    let (mut svg, top) = headed(title, &names, LEGEND_LINE_PX + TIMELINE_HEIGHT_PX);
+    let (mut svg, top) = begin_chart(title, &names, LEGEND_LINE_PX + TIMELINE_HEIGHT_PX);
     let unit = match timeline.bar_minutes {
         1 => format!("{value} per minute"),
         minutes => format!("{value} per {minutes} minutes"),
@@ -122,7 +122,7 @@ pub(super) fn timeline(title: &str, value: &str, timeline: &Timeline) -> String 
 pub(super) fn rows(title: &str, unit: &str, parts: &[&str], rows: &Rows) -> String {
     let rows = &rows.rows;
     let height = ROW_HEIGHT_PX * rows.len() as f64;
-    let (mut svg, top) = headed(title, parts, height);
+    let (mut svg, top) = begin_chart(title, parts, height);
     let bottom = top + height;
     let labels = rows.iter().map(|(label, _)| width_of(label));
     let (left, right) = (
@@ -172,7 +172,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn figures_have_cents_only_where_there_are_any() {
+    fn whole_amounts_are_shown_without_cents() {
         for (value, text) in [
             (0.0, "0"),
             (1_234.0, "1,234"),

@@ -18,13 +18,15 @@ const BARS_MAX: usize = 60;
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum ChartError {
     /// The report defines no chart.
-    #[error("the report `{0}` makes no picture; `grid report` lists those that do")]
+    #[error("the report `{0}` has no chart; `grid report` lists those that do")]
     NoPicture(&'static str),
     /// There is no data yet, or none that matches the filters.
     #[error("the report has no rows to draw")]
     Empty,
     /// The report has too many rows or series for a legible chart.
-    #[error("{found} {what} are too many for a picture, {max} at most: narrow it, as with {hint}")]
+    #[error(
+        "{found} {what} are too many for a chart, {max} at most: narrow it, for example with {hint}"
+    )]
     TooMany {
         /// The plural noun for the message, such as "rows".
         what: &'static str,
@@ -35,7 +37,7 @@ pub(crate) enum ChartError {
     },
     /// The rows have different units.
     #[error(
-        "the rows differ in {column} and cannot be compared in one picture: narrow it with {hint}"
+        "the rows differ in {column} and cannot be compared in one chart: narrow it with {hint}"
     )]
     Mixed {
         /// The unit's column.
@@ -184,7 +186,7 @@ mod tests {
     const SALES: &str = "event|minute|tickets|event_id";
 
     #[test]
-    fn minutes_become_bars_a_colour_an_event() {
+    fn a_timeline_has_bars_per_minute_and_a_colour_per_event() {
         let sales = table(
             SALES,
             &[
@@ -217,7 +219,7 @@ mod tests {
     }
 
     #[test]
-    fn days_that_are_too_many_are_narrowed_by_time() {
+    fn too_many_days_suggest_a_time_filter() {
         let row = "2025-10-09|place_bid|1|9";
         let columns = "day|kind|failed|late";
         let drawn = svg(report("slo_by_day"), &table(columns, &[row])).expect("drawn");
@@ -230,7 +232,7 @@ mod tests {
     }
 
     #[test]
-    fn what_cannot_be_compared_or_told_apart_is_refused() {
+    fn incomparable_or_too_many_series_are_rejected() {
         let two = table(
             "event|section|price|revenue|currency",
             &["Concert|A|5.00|50.00|EUR", "Zen|A|500|5000|JPY"],
@@ -257,8 +259,8 @@ mod tests {
         assert!(matches!(empty, Err(ChartError::Empty)));
         let none = svg(report("pump_lag"), &table("partition", &["0"]));
         assert!(matches!(none, Err(ChartError::NoPicture(_))));
-        let odd = table(SALES, &["Event|yesterday|1|a"]);
-        let odd = svg(report("sales_by_minute"), &odd);
-        assert!(matches!(odd, Err(ChartError::Unreadable(_))));
+        let malformed = table(SALES, &["Event|yesterday|1|a"]);
+        let malformed = svg(report("sales_by_minute"), &malformed);
+        assert!(matches!(malformed, Err(ChartError::Unreadable(_))));
     }
 }

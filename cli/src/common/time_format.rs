@@ -44,7 +44,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn offsets_have_a_sign_and_days_where_there_are_any() {
+    fn offsets_have_a_sign_and_omit_zero_days() {
         let mark = Timestamp::from_millis(10 * MS_PER_DAY);
         for (at, text) in [
             (mark, "+00:00:00.000"),

@@ -114,7 +114,7 @@ pub(crate) async fn compare(
         let grid = in_grid(api, kind, entity).await?;
         let sql = in_sql(verifier, kind, entity).await;
         let sql = sql.map_err(|error| database(&error))?;
-        let unequal = lasting(different(&grid, &sql), earlier.as_ref());
+        let unequal = persistent_differences(different(&grid, &sql), earlier.as_ref());
         if unequal.is_empty() {
             return Ok(Vec::new());
         }
@@ -132,15 +132,15 @@ pub(crate) async fn compare(
 
 /// Keeps the fields that also differed in all earlier rounds. The two sides are read one after the other, so an event that is
 /// selling may never match as a whole.
-fn lasting(mut now: Differences, earlier: Option<&Differences>) -> Differences {
+fn persistent_differences(mut now: Differences, earlier: Option<&Differences>) -> Differences {
     now.retain(|name, _| earlier.is_none_or(|earlier| earlier.contains_key(name)));
     now
 }
 
 fn describe(entity: &str, different: Differences) -> Vec<String> {
     let more = different.len().saturating_sub(EXAMPLES_MAX);
-    let told = different.into_iter().take(EXAMPLES_MAX);
-    let mut found: Vec<String> = told
+    let examples = different.into_iter().take(EXAMPLES_MAX);
+    let mut found: Vec<String> = examples
         .map(|(name, (grid, sql))| format!("{entity}: {name} is {grid} in the grid, {sql} in SQL"))
         .collect();
     if more > 0 {
@@ -160,12 +160,12 @@ mod tests {
             let fields = names.iter().map(|name| ((*name).to_owned(), values()));
             fields.collect()
         };
-        let first = lasting(round(&["seat 1", "seat 2"]), None);
+        let first = persistent_differences(round(&["seat 1", "seat 2"]), None);
         assert_eq!(first, round(&["seat 1", "seat 2"]));
-        let second = lasting(round(&["seat 2", "seat 3"]), Some(&first));
+        let second = persistent_differences(round(&["seat 2", "seat 3"]), Some(&first));
         assert_eq!(second, round(&["seat 2"]));
         assert_eq!(
-            lasting(round(&["seat 1", "seat 3"]), Some(&second)),
+            persistent_differences(round(&["seat 1", "seat 3"]), Some(&second)),
             round(&[])
         );
     }

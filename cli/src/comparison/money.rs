@@ -36,7 +36,7 @@ pub(crate) async fn add_up(
         .filter(|of| !of.is_zero || of.wallets_off > 0);
     let wrong = wrong.map(|of| {
         format!(
-            "money in {} adds up to {}, and {} wallets are not what their postings say: see `grid report trial_balance`",
+            "money in {} adds up to {}, and {} wallets do not match their postings: see `grid report trial_balance`",
             of.currency, of.sum, of.wallets_off
         )
     });
@@ -70,7 +70,7 @@ impl std::fmt::Display for Sums {
         self.currencies.iter().try_for_each(|of| {
             write!(
                 f,
-                "\n  {}: {} in wallets, {} in the accounts of the house",
+                "\n  {}: {} in wallets, {} in the operator's accounts",
                 of.currency, of.wallets, of.house
             )
         })

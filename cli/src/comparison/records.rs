@@ -188,18 +188,18 @@ async fn describe(
 fn differences(grid: &Records, sql: &Records, other_buckets: usize) -> Vec<String> {
     let mut different: BTreeSet<_> = grid.keys().chain(sql.keys()).collect();
     different.retain(|key| grid.get(*key) != sql.get(*key));
-    let say = |json: Option<&String>| json.map_or("missing".to_owned(), |json| abridged(json));
-    let told = different.iter().take(EXAMPLES_MAX).map(|key| {
+    let quote = |json: Option<&String>| json.map_or("missing".to_owned(), |json| abridged(json));
+    let examples = different.iter().take(EXAMPLES_MAX).map(|key| {
         let (kind, entity, part) = key;
-        let (grid, sql) = (say(grid.get(*key)), say(sql.get(*key)));
+        let (grid, sql) = (quote(grid.get(*key)), quote(sql.get(*key)));
         format!("{kind} {entity} {part}: {grid} in the grid, {sql} in SQL")
     });
-    let mut told: Vec<String> = told.collect();
-    let more = different.len() - told.len() + other_buckets;
+    let mut examples: Vec<String> = examples.collect();
+    let more = different.len() - examples.len() + other_buckets;
     if more > 0 {
-        told.push(format!("at least {more} more records differ"));
+        examples.push(format!("at least {more} more records differ"));
     }
-    told
+    examples
 }
 
 #[cfg(test)]
@@ -207,15 +207,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_missing_or_other_is_told_by_name() {
+    fn missing_and_differing_records_are_named() {
         let key = |part: &str| ("wallet".to_owned(), Uuid::nil(), part.to_owned());
         let grid = Records::from([(key("EUR"), "1".to_owned()), (key("USD"), "2".to_owned())]);
         let sql = Records::from([(key("EUR"), "1".to_owned()), (key("JPY"), "3".to_owned())]);
-        let told = differences(&grid, &sql, 0);
-        assert_eq!(told.len(), 2);
+        let examples = differences(&grid, &sql, 0);
+        assert_eq!(examples.len(), 2);
         assert!(
-            told[0].ends_with("JPY: missing in the grid, 3 in SQL"),
-            "{told:?}"
+            examples[0].ends_with("JPY: missing in the grid, 3 in SQL"),
+            "{examples:?}"
         );
         assert_eq!(differences(&grid, &grid, 0), [] as [String; 0]);
         assert_eq!(

@@ -16,15 +16,15 @@ fn edited(active: &[(u64, WriterStatus)]) -> Option<Finding> {
     let evidence: Vec<String> = active
         .iter()
         .filter_map(|(node, writer)| {
-            let trouble = writer.audit_trouble.as_ref()?;
-            Some(format!("node {node}: {trouble}"))
+            let error = writer.audit_trouble.as_ref()?;
+            Some(format!("node {node}: {error}"))
         })
         .collect();
     (!evidence.is_empty()).then(|| Finding {
         code: "audit_trail_edited",
         severity: Severity::Critical,
         subject: format!("the audit trail of {} partitions", evidence.len()),
-        cause: "what the pump has written was edited in the database before it was signed"
+        cause: "rows that the pump had written were edited in the database before they were signed"
             .to_owned(),
         evidence,
         action: "`grid audit verify` names the first row; find out who can write to the database"
@@ -43,8 +43,8 @@ fn unsigned(active: &[(u64, WriterStatus)]) -> Option<Finding> {
         code: "audit_roots_unsigned",
         severity: Severity::Notice,
         subject: node_list(&nodes),
-        cause: "it has no audit key: what it writes to the database is chained, but nothing is signed that \
-                would show it to others"
+        cause: "it has no audit key: its changes are hash-chained in the database, but not signed, so \
+                third parties cannot verify them"
             .to_owned(),
         evidence: Vec::new(),
         action: "give every node the grid's key with --audit-key or pump.audit_key_file (docs/guides/audit.md)"
@@ -58,7 +58,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_node_without_a_key_and_an_edited_trail_are_told() {
+    fn a_missing_audit_key_and_an_edited_trail_are_reported() {
         let mut observed = healthy();
         let mut writers = writers();
         writers[0].roots_unsigned = true;

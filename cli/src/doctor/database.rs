@@ -27,32 +27,32 @@ fn is_wanted(observed: &Observations) -> bool {
 
 fn access_findings(observed: &Observations, active: &[ActiveWriter]) -> Vec<Finding> {
     let own = match &observed.database {
-        DatabaseObservation::Refuses(trouble, error) if is_wanted(observed) => {
-            Some((*trouble, error))
+        DatabaseObservation::Refuses(access_error, error) if is_wanted(observed) => {
+            Some((*access_error, error))
         }
         _ => None,
     };
     let mut access_errors: Vec<AccessError> = active
         .iter()
         .filter_map(|(_, writer)| writer.access)
-        .chain(own.map(|(trouble, _)| trouble))
+        .chain(own.map(|(access_error, _)| access_error))
         .collect();
     access_errors.sort_unstable();
     access_errors.dedup();
-    let finding = |trouble: AccessError| {
+    let finding = |access_error: AccessError| {
         let writers: Vec<&ActiveWriter> = active
             .iter()
-            .filter(|(_, writer)| writer.access == Some(trouble))
+            .filter(|(_, writer)| writer.access == Some(access_error))
             .collect();
-        let own = own.filter(|(own, _)| *own == trouble);
-        let own = own.map(|(_, error)| format!("asked from here: {error}"));
-        let (code, action) = remedy(trouble);
+        let own = own.filter(|(own, _)| *own == access_error);
+        let own = own.map(|(_, error)| format!("connecting from this machine: {error}"));
+        let (code, action) = remedy(access_error);
         Finding {
             code,
             severity: Severity::Warning,
             subject: "the database".to_owned(),
             cause: format!(
-                "{trouble}. Sales go on; what they change waits in the nodes' logs, which grow meanwhile"
+                "{access_error}. Sales continue; their changes wait in the nodes' logs, which grow meanwhile"
             ),
             evidence: own.into_iter().chain(examples(&writers)).collect(),
             action: action.to_owned(),
@@ -62,46 +62,47 @@ fn access_findings(observed: &Observations, active: &[ActiveWriter]) -> Vec<Find
 }
 
 /// The finding's code and remedy.
-fn remedy(trouble: AccessError) -> (&'static str, &'static str) {
-    match trouble {
+fn remedy(access_error: AccessError) -> (&'static str, &'static str) {
+    match access_error {
         AccessError::WrongPassword => (
             "database_password",
             "correct user and password in --database-url or DATABASE_URL and restart the nodes, or give the \
-             user this password on the server; the pump then goes on by itself",
+             user this password on the server; the pump then resumes automatically",
         ),
         AccessError::NotAdmitted => (
             "database_not_admitted",
-            "the error says as whom and from where: allow that in the server's pg_hba.conf and reload it; where \
-             it admits only encrypted connections, add sslmode=verify-full to the address",
+            "the error names the user and host: allow them in the server's pg_hba.conf and reload it; if \
+             the server requires encryption, add sslmode=verify-full to the URL",
         ),
         AccessError::NoSuchDatabase => (
             "database_missing",
-            "make the database (`createdb`), or correct its name in --database-url or DATABASE_URL and restart \
-             the nodes; the pump makes its tables itself",
+            "create the database (`createdb`), or correct its name in --database-url or DATABASE_URL and restart \
+             the nodes; the pump creates its tables itself",
         ),
         AccessError::NoTls => (
             "database_without_tls",
-            "switch TLS on at the server (ssl = on, with a certificate); or, on a network of your own, take \
-             sslmode out of the address and restart the nodes",
+            "enable TLS on the server (ssl = on, with a certificate); or, on a private network, remove \
+             sslmode from the URL and restart the nodes",
         ),
         AccessError::CertificateNotTrusted => (
             "database_certificate",
-            "name the file with the authority that issued the server's certificate (sslrootcert=FILE in the \
-             address, on every node), and the host by the name that is in the certificate",
+            "name the CA that issued the server's certificate (sslrootcert=FILE in the URL, on every \
+             node), and use the host name that is in the certificate",
         ),
         AccessError::Pooler => (
             "database_pooler",
-            "give the nodes the server's own address, or have the pooler pool sessions (PgBouncer: pool_mode = \
-             session); where it refuses a startup parameter, add that to its ignore_startup_parameters",
+            "connect the nodes directly to the server, or use session pooling (PgBouncer: pool_mode = \
+             session); if the pooler rejects a startup parameter, add that to its \
+             ignore_startup_parameters",
         ),
         AccessError::ReadOnly => (
             "database_read_only",
-            "promote the standby (`pg_ctl promote`), or have the address lead to the server that takes writes; \
-             an address may name both (HOST1,HOST2). The pump tries again every few seconds",
+            "promote the standby (`pg_ctl promote`), or point the URL at the primary; a URL may name \
+             both (HOST1,HOST2). The pump retries every few seconds",
         ),
         AccessError::TooManyConnections => (
             "database_connections",
-            "end sessions that nobody needs (`pg_stat_activity`), or raise max_connections or the user's \
+            "end unused sessions (`pg_stat_activity`), or raise max_connections or the user's \
              limit; each node needs pump.connections_max and one more at its start",
         ),
     }
@@ -113,7 +114,9 @@ fn stopped(observed: &Observations, active: &[ActiveWriter]) -> Option<Finding> 
         .filter(|(_, writer)| writer.trouble == Some(WriterErrorKind::DatabaseUnreachable))
         .collect();
     let own = match &observed.database {
-        DatabaseObservation::Unreachable(error) => Some(format!("asked from here: {error}")),
+        DatabaseObservation::Unreachable(error) => {
+            Some(format!("connecting from this machine: {error}"))
+        }
         _ => None,
     };
     if failing.is_empty() && !(own.is_some() && is_wanted(observed)) {
@@ -126,13 +129,12 @@ fn stopped(observed: &Observations, active: &[ActiveWriter]) -> Option<Finding> 
         severity: Severity::Warning,
         subject: "the database".to_owned(),
         cause:
-            "PostgreSQL does not answer. Sales go on; what they change waits in the nodes' logs, \
-                which grow meanwhile, and reports stand still"
+            "PostgreSQL does not answer. Sales continue; their changes wait in the nodes' logs, \
+                which grow meanwhile, and reports are not updated"
                 .to_owned(),
         evidence,
-        action: "start PostgreSQL, or make its address reachable; the pump goes on by itself from \
-                 where it stopped. A private database is started by `grid up`; its log is in \
-                 postgres/"
+        action: "start PostgreSQL, or make its address reachable; the pump resumes automatically from \
+                 its checkpoint. A private database is started by `grid up`; its log is in postgres/"
             .to_owned(),
     })
 }
@@ -151,7 +153,7 @@ pub(super) fn not_given(observed: &Observations) -> Option<Finding> {
         code: "database_not_given",
         severity: Severity::Warning,
         subject: waiting.join(", "),
-        cause: "it keeps its log for a database and was never told of one".to_owned(),
+        cause: "it retains its log for a database, but has not received a database URL".to_owned(),
         evidence: Vec::new(),
         action: "give the node --database-url, or start it with --no-database".to_owned(),
     })
@@ -178,20 +180,20 @@ mod tests {
     ];
 
     #[test]
-    fn a_database_that_keeps_the_pump_out_is_told_once_and_not_to_be_started() {
+    fn a_database_access_error_is_reported_once_without_advice_to_start_it() {
         let mut codes = BTreeSet::new();
-        for trouble in ACCESS_ERRORS {
+        for access_error in ACCESS_ERRORS {
             let mut observed = healthy();
             let mut writers = writers();
-            writers[0].last_error = Some("in its own words".to_owned());
+            writers[0].last_error = Some("the server's error".to_owned());
             writers[0].trouble = Some(WriterErrorKind::DatabaseRefuses);
-            writers[0].access = Some(trouble);
+            writers[0].access = Some(access_error);
             set_writers(&mut observed, 1, writers);
-            observed.database = DatabaseObservation::Refuses(trouble, "no".to_owned());
+            observed.database = DatabaseObservation::Refuses(access_error, "no".to_owned());
             let findings = examine(&observed);
             assert_eq!(findings.len(), 1, "{findings:#?}");
             assert!(findings[0].evidence[0].ends_with("no"));
-            assert!(findings[0].evidence[1].contains("in its own words"));
+            assert!(findings[0].evidence[1].contains("the server's error"));
             assert!(!findings[0].action.contains("start PostgreSQL"));
             codes.insert(findings[0].code);
         }
@@ -206,11 +208,11 @@ mod tests {
         assert_eq!(findings.len(), 1, "{findings:#?}");
         assert_eq!(findings[0].code, "database_stopped");
         assert!(findings[0].evidence[0].contains("connection refused"));
-        assert!(findings[0].evidence[1].contains("in its own words"));
+        assert!(findings[0].evidence[1].contains("the server's error"));
     }
 
     #[test]
-    fn a_grid_that_wants_no_database_misses_none() {
+    fn a_grid_without_a_database_has_no_database_finding() {
         let mut observed = healthy();
         observed.database = DatabaseObservation::Unreachable("connection refused".to_owned());
         for node in observed.nodes.values_mut() {
@@ -220,7 +222,7 @@ mod tests {
     }
 
     #[test]
-    fn a_node_that_waits_for_a_database_says_so() {
+    fn a_node_without_a_database_url_is_reported() {
         let mut observed = healthy();
         set_writers(&mut observed, 2, Vec::new());
         assert_eq!(by_code(&observed, "database_not_given").subject, "node 2");

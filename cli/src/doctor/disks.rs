@@ -19,7 +19,7 @@ const LOG_BYTES_MAX: u64 = 8 << 30;
 pub(super) fn check(observed: &Observations, findings: &mut Vec<Finding>) {
     for (id, status) in observed.statuses() {
         let wal = &status.wal;
-        findings.extend(room(id, wal).or_else(|| failed(id, wal)));
+        findings.extend(low_space(id, wal).or_else(|| failed(id, wal)));
         findings.extend(slow(id, wal));
         findings.extend(growing(id, wal));
         findings.extend(damaged(id, wal));
@@ -30,7 +30,7 @@ fn mebibytes(bytes: u64) -> String {
     format!("{} MiB", bytes >> 20)
 }
 
-fn room(id: u64, wal: &WalStatus) -> Option<Finding> {
+fn low_space(id: u64, wal: &WalStatus) -> Option<Finding> {
     let free = wal.disk_free_bytes?;
     let reserve = match wal.disk_reserve_bytes {
         0 => SEGMENTS_RESERVED * wal.segment_bytes,
@@ -52,10 +52,10 @@ fn room(id: u64, wal: &WalStatus) -> Option<Finding> {
         mebibytes(wal.segment_bytes)
     )];
     if !wal.spare_ready {
-        evidence.push("the log's next segment could not be made".to_owned());
+        evidence.push("the log's next segment could not be created".to_owned());
     }
     if !wal.writable {
-        evidence.push("the node refuses writes, and clients are told `overloaded`".to_owned());
+        evidence.push("the node rejects writes with `overloaded`".to_owned());
     }
     Some(Finding {
         code: if is_full { "disk_full" } else { "disk_low" },
@@ -70,8 +70,8 @@ fn room(id: u64, wal: &WalStatus) -> Option<Finding> {
         },
         evidence,
         action: format!(
-            "make room on the disk of node-{id} (`df`, `du`); writes are taken again by themselves, \
-             without a restart. If the database is behind, see to that first: the log is kept for it"
+            "free space on the disk of node-{id} (`df`, `du`); writes resume automatically, \
+             without a restart. If the database is behind, fix that first: the log is retained for it"
         ),
     })
 }
@@ -82,7 +82,7 @@ fn failed(id: u64, wal: &WalStatus) -> Option<Finding> {
         code: "log_failed",
         severity: Severity::Critical,
         subject: format!("node {id}"),
-        cause: "its log takes no writes although the disk has room".to_owned(),
+        cause: "its log rejects writes although the disk has free space".to_owned(),
         evidence: vec![format!("the spare segment is ready: {}", wal.spare_ready)],
         action: format!(
             "read node-{id}/node.log for the disk's error; a node whose log failed stops by itself"
@@ -91,32 +91,31 @@ fn failed(id: u64, wal: &WalStatus) -> Option<Finding> {
 }
 
 fn slow(id: u64, wal: &WalStatus) -> Option<Finding> {
-    let is_set_back = wal.trouble == Some(DiskProblem::Slow);
-    (is_set_back || wal.slowest_sync_us > SLOW_SYNC_US).then(|| Finding {
+    let is_demoted = wal.trouble == Some(DiskProblem::Slow);
+    (is_demoted || wal.slowest_sync_us > SLOW_SYNC_US).then(|| Finding {
         code: "slow_disk",
         severity: match wal.slowest_sync_us > VERY_SLOW_SYNC_US {
             true => Severity::Critical,
             false => Severity::Warning,
         },
         subject: format!("node {id}"),
-        cause: match is_set_back {
+        cause: match is_demoted {
             true => {
-                "its disk takes much longer to sync the log than the others', so it leads nothing \
-                     while they can"
+                "its disk syncs the log much more slowly than the other nodes' disks, so it leads \
+                     nothing while they can lead"
                     .to_owned()
             }
-            false => "its disk takes long to sync the log, and every write it leads waits for that"
+            false => "its disk syncs the log slowly, which delays every write to the partitions that it leads"
                 .to_owned(),
         },
         evidence: vec![format!(
-            "the slowest sync of the last seconds took {} ms, the last one {} ms, half of them at \
-             most {} ms",
+            "the slowest sync of the last seconds took {} ms, the last one {} ms, the median {} ms",
             wal.slowest_sync_us / 1_000,
             wal.last_sync_us / 1_000,
             wal.usual_sync_us.unwrap_or(wal.last_sync_us) / 1_000
         )],
         action:
-            "see what else writes to that disk (`iostat -x 1`); move the node's directory to a \
+            "check which other processes write to that disk (`iostat -x 1`); move the node's directory to a \
                  faster one"
                 .to_owned(),
     })
@@ -137,10 +136,10 @@ fn damaged(id: u64, wal: &WalStatus) -> Option<Finding> {
         subject: format!("node {id}"),
         cause: match is_open {
             true => {
-                "its disk has lost or changed stored files, and they are still needed".to_owned()
+                "stored files on its disk are missing or corrupt, and are still needed".to_owned()
             }
             false => {
-                "its disk has lost or changed stored files; newer ones took their place".to_owned()
+                "stored files on its disk were missing or corrupt; newer files have replaced them".to_owned()
             }
         },
         evidence: scrub
@@ -153,13 +152,13 @@ fn damaged(id: u64, wal: &WalStatus) -> Option<Finding> {
             .collect(),
         action: match is_open {
             true => format!(
-                "see why it takes no snapshots: most often the database is behind (`pump` in `grid \
-                 status`). Do not stop node {id} before: it could not start with that file; if it \
-                 has to, empty its directory, and it comes back from its peers"
+                "find out why it takes no snapshots: usually the database is behind (`pump` in `grid \
+                 status`). Do not stop node {id} until then, because it cannot start with that file; if \
+                 you must, empty its directory, and it recovers from its peers"
             ),
             false => format!(
                 "nothing is lost; replace the disk of node {id} if it happens again (`smartctl`); \
-                 this is told until the node is started again"
+                 this finding remains until the node restarts"
             ),
         },
     })
@@ -223,7 +222,7 @@ mod tests {
     }
 
     #[test]
-    fn damaged_files_are_told_as_long_as_they_are_needed_and_after() {
+    fn damaged_files_are_reported_while_needed_and_after_replacement() {
         let mut observed = healthy();
         node(&mut observed, 2).wal.scrub.damaged = vec![DamagedFile {
             file: "wal/wal-1.seg".to_owned(),
@@ -254,7 +253,7 @@ mod tests {
     }
 
     #[test]
-    fn slow_syncs_and_a_growing_log_are_told() {
+    fn slow_syncs_and_a_growing_log_are_reported() {
         let mut observed = healthy();
         node(&mut observed, 3).wal.slowest_sync_us = 250_000;
         assert_eq!(by_code(&observed, "slow_disk").severity, Severity::Warning);

@@ -200,8 +200,8 @@ async fn probe_all(api: &Api, urls: Vec<String>) -> Vec<GatewayProbe> {
 }
 
 async fn probe(api: &Api, url: String) -> GatewayProbe {
-    let (asked_ms, started) = (now_ms(), Instant::now());
-    let asked = api
+    let (sent_ms, started) = (now_ms(), Instant::now());
+    let response = api
         .get_once::<OwnNode>(&url, "/admin/v1/node", GATEWAY_WAIT)
         .await;
     let mut probes = GatewayProbe {
@@ -211,10 +211,10 @@ async fn probe(api: &Api, url: String) -> GatewayProbe {
         clock_ahead_ms: None,
         denied: None,
     };
-    match asked {
+    match response {
         Ok(node) => {
             let round_trip = u64::try_from(started.elapsed().as_millis()).unwrap_or(u64::MAX);
-            let here = i128::from(asked_ms) + i128::from(round_trip / 2);
+            let here = i128::from(sent_ms) + i128::from(round_trip / 2);
             let ahead = i64::try_from(i128::from(node.status.clock_ms) - here).ok();
             probes.clock_ahead_ms = ahead.map(|ahead| (ahead, round_trip));
             probes.node = Some(node);
@@ -233,8 +233,8 @@ async fn fetch_from_any<T: DeserializeOwned>(
     path: &str,
 ) -> Option<T> {
     for probes in probes.iter().filter(|probes| probes.node.is_some()) {
-        if let Ok(told) = api.get_once(&probes.url, path, GATEWAY_WAIT).await {
-            return Some(told);
+        if let Ok(body) = api.get_once(&probes.url, path, GATEWAY_WAIT).await {
+            return Some(body);
         }
     }
     None
@@ -261,27 +261,32 @@ pub(super) async fn probe_database(url: Option<String>) -> DatabaseObservation {
     let Some(url) = url else {
         return DatabaseObservation::Unknown;
     };
-    let asking = async {
+    let query = async {
         let mut verifier = Verifier::connect(&url).await?;
         // A database that no pump has written to yet has no tables, and nothing dead-lettered.
-        let letters = match verifier.has_schema().await? {
+        let dead_letters = match verifier.has_schema().await? {
             true => verifier.dead_letters(DEAD_LETTERS_MAX).await?,
             false => Vec::new(),
         };
         verifier.pause().await;
-        Ok::<_, DatabaseError>(letters)
+        Ok::<_, DatabaseError>(dead_letters)
     };
-    match tokio::time::timeout(DATABASE_WAIT, asking).await {
-        Ok(Ok(letters)) => DatabaseObservation::Running {
-            dead_lettered: letters.len(),
-            examples: letters
+    match tokio::time::timeout(DATABASE_WAIT, query).await {
+        Ok(Ok(dead_letters)) => DatabaseObservation::Running {
+            dead_lettered: dead_letters.len(),
+            examples: dead_letters
                 .iter()
                 .take(EXAMPLES_MAX)
-                .map(|letter| format!("{letter}: {} ({})", letter.reason, letter.error))
+                .map(|dead_letter| {
+                    format!(
+                        "{dead_letter}: {} ({})",
+                        dead_letter.reason, dead_letter.error
+                    )
+                })
                 .collect(),
         },
         Ok(Err(error)) => match AccessError::of(&error) {
-            Some(trouble) => DatabaseObservation::Refuses(trouble, error.to_string()),
+            Some(access_error) => DatabaseObservation::Refuses(access_error, error.to_string()),
             None => DatabaseObservation::Unreachable(error.to_string()),
         },
         Err(_) => DatabaseObservation::Unreachable(format!(

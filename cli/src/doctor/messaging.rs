@@ -44,17 +44,20 @@ fn disagrees(subject: &str, post: &PostStatus) -> Option<Finding> {
         severity: Severity::Critical,
         subject: subject.to_owned(),
         cause: format!(
-            "partition {first} has taken other letters than this one sent: one of the two was restored to another \
-             moment; nothing is sent there any more, and nothing is lost that still waits"
+            "the messages that partition {first} received differ from those that this partition sent: \
+             one of the two was restored to another point in time. Delivery has stopped, and pending \
+             messages are retained"
         ),
         evidence: post
             .disagrees_with
             .iter()
             .map(|with| format!("partition {with}"))
             .collect(),
-        action: "restore the whole grid to one moment: `grid restore --until`; or go on with `grid partition settle`, and \
-                 see by `grid report broken_transfers` what is missing"
-            .to_owned(),
+        action:
+            "restore the whole grid to one point in time with `grid restore --until`; or continue \
+                 with `grid partition settle`, and list the missing transfers with `grid report \
+                 broken_transfers`"
+                .to_owned(),
     })
 }
 
@@ -69,7 +72,7 @@ fn waits(subject: &str, post: &PostStatus, now_ms: u64) -> Option<Finding> {
         severity: Severity::Warning,
         subject: subject.to_owned(),
         cause: format!(
-            "{} letters to other partitions wait, such as transfers between wallets, the oldest for {} s",
+            "{} messages to other partitions wait, such as transfers between wallets, the oldest for {} s",
             post.letters_waiting,
             waited_ms / 1_000
         ),
@@ -79,22 +82,23 @@ fn waits(subject: &str, post: &PostStatus, now_ms: u64) -> Option<Finding> {
 }
 
 fn unread(observed: &UndecodedMessages) -> Option<Finding> {
-    let letters = observed.unread.iter();
-    let count: u64 = letters.clone().map(|sender| sender.letters).sum();
-    let since = letters.clone().map(|sender| sender.since).min()?;
+    let undecoded = observed.unread.iter();
+    let count: u64 = undecoded.clone().map(|sender| sender.letters).sum();
+    let since = undecoded.clone().map(|sender| sender.since).min()?;
     Some(Finding {
         code: "letters_unread",
         severity: Severity::Warning,
         subject: format!("partition {}", observed.partition),
         cause: format!(
-            "{count} letters, the oldest of {since}, are of newer rules than the grid follows; they are kept, with the money \
-             that may be in them, and taken as soon as they can be read"
+            "{count} cross-partition messages, the oldest from {since}, need a newer feature level than \
+             the grid's; they are retained, with any money that they carry, and applied as soon as they \
+             can be decoded"
         ),
-        evidence: letters
+        evidence: undecoded
             .take(SENDERS_SHOWN_MAX)
             .map(|sender| format!("{} from {}, since {}", sender.letters, sender.from, sender.since))
             .collect(),
-        action: "bring all nodes to the newest release, then `grid upgrade finish`; `grid upgrade status` says how far that is"
+        action: "upgrade all nodes to the newest release, then `grid upgrade finish`; `grid upgrade status` shows the progress"
             .to_owned(),
     })
 }
@@ -177,8 +181,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_keeps_letters_and_errands_is_told() {
-        let told = |change: fn(&mut PostStatus), code| {
+    fn stuck_messages_and_failed_outbox_jobs_are_reported() {
+        let severity_of = |change: fn(&mut PostStatus), code| {
             let mut observed = healthy();
             let status = node(&mut observed, 1);
             status.clock_ms = 1_000_000;
@@ -186,19 +190,22 @@ mod tests {
                 .replicas
                 .iter_mut()
                 .find(|replica| replica.leader == Some(1));
-            change(&mut led.expect("it leads one").post);
+            change(&mut led.expect("the node leads a partition").post);
             by_code(&observed, code).severity
         };
         let disagrees = |post: &mut PostStatus| post.disagrees_with.push(PartitionId(2));
-        assert_eq!(told(disagrees, "letters_disagree"), Severity::Critical);
+        assert_eq!(
+            severity_of(disagrees, "letters_disagree"),
+            Severity::Critical
+        );
         let waits = |post: &mut PostStatus| post.letters_since_ms = Some(900_000);
-        assert_eq!(told(waits, "letters_wait"), Severity::Warning);
+        assert_eq!(severity_of(waits, "letters_wait"), Severity::Warning);
         let given_up = |post: &mut PostStatus| post.errands_given_up = 2;
-        assert_eq!(told(given_up, "errands_given_up"), Severity::Warning);
+        assert_eq!(severity_of(given_up, "errands_given_up"), Severity::Warning);
     }
 
     #[test]
-    fn a_backlog_is_reported_and_its_losses_are_for_a_day() {
+    fn a_notification_backlog_is_reported_and_drops_are_reported_for_a_day() {
         let mut observed = healthy();
         let text = r#"[{"partition":1,"backlog":{"waiting":9,"bytes":60000000,"dropped":{"count":2,"last_at":"1970-01-01T00:00:00Z"}}}]"#;
         observed.backlogs = serde_json::from_str(text).expect("a gateway's response");
@@ -230,13 +237,13 @@ mod tests {
     }
 
     #[test]
-    fn letters_that_nobody_can_read_are_told() {
+    fn undecodable_messages_are_reported() {
         let mut observed = healthy();
         let from = "8c1f8a54-91a0-4d4e-9f57-0d4f5f8d7a11";
         let text = format!(
             r#"[{{"partition":2,"unread":[{{"from":"{from}","since":"2026-12-20T21:10:45Z","letters":3}}]}}]"#
         );
-        observed.unread = serde_json::from_str(&text).expect("as gateways tell it");
+        observed.unread = serde_json::from_str(&text).expect("a gateway's response");
         let finding = by_code(&observed, "letters_unread");
         assert_eq!(finding.subject, "partition 2");
         let seen = format!("3 from {from}, since 2026-12-20T21:10:45.000Z");

@@ -74,12 +74,11 @@ fn unexplained(observed: &Observations, findings: &mut Vec<Finding>) {
         severity: Severity::Warning,
         subject: "the grid".to_owned(),
         cause: format!(
-            "the grid is {}, and none of the known causes fits; it may be passing",
+            "the grid is {}, and none of the known causes fits; the problem may be transient",
             observed.health.state
         ),
         evidence: reasons.take(8).cloned().collect(),
-        action: "look again in some seconds with `grid doctor`; then read the nodes' logs"
-            .to_owned(),
+        action: "run `grid doctor` again in a few seconds; then read the nodes' logs".to_owned(),
     });
 }
 
@@ -94,7 +93,7 @@ mod tests {
     }
 
     #[test]
-    fn an_unhealthy_grid_is_never_called_well() {
+    fn an_unhealthy_grid_always_has_a_finding() {
         let mut observed = healthy();
         observed.health.state = HealthState::Degraded;
         observed.health.partitions[0].reasons = vec!["something new".to_owned()];

@@ -18,7 +18,7 @@ const LEADERS_ABOVE_FAIR_PERCENT: usize = 100;
 
 pub(super) fn check(observed: &Observations, findings: &mut Vec<Finding>) {
     for (&id, node) in &observed.nodes {
-        findings.extend(away(observed, id, node));
+        findings.extend(unreachable_node(observed, id, node));
     }
     findings.extend(cut_off(observed));
     findings.extend(refused(observed));
@@ -40,7 +40,7 @@ fn severity_of_loss(observed: &Observations) -> Severity {
     }
 }
 
-fn away(observed: &Observations, id: u64, node: &NodeObservation) -> Option<Finding> {
+fn unreachable_node(observed: &Observations, id: u64, node: &NodeObservation) -> Option<Finding> {
     let unreached_by = observed.cut_off_from(id);
     let mut evidence = Vec::new();
     if !unreached_by.is_empty() {
@@ -74,13 +74,13 @@ fn away(observed: &Observations, id: u64, node: &NodeObservation) -> Option<Find
                 code: "silent_node",
                 severity: severity_of_loss(observed),
                 subject: format!("node {id}"),
-                cause: "its process takes connections but does not answer: it is stopped \
+                cause: "its process accepts connections but does not answer: it is stopped \
                         (SIGSTOP, a debugger), starved, or hangs"
                     .to_owned(),
                 evidence,
                 action: format!(
-                    "look at the process with `ps`; continue it with `kill -CONT`, or end it and \
-                     let it be started again (its process number is in node-{id}/node.pid)"
+                    "inspect the process with `ps`; continue it with `kill -CONT`, or kill it so that it \
+                     is restarted (its PID is in node-{id}/node.pid)"
                 ),
             })
         }
@@ -102,10 +102,12 @@ fn dead(observed: &Observations, id: u64, cause: &str, mut evidence: Vec<String>
     let start_failure = node.and_then(|node| node.start_failure.as_ref());
     let again = match node.is_some_and(|node| node.joined_here) {
         true => format!("`grid node join --node-id {id}`, or `grid up` at its next start"),
-        false => format!("`grid up` does so by itself, else run its `grid node --node-id {id} …`"),
+        false => format!(
+            "`grid up` does so automatically; otherwise run its `grid node --node-id {id} …`"
+        ),
     };
     if let Some(reason) = start_failure {
-        evidence.push(format!("it was started and said: {reason}"));
+        evidence.push(format!("its start failed: {reason}"));
     }
     Finding {
         code: "dead_node",
@@ -141,7 +143,7 @@ fn replacement(observed: &Observations, id: u64) -> String {
 }
 
 /// Pairs of running nodes of which the first cannot reach the second.
-fn broken_ways(observed: &Observations) -> BTreeSet<(u64, u64)> {
+fn broken_links(observed: &Observations) -> BTreeSet<(u64, u64)> {
     let runs: BTreeSet<u64> = observed.statuses().map(|(id, _)| id).collect();
     observed
         .statuses()
@@ -152,7 +154,7 @@ fn broken_ways(observed: &Observations) -> BTreeSet<(u64, u64)> {
 
 /// Running nodes that are cut off from others by the network. The finding names the node with the most broken links.
 fn cut_off(observed: &Observations) -> Vec<Finding> {
-    let mut ways = broken_ways(observed);
+    let mut ways = broken_links(observed);
     // An unresponsive node already has a finding.
     ways.retain(|(from, to)| {
         let is_silent = |id| {
@@ -188,7 +190,7 @@ fn partitioned(
     cannot_reach: &[u64],
     unreached_by: &[u64],
 ) -> Finding {
-    let mut evidence = vec![format!("node {id} runs and says how it is")];
+    let mut evidence = vec![format!("node {id} runs and reports its status")];
     if !cannot_reach.is_empty() {
         evidence.push(format!("it cannot reach {}", node_list(cannot_reach)));
     }
@@ -204,7 +206,9 @@ fn partitioned(
         code: "partitioned_node",
         severity: severity_of_loss(observed),
         subject: format!("node {id}"),
-        cause: format!("the network keeps it from other nodes, {way}; its process runs"),
+        cause: format!(
+            "a network partition separates it from other nodes, {way}; its process runs"
+        ),
         evidence,
         action: format!(
             "check the network and the firewall between the nodes' --raft-listen ports, and that \
@@ -225,9 +229,10 @@ fn refused(observed: &Observations) -> Vec<Finding> {
                     settings or certificate"
                 .to_owned(),
             evidence: status.refusals.clone(),
-            action: "give both nodes the same [cluster] settings, grid id and version, and start \
-                     the wrong one again"
-                .to_owned(),
+            action:
+                "give both nodes the same [cluster] settings, grid id and version, and restart the \
+                     misconfigured node"
+                    .to_owned(),
         })
         .collect()
 }
@@ -274,14 +279,14 @@ fn database_clock(observed: &Observations) -> Option<Finding> {
         .filter_map(|(id, status)| Some((id, status.database_clock_ahead_ms?)))
         .max_by_key(apart)?;
     // A clock jump has its own finding.
-    let is_told = observed
+    let is_reported = observed
         .statuses()
         .any(|(_, status)| status.clock_jump.is_some());
-    (ahead_ms.saturating_abs() >= SKEW_CRITICAL_MS && !is_told).then(|| Finding {
+    (ahead_ms.saturating_abs() >= SKEW_CRITICAL_MS && !is_reported).then(|| Finding {
         code: "clock_skew",
         severity: Severity::Warning,
         subject: format!("node {id} and the database"),
-        cause: "the clock of the database's machine is not the grid's time".to_owned(),
+        cause: "the clock of the database's machine differs from the grid's time".to_owned(),
         evidence: vec![format!("the database: {ahead_ms:+} ms against node {id}")],
         action: "see which of them is wrong, and run a time service there: `timedatectl`"
             .to_owned(),
@@ -317,7 +322,7 @@ fn versions(observed: &Observations) -> Option<Finding> {
         code: "version_mix",
         severity: Severity::Notice,
         subject: "the grid".to_owned(),
-        cause: "its nodes run different versions; new rules stay off until all have them"
+        cause: "its nodes run different versions; the new feature level stays inactive until all nodes support it"
             .to_owned(),
         evidence: versions
             .iter()
@@ -342,10 +347,11 @@ fn unfinished_upgrade(observed: &Observations) -> Option<Finding> {
         code: "upgrade_unfinished",
         severity: Severity::Notice,
         subject: "the grid".to_owned(),
-        cause: format!("every node knows rules {known}, the grid still follows rules {followed}"),
+        cause: format!(
+            "every node supports feature level {known}, but the grid is still at level {followed}"
+        ),
         evidence: Vec::new(),
-        action: "when nobody wants to go back to the older build any more: `grid upgrade finish`"
-            .to_owned(),
+        action: "once you no longer need to downgrade, run `grid upgrade finish`".to_owned(),
     })
 }
 
@@ -376,7 +382,7 @@ fn leaders(observed: &Observations) -> Option<Finding> {
             .iter()
             .map(|node| format!("node {} leads {}", node.node_id, node.leads))
             .collect(),
-        action: "they spread by themselves once the grid is at rest, unless node.balance_leaders is off; \
+        action: "leaders are rebalanced automatically once the grid is stable, unless node.balance_leaders is off; \
                  `grid leaders` shows them"
             .to_owned(),
     })
@@ -414,7 +420,7 @@ mod tests {
     }
 
     #[test]
-    fn a_node_that_runs_and_is_cut_off_is_told_from_a_dead_one() {
+    fn a_partitioned_node_is_distinguished_from_a_dead_one() {
         let mut observed = healthy();
         node(&mut observed, 3).unreachable = vec![1, 2];
         for id in [1, 2] {
@@ -438,7 +444,7 @@ mod tests {
     }
 
     #[test]
-    fn a_stopped_process_is_silent() {
+    fn a_stopped_process_is_reported_as_silent() {
         let mut observed = healthy();
         let silent = observed.nodes.get_mut(&2).expect("three");
         silent.gateway = GatewayAnswer::Silent("no answer within 4 s".to_owned());
@@ -448,7 +454,7 @@ mod tests {
     }
 
     #[test]
-    fn clocks_apart_are_told_and_slow_answers_do_not_count() {
+    fn clock_skew_is_reported_unless_the_probe_was_slow() {
         let mut observed = healthy();
         observed.nodes.get_mut(&2).expect("three").clock_ahead_ms = Some((-800, 3));
         let finding = by_code(&observed, "clock_skew");
@@ -463,7 +469,7 @@ mod tests {
     }
 
     #[test]
-    fn a_database_with_another_time_is_told() {
+    fn database_clock_skew_is_reported() {
         let mut observed = healthy();
         node(&mut observed, 2).database_clock_ahead_ms = Some(-700);
         assert_eq!(examine(&observed), []);
@@ -473,7 +479,7 @@ mod tests {
     }
 
     #[test]
-    fn a_clock_that_is_not_believed_is_one_finding_with_the_way_out() {
+    fn a_clock_jump_is_one_finding_with_a_remedy() {
         let mut observed = healthy();
         let day_ms = 86_400_000;
         for id in [1, 2, 3] {
@@ -489,8 +495,8 @@ mod tests {
         assert_eq!(findings.len(), 1, "causes, not symptoms: {findings:#?}");
         let finding = by_code(&observed, "clock_jumped");
         assert_eq!(finding.subject, "node 1, node 2, node 3");
-        let said = ["2026-01-31 00:00:00 UTC", "30 days after"];
-        assert!(said.iter().all(|words| finding.cause.contains(words)));
+        let expected = ["2026-01-31 00:00:00 UTC", "30 days after"];
+        assert!(expected.iter().all(|part| finding.cause.contains(part)));
         assert!(finding.action.contains("`grid clock confirm`"));
     }
 
@@ -502,7 +508,7 @@ mod tests {
     }
 
     #[test]
-    fn an_upgrade_that_can_be_ended_is_a_notice() {
+    fn an_upgrade_that_can_be_finished_is_a_notice() {
         let mut observed = healthy();
         for id in [1, 2] {
             node(&mut observed, id).rules_known = 2;
@@ -518,7 +524,7 @@ mod tests {
     }
 
     #[test]
-    fn peers_that_refuse_each_other_are_told_with_their_words() {
+    fn rejected_handshakes_are_reported_with_their_reason() {
         let mut observed = healthy();
         node(&mut observed, 1).refusals = vec!["node 2: the settings differ".to_owned()];
         let finding = by_code(&observed, "refused_peer");
@@ -526,7 +532,7 @@ mod tests {
     }
 
     #[test]
-    fn leaders_on_one_node_are_told_unless_another_is_away() {
+    fn unbalanced_leaders_are_reported_unless_a_node_is_down() {
         let mut observed = healthy();
         for health in &mut observed.health.nodes {
             health.leads = if health.node_id == 1 { 3 } else { 0 };

@@ -5,10 +5,10 @@ use super::observations::{Observations, node_list};
 use crate::status::cluster;
 
 pub(super) fn check(observed: &Observations, findings: &mut Vec<Finding>) {
-    let credulous = observed.statuses().filter(|(_, status)| {
+    let affected = observed.statuses().filter(|(_, status)| {
         cluster::gateway(status).is_some_and(|gateway| gateway.takes_buyers_word)
     });
-    let nodes: Vec<u64> = credulous.map(|(id, _)| id).collect();
+    let nodes: Vec<u64> = affected.map(|(id, _)| id).collect();
     if nodes.is_empty() {
         return;
     }
@@ -16,7 +16,7 @@ pub(super) fn check(observed: &Observations, findings: &mut Vec<Finding>) {
         code: "buyers_confirm_payments",
         severity: Severity::Notice,
         subject: node_list(&nodes),
-        cause: "gateway.identity.buyers_may_confirm is on: whoever may buy gets tickets for saying that it has paid"
+        cause: "gateway.identity.buyers_may_confirm is on: any buyer can get tickets without proof of payment"
             .to_owned(),
         evidence: Vec::new(),
         action: "let the shop's server confirm holds, with a token of the role cashier, and turn the setting off \
@@ -34,7 +34,7 @@ mod tests {
     use crate::status::cluster::ATTACHED_GATEWAY;
 
     #[test]
-    fn gateways_that_give_tickets_for_a_word_are_told() {
+    fn gateways_that_let_buyers_confirm_their_own_payment_are_reported() {
         let mut observed = healthy();
         let mut attach = |id, takes_buyers_word: bool| {
             let gateway =

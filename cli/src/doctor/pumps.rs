@@ -49,7 +49,7 @@ pub(super) fn examples(writers: &[&ActiveWriter]) -> Vec<String> {
 
 fn stuck(active: &[ActiveWriter]) -> Vec<Finding> {
     let mut findings = Vec::new();
-    for (trouble, cause, action) in [
+    for (error_kind, cause, action) in [
         (
             WriterErrorKind::ForeignDatabase,
             "the database holds another grid's data",
@@ -57,40 +57,39 @@ fn stuck(active: &[ActiveWriter]) -> Vec<Finding> {
         ),
         (
             WriterErrorKind::ResyncNeeded,
-            "the log no longer reaches back to where the database is, which was restored from an \
-             older backup or is new",
+            "the log no longer reaches back to the database's checkpoint: the database is new, or was \
+             restored from an older backup",
             "restore a newer backup of the database, which keeps the history; or fill its tables from the \
-             grid's memory: `grid pump resync` says what that leaves out, `grid pump resync --repair` does it",
+             grid's memory: `grid pump resync` shows the history that would be missing, `grid pump resync --repair` does it",
         ),
         (
             WriterErrorKind::DatabaseAhead,
-            "the database is of a later time than the grid's own data",
+            "the database is ahead of the grid's own data",
             "restore a newer backup of the grid, or give it another database",
         ),
         (
             WriterErrorKind::SchemaChanged,
-            "the database's tables are not as the pump made them, so that every change is refused; none \
-             was set aside",
-            "undo what was done to the column, table or right that the error names; the pump goes on by \
-             itself",
+            "the database's schema was altered, so it rejects every change; none was dead-lettered",
+            "revert the change to the column, table or privilege that the error names; the pump resumes \
+             automatically",
         ),
         (
             WriterErrorKind::TooManyDeadLetters,
-            "the database refused so many changes that no more are set aside \
-             (pump.parked_changes_max); the log keeps what follows",
-            "put right what they met (`grid pump dlq list`), then `grid pump dlq retry --all`; the pump \
-             goes on by itself",
+            "the database rejected so many changes that the dead-letter queue is full \
+             (pump.parked_changes_max); later changes wait in the log",
+            "fix the cause (`grid pump dlq list`), then `grid pump dlq retry --all`; the pump \
+             resumes automatically",
         ),
         (
             WriterErrorKind::DatabaseRefuses,
-            "the database answers and refuses what the pump asks",
-            "read the error: most often rights, a full disk of the database, or another version's \
-             schema",
+            "the database is reachable, but rejects the pump's statements",
+            "read the error: the usual causes are missing privileges, a full database disk, or another \
+             version's schema",
         ),
     ] {
         let writers: Vec<&ActiveWriter> = active
             .iter()
-            .filter(|(_, writer)| writer.trouble == Some(trouble))
+            .filter(|(_, writer)| writer.trouble == Some(error_kind))
             .collect();
         if writers.is_empty() {
             continue;
@@ -117,7 +116,7 @@ fn paused(active: &[ActiveWriter]) -> Option<Finding> {
         code: "pump_paused",
         severity: Severity::Warning,
         subject: format!("the pump of {} partitions", paused.len()),
-        cause: "somebody has paused it: reports stand still, and the nodes' logs grow until it is \
+        cause: "an operator has paused it: reports are not updated, and the nodes' logs grow until it is \
                 resumed"
             .to_owned(),
         evidence: paused
@@ -129,7 +128,7 @@ fn paused(active: &[ActiveWriter]) -> Option<Finding> {
                 format!("partition {partition} on node {node}, {behind} entries behind")
             })
             .collect(),
-        action: "`grid pump status` says who and why; `grid pump resume` ends it".to_owned(),
+        action: "`grid pump status` shows who paused it and why; `grid pump resume` resumes it".to_owned(),
     })
 }
 
@@ -145,7 +144,7 @@ fn backlog(observed: &Observations) -> Option<Finding> {
     let ids: Vec<u64> = slowed.iter().map(|(id, _)| *id).collect();
     let evidence = slowed.iter().take(EXAMPLES_MAX).map(|(id, backlog)| {
         format!(
-            "node {id}: {} MiB wait, new work is slowed from {} and refused from {}; {} KiB/s drain",
+            "node {id}: {} MiB wait, new work is throttled from {} and rejected from {}; {} KiB/s drain",
             backlog.bytes >> 20,
             backlog.soft_bytes >> 20,
             backlog.max_bytes >> 20,
@@ -160,9 +159,9 @@ fn backlog(observed: &Observations) -> Option<Finding> {
         },
         subject: node_list(&ids),
         cause: match refuses {
-            true => "so much log waits for the database that new work is refused; what was begun can be \
-                     ended",
-            false => "so much log waits for the database that new work is slowed to what it takes",
+            true => "the pump's backlog is so large that new work is rejected; work in progress can \
+                     finish",
+            false => "the pump's backlog is so large that new work is throttled to the database's write rate",
         }
         .to_owned(),
         evidence: evidence.collect(),
@@ -187,11 +186,11 @@ fn behind(active: &[ActiveWriter]) -> Option<Finding> {
         code: "pump_behind",
         severity: Severity::Warning,
         subject: format!("the pump of {} partitions", late.len()),
-        cause: "the database takes changes more slowly than they are made; reports are late, and \
+        cause: "the database writes changes more slowly than the grid produces them; reports are late, and \
                 the logs grow"
             .to_owned(),
         evidence: examples(&late),
-        action: "see what the database is busy with (`pg_stat_activity`); give it a faster disk; \
+        action: "check the database's load (`pg_stat_activity`); give it a faster disk; \
                  watch `grid status --watch`"
             .to_owned(),
     })
@@ -215,11 +214,11 @@ fn dead_lettered(observed: &Observations, active: &[ActiveWriter]) -> Option<Fin
         severity: Severity::Warning,
         subject: "the database".to_owned(),
         cause: format!(
-            "{count} changes were refused, or wait behind a refused one of the same auction or event, \
-             and were set aside; reports lack them, the grid itself does not"
+            "{count} changes are dead-lettered: they were rejected, or follow a rejected change of the \
+             same auction or event. Reports lack them; the grid's state is complete"
         ),
         evidence,
-        action: "see them with `grid pump dlq list`, put right what they met, then `grid pump dlq retry \
+        action: "list them with `grid pump dlq list`, fix the cause, then `grid pump dlq retry \
                  --all`; compare with `grid verify`"
             .to_owned(),
     })
@@ -232,19 +231,19 @@ pub(super) mod tests {
     use super::*;
 
     /// A grid in which the writer of partition 0 has an error.
-    pub(in super::super) fn failing(trouble: WriterErrorKind, stuck: bool) -> Observations {
+    pub(in super::super) fn failing(error_kind: WriterErrorKind, stuck: bool) -> Observations {
         let mut observed = healthy();
         let mut writers = writers();
-        writers[0].last_error = Some("in its own words".to_owned());
-        writers[0].trouble = Some(trouble);
+        writers[0].last_error = Some("the server's error".to_owned());
+        writers[0].trouble = Some(error_kind);
         writers[0].stuck = stuck;
         set_writers(&mut observed, 1, writers);
         observed
     }
 
     #[test]
-    fn each_kind_of_stuck_pump_says_what_to_do() {
-        for trouble in [
+    fn each_kind_of_stuck_pump_has_a_remedy() {
+        for error_kind in [
             WriterErrorKind::ForeignDatabase,
             WriterErrorKind::ResyncNeeded,
             WriterErrorKind::DatabaseAhead,
@@ -252,15 +251,15 @@ pub(super) mod tests {
             WriterErrorKind::SchemaChanged,
             WriterErrorKind::TooManyDeadLetters,
         ] {
-            let finding = by_code(&failing(trouble, true), "pump_stuck");
+            let finding = by_code(&failing(error_kind, true), "pump_stuck");
             assert_eq!(finding.severity, Severity::Critical);
-            assert!(finding.evidence[0].contains("in its own words"));
+            assert!(finding.evidence[0].contains("the server's error"));
         }
         assert_eq!(examine(&failing(WriterErrorKind::Passing, false)), []);
     }
 
     #[test]
-    fn a_late_pump_is_told() {
+    fn a_lagging_pump_is_reported() {
         let mut observed = healthy();
         let mut late = writers();
         late[0].behind_ms = 11_000;
@@ -272,7 +271,7 @@ pub(super) mod tests {
     }
 
     #[test]
-    fn a_backlog_that_slows_or_stops_the_sale_is_told() {
+    fn a_backlog_that_throttles_or_rejects_commands_is_reported() {
         let mut observed = healthy();
         for (id, state, severity) in [
             (2, BacklogState::Slowed, Severity::Warning),
@@ -288,7 +287,7 @@ pub(super) mod tests {
     }
 
     #[test]
-    fn a_paused_pump_is_told_and_not_called_late() {
+    fn a_paused_pump_is_reported_as_paused_and_not_as_lagging() {
         let mut observed = healthy();
         let mut paused = writers();
         paused[0].paused = true;
@@ -301,7 +300,7 @@ pub(super) mod tests {
     }
 
     #[test]
-    fn dead_lettered_changes_are_told_with_examples() {
+    fn dead_lettered_changes_are_reported_with_examples() {
         let mut observed = healthy();
         observed.database = DatabaseObservation::Running {
             dead_lettered: 2,

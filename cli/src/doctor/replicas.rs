@@ -48,11 +48,12 @@ fn diverged(id: u64, replica: &ReplicaStatus) -> Option<Finding> {
             severity: Severity::Critical,
             subject: format!("partition {partition}, led by node {id}"),
             cause: format!(
-                "two replicas differ at log index {}, and no third one can say which is right",
+                "two replicas differ at log index {}, and no third replica is available to break the tie",
                 found.index
             ),
             evidence: hashes(found),
-            action: "bring the missing replicas back; they decide it by themselves".to_owned(),
+            action: "bring the missing replicas back; the majority then decides automatically"
+                .to_owned(),
         },
     })
 }
@@ -137,10 +138,10 @@ fn stopped(id: u64, replica: &ReplicaStatus) -> Option<Finding> {
         code: "stopped_replica",
         severity: Severity::Critical,
         subject: format!("partition {partition} on node {id}"),
-        cause: "the replica met something it could not apply or store, and stopped".to_owned(),
+        cause: "the replica stopped at an entry that it could not apply or store".to_owned(),
         evidence: vec![fault.clone()],
         action: format!(
-            "start node {id} again; if it stops again with the same words, move its directory away \
+            "restart node {id}; if it stops again with the same error, move its directory away \
              and let it rejoin"
         ),
     })
@@ -176,7 +177,7 @@ fn without_leader(observed: &Observations, findings: &mut Vec<Finding>) {
             code: "no_quorum",
             severity: Severity::Critical,
             subject: format!("{} of the partitions", lost.len()),
-            cause: "most of their voters do not answer, so they take no writes".to_owned(),
+            cause: "most of their voters do not answer, so they accept no writes".to_owned(),
             evidence: evidence(&lost),
             action: "bring nodes back until a majority of the voters runs; an election then takes \
                      about a second. If they are lost for good, stop the other nodes, make a backup from their \
@@ -195,9 +196,10 @@ fn without_leader(observed: &Observations, findings: &mut Vec<Finding>) {
                     way, or the voters cannot reach each other"
                 .to_owned(),
             evidence: evidence(&electing),
-            action: "look again in some seconds; if it stays so, see to the network between the \
-                     nodes and to their disks"
-                .to_owned(),
+            action:
+                "check again in a few seconds; if the problem persists, check the network between \
+                     the nodes, and their disks"
+                    .to_owned(),
         });
     }
 }
@@ -279,7 +281,7 @@ mod tests {
     }
 
     #[test]
-    fn two_that_differ_without_a_third_are_undecided() {
+    fn two_differing_replicas_without_a_third_are_undecided() {
         let mut observed = healthy();
         node(&mut observed, 1).replicas[0].divergence = Some(divergence(false));
         let finding = by_code(&observed, "divergence_undecided");
@@ -287,7 +289,7 @@ mod tests {
     }
 
     #[test]
-    fn a_stopped_replica_says_why() {
+    fn a_stopped_replica_is_reported_with_its_error() {
         let mut observed = healthy();
         node(&mut observed, 2).replicas[1].fault = Some("entry 7 is unreadable".to_owned());
         reassess(&mut observed);
@@ -326,7 +328,7 @@ mod tests {
     }
 
     #[test]
-    fn an_election_is_told_from_a_lost_majority() {
+    fn an_election_is_distinguished_from_a_lost_majority() {
         let mut observed = healthy();
         node(&mut observed, 1).replicas[0].role = ReplicaRole::Candidate;
         reassess(&mut observed);
@@ -345,7 +347,7 @@ mod tests {
     }
 
     #[test]
-    fn a_replica_behind_is_told_unless_it_is_cut_off() {
+    fn a_lagging_replica_is_reported_unless_it_is_cut_off() {
         let mut observed = healthy();
         let leader = &mut node(&mut observed, 1).replicas[0];
         leader.last_log_index += LAG_ENTRIES_MAX + 100;

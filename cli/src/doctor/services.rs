@@ -12,22 +12,22 @@ use crate::status::cluster;
 const OUTAGE_S_MIN: u64 = 60;
 
 pub(super) fn check(observed: &Observations, findings: &mut Vec<Finding>) {
-    let mut away: BTreeMap<(String, String), Vec<(u64, Outage)>> = BTreeMap::new();
+    let mut outages: BTreeMap<(String, String), Vec<(u64, Outage)>> = BTreeMap::new();
     for (id, status) in observed.statuses() {
         for service in cluster::outside(status) {
             let lasting = service.trouble.filter(|one| one.lasts_s >= OUTAGE_S_MIN);
-            if let Some(trouble) = lasting {
+            if let Some(outage) = lasting {
                 let place = (service.name, service.host);
-                away.entry(place).or_default().push((id, trouble));
+                outages.entry(place).or_default().push((id, outage));
             }
         }
     }
-    let found = away.into_iter();
+    let found = outages.into_iter();
     findings.extend(found.filter_map(|((name, host), seen)| finding(&name, host, &seen)));
 }
 
 fn finding(name: &str, host: String, seen: &[(u64, Outage)]) -> Option<Finding> {
-    let (_, longest) = seen.iter().max_by_key(|(_, trouble)| trouble.lasts_s)?;
+    let (_, longest) = seen.iter().max_by_key(|(_, outage)| outage.lasts_s)?;
     let minutes = longest.lasts_s / 60;
     let mut nodes: Vec<u64> = seen.iter().map(|(id, _)| *id).collect();
     // A node may report several webhook receivers on one host.
@@ -35,22 +35,25 @@ fn finding(name: &str, host: String, seen: &[(u64, Outage)]) -> Option<Finding> 
     let (code, what, action) = match name {
         "mail" => (
             "mail_server_away",
-            "mails are not sent",
-            "see that the mail server runs, that the nodes reach it (firewall), and that it takes the login in [mail]; mails go \
-             out by themselves then. One that waits for over an hour is given up: `grid outbox retry --all` sends it again",
+            "emails are not sent",
+            "check that the mail server runs, that the nodes reach it (firewall), and that it accepts \
+             the login in [mail]; delivery then resumes automatically. An email fails permanently after \
+             an hour: `grid outbox retry --all` sends it again",
         ),
         "signal" => (
             "receiver_away",
-            "signals to it are not taken",
-            "if the cause names a setting, put that right in [signals] on all nodes; else have whoever runs the receiver see that \
-             it answers as docs/guides/webhooks.md says. Signals go on by themselves then; one that nobody takes for three days is left \
-             out. `grid outbox list` says what waits, and `drop` leaves one out now",
+            "webhooks to it are not accepted",
+            "if the cause names a setting, correct it in [signals] on all nodes; otherwise ask the \
+             receiver's operator to check that it responds as docs/guides/webhooks.md describes. \
+             Delivery then resumes automatically; a webhook is dropped after three days. `grid outbox \
+             list` shows the pending jobs, and `drop` discards one now",
         ),
         _ => (
             "provider_away",
-            "payments or refunds do not go on",
-            "see the provider's status page, that the nodes reach it (firewall), and that its key in [payments] is still good; \
-             they go on by themselves then. `grid outbox list` says what waits",
+            "payments or refunds are stalled",
+            "check the provider's status page, that the nodes reach it (firewall), and that its key in \
+             [payments] is still valid; the jobs then resume automatically. `grid outbox list` shows the \
+             pending jobs",
         ),
     };
     Some(Finding {
@@ -59,9 +62,9 @@ fn finding(name: &str, host: String, seen: &[(u64, Outage)]) -> Option<Finding> 
         subject: host,
         cause: format!("{what}, for {minutes} min: {}", longest.error),
         evidence: vec![format!(
-            "{} requests have failed, of {}",
+            "{} requests have failed, from {}",
             seen.iter()
-                .map(|(_, trouble)| u64::from(trouble.tries))
+                .map(|(_, outage)| u64::from(outage.tries))
                 .sum::<u64>(),
             node_list(&nodes)
         )],
@@ -96,15 +99,18 @@ mod tests {
     }
 
     #[test]
-    fn a_service_that_is_away_for_a_minute_is_named_with_its_cause() {
+    fn a_service_that_is_down_for_a_minute_is_reported_with_its_cause() {
         let mut observed = healthy();
         attach(&mut observed, 1, "mail", Some(60));
         attach(&mut observed, 2, "mail", Some(200));
         attach(&mut observed, 3, "stripe", Some(59));
         let mail = by_code(&observed, "mail_server_away");
         assert_eq!(mail.subject, "mail.example");
-        assert_eq!(mail.cause, "mails are not sent, for 3 min: seen by 2");
-        assert_eq!(mail.evidence, ["6 requests have failed, of node 1, node 2"]);
+        assert_eq!(mail.cause, "emails are not sent, for 3 min: seen by 2");
+        assert_eq!(
+            mail.evidence,
+            ["6 requests have failed, from node 1, node 2"]
+        );
         attach(&mut observed, 3, "stripe", Some(60));
         let provider = by_code(&observed, "provider_away");
         assert_eq!(provider.subject, "stripe.example");

@@ -18,24 +18,24 @@ struct Section {
     name: &'static str,
     digest: fn(&SetupStatus) -> &String,
     /// The effect of a difference on users.
-    harm: &'static str,
+    impact: &'static str,
 }
 
 const SECTIONS: [Section; 3] = [
     Section {
         name: "[payments]",
         digest: |setup| &setup.payments,
-        harm: "whoever pays for what they lead is treated otherwise, or declined",
+        impact: "payments in the partitions that they lead are handled differently, or declined",
     },
     Section {
         name: "[mail]",
         digest: |setup| &setup.mail,
-        harm: "mails of what they lead are sent otherwise, or not at all",
+        impact: "emails from the partitions that they lead are sent differently, or not at all",
     },
     Section {
         name: "[signals]",
         digest: |setup| &setup.signals,
-        harm: "they tell other systems that those do not, or the other way round",
+        impact: "webhooks from the partitions that they lead are sent differently, or not at all",
     },
 ];
 
@@ -54,15 +54,15 @@ pub(super) fn check(observed: &Observations, findings: &mut Vec<Finding>) {
         let certificates = setup.certificates.iter();
         certificates.map(|certificate| (*node, certificate))
     });
-    let mut told = Vec::new();
+    let mut reported = Vec::new();
     for (node, certificate) in ends.filter(|(_, end)| end.days_left < DAYS_WARNING) {
         // Nodes share all certificates except their own, so report a shared one only once.
         let is_shared = certificate.purpose != Purpose::Node;
-        if is_shared && told.contains(&(certificate.purpose, &certificate.not_after)) {
+        if is_shared && reported.contains(&(certificate.purpose, &certificate.not_after)) {
             continue;
         }
-        told.push((certificate.purpose, &certificate.not_after));
-        findings.push(ends_soon(node, certificate));
+        reported.push((certificate.purpose, &certificate.not_after));
+        findings.push(expiring_certificate(node, certificate));
     }
 }
 
@@ -109,31 +109,32 @@ fn differs(setups: &BTreeMap<u64, SetupStatus>, section: &Section) -> Option<Fin
         severity: Severity::Critical,
         subject: node_list(&others),
         cause: format!(
-            "their {} are not those of {}: {}",
+            "their {} settings differ from those of {}: {}",
             section.name,
             node_list(right),
-            section.harm
+            section.impact
         ),
         evidence: Vec::new(),
-        action: "start them again with the --config of the others, and the same SPACEGRID_ variables; what is said once \
-                 is remembered"
-            .to_owned(),
+        action:
+            "restart them with the --config and the SPACEGRID_ variables of the other nodes; the \
+                 option is saved for later starts"
+                .to_owned(),
     })
 }
 
-fn ends_soon(node: u64, certificate: &CertificateEnd) -> Finding {
+fn expiring_certificate(node: u64, certificate: &CertificateEnd) -> Finding {
     let file = certificate.file.display();
     let directory = certificate
         .file
         .parent()
         .map(|path| path.display().to_string());
     let directory = directory.unwrap_or_default();
-    let (subject, harm, action) = match certificate.purpose {
+    let (subject, impact, action) = match certificate.purpose {
         Purpose::Authority => (
             "the nodes' authority".to_owned(),
-            "then no node believes another",
-            "make a new one with `grid certs create-ca --dir new-certs`, put both ca.crt into one file on every node, then \
-             make the nodes' certificates anew (docs/operating/security.md)"
+            "then the nodes reject each other",
+            "create a new one with `grid certs create-ca --dir new-certs`, put both ca.crt into one file on every node, then \
+             reissue the nodes' certificates (docs/operating/security.md)"
                 .to_owned(),
         ),
         Purpose::Node => (
@@ -141,23 +142,23 @@ fn ends_soon(node: u64, certificate: &CertificateEnd) -> Finding {
             "then the other nodes refuse it",
             format!(
                 "`grid certs create-node --name node-{node} --dir {directory}`, with the node's --address, where ca.key is; \
-                 `grid up` does it by itself. The node takes the new file up without a restart"
+                 `grid up` does it automatically. The node reloads the file without a restart"
             ),
         ),
         Purpose::Clients => (
             "the gateways".to_owned(),
             "then browsers and clients refuse them",
-            "renew it where it is from; gateways take the new file up without a restart".to_owned(),
+            "renew it with its issuer; gateways reload the file without a restart".to_owned(),
         ),
         Purpose::Passes => (
             "passes for Apple Wallet".to_owned(),
-            "then phones take no tickets any more",
+            "then phones reject new passes",
             "renew the pass type's certificate in the Apple developer account, and replace the file".to_owned(),
         ),
     };
     let cause = match certificate.days_left {
-        days if days < 0 => format!("the certificate has ended on {}", certificate.not_after),
-        days => format!("the certificate ends in {days} days; {harm}"),
+        days if days < 0 => format!("the certificate expired on {}", certificate.not_after),
+        days => format!("the certificate expires in {days} days; {impact}"),
     };
     Finding {
         code: "certificate_ends",
@@ -212,7 +213,7 @@ mod tests {
     }
 
     #[test]
-    fn certificates_are_told_before_they_end_and_shared_ones_once() {
+    fn expiring_certificates_are_reported_and_shared_ones_only_once() {
         let mut observed = healthy();
         for id in [1, 2, 3] {
             let node_left = if id == 2 { -1 } else { 400 };

@@ -260,7 +260,7 @@ mod tests {
     }
 
     #[test]
-    fn time_is_stretched_where_most_happens() {
+    fn the_axis_stretches_the_busiest_period() {
         let even: Vec<_> = (0..10).map(|number| at(number * 1_000)).collect();
         let plain = TimeAxis::new((at(0), at(10_000)), &even, (0.0, 100.0));
         assert_eq!(plain.x(at(5_000)), 50.0);

@@ -14,7 +14,7 @@ use super::lots::Lot;
 use crate::api::Money;
 
 /// The minimum similarity, from 0 to 1, of two titles that differ only by a typo.
-const ALIKE: f64 = 0.85;
+const TITLE_SIMILARITY_MIN: f64 = 0.85;
 /// The tolerance for the start times of lots from the same import.
 const OPENS_TOGETHER: SignedDuration = SignedDuration::from_mins(1);
 
@@ -74,11 +74,11 @@ pub(crate) fn find<'a>(lots: &[Lot], auctions: &'a [Auction]) -> Vec<Option<&'a 
     let mut found: Vec<Option<&Auction>> = lots
         .iter()
         .map(|lot| {
-            let likeness = |name: &str| strsim::normalized_damerau_levenshtein(name, &lot.name);
+            let similarity = |name: &str| strsim::normalized_damerau_levenshtein(name, &lot.name);
             candidates(lot)
                 .iter()
-                .map(|(name, auction)| (likeness(name), auction.is_on(), *auction))
-                .filter(|(likeness, ..)| *likeness >= ALIKE)
+                .map(|(name, auction)| (similarity(name), auction.is_on(), *auction))
+                .filter(|(similarity, ..)| *similarity >= TITLE_SIMILARITY_MIN)
                 .max_by(|one, other| {
                     (one.0, one.1)
                         .partial_cmp(&(other.0, other.1))
@@ -115,7 +115,7 @@ pub(crate) fn differences(request: &Value, auction: &Auction, item: &Item) -> Ve
     let amount = |money: &Option<Money>| money.as_ref().map(|money| json!(money.amount));
     let estimate = auction.estimate.as_ref();
     let estimate = estimate.map(|it| json!({"low": it.low.amount, "high": it.high.amount}));
-    let there = [
+    let existing_values = [
         ("title", Some(json!(auction.title))),
         ("category", Some(json!(auction.category))),
         ("currency", Some(json!(auction.currency))),
@@ -123,7 +123,7 @@ pub(crate) fn differences(request: &Value, auction: &Auction, item: &Item) -> Ve
         ("reserve_price", amount(&auction.reserve_price)),
         ("estimate", estimate),
     ];
-    let mut different: Vec<&str> = there
+    let mut different: Vec<&str> = existing_values
         .into_iter()
         .filter(|(field, value)| request.get(*field) != value.as_ref())
         .map(|(field, _)| field)
@@ -177,7 +177,7 @@ mod tests {
     }
 
     #[test]
-    fn a_corrected_file_is_the_sale_that_it_corrects() {
+    fn a_corrected_file_is_matched_to_the_existing_lots() {
         let sale = auctions(&[
             ("Lot 1: Clock", "open", 100),
             ("Lot 2: Oak chiar", "open", 100),
@@ -190,7 +190,7 @@ mod tests {
         assert_eq!(clock.as_deref(), Some("Lot 1: Clock"));
         assert_eq!(chair.as_deref(), Some("Lot 2: Oak chiar"));
         assert_eq!(figure.as_deref(), Some("Lot 3: Thing"), "written anew");
-        assert_eq!(bowl, None, "what was cancelled may come again");
+        assert_eq!(bowl, None, "a cancelled lot can be imported again");
     }
 
     #[test]

@@ -112,7 +112,7 @@ pub(crate) fn requests(
     hours: Hours,
     now: Timestamp,
 ) -> Result<Vec<Value>, Vec<Mistake>> {
-    let mut mistakes = Vec::new();
+    let mut input_errors = Vec::new();
     let mut bodies = Vec::with_capacity(lots.len());
     let mut later = SignedDuration::ZERO;
     let today = u64::try_from(now.as_millisecond()).unwrap_or(0);
@@ -122,16 +122,16 @@ pub(crate) fn requests(
         later = later.saturating_add(hours.stagger);
         let Some(end) = end else {
             let reason = "the end is too far away: see --stagger";
-            mistakes.push(Mistake::of_line(lot.line, reason));
+            input_errors.push(Mistake::of_line(lot.line, reason));
             continue;
         };
         let terms = terms(lot, start, end);
         match terms.check(grid_core::Timestamp::from_millis(today)) {
             Ok(()) => bodies.push(body(lot, start, end)),
-            Err(rejection) => mistakes.push(Mistake::of_line(lot.line, rejection.to_string())),
+            Err(rejection) => input_errors.push(Mistake::of_line(lot.line, rejection.to_string())),
         }
     }
-    unless(bodies, mistakes)
+    unless(bodies, input_errors)
 }
 
 #[cfg(test)]
@@ -167,10 +167,10 @@ mod tests {
         lots.iter().map(|lot| body(lot, start, end)).collect()
     }
 
-    fn places(mistakes: &[Mistake]) -> Vec<(u64, &str)> {
-        let places = mistakes.iter();
+    fn places(input_errors: &[Mistake]) -> Vec<(u64, &str)> {
+        let places = input_errors.iter();
         places
-            .map(|mistake| (mistake.line, mistake.place.as_str()))
+            .map(|input_error| (input_error.line, input_error.place.as_str()))
             .collect()
     }
 
@@ -207,9 +207,9 @@ mod tests {
              8,F,c,d,,,-1,,EUR,\n\
              9,G,c,d,$9,,10,,EUR,\n"
         );
-        let mistakes = read_text(&text).expect_err("wrong");
+        let input_errors = read_text(&text).expect_err("wrong");
         assert_eq!(
-            places(&mistakes),
+            places(&input_errors),
             [
                 (3, "starting_price"),
                 (4, "lot"),
@@ -221,20 +221,20 @@ mod tests {
                 (10, "starting_price"),
                 (11, "estimate_low"),
             ],
-            "{mistakes:#?}"
+            "{input_errors:#?}"
         );
         for (rows, line) in [
             ("1,short\n", 2),
             ("1,A,c,d,,,1.00,,EUR,a.jpg,more\n", 2),
             ("1,\"A,c,d,,,1.00,,EUR,\n2,\"B\",c,d,,,1.00,,EUR,\n", 2),
         ] {
-            let mistakes = read_text(&format!("{HEADER}{rows}")).expect_err("wrong");
-            assert_eq!(places(&mistakes), [(line, "")], "{rows}");
+            let input_errors = read_text(&format!("{HEADER}{rows}")).expect_err("wrong");
+            assert_eq!(places(&input_errors), [(line, "")], "{rows}");
         }
     }
 
     #[test]
-    fn a_heading_that_is_nearly_known_is_refused_and_others_are_reported() {
+    fn a_misspelt_heading_is_rejected_and_unknown_ones_are_reported() {
         for heading in [
             "lot,titel,starting_price",
             "lot,title,starting_price,reserve_net",
@@ -244,8 +244,8 @@ mod tests {
                 .map(|_| "1")
                 .collect::<Vec<_>>()
                 .join(",");
-            let mistakes = read_text(&format!("{heading}\n{cells}\n")).expect_err(heading);
-            assert!(mistakes[0].reason.contains("--map"), "{mistakes:?}");
+            let input_errors = read_text(&format!("{heading}\n{cells}\n")).expect_err(heading);
+            assert!(input_errors[0].reason.contains("--map"), "{input_errors:?}");
         }
         assert!(read_text("").is_err() && read_text(HEADER).is_err());
         let columns = Columns::new(FIELDS, REPEATED, &[], &[]).expect("known fields");
@@ -282,7 +282,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_number_is_read_where_it_can_mean_one_thing() {
+    fn unambiguous_amounts_with_extra_text_are_parsed() {
         let text = "lot,title,estimate_low,estimate_high,starting_price,reserve\n\
                     1,Clock,about 100,c. €150,50,NaN\n";
         let lots = bodies(&read_text(text).expect("right"));
@@ -293,13 +293,13 @@ mod tests {
         assert_eq!(lots[0].get("reserve_price"), None);
         for wrong in ["about 50", "inf", "#N/A", "NaN"] {
             let text = format!("lot,title,starting_price\n1,Clock,{wrong}\n");
-            let mistakes = read_text(&text).expect_err(wrong);
-            assert_eq!(places(&mistakes), [(2, "starting_price")], "{wrong}");
+            let input_errors = read_text(&text).expect_err(wrong);
+            assert_eq!(places(&input_errors), [(2, "starting_price")], "{wrong}");
         }
     }
 
     #[test]
-    fn a_catalogue_without_titles_has_its_descriptions() {
+    fn missing_titles_are_taken_from_descriptions() {
         let text = "lot,description,starting_price\n1,Silver teapot<br>London 1790,50\n";
         let lots = read_text(text).expect("right");
         assert_eq!(title(&lots[0]), "Lot 1: Silver teapot");
@@ -330,7 +330,7 @@ mod tests {
     }
 
     #[test]
-    fn what_a_file_does_not_say_is_said_beside_it() {
+    fn options_supply_the_details_that_a_file_lacks() {
         let text = "Nr,Objekt,Ruf,Ende\n1,Uhr,1.250,25.10.2026 20:00\n";
         let map = [
             "lot=Nr",
@@ -360,7 +360,7 @@ mod tests {
     }
 
     #[test]
-    fn a_file_is_refused_whole_where_the_grid_would_refuse_a_lot() {
+    fn one_invalid_lot_rejects_the_whole_file() {
         let long = "very long ".repeat(40);
         let text = format!("{HEADER}1,A,c,d,,,1.00,,,\n2,{long},c,d,,,1.00,,,\n");
         let lots = read_text(&text).expect("well-formed");
@@ -370,8 +370,8 @@ mod tests {
             end: now + SignedDuration::from_hours(end),
             stagger: SignedDuration::ZERO,
         };
-        let mistakes = requests(&lots, hours(1), now).expect_err("too long");
-        assert_eq!(places(&mistakes), [(3, "")], "{mistakes:?}");
+        let input_errors = requests(&lots, hours(1), now).expect_err("too long");
+        assert_eq!(places(&input_errors), [(3, "")], "{input_errors:?}");
         assert!(requests(&lots[..1], hours(1), now).is_ok());
         assert!(
             requests(&lots[..1], hours(-1), now).is_err(),
@@ -380,7 +380,7 @@ mod tests {
     }
 
     #[test]
-    fn the_sample_is_right() {
+    fn the_sample_catalogue_is_valid() {
         let sample = crate::sample::lots().expect("made");
         assert_eq!(read_text(&sample).expect("right").len(), 500);
     }

@@ -144,15 +144,16 @@ pub(crate) fn read(
     columns: &Columns,
     given: RateOptions,
 ) -> Result<RateList, Vec<Mistake>> {
-    let bytes = unpacked(bytes).map_err(|mistake| vec![mistake])?;
+    let bytes = unpacked(bytes).map_err(|input_error| vec![input_error])?;
     let encoding = format.encoding.or_else(|| likely_encoding(&bytes));
     let format = Format { encoding, ..format };
     let is_xml = |text: &str| text.trim_start().starts_with('<');
     let day = match is_workbook(&bytes) {
         false => {
-            let decoded = decode(&bytes, format.encoding).map_err(|mistake| vec![mistake])?;
+            let decoded =
+                decode(&bytes, format.encoding).map_err(|input_error| vec![input_error])?;
             match is_xml(&decoded.text) {
-                true => rates_xml::read(&decoded.text).map_err(|mistake| vec![mistake])?,
+                true => rates_xml::read(&decoded.text).map_err(|input_error| vec![input_error])?,
                 false => of_table(&table::read(&bytes, format, columns)?)?,
             }
         }
@@ -251,7 +252,7 @@ fn of_table(table: &Table) -> Result<Day, Vec<Mistake>> {
         notes: table.notes.clone(),
         ..Day::default()
     };
-    let mut mistakes = Vec::new();
+    let mut input_errors = Vec::new();
     let place = |field: &str| table.layout.places(field).first().copied();
     let list = place("code").or(place("currency")).zip(place("rate"));
     let amount = place("amount");
@@ -262,7 +263,7 @@ fn of_table(table: &Table) -> Result<Day, Vec<Mistake>> {
         })
         .collect();
     if list.is_none() && columns.is_empty() {
-        let reason = "no rates: give columns currency and rate, or one a currency";
+        let reason = "no rates: give columns currency and rate, or one column per currency";
         return Err(vec![Mistake::of_line(table.line, reason)]);
     }
     for row in &table.rows {
@@ -273,7 +274,7 @@ fn of_table(table: &Table) -> Result<Day, Vec<Mistake>> {
                 Ok(date) => Some(date),
                 Err(_) if is_remark(row, &columns) => continue,
                 Err(reason) => {
-                    mistakes.push(Mistake::at(row.line, "date", reason));
+                    input_errors.push(Mistake::at(row.line, "date", reason));
                     continue;
                 }
             },
@@ -293,8 +294,8 @@ fn of_table(table: &Table) -> Result<Day, Vec<Mistake>> {
                 Some(text) => match text.parse() {
                     Ok(unit) => Some(unit),
                     Err(_) => {
-                        let reason = "how many of the currency the rate is for, such as 1 or 100";
-                        mistakes.push(Mistake::at(row.line, "amount", reason));
+                        let reason = "must be the number of currency units that the rate is for, such as 1 or 100";
+                        input_errors.push(Mistake::at(row.line, "amount", reason));
                         continue;
                     }
                 },
@@ -309,7 +310,7 @@ fn of_table(table: &Table) -> Result<Day, Vec<Mistake>> {
         }
     }
     day.above = day_above(&table.above);
-    unless(day, mistakes)
+    unless(day, input_errors)
 }
 
 fn listed(mut day: Day, given: RateOptions) -> Result<RateList, Vec<Mistake>> {
@@ -321,23 +322,24 @@ fn listed(mut day: Day, given: RateOptions) -> Result<RateList, Vec<Mistake>> {
         return Err(of_file("the file has no rates"));
     }
     let date = day.date.or(given.date).or(day.above);
-    let date = date.ok_or_else(|| of_file("the file says no day: name it with --date"))?;
+    let date = date.ok_or_else(|| of_file("the file has no date: give it with --date"))?;
     let texts = || day.entries.iter().map(|entry| entry.text.as_str());
     let decimal = given.decimal.or_else(|| decimal_sign(texts));
     let decimal = decimal.ok_or_else(|| {
-        of_file("the decimals may begin at a comma or at a point: say which with --decimal")
+        of_file("the decimal separator may be a comma or a point: choose one with --decimal")
     })?;
     if given.prices_in.is_none() && day.entries.iter().any(|entry| entry.unit.is_some()) {
         return Err(of_file(
-            "the list says what an amount of each currency costs, and not in which currency: name that with --prices-in, \
-             such as --prices-in CZK",
+            "the list has a price for each currency, but not the currency of those prices: name it with \
+             --prices-in, such as --prices-in CZK",
         ));
     }
     let mut prices: Vec<Price> = Vec::new();
-    let mut mistakes = Vec::new();
+    let mut input_errors = Vec::new();
     let mut unknown = Vec::new();
     for entry in day.entries {
-        let mut wrong = |reason: &str| mistakes.push(Mistake::at(entry.line, &entry.code, reason));
+        let mut wrong =
+            |reason: &str| input_errors.push(Mistake::at(entry.line, &entry.code, reason));
         let Some(worth) = worth(&entry.text, decimal) else {
             wrong("no rate such as 1.0843");
             continue;
@@ -345,7 +347,7 @@ fn listed(mut day: Day, given: RateOptions) -> Result<RateList, Vec<Mistake>> {
         match Currency::from_code(&entry.code) {
             None => unknown.push(entry.code),
             Some(currency) if prices.iter().any(|known| known.currency == currency) => {
-                wrong("is there twice for one day");
+                wrong("appears twice for one day");
             }
             Some(currency) => prices.push(Price {
                 line: entry.line,
@@ -359,17 +361,15 @@ fn listed(mut day: Day, given: RateOptions) -> Result<RateList, Vec<Mistake>> {
         day.notes
             .push(format!("unknown currencies: {}", unknown.join(", ")));
     }
-    if prices.is_empty() && mistakes.is_empty() {
-        return Err(of_file(
-            "the file has no rates of currencies that are known",
-        ));
+    if prices.is_empty() && input_errors.is_empty() {
+        return Err(of_file("the file has no rates of known currencies"));
     }
     let (base, rates) = match given.prices_in {
-        Some(home) => rates_prices::turned(&prices, home, given.base, &mut mistakes),
+        Some(home) => rates_prices::inverted(&prices, home, given.base, &mut input_errors),
         None => {
             let base = given.base.or(Currency::from_code("EUR"));
             let base = base.ok_or_else(|| of_file("name a --base"))?;
-            (base, compared(&prices, base, &mut mistakes))
+            (base, quoted_rates(&prices, base, &mut input_errors))
         }
     };
     let notes = day.notes;
@@ -380,15 +380,15 @@ fn listed(mut day: Day, given: RateOptions) -> Result<RateList, Vec<Mistake>> {
             rates,
             notes,
         },
-        mistakes,
+        input_errors,
     )
 }
 
 /// Collects rates that are quoted as units of each currency per unit of `base`.
-fn compared(
+fn quoted_rates(
     listed: &[Price],
     base: Currency,
-    mistakes: &mut Vec<Mistake>,
+    input_errors: &mut Vec<Mistake>,
 ) -> BTreeMap<String, Worth> {
     let mut rates = BTreeMap::new();
     for Price {
@@ -401,9 +401,9 @@ fn compared(
         if *currency != base {
             rates.insert(currency.code().to_owned(), *worth);
         } else if worth.to_string() != "1" {
-            let reason = "is compared with something else: if the rates are prices, name with --prices-in what they are \
-                          paid in; else say with --base what is worth 1";
-            mistakes.push(Mistake::at(*line, base.code(), reason));
+            let reason = "is quoted against another currency: if the rates are prices, name their \
+                          currency with --prices-in; otherwise name the base currency with --base";
+            input_errors.push(Mistake::at(*line, base.code(), reason));
         }
     }
     rates
@@ -423,8 +423,8 @@ fn decimal_sign<'a, T: Iterator<Item = &'a str>>(texts: impl Fn() -> T) -> Optio
         })
     };
     let shown = signs.map(|(_, sign, other)| texts().any(|text| shows(text, sign, other)));
-    let stands = signs.map(|(_, sign, _)| texts().any(|text| text.contains(sign)));
-    match (shown, stands) {
+    let occurs = signs.map(|(_, sign, _)| texts().any(|text| text.contains(sign)));
+    match (shown, occurs) {
         ([true, false], _) | ([false, false], [_, false]) => Some(DecimalSign::Point),
         ([false, true], _) | ([false, false], [false, true]) => Some(DecimalSign::Comma),
         _ => None,
@@ -480,7 +480,7 @@ mod tests {
     fn read_with(bytes: &[u8], given: RateOptions) -> Result<RateList, Vec<String>> {
         let columns = Columns::new(&FIELDS, &[], &[], &[]).expect("no options");
         let read = read(bytes, Format::default(), &columns, given);
-        read.map_err(|mistakes| mistakes.iter().map(Mistake::to_string).collect())
+        read.map_err(|input_errors| input_errors.iter().map(Mistake::to_string).collect())
     }
 
     fn rates(bytes: &[u8]) -> String {
@@ -503,7 +503,7 @@ mod tests {
         }
     }
 
-    fn turned(bytes: &[u8], home: &str) -> String {
+    fn inverted(bytes: &[u8], home: &str) -> String {
         let listed = read_with(bytes, prices_in(home)).expect("readable");
         let rates = listed.rates.iter();
         let rates: String = rates
@@ -514,7 +514,7 @@ mod tests {
 
     /// Each file fails with a single error that asks for `--prices-in`, and parses once that is given.
     #[test]
-    fn lists_of_national_banks_are_turned_round() {
+    fn price_lists_of_national_banks_are_inverted() {
         let czech = "18 Dec 2026 #245\nCountry|Currency|Amount|Code|Rate\nEMU|euro|1|EUR|25.000\n\
                      Japan|yen|100|JPY|16.000\nUSA|dollar|1|USD|20.000\n";
         let czech_too = "18.12.2026 #245\nzemě|měna|množství|kód|kurz\nEMU|euro|1|EUR|25,000\n\
@@ -552,10 +552,10 @@ mod tests {
             (swiss_table.as_bytes(), "CHF"),
         ] {
             let text = String::from_utf8_lossy(bytes);
-            let asked = read_with(bytes, RateOptions::default()).expect_err(&text);
+            let messages = read_with(bytes, RateOptions::default()).expect_err(&text);
             assert!(
-                asked.len() == 1 && asked[0].contains("--prices-in"),
-                "{text}: {asked:?}"
+                messages.len() == 1 && messages[0].contains("--prices-in"),
+                "{text}: {messages:?}"
             );
             let mut right = [("USD", "1.25"), ("JPY", "156.25"), (home, "25")];
             right.sort_unstable();
@@ -564,7 +564,7 @@ mod tests {
                 .map(|(code, worth)| format!(" {code}={worth}"))
                 .collect();
             assert_eq!(
-                turned(bytes, home),
+                inverted(bytes, home),
                 format!("2026-12-18 EUR{right}"),
                 "{text}"
             );
@@ -572,10 +572,10 @@ mod tests {
     }
 
     #[test]
-    fn prices_are_compared_with_what_is_asked_for_or_there() {
+    fn prices_are_converted_to_the_requested_or_an_available_base() {
         let list = "date,amount,currency,rate\n2026-12-18,1,USD,20\n2026-12-18,1000,IDR,1.25\n";
         assert_eq!(
-            turned(list.as_bytes(), "CZK"),
+            inverted(list.as_bytes(), "CZK"),
             "2026-12-18 CZK IDR=800 USD=0.05"
         );
         let base = Currency::from_code("USD");
@@ -607,7 +607,7 @@ mod tests {
     }
 
     #[test]
-    fn one_day_is_the_same_however_it_was_saved() {
+    fn the_same_rates_are_read_from_every_file_format() {
         let daily = "Date, USD, JPY, IDR, \n18 December 2026, 1.0843, 168.93, 17234.5, \n";
         let many = "Date,USD,JPY,CYP,IDR,RUB,\n2026-12-18,1.0843,168.93,N/A,17234.5,N/A,\n\
                     2026-12-17,1.0801,168.01,N/A,17200,N/A,\n";
@@ -633,7 +633,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_wrong_is_named() {
+    fn invalid_rate_files_are_rejected_with_the_reason() {
         let half = &XML[..XML.len() / 2 + 100];
         for (text, reason) in [
             (half, "fetch it again"),
@@ -663,7 +663,7 @@ mod tests {
     }
 
     #[test]
-    fn long_rates_are_rounded_while_enough_is_left() {
+    fn long_rates_are_rounded_if_enough_digits_remain() {
         let read = |text| worth(text, DecimalSign::Point).map(|worth| worth.to_string());
         assert_eq!(read("1.084300000000001").as_deref(), Some("1.0843"));
         assert_eq!(read("0.000057215").as_deref(), Some("0.00005722"));

@@ -23,11 +23,11 @@ pub(super) struct Price {
 
 /// Converts prices in `home` to units of each currency per unit of a base currency. The base is `wanted`, else the euro (as at
 /// the European Central Bank) if it is listed, else `home`.
-pub(super) fn turned(
+pub(super) fn inverted(
     prices: &[Price],
     home: Currency,
     wanted: Option<Currency>,
-    mistakes: &mut Vec<Mistake>,
+    input_errors: &mut Vec<Mistake>,
 ) -> (Currency, BTreeMap<String, Worth>) {
     let euro = Currency::from_code("EUR");
     let price_of = |currency: Currency| {
@@ -43,7 +43,7 @@ pub(super) fn turned(
     let Some((base_costs, base_unit)) = price_of(base) else {
         let line = prices.first().map_or(1, |price| price.line);
         let reason = format!("{} is not in the list: name another --base", base.code());
-        mistakes.push(Mistake::of_line(line, reason));
+        input_errors.push(Mistake::of_line(line, reason));
         return (base, BTreeMap::new());
     };
     let mut rates = BTreeMap::new();
@@ -53,7 +53,8 @@ pub(super) fn turned(
         let Some((costs, unit)) = price_of(currency).filter(|_| currency != base) else {
             continue;
         };
-        let mut wrong = |reason: &str| mistakes.push(Mistake::at(line, currency.code(), reason));
+        let mut wrong =
+            |reason: &str| input_errors.push(Mistake::at(line, currency.code(), reason));
         let above = u128::from(base_costs) * u128::from(unit) * u128::from(RATE_SCALE);
         let below = u128::from(costs) * u128::from(base_unit);
         if below == 0 || above == 0 {
@@ -66,7 +67,9 @@ pub(super) fn turned(
             Some(worth) => {
                 rates.insert(currency.code().to_owned(), worth);
             }
-            None => wrong("is worth too much or too little beside the others: name another --base"),
+            None => wrong(
+                "is worth too much or too little relative to the other currencies: name another --base",
+            ),
         }
     }
     (base, rates)

@@ -90,10 +90,10 @@ pub(super) fn read(text: &str) -> Result<Day, Mistake> {
             event.map_err(|error| Mistake::of_line(line, format!("{error}: fetch it again")))?;
         let ended = match event {
             Event::Start(element) => {
-                open.push(begun(&element, line, &mut date)?);
+                open.push(start_element(&element, line, &mut date)?);
                 None
             }
-            Event::Empty(element) => Some(begun(&element, line, &mut date)?),
+            Event::Empty(element) => Some(start_element(&element, line, &mut date)?),
             Event::Text(text) => {
                 let text = text.trim();
                 if let [.., parent, element] = open.as_mut_slice()
@@ -127,7 +127,11 @@ pub(super) fn read(text: &str) -> Result<Day, Mistake> {
     }
 }
 
-fn begun(element: &BytesStart<'_>, line: u64, date: &mut Option<Date>) -> Result<Element, Mistake> {
+fn start_element(
+    element: &BytesStart<'_>,
+    line: u64,
+    date: &mut Option<Date>,
+) -> Result<Element, Mistake> {
     let mut begun = Element {
         name: element.local_name().as_ref().to_lowercase(),
         ..Element::default()

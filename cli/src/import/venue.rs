@@ -82,14 +82,14 @@ pub(crate) fn read(
             Ok((plan, terms))
         }
         (plan, terms) => {
-            let mut mistakes: Vec<_> = plan
+            let mut input_errors: Vec<_> = plan
                 .err()
                 .into_iter()
                 .chain(terms.err())
                 .flatten()
                 .collect();
-            mistakes.sort_by_key(|mistake| (mistake.line, mistake.column));
-            Err(mistakes)
+            input_errors.sort_by_key(|input_error| (input_error.line, input_error.column));
+            Err(input_errors)
         }
     }
 }
@@ -171,13 +171,13 @@ impl Terms {
         let mut missing: Vec<String> = unpriced
             .map(|it| {
                 format!(
-                    "nothing says what {0} costs: give it with --price '{0}=AMOUNT'",
+                    "{0} has no price: give it with --price '{0}=AMOUNT'",
                     it.name
                 )
             })
             .collect();
         if plan.currency.is_none() {
-            missing = vec!["nothing says the currency: give it with --currency".to_owned()];
+            missing = vec!["the plan has no currency: give it with --currency".to_owned()];
         }
         let mut body = unless(self.0, missing.into_iter().map(Mistake::of_file).collect())?;
         let rows = plan.sections.iter().flat_map(|section| &section.rows);
@@ -212,8 +212,8 @@ fn time<'a>(document: &mut Document<'a>, value: &Located<'a>) -> Option<Timestam
 /// Whether an unknown field is a harmless text remark. A number might be a fee, a list might be seats, and a name close to a
 /// known one is probably a typo.
 fn is_remark(field: &Located<'_>) -> bool {
-    let is_slip = |known: &&str| is_near(field.path(), known);
-    field.json().starts_with('"') && !EVENT_FIELDS.iter().any(is_slip)
+    let is_typo = |known: &&str| is_near(field.path(), known);
+    field.json().starts_with('"') && !EVENT_FIELDS.iter().any(is_typo)
 }
 
 #[cfg(test)]
@@ -225,11 +225,11 @@ mod tests {
 
     fn read_with(
         text: &str,
-        said: (&ImportOptions, &Overrides),
+        all_options: (&ImportOptions, &Overrides),
     ) -> Result<(Value, Vec<String>), Vec<Mistake>> {
         let source = Source::of(text.as_bytes(), Format::default())?;
         let columns = Columns::new(plans::FIELDS, &[], &[], &[]).expect("no options");
-        let (plan, terms) = super::read(&source, columns, said, now())?;
+        let (plan, terms) = super::read(&source, columns, all_options, now())?;
         Ok((terms.body(&plan, "file")?, plan.notes))
     }
 
@@ -257,7 +257,7 @@ mod tests {
     }
 
     #[test]
-    fn all_that_an_event_may_say_arrives_and_a_buyer_may_have_a_whole_table() {
+    fn all_event_fields_are_imported_and_a_buyer_may_have_a_whole_table() {
         let venue = json!({
             "name": "Gala", "currency": "EUR", "time_zone": "Europe/Vienna", "off_sale_at": "2031-01-01T00:00:00Z",
             "about": {"least_age": 18, "landmarks": [{"label": "Bar", "outline": [[0, 0]]}]},
@@ -285,10 +285,9 @@ mod tests {
         let read = |options: &ImportOptions| {
             read_with(crate::sample::CLUB, (options, &Overrides::default()))
         };
-        let mistakes = read(&options).expect_err("one is missing");
-        let expected =
-            "nothing says what House hold costs: give it with --price 'House hold=AMOUNT'";
-        assert_eq!(mistakes, [Mistake::of_file(expected)]);
+        let input_errors = read(&options).expect_err("one is missing");
+        let expected = "House hold has no price: give it with --price 'House hold=AMOUNT'";
+        assert_eq!(input_errors, [Mistake::of_file(expected)]);
         options
             .prices
             .push(("House hold".to_owned(), "0".to_owned()));
@@ -298,13 +297,17 @@ mod tests {
     }
 
     #[test]
-    fn what_programs_and_people_write_besides_changes_nothing() {
+    fn comments_code_fences_and_loose_types_are_tolerated() {
         let text = "```json\n// of the architect\n{\"name\":\"Arena\",\"currency\":\" eur\",\"remarks\":\"checked\",\n\
             \"max_seats_per_buyer\":\"4\",\"hold_seconds\":null,\n\
             \"sections\":[{\"name\":\"A\",\"price\":\"5 // 6\",\"rows\":[{\"name\":\"1\",\"seats\":2.0},]}]}\n```\n";
         // `//` inside a string is not a comment, and the error has the right line number.
-        let mistakes = read(text, &Overrides::default()).expect_err("no price");
-        assert_eq!((mistakes.len(), mistakes[0].line), (1, 5), "{mistakes:?}");
+        let input_errors = read(text, &Overrides::default()).expect_err("no price");
+        assert_eq!(
+            (input_errors.len(), input_errors[0].line),
+            (1, 5),
+            "{input_errors:?}"
+        );
         let right = text.replace("5 // 6", "5");
         let (body, notes) =
             read_with(&right, (&ImportOptions::default(), &Overrides::default())).expect("right");
@@ -315,15 +318,15 @@ mod tests {
     }
 
     #[test]
-    fn every_mistake_is_named() {
+    fn every_error_is_reported_with_its_position() {
         let text = r#"{"name":7,"currency":"EUR","colour":["red"],"starts_at":"soon","about":{"age":1},
 "sections":[
  {"name":"A","price":"50.005","rows":[{"name":"1","seats":0},{"name":"2","seats":["x","x"],"held_back":["y"]}]},
  {"name":"A","price":-1,"rows":[]},
  {"price":"1.00"}
 ]}"#;
-        let mistakes = read(text, &Overrides::default()).expect_err("wrong");
-        let text: Vec<String> = mistakes.iter().map(ToString::to_string).collect();
+        let input_errors = read(text, &Overrides::default()).expect_err("wrong");
+        let text: Vec<String> = input_errors.iter().map(ToString::to_string).collect();
         for expected in [
             "line 1, column 37, colour: unknown field",
             "line 1, column 9, name: must be a string",

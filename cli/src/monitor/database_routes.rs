@@ -74,7 +74,7 @@ async fn limited<T>(
     query: impl Future<Output = Result<T, AdminError>>,
 ) -> Result<T, AdminError> {
     let querying = async {
-        let _turn = monitor.queries.acquire().await;
+        let _permit = monitor.queries.acquire().await;
         Box::pin(query).await
     };
     tokio::time::timeout(QUERY_WAIT, querying).await.map_err(|_| {

@@ -114,7 +114,7 @@ pub(crate) fn start(
         let _sending = sending;
         tokio::join!(
             monitor.collect(),
-            monitor.recall(),
+            monitor.copy_history_from_peer(),
             overview::keep_publishing(&monitor)
         );
     })))
@@ -131,7 +131,7 @@ impl Monitor {
     }
 
     /// Copies the time before this node's start from the first peer that knows it.
-    async fn recall(&self) {
+    async fn copy_history_from_peer(&self) {
         tokio::time::sleep(pulse::PERIOD).await;
         let peers = self.node.reachable_nodes().into_iter();
         for peer in peers.filter(|peer| *peer != self.node.node_id()) {

@@ -95,7 +95,7 @@ fn only_one_hour_is_kept_also_when_the_clock_is_set_back() {
 }
 
 #[test]
-fn a_restarted_node_takes_the_past_from_a_peer_and_counts_nothing_twice() {
+fn a_restarted_node_copies_a_peers_history_without_double_counting() {
     let (mut peer, mut own) = (History::default(), History::default());
     for at_ms in [0, 1, 2].map(|period| START_MS + period * PERIOD_MS) {
         peer.add(pulse(at_ms, 1, &[]), at_ms);

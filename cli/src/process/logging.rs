@@ -69,15 +69,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn no_strangers_word_is_a_command_to_whoever_reads_the_log() {
+    fn control_characters_in_log_lines_are_escaped() {
         let mut log = tempfile::tempfile().expect("temporary file");
         let name = "\u{1b}[2Jmanager";
         for is_json in [false, true] {
             let file = log.try_clone().expect("a file");
             let open = move || file.try_clone().expect("a file");
             let subscriber = tracing_subscriber::registry().with(lines(is_json, open));
-            let say = || tracing::warn!(%name, "{name} came");
-            tracing::subscriber::with_default(subscriber, say);
+            let emit = || tracing::warn!(%name, "{name} came");
+            tracing::subscriber::with_default(subscriber, emit);
         }
         log.rewind().expect("a file");
         let mut text = String::new();

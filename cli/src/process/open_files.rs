@@ -8,7 +8,7 @@ use nix::sys::resource::{Resource, getrlimit, setrlimit};
 const OWN_FILES: u64 = 512;
 
 /// Raises the open file limit to the hard limit, and caps the gateway's connections so that the reserve stays free.
-pub(crate) fn leaving_room(mut settings: GatewaySettings) -> GatewaySettings {
+pub(crate) fn reserve_file_descriptors(mut settings: GatewaySettings) -> GatewaySettings {
     let Ok((_, most)) = getrlimit(Resource::RLIMIT_NOFILE) else {
         return settings;
     };
@@ -21,7 +21,7 @@ pub(crate) fn leaving_room(mut settings: GatewaySettings) -> GatewaySettings {
             files,
             clients,
             wanted = settings.connections_max,
-            "this process may open too few files for so many clients: raise the hard limit (`ulimit -Hn`, LimitNOFILE in systemd)"
+            "the open-file limit is too low for the configured number of clients: raise the hard limit (`ulimit -Hn`, LimitNOFILE in systemd)"
         );
         settings.connections_max = clients;
     }
@@ -39,7 +39,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn clients_leave_the_log_its_files() {
+    fn the_connection_limit_reserves_file_descriptors_for_the_log() {
         assert_eq!(clients(1 << 20, 50_000), 50_000);
         assert_eq!(clients(u64::MAX, 50_000), 50_000);
         assert_eq!(clients(1_024, 50_000), 512);

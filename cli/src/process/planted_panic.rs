@@ -5,7 +5,7 @@ use uuid::Uuid;
 
 /// `TEST_PANIC_FILE` names a file of IDs, which a test may change at any time. A command that contains the first ID panics, and
 /// so does a deadline of the entity with the second.
-pub(crate) fn plant_if_asked() {
+pub(crate) fn plant_if_configured() {
     let Some(path) = std::env::var_os("TEST_PANIC_FILE") else {
         return;
     };

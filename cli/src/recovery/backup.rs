@@ -129,10 +129,10 @@ pub(crate) async fn create(
         .statuses()
         .next()
         .map(|status| status.grid_id.clone());
-    let grid_id = grid_id.context("no node says which grid it is of")?;
-    let grid_id = Uuid::try_parse(&grid_id).context("the grid's id")?;
+    let grid_id = grid_id.context("no node reports its grid ID")?;
+    let grid_id = Uuid::try_parse(&grid_id).context("the grid's ID is invalid")?;
     fs::create_dir(directory).map_err(|error| {
-        let text = format!("{} cannot be made: {error}", directory.display());
+        let text = format!("{} cannot be created: {error}", directory.display());
         Failure::Usage(text)
     })?;
     let filling = async {
@@ -153,7 +153,7 @@ pub(crate) async fn create(
     // An incomplete backup is useless, and may be the reason for a full disk.
     filling.await.inspect_err(|_| {
         if let Err(error) = fs::remove_dir_all(directory) {
-            tracing::warn!(%error, path = %directory.display(), "remove this by hand");
+            tracing::warn!(%error, path = %directory.display(), "cleanup failed; remove this path manually");
         }
     })
 }
@@ -270,7 +270,7 @@ fn read_manifest(directory: &Path) -> anyhow::Result<Manifest> {
     let text = fs::read(directory.join(MANIFEST)).map_err(|error| {
         unusable(
             directory,
-            &format!("has no readable manifest, so it did not end: {error}"),
+            &format!("has no readable manifest, so it is incomplete: {error}"),
         )
     })?;
     let damaged = |error| unusable(directory, &format!("has a damaged manifest: {error}"));
@@ -290,18 +290,18 @@ fn read_manifest(directory: &Path) -> anyhow::Result<Manifest> {
         .iter()
         .map(|file| file.partition)
         .eq(0..manifest.partitions);
-    if let Some(mistake) = manifest
+    if let Some(problem) = manifest
         .policy
         .as_ref()
         .and_then(|policy| policy.scaling.mistake())
     {
         return Err(unusable(
             directory,
-            &format!("has a damaged manifest: {mistake}"),
+            &format!("has a damaged manifest: {problem}"),
         ));
     }
     if !is_whole {
-        return Err(unusable(directory, "does not have one file a partition"));
+        return Err(unusable(directory, "does not have one file per partition"));
     }
     Ok(manifest)
 }
@@ -325,7 +325,7 @@ pub(crate) fn verify(directory: &Path, output: Output) -> anyhow::Result<Manifes
         let checked = check_snapshot::<Unit>(&path, manifest.grid_id.as_u128(), partition)
             .map_err(|error| unusable(directory, &format!("is damaged: {error}")))?;
         if (checked.index, &checked.state_hash) != (file.index, &file.state_hash) {
-            let why = format!("is damaged: {} is not what the manifest says", file.file);
+            let why = format!("is damaged: {} does not match the manifest", file.file);
             return Err(unusable(directory, &why));
         }
     }
@@ -335,20 +335,20 @@ pub(crate) fn verify(directory: &Path, output: Output) -> anyhow::Result<Manifes
 /// Creates a new grid from a backup, in an empty data directory.
 pub(crate) fn restore(
     context: &mut Context,
-    order: &BackupRestoreOptions,
+    options: &BackupRestoreOptions,
 ) -> anyhow::Result<RestoredBackup> {
-    let manifest = verify(&order.directory, context.output)?;
+    let manifest = verify(&options.directory, context.output)?;
     let new = NewGrid::begin(
         context,
         manifest.partitions,
-        order.nodes,
-        order.config.as_deref(),
+        options.nodes,
+        options.config.as_deref(),
     )?;
     let bar = context
         .output
         .bar(manifest.partitions.into(), "partitions restored");
     for file in bar.wrap_iter(manifest.files.iter()) {
-        let source = order.directory.join(&file.file);
+        let source = options.directory.join(&file.file);
         new.plant_snapshot(PartitionId(file.partition), manifest.grid_id, &source)?;
     }
     let (mut policy, mut dropped_never_lead) = (None, Vec::new());
@@ -356,9 +356,9 @@ pub(crate) fn restore(
         let planted = policy.insert(new.plant_policy(old)?);
         dropped_never_lead.extend(old.leaders.never.difference(&planted.leaders.never));
     }
-    let keys = restore_keys::read_all(&order.directory)?;
+    let keys = restore_keys::read_all(&options.directory)?;
     if manifest.ticket_key && !keys.iter().any(|(name, _)| *name == TICKET_KEY) {
-        return Err(unusable(&order.directory, "lacks its ticket key"));
+        return Err(unusable(&options.directory, "lacks its ticket key"));
     }
     restore_keys::write_all(context.data_dir.path(), &keys)?;
     let (grid_id, path) = (new.grid_id, new.path());
@@ -366,7 +366,7 @@ pub(crate) fn restore(
     Ok(RestoredBackup {
         grid_id,
         from_grid: manifest.grid_id,
-        nodes: order.nodes,
+        nodes: options.nodes,
         partitions: manifest.partitions,
         data_dir: path,
         policy,

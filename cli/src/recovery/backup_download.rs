@@ -124,8 +124,8 @@ pub(super) async fn copy_all(
         };
         bar.finish_and_clear();
         match copies {
-            Err(error) if attempt < COPY_ATTEMPTS_MAX && is_the_grids(&error) => {
-                tracing::info!(attempt, "copying begins anew: {error:#}");
+            Err(error) if attempt < COPY_ATTEMPTS_MAX && is_request_error(&error) => {
+                tracing::info!(attempt, "the download restarts: {error:#}");
                 for (partition, _) in &gateways {
                     remove_if_there(&directory.join(file_name(*partition)))?;
                 }
@@ -151,7 +151,7 @@ async fn stall(bar: &ProgressBar) -> Failure {
 }
 
 /// Whether the error came from a request to a node, rather than from the local disk.
-fn is_the_grids(error: &anyhow::Error) -> bool {
+fn is_request_error(error: &anyhow::Error) -> bool {
     error
         .chain()
         .any(|cause| cause.is::<reqwest::Error>() || cause.is::<tokio::time::error::Elapsed>())

@@ -42,7 +42,7 @@ impl Drop for NewGrid {
             let planted = self.data_dir.node(node.id);
             match std::fs::remove_dir_all(&planted) {
                 Err(error) if error.kind() != std::io::ErrorKind::NotFound => {
-                    tracing::warn!(%error, path = %planted.display(), "remove this by hand");
+                    tracing::warn!(%error, path = %planted.display(), "cleanup failed; remove this path manually");
                 }
                 _ => {}
             }

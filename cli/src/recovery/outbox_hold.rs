@@ -16,7 +16,7 @@ pub(crate) const RESTORE_NOTICE: &str = "The restored grid holds its outbox jobs
 /// The timeout per gateway.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
 /// How long a release waits for partitions without a leader.
-const PATIENCE: Duration = Duration::from_secs(30);
+const RETRY_TIMEOUT: Duration = Duration::from_secs(30);
 const RETRY_PAUSE: Duration = Duration::from_millis(200);
 
 /// A partition whose jobs belong to the grid that this one was restored from.
@@ -50,7 +50,7 @@ pub(crate) fn held_partitions<'a>(
 /// # Errors
 /// Some partition has no reachable leader, and may still be held.
 pub(crate) async fn release(api: &Api) -> anyhow::Result<usize> {
-    let deadline = Instant::now() + PATIENCE;
+    let deadline = Instant::now() + RETRY_TIMEOUT;
     let mut released = BTreeSet::new();
     loop {
         let cluster = ClusterStatus::fetch(api).await?;
@@ -83,7 +83,7 @@ async fn release_partition(api: &Api, partition: u32) {
     // The route wants a job number, which a release ignores.
     let path = format!("/admin/v1/errands/{partition}/0/release");
     for gateway in api.gateways() {
-        match api.order_one(gateway, &path, REQUEST_TIMEOUT).await {
+        match api.post_once(gateway, &path, REQUEST_TIMEOUT).await {
             Ok(()) => return,
             Err(error) => {
                 let why = Failure::from(error);

@@ -116,9 +116,9 @@ fn no_key(error: &ArchiveError, named: &[ArchiveKey]) -> Failure {
     Failure::Refused {
         code: "missing_key".to_owned(),
         message: format!(
-            "{error}. {named}; it takes that of the grid that wrote the archive, which is in its data directory (of \
-             services: /var/lib/spacegrid, or `secrets` there), in each backup, and where you keep copies. Name the \
-             folder with --keys"
+            "{error}. {named}; the restore needs the key of the grid that wrote the archive, which is in \
+             its data directory (for a service: /var/lib/spacegrid, or `secrets` there), in each backup, \
+             and where you keep copies. Name the folder with --keys"
         ),
     }
 }
@@ -129,7 +129,7 @@ fn time(ms: i64) -> String {
 
 /// Checks that every partition can be rebuilt up to the tables' checkpoint, and reports the data that would still be missing.
 fn assess(reach: &ArchiveReach) -> Result<MissingData, Failure> {
-    let mut lack = MissingData::default();
+    let mut missing_data = MissingData::default();
     for partition in (0..reach.partitions).map(PartitionId) {
         let Some(found) = reach
             .reach
@@ -137,23 +137,23 @@ fn assess(reach: &ArchiveReach) -> Result<MissingData, Failure> {
             .find(|found| found.partition == partition)
         else {
             // The partition's pump never wrote, so the extent of the loss is unknown.
-            lack.partitions += 1;
+            missing_data.partitions += 1;
             continue;
         };
         match found.readiness() {
             PartitionReadiness::Complete => {}
             PartitionReadiness::Behind { known_entries } => {
-                lack.partitions += 1;
-                lack.known_entries += known_entries;
-                lack.paused += usize::from(found.is_paused);
-                let written_at_ms = lack.written_at_ms.unwrap_or(i64::MAX);
-                lack.written_at_ms = Some(written_at_ms.min(found.updated_at_ms));
+                missing_data.partitions += 1;
+                missing_data.known_entries += known_entries;
+                missing_data.paused += usize::from(found.is_paused);
+                let written_at_ms = missing_data.written_at_ms.unwrap_or(i64::MAX);
+                missing_data.written_at_ms = Some(written_at_ms.min(found.updated_at_ms));
             }
             PartitionReadiness::Broken => {
                 let text = format!(
-                    "partition {partition} cannot be made anew up to entry {}, which the tables have: \
-                     entries are missing in the archive, and no state after them is there yet. While the \
-                     grid runs, its pump archives one by itself; otherwise an earlier moment can be \
+                    "partition {partition} cannot be rebuilt up to entry {}, which the tables have: \
+                     entries are missing in the archive, and no later snapshot is archived yet. While the \
+                     grid runs, its pump archives one automatically; otherwise an earlier moment can be \
                      restored with --until",
                     found.applied_index
                 );
@@ -161,26 +161,26 @@ fn assess(reach: &ArchiveReach) -> Result<MissingData, Failure> {
             }
         }
     }
-    Ok(lack)
+    Ok(missing_data)
 }
 
 impl MissingData {
-    fn is_nothing(&self) -> bool {
+    fn is_empty(&self) -> bool {
         self.partitions == 0
     }
 
     /// Fails if data may be lost and the operator has not accepted that.
     fn check(&self, is_accepted: bool) -> Result<(), Failure> {
-        if self.is_nothing() || is_accepted {
+        if self.is_empty() || is_accepted {
             return Ok(());
         }
         let known = match self.known_entries {
-            0 => "its pump had written all that it knew of".to_owned(),
+            0 => "its pump had written all entries that it knew of".to_owned(),
             entries => format!("its pump knew of {entries} log entries that it had not written"),
         };
         let since = self
             .written_at_ms
-            .map(|at| format!(", and what was accepted after {} is not there", time(at)))
+            .map(|at| format!(", and commands accepted after {} are missing", time(at)))
             .unwrap_or_default();
         let paused = match self.paused {
             0 => String::new(),
@@ -189,9 +189,9 @@ impl MissingData {
         Err(Failure::Refused {
             code: "data_loss".to_owned(),
             message: format!(
-                "the database may be behind what the grid accepted: {} partitions were not stopped in \
-                 good order; {known}{since}{paused}. If a node's data directory is left, start that \
-                 instead; otherwise add --accept-data-loss. Entries that depend on lost ones are then left out \
+                "the database may be behind the grid: {} partitions were not shut down cleanly; \
+                 {known}{since}{paused}. If a node's data directory is left, start that instead; \
+                 otherwise add --accept-data-loss. Entries that depend on lost ones are then left out \
                  too, unless you add --keep-all",
                 self.partitions
             ),
@@ -230,59 +230,59 @@ fn check_until(reach: &ArchiveReach, until: jiff::Timestamp) -> Result<(), Failu
 
 pub(crate) async fn restore(
     context: &mut Context,
-    order: &DatabaseRestoreOptions,
+    options: &DatabaseRestoreOptions,
 ) -> anyhow::Result<RestoredGrid> {
     let started = Instant::now();
-    let keys = order.keys.read()?;
-    let archive_keys = order.keys.archive_keys()?;
-    let connecting = ArchiveReader::connect(&order.database_url, archive_keys.clone());
+    let keys = options.keys.read()?;
+    let archive_keys = options.keys.archive_keys()?;
+    let connecting = ArchiveReader::connect(&options.database_url, archive_keys.clone());
     let mut reader = connecting.await.map_err(Cause::failure)?;
-    if order.until.is_none() {
+    if options.until.is_none() {
         reader.wait_for_pumps().await.map_err(Cause::failure)?;
     }
     let reach = reader.reach().await.map_err(Cause::failure)?;
-    let lack = match order.until {
+    let missing_data = match options.until {
         Some(until) => {
             check_until(&reach, until)?;
             MissingData::default()
         }
         None => assess(&reach)?,
     };
-    lack.check(order.accept_data_loss)?;
+    missing_data.check(options.accept_data_loss)?;
     for found in &reach.reach {
-        let checked = reader.check_keys(found.partition, target(order, found));
+        let checked = reader.check_keys(found.partition, target(options, found));
         checked.await.map_err(|error| match error {
             ArchiveError::NoKey { .. } => no_key(&error, &archive_keys),
             error => error.failure(),
         })?;
     }
     reader.close().await;
-    let config = order.config.as_deref();
+    let config = options.config.as_deref();
     let new = Arc::new(NewGrid::begin(
         context,
         reach.partitions,
-        order.nodes,
+        options.nodes,
         config,
     )?);
     let restorer = Restorer {
-        database_url: order.database_url.clone(),
+        database_url: options.database_url.clone(),
         archive_keys,
         new,
         output: context.output,
     };
-    let (partitions, cut) = restore_partitions(order, &reach, &restorer).await?;
+    let (partitions, cut) = restore_partitions(options, &reach, &restorer).await?;
     let torn = TornMessages::list(&restorer, &cut).await?;
-    let take_over = match order.until {
+    let take_over = match options.until {
         Some(_) => TakeOver::Leave,
         None => TakeOver::Continue,
     };
     let record = RestoreRecord {
-        by: order.by.clone(),
+        by: options.by.clone(),
         from_grid: reach.grid_id,
         to_grid: restorer.new.grid_id,
-        until: order.until.map(timestamp),
-        accepted_data_loss: !lack.is_nothing(),
-        missing_entries: lack.known_entries,
+        until: options.until.map(timestamp),
+        accepted_data_loss: !missing_data.is_empty(),
+        missing_entries: missing_data.known_entries,
         indexes: partitions
             .iter()
             .map(|one| (PartitionId(one.partition), one.end_index()))
@@ -299,18 +299,18 @@ pub(crate) async fn restore(
         .map_err(Cause::failure)?;
     reader.close().await;
     write_all(context.data_dir.path(), &keys)?;
-    let new = Arc::into_inner(restorer.new).context("a restore of a partition goes on")?;
+    let new = Arc::into_inner(restorer.new).context("a partition is still being restored")?;
     let (grid_id, data_dir) = (new.grid_id, new.path());
     new.finish()?;
     Ok(RestoredGrid {
         grid_id,
         from_grid: reach.grid_id,
-        nodes: order.nodes,
+        nodes: options.nodes,
         data_dir,
-        until: order.until,
+        until: options.until,
         continued: take_over == TakeOver::Continue,
-        accepted_data_loss: !lack.is_nothing(),
-        missing_entries: lack.known_entries,
+        accepted_data_loss: !missing_data.is_empty(),
+        missing_entries: missing_data.known_entries,
         keys: keys.into_iter().map(|(name, _)| name).collect(),
         took_ms: millis(started),
         partitions,
@@ -323,22 +323,22 @@ fn timestamp(at: jiff::Timestamp) -> Timestamp {
 }
 
 /// How far a partition is to be restored.
-fn target(order: &DatabaseRestoreOptions, found: &PartitionReach) -> Target {
+fn target(options: &DatabaseRestoreOptions, found: &PartitionReach) -> Target {
     Target {
         upto_index: found.applied_index,
-        until: order.until.map(timestamp),
+        until: options.until.map(timestamp),
     }
 }
 
 /// Restores all partitions up to their targets. Unless all entries are kept, then redoes those that exceed the consistent cut.
 async fn restore_partitions(
-    order: &DatabaseRestoreOptions,
+    options: &DatabaseRestoreOptions,
     reach: &ArchiveReach,
     restorer: &Restorer,
 ) -> anyhow::Result<(Vec<RestoredPartition>, Cut)> {
     let jobs = reach.reach.iter().map(|found| Job {
         partition: found.partition,
-        target: target(order, found),
+        target: target(options, found),
         first_pass: None,
     });
     let mut histories = vec![MessageHistory::empty(reach.partitions); reach.partitions as usize];
@@ -350,7 +350,7 @@ async fn restore_partitions(
         restored.insert(PartitionId(one.partition), one);
     }
     let mut cut = Cut::new(histories);
-    if !order.keep_all {
+    if !options.keep_all {
         let (mut reader, _bar) = restorer.begin_step("finding a consistent state").await?;
         reader.make_consistent(&mut cut).await.map_err(|error| {
             Failure::Database(format!(
@@ -406,19 +406,22 @@ mod tests {
     }
 
     #[test]
-    fn what_was_stopped_in_good_order_lacks_nothing() {
+    fn a_clean_shutdown_loses_no_data() {
         let all = reach(2, vec![partition(0, 9, true), partition(1, 30, true)]);
-        let lack = assess(&all).expect("whole");
-        assert!(lack.is_nothing());
-        lack.check(false).expect("nothing to accept");
+        let missing_data = assess(&all).expect("whole");
+        assert!(missing_data.is_empty());
+        missing_data.check(false).expect("nothing to accept");
     }
 
     #[test]
-    fn what_may_be_lost_must_be_accepted() {
+    fn possible_data_loss_must_be_accepted() {
         let behind = reach(3, vec![partition(0, 9, true), partition(1, 30, false)]);
-        let lack = assess(&behind).expect("usable");
-        assert_eq!((lack.partitions, lack.known_entries), (2, 7));
-        let rejection = lack.check(false).expect_err("refused").to_string();
+        let missing_data = assess(&behind).expect("usable");
+        assert_eq!(
+            (missing_data.partitions, missing_data.known_entries),
+            (2, 7)
+        );
+        let rejection = missing_data.check(false).expect_err("refused").to_string();
         for part in [
             "2 partitions",
             "7 log entries",
@@ -427,11 +430,11 @@ mod tests {
         ] {
             assert!(rejection.contains(part), "{part}: {rejection}");
         }
-        lack.check(true).expect("accepted");
+        missing_data.check(true).expect("accepted");
     }
 
     #[test]
-    fn a_gap_is_not_a_matter_of_acceptance() {
+    fn an_archive_gap_is_an_error_unless_a_later_snapshot_exists() {
         let gap = PartitionReach {
             first_index: Some(20),
             ..partition(0, 30, true)
@@ -446,7 +449,7 @@ mod tests {
     }
 
     #[test]
-    fn a_moment_before_the_archive_is_refused_unless_there_was_nothing() {
+    fn a_time_before_the_archive_is_rejected_unless_the_partition_was_empty() {
         let early = jiff::Timestamp::from_millisecond(1_749_999_999_999).expect("a time");
         let late = jiff::Timestamp::from_millisecond(1_750_000_000_000).expect("a time");
         let whole = reach(1, vec![partition(0, 30, true)]);

@@ -118,7 +118,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_folders_keys_are_taken_and_one_that_is_named_counts_more() {
+    fn keys_are_read_from_a_folder_and_an_explicit_key_takes_precedence() {
         let folder = tempfile::tempdir().expect("temporary directory");
         let path = |name: &str| folder.path().join(name);
         let empty = RestoreKeys {

@@ -54,23 +54,26 @@ impl Drop for Draft {
         if !self.is_finished
             && let Err(error) = fs::remove_dir_all(&self.directory)
         {
-            tracing::warn!(%error, path = %self.directory.display(), "remove this by hand");
+            tracing::warn!(%error, path = %self.directory.display(), "cleanup failed; remove this path manually");
         }
     }
 }
 
 impl Draft {
     /// Rebuilds every partition and writes its snapshot, one partition in memory at a time. Blocking.
-    pub(crate) fn make(order: SalvageOptions) -> anyhow::Result<Self> {
+    pub(crate) fn make(options: SalvageOptions) -> anyhow::Result<Self> {
         let SalvageOptions {
             directory,
             node_dirs,
             fallback,
             keys,
             output,
-        } = order;
+        } = options;
         fs::create_dir(&directory).map_err(|error| {
-            Failure::Usage(format!("{} cannot be made: {error}", directory.display()))
+            Failure::Usage(format!(
+                "{} cannot be created: {error}",
+                directory.display()
+            ))
         })?;
         let scratch = directory.join("scratch");
         let mut draft = Self {

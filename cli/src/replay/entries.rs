@@ -60,7 +60,7 @@ impl<'a> Entries<'a> {
             pending.changes.push((seq, change));
             return ControlFlow::Continue(());
         }
-        self.hand_over()?;
+        self.emit()?;
         self.pending = Some(Entry {
             partition,
             index,
@@ -70,7 +70,7 @@ impl<'a> Entries<'a> {
         ControlFlow::Continue(())
     }
 
-    fn hand_over(&mut self) -> ControlFlow<()> {
+    fn emit(&mut self) -> ControlFlow<()> {
         if self.ended.is_some() {
             return ControlFlow::Break(());
         }
@@ -92,7 +92,7 @@ impl<'a> Entries<'a> {
 
     /// Emits the pending entry.
     pub(crate) fn finish(mut self) -> anyhow::Result<()> {
-        let _ = self.hand_over();
+        let _ = self.emit();
         self.ended.unwrap_or(Ok(()))
     }
 }
@@ -136,13 +136,13 @@ mod tests {
     }
 
     #[test]
-    fn changes_of_one_entry_stay_together_and_none_comes_twice() {
+    fn changes_are_grouped_by_entry_without_duplicates() {
         let places = [(1, 0), (1, 3), (4, 0), (1, 3), (4, 0), (4, 1), (9, 0)];
         assert_eq!(entries(&places, 9), [(1, 2), (4, 2), (9, 1)]);
     }
 
     #[test]
-    fn whoever_has_enough_gets_no_more() {
+    fn delivery_stops_when_the_consumer_is_done() {
         assert_eq!(entries(&[(1, 0), (2, 0), (3, 0)], 1), [(1, 1)]);
     }
 }

@@ -1,18 +1,18 @@
 //! Filters a sale's history down to one lot.
 
 use processing_unit::auctions::saleroom::Change as SaleChange;
-use processing_unit::domains::DomainChange as Any;
+use processing_unit::domains::DomainChange;
 use processing_unit::{Change, Named};
 
 use super::Entry;
 
 /// `None` unless the change belongs to a sale with lots.
 pub(crate) fn of_sale(change: &Change) -> Option<&SaleChange> {
-    let Change::Domain(Named(fact)) = change else {
+    let Change::Domain(Named(domain_change)) = change else {
         return None;
     };
-    match &**fact {
-        Any::Saleroom(fact) => Some(fact),
+    match &**domain_change {
+        DomainChange::Saleroom(domain_change) => Some(domain_change),
         _ => None,
     }
 }
@@ -27,7 +27,7 @@ impl Entry {
                 is_listed |= listed.lot == lot;
                 listed.lot == lot
             }
-            Some(SaleChange::Opened(stands)) => stands.now.lot == lot,
+            Some(SaleChange::Opened(opened)) => opened.now.lot == lot,
             Some(SaleChange::Step(step)) => step.now.lot == lot,
             Some(SaleChange::Drawn(draw)) => draw.doubled.is_some_and(|[of, _]| of == lot),
             Some(SaleChange::Invoice(invoice)) => invoice.lines.iter().any(|line| line.lot == lot),

@@ -25,7 +25,7 @@ pub(crate) struct Picture<W> {
     is_private: bool,
     out: W,
     of: Option<EntityPicture>,
-    told: u64,
+    rendered_count: u64,
 }
 
 enum EntityPicture {
@@ -39,7 +39,7 @@ impl<W: Write> Picture<W> {
             is_private,
             out,
             of: None,
-            told: 0,
+            rendered_count: 0,
         }
     }
 }
@@ -60,14 +60,14 @@ impl<W: Write> Renderer for Picture<W> {
                 }
                 (Change::Auction(change), Some(EntityPicture::Auction(picture))) => {
                     picture.step(entry.at, change, is_shown);
-                    self.told += u64::from(is_shown);
+                    self.rendered_count += u64::from(is_shown);
                 }
                 (Change::BoxOffice(change), Some(EntityPicture::Event(picture))) => {
                     picture.step(entry.at, change, is_shown);
-                    self.told += u64::from(is_shown);
+                    self.rendered_count += u64::from(is_shown);
                 }
                 (_, None) if of_sale(change).is_some() => {
-                    let text = "a sale with lots makes no picture: take --format text or json";
+                    let text = "a sale with lots cannot be drawn: use --format text or json";
                     return Err(Failure::Usage(text.to_owned()).into());
                 }
                 (Change::WaitingRoom(_) | Change::Domain(_), _) => {}
@@ -87,7 +87,7 @@ impl<W: Write> Renderer for Picture<W> {
         };
         self.out.write_all(drawn.as_bytes())?;
         self.out.flush()?;
-        Ok(self.told)
+        Ok(self.rendered_count)
     }
 }
 
@@ -135,14 +135,14 @@ mod tests {
     }
 
     #[test]
-    fn an_auction_of_which_nothing_happened_yet_is_drawn_too() {
+    fn an_auction_without_bids_is_drawn() {
         let svg = drawn(&sample::auction()[..1], false);
         assert!(svg.contains("no bids"), "{svg}");
         assert!(!svg.contains("NaN") && !svg.contains("inf"), "{svg}");
     }
 
     #[test]
-    fn a_long_history_makes_no_long_picture() {
+    fn picture_size_is_bounded_for_a_long_history() {
         use processing_unit::auctions::auction::Change as A;
 
         let mut history = sample::auction();

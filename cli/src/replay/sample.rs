@@ -294,7 +294,7 @@ pub(super) fn edited_event() -> Vec<Entry> {
         "event_id": EVENT, "version": 1, "off_sale_at": "2026-01-31T19:00:00Z",
         "about": {}, "phases": [], "groups": [], "share": {}, "staff": [],
         "billing": {"issuer": {"name": "The House", "address": "1 Harbour Lane"}}}}}});
-    let fact = serde_json::from_value(terms).expect("a fact of shows");
+    let domain_change = serde_json::from_value(terms).expect("a valid change event of a show");
     let moved = C::TicketsEnded {
         event_id: EVENT,
         hold_id: HoldId(id(1 << 96)),
@@ -312,7 +312,7 @@ pub(super) fn edited_event() -> Vec<Entry> {
     let changes = vec![
         edited.into(),
         kept([4, 5], SeatUse::HeldBack).into(),
-        Change::Domain(processing_unit::Named(Box::new(fact))),
+        Change::Domain(processing_unit::Named(Box::new(domain_change))),
         moved.into(),
         kept([0, 1], SeatUse::TakenOut).into(),
         held(7, &[45, 46]),

@@ -67,26 +67,28 @@ impl HistorySources {
         bar: &ProgressBar,
         take: &mut dyn FnMut(Entry) -> anyhow::Result<ControlFlow<()>>,
     ) -> anyhow::Result<ReadSummary> {
-        let mut came = ReadSummary::default();
+        let mut summary = ReadSummary::default();
         let mut entries = Entries::new(take);
-        let reach = self.read_database(id, bar, &mut entries, &mut came).await?;
-        came.database_upto = reach.map(|reach| reach.upto_index);
+        let reach = self
+            .read_database(id, bar, &mut entries, &mut summary)
+            .await?;
+        summary.database_upto = reach.map(|reach| reach.upto_index);
         if !entries.has_ended() {
-            self.read_grid(id, reach, bar, &mut entries, &mut came)
+            self.read_grid(id, reach, bar, &mut entries, &mut summary)
                 .await?;
         }
         // Every address of a unit's entity is valid, so only an empty history reveals a typo.
         if self.is_of_unit && entries.is_empty() {
             let mut reasons = vec!["no change of this entity was found; check its name".to_owned()];
-            reasons.append(&mut came.notes);
+            reasons.append(&mut summary.notes);
             return Err(Failure::Refused {
                 code: "not_found".to_owned(),
                 message: reasons.join("; "),
             }
             .into());
         }
-        if came.database_upto.is_none() && came.grid_upto.is_none() {
-            let why = came.notes.join("; ");
+        if summary.database_upto.is_none() && summary.grid_upto.is_none() {
+            let why = summary.notes.join("; ");
             return Err(Failure::Refused {
                 code: "not_found".to_owned(),
                 message: format!("there is no such auction or event: {why}"),
@@ -95,7 +97,7 @@ impl HistorySources {
         }
         bar.finish_and_clear();
         entries.finish()?;
-        Ok(came)
+        Ok(summary)
     }
 
     async fn read_database(
@@ -103,7 +105,7 @@ impl HistorySources {
         id: Uuid,
         bar: &ProgressBar,
         entries: &mut Entries<'_>,
-        came: &mut ReadSummary,
+        summary: &mut ReadSummary,
     ) -> anyhow::Result<Option<HistoryReach>> {
         let Some(url) = &self.database_url else {
             return Ok(None);
@@ -111,13 +113,16 @@ impl HistorySources {
         match read_stored(url, (id, self.is_of_unit), bar, entries).await {
             Ok(Some(reach)) => Ok(Some(reach)),
             Ok(None) => {
-                came.notes.push("the database has nothing of it".to_owned());
+                summary
+                    .notes
+                    .push("the database has no changes of it".to_owned());
                 Ok(None)
             }
             // No entry was emitted yet, so the grid can supply the whole history.
             Err(error) if !self.needs_database && entries.is_empty() => {
-                came.notes
-                    .push(format!("the database is left out: {error}"));
+                summary
+                    .notes
+                    .push(format!("the database is skipped: {error}"));
                 Ok(None)
             }
             Err(error) => {
@@ -132,7 +137,7 @@ impl HistorySources {
         reach: Option<HistoryReach>,
         bar: &ProgressBar,
         entries: &mut Entries<'_>,
-        came: &mut ReadSummary,
+        summary: &mut ReadSummary,
     ) -> anyhow::Result<()> {
         let Some(api) = &self.api else {
             return Ok(());
@@ -148,15 +153,16 @@ impl HistorySources {
             },
         };
         match reading.read(api, id, bar, entries).await {
-            Ok(()) => came.grid_upto = reading.upto_index,
+            Ok(()) => summary.grid_upto = reading.upto_index,
             // A partial history from the database is better than none.
             Err(error) if reach.is_some() => {
-                let text = format!("what the database does not have yet is missing: {error:#}");
-                came.notes.push(text);
+                let text =
+                    format!("changes that have not reached the database are missing: {error:#}");
+                summary.notes.push(text);
             }
             Err(error) => match error.downcast_ref::<Failure>() {
                 Some(Failure::Refused { code, message }) if code == "not_found" => {
-                    came.notes.push(format!("the grid says: {message}"));
+                    summary.notes.push(format!("the grid says: {message}"));
                 }
                 Some(Failure::Refused { code, .. })
                     if code == "log_too_short"
@@ -164,7 +170,8 @@ impl HistorySources {
                         && self.database_url.is_some()
                         && entries.is_empty() =>
                 {
-                    came.notes
+                    summary
+                        .notes
                         .push("the grid's log lacks its beginning".to_owned());
                 }
                 _ => return Err(error),
@@ -235,13 +242,14 @@ impl LogReader {
                     tracing::warn!(
                         reason,
                         after = self.after_index,
-                        "the history is asked for again"
+                        "the history is requested again"
                     );
                     why = reason;
                 }
             }
         }
-        let text = format!("the gateways broke off again and again: {why}; try again later");
+        let text =
+            format!("the gateways' responses were interrupted repeatedly: {why}; try again later");
         Err(Failure::Unreachable(text).into())
     }
 
@@ -264,7 +272,9 @@ impl LogReader {
         loop {
             let line = match answer.next().await {
                 Ok(Some(line)) => line,
-                Ok(None) => return Interruption::Resumable("an answer broke off".to_owned()),
+                Ok(None) => {
+                    return Interruption::Resumable("a response was interrupted".to_owned());
+                }
                 Err(error) => return Interruption::Resumable(format!("{error:#}")),
             };
             match line {
@@ -275,7 +285,7 @@ impl LogReader {
                     ..
                 } => {
                     if self.grid_id.is_some_and(|expected| expected != grid_id) {
-                        let text = format!("the gateways are of another grid, {grid_id}");
+                        let text = format!("the gateways belong to another grid, {grid_id}");
                         return Interruption::Final(Err(Failure::Usage(text).into()));
                     }
                     partition = of;
@@ -350,9 +360,12 @@ impl Lines {
             }
             self.buffer.drain(..self.begin);
             (self.begin, self.searched) = (0, self.buffer.len());
-            anyhow::ensure!(self.searched <= LINE_BYTES_MAX, "a line has no end");
+            anyhow::ensure!(
+                self.searched <= LINE_BYTES_MAX,
+                "a line of the response is too long"
+            );
             let piece = tokio::time::timeout(PIECE_TIMEOUT, self.response.chunk()).await;
-            match piece.map_err(|_| anyhow::anyhow!("nothing comes any more"))?? {
+            match piece.map_err(|_| anyhow::anyhow!("the response timed out"))?? {
                 Some(piece) => self.buffer.extend_from_slice(&piece),
                 None => return Ok(None),
             }
@@ -397,15 +410,15 @@ mod tests {
     ) -> (Api, tokio::task::JoinHandle<Vec<String>>) {
         let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port");
         let address = format!("http://{}", listener.local_addr().expect("bound"));
-        let asked = tokio::spawn(async move {
-            let mut asked = Vec::new();
+        let requests = tokio::spawn(async move {
+            let mut requests = Vec::new();
             for lines in answers {
                 let (mut socket, _) = listener.accept().await.expect("a client");
                 let mut request = vec![0; 4_096];
                 let read = socket.read(&mut request).await.expect("a request");
                 let request = String::from_utf8_lossy(&request[..read]).into_owned();
                 let line = request.lines().next().unwrap_or_default();
-                asked.push(line.to_owned());
+                requests.push(line.to_owned());
                 let mut answer = b"HTTP/1.1 200 OK\r\nconnection: close\r\n\r\n".to_vec();
                 for line in &lines {
                     serde_json::to_writer(&mut answer, line).expect("plain");
@@ -417,10 +430,10 @@ mod tests {
                 socket.flush().await.expect("sent");
                 socket.write_all(second).await.expect("sent");
             }
-            asked
+            requests
         });
         let api = Api::new(vec![address], Uuid::nil()).expect("a client");
-        (api, asked)
+        (api, requests)
     }
 
     async fn read(
@@ -439,18 +452,18 @@ mod tests {
             is_of_unit: false,
         };
         let bar = ProgressBar::hidden();
-        let mut came = ReadSummary::default();
+        let mut summary = ReadSummary::default();
         let mut entries = Entries::new(&mut take);
         let outcome = sources
-            .read_grid(ID, reach, &bar, &mut entries, &mut came)
+            .read_grid(ID, reach, &bar, &mut entries, &mut summary)
             .await;
         entries.finish().expect("taken");
-        (outcome.map(|()| came), seen)
+        (outcome.map(|()| summary), seen)
     }
 
     #[tokio::test]
-    async fn an_answer_that_breaks_off_is_taken_up_where_it_was() {
-        let (api, asked) = gateway(vec![
+    async fn an_interrupted_response_resumes_at_its_cursor() {
+        let (api, requests) = gateway(vec![
             vec![
                 begin(9),
                 change(2, 0),
@@ -472,11 +485,11 @@ mod tests {
             ],
         ])
         .await;
-        let (came, seen) = read(api, None).await;
-        assert_eq!(came.expect("read").grid_upto, Some(9));
+        let (summary, seen) = read(api, None).await;
+        assert_eq!(summary.expect("read").grid_upto, Some(9));
         assert_eq!(seen, [(2, 1), (6, 2), (8, 1)]);
-        let asked = asked.await.expect("no panic");
-        let paths: Vec<_> = asked.iter().map(|line| line.split(' ').nth(1)).collect();
+        let requests = requests.await.expect("no panic");
+        let paths: Vec<_> = requests.iter().map(|line| line.split(' ').nth(1)).collect();
         let path = |after: u64| format!("/admin/v1/history/{ID}?facts=all&after={after}");
         assert_eq!(paths, [Some(&*path(0)), Some(&*path(4)), Some(&*path(4))]);
     }
@@ -484,23 +497,23 @@ mod tests {
     #[tokio::test]
     async fn a_log_that_begins_later_points_to_the_database() {
         let short = vec![begin(9), HistoryLine::End(HistoryEnd::LogTooShort)];
-        let (api, _asked) = gateway(vec![short]).await;
-        let (came, _) = read(api, None).await;
-        let error = came.expect_err("too short").to_string();
+        let (api, _requests) = gateway(vec![short]).await;
+        let (summary, _) = read(api, None).await;
+        let error = summary.expect_err("too short").to_string();
         assert!(error.contains("--database-url"), "{error}");
     }
 
     #[tokio::test]
-    async fn another_grid_adds_nothing_to_what_a_database_told() {
-        let (api, _asked) = gateway(vec![vec![begin(9), change(8, 0)]]).await;
+    async fn another_grids_log_is_not_appended_to_the_database_history() {
+        let (api, _requests) = gateway(vec![vec![begin(9), change(8, 0)]]).await;
         let reach = HistoryReach {
             grid_id: Uuid::from_u128(78),
             partition: PartitionId(0),
             upto_index: 5,
         };
-        let (came, seen) = read(api, Some(reach)).await;
-        let came = came.expect("the database's part is there");
-        assert_eq!((came.grid_upto, seen), (None, Vec::new()));
-        assert!(came.notes[0].contains("another grid"), "{came:?}");
+        let (summary, seen) = read(api, Some(reach)).await;
+        let summary = summary.expect("the database's part is there");
+        assert_eq!((summary.grid_upto, seen), (None, Vec::new()));
+        assert!(summary.notes[0].contains("another grid"), "{summary:?}");
     }
 }

@@ -30,7 +30,7 @@ pub(crate) struct Text<W> {
     of: Option<EntityText>,
     /// Built from the entity's creation, and printed above the first line.
     heading: String,
-    told: u64,
+    rendered_count: u64,
 }
 
 enum EntityText {
@@ -47,7 +47,7 @@ impl<W: Write> Text<W> {
             out,
             of: None,
             heading: String::new(),
-            told: 0,
+            rendered_count: 0,
         }
     }
 
@@ -60,9 +60,9 @@ impl<W: Write> Text<W> {
     fn sale_line(
         &mut self,
         entry: &Entry,
-        fact: &saleroom::Change,
+        sale_change: &saleroom::Change,
     ) -> anyhow::Result<Option<String>> {
-        match (fact, &mut self.of) {
+        match (sale_change, &mut self.of) {
             (saleroom::Change::Set(sale), None) if sale.stage == SaleStage::Draft => {
                 let text = SaleText::new(self.is_private, self.is_of_one_lot);
                 self.heading = text.heading(sale);
@@ -70,7 +70,7 @@ impl<W: Write> Text<W> {
                 Ok(None)
             }
             (_, None) => Err(gateway::NoBeginning.into()),
-            (_, Some(EntityText::Sale(text))) => Ok(text.line(entry.at, fact)),
+            (_, Some(EntityText::Sale(text))) => Ok(text.line(entry.at, sale_change)),
             (saleroom::Change::Invoice(invoice), Some(EntityText::Auction(text))) => {
                 Ok(text.invoice(entry.at, invoice))
             }
@@ -82,8 +82,8 @@ impl<W: Write> Text<W> {
         use processing_unit::auctions::auction::Change as A;
         use processing_unit::ticketing::box_office::Change as B;
 
-        if let Some(fact) = of_sale(change) {
-            return self.sale_line(entry, fact);
+        if let Some(sale_change) = of_sale(change) {
+            return self.sale_line(entry, sale_change);
         }
         match (change, &mut self.of) {
             (Change::Auction(A::AuctionCreated { host, auction, .. }), of) => {
@@ -104,8 +104,8 @@ impl<W: Write> Text<W> {
             (Change::BoxOffice(change), Some(EntityText::Event(text))) => {
                 Ok(text.line(entry.at, change))
             }
-            (Change::Domain(Named(fact)), Some(EntityText::Event(text))) => {
-                Ok(text.domain_change(entry.at, fact))
+            (Change::Domain(Named(domain_change)), Some(EntityText::Event(text))) => {
+                Ok(text.domain_change(entry.at, domain_change))
             }
             (Change::WaitingRoom(_) | Change::Domain(_), _) => Ok(None),
             (Change::Auction(_) | Change::BoxOffice(_), _) => Err(gateway::NoBeginning.into()),
@@ -122,7 +122,7 @@ impl<W: Write> Renderer for Text<W> {
                     writeln!(self.out, "{}", plain(&std::mem::take(&mut self.heading)))?;
                 }
                 writeln!(self.out, "{}", plain(line.trim_end()))?;
-                self.told += 1;
+                self.rendered_count += 1;
             }
         }
         Ok(())
@@ -133,7 +133,7 @@ impl<W: Write> Renderer for Text<W> {
             writeln!(self.out, "{}\n(nothing happened)", plain(&self.heading))?;
         }
         self.out.flush()?;
-        Ok(self.told)
+        Ok(self.rendered_count)
     }
 }
 
@@ -159,17 +159,17 @@ mod tests {
     }
 
     #[test]
-    fn an_auction_is_told_with_its_clock_and_prices() {
+    fn an_auction_is_rendered_with_its_clock_and_prices() {
         insta::assert_snapshot!("auction", rendered(&sample::auction(), false));
     }
 
     #[test]
-    fn the_host_and_staff_see_who_it_was() {
+    fn the_private_view_identifies_bidders() {
         insta::assert_snapshot!("auction_private", rendered(&sample::auction(), true));
     }
 
     #[test]
-    fn a_sale_is_told_with_what_is_left() {
+    fn an_event_is_rendered_with_its_remaining_seats() {
         insta::assert_snapshot!("event", rendered(&sample::event(), false));
         let private = rendered(&sample::event(), true);
         assert!(private.contains("payment pay-1"), "{private}");
@@ -177,7 +177,7 @@ mod tests {
     }
 
     #[test]
-    fn facts_of_the_declared_domains_are_told_by_their_names_alone() {
+    fn changes_of_declared_domains_are_rendered_by_name_only() {
         let [event, other, order, buyer, ticket] = [5, 6, 77, 88, 99].map(Uuid::from_u128);
         let total = Money {
             minor: 5_000,
@@ -190,19 +190,21 @@ mod tests {
         };
         let let_in = json!({"event_id": event,
             "admission": {"ticket_id": ticket, "seat": "Floor-1-1", "at": at, "by": buyer}});
-        let facts = [
+        let order_changes = [
             json!({"Changed": ordered(event)}),
             json!({"OwnChanged": ordered(event)}),
             json!({"Changed": ordered(other)}),
             json!({"LetIn": let_in}),
         ];
         let mut history = sample::event();
-        let last = history.last_mut().expect("something happened");
-        last.changes.extend((100..).zip(facts).map(|(seq, fact)| {
-            let fact =
-                DomainChange::Tickets(serde_json::from_value(fact).expect("a fact of orders"));
-            (seq, Change::Domain(Named(Box::new(fact))))
-        }));
+        let last = history.last_mut().expect("the change has a line");
+        last.changes
+            .extend((100..).zip(order_changes).map(|(seq, change)| {
+                let change = DomainChange::Tickets(
+                    serde_json::from_value(change).expect("a valid change event of an order"),
+                );
+                (seq, Change::Domain(Named(Box::new(change))))
+            }));
 
         let public = rendered(&history, false);
         let added = public.strip_prefix(&rendered(&sample::event(), false));
@@ -217,7 +219,7 @@ mod tests {
     }
 
     #[test]
-    fn edits_and_moves_are_told_in_words() {
+    fn edits_and_seat_moves_are_described() {
         let private = rendered(&sample::edited_event(), true);
         assert!(!private.contains("Harbour Lane"), "{private}");
         let public = rendered(&sample::edited_event(), false);
@@ -228,17 +230,17 @@ mod tests {
         });
         let expected = [
             "40 2 6 the event is edited: it is called Winter concert, 3 seats added, 1 seat repriced",
-            "38 2 6 the house holds back 2: Floor-1-5 Floor-1-6",
+            "38 2 6 the organiser holds back 2: Floor-1-5 Floor-1-6",
             "38 2 6 edit 1: on sale until 2026-01-31 19:00:00.000Z, invoices",
             "40 2 4 00000001 is moved away from 2: Floor-1-1 Floor-1-2",
-            "38 2 4 the house takes out 2: Floor-1-1 Floor-1-2",
+            "38 2 4 the organiser takes out 2: Floor-1-1 Floor-1-2",
             "36 2 6 00000007 gets instead 2: Box-1-1 Box-1-2",
         ];
         assert_eq!(lines.collect::<Vec<_>>(), expected);
     }
 
     #[test]
-    fn a_title_is_no_command_to_the_terminal() {
+    fn control_characters_in_titles_are_escaped() {
         let mut history = sample::auction();
         for (_, change) in &mut history[0].changes {
             if let Change::Auction(auction::Change::AuctionCreated { auction, .. }) = change {
@@ -251,7 +253,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_before_is_counted_and_not_shown() {
+    fn changes_before_the_range_are_applied_but_not_shown() {
         let history = sample::auction();
         let mut text = Text::new(false, Vec::new());
         for (place, entry) in history.iter().enumerate() {

@@ -11,7 +11,7 @@ use super::{Entry, Renderer};
 pub(crate) struct Wire<W> {
     retelling: EventReplay,
     out: W,
-    told: u64,
+    rendered_count: u64,
 }
 
 impl<W: Write> Wire<W> {
@@ -20,7 +20,7 @@ impl<W: Write> Wire<W> {
         Self {
             retelling: EventReplay::new(viewer),
             out,
-            told: 0,
+            rendered_count: 0,
         }
     }
 }
@@ -34,7 +34,7 @@ impl<W: Write> Renderer for Wire<W> {
             for message in messages {
                 self.out.write_all(&message)?;
                 self.out.write_all(b"\n")?;
-                self.told += 1;
+                self.rendered_count += 1;
             }
         }
         Ok(())
@@ -42,6 +42,6 @@ impl<W: Write> Renderer for Wire<W> {
 
     fn finish(&mut self) -> anyhow::Result<u64> {
         self.out.flush()?;
-        Ok(self.told)
+        Ok(self.rendered_count)
     }
 }

@@ -21,7 +21,7 @@ mod tests {
     use std::path::Path;
 
     #[test]
-    fn the_committed_samples_are_these() {
+    fn the_committed_samples_match_the_generator() {
         let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../samples");
         for (name, made) in [
             ("arena.json", super::venue().expect("made")),
@@ -30,7 +30,7 @@ mod tests {
             let committed = std::fs::read_to_string(folder.join(name)).expect("committed");
             assert!(
                 committed == made,
-                "run `grid sample` and write samples/{name} anew"
+                "regenerate samples/{name} with `grid sample`"
             );
         }
     }

@@ -96,7 +96,7 @@ fn staged(mut event: Value, mut hall: Value) -> Value {
 }
 
 fn club() -> anyhow::Result<Value> {
-    let wishes = ImportOptions {
+    let import_options = ImportOptions {
         currency: Currency::from_code("EUR"),
         prices: CLUB_PRICES
             .map(|(name, price)| (name.to_owned(), price.to_owned()))
@@ -105,8 +105,8 @@ fn club() -> anyhow::Result<Value> {
     };
     let columns = Columns::new(plans::FIELDS, &[], &[], &[]).map_err(anyhow::Error::msg)?;
     let plan = Source::of(CLUB.as_bytes(), Format::default())
-        .and_then(|source| source.read(columns, &wishes))
-        .map_err(|mistakes| anyhow!("{mistakes:?}"));
+        .and_then(|source| source.read(columns, &import_options))
+        .map_err(|input_errors| anyhow!("{input_errors:?}"));
     Ok(json!(plan.context("the sample club")?))
 }
 

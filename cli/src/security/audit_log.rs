@@ -53,7 +53,7 @@ impl Write for Records {
 
 /// The filter for audit records. It is not a closure, because a filter without a maximum level hint receives every trace event
 /// of every library, thousands per request.
-fn wanted() -> Targets {
+fn audit_targets() -> Targets {
     Targets::new().with_target(AUDIT_LOG, LevelFilter::INFO)
 }
 
@@ -67,7 +67,7 @@ pub(crate) fn layer<S: Subscriber + for<'a> LookupSpan<'a>>() -> impl Layer<S> {
         .with_current_span(false)
         .with_span_list(false)
         .with_writer(|| Records)
-        .with_filter(wanted())
+        .with_filter(audit_targets())
 }
 
 /// Starts writing records to `audit.log` in a node's directory. Call it once per process.
@@ -78,15 +78,15 @@ pub(crate) fn open(directory: &Path) -> io::Result<()> {
     let file = AuditFile::open(directory.join("audit.log"), FILE_BYTES_MAX)?;
     let (sender, records) = sync_channel(RECORDS_MAX);
     if RECORDS.set(sender).is_err() {
-        return Err(io::Error::other("it is open already"));
+        return Err(io::Error::other("the audit log is already open"));
     }
     std::thread::Builder::new()
         .name("audit-log".to_owned())
-        .spawn(move || keep(file, &records))
+        .spawn(move || write_records(file, &records))
         .map(drop)
 }
 
-fn keep(mut file: AuditFile, records: &Receiver<Vec<u8>>) {
+fn write_records(mut file: AuditFile, records: &Receiver<Vec<u8>>) {
     while let Ok(first) = records.recv() {
         let lost = LOST.swap(0, Ordering::Relaxed);
         if let Err(error) = write(&mut file, &first, records, lost) {
@@ -143,14 +143,14 @@ impl AuditFile {
 
     fn line(&mut self, line: &[u8]) -> io::Result<()> {
         if self.bytes > 0 && self.bytes + line.len() as u64 > self.bytes_max {
-            self.set_aside()?;
+            self.rotate()?;
         }
         self.writer.write_all(line)?;
         self.bytes += line.len() as u64;
         Ok(())
     }
 
-    fn set_aside(&mut self) -> io::Result<()> {
+    fn rotate(&mut self) -> io::Result<()> {
         self.writer.flush()?;
         let aside = |number: u32| self.path.with_extension(format!("log.{number}"));
         for number in (1..FILES_MAX).rev() {
@@ -170,7 +170,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_not_for_the_audit_log_is_not_even_looked_at() {
+    fn events_of_other_targets_are_disabled_for_the_audit_log() {
         let highest = layer::<tracing_subscriber::Registry>().max_level_hint();
         assert_eq!(highest, Some(LevelFilter::INFO));
     }
@@ -187,7 +187,7 @@ mod tests {
     }
 
     #[test]
-    fn full_files_are_set_aside_and_the_oldest_goes() {
+    fn full_files_are_rotated_and_the_oldest_is_deleted() {
         let folder = tempfile::tempdir().expect("temporary directory");
         let path = folder.path().join("audit.log");
         let mut file = AuditFile::open(path.clone(), 10).expect("a file");

@@ -99,7 +99,7 @@ impl Certificates {
             return Err(Failure::Usage(text).into());
         }
         fs::create_dir_all(&self.directory)
-            .with_context(|| format!("cannot make {}", self.directory.display()))?;
+            .with_context(|| format!("cannot create {}", self.directory.display()))?;
         let key = KeyPair::generate()?;
         let id = crate::api::random_uuid()?.simple().to_string();
         let mut params = self.params(&format!("Spacegrid CA {}", &id[..8]), Vec::new(), days)?;
@@ -144,7 +144,7 @@ impl Certificates {
     ) -> anyhow::Result<Certificate> {
         let missing = |path: &Path, error: std::io::Error| {
             Failure::Usage(format!(
-                "{}: {error}; make a CA with `grid certs create-ca`",
+                "{}: {error}; create a CA with `grid certs create-ca`",
                 path.display()
             ))
         };
@@ -169,7 +169,7 @@ impl Certificates {
         if !self.has_ca() {
             self.create_ca(CA_DAYS)?;
         }
-        if !is_good(&self.node(node)) {
+        if !is_current(&self.node(node)) {
             self.create_node(node, addresses, NODE_DAYS)?;
         }
         Ok(())
@@ -177,7 +177,7 @@ impl Certificates {
 
     /// Issues a gateway's certificate if it is missing or expires soon. The CA must exist.
     pub(crate) fn provide_gateway(&self, gateway: u64) -> anyhow::Result<()> {
-        if !is_good(&self.gateway(gateway)) {
+        if !is_current(&self.gateway(gateway)) {
             self.create_gateway(gateway, NODE_DAYS)?;
         }
         Ok(())
@@ -209,8 +209,9 @@ impl Certificates {
         names: Vec<String>,
         days: u32,
     ) -> anyhow::Result<CertificateParams> {
-        let mut params = CertificateParams::new(names)
-            .map_err(|error| Failure::Usage(format!("an address is no name: {error}")))?;
+        let mut params = CertificateParams::new(names).map_err(|error| {
+            Failure::Usage(format!("an address is not a valid host name: {error}"))
+        })?;
         let mut name = DistinguishedName::new();
         name.push(DnType::CommonName, subject);
         params.distinguished_name = name;
@@ -224,7 +225,7 @@ impl Certificates {
 }
 
 /// Whether a certificate and its key exist, and the certificate is not due for renewal.
-fn is_good((certificate_file, key_file): &(PathBuf, PathBuf)) -> bool {
+fn is_current((certificate_file, key_file): &(PathBuf, PathBuf)) -> bool {
     certificate_file.exists()
         && key_file.exists()
         && read(certificate_file).is_ok_and(|found| found.days_left >= RENEW_DAYS)
@@ -287,7 +288,7 @@ mod tests {
     }
 
     #[test]
-    fn a_ca_signs_nodes_and_every_file_is_its_owners() {
+    fn a_ca_signs_nodes_and_all_files_are_owner_only() {
         let (_folder, certificates) = directory();
         let early = certificates.create_node(1, &[], 1).expect_err("no CA");
         assert_eq!(crate::failure::exit_code(&early), 2, "{early:#}");
@@ -326,7 +327,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_missing_or_expires_soon_is_made() {
+    fn missing_and_expiring_certificates_are_issued() {
         let (_folder, certificates) = directory();
         certificates.provide(1, &[]).expect("made");
         let serial =

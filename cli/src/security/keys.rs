@@ -196,7 +196,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_audit_key_is_made_once_and_only_its_public_half_is_for_others() {
+    fn the_audit_key_is_created_once_and_only_its_public_key_is_shared() {
         let folder = tempfile::tempdir().expect("temporary directory");
         let directory = DataDir::new(folder.path().to_owned());
         assert_eq!(directory.audit_public_key().expect("readable"), None);

@@ -62,8 +62,8 @@ pub(crate) fn arguments() -> Vec<OsString> {
         return arguments;
     };
     let (option, url) = text.split_at(begin);
-    let kept = std::env::var(VARIABLE).ok();
-    if let Some(whole) = kept.filter(|whole| without_password(whole) == url) {
+    let from_environment = std::env::var(VARIABLE).ok();
+    if let Some(whole) = from_environment.filter(|whole| without_password(whole) == url) {
         arguments[place] = format!("{option}{whole}").into();
         return arguments;
     }
@@ -89,7 +89,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_the_password_is_left_out() {
+    fn only_the_password_is_redacted() {
         for (url, shown) in [
             (
                 "postgres://grid:s:e@cret@sql/grid",
@@ -112,7 +112,7 @@ mod tests {
     }
 
     #[test]
-    fn the_address_is_found_in_both_ways_to_write_it() {
+    fn the_url_is_found_in_both_option_syntaxes() {
         let find = |arguments: &[&str]| {
             let arguments: Vec<OsString> = arguments.iter().map(OsString::from).collect();
             find(&arguments)

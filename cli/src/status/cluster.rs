@@ -179,11 +179,11 @@ mod tests {
 
     /// The load generator and `grid restart` parse only part of the status, and must judge it by the balancer's rule.
     #[test]
-    fn the_part_that_both_programs_read_says_what_the_whole_says() {
-        let judged = |change: fn(&mut ReplicaStatus)| {
-            let mut facts = healthy();
-            change(&mut node(&mut facts, 2).replicas[0]);
-            let nodes = || facts.nodes.iter();
+    fn the_shared_view_agrees_with_the_full_status() {
+        let gap_count = |change: fn(&mut ReplicaStatus)| {
+            let mut observed = healthy();
+            change(&mut node(&mut observed, 2).replicas[0]);
+            let nodes = || observed.nodes.iter();
             let view = View::of(nodes().map(|(id, node)| (*id, node.status.as_ref())));
             let nodes: Vec<_> = nodes()
                 .map(|(id, node)| json!({"node_id": id, "status": node.status}))
@@ -194,23 +194,23 @@ mod tests {
             assert_eq!(gaps(&shared), view.obstacles);
             view.obstacles.len()
         };
-        assert_eq!(judged(|_| ()), 0);
-        assert_eq!(judged(|replica| replica.last_log_index -= 64), 0);
-        assert_eq!(judged(|replica| replica.last_log_index -= 65), 1);
-        assert_eq!(judged(|replica| replica.role = ReplicaRole::Learner), 1);
-        assert_eq!(judged(|replica| replica.role = ReplicaRole::Stopped), 1);
+        assert_eq!(gap_count(|_| ()), 0);
+        assert_eq!(gap_count(|replica| replica.last_log_index -= 64), 0);
+        assert_eq!(gap_count(|replica| replica.last_log_index -= 65), 1);
+        assert_eq!(gap_count(|replica| replica.role = ReplicaRole::Learner), 1);
+        assert_eq!(gap_count(|replica| replica.role = ReplicaRole::Stopped), 1);
         let takes_over = |replica: &mut ReplicaStatus| {
             (replica.role, replica.term) = (ReplicaRole::Leader, replica.term + 1);
         };
         assert_eq!(
-            judged(takes_over),
+            gap_count(takes_over),
             1,
             "the other one still says that it leads"
         );
     }
 
     #[test]
-    fn a_writer_is_at_work_for_both_programs_or_for_none() {
+    fn the_shared_view_and_the_full_status_agree_on_active_writers() {
         let writer = WriterStatus {
             active: true,
             checkpoint_index: Some(1),

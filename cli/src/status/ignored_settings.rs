@@ -255,7 +255,7 @@ fn connections(configured: &Settings) -> Option<IgnoredSetting> {
     if wanted == Settings::default().gateway.connections_max {
         return None;
     }
-    let actual = open_files::leaving_room(configured.gateway.clone()).connections_max;
+    let actual = open_files::reserve_file_descriptors(configured.gateway.clone()).connections_max;
     (actual < wanted).then(|| {
         IgnoredSetting::new(
             "gateway.connections_max",

@@ -74,7 +74,7 @@ impl Setup {
     pub(crate) fn new(settings: &Settings, ticket_key: &[u8; SECRET_BYTES]) -> Self {
         let digest = |section: Result<Value, serde_json::Error>| {
             let mut section = section.unwrap_or_default();
-            take_files(&mut section);
+            hash_files(&mut section);
             let hash = blake3::keyed_hash(ticket_key, section.to_string().as_bytes());
             hash.to_hex()[..16].to_owned()
         };
@@ -135,7 +135,7 @@ impl Setup {
 }
 
 /// Replaces each file path with the hash of the file's content.
-fn take_files(section: &mut Value) {
+fn hash_files(section: &mut Value) {
     match section {
         Value::Object(fields) => {
             for (name, value) in fields {
@@ -143,11 +143,11 @@ fn take_files(section: &mut Value) {
                     Some(path) if name.ends_with(FILE_SETTING) => {
                         *value = content(Path::new(path)).into();
                     }
-                    _ => take_files(value),
+                    _ => hash_files(value),
                 }
             }
         }
-        Value::Array(values) => values.iter_mut().for_each(take_files),
+        Value::Array(values) => values.iter_mut().for_each(hash_files),
         _ => {}
     }
 }
@@ -163,7 +163,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_same_settings_are_equal_wherever_their_files_lie() {
+    fn settings_digests_do_not_depend_on_file_paths() {
         let folder = tempfile::tempdir().expect("temporary directory");
         let digest = |place: &str, key: &str, from: &str| {
             let path = folder.path().join(place);
@@ -183,7 +183,7 @@ mod tests {
     }
 
     #[test]
-    fn certificates_are_told_with_what_they_are_for() {
+    fn certificates_are_reported_with_their_purpose() {
         let folder = tempfile::tempdir().expect("temporary directory");
         let certificates = certs::Certificates::new(folder.path().to_owned());
         certificates.create_ca(100).expect("made");

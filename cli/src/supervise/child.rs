@@ -13,7 +13,7 @@ use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
 use super::local_nodes::{LocalNodes, RunningGuard};
-use super::node_log::{LOG_LOOK_PAUSE, NodeLog};
+use super::node_log::{LOG_CHECK_INTERVAL, NodeLog};
 use super::{ExitReport, Instruction, start_failure};
 use crate::failure::NODE_REMOVED;
 use crate::private_file;
@@ -32,7 +32,7 @@ const REFUSED_PAUSE_MAX: Duration = Duration::from_secs(60);
 /// How long a node that the showcase has killed stays down, so that the console can show the failover.
 const KILLED_PAUSE: Duration = Duration::from_secs(10);
 /// The most bytes read from a process's standard output after it exits; less than the pipe's capacity.
-const WORDS_BYTES_MAX: u64 = 32 << 10;
+const EXIT_REPORT_BYTES_MAX: u64 = 32 << 10;
 /// After running this long, a node's restart backoff is reset.
 const STEADY_AFTER: Duration = Duration::from_secs(20);
 /// How long a node may take to stop before it is killed.
@@ -82,24 +82,24 @@ pub(crate) struct NodeProcess {
 }
 
 impl NodeProcess {
-    /// Starts the process, and restarts it whenever it exits. Each new process is sent the current value of `orders`.
+    /// Starts the process, and restarts it whenever it exits. Each new process is sent the current value of `instructions`.
     pub(crate) fn start(
         spec: NodeSpec,
-        orders: watch::Receiver<Option<Instruction>>,
+        instructions: watch::Receiver<Option<Instruction>>,
     ) -> anyhow::Result<Self> {
         let (sender, state) = watch::channel(ChildState::default());
         let retire = CancellationToken::new();
         let stop = retire.child_token();
-        let keeper = Supervisor {
+        let supervisor = Supervisor {
             program: crate::beside::own_file()?,
             spec: spec.clone(),
             log: NodeLog::in_directory(&spec.directory, spec.kind),
             state: sender,
-            orders,
+            instructions,
             stop: stop.clone(),
             retire: retire.clone(),
         };
-        let task = tokio::spawn(keeper.run());
+        let task = tokio::spawn(supervisor.run());
         Ok(Self {
             spec,
             state,
@@ -139,7 +139,7 @@ impl NodeProcess {
     pub(crate) async fn stop(self) {
         self.stop.cancel();
         if self.task.await.is_err() {
-            tracing::error!(node = self.spec.id, "the node's keeper ended early");
+            tracing::error!(node = self.spec.id, "the node's supervisor ended early");
         }
     }
 }
@@ -150,7 +150,7 @@ struct Supervisor {
     spec: NodeSpec,
     log: NodeLog,
     state: watch::Sender<ChildState>,
-    orders: watch::Receiver<Option<Instruction>>,
+    instructions: watch::Receiver<Option<Instruction>>,
     stop: CancellationToken,
     /// The parent of `stop`.
     retire: CancellationToken,
@@ -162,7 +162,7 @@ impl Supervisor {
         loop {
             let started = Instant::now();
             let end = match self.spawn() {
-                Ok((child, _running)) => match self.live(child).await {
+                Ok((child, _running)) => match self.watch_process(child).await {
                     Some(ChildExit::Removed) => {
                         tracing::info!(node = self.spec.id, "a node was removed from the grid");
                         self.state.send_modify(|state| {
@@ -177,7 +177,7 @@ impl Supervisor {
                 Err(error) => ChildExit::Refused(format!("{error:#}")),
             };
             let took = started.elapsed();
-            let is_planned = matches!(end, ChildExit::AsAsked);
+            let is_planned = matches!(end, ChildExit::Requested);
             if is_planned || took > STEADY_AFTER {
                 pause = RESTART_PAUSE_MIN;
             }
@@ -215,11 +215,11 @@ impl Supervisor {
             false => tracing::warn!(kind, id, end = %how, "a process ended and is started again"),
         }
         if let (true, Some(pid)) = (refuses, before.pid) {
-            start_failure::keep(&self.spec.directory, kind, pid, &how);
+            start_failure::save(&self.spec.directory, kind, pid, &how);
         }
         self.state.send_modify(|state| {
             state.pid = None;
-            state.deaths += u32::from(!matches!(end, ChildExit::AsAsked));
+            state.deaths += u32::from(!matches!(end, ChildExit::Requested));
             state.refuses = refuses;
             state.last_end = Some(how);
         });
@@ -229,8 +229,8 @@ impl Supervisor {
         let directory = &self.spec.directory;
         // On every start, because the operator may have moved a damaged directory away.
         std::fs::create_dir_all(directory)
-            .and_then(|()| private_file::close_tree(directory))
-            .with_context(|| format!("cannot make {}", directory.display()))?;
+            .and_then(|()| private_file::restrict_tree(directory))
+            .with_context(|| format!("cannot create {}", directory.display()))?;
         let log = self.log.open()?;
         let child = Command::new(&self.program)
             .args(&self.spec.arguments)
@@ -261,29 +261,29 @@ impl Supervisor {
         let log = self.log.clone();
         let bounding = tokio::task::spawn_blocking(move || log.bound());
         if let Ok(Err(error)) = bounding.await {
-            tracing::warn!(node = self.spec.id, %error, "a node's log cannot be bounded");
+            tracing::warn!(node = self.spec.id, %error, "a node's log cannot be rotated");
         }
     }
 
     /// Forwards instructions to a running process and rotates its log. Returns its exit, or `None` after a requested stop.
-    async fn live(&mut self, mut child: Child) -> Option<ChildExit> {
+    async fn watch_process(&mut self, mut child: Child) -> Option<ChildExit> {
         let mut input = child.stdin.take();
         let output = child.stdout.take();
-        let mut told: Option<Instruction> = None;
+        let mut last_sent: Option<Instruction> = None;
         self.spec.kills.mark_unchanged();
         loop {
-            let order = self.orders.borrow_and_update().clone();
-            if order != told
-                && let (Some(order), Some(pipe)) = (&order, &mut input)
-                && let Ok(mut line) = serde_json::to_vec(order)
+            let instruction = self.instructions.borrow_and_update().clone();
+            if instruction != last_sent
+                && let (Some(instruction), Some(pipe)) = (&instruction, &mut input)
+                && let Ok(mut line) = serde_json::to_vec(instruction)
             {
                 line.push(b'\n');
                 // The write fails only if the node has exited, which is detected below.
                 let _ = pipe.write_all(&line).await;
-                told = Some(order.clone());
+                last_sent = Some(instruction.clone());
             }
             tokio::select! {
-                ended = child.wait() => return Some(describe(ended, last_words(output).await)),
+                ended = child.wait() => return Some(describe(ended, read_exit_report(output).await)),
                 () = self.stop.cancelled() => {
                     if self.retire.is_cancelled() {
                         terminate(&child);
@@ -297,14 +297,14 @@ impl Supervisor {
                     await_end(self.spec.id, &mut child).await;
                     return None;
                 }
-                Ok(()) = self.orders.changed() => {}
+                Ok(()) = self.instructions.changed() => {}
                 Ok(()) = self.spec.kills.changed() => {
                     let victim = *self.spec.kills.borrow();
                     if victim == self.spec.id && child.kill().await.is_ok() {
                         return Some(ChildExit::Killed);
                     }
                 }
-                () = tokio::time::sleep(LOG_LOOK_PAUSE) => self.bound_log().await,
+                () = tokio::time::sleep(LOG_CHECK_INTERVAL) => self.bound_log().await,
             }
         }
     }
@@ -312,7 +312,7 @@ impl Supervisor {
 
 enum ChildExit {
     /// A clean exit after a signal, as for a restart.
-    AsAsked,
+    Requested,
     /// The grid has removed the node.
     Removed,
     /// A startup failure, with the reported reason.
@@ -324,7 +324,7 @@ enum ChildExit {
 impl std::fmt::Display for ChildExit {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match self {
-            Self::AsAsked => f.write_str("it was asked to"),
+            Self::Requested => f.write_str("a stop was requested"),
             Self::Killed => f.write_str("the showcase killed it"),
             Self::Removed => f.write_str("it was removed from the grid"),
             Self::Refused(how) | Self::Died(how) => f.write_str(how),
@@ -348,19 +348,19 @@ async fn await_end(id: u64, child: &mut Child) {
 }
 
 /// Parses the exit report from the last line of an exited process's standard output.
-async fn last_words(output: Option<ChildStdout>) -> Option<ExitReport> {
+async fn read_exit_report(output: Option<ChildStdout>) -> Option<ExitReport> {
     let mut text = String::new();
-    let mut output = output?.take(WORDS_BYTES_MAX);
+    let mut output = output?.take(EXIT_REPORT_BYTES_MAX);
     output.read_to_string(&mut text).await.ok()?;
     serde_json::from_str(text.lines().next_back()?).ok()
 }
 
-fn describe(ended: std::io::Result<ExitStatus>, words: Option<ExitReport>) -> ChildExit {
-    match (ended, words) {
-        (Ok(status), _) if status.success() => ChildExit::AsAsked,
+fn describe(ended: std::io::Result<ExitStatus>, report: Option<ExitReport>) -> ChildExit {
+    match (ended, report) {
+        (Ok(status), _) if status.success() => ChildExit::Requested,
         (Ok(status), _) if status.code() == Some(i32::from(NODE_REMOVED)) => ChildExit::Removed,
-        (Ok(_), Some(words)) if !words.has_started => ChildExit::Refused(words.reason),
-        (Ok(_), Some(words)) => ChildExit::Died(words.reason),
+        (Ok(_), Some(report)) if !report.has_started => ChildExit::Refused(report.reason),
+        (Ok(_), Some(report)) => ChildExit::Died(report.reason),
         (Ok(status), None) => ChildExit::Died(status.to_string()),
         (Err(error), _) => ChildExit::Died(error.to_string()),
     }

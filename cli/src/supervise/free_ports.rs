@@ -12,7 +12,7 @@ use std::sync::atomic::{AtomicU32, Ordering};
 /// The lowest port tried, which is above the default ports of most servers.
 const LOWEST: u16 = 20_000;
 /// With fewer ports than this below the ephemeral range, ephemeral ports are used.
-const ENOUGH: usize = 1_000;
+const RANGE_PORTS_MIN: usize = 1_000;
 
 /// Finds `count` distinct free ports. They are not reserved, so another process may take them, but two calls in one process do
 /// not collide.
@@ -47,7 +47,7 @@ pub(crate) fn free_ports(count: usize) -> io::Result<Vec<u16>> {
 fn quiet_range() -> Option<Range<u16>> {
     let own = std::fs::read_to_string("/proc/sys/net/ipv4/ip_local_port_range").ok()?;
     let first = own.split_whitespace().next()?.parse().ok()?;
-    Some(LOWEST..first).filter(|range| range.len() >= ENOUGH)
+    Some(LOWEST..first).filter(|range| range.len() >= RANGE_PORTS_MIN)
 }
 
 /// The nth port that a process tries. Processes start far apart, even with consecutive PIDs, and then count up (Fibonacci
@@ -65,7 +65,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn ports_differ_also_between_calls_and_the_system_hands_none_of_them_out() {
+    fn free_ports_are_unique_across_calls_and_outside_the_ephemeral_range() {
         let mut ports = free_ports(16).expect("free ports");
         ports.extend(free_ports(16).expect("free ports"));
         ports.sort_unstable();
@@ -77,7 +77,7 @@ mod tests {
     }
 
     #[test]
-    fn processes_with_numbers_in_a_row_begin_far_from_each_other() {
+    fn consecutive_process_ids_start_at_distant_ports() {
         let range = 20_000..32_768;
         let mut begins: Vec<u16> = (4_000..4_020)
             .map(|process| nth_port(&range, process, 0))

@@ -46,7 +46,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn most_of_them_can_elect() {
+    fn an_election_needs_a_running_majority() {
         let local_nodes = LocalNodes::new(3);
         let first = local_nodes.join();
         assert!(!local_nodes.can_elect());
@@ -55,6 +55,6 @@ mod tests {
         drop(first);
         assert!(!local_nodes.can_elect(), "all died together");
         drop(second);
-        assert!(!LocalNodes::new(1).can_elect(), "there is nobody else");
+        assert!(!LocalNodes::new(1).can_elect(), "there is no other node");
     }
 }

@@ -4,7 +4,7 @@
 //! killed with the node. Renaming the file would not redirect the node's writes, so rotation copies it over `node.log.1` and
 //! truncates it. The node appends, so it continues at the start. A line written between the copy and the truncation is lost.
 //!
-//! Each of the two files holds at most [`LOG_BYTES_MAX`] plus the output of one [`LOG_LOOK_PAUSE`].
+//! Each of the two files holds at most [`LOG_BYTES_MAX`] plus the output of one [`LOG_CHECK_INTERVAL`].
 
 use std::fs::{self, File, OpenOptions};
 use std::io;
@@ -17,7 +17,7 @@ use anyhow::Context;
 /// A larger log is rotated.
 const LOG_BYTES_MAX: u64 = 64 << 20;
 /// How often the log's size is checked.
-pub(super) const LOG_LOOK_PAUSE: Duration = Duration::from_secs(30);
+pub(super) const LOG_CHECK_INTERVAL: Duration = Duration::from_secs(30);
 
 #[derive(Clone, Debug)]
 pub(super) struct NodeLog {
@@ -45,7 +45,7 @@ impl NodeLog {
     pub(super) fn open(&self) -> anyhow::Result<File> {
         let name = self.path.display();
         self.bound()
-            .with_context(|| format!("cannot set {name} aside"))?;
+            .with_context(|| format!("cannot rotate {name}"))?;
         let log = OpenOptions::new()
             .create(true)
             .append(true)
@@ -65,7 +65,7 @@ impl NodeLog {
         }
         let aside = self.path.with_extension("log.1");
         if let Err(error) = fs::copy(&self.path, &aside) {
-            tracing::warn!(%error, "there is no copy of {} before it is cut", self.path.display());
+            tracing::warn!(%error, "cannot copy {} before truncating it", self.path.display());
             // A partial copy is useless and takes up space.
             let _ = fs::remove_file(&aside);
         }

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 
 /// How long the nodes of a killed `grid up` may take to release their ports.
 const PREDECESSOR_WAIT: Duration = Duration::from_secs(10);
-const LOOK_PAUSE: Duration = Duration::from_millis(50);
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// Whether the loopback port is free, or becomes free within [`PREDECESSOR_WAIT`].
 pub(crate) async fn becomes_free(port: u16) -> bool {
@@ -17,6 +17,6 @@ pub(crate) async fn becomes_free(port: u16) -> bool {
         if Instant::now() > deadline {
             return false;
         }
-        tokio::time::sleep(LOOK_PAUSE).await;
+        tokio::time::sleep(POLL_INTERVAL).await;
     }
 }

@@ -15,16 +15,16 @@ struct StartFailure {
 }
 
 /// Saves a process's startup error. If that fails, as on a full disk, only `grid up` knows the error.
-pub(super) fn keep(directory: &Path, kind: &str, pid: u32, reason: &str) {
+pub(super) fn save(directory: &Path, kind: &str, pid: u32, reason: &str) {
     let failure = StartFailure {
         pid,
         reason: reason.to_owned(),
     };
-    let kept = serde_json::to_vec(&failure)
+    let saved = serde_json::to_vec(&failure)
         .map_err(anyhow::Error::from)
         .and_then(|text| private_file::replace(&directory.join(format!("{kind}.refusal")), &text));
-    if let Err(error) = kept {
-        tracing::debug!(%error, "the reason is not kept");
+    if let Err(error) = saved {
+        tracing::debug!(%error, "the reason for the failed start cannot be saved");
     }
 }
 
@@ -41,13 +41,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_reason_counts_until_another_process_is_started() {
+    fn a_start_failure_applies_until_another_process_starts() {
         let folder = tempfile::tempdir().expect("temporary directory");
         let pid = folder.path().join("node.pid");
         let failure = || start_failure_in(folder.path(), "node");
         std::fs::write(&pid, "7").expect("written");
         assert_eq!(failure(), None);
-        keep(folder.path(), "node", 7, "it is damaged");
+        save(folder.path(), "node", 7, "it is damaged");
         assert_eq!(failure().as_deref(), Some("it is damaged"));
         std::fs::write(&pid, "8").expect("written");
         assert_eq!(failure(), None);

@@ -23,9 +23,9 @@ pub(super) enum Labels {
     /// One for each partition of which the node has a replica.
     Partition,
     /// A label's name and its fixed values, with one series for each value.
-    Words(&'static str, &'static [&'static str]),
+    Values(&'static str, &'static [&'static str]),
     /// One for each partition and label value.
-    PartitionAndWords(&'static str, &'static [&'static str]),
+    PartitionAndValues(&'static str, &'static [&'static str]),
     /// The label values are not fixed; the code that records the metric registers them.
     Counted(&'static [&'static str]),
 }
@@ -54,9 +54,9 @@ macro_rules! labels {
     () => { Labels::None };
     (partition) => { Labels::Partition };
     (partition, $label:ident: $($word:ident)*) => {
-        Labels::PartitionAndWords(stringify!($label), &[$(stringify!($word)),*])
+        Labels::PartitionAndValues(stringify!($label), &[$(stringify!($word)),*])
     };
-    ($label:ident: $($word:ident)*) => { Labels::Words(stringify!($label), &[$(stringify!($word)),*]) };
+    ($label:ident: $($word:ident)*) => { Labels::Values(stringify!($label), &[$(stringify!($word)),*]) };
     (each $($label:ident)*) => { Labels::Counted(&[$(stringify!($label)),*]) };
 }
 

@@ -18,8 +18,8 @@ fn row(metric: &Metric) -> String {
     let (labels, words) = match metric.labels {
         Labels::None => (String::new(), None),
         Labels::Partition => ("{partition}".to_owned(), None),
-        Labels::Words(label, words) => (format!("{{{label}}}"), Some((label, words))),
-        Labels::PartitionAndWords(label, words) => {
+        Labels::Values(label, words) => (format!("{{{label}}}"), Some((label, words))),
+        Labels::PartitionAndValues(label, words) => {
             (format!("{{partition,{label}}}"), Some((label, words)))
         }
         Labels::Counted(labels) => (format!("{{{}}}", labels.join(",")), None),
@@ -86,7 +86,7 @@ fn is_metric(word: &str) -> bool {
 }
 
 #[test]
-fn whatever_is_measured_is_in_the_catalogue_and_nothing_else() {
+fn the_catalogue_lists_exactly_the_recorded_metrics() {
     let mut found = BTreeSet::new();
     for folder in [
         "grid",
@@ -105,14 +105,14 @@ fn whatever_is_measured_is_in_the_catalogue_and_nothing_else() {
 }
 
 #[test]
-fn names_say_the_kind_and_the_unit() {
+fn metric_names_contain_their_kind_and_unit() {
     for metric in catalogue::all() {
         let name = metric.name;
         let is_total = name.ends_with("_total");
         assert_eq!(is_total, metric.kind == Kind::Counter, "{name}");
-        let says = |unit: &str| name.split('_').any(|word| word == unit);
-        assert_eq!(says("seconds"), metric.unit == Unit::Seconds, "{name}");
-        assert_eq!(says("bytes"), metric.unit == Unit::Bytes, "{name}");
+        let has_unit = |unit: &str| name.split('_').any(|word| word == unit);
+        assert_eq!(has_unit("seconds"), metric.unit == Unit::Seconds, "{name}");
+        assert_eq!(has_unit("bytes"), metric.unit == Unit::Bytes, "{name}");
     }
 }
 
@@ -132,7 +132,7 @@ fn named(text: &str) -> BTreeSet<&str> {
 }
 
 #[test]
-fn what_watches_a_grid_names_only_metrics_that_there_are() {
+fn monitoring_files_use_only_existing_metrics() {
     let known: BTreeSet<_> = catalogue::all().map(|metric| metric.name).collect();
     let folder = root().join("deploy/monitoring");
     for file in ["alerts.yml", "alerts-test.yml", "dashboard.json"] {
@@ -145,7 +145,7 @@ fn what_watches_a_grid_names_only_metrics_that_there_are() {
 }
 
 #[test]
-fn each_alert_is_tried_and_leads_to_a_page() {
+fn each_alert_is_tested_and_links_to_a_page() {
     let folder = root().join("deploy/monitoring");
     let read = |path: PathBuf| fs::read_to_string(path).expect("a file");
     let (alerts, tried) = (
@@ -155,7 +155,7 @@ fn each_alert_is_tried_and_leads_to_a_page() {
     for alert in alerts.split("- alert: ").skip(1) {
         let name = alert.lines().next().unwrap_or_default();
         let label = format!("alertname=\"{name}\"");
-        assert!(tried.contains(&label), "{name} is not tried");
+        assert!(tried.contains(&label), "{name} is not tested");
         let Some((_, page)) = alert.split_once("See ") else {
             continue;
         };

@@ -113,7 +113,7 @@ impl Metric {
     }
 
     /// Registers a series, so that it is exported as 0 before its first event.
-    fn begin_with(&self, labels: Vec<Label>) {
+    fn register_series(&self, labels: Vec<Label>) {
         match self.kind {
             Kind::Counter => drop(counter!(self.name, labels)),
             Kind::Gauge => drop(gauge!(self.name, labels)),
@@ -124,28 +124,28 @@ impl Metric {
     /// Registers the metric's series that have no partition label.
     fn begin(&self) {
         match self.labels {
-            Labels::None => self.begin_with(Vec::new()),
-            Labels::Words(label, words) => {
-                for word in words {
-                    self.begin_with(vec![Label::from_static_parts(label, word)]);
+            Labels::None => self.register_series(Vec::new()),
+            Labels::Values(label, values) => {
+                for value in values {
+                    self.register_series(vec![Label::from_static_parts(label, value)]);
                 }
             }
-            Labels::Partition | Labels::PartitionAndWords(..) | Labels::Counted(_) => {}
+            Labels::Partition | Labels::PartitionAndValues(..) | Labels::Counted(_) => {}
         }
     }
 
     /// Registers the metric's series for one partition.
-    fn begin_of(&self, partition: PartitionId) {
+    fn register_for_partition(&self, partition: PartitionId) {
         let partition = Label::new("partition", partition.to_string());
         match self.labels {
-            Labels::Partition => self.begin_with(vec![partition]),
-            Labels::PartitionAndWords(label, words) => {
-                for word in words {
-                    let word = Label::from_static_parts(label, word);
-                    self.begin_with(vec![partition.clone(), word]);
+            Labels::Partition => self.register_series(vec![partition]),
+            Labels::PartitionAndValues(label, values) => {
+                for value in values {
+                    let value = Label::from_static_parts(label, value);
+                    self.register_series(vec![partition.clone(), value]);
                 }
             }
-            Labels::None | Labels::Words(..) | Labels::Counted(_) => {}
+            Labels::None | Labels::Values(..) | Labels::Counted(_) => {}
         }
     }
 }

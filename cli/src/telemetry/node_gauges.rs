@@ -38,7 +38,7 @@ impl NodeGauges {
     pub(crate) fn publish(&self) -> LocalReplicas {
         for partition in self.client.local_partitions() {
             for metric in catalogue::all() {
-                metric.begin_of(partition);
+                metric.register_for_partition(partition);
             }
         }
         self.client.publish_gauges();
@@ -82,8 +82,8 @@ impl NodeGauges {
         let services = self.services.read();
         for name in OutsideService::NAMES {
             let services = services.iter().filter(|service| service.name == name);
-            let troubles = services.filter_map(|service| service.trouble.as_ref());
-            let lasts_s = troubles.map(|trouble| trouble.lasts_s).max();
+            let outages = services.filter_map(|service| service.trouble.as_ref());
+            let lasts_s = outages.map(|outage| outage.lasts_s).max();
             let lasts_s = lasts_s.unwrap_or_default();
             gauge!("grid_outside_trouble_seconds", "service" => name).set(lasts_s as f64);
         }

@@ -178,14 +178,14 @@ impl Access<'_> {
     }
 }
 
-type Question = (Attempt, oneshot::Sender<bool>);
+type AccessRequest = (Attempt, oneshot::Sender<bool>);
 
 async fn answer(
-    State(questions): State<mpsc::Sender<Question>>,
+    State(requests): State<mpsc::Sender<AccessRequest>>,
     Json(attempt): Json<Attempt>,
 ) -> StatusCode {
     let (reply, is_allowed) = oneshot::channel();
-    if questions.send((attempt, reply)).await.is_ok() && is_allowed.await == Ok(true) {
+    if requests.send((attempt, reply)).await.is_ok() && is_allowed.await == Ok(true) {
         StatusCode::NO_CONTENT
     } else {
         StatusCode::UNAUTHORIZED
@@ -203,8 +203,8 @@ pub(super) async fn serve(listener: TcpListener, api: &Api, streams: &Streams) -
         clip_checks: Semaphore::new(CHECKS_MAX),
     };
     // The futures of `Api` are not `Send`, so the handlers pass their requests to this task.
-    let (sender, mut questions) = mpsc::channel::<Question>(CHECKS_MAX);
-    let answers = stream::poll_fn(|context| questions.poll_recv(context)).for_each_concurrent(
+    let (sender, mut requests) = mpsc::channel::<AccessRequest>(CHECKS_MAX);
+    let answers = stream::poll_fn(|context| requests.poll_recv(context)).for_each_concurrent(
         None,
         |(attempt, reply)| async move {
             // MediaMTX may have given up meanwhile.

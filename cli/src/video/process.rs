@@ -57,7 +57,7 @@ async fn run_once(server: &MediaServer, configuration: &Path) -> io::Result<(Exi
     let (Some(mut watcher), Some(output), Some(pid)) =
         (child.stdin.take(), child.stdout.take(), child.id())
     else {
-        return Err(io::Error::other("it has no pipes"));
+        return Err(io::Error::other("the MediaMTX process has no pipes"));
     };
     if let Err(error) = private_file::replace(&server.pid_file(), pid.to_string().as_bytes()) {
         tracing::warn!("{error:#}");

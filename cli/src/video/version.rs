@@ -11,8 +11,8 @@ use grid_config::VideoSettings;
 const TESTED: (u32, u32) = (1, 17);
 /// From this version on, an HLS viewer has a session that is bound to their IP address.
 const HLS_SESSIONS_SINCE: (u32, u32) = (1, 18);
-const ANSWER_TIMEOUT: Duration = Duration::from_secs(5);
-const ANSWER_PAUSE: Duration = Duration::from_millis(10);
+const OUTPUT_TIMEOUT: Duration = Duration::from_secs(5);
+const OUTPUT_POLL_INTERVAL: Duration = Duration::from_millis(10);
 
 /// The major, minor and patch version, if it is known.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -32,11 +32,11 @@ fn printed_by(program: &Path) -> Option<(u32, u32, u32)> {
     command.stdout(Stdio::piped()).stderr(Stdio::null());
     let (mut child, started) = (command.spawn().ok()?, Instant::now());
     while child.try_wait().ok()?.is_none() {
-        if started.elapsed() > ANSWER_TIMEOUT {
+        if started.elapsed() > OUTPUT_TIMEOUT {
             child.kill().and_then(|()| child.wait()).ok();
             return None;
         }
-        std::thread::sleep(ANSWER_PAUSE);
+        std::thread::sleep(OUTPUT_POLL_INTERVAL);
     }
     parse(str::from_utf8(&child.wait_with_output().ok()?.stdout).ok()?)
 }

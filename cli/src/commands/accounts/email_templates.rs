@@ -20,16 +20,16 @@ pub(crate) struct TextsArgs {
 
 pub(crate) fn run(context: &Context, args: &TextsArgs) -> anyhow::Result<()> {
     let folder = &args.folder;
-    let cannot = || format!("{} cannot be written", folder.display());
-    std::fs::create_dir_all(folder).with_context(cannot)?;
+    let write_error = || format!("{} cannot be written", folder.display());
+    std::fs::create_dir_all(folder).with_context(write_error)?;
     let mut written = Vec::new();
     for (language, text) in BUILT_IN {
         let path = folder.join(format!("{language}.toml"));
         let file = OpenOptions::new().write(true).create_new(true).open(&path);
         match file {
-            Ok(mut file) => file.write_all(text.as_bytes()).with_context(cannot)?,
+            Ok(mut file) => file.write_all(text.as_bytes()).with_context(write_error)?,
             Err(error) if error.kind() == ErrorKind::AlreadyExists => continue,
-            Err(error) => return Err(error).with_context(cannot),
+            Err(error) => return Err(error).with_context(write_error),
         }
         written.push(path.display().to_string());
     }

@@ -23,7 +23,7 @@ pub(crate) async fn run(context: &Context, command: SessionCommand) -> anyhow::R
     let SessionCommand::Revoke = command;
     let user = context
         .named_user
-        .ok_or_else(|| Failure::Usage("--user says whose sessions are meant".to_owned()))?;
+        .ok_or_else(|| Failure::Usage("name the sessions' user with --user".to_owned()))?;
     let path = format!("/admin/v1/sessions/{user}/revoke");
     let nothing = serde_json::json!({});
     let revoked: Revoked = context.api()?.operate(&path, &nothing).await?;

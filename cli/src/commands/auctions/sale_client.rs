@@ -88,7 +88,7 @@ pub(crate) async fn post_in_batches<T: Serialize, R: DeserializeOwned>(
         body[format!("{kind}s")] = json!(batch);
         let response = api.post(path, &body, None).await;
         let name_at = |place: usize| batch.get(place).map(name_of);
-        responses.push(response.map_err(|error| naming_the_entry(error, kind, name_at))?);
+        responses.push(response.map_err(|error| with_entry_name(error, kind, name_at))?);
     }
     Ok(responses)
 }
@@ -101,7 +101,7 @@ pub(crate) async fn set_lots(api: &Api, sale_id: Uuid, lots: &[NewLot]) -> anyho
 }
 
 /// Replaces the position in a rejection, such as `lots[3]`, with the entry's name, which the user knows from their table.
-fn naming_the_entry<'a>(
+fn with_entry_name<'a>(
     mut error: anyhow::Error,
     kind: &str,
     name_at: impl Fn(usize) -> Option<&'a String>,

@@ -37,7 +37,7 @@ pub(super) fn run(context: &Context, args: &CheckArgs) -> anyhow::Result<()> {
     }
     let keys = args.key.keys(context)?;
     if keys.is_empty() {
-        let text = "whom to trust? Give the grid's public key with --key";
+        let text = "no trusted key: give the grid's public key with --key";
         return Err(Failure::Usage(text.to_owned()).into());
     }
     let text = std::fs::read_to_string(&args.file)
@@ -50,19 +50,19 @@ pub(super) fn run(context: &Context, args: &CheckArgs) -> anyhow::Result<()> {
         payload: serde_json::from_str(&checked.fact.payload).ok(),
     };
     context.output.result(&document, || {
-        let fact = &checked.fact;
+        let proven = &checked.fact;
         format!(
             "RIGHT: grid {} wrote this {} of {} at {} as {}:{}:{}, signed at {} with key {}\n{}",
             checked.grid_id,
-            fact.kind,
-            fact.entity,
-            time(fact.at_ms),
-            fact.partition,
-            fact.log_index,
-            fact.seq,
+            proven.kind,
+            proven.entity,
+            time(proven.at_ms),
+            proven.partition,
+            proven.log_index,
+            proven.seq,
             time(checked.signed_at_ms),
             checked.key_id,
-            indented_json(&fact.payload)
+            indented_json(&proven.payload)
         )
     })
 }

@@ -50,13 +50,13 @@ pub(super) async fn run(context: &Context, args: &ProofArgs) -> anyhow::Result<(
     text.push('\n');
     std::fs::write(&args.out, text)
         .with_context(|| format!("cannot write {}", args.out.display()))?;
-    let fact = &proof.fact;
-    let place = format!("{}:{}:{}", fact.partition, fact.log_index, fact.seq);
+    let proven = &proof.fact;
+    let place = format!("{}:{}:{}", proven.partition, proven.log_index, proven.seq);
     let document = json!({
         "out": args.out,
         "place": place,
-        "kind": fact.kind,
-        "entity": fact.entity,
+        "kind": proven.kind,
+        "entity": proven.entity,
         "root": proof.root.number,
         "signed_at_ms": proof.root.signed_at_ms,
     });
@@ -65,8 +65,8 @@ pub(super) async fn run(context: &Context, args: &ProofArgs) -> anyhow::Result<(
             "{} proves the {} of {} at {place}, under root {} of {}.\nCheck it with `grid audit check {0} --key \
              KEY`, or with docs/audit/verify_proof.py",
             args.out.display(),
-            fact.kind,
-            fact.entity,
+            proven.kind,
+            proven.entity,
             proof.root.number,
             time(proof.root.signed_at_ms)
         )

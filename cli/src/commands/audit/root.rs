@@ -41,17 +41,17 @@ pub(super) async fn run(context: &Context, args: &RootArgs) -> anyhow::Result<()
     }
     context.output.result(&document, || {
         if roots.is_empty() {
-            return "no root is signed yet: a minute after the first change, if the nodes have an audit key"
+            return "no root is signed yet: the first is signed a minute after the first change, if the nodes have an audit key"
                 .to_owned();
         }
-        let mut rows = table(["partition", "root", "facts so far", "signed at", "key", "hash"]);
+        let mut rows = table(["partition", "root", "changes so far", "signed at", "key", "hash"]);
         for root in &roots {
             let statement = &root.statement;
-            let facts = statement.first_leaf.saturating_add(statement.leaves);
+            let changes = statement.first_leaf.saturating_add(statement.leaves);
             rows.add_row([
                 statement.partition.to_string(),
                 statement.number.to_string(),
-                grouped(facts.unsigned_abs()),
+                grouped(changes.unsigned_abs()),
                 time(statement.signed_at_ms),
                 root.public_key.id(),
                 hex::encode(statement.hash()),

@@ -49,10 +49,10 @@ pub(super) async fn run(context: &Context, args: VerifyArgs) -> anyhow::Result<(
             None => options.since.extend(read_roots(Path::new(named))?),
         }
     }
-    let bar = context.output.bar(0, "facts");
+    let bar = context.output.bar(0, "changes");
     let shown = bar.clone();
     let report = verify(&url, options, move |progress| match progress {
-        Progress::Total(facts) => shown.set_length(facts),
+        Progress::Total(changes) => shown.set_length(changes),
         Progress::Facts(read) | Progress::ArchiveBytes(read) => shown.inc(read),
         Progress::ArchiveTotal(bytes) => {
             shown.reset();
@@ -89,8 +89,8 @@ fn text(report: &Report) -> String {
     let mut rows = table([
         "partition",
         "log indexes",
-        "facts",
-        "parked",
+        "changes",
+        "dead letters",
         "signed roots",
         "not signed yet",
         "verdict",
@@ -131,15 +131,15 @@ fn text(report: &Report) -> String {
     }
     if report.keys_from_database {
         text.push_str(
-            "The keys are the database's own word: this shows that it goes together, not who wrote it. Give \
-             the grid's public key with --key.\n",
+            "The keys were read from the database, so this proves that the trail is consistent, not who \
+             wrote it. Give the grid's public key with --key.\n",
         );
     }
     let unopened: u64 = report.partitions.iter().map(|of| of.unopened_parts).sum();
     if unopened > 0 {
         text.push_str(&format!(
-            "{} parts of the log's archive were not looked into: they open with the ticket.key of the grid that wrote \
-             them, in --data-dir\n",
+            "{} parts of the log archive were not checked: decrypting them needs the ticket.key of the \
+             grid that wrote them, in --data-dir\n",
             grouped(unopened)
         ));
     }
@@ -148,9 +148,9 @@ fn text(report: &Report) -> String {
         .iter()
         .any(|partition| !partition.gaps.is_empty());
     text.push_str(match (report.ok, has_gaps) {
-        (true, false) => "all facts are as the grid wrote them",
+        (true, false) => "all changes are as the grid wrote them",
         (true, true) => {
-            "the facts that are here are as the grid wrote them; the history is not whole, as said above"
+            "the stored changes are as the grid wrote them, but the history is incomplete: see above"
         }
         (false, _) => "NOT as the grid wrote it",
     });
@@ -162,10 +162,10 @@ fn notes(partition: &PartitionReport) -> String {
     let mut text = String::new();
     let number = partition.partition;
     if partition.earlier_facts > 0 {
-        let facts = grouped(partition.earlier_facts);
+        let changes = grouped(partition.earlier_facts);
         let index = partition.from_index;
         text.push_str(&format!(
-            "partition {number}: {facts} rows up to index {index} are older than the audit trail\n"
+            "partition {number}: {changes} rows up to index {index} are older than the audit trail\n"
         ));
     }
     for seam in &partition.seams {
@@ -180,13 +180,13 @@ fn notes(partition: &PartitionReport) -> String {
     }
     if partition.left_out_facts > 0 {
         text.push_str(&format!(
-            "partition {number}: {} facts are marked as left out by a restore; they are in dead_letter_dropped\n",
+            "partition {number}: {} changes are marked as left out by a restore; they are in dead_letter_dropped\n",
             grouped(partition.left_out_facts)
         ));
     }
     for gap in &partition.gaps {
         text.push_str(&format!(
-            "partition {number}: what happened at log indexes {} to {} is not in the database, and never was: its \
+            "partition {number}: the changes at log indexes {} to {} never reached the database: its \
              tables were filled from the grid's memory\n",
             gap.first_index, gap.last_index
         ));
@@ -194,7 +194,7 @@ fn notes(partition: &PartitionReport) -> String {
     if partition.expired_facts > 0 || partition.dropped_index > 0 {
         let index = partition.dropped_index;
         text.push_str(&format!(
-            "partition {number}: facts up to index {index} were dropped for their age; verified from there on\n"
+            "partition {number}: changes up to index {index} have expired; verified from there on\n"
         ));
     }
     text
@@ -204,7 +204,7 @@ fn line(partition: &PartitionReport, finding: &Finding) -> String {
     let what = finding.fault.name().to_uppercase();
     match &finding.place {
         Some(place) => {
-            let kind = finding.kind.as_deref().unwrap_or("fact");
+            let kind = finding.kind.as_deref().unwrap_or("change");
             let entity = finding.entity.map(|entity| format!(" of {entity}"));
             let entity = entity.unwrap_or_default();
             format!("{what} {place}, a {kind}{entity}: {}\n", finding.detail)

@@ -33,12 +33,14 @@ pub(crate) async fn run(context: &Context, command: ClockCommand) -> anyhow::Res
     let confirmed: ClockConfirmation = api
         .post("/admin/v1/clock/confirm", &json!({}), None)
         .await?;
-    let taken_up = confirmed.nodes.iter().filter_map(|node| node.clock_ms);
-    let time = taken_up.max().map(jiff::Timestamp::from_millisecond);
-    let time = time.transpose().context("the grid told no time")?;
+    let confirmed_times = confirmed.nodes.iter().filter_map(|node| node.clock_ms);
+    let time = confirmed_times.max().map(jiff::Timestamp::from_millisecond);
+    let time = time
+        .transpose()
+        .context("the grid returned a time that is out of range")?;
     context.output.result(&confirmed, || match time {
         Some(time) => format!(
-            "The grid goes by the clock: it is {}.\n",
+            "The grid now trusts the clock: it is {}.\n",
             time.strftime("%Y-%m-%d %H:%M:%S UTC")
         ),
         None => "No node doubts its clock; nothing is changed.\n".to_owned(),

@@ -18,7 +18,7 @@ use super::join_file::{JoinFile, JoinOptions};
 use super::members::{self, Members};
 use crate::commands::server::gateway::public_url;
 use crate::commands::server::node::{self, JoinChannels, NodeArgs};
-use crate::commands::server::process::{ControlInputs, ORDERS_MAX};
+use crate::commands::server::process::{ControlInputs, INSTRUCTIONS_MAX};
 use crate::context::Context;
 use crate::data_dir::{DataDir, NodeEntry, SandboxPlace};
 use crate::membership::is_running;
@@ -28,7 +28,7 @@ use crate::security::keys::Keys as _;
 use crate::supervise::{DatabaseAddress, Instruction, free_ports};
 
 /// The polling interval for the database URL of `grid up`.
-const DATABASE_LOOK_PAUSE: Duration = Duration::from_secs(1);
+const DATABASE_POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 /// `grid node join`
 #[derive(Debug, Args)]
@@ -148,19 +148,21 @@ pub(crate) async fn run(mut context: Context, args: JoinArgs) -> anyhow::Result<
     };
     let node_dir = directory(node_id);
     if is_running(&node_dir) {
-        return stay_beside(&context, node_id, &file).await;
+        return report_already_running(&context, node_id, &file).await;
     }
     file.options = args.options().or(&file.options)?;
     file.write(&node_dir)?;
     // The configuration of `grid up`, unless this node was given its own.
-    let house = grid.as_ref().and_then(|grid| grid.told.config.clone());
-    file.options.config = file.options.config.or(house);
+    let grid_config = grid
+        .as_ref()
+        .and_then(|grid| grid.saved_options.config.clone());
+    file.options.config = file.options.config.or(grid_config);
     let gateway = format!("http://{}", file.gateway_listen);
     let certs = certificates(&context, node_id, &file)?;
-    let grid_wants_none = grid.as_ref().is_some_and(|grid| grid.no_database);
+    let grid_has_no_database = grid.as_ref().is_some_and(|grid| grid.no_database);
     let grid_id = file.grid_id;
     let database_url = file.options.database_url.clone();
-    let no_database = file.options.no_database || (database_url.is_none() && grid_wants_none);
+    let no_database = file.options.no_database || (database_url.is_none() && grid_has_no_database);
     let sandbox = grid.as_ref().and_then(|grid| grid.sandbox.clone());
     let place = (node_id, node_dir);
     let node_args = NodeArgs {
@@ -168,7 +170,7 @@ pub(crate) async fn run(mut context: Context, args: JoinArgs) -> anyhow::Result<
         log_json: args.log_json,
         ..node_args(&context, place, file, certs, sandbox)
     };
-    let (sender, orders) = mpsc::channel(ORDERS_MAX);
+    let (sender, instructions) = mpsc::channel(INSTRUCTIONS_MAX);
     let (started, running) = oneshot::channel();
     let finds_database = grid.is_some() && database_url.is_none() && !no_database;
     let watched = context.data_dir.clone();
@@ -180,28 +182,40 @@ pub(crate) async fn run(mut context: Context, args: JoinArgs) -> anyhow::Result<
         sender.closed().await;
     });
     let output = context.output;
-    let telling = tokio::spawn(async move {
+    let database_forwarder = tokio::spawn(async move {
         let Ok(client) = running.await else { return };
         if let Err(error) = announce_membership(output, &client, node_id, &gateway).await {
             tracing::warn!(%error, "the ready line could not be written");
         }
     });
-    let ended = node::run(&context, node_args, Some(JoinChannels { orders, started })).await;
-    telling.abort();
+    let ended = node::run(
+        &context,
+        node_args,
+        Some(JoinChannels {
+            instructions,
+            started,
+        }),
+    )
+    .await;
+    database_forwarder.abort();
     database.abort();
     ended
 }
 
 /// `grid up` has started the node already: reports that, and waits for a signal.
-async fn stay_beside(context: &Context, node_id: NodeId, file: &JoinFile) -> anyhow::Result<()> {
+async fn report_already_running(
+    context: &Context,
+    node_id: NodeId,
+    file: &JoinFile,
+) -> anyhow::Result<()> {
     let mut requests = ControlInputs::listen(false)?;
     let gateway = format!("http://{}", file.gateway_listen);
     let pid = rolling::process(&context.data_dir, node_id);
     let document = json!({"ready": true, "node_id": node_id, "gateway": gateway, "pid": pid});
     context.output.result(&document, || {
         format!(
-            "Node {node_id} runs already, started by `grid up`; its gateway is {gateway}.\nCtrl-C ends this command, \
-             and the node goes on."
+            "Node {node_id} is already running, started by `grid up`; its gateway is {gateway}.\nCtrl-C ends this command, \
+             and the node keeps running."
         )
     })?;
     requests.next_signal().await;
@@ -237,7 +251,7 @@ fn node_args(
 ) -> NodeArgs {
     let options = file.options;
     let directory = &context.data_dir;
-    let if_there = |path: PathBuf| path.exists().then_some(path);
+    let if_exists = |path: PathBuf| path.exists().then_some(path);
     NodeArgs {
         payments: sandbox.as_ref().map(|sandbox| sandbox.payments.clone()),
         mail: sandbox.map(|sandbox| sandbox.mail),
@@ -263,10 +277,10 @@ fn node_args(
             .unwrap_or_else(|| directory.ticket_key_path()),
         audit_key: options
             .audit_key
-            .or_else(|| if_there(directory.audit_key_path())),
+            .or_else(|| if_exists(directory.audit_key_path())),
         identity_key: options
             .identity_key
-            .or_else(|| if_there(directory.identity_key_path())),
+            .or_else(|| if_exists(directory.identity_key_path())),
         certs,
         allow_plaintext: options.allow_plaintext,
         partitions: Some(file.partitions),
@@ -292,8 +306,9 @@ fn next_number(members: &Members) -> NodeId {
 }
 
 fn plan(args: &JoinArgs, members: &Members) -> anyhow::Result<JoinFile> {
-    let grid_id = Uuid::try_parse(&members.grid_id)
-        .map_err(|_| anyhow::anyhow!("the gateway named no grid: {}", members.grid_id))?;
+    let grid_id = Uuid::try_parse(&members.grid_id).map_err(|_| {
+        anyhow::anyhow!("the gateway returned no valid grid ID: {}", members.grid_id)
+    })?;
     let ports = free_ports(2)?;
     let local = |given: Option<SocketAddr>, port: u16| {
         given.unwrap_or_else(|| SocketAddr::from((Ipv4Addr::LOCALHOST, port)))
@@ -315,21 +330,25 @@ fn plan(args: &JoinArgs, members: &Members) -> anyhow::Result<JoinFile> {
 
 /// Waits until the data directory has a database URL, and sends it to the node. It checks the grid ID, because the directory may
 /// hold another grid by then.
-async fn find_database(data_dir: &DataDir, grid_id: Uuid, orders: &mpsc::Sender<Instruction>) {
+async fn find_database(
+    data_dir: &DataDir,
+    grid_id: Uuid,
+    instructions: &mpsc::Sender<Instruction>,
+) {
     loop {
         let found = data_dir.read().ok().flatten();
         let found = found.filter(|grid| grid.grid_id == grid_id);
         if let Some(url) = found.and_then(|grid| grid.database_url) {
-            let order = Instruction::Database(DatabaseAddress {
+            let instruction = Instruction::Database(DatabaseAddress {
                 url,
                 single_connection: false,
                 is_private: false,
             });
             // The send fails only if the node has stopped.
-            let _ = orders.send(order).await;
+            let _ = instructions.send(instruction).await;
             return;
         }
-        tokio::time::sleep(DATABASE_LOOK_PAUSE).await;
+        tokio::time::sleep(DATABASE_POLL_INTERVAL).await;
     }
 }
 

@@ -167,7 +167,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_was_said_once_counts_until_something_else_is_said() {
+    fn saved_join_options_apply_until_overridden() {
         let folder = tempfile::tempdir().expect("temporary directory");
         let file = |name: &str| {
             let path = folder.path().join(name);

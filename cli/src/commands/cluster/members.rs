@@ -18,7 +18,7 @@ use crate::membership;
 use crate::output::{Output, table};
 
 /// How often the progress of the moves is polled.
-const LOOK_PAUSE: Duration = Duration::from_millis(200);
+const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 /// `grid node`
 #[derive(Debug, Args)]
@@ -218,7 +218,7 @@ pub(crate) async fn read(api: &Api) -> anyhow::Result<(Members, Value)> {
 pub(crate) async fn run(context: Context, command: NodeCommand) -> anyhow::Result<()> {
     let Some(action) = command.action else {
         let Some(args) = command.run else {
-            let text = "say which node to run, or what to do: see `grid node --help`";
+            let text = "give the options of a node to run, or a subcommand: see `grid node --help`";
             return Err(Failure::Usage(text.to_owned()).into());
         };
         return node::run(&context, args, None).await;
@@ -231,19 +231,19 @@ pub(crate) async fn run(context: Context, command: NodeCommand) -> anyhow::Resul
         }
         NodeAction::Drain(args) => {
             let body = json!({"fewer_copies": args.fewer_copies});
-            order(&context, "drain", args.order, body, is_empty).await
+            change_node(&context, "drain", args.order, body, is_empty).await
         }
         NodeAction::Activate(args) => {
             let at_rest = |_: &Node, members: &Members| members.is_at_rest();
-            order(&context, "activate", args.order, json!({}), at_rest).await
+            change_node(&context, "activate", args.order, json!({}), at_rest).await
         }
         NodeAction::Remove(args) => {
             let body = json!({"fewer_copies": args.fewer_copies, "drain": args.drain});
-            order(&context, "remove", args.order, body, is_removed).await
+            change_node(&context, "remove", args.order, body, is_removed).await
         }
         NodeAction::Replace(args) => {
             let body = json!({"with": args.with});
-            order(&context, "replace", args.order, body, is_removed).await
+            change_node(&context, "replace", args.order, body, is_removed).await
         }
         NodeAction::Replicas(ReplicasArgs { replicas, change }) => {
             let request = Request {
@@ -292,7 +292,7 @@ fn is_removed(node: &Node, _members: &Members) -> bool {
 }
 
 /// Changes a node, and waits until `is_done`.
-async fn order(
+async fn change_node(
     context: &Context,
     action: &str,
     NodeChangeArgs { node, change }: NodeChangeArgs,
@@ -333,8 +333,8 @@ async fn submit(
     is_done: impl Fn(&Members) -> Result<bool, Failure>,
 ) -> anyhow::Result<()> {
     let (api, output) = (context.api()?, context.output);
-    let asks = !args.dry_run && !args.yes && confirm::is_interactive(output);
-    if asks {
+    let should_prompt = !args.dry_run && !args.yes && confirm::is_interactive(output);
+    if should_prompt {
         body["dry_run"] = true.into();
         let planned: MembershipChange = api.post(&path, &body, None).await?;
         let warnings = planned.warnings_text();
@@ -345,7 +345,7 @@ async fn submit(
     }
     body["dry_run"] = args.dry_run.into();
     let changed: MembershipChange = api.post(&path, &body, None).await?;
-    if !asks && !changed.warnings.is_empty() {
+    if !should_prompt && !changed.warnings.is_empty() {
         // Print the warnings before waiting, while the change can still be reverted.
         output.say(changed.warnings_text().trim_end())?;
     }
@@ -372,7 +372,7 @@ async fn submit(
 
 /// Detects moves that have stalled.
 struct Progress {
-    patience: Duration,
+    stall_timeout: Duration,
     seen: Option<LastProgress>,
 }
 
@@ -385,29 +385,32 @@ struct LastProgress {
 }
 
 impl Progress {
-    fn new(patience: Duration) -> Self {
+    fn new(stall_timeout: Duration) -> Self {
         let seen = None;
-        Self { patience, seen }
+        Self {
+            stall_timeout,
+            seen,
+        }
     }
 
     /// # Errors
     /// When nothing has changed for too long.
-    fn look(&mut self, members: &Members, now: Instant) -> Result<(), Failure> {
+    fn observe(&mut self, members: &Members, now: Instant) -> Result<(), Failure> {
         let is_same = |seen: &&LastProgress| {
             seen.moves_left == members.moves.len()
                 && seen.moving == members.moving
                 && seen.activity == members.activity
         };
         match self.seen.as_ref().filter(is_same) {
-            Some(seen) if now.duration_since(seen.at) >= self.patience => {
+            Some(seen) if now.duration_since(seen.at) >= self.stall_timeout => {
                 let activity = members.activity.as_deref();
                 Err(Failure::Refused {
                     code: "no_progress".to_owned(),
                     message: format!(
-                        "nothing has moved for {} s ({}); the order stands: `grid node list` shows how \
-                         far it is, `grid doctor` what is in the way",
-                        self.patience.as_secs(),
-                        activity.unwrap_or("nothing is under way")
+                        "nothing has moved for {} s ({}); the change remains pending: `grid node list` \
+                         shows its progress, `grid doctor` the cause",
+                        self.stall_timeout.as_secs(),
+                        activity.unwrap_or("no move is in progress")
                     ),
                 })
             }
@@ -456,12 +459,12 @@ async fn wait(
             bar.finish_and_clear();
             return Ok(());
         }
-        progress.look(&members, Instant::now())?;
+        progress.observe(&members, Instant::now())?;
         bar.set_position(planned.saturating_sub(members.moves.len()) as u64);
         if let Some(activity) = &members.activity {
             bar.set_message(activity.clone());
         }
-        tokio::time::sleep(LOOK_PAUSE).await;
+        tokio::time::sleep(POLL_INTERVAL).await;
     }
 }
 
@@ -474,7 +477,7 @@ fn name(partition: &Value) -> String {
 
 fn moves_text(moves: &[Move]) -> String {
     if moves.is_empty() {
-        return "Nothing is to be moved.\n".to_owned();
+        return "No replica needs to move.\n".to_owned();
     }
     let mut rows = table(["partition", "from", "to", "why"]);
     for made in moves {
@@ -539,22 +542,25 @@ mod tests {
     }
 
     #[test]
-    fn what_stands_still_for_too_long_is_no_longer_waited_for() {
+    fn waiting_times_out_without_progress() {
         let start = Instant::now();
         let at = |seconds| start + Duration::from_secs(seconds);
         let mut progress = Progress::new(Duration::from_secs(10));
         let catching_up = members("group 1: 5 behind", 2);
-        assert!(progress.look(&catching_up, at(0)).is_ok());
-        assert!(progress.look(&catching_up, at(9)).is_ok());
+        assert!(progress.observe(&catching_up, at(0)).is_ok());
+        assert!(progress.observe(&catching_up, at(9)).is_ok());
         let further = members("group 1: 4 behind", 2);
-        assert!(progress.look(&further, at(11)).is_ok(), "it goes on");
-        assert!(progress.look(&further, at(20)).is_ok());
+        assert!(
+            progress.observe(&further, at(11)).is_ok(),
+            "the move makes progress"
+        );
+        assert!(progress.observe(&further, at(20)).is_ok());
         let error = progress
-            .look(&further, at(21))
+            .observe(&further, at(21))
             .expect_err("for ten seconds");
         assert!(error.to_string().contains("4 behind"), "{error}");
         assert!(
-            progress.look(&members("", 1), at(22)).is_ok(),
+            progress.observe(&members("", 1), at(22)).is_ok(),
             "one is done"
         );
     }

@@ -167,21 +167,21 @@ async fn settle(context: &Context) -> anyhow::Result<()> {
     let mut settled = Vec::new();
     for gateway in api.gateways() {
         // Each gateway reports on the partitions that its node leads. A node that is down leads none, so errors are ignored.
-        let asked =
+        let listing =
             api.get_once::<Vec<Disagreement>>(gateway, "/admin/v1/letters", REQUEST_TIMEOUT);
-        for found in asked.await.unwrap_or_default() {
+        for found in listing.await.unwrap_or_default() {
             let Disagreement { partition, with } = &found;
             let path = format!("/admin/v1/letters/{partition}/{with}/settle");
-            let ordered = api.order_one(gateway, &path, REQUEST_TIMEOUT);
-            ordered.await.map_err(Failure::from)?;
+            let settling = api.post_once(gateway, &path, REQUEST_TIMEOUT);
+            settling.await.map_err(Failure::from)?;
             settled.push(found);
         }
     }
     context.output.result(&settled, || match settled.len() {
         0 => "no partitions disagree".to_owned(),
         count => format!(
-            "{count} pairs of partitions write to each other again; `grid report broken_transfers` names the money that \
-             one of them has forgotten"
+            "{count} pairs of partitions exchange messages again; `grid report broken_transfers` lists \
+             the transfers that only one side has recorded"
         ),
     })
 }

@@ -236,7 +236,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn lists_are_read_as_people_type_them() {
+    fn lists_tolerate_spaces_and_trailing_commas() {
         assert_eq!(items(" east, west ,"), ["east", "west"]);
         assert!(items("none").is_empty() && items("").is_empty());
         assert_eq!(node_ids("3, 4").expect("valid"), [3, 4]);

@@ -59,5 +59,5 @@ fn text(restarted: &[Restarted], took_ms: u64) -> String {
             node.back_in_ms.to_string(),
         ]);
     }
-    format!("{rows}\nall in {:.1} s\n", took_ms as f64 / 1e3)
+    format!("{rows}\nfinished in {:.1} s\n", took_ms as f64 / 1e3)
 }

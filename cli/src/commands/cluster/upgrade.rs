@@ -54,8 +54,10 @@ pub(crate) async fn run(context: &Context, command: UpgradeCommand) -> anyhow::R
                 .await?;
             let document = json!({ "before": before, "followed": followed.rules });
             context.output.result(&document, || match followed.rules {
-                rules if rules == before => format!("The grid follows rules {rules} already.\n"),
-                rules => format!("The grid follows rules {rules} now, no longer rules {before}.\n"),
+                rules if rules == before => {
+                    format!("The grid is already at feature level {rules}.\n")
+                }
+                rules => format!("The grid is now at feature level {rules}, up from {before}.\n"),
             })
         }
     }
@@ -81,7 +83,7 @@ fn upgrade(members: &Members) -> Upgrade {
 }
 
 fn text(upgrade: &Upgrade) -> String {
-    let mut rows = table(["node", "state", "knows rules up to"]);
+    let mut rows = table(["node", "state", "highest feature level"]);
     for node in &upgrade.nodes {
         rows.add_row([
             node.node_id.to_string(),
@@ -90,16 +92,16 @@ fn text(upgrade: &Upgrade) -> String {
         ]);
     }
     let next = match (upgrade.newest > upgrade.followed, upgrade.can_finish) {
-        (false, _) => "Nothing is to be done.",
+        (false, _) => "No upgrade is pending.",
         (true, false) => {
-            "Start the other nodes with the newer build; until `grid upgrade finish` each can go back."
+            "Start the other nodes with the newer build; until `grid upgrade finish` each can be downgraded."
         }
         (true, true) => {
-            "`grid upgrade finish` has the grid follow the newest; until then each node can go back."
+            "`grid upgrade finish` activates the newest feature level; until then each node can be downgraded."
         }
     };
     format!(
-        "{rows}\nthe grid follows rules {}\n{next}\n",
+        "{rows}\nthe grid is at feature level {}\n{next}\n",
         upgrade.followed
     )
 }
@@ -125,7 +127,7 @@ mod tests {
     }
 
     #[test]
-    fn an_upgrade_can_be_finished_when_all_nodes_know_the_newest_rules() {
+    fn an_upgrade_can_finish_when_all_nodes_support_the_newest_feature_level() {
         assert!(!upgrade(&members(1, [1, 1, 1])).can_finish);
         assert!(!upgrade(&members(1, [1, 2, 2])).can_finish);
         assert!(upgrade(&members(1, [2, 2, 2])).can_finish);

@@ -142,7 +142,7 @@ pub(super) async fn import_lots(context: &Context, args: &LotsArgs) -> anyhow::R
         lots::FIELDS
     };
     let columns = args.table.columns(fields, lots::REPEATED)?;
-    let refuse = |mistakes: Vec<Mistake>| refuse(&args.file, &mistakes);
+    let refuse = |input_errors: Vec<Mistake>| refuse(&args.file, &input_errors);
     let mut table = table::read(&bytes, args.table.format(), &columns).map_err(refuse)?;
     let mut notes = std::mem::take(&mut table.notes);
     let mut defaults = args.defaults();
@@ -199,7 +199,7 @@ pub(super) async fn import_lots(context: &Context, args: &LotsArgs) -> anyhow::R
         .try_collect()
         .await;
     bar.finish_and_clear();
-    let imported = outcome.context("import again: what was imported is not imported twice")?;
+    let imported = outcome.context("import again: lots that were already imported are skipped")?;
     report(context, &table, &imported)
 }
 
@@ -304,7 +304,7 @@ fn show(context: &Context, table: &Table, requests: &[Value]) -> anyhow::Result<
             false => String::new(),
         };
         let notes = lines(&table.notes);
-        format!("{rows}\n{more}{notes}{count} lots are right; nothing was imported")
+        format!("{rows}\n{more}{notes}{count} lots are valid; nothing was imported")
     })
 }
 
@@ -333,7 +333,7 @@ fn report(context: &Context, table: &Table, imported: &[LotOutcome]) -> anyhow::
             let fields: Vec<&str> = fields.iter().filter_map(Value::as_str).collect();
             let (number, id) = (&lot["lot"], &lot["auction_id"]);
             text.push_str(&format!(
-                "lot {} is there with another {}: {}\n",
+                "lot {} already exists with another {}: {}\n",
                 number.as_str().unwrap_or_default(),
                 fields.join(", "),
                 id.as_str().unwrap_or_default()
@@ -341,7 +341,7 @@ fn report(context: &Context, table: &Table, imported: &[LotOutcome]) -> anyhow::
         }
         if !changed.is_empty() {
             text.push_str(
-                "  --replace puts the lots of the file in their place, unless they have bids\n",
+                "  --replace replaces them with the file's lots, unless they have bids\n",
             );
         }
         text.push_str(&format!(

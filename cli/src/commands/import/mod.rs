@@ -25,7 +25,7 @@ use crate::import::table::Format;
 pub(crate) use venue::{VenueArgs, import_venue};
 
 /// The most errors that are printed; the rest are only counted.
-const MISTAKES_SHOWN_MAX: usize = 200;
+const ERRORS_SHOWN_MAX: usize = 200;
 /// The most lots that a dry run shows.
 const LOTS_SHOWN_MAX: usize = 20;
 
@@ -127,18 +127,18 @@ fn lines(notes: &[String]) -> String {
 }
 
 /// Builds the failure that lists a file's errors in order.
-fn refuse(path: &Path, mistakes: &[Mistake]) -> Failure {
-    let count = mistakes.len();
+fn refuse(path: &Path, input_errors: &[Mistake]) -> Failure {
+    let count = input_errors.len();
     let mut text = format!(
-        "{}: {count} mistake{}; nothing was imported",
+        "{}: {count} error{}; nothing was imported",
         path.display(),
         if count == 1 { "" } else { "s" }
     );
-    for mistake in mistakes.iter().take(MISTAKES_SHOWN_MAX) {
-        text.push_str(&format!("\n  {mistake}"));
+    for input_error in input_errors.iter().take(ERRORS_SHOWN_MAX) {
+        text.push_str(&format!("\n  {input_error}"));
     }
-    if count > MISTAKES_SHOWN_MAX {
-        text.push_str(&format!("\n  and {} more", count - MISTAKES_SHOWN_MAX));
+    if count > ERRORS_SHOWN_MAX {
+        text.push_str(&format!("\n  and {} more", count - ERRORS_SHOWN_MAX));
     }
     Failure::BadInput(text)
 }

@@ -22,7 +22,7 @@ use crate::output::table;
 /// The decimal places of a margin's percentage.
 const MARGIN_DIGITS: usize = 2;
 /// A rate that differs from the current one by more than this needs `--yes`.
-const LEAP_PERCENT: u128 = 20;
+const LARGE_CHANGE_PERCENT: u128 = 20;
 
 /// `grid import rates`
 #[derive(Debug, Args)]
@@ -84,96 +84,98 @@ pub(super) async fn import_rates(context: &Context, args: &RatesArgs) -> anyhow:
         decimal: args.table.decimal,
     };
     let read = rates::read(&bytes, args.table.format(), &columns, given);
-    let listed = read.map_err(|mistakes| refuse(&args.file, &mistakes))?;
-    let mut order = SetRates {
+    let listed = read.map_err(|input_errors| refuse(&args.file, &input_errors))?;
+    let mut new_rates = SetRates {
         base: listed.base,
         date: listed.date.to_string(),
-        anyway: is_to_come(listed.date),
+        anyway: is_in_future(listed.date),
         margin: args.margin.unwrap_or_default(),
         rates: listed.rates,
     };
     let mut notes = listed.notes;
     let reached = unless_unreachable(context, args.dry_run, async |api| {
         match api.get::<Rates>("/v1/rates").await {
-            Ok(present) => Ok(Some(present)),
+            Ok(current) => Ok(Some(current)),
             Err(error) if Failure::is_not_found(&error) => Ok(None),
             Err(error) => Err(error),
         }
     });
-    let (api, present) = reached.await?.unzip();
-    let present = present.flatten();
+    let (api, current) = reached.await?.unzip();
+    let current = current.flatten();
     if api.is_none() {
         notes.push(
-            "no grid answers, so the rates were not compared with its present ones".to_owned(),
+            "no grid answers, so the rates were not compared with its current ones".to_owned(),
         );
     }
     if !args.yes {
-        check(present.as_ref(), &order)?;
+        check(current.as_ref(), &new_rates)?;
     }
     if args.margin.is_none() {
-        order.margin = present.map_or(0, |present| present.margin);
+        new_rates.margin = current.map_or(0, |current| current.margin);
     }
     let Some(api) = api.filter(|_| !args.dry_run) else {
-        return context.output.result(&order, || text(&order, &notes));
+        return context
+            .output
+            .result(&new_rates, || text(&new_rates, &notes));
     };
-    let set: Rates = api.post("/v1/rates", &order, None).await?;
-    context.output.result(&set, || text(&order, &notes))
+    let set: Rates = api.post("/v1/rates", &new_rates, None).await?;
+    context.output.result(&set, || text(&new_rates, &notes))
 }
 
 /// Whether the date is so far in the future that the grid requires confirmation.
-fn is_to_come(date: Date) -> bool {
+fn is_in_future(date: Date) -> bool {
     let begins = date.to_zoned(TimeZone::UTC).map(|day| day.timestamp());
     let ahead = SignedDuration::from_millis(AHEAD_MS_MAX.cast_signed());
     begins.is_ok_and(|begins| begins.duration_since(Timestamp::now()) > ahead)
 }
 
 /// Rejects likely mistakes: a future date, or a large change of a rate. `--yes` skips this check.
-fn check(present: Option<&Rates>, order: &SetRates) -> Result<(), Failure> {
-    let mut doubts = Vec::new();
-    if order.anyway {
-        doubts.push(format!("{} is yet to come", order.date));
+fn check(current: Option<&Rates>, new_rates: &SetRates) -> Result<(), Failure> {
+    let mut warnings = Vec::new();
+    if new_rates.anyway {
+        warnings.push(format!("{} is in the future", new_rates.date));
     }
-    doubts.extend(
-        present
-            .map(|present| leaps(present, order))
+    warnings.extend(
+        current
+            .map(|current| large_changes(current, new_rates))
             .unwrap_or_default(),
     );
-    match doubts.is_empty() {
+    match warnings.is_empty() {
         true => Ok(()),
         false => Err(Failure::BadInput(format!(
-            "nothing was imported:\n  {}\nif that is right, say --yes",
-            doubts.join("\n  ")
+            "nothing was imported:\n  {}\nif the rates are correct, confirm with --yes",
+            warnings.join("\n  ")
         ))),
     }
 }
 
-/// Describes the rates that differ from the current ones by more than [`LEAP_PERCENT`].
-fn leaps(present: &Rates, order: &SetRates) -> Vec<String> {
-    let rates = order.rates.iter().filter_map(|(code, worth)| {
-        let rate = present.between(order.base, Currency::from_code(code)?)?;
+/// Describes the rates that differ from the current ones by more than [`LARGE_CHANGE_PERCENT`].
+fn large_changes(current: &Rates, new_rates: &SetRates) -> Vec<String> {
+    let rates = new_rates.rates.iter().filter_map(|(code, worth)| {
+        let rate = current.between(new_rates.base, Currency::from_code(code)?)?;
         let before = u128::from(rate.buy) * u128::from(RATE_SCALE) / u128::from(rate.sell.max(1));
         let (less, more) = match u128::from(worth.scaled()) {
             now if now < before => (now, before),
             now => (before, now),
         };
-        let is_leap = more * 100 > less * (100 + LEAP_PERCENT);
+        let is_large = more * 100 > less * (100 + LARGE_CHANGE_PERCENT);
         let before = u64::try_from(before).ok().and_then(Worth::of_scaled)?;
-        let base = order.base.code();
-        is_leap.then(|| format!("{code}: {worth} for one {base}, and {before} so far"))
+        let base = new_rates.base.code();
+        is_large.then(|| format!("{code}: {worth} for one {base}, and {before} so far"))
     });
     rates.collect()
 }
 
-fn text(order: &SetRates, notes: &[String]) -> String {
-    let base = order.base.code();
+fn text(new_rates: &SetRates, notes: &[String]) -> String {
+    let base = new_rates.base.code();
     let mut rows = table(["currency", &format!("for one {base}")]);
-    for (code, worth) in &order.rates {
+    for (code, worth) in &new_rates.rates {
         rows.add_row([code.clone(), worth.to_string()]);
     }
-    let (percent, hundredths) = (order.margin / 100, order.margin % 100);
+    let (percent, hundredths) = (new_rates.margin / 100, new_rates.margin % 100);
     let mut text = format!(
-        "{rows}\n\nof {}; the house keeps {percent}.{hundredths:02} % of an exchange",
-        order.date
+        "{rows}\n\nof {}; the operator keeps {percent}.{hundredths:02} % of an exchange",
+        new_rates.date
     );
     for note in notes {
         text.push_str(&format!("\n{note}"));
@@ -202,31 +204,31 @@ mod tests {
     }
 
     #[test]
-    fn rates_that_leap_are_asked_about() {
+    fn large_rate_changes_need_confirmation() {
         let SetRates {
             base,
             date,
             margin,
-            rates: present,
+            rates: current,
             ..
         } = rates("EUR", &[("USD", "1.1"), ("JPY", "170")]);
         let set_at = Moment::default();
-        let present = Rates {
+        let current = Rates {
             base,
             date,
             margin,
-            rates: present,
+            rates: current,
             set_at,
         };
-        let leaps = |order| leaps(&present, &order);
+        let large_changes = |new_rates| large_changes(&current, &new_rates);
         assert_eq!(
-            leaps(rates(
+            large_changes(rates(
                 "EUR",
                 &[("USD", "1.3"), ("JPY", "150"), ("PLN", "4")]
             )),
             [""; 0]
         );
-        let turned = leaps(rates("EUR", &[("USD", "0.91"), ("JPY", "17000")]));
+        let turned = large_changes(rates("EUR", &[("USD", "0.91"), ("JPY", "17000")]));
         assert_eq!(
             turned,
             [
@@ -236,10 +238,10 @@ mod tests {
         );
         // The same rates with another base currency.
         assert_eq!(
-            leaps(rates("USD", &[("EUR", "0.9"), ("JPY", "155")])),
+            large_changes(rates("USD", &[("EUR", "0.9"), ("JPY", "155")])),
             [""; 0]
         );
-        let far = leaps(rates("USD", &[("EUR", "1.1")]));
+        let far = large_changes(rates("USD", &[("EUR", "1.1")]));
         assert_eq!(far, ["EUR: 1.1 for one USD, and 0.9090909 so far"]);
     }
 

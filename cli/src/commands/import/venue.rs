@@ -90,9 +90,9 @@ impl VenueArgs {
     /// Reads the seating plan, and the event's terms from the file and the options.
     fn read(&self) -> anyhow::Result<(Plan, venue::Terms)> {
         let bytes = file::read_within(&self.file, PLAN_BYTES_MAX)?;
-        let refuse = |mistakes: Vec<Mistake>| refuse(&self.file, &mistakes);
+        let refuse = |input_errors: Vec<Mistake>| refuse(&self.file, &input_errors);
         let source = Source::of(&bytes, self.table.format()).map_err(refuse)?;
-        let wishes = ImportOptions {
+        let import_options = ImportOptions {
             currency: self.currency,
             prices: self.price.clone(),
             hold_back: self.hold_back.clone(),
@@ -109,7 +109,7 @@ impl VenueArgs {
             hold_seconds: self.hold_seconds,
         };
         let columns = self.table.columns(plans::FIELDS, &[])?;
-        let read = venue::read(&source, columns, (&wishes, &with), Timestamp::now());
+        let read = venue::read(&source, columns, (&import_options, &with), Timestamp::now());
         Ok(read.map_err(refuse)?)
     }
 }
@@ -139,7 +139,7 @@ pub(crate) async fn import_venue(context: &Context, args: &VenueArgs) -> anyhow:
     }
     let file_name = args.file.file_stem().unwrap_or_default().to_string_lossy();
     let body = terms.body(&plan, &file_name);
-    let mut body = body.map_err(|mistakes| refuse(&args.file, &mistakes))?;
+    let mut body = body.map_err(|input_errors| refuse(&args.file, &input_errors))?;
     if args.dedicated {
         body["dedicated"] = true.into();
     }
@@ -154,7 +154,7 @@ pub(crate) async fn import_venue(context: &Context, args: &VenueArgs) -> anyhow:
         document["request"] = body;
         return context.output.result(&document, || {
             let sections = plan.sections.len();
-            format!("{sections} sections are right; nothing was imported")
+            format!("{sections} sections are valid; nothing was imported")
         });
     }
     let api = context.api()?;

@@ -22,7 +22,7 @@ use crate::status::cluster::ClusterStatus;
 /// The timeout of one request to a gateway.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
 /// How long a command retries while a partition has no reachable leader.
-const PATIENCE: Duration = Duration::from_secs(30);
+const RETRY_TIMEOUT: Duration = Duration::from_secs(30);
 const RETRY_PAUSE: Duration = Duration::from_millis(200);
 /// A gateway lists this many jobs of a partition.
 const LISTED_MAX: usize = 1_000;
@@ -101,7 +101,7 @@ pub(crate) async fn run(context: &Context, command: OutboxCommand) -> anyhow::Re
     match command {
         OutboxCommand::List => {
             let api = api()?;
-            let all = everywhere(&api).await?.into_iter();
+            let all = fetch_jobs(&api).await?.into_iter();
             let mut all: Vec<Job> = all.map(|(_, job)| job).collect();
             // A gateway knows only its own partitions, and the hold also covers those that never had a job.
             let cluster = ClusterStatus::fetch(&api).await?;
@@ -131,8 +131,8 @@ pub(crate) async fn run(context: &Context, command: OutboxCommand) -> anyhow::Re
         } => {
             let path = ticket_key.unwrap_or_else(|| context.data_dir.ticket_key_path());
             let secret = Secrets::new(&ticket_key_of(&path)?).of(receiver);
-            let told = json!({"receiver": receiver, "secret": secret});
-            context.output.result(&told, || secret)
+            let document = json!({"receiver": receiver, "secret": secret});
+            context.output.result(&document, || secret)
         }
         OutboxCommand::Release => {
             let count = outbox_hold::release(&api()?).await?;
@@ -146,10 +146,10 @@ pub(crate) async fn run(context: &Context, command: OutboxCommand) -> anyhow::Re
 }
 
 /// The open jobs of all partitions, each with the gateway of its partition's leader.
-async fn everywhere(api: &Api) -> anyhow::Result<Vec<(String, Job)>> {
-    let deadline = Instant::now() + PATIENCE;
+async fn fetch_jobs(api: &Api) -> anyhow::Result<Vec<(String, Job)>> {
+    let deadline = Instant::now() + RETRY_TIMEOUT;
     loop {
-        let (mut all, missing) = look(api).await?;
+        let (mut all, missing) = fetch_jobs_once(api).await?;
         match missing {
             Some(_) if Instant::now() < deadline => tokio::time::sleep(RETRY_PAUSE).await,
             missing => {
@@ -164,14 +164,14 @@ async fn everywhere(api: &Api) -> anyhow::Result<Vec<(String, Job)>> {
 }
 
 /// One pass over the gateways: the jobs found, and the reason if some may be missing.
-async fn look(api: &Api) -> anyhow::Result<(Vec<(String, Job)>, Option<String>)> {
+async fn fetch_jobs_once(api: &Api) -> anyhow::Result<(Vec<(String, Job)>, Option<String>)> {
     let mut all = Vec::new();
     let mut missing = None;
     let mut denied = None;
     let mut has_answered = false;
     for gateway in api.gateways() {
-        let asked = api.get_once::<Vec<Job>>(gateway, "/admin/v1/errands", REQUEST_TIMEOUT);
-        match asked.await {
+        let listing = api.get_once::<Vec<Job>>(gateway, "/admin/v1/errands", REQUEST_TIMEOUT);
+        match listing.await {
             Ok(jobs) => {
                 has_answered = true;
                 all.extend(jobs.into_iter().map(|job| (gateway.clone(), job)));
@@ -236,7 +236,7 @@ async fn step(context: &Context, api: &Api, job: &str, step: &str) -> anyhow::Re
         partition.parse().map_err(|_| wrong())?,
         number.parse().map_err(|_| wrong())?,
     );
-    if !order(api, place, step).await? {
+    if !send_to_leader(api, place, step).await? {
         return Err(Failure::Refused {
             code: "not_found".to_owned(),
             message: format!("there is no outbox job {job}"),
@@ -248,12 +248,16 @@ async fn step(context: &Context, api: &Api, job: &str, step: &str) -> anyhow::Re
 }
 
 /// Sends an idempotent request to the partition's leader. Returns `false` if the job does not exist.
-async fn order(api: &Api, (partition, number): (u32, u64), step: &str) -> anyhow::Result<bool> {
+async fn send_to_leader(
+    api: &Api,
+    (partition, number): (u32, u64),
+    step: &str,
+) -> anyhow::Result<bool> {
     let path = format!("/admin/v1/errands/{partition}/{number}/{step}");
-    let deadline = Instant::now() + PATIENCE;
+    let deadline = Instant::now() + RETRY_TIMEOUT;
     let mut was_there = false;
     loop {
-        let all = everywhere(api).await?;
+        let all = fetch_jobs(api).await?;
         let mut known = all.iter();
         let found = known.find(|(_, one)| (one.partition, one.number) == (partition, number));
         let Some((gateway, _)) = found else {
@@ -261,7 +265,7 @@ async fn order(api: &Api, (partition, number): (u32, u64), step: &str) -> anyhow
             return Ok(was_there);
         };
         was_there = true;
-        match api.order_one(gateway, &path, REQUEST_TIMEOUT).await {
+        match api.post_once(gateway, &path, REQUEST_TIMEOUT).await {
             Ok(()) => return Ok(true),
             // The partition may have another leader by now.
             Err(error) if error.is_retryable() && Instant::now() < deadline => {
@@ -274,7 +278,7 @@ async fn order(api: &Api, (partition, number): (u32, u64), step: &str) -> anyhow
 
 fn text(all: &[Job]) -> String {
     if all.is_empty() {
-        return "nothing is to be done outside".to_owned();
+        return "the outbox is empty".to_owned();
     }
     let mut rows = table([
         "job", "kind", "since", "whose", "tries", "next try", "state",
@@ -302,9 +306,9 @@ fn text(all: &[Job]) -> String {
 fn state(job: &Job) -> String {
     match (&job.given_up, &job.last_error) {
         _ if job.is_held => "held until `grid outbox release`".to_owned(),
-        (Some(reason), _) => format!("given up: {reason}"),
-        (None, Some(error)) => format!("tried in vain: {error}"),
-        (None, None) => "under way".to_owned(),
+        (Some(reason), _) => format!("failed permanently: {reason}"),
+        (None, Some(error)) => format!("last attempt failed: {error}"),
+        (None, None) => "in progress".to_owned(),
     }
 }
 
@@ -317,12 +321,12 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn an_order_waits_for_a_leader_that_takes_it() {
+    async fn a_retry_waits_for_a_leader_that_accepts_it() {
         let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port");
         let gateway = format!("http://{}", listener.local_addr().expect("bound"));
         let job = json!([{"partition": 3, "number": 17, "entity": "e", "opened_at": "o", "is_held": true}]);
         let (busy, view) = (json!({"code": "unavailable"}), json!({"nodes": []}));
-        let course = [
+        let exchanges = [
             ("GET /admin/v1/errands", 503, &busy),
             ("GET /admin/v1/status", 200, &view),
             ("GET /admin/v1/errands", 200, &job),
@@ -335,31 +339,38 @@ mod tests {
             ("GET /admin/v1/status", 200, &view),
         ];
         let api = Api::new(vec![gateway], Uuid::nil()).expect("a client");
-        let asking = async {
-            let is_done = order(&api, (3, 17), "retry").await.expect("carried out");
-            let is_there = order(&api, (3, 18), "retry").await.expect("answered");
+        let client = async {
+            let is_done = send_to_leader(&api, (3, 17), "retry")
+                .await
+                .expect("the retry is accepted");
+            let is_there = send_to_leader(&api, (3, 18), "retry")
+                .await
+                .expect("answered");
             (is_done, is_there)
         };
-        let answering = async {
-            for (asked, status, answer) in course {
+        let server = async {
+            for (request_line, status, answer) in exchanges {
                 let (mut socket, _) = listener.accept().await.expect("a client");
                 let mut request = vec![0; 4_096];
                 let read = socket.read(&mut request).await.expect("a request");
                 let request = String::from_utf8_lossy(&request[..read]);
-                assert!(request.starts_with(asked), "{asked}: {request}");
+                assert!(
+                    request.starts_with(request_line),
+                    "{request_line}: {request}"
+                );
                 let answer = format!("HTTP/1.1 {status} So\r\nconnection: close\r\n\r\n{answer}");
                 socket.write_all(answer.as_bytes()).await.expect("sent");
             }
         };
-        assert_eq!(tokio::join!(asking, answering).0, (true, false));
+        assert_eq!(tokio::join!(client, server).0, (true, false));
     }
 
     #[test]
-    fn it_is_said_what_keeps_an_errand_and_when_it_is_tried_next() {
+    fn the_list_shows_a_jobs_last_error_and_next_attempt() {
         let common = r#""partition":3,"number":17,"entity":"e","opened_at":"o","is_held":false"#;
         let read = |more: &str| -> Job {
             let text = format!("{{{common}{more}}}");
-            serde_json::from_str(&text).expect("as gateways tell it")
+            serde_json::from_str(&text).expect("a gateway's response")
         };
         let away =
             r#","kind":"mail","tries":4,"last_error":"connection refused","next_try_at":"t""#;
@@ -369,11 +380,11 @@ mod tests {
             "mail",
             " 4 ",
             " t ",
-            "tried in vain: connection refused",
+            "last attempt failed: connection refused",
         ] {
             assert!(shown.contains(word), "{word}: {shown}");
         }
         let shown = text(&[read("")]);
-        assert!(shown.contains("under way"), "an older node's: {shown}");
+        assert!(shown.contains("in progress"), "an older node's: {shown}");
     }
 }

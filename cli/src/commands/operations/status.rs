@@ -341,7 +341,7 @@ fn reasons(cluster: &ClusterStatus) -> String {
     if cluster.statuses().any(|status| status.clock_jump.is_some()) {
         text.push_str(&format!("{}\n", ClockJump::REMEDY));
     }
-    text.push_str("`grid doctor` says what to do.\n\n");
+    text.push_str("`grid doctor` suggests remedies.\n\n");
     text
 }
 
@@ -358,7 +358,7 @@ fn pump_text(cluster: &ClusterStatus, database: &DatabaseStatus) -> String {
     let writers = cluster::active_writers(cluster.statuses());
     let mut text = match (database.state, &database.error) {
         ("running", _) => format!(
-            "database: running, {} changes parked\n",
+            "database: running, {} changes dead-lettered\n",
             database.dead_letters.len()
         ),
         (state, Some(error)) => format!("database: {state} ({error})\n"),
@@ -370,7 +370,7 @@ fn pump_text(cluster: &ClusterStatus, database: &DatabaseStatus) -> String {
             .filter_map(|(_, writer)| writer.behind_entries);
         let oldest_ms = writers.iter().map(|(_, writer)| writer.behind_ms).max();
         text.push_str(&format!(
-            "pump: {} lanes write, {} entries behind, the oldest change waits {} ms\n",
+            "pump: {} active writers, {} entries behind, the oldest change waits {} ms\n",
             writers.len(),
             grouped(behind.sum()),
             oldest_ms.unwrap_or(0)
@@ -425,7 +425,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_others_say_is_no_command_to_the_terminal() {
+    fn control_characters_from_nodes_are_escaped() {
         let health = grid::health::assess(&[], 0);
         let document = Document {
             state: health.state,

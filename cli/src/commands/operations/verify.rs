@@ -58,7 +58,7 @@ struct Digest {
 
 impl Digests {
     /// Whether every replica answered with the same applied index.
-    fn is_level(&self) -> bool {
+    fn is_at_same_index(&self) -> bool {
         let first = self
             .replicas
             .first()
@@ -71,10 +71,10 @@ impl Digests {
     }
 
     fn verdict(&self) -> &'static str {
-        match (self.agree, self.is_level()) {
+        match (self.agree, self.is_at_same_index()) {
             (false, _) => "DIFFER",
             (true, true) => "equal",
-            (true, false) => "not level",
+            (true, false) => "at different indexes",
         }
     }
 }
@@ -143,7 +143,7 @@ async fn compare_replicas(
     for partition in partitions {
         let path = format!("/admin/v1/digests/{partition}");
         let mut digests: Digests = untimed(deadline, api.get(&path)).await?;
-        while digests.agree && !digests.is_level() && Instant::now() < *deadline {
+        while digests.agree && !digests.is_at_same_index() && Instant::now() < *deadline {
             tokio::time::sleep(RETRY_PAUSE).await;
             digests = api.get(&path).await?;
         }
@@ -172,14 +172,14 @@ async fn compare_database(
     let added = add_up(&mut verifier, deadline).await;
     let (sums, wrong) = added.map_err(|error| database(&error))?;
     differences.extend(wrong);
-    for letter in verifier
+    for dead_letter in verifier
         .dead_letters(100)
         .await
         .map_err(|error| database(&error))?
     {
         differences.push(format!(
-            "a change is parked: {letter}, {} ({})",
-            letter.reason, letter.error
+            "a change is dead-lettered: {dead_letter}, {} ({})",
+            dead_letter.reason, dead_letter.error
         ));
     }
     let repaired_by = deadline.min(Instant::now() + PACK_REPAIR_WAIT);

@@ -110,7 +110,7 @@ pub(super) async fn run(context: &Context, command: DlqCommand) -> anyhow::Resul
         DlqCommand::List(args) => list(context, &args).await,
         DlqCommand::Show(args) => show(context, &args).await,
         DlqCommand::Retry(args) => retry(context, &args).await,
-        DlqCommand::Drop(args) => give_up(context, &args).await,
+        DlqCommand::Drop(args) => drop_changes(context, &args).await,
     }
 }
 
@@ -138,10 +138,7 @@ async fn list(context: &Context, args: &ListArgs) -> anyhow::Result<()> {
 
 fn list_text(list: &List) -> String {
     if list.changes.is_empty() {
-        return format!(
-            "nothing of that is parked ({} changes in all)",
-            list.dead_lettered
-        );
+        return format!("no dead letter matches ({} in total)", list.dead_lettered);
     }
     let mut rows = table([
         "place", "kind", "entity", "why", "SQLSTATE", "tried", "error",
@@ -162,7 +159,7 @@ fn list_text(list: &List) -> String {
         ]);
     }
     format!(
-        "{rows}\n{} of {} parked changes, {} entities",
+        "{rows}\n{} of {} dead-lettered changes, {} entities",
         list.changes.len(),
         list.dead_lettered,
         list.entities.len()
@@ -189,7 +186,7 @@ async fn show(context: &Context, args: &ShowArgs) -> anyhow::Result<()> {
     context.output.result(&document, || {
         let pretty = indented_json(&change.payload);
         format!(
-            "{} {} of {}\nwhy: {} {}\nerror: {}\nrefused {} times\n{pretty}",
+            "{} {} of {}\nwhy: {} {}\nerror: {}\nrejected {} times\n{pretty}",
             place(&change),
             change.kind,
             change.entity,
@@ -230,14 +227,14 @@ async fn retry(context: &Context, args: &RetryArgs) -> anyhow::Result<()> {
 
 fn retry_text(retried: &[RetryOutcome]) -> String {
     if retried.is_empty() {
-        return "nothing is parked".to_owned();
+        return "there are no dead letters".to_owned();
     }
     let mut rows = table([
         "partition",
         "entity",
         "written",
-        "still parked",
-        "refused again",
+        "still dead-lettered",
+        "rejected again",
     ]);
     for entity in retried {
         let refused = entity.refused.as_ref();
@@ -254,10 +251,10 @@ fn retry_text(retried: &[RetryOutcome]) -> String {
     rows.to_string()
 }
 
-async fn give_up(context: &Context, args: &DropArgs) -> anyhow::Result<()> {
+async fn drop_changes(context: &Context, args: &DropArgs) -> anyhow::Result<()> {
     if !args.accept_data_loss {
-        let text = "dropping means that the database never has these changes; say so with \
-                    --accept-data-loss, or put right what they met and use `grid pump dlq retry`";
+        let text = "dropped changes never reach the database; confirm with --accept-data-loss, or fix \
+                    the cause and run `grid pump dlq retry`";
         return Err(Failure::Usage(text.to_owned()).into());
     }
     let what = match (args.place, args.entity) {
@@ -274,7 +271,7 @@ async fn give_up(context: &Context, args: &DropArgs) -> anyhow::Result<()> {
     operator.close().await;
     context.output.result(&json!({ "dropped": dropped }), || {
         format!(
-            "dropped {} changes, recorded in dead_letter_dropped. What was parked behind them waits for \
+            "dropped {} changes, recorded in dead_letter_dropped. Changes that were queued behind them wait for \
              `grid pump dlq retry`",
             grouped(dropped)
         )

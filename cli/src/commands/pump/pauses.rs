@@ -51,7 +51,7 @@ pub(crate) async fn pause(context: &Context, args: &PauseArgs) -> anyhow::Result
     let outcome = finish(operator, args.partition, changed).await?;
     context.output.result(&outcome, || {
         format!(
-            "paused now: {}. Nothing more of them is written until `grid pump resume`; sales go on, and \
+            "paused now: {}. Their changes are not written until `grid pump resume`; sales continue, and \
              the nodes' logs grow meanwhile",
             list(&outcome.paused)
         )

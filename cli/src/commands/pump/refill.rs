@@ -14,7 +14,7 @@ use crate::failure::Failure;
 use crate::output::{Output, grouped, table};
 use crate::status::cluster::{self, ClusterStatus};
 
-const LOOK_PAUSE: Duration = Duration::from_millis(300);
+const POLL_INTERVAL: Duration = Duration::from_millis(300);
 
 /// A partition whose tables can only be filled from memory.
 #[derive(Debug, PartialEq, Eq, Serialize)]
@@ -49,13 +49,13 @@ pub(super) fn needed(cluster: &ClusterStatus, rows: &[PartitionControl]) -> Vec<
         .collect()
 }
 
-/// Requests refills and waits for them, but gives up after `patience` without progress. The requests are durable: they survive a
+/// Requests refills and waits for them, but gives up after `timeout` without progress. The requests are durable: they survive a
 /// failure of this command, a node or the database.
-pub(super) async fn carry_out(
+pub(super) async fn request_and_wait(
     output: Output,
     database_url: &str,
     partitions: &[u32],
-    patience: Duration,
+    timeout: Duration,
 ) -> anyhow::Result<()> {
     let mut operator = connect(database_url).await?;
     operator.refill(partitions).await.map_err(Cause::failure)?;
@@ -74,10 +74,10 @@ pub(super) async fn carry_out(
             Err(_) => None,
         };
         if let Some(rows) = rows {
-            let ordered = rows
+            let requested = rows
                 .iter()
                 .filter(|row| u32::try_from(row.partition).is_ok_and(|p| partitions.contains(&p)));
-            let now: BTreeMap<i32, (i64, i64, bool)> = ordered
+            let now: BTreeMap<i32, (i64, i64, bool)> = requested
                 .map(|row| {
                     let is_done = row.refill_asked_at_ms.is_none();
                     (row.partition, (row.refill_done, row.refill_total, is_done))
@@ -97,12 +97,12 @@ pub(super) async fn carry_out(
                 moved_at = Instant::now();
             }
         }
-        if moved_at.elapsed() > patience {
-            let text = "the tables are not being filled; the order stands, and `grid pump status` says what is in \
-                        the way";
+        if moved_at.elapsed() > timeout {
+            let text = "the tables are not being filled; the refill remains pending, and `grid pump \
+                        status` shows the cause";
             return Err(Failure::Database(text.to_owned()).into());
         }
-        tokio::time::sleep(LOOK_PAUSE).await;
+        tokio::time::sleep(POLL_INTERVAL).await;
     }
 }
 
@@ -134,10 +134,12 @@ pub(super) fn text(fills: &[Fill]) -> String {
         ]);
     }
     let advice = match fills.iter().all(|fill| fill.filled) {
-        true => "What happened in between is not in `changes`; `grid audit verify` names it.",
+        true => {
+            "The history in between is missing from `changes`; `grid audit verify` reports the gap."
+        }
         false => {
-            "The log no longer reaches back to where SQL is. --repair fills auctions, bids, events, seats, holds \
-             and tickets as they stand now; what happened in between will not be in `changes`. To keep it, restore \
+            "The log no longer reaches back to the database's checkpoint. --repair fills auctions, bids, events, seats, holds \
+             and tickets with their current state; the history in between will be missing from `changes`. To keep it, restore \
              a newer backup of the database instead."
         }
     };

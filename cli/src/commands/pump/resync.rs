@@ -70,7 +70,8 @@ struct Difference {
     kind: EntityKind,
     entity: Uuid,
     /// Number of fields that differ.
-    facts: usize,
+    #[serde(rename = "facts")]
+    differing_fields: usize,
     examples: Vec<String>,
     /// Whether the entity has dead-lettered changes, which explain the difference: see `grid pump dlq`.
     #[serde(rename = "parked")]
@@ -129,7 +130,7 @@ impl EntityComparison {
     /// Keeps only the differences and busy fields that the earlier round also found.
     fn and(mut self, earlier: &Self) -> Self {
         self.found
-            .retain(|name, words| earlier.found.get(name) == Some(words));
+            .retain(|name, values| earlier.found.get(name) == Some(values));
         self.busy.retain(|name| earlier.busy.contains(name));
         self
     }
@@ -200,10 +201,10 @@ impl Comparison<'_> {
             .output
             .bar(wanted.len() as u64, "sales, auctions and items");
         for (kind, entity) in wanted {
-            let look = self.compare(Subject::Entity(kind, entity)).await?;
-            document.busy += look.busy.len();
-            if !look.found.is_empty() {
-                let difference = self.treat(kind, entity, &look).await?;
+            let compared = self.compare(Subject::Entity(kind, entity)).await?;
+            document.busy += compared.busy.len();
+            if !compared.found.is_empty() {
+                let difference = self.describe_and_repair(kind, entity, &compared).await?;
                 document.ok &= difference.left == Some(0);
                 document.differences.push(difference);
             }
@@ -258,8 +259,8 @@ impl Comparison<'_> {
     }
 
     async fn fill_partitions(&mut self, partitions: &[u32]) -> anyhow::Result<()> {
-        let patience = Duration::from_secs(self.args.timeout);
-        refill::carry_out(self.context.output, &self.url, partitions, patience).await?;
+        let timeout = Duration::from_secs(self.args.timeout);
+        refill::request_and_wait(self.context.output, &self.url, partitions, timeout).await?;
         self.filled.extend(partitions);
         Ok(())
     }
@@ -297,7 +298,7 @@ impl Comparison<'_> {
         if before == self.in_sql(subject).await? {
             return Ok(EntityComparison::default());
         }
-        let mut look: Option<EntityComparison> = None;
+        let mut compared: Option<EntityComparison> = None;
         for _ in 0..ROUNDS {
             let before = self.in_grid(subject).await?;
             self.await_database().await?;
@@ -305,24 +306,24 @@ impl Comparison<'_> {
             let after = self.in_grid(subject).await?;
             self.verifier.pause().await;
             let now = EntityComparison::new(&before, &sql, &after);
-            let agreed = match &look {
+            let agreed = match &compared {
                 Some(earlier) => now.and(earlier),
                 None => now,
             };
             if agreed.is_equal() {
                 return Ok(agreed);
             }
-            look = Some(agreed);
+            compared = Some(agreed);
         }
-        Ok(look.unwrap_or_default())
+        Ok(compared.unwrap_or_default())
     }
 
     /// Describes an entity's differences. With `--repair`, also repairs them.
-    async fn treat(
+    async fn describe_and_repair(
         &mut self,
         kind: EntityKind,
         entity: Uuid,
-        look: &EntityComparison,
+        compared: &EntityComparison,
     ) -> anyhow::Result<Difference> {
         let filter = DeadLetterFilter {
             partition: None,
@@ -332,8 +333,8 @@ impl Comparison<'_> {
         let mut difference = Difference {
             kind,
             entity,
-            facts: look.found.len(),
-            examples: look
+            differing_fields: compared.found.len(),
+            examples: compared
                 .found
                 .iter()
                 .take(EXAMPLES_MAX)
@@ -431,30 +432,36 @@ fn text(document: &Document) -> String {
     text.push_str(&format!("compared {}\n", document.compared));
     if document.busy > 0 {
         text.push_str(&format!(
-            "{} facts changed whenever they were looked at; nothing is said of them\n",
+            "{} fields changed during every comparison, and were not checked\n",
             document.busy
         ));
     }
     text.extend(document.unit_differences.iter().map(UnitDifference::text));
     if document.differences.is_empty() {
         if document.unit_differences.is_empty() {
-            text.push_str("SQL says what the grid says");
+            text.push_str("SQL matches the grid");
         }
         return text;
     }
-    let mut rows = table(["kind", "entity", "facts that differ", "for example", "done"]);
+    let mut rows = table([
+        "kind",
+        "entity",
+        "fields that differ",
+        "for example",
+        "done",
+    ]);
     for difference in &document.differences {
         let done = match (difference.dead_lettered, difference.remade, difference.left) {
-            (true, _, _) => "changes of it are parked: see `grid pump dlq`".to_owned(),
-            (_, _, None) => "nothing; --repair mends it".to_owned(),
-            (_, _, Some(0)) if difference.filled => "mended from the grid's memory".to_owned(),
-            (_, Some(remade), Some(0)) => format!("mended from {} changes", remade.changes),
-            (_, _, Some(left)) => format!("written anew, and {left} facts still differ"),
+            (true, _, _) => "it has dead letters: see `grid pump dlq`".to_owned(),
+            (_, _, None) => "not repaired; add --repair".to_owned(),
+            (_, _, Some(0)) if difference.filled => "repaired from the grid's memory".to_owned(),
+            (_, Some(remade), Some(0)) => format!("repaired from {} changes", remade.changes),
+            (_, _, Some(left)) => format!("rewritten, and {left} fields still differ"),
         };
         rows.add_row([
             difference.kind.to_string(),
             difference.entity.to_string(),
-            difference.facts.to_string(),
+            difference.differing_fields.to_string(),
             difference.examples.join("\n"),
             done,
         ]);
@@ -468,29 +475,29 @@ mod tests {
     use super::*;
     use crate::comparison::fields::NONE;
 
-    fn fields<const N: usize>(facts: [(&str, &str); N]) -> Fields {
-        let facts = facts.into_iter();
-        facts
+    fn fields<const N: usize>(pairs: [(&str, &str); N]) -> Fields {
+        let pairs = pairs.into_iter();
+        pairs
             .map(|(name, value)| (name.to_owned(), value.to_owned()))
             .collect()
     }
 
     #[test]
-    fn what_moves_is_busy_and_what_stays_must_be_equal() {
+    fn changing_fields_count_as_busy_and_stable_fields_must_match() {
         let before = fields([("1", "a"), ("2", "a"), ("3", "s")]);
         let sql = fields([("1", "h"), ("2", "h")]);
         let after = fields([("1", "s"), ("2", "a"), ("3", "s")]);
-        let look = EntityComparison::new(&before, &sql, &after);
-        assert_eq!(look.busy, BTreeSet::from(["1".to_owned()]));
-        let words = |grid: &str, sql: &str| (grid.to_owned(), sql.to_owned());
-        let expected = [("2", words("a", "h")), ("3", words("s", NONE))];
+        let compared = EntityComparison::new(&before, &sql, &after);
+        assert_eq!(compared.busy, BTreeSet::from(["1".to_owned()]));
+        let values = |grid: &str, sql: &str| (grid.to_owned(), sql.to_owned());
+        let expected = [("2", values("a", "h")), ("3", values("s", NONE))];
         let expected: Differences = expected
-            .map(|(name, words)| (name.to_owned(), words))
+            .map(|(name, values)| (name.to_owned(), values))
             .into();
-        assert_eq!(look.found, expected);
+        assert_eq!(compared.found, expected);
         // A seat that was held and released between the reads differs in only one round, or differently in each.
         let sql = fields([("1", "s"), ("2", "a")]);
-        let again = EntityComparison::new(&after, &sql, &after).and(&look);
+        let again = EntityComparison::new(&after, &sql, &after).and(&compared);
         assert_eq!(again.busy.len(), 0);
         assert_eq!(again.found.keys().collect::<Vec<_>>(), ["3"]);
     }

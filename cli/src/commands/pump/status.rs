@@ -192,7 +192,7 @@ fn text(document: &Document) -> String {
         "entries behind",
         "bytes",
         "oldest waits",
-        "parked",
+        "dead letters",
         "database found there/ahead/behind",
         "restorable from",
         "note",
@@ -235,7 +235,7 @@ fn text(document: &Document) -> String {
     let mut text = rows.to_string();
     if let Some(error) = &document.database_error {
         text.push_str(&format!(
-            "\n{error}; pauses and parked entities are not shown"
+            "\n{error}; pauses and dead-lettered entities are not shown"
         ));
     }
     text
@@ -247,7 +247,7 @@ fn restorable(archive: Option<&Archive>) -> String {
         Some(Archive {
             readiness: PartitionReadiness::Broken,
             ..
-        }) => "not now: a state is to be archived".to_owned(),
+        }) => "not until a snapshot is archived".to_owned(),
         Some(archive) => archive
             .earliest
             .map_or("-".to_owned(), |earliest| format!("{earliest:.0}")),

@@ -112,7 +112,7 @@ fn size_of(object: &Value) -> u64 {
 }
 
 /// Whether the pod's node has exited because it was removed. It would do so again until the pod is replaced.
-fn stays_out(pod: &Value) -> bool {
+fn has_removed_node(pod: &Value) -> bool {
     let mut containers = pod["status"]["containerStatuses"]
         .as_array()
         .into_iter()
@@ -252,7 +252,11 @@ impl Driver {
             "/api/v1/namespaces/{}/pods/{}-{node}",
             self.namespace, self.args.statefulset
         );
-        if let Some(pod) = self.call(Method::GET, &path, None).await?.filter(stays_out) {
+        if let Some(pod) = self
+            .call(Method::GET, &path, None)
+            .await?
+            .filter(has_removed_node)
+        {
             let options = json!({"preconditions": {"uid": pod["metadata"]["uid"]}});
             self.call(Method::DELETE, &path, Some(options)).await?;
             tracing::info!(

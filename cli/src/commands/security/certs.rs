@@ -104,7 +104,7 @@ pub(crate) fn run(context: &Context, command: CertsCommand) -> anyhow::Result<()
 }
 
 fn text(certificates: &[Certificate]) -> String {
-    let mut rows = table(["file", "subject", "for", "good until", "days left"]);
+    let mut rows = table(["file", "subject", "for", "valid until", "days left"]);
     for found in certificates {
         let names = match found.is_ca {
             true => "signing nodes".to_owned(),
@@ -130,7 +130,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn names_carry_the_nodes_number() {
+    fn certificate_names_contain_the_node_id() {
         assert_eq!(node_number("node-12"), Ok(12));
         assert_eq!(gateway_number("gateway-3"), Ok(3));
         assert!(gateway_number("node-3").is_err());

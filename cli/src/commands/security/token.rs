@@ -37,7 +37,7 @@ pub(crate) struct IssueArgs {
 }
 
 fn life_s(text: &str) -> Result<u64, String> {
-    let wrong = || "a time is a number with s, m or h, such as 30m; at most 720h".to_owned();
+    let wrong = || "a lifetime is a number with s, m or h, such as 30m; at most 720h".to_owned();
     let (number, unit_s) = match text.char_indices().next_back() {
         Some((place, 's')) => (&text[..place], 1),
         Some((place, 'm')) => (&text[..place], 60),
@@ -55,7 +55,7 @@ pub(crate) fn run(context: &Context, command: TokenCommand) -> anyhow::Result<()
     let TokenCommand::Issue(args) = command;
     let user = context
         .named_user
-        .ok_or_else(|| Failure::Usage("--user says whose token it is to be".to_owned()))?;
+        .ok_or_else(|| Failure::Usage("name the token's user with --user".to_owned()))?;
     let key = match &args.identity_key {
         Some(path) => identity_key_of(path)?,
         None => context.data_dir.known_identity_key()?.ok_or_else(|| {
@@ -88,7 +88,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn lives_are_read_with_their_unit() {
+    fn lifetimes_are_parsed_with_their_unit() {
         assert_eq!(life_s("90s"), Ok(90));
         assert_eq!(life_s("30m"), Ok(1_800));
         assert_eq!(life_s("12h"), Ok(43_200));

@@ -20,7 +20,7 @@ use uuid::Uuid;
 
 use super::gateway_tls;
 use super::node_pump::{PURCHASES, purchases, served};
-use super::outbox_runner::introduce_events;
+use super::outbox_runner::enable_wallet_registration;
 use super::payment_providers::{for_gateway, take_payments};
 use super::process::{ControlInputs, StopReason, listen, lock, share_secret};
 use super::shared_keys::{SharedKeys, refuse_foreign};
@@ -151,7 +151,7 @@ async fn run_until_end(
             home: Home::Alone {
                 client: connection.client(),
             },
-            settings: open_files::leaving_room(settings.gateway.clone()),
+            settings: open_files::reserve_file_descriptors(settings.gateway.clone()),
             ticket_key,
             mode,
         })?;
@@ -162,7 +162,7 @@ async fn run_until_end(
             &settings.payments,
             for_gateway(&settings.payments),
         )?;
-        introduce_events(&gateway);
+        enable_wallet_registration(&gateway);
         let objectives = settings.gateway.objectives.clone();
         let client = connection.client();
         let mut reporter = ServedReporter::start(client, objectives, served(&gateway));
@@ -186,7 +186,7 @@ async fn run_until_end(
     connection.announce(&url);
     let _pulses = monitor::keep_sending(&connection.client(), &gateway, None);
     requests.note_start();
-    say_ready(context, &connection.client(), &url)?;
+    print_ready(context, &connection.client(), &url)?;
     tracing::info!(url, "the gateway has started");
 
     let end = tokio::select! {
@@ -284,7 +284,7 @@ async fn connect(args: &GatewayArgs, settings: &Settings) -> anyhow::Result<Grid
     })
 }
 
-fn say_ready(context: &Context, client: &RoutingClient<Unit>, url: &str) -> anyhow::Result<()> {
+fn print_ready(context: &Context, client: &RoutingClient<Unit>, url: &str) -> anyhow::Result<()> {
     let rest = url.strip_prefix("http").unwrap_or_default();
     let websocket = format!("ws{rest}/v1/ws");
     let grid_id = Uuid::from_u128(client.grid_id());

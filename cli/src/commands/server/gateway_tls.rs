@@ -45,7 +45,7 @@ pub(crate) async fn options(
         return match instead {
             None => Ok(None),
             Some(_) => {
-                let text = "there is no certificate to listen with: set \
+                let text = "the TLS listener has no certificate: set \
                             gateway.tls.certificate_file and key_file";
                 Err(Failure::Usage(text.to_owned()).into())
             }

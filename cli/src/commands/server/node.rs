@@ -53,7 +53,7 @@ const STOP_TIMEOUT: Duration = Duration::from_secs(16);
 #[derive(Debug)]
 pub(crate) struct JoinChannels {
     /// Replaces the instructions that `grid up` would send. The node stops if this channel closes.
-    pub(crate) orders: mpsc::Receiver<Instruction>,
+    pub(crate) instructions: mpsc::Receiver<Instruction>,
     /// Receives the node's client once the node has started.
     pub(crate) started: oneshot::Sender<GridClient<Unit>>,
 }
@@ -88,7 +88,7 @@ async fn run_until_end(
     requests: &mut ControlInputs,
 ) -> anyhow::Result<()> {
     let started = watcher.map(|watcher| {
-        requests.orders = Some(watcher.orders);
+        requests.instructions = Some(watcher.instructions);
         watcher.started
     });
     let (mut settings, ignored) = settings(&args)?;
@@ -111,8 +111,9 @@ async fn run_until_end(
     let admin_token = admin_token(context, &args, &settings, started.is_some())?;
     let own_token = AdminToken::parse(&admin_token.reveal())?;
     // Before the gateway starts, because its first response must already name the payment providers.
-    let providers = Providers::new(&settings.payments)
-        .map_err(|error| Failure::Usage(format!("payments cannot be taken: {error}")))?;
+    let providers = Providers::new(&settings.payments).map_err(|error| {
+        Failure::Usage(format!("the payment providers cannot be set up: {error}"))
+    })?;
     let starting = async {
         let node = start_node(&args, &settings).await?;
         if let Some(url) = &database_url {
@@ -126,7 +127,7 @@ async fn run_until_end(
                 client: node.client(),
                 admin_token,
             },
-            settings: open_files::leaving_room(settings.gateway.clone()),
+            settings: open_files::reserve_file_descriptors(settings.gateway.clone()),
             ticket_key,
             mode,
         })?;
@@ -146,7 +147,7 @@ async fn run_until_end(
     attach(&node.client(), &gateway, &settings.gateway.identity);
     ignored.report(&node.client());
     let _recording = record_instance(&args, &node.client());
-    let mut pump = pumping(&args, &settings, (node.client(), &gateway), pump_keys);
+    let mut pump = prepare_pump(&args, &settings, (node.client(), &gateway), pump_keys);
     attach_pump(&node.client(), !args.no_database, Vec::new);
     attach_setup(&node.client(), setup);
     if let Some(url) = &database_url {
@@ -245,7 +246,7 @@ fn attach_setup(client: &GridClient<Unit>, setup: Setup) {
 }
 
 /// Prepares the pump, which starts once its database is known.
-fn pumping(
+fn prepare_pump(
     args: &NodeArgs,
     settings: &Settings,
     (client, gateway): (GridClient<Unit>, &Gateway),
@@ -328,7 +329,7 @@ fn settings(args: &NodeArgs) -> Result<(Settings, IgnoredSettings), Failure> {
         .house
         .showcase_url
         .clone_from(&args.showcase_url);
-    secure(args, &mut settings);
+    apply_tls_options(args, &mut settings);
     let ignored = IgnoredSettings::new(Circumstances {
         file: args.config.as_deref(),
         configured: &configured,
@@ -374,7 +375,7 @@ async fn stop(end: &StopReason, node: GridNode<Unit>, gateway: Gateway, pump: No
         }
         StopReason::Ordered(by) => tracing::info!(by, "the node stops"),
         StopReason::Leaving => {
-            tracing::info!("the node holds nothing any more and lets its clients go");
+            tracing::info!("the node has no replicas left, and disconnects its clients");
             gateway.send_away().await;
         }
         StopReason::Failed(reason) => tracing::error!(reason, "the node stops"),
@@ -389,7 +390,7 @@ async fn stop(end: &StopReason, node: GridNode<Unit>, gateway: Gateway, pump: No
             .await
             .is_err()
         {
-            tracing::warn!("the grid has not said in time that this node is removed");
+            tracing::warn!("timed out waiting for the grid to confirm this node's removal");
         }
     }
     let drained = match pump.running {
@@ -417,7 +418,7 @@ fn audit_key(args: &NodeArgs, settings: &PumpSettings) -> anyhow::Result<Option<
 }
 
 /// Applies the TLS options for connections between nodes.
-fn secure(args: &NodeArgs, settings: &mut Settings) {
+fn apply_tls_options(args: &NodeArgs, settings: &mut Settings) {
     if let Some(directory) = &args.certs {
         let certificates = Certificates::new(directory.clone());
         let (certificate, key) = certificates.node(args.node_id);

@@ -128,9 +128,7 @@ impl NodeArgs {
 
 fn parse_member(text: &str) -> Result<(NodeId, String), String> {
     let (id, address) = text.split_once('=').ok_or("a member is NUMBER=ADDRESS")?;
-    let id = id
-        .parse()
-        .map_err(|_| format!("{id} is no node's number"))?;
+    let id = id.parse().map_err(|_| format!("{id} is not a node ID"))?;
     Ok((id, address.to_owned()))
 }
 
@@ -139,7 +137,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn members_are_read() {
+    fn members_are_parsed() {
         assert_eq!(
             parse_member("2=127.0.0.1:99"),
             Ok((2, "127.0.0.1:99".to_owned()))

@@ -15,13 +15,13 @@ pub(crate) fn address(args: &NodeArgs, joins: bool) -> Result<Option<String>, Fa
         let text = std::fs::read_to_string(path).map_err(|error| {
             let path = path.display();
             Failure::Usage(format!(
-                "--database-url-file: {path} cannot be read ({error}); it holds the database's address"
+                "--database-url-file: {path} cannot be read ({error}); it must contain the database URL"
             ))
         })?;
         return Ok(Some(text.trim().to_owned()));
     }
-    let is_told = joins || args.supervised || args.no_database;
-    if is_told || args.database_url.is_some() {
+    let is_configured = joins || args.supervised || args.no_database;
+    if is_configured || args.database_url.is_some() {
         return Ok(args.database_url.clone());
     }
     let known = std::env::var(DATABASE_URL_VARIABLE).ok();
@@ -43,12 +43,12 @@ mod tests {
     fn line(more: &[&str]) -> Result<NodeArgs, clap::Error> {
         let node = "node --grid-id=6f0e2d52-3a5c-4c8e-9b58-1f2d3c4b5a69 --node-id=1 --members=1=a:1 \
                     --raft-listen=127.0.0.1:1 --gateway-listen=127.0.0.1:2 --node-dir=d --ticket-key=t";
-        let words = node.split_whitespace().chain(more.iter().copied());
-        Line::try_parse_from(words).map(|line| line.node)
+        let arguments = node.split_whitespace().chain(more.iter().copied());
+        Line::try_parse_from(arguments).map(|line| line.node)
     }
 
     #[test]
-    fn an_address_in_a_file_is_read_and_one_that_cannot_be_read_is_named() {
+    fn the_database_url_is_read_from_a_file_and_an_unreadable_file_is_named() {
         let folder = tempfile::tempdir().expect("temporary directory");
         let path = folder.path().join("url");
         let node = line(&["--database-url-file", path.to_str().expect("plain")]).expect("read");

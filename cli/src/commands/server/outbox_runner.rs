@@ -35,13 +35,13 @@ impl OutboxRunner {
     ) -> anyhow::Result<Self> {
         let own_pages = settings.gateway.public_url.clone();
         let own_pages = own_pages.unwrap_or_else(|| format!("http://{}", gateway.address()));
-        introduce_events(gateway);
-        let facts = Arc::new(gateway.mail_content_source());
-        let mailer = Mailer::new(&settings.mail, &own_pages, facts)
-            .map_err(|error| Failure::Usage(format!("mails cannot be sent: {error}")))?;
+        enable_wallet_registration(gateway);
+        let mail_content = Arc::new(gateway.mail_content_source());
+        let mailer = Mailer::new(&settings.mail, &own_pages, mail_content)
+            .map_err(|error| Failure::Usage(format!("emails cannot be sent: {error}")))?;
         let services = settings.gateway.identity.push_services.clone();
         let pushes = Pushes::new(gateway::push_key(ticket_key), services);
-        let mailer = mailer.with_pushes(pushes.context("news cannot be pushed")?);
+        let mailer = mailer.with_pushes(pushes.context("push notifications cannot be sent")?);
         let signals = WebhookSender::new(&settings.signals, Secrets::new(ticket_key));
         let outside = Outside {
             providers,
@@ -57,11 +57,11 @@ impl OutboxRunner {
             progress.clone(),
             stop.clone(),
         ));
-        let told = services.clone();
+        let service_status = services.clone();
         client.attach(ATTACHED_OUTSIDE, move || {
-            serde_json::to_value(told.read()).unwrap_or_default()
+            serde_json::to_value(service_status.read()).unwrap_or_default()
         });
-        gateway.set_job_progress(knows(progress.clone()));
+        gateway.set_job_progress(job_progress_source(progress.clone()));
         Ok(Self {
             client,
             services,
@@ -78,7 +78,7 @@ impl OutboxRunner {
 }
 
 /// The progress of outbox jobs, in the gateway's types.
-fn knows(progress: Progress) -> JobProgressSource {
+fn job_progress_source(progress: Progress) -> JobProgressSource {
     JobProgressSource(Box::new(move |partition, number| {
         let tried = progress.tried(partition, number)?;
         Some(JobProgress {
@@ -91,19 +91,19 @@ fn knows(progress: Progress) -> JobProgressSource {
 
 /// Updates wallet passes when their event changes, with content from the gateway.
 fn phones(gateway: &Gateway) -> Phones {
-    let look = gateway.pass_update_source();
-    let look = move |event_id| {
-        let told = look(event_id);
+    let pass_updates = gateway.pass_update_source();
+    let pass_updates = move |event_id| {
+        let update = pass_updates(event_id);
         Box::pin(async move {
-            let (google, apple) = told.await?;
+            let (google, apple) = update.await?;
             Ok(SavedPasses { google, apple })
         }) as _
     };
-    Phones::new(look, gateway.forgets_phones())
+    Phones::new(pass_updates, gateway.forgets_phones())
 }
 
 /// Lets a gateway register an event with Google Wallet before a user saves a ticket for it.
-pub(crate) fn introduce_events(gateway: &Gateway) {
+pub(crate) fn enable_wallet_registration(gateway: &Gateway) {
     let introduce = |class| Box::pin(outbox::phones::introduce(class)) as _;
     gateway.introduces_events(IntroducesEvents(Box::new(introduce)));
 }

@@ -68,7 +68,7 @@ pub(crate) fn for_gateway(settings: &PaymentSettings) -> Option<Providers> {
     match Providers::new(settings) {
         Ok(providers) => Some(providers),
         Err(error) => {
-            tracing::warn!(%error, "this gateway cannot ask payment providers whose payments their news are about");
+            tracing::warn!(%error, "this gateway cannot query payment providers to match their webhooks to payments");
             None
         }
     }

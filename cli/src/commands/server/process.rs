@@ -20,7 +20,7 @@ use crate::supervise::{DatabaseAddress, ExitReport, Instruction};
 const PREDECESSOR_WAIT: Duration = Duration::from_secs(20);
 const RETRY_PAUSE: Duration = Duration::from_millis(100);
 /// The capacity of the instruction queue.
-pub(crate) const ORDERS_MAX: usize = 8;
+pub(crate) const INSTRUCTIONS_MAX: usize = 8;
 
 /// Why a process stops.
 pub(crate) enum StopReason {
@@ -37,7 +37,7 @@ pub(crate) enum StopReason {
 pub(crate) struct ControlInputs {
     terminate: Signal,
     interrupt: Signal,
-    pub(crate) orders: Option<mpsc::Receiver<Instruction>>,
+    pub(crate) instructions: Option<mpsc::Receiver<Instruction>>,
     /// The latest database address received, until the pump takes it.
     pub(crate) database: Option<DatabaseAddress>,
     /// Whether `grid up` expects an exit report.
@@ -48,15 +48,15 @@ pub(crate) struct ControlInputs {
 impl ControlInputs {
     /// Listens to signals from now on, and to standard input when supervised.
     pub(crate) fn listen(supervised: bool) -> anyhow::Result<Self> {
-        let orders = supervised.then(|| {
-            let (sender, orders) = mpsc::channel(ORDERS_MAX);
-            tokio::spawn(read_orders(sender));
-            orders
+        let instructions = supervised.then(|| {
+            let (sender, instructions) = mpsc::channel(INSTRUCTIONS_MAX);
+            tokio::spawn(read_instructions(sender));
+            instructions
         });
         Ok(Self {
             terminate: signal(SignalKind::terminate())?,
             interrupt: signal(SignalKind::interrupt())?,
-            orders,
+            instructions,
             database: None,
             is_supervised: supervised,
             has_started: false,
@@ -78,12 +78,12 @@ impl ControlInputs {
         if let Err(error) = outcome
             && self.is_supervised
         {
-            let words = ExitReport {
+            let report = ExitReport {
                 reason: format!("{error:#}"),
                 has_started: self.has_started,
             };
             // The write fails only if the supervisor has exited.
-            let _ = Output { json: true }.result(&words, String::new);
+            let _ = Output { json: true }.result(&report, String::new);
         }
     }
 
@@ -106,14 +106,14 @@ impl ControlInputs {
 
     /// Waits for a stop request. Returns `None` if a database address arrives first.
     pub(crate) async fn next_stop_or_database(&mut self) -> Option<StopReason> {
-        let order = async {
-            match &mut self.orders {
-                Some(orders) => orders.recv().await,
+        let instruction = async {
+            match &mut self.instructions {
+                Some(instructions) => instructions.recv().await,
                 None => std::future::pending().await,
             }
         };
         tokio::select! {
-            order = order => match order {
+            instruction = instruction => match instruction {
                 Some(Instruction::Database(database)) => {
                     self.database = Some(database);
                     None
@@ -128,28 +128,28 @@ impl ControlInputs {
 }
 
 /// Reads instructions until standard input closes.
-async fn read_orders(sender: mpsc::Sender<Instruction>) {
+async fn read_instructions(sender: mpsc::Sender<Instruction>) {
     let mut lines = BufReader::new(tokio::io::stdin()).lines();
     while let Ok(Some(line)) = lines.next_line().await {
         match serde_json::from_str(&line) {
-            Ok(order) => {
-                if sender.send(order).await.is_err() {
+            Ok(instruction) => {
+                if sender.send(instruction).await.is_err() {
                     return;
                 }
             }
-            Err(error) => tracing::warn!(%error, "an order cannot be read"),
+            Err(error) => tracing::warn!(%error, "an instruction from `grid up` cannot be read"),
         }
     }
 }
 
 /// Binds a socket, waiting for a predecessor that is still stopping.
 pub(crate) async fn listen(address: SocketAddr) -> anyhow::Result<TcpListener> {
-    let patience = Instant::now() + PREDECESSOR_WAIT;
+    let deadline = Instant::now() + PREDECESSOR_WAIT;
     loop {
         match TcpListener::bind(address) {
             Ok(listener) => return Ok(listener),
             Err(error)
-                if error.kind() == std::io::ErrorKind::AddrInUse && Instant::now() < patience =>
+                if error.kind() == std::io::ErrorKind::AddrInUse && Instant::now() < deadline =>
             {
                 tokio::time::sleep(RETRY_PAUSE).await;
             }
@@ -176,12 +176,12 @@ pub(crate) async fn lock(directory: &Path, kind: &str) -> anyhow::Result<File> {
     std::fs::create_dir_all(directory).map_err(unusable)?;
     let path = directory.join(format!("{kind}.lock"));
     if path.exists() {
-        private_file::close_tree(directory).map_err(unusable)?;
+        private_file::restrict_tree(directory).map_err(unusable)?;
     }
     let file = File::create(path).map_err(unusable)?;
-    let patience = Instant::now() + PREDECESSOR_WAIT;
+    let deadline = Instant::now() + PREDECESSOR_WAIT;
     while file.try_lock().is_err() {
-        if Instant::now() > patience {
+        if Instant::now() > deadline {
             let text = format!(
                 "{} is used by another {kind}; stop that one",
                 directory.display()

@@ -11,7 +11,7 @@ use processing_unit::Unit;
 use uuid::Uuid;
 
 /// The timeout for reading the checkpoints. A node must be able to start without the database.
-const ANSWER_WAIT: Duration = Duration::from_secs(2);
+const QUERY_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Reports each partition's checkpoint in the database to this node's replicas.
 pub(crate) async fn report_to_replicas(
@@ -19,12 +19,12 @@ pub(crate) async fn report_to_replicas(
     grid_id: Uuid,
     database_url: &str,
 ) {
-    match tokio::time::timeout(ANSWER_WAIT, positions(grid_id, database_url)).await {
+    match tokio::time::timeout(QUERY_TIMEOUT, positions(grid_id, database_url)).await {
         Ok(Ok(written)) => client.note_written(&written),
         Ok(Err(error)) => {
-            tracing::info!(%error, "the database does not say what it has of the log")
+            tracing::info!(%error, "the pump's checkpoints cannot be read from the database")
         }
-        Err(_) => tracing::warn!("the database does not say in time what it has of the log"),
+        Err(_) => tracing::warn!("reading the pump's checkpoints from the database timed out"),
     }
 }
 

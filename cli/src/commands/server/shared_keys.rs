@@ -94,7 +94,7 @@ impl SharedKeys {
 impl SharedKey {
     fn mismatch_message(&self) -> String {
         format!(
-            "its {} key is not the one that the grid goes by: {}. If that one is lost for good, start a node with \
+            "its {} key differs from the grid's: {}. If the grid's key is permanently lost, start a node with \
              --new-keys",
             self.name, self.remedy
         )
@@ -156,13 +156,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn ids_tell_keys_apart_and_stay_the_same() {
+    fn key_ids_are_distinct_and_stable() {
         let id = |byte: u8| ticket_key_id(&[byte; SECRET_BYTES]);
         assert_ne!(id(1), id(2));
         let known = hex::encode(id(1));
         assert_eq!(
             known, "2b1480f3871e53da2fa0db600c83e9a5",
-            "grids remember it"
+            "existing grids have stored this ID"
         );
         let identity = |byte: u8| identity_key_id(&IdentityKey::from_seed(&[byte; 32]).public());
         assert_ne!(identity(1), identity(2));

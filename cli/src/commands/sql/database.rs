@@ -10,7 +10,7 @@ use crate::context::Context;
 use crate::failure::Failure;
 
 /// The polling interval until a command has resolved its database's URL.
-const LOOK_PAUSE: Duration = Duration::from_secs(1);
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The option that selects a database.
 #[derive(Debug, Args)]
@@ -38,11 +38,11 @@ pub(crate) fn unknown() -> Failure {
     Failure::Database(text.to_owned())
 }
 
-/// Waits until the command's database, once its URL is in `asked`, stops responding to new connections.
-pub(crate) async fn silence(asked: &OnceLock<String>) -> Failure {
+/// Waits until the command's database, once its URL is in `url_in_use`, stops responding to new connections.
+pub(crate) async fn await_unresponsive(url_in_use: &OnceLock<String>) -> Failure {
     loop {
-        tokio::time::sleep(LOOK_PAUSE).await;
-        if let Some(url) = asked.get() {
+        tokio::time::sleep(POLL_INTERVAL).await;
+        if let Some(url) = url_in_use.get() {
             return Failure::Database(until_silent(url).await.to_string());
         }
     }

@@ -40,7 +40,7 @@ pub(crate) async fn run(context: &Context) -> anyhow::Result<()> {
     let answers = Output { json: true };
     let mut lines = BufReader::new(tokio::io::stdin()).lines();
     while let Some(line) = lines.next_line().await? {
-        let query = serde_json::from_str(&line).context("an unknown question")?;
+        let query = serde_json::from_str(&line).context("the database query cannot be parsed")?;
         let answer = tokio::select! {
             answer = handler.answer(query) => answer,
             // The client waits for each answer before its next query, so this can only mean that it has exited.
@@ -184,14 +184,14 @@ impl QueryHandler<'_> {
         let (_, verifier) = self.verifier().await?;
         let sold_twice = count(read(verifier.seats_sold_twice(event_id).await)?);
         let tickets = read(verifier.tickets(event_id).await)?;
-        let facts = read(verifier.sale_totals(event_id).await)?;
+        let totals = read(verifier.sale_totals(event_id).await)?;
         Ok(WrittenSale {
             differences,
             tickets: tickets.iter().map(|ticket| ticket.ticket_id).collect(),
             sold_twice,
-            holds: facts.holds,
-            contradictions: facts.examples,
-            other_seats: facts.other_rows,
+            holds: totals.holds,
+            contradictions: totals.examples,
+            other_seats: totals.other_rows,
             torn_entries: count(read(verifier.torn_entries().await)?),
         })
     }

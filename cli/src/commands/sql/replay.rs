@@ -112,7 +112,7 @@ impl Format {
         } else if format == Self::Svg && args.out.is_none() {
             "--format svg: name the picture's file with --out FILE.svg"
         } else if format != Self::Json && args.viewer.is_some() {
-            "--as is for --format json; the others show everybody by their alias, or by --private"
+            "--as is for --format json; the other formats show users by alias, unless you add --private"
         } else if format == Self::Json && args.private {
             "--private is for text and pictures; messages are as clients got them"
         } else {
@@ -201,7 +201,7 @@ pub(crate) async fn run(context: &Context, args: ReplayArgs) -> anyhow::Result<(
         beginning.filter(|beginning| part.until.is_some_and(|until| until < *beginning));
     if let Some(beginning) = too_early {
         let note = format!(
-            "there was nothing yet: it was created at {}",
+            "the entity did not exist yet: it was created at {}",
             time_of(beginning)
         );
         match format {
@@ -212,16 +212,18 @@ pub(crate) async fn run(context: &Context, args: ReplayArgs) -> anyhow::Result<(
             Format::Text | Format::Json => tracing::warn!("{note}"),
         }
     }
-    let told = match read {
+    let rendered_count = match read {
         Ok(_) if args.lot.is_some() && !is_listed && part.until.is_none() => Err(Failure::Usage(
-            "--lot: this is no sale with a lot of that number".to_owned(),
+            "--lot: the entity is not a sale, or has no lot with that number".to_owned(),
         )
         .into()),
-        Ok(came) => renderer.finish().map(|told| (told, came)),
+        Ok(summary) => renderer
+            .finish()
+            .map(|rendered_count| (rendered_count, summary)),
         Err(error) => Err(error),
     };
-    let (told, came) = match told {
-        Ok(told) => told,
+    let (rendered_count, summary) = match rendered_count {
+        Ok(rendered_count) => rendered_count,
         // The reader closed the pipe, which is not an error.
         Err(error) if is_broken_pipe(&error) => return Ok(()),
         Err(error) if error.is::<NoBeginning>() => return Err(incomplete().into()),
@@ -229,22 +231,22 @@ pub(crate) async fn run(context: &Context, args: ReplayArgs) -> anyhow::Result<(
     };
     drop(renderer);
     out.keep()?;
-    for note in &came.notes {
+    for note in &summary.notes {
         tracing::warn!("{note}");
     }
     let Some(file) = &args.out else {
         return Ok(());
     };
     let document = json!({
-        "id": args.subject.id, "out": file, "told": told, "database_upto_index": came.database_upto,
-        "grid_upto_index": came.grid_upto, "notes": came.notes,
+        "id": args.subject.id, "out": file, "told": rendered_count, "database_upto_index": summary.database_upto,
+        "grid_upto_index": summary.grid_upto, "notes": summary.notes,
     });
     context.output.result(&document, || {
         let what = match format {
             Format::Svg => "steps are drawn in",
             Format::Text | Format::Json => "steps are in",
         };
-        format!("{told} {what} {}", file.display())
+        format!("{rendered_count} {what} {}", file.display())
     })
 }
 
@@ -264,10 +266,10 @@ fn is_broken_pipe(error: &anyhow::Error) -> bool {
 fn incomplete() -> Failure {
     Failure::Refused {
         code: "history_incomplete".to_owned(),
-        message: "what there is of the history does not begin with the creation of the auction or \
-                  event: its first changes are older than what the database keeps, or than the \
-                  database itself"
-            .to_owned(),
+        message:
+            "the available history does not begin with the creation of the auction or event: its \
+                  first changes have expired, or are older than the database"
+                .to_owned(),
     }
 }
 

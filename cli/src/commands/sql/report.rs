@@ -239,7 +239,7 @@ fn drawable(name: &str, file: &Path) -> anyhow::Result<&'static Report> {
     }
     if file.extension().is_none_or(|extension| extension != "svg") {
         let text = format!(
-            "--chart {}: pictures are SVG, so name it ….svg",
+            "--chart {}: charts are SVG, so the name must end in .svg",
             file.display()
         );
         return Err(Failure::Usage(text).into());
@@ -297,7 +297,7 @@ fn list(context: &Context) -> anyhow::Result<()> {
             rows.add_row([report.name, report.description, &options(report).join(" ")]);
         }
         format!(
-            "{rows}\nin SQL: SELECT * FROM report_NAME; docs/reference/reports.md says what the columns mean"
+            "{rows}\nin SQL: SELECT * FROM report_NAME; docs/reference/reports.md explains the columns"
         )
     })
 }

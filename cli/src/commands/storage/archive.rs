@@ -90,8 +90,8 @@ pub(crate) async fn archive(
     let bar = context.output.bar(ids.len() as u64, what);
     let mut outcome = ArchiveOutcome::default();
     for ids in ids.chunks(at_a_time) {
-        let order = json!({ "ids": ids });
-        let done: ArchiveOutcome = api.operate("/admin/v1/archive", &order).await?;
+        let body = json!({ "ids": ids });
+        let done: ArchiveOutcome = api.operate("/admin/v1/archive", &body).await?;
         outcome.archived += done.archived;
         outcome.staying.extend(done.staying);
         bar.inc(ids.len() as u64);
@@ -154,7 +154,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_age_is_read_as_people_type_it() {
+    fn ages_are_parsed_with_their_unit() {
         for text in ["30d", "30 days", "720h", "4w 2d", "P30D"] {
             assert_eq!(seconds(text), Ok(30 * 86_400), "{text}");
         }

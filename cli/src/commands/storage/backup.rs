@@ -98,12 +98,12 @@ pub(crate) async fn run(mut context: Context, command: BackupCommand) -> anyhow:
             })
         }
         BackupCommand::Restore(args) => {
-            let order = backup::BackupRestoreOptions {
+            let options = backup::BackupRestoreOptions {
                 directory: args.directory,
                 nodes: args.nodes,
                 config: args.config,
             };
-            let restored = backup::restore(&mut context, &order)?;
+            let restored = backup::restore(&mut context, &options)?;
             context.output.result(&restored, || {
                 format!(
                     "{}grid {} with {} nodes and {} partitions was made in {}; start it with \
@@ -132,14 +132,14 @@ async fn salvage(context: &Context, args: SalvageArgs) -> anyhow::Result<()> {
         .read()?,
     };
     let place = args.directory.display().to_string();
-    let order = salvage::SalvageOptions {
+    let options = salvage::SalvageOptions {
         directory: args.directory,
         node_dirs: args.node_dir,
         fallback: args.fallback,
         keys,
         output: context.output,
     };
-    let draft = tokio::task::spawn_blocking(move || Draft::make(order)).await??;
+    let draft = tokio::task::spawn_blocking(move || Draft::make(options)).await??;
     let output = context.output;
     output.say(&draft.losses.to_string())?;
     let empty = draft.losses.empty_partitions().join(", ");

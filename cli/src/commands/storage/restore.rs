@@ -46,10 +46,10 @@ pub(crate) struct RestoreArgs {
 
 pub(crate) async fn run(mut context: Context, args: RestoreArgs) -> anyhow::Result<()> {
     let Some(database_url) = context.database_url(args.database_url.as_deref())? else {
-        let text = "which database? Name it with --database-url or DATABASE_URL";
+        let text = "no database is given: name it with --database-url or DATABASE_URL";
         return Err(Failure::Usage(text.to_owned()).into());
     };
-    let order = DatabaseRestoreOptions {
+    let options = DatabaseRestoreOptions {
         database_url,
         nodes: args.nodes,
         config: args.config,
@@ -62,7 +62,7 @@ pub(crate) async fn run(mut context: Context, args: RestoreArgs) -> anyhow::Resu
         },
         by: context.user.to_string(),
     };
-    let restored = restore(&mut context, &order).await?;
+    let restored = restore(&mut context, &options).await?;
     let restored = &restored;
     context.output.result(restored, || text(restored))
 }
@@ -92,14 +92,16 @@ fn text(restored: &RestoredGrid) -> String {
     }
     let lost = match (restored.accepted_data_loss, restored.missing_entries) {
         (false, _) => String::new(),
-        (true, 0) => "; what the old grid accepted after its pump last wrote, if anything, is lost"
-            .to_owned(),
+        (true, 0) => {
+            "; any commands that the old grid accepted after its pump's last write are lost"
+                .to_owned()
+        }
         (true, entries) => format!("; at least {} log entries are lost", grouped(entries)),
     };
     let directory = restored.data_dir.display();
     let next = if restored.continued {
         format!(
-            "the database is the new grid's now, and the old one can't write there any more; start it \
+            "the database now belongs to the new grid, and the old one can't write there any more; start it \
              with `grid --data-dir {directory} up` and the same --database-url"
         )
     } else {
@@ -109,8 +111,8 @@ fn text(restored: &RestoredGrid) -> String {
         )
     };
     let keys = match restored.keys.len() {
-        0 => "\nIt has none of the old grid's keys: tickets sold so far are refused at the doors, people must log in again, \
-              and the audit trail goes on under another key. --keys brings them along".to_owned(),
+        0 => "\nIt has none of the old grid's keys: tickets sold so far are rejected at check-in, users must log in again, \
+              and the audit trail continues under another key. --keys restores them".to_owned(),
         _ => format!("\nIt has the old grid's {}", restored.keys.join(", ")),
     };
     format!(

@@ -92,7 +92,7 @@ async fn take(context: &Context, args: &TakeArgs) -> anyhow::Result<()> {
         .collect();
     places.sort_unstable();
     if places.is_empty() {
-        let text = "no node that answers holds such a replica; see `grid partition list`";
+        let text = "no reachable node holds such a replica; see `grid partition list`";
         return Err(Failure::Usage(text.to_owned()).into());
     }
     let bar = context.output.bar(places.len() as u64, "snapshots");

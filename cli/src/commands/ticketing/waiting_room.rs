@@ -159,7 +159,7 @@ fn print(context: &Context, value: &Value) -> anyhow::Result<()> {
             ("pass open", room.passes_open),
             ("bought", room.bought),
             ("too slow", room.expired),
-            ("gave it back", room.given_back),
+            ("returned the pass", room.given_back),
         ] {
             rows.add_row([name.to_owned(), grouped(count.into())]);
         }

@@ -99,7 +99,7 @@ fn input<T: DeserializeOwned>(args: &CallArgs) -> anyhow::Result<T> {
         input.read_to_string(&mut text)?;
     }
     let sent = serde_json::from_str(&text);
-    Ok(sent.map_err(|error| Failure::Usage(format!("--with is no JSON: {error}")))?)
+    Ok(sent.map_err(|error| Failure::Usage(format!("--with is not valid JSON: {error}")))?)
 }
 
 /// Builds the released path, moving its parameters out of the request body.
@@ -111,7 +111,9 @@ fn address(call: &Call, sent: &mut Fields) -> Result<String, Failure> {
         };
         let given = sent.remove(field).as_deref().and_then(as_text);
         let given = given.as_deref().map(escape);
-        given.ok_or_else(|| Failure::Usage(format!("--with lacks `{field}`, a text")))
+        given.ok_or_else(|| {
+            Failure::Usage(format!("--with lacks `{field}`, which must be a string"))
+        })
     });
     Ok(parts.collect::<Result<Vec<_>, _>>()?.join("/"))
 }

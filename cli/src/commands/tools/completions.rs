@@ -31,7 +31,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn shells_know_the_options_of_each_command() {
+    fn completions_include_the_options_of_each_command() {
         for shell in [Shell::Bash, Shell::Zsh, Shell::Fish] {
             let script = String::from_utf8(script(shell)).expect("text");
             assert!(script.contains("no-database"), "{shell}");

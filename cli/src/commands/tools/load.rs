@@ -103,7 +103,7 @@ impl Checkout {
         let status = cargo.wait().context("cannot wait for cargo")?;
         anyhow::ensure!(
             status.success(),
-            "the load generator could not be built: cargo says above why"
+            "the load generator could not be built: see cargo's output above"
         );
         Ok(true)
     }

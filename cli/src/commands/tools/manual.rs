@@ -16,9 +16,9 @@ pub(crate) struct ManualArgs {
 
 pub(crate) fn run(args: &ManualArgs) -> anyhow::Result<()> {
     let folder = &args.folder;
-    let cannot = || format!("{} cannot be written", folder.display());
-    std::fs::create_dir_all(folder).with_context(cannot)?;
-    clap_mangen::generate_to(Cli::command(), folder).with_context(cannot)
+    let write_error = || format!("{} cannot be written", folder.display());
+    std::fs::create_dir_all(folder).with_context(write_error)?;
+    clap_mangen::generate_to(Cli::command(), folder).with_context(write_error)
 }
 
 #[cfg(test)]

@@ -46,14 +46,14 @@ fn write(folder: &Path, name: &str) -> std::io::Result<()> {
 
 pub(super) fn run(output: Output, name: &str) -> anyhow::Result<()> {
     let folder = Path::new(name);
-    let cannot = |error| {
+    let write_error = |error| {
         Failure::BadInput(format!(
             "cannot create the folder {name}: {error}; choose another name or place"
         ))
     };
     fs::create_dir(folder)
         .and_then(|()| write(folder, name))
-        .map_err(cannot)?;
+        .map_err(write_error)?;
     output.result(&json!({"unit": name, "folder": name}), || {
         format!(
             "created {name}/; its code is in src/lib.rs. Next:\n\n  rustup target add {TARGET}\n  (cd {name} && cargo build \

@@ -123,9 +123,10 @@ impl<'a> LocalDriver<'a> {
     }
 
     fn is_running(&self, node: NodeId) -> bool {
-        let is_it = |process: &NodeProcess| process.id() == node && !process.state().was_removed;
+        let runs_node =
+            |process: &NodeProcess| process.id() == node && !process.state().was_removed;
         self.nodes.contains_key(&node)
-            || self.initial.iter().any(is_it)
+            || self.initial.iter().any(runs_node)
             || membership::is_running(&self.launcher.context.data_dir.node(node))
     }
 

@@ -20,7 +20,7 @@ pub(super) async fn prompt_for_confirmation(
     if !std::io::stdin().is_terminal() || !std::io::stdout().is_terminal() {
         return Ok(());
     }
-    if is_right().await? {
+    if read_confirmation().await? {
         let api = context.api()?;
         let confirmed = api
             .post::<Value>("/admin/v1/clock/confirm", &json!({}), None)
@@ -34,11 +34,11 @@ pub(super) async fn prompt_for_confirmation(
     Ok(())
 }
 
-async fn is_right() -> anyhow::Result<bool> {
+async fn read_confirmation() -> anyhow::Result<bool> {
     let mut out = std::io::stdout();
     write!(
         out,
-        "Is the clock right? What is due by it ends then, for good. [y/N] "
+        "Is the clock right? All deadlines that are due by it will fire, which cannot be undone. [y/N] "
     )?;
     out.flush()?;
     let reading = tokio::task::spawn_blocking(|| {

@@ -28,11 +28,11 @@ pub(super) enum DatabaseState {
 }
 
 /// Manages the database's lifecycle.
-pub(super) struct DatabaseKeeper<'a> {
+pub(super) struct DatabaseSupervisor<'a> {
     pub(super) options: DatabaseOptions,
     pub(super) state: watch::Sender<DatabaseState>,
     /// Sends the database's address to every node.
-    pub(super) orders: watch::Sender<Option<Instruction>>,
+    pub(super) instructions: watch::Sender<Option<Instruction>>,
     /// Locates `grid.json`.
     pub(super) context: &'a Context,
     /// The content of `grid.json`, which is rewritten with the database's URL.
@@ -41,7 +41,7 @@ pub(super) struct DatabaseKeeper<'a> {
     pub(super) paused: watch::Receiver<bool>,
 }
 
-impl DatabaseKeeper<'_> {
+impl DatabaseSupervisor<'_> {
     /// Runs the database until `stopping` becomes true. Returns at once if `without` is set.
     pub(super) async fn run(mut self, without: bool, mut stopping: watch::Receiver<bool>) {
         if without {
@@ -59,7 +59,7 @@ impl DatabaseKeeper<'_> {
                 Ok(_) = self.paused.wait_for(|paused| *paused) => false,
             };
             if let Err(error) = database.stop().await {
-                tracing::warn!(%error, "the database did not stop in order");
+                tracing::warn!(%error, "the database did not shut down cleanly");
             }
             if is_final {
                 return;
@@ -108,7 +108,7 @@ impl DatabaseKeeper<'_> {
             single_connection: database.single_connection,
             is_private: !matches!(database.source, DatabaseSource::Given(_)),
         };
-        self.orders
+        self.instructions
             .send_replace(Some(Instruction::Database(address)));
         self.state.send_replace(DatabaseState::Running {
             url: database.url.clone(),

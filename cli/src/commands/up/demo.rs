@@ -289,7 +289,7 @@ impl Demo {
                  \x20 the big screen  {gateway}/screen/{id}\n\n"
             ));
         }
-        text.push_str(&format!("What is sent by mail: {}\n", self.stage.mails));
+        text.push_str(&format!("Sent emails: {}\n", self.stage.mails));
         let auction = self.auctions.first().map_or("", |(id, _)| id.as_str());
         // The role `cashier` lets the buyer confirm their own payment.
         let buyer = match self.wants_token {
@@ -305,7 +305,7 @@ impl Demo {
              \x20 curl {buyer} {gateway}/v1/events/{event}/holds/HOLD_ID/confirm -d '{{\"payment_reference\":\"demo\"}}'\n\
              Bid:\n\
              \x20 curl {buyer} {gateway}/v1/auctions/{auction}/bids -d '{{\"amount\":\"4100.00\"}}'\n\
-             See what was sold:\n\
+             Show the sales:\n\
              \x20 grid report sales_by_section\n"
         ));
         text

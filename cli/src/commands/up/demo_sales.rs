@@ -23,8 +23,8 @@ const LIVE_GRACE_MS: u32 = 4_000;
 /// The budget from which the charity's promoter matches bids, in euros.
 const BUDGET: &str = "2000.00";
 /// The maximum number of polls during a top-up, first for the sandbox's payment page and then for the money.
-const LOOKS_MAX: u32 = 120;
-const LOOK_PAUSE: Duration = Duration::from_millis(250);
+const POLLS_MAX: u32 = 120;
+const POLL_INTERVAL: Duration = Duration::from_millis(250);
 
 /// A sale, and the samples from which its lots are generated.
 #[derive(Debug)]
@@ -103,7 +103,7 @@ impl Sale {
         api.post::<Value>("/v1/wallets/top-up", &money, None)
             .await?;
         let browser = http_client::plain();
-        for _ in 0..LOOKS_MAX {
+        for _ in 0..POLLS_MAX {
             let wallets: Value = api.get("/v1/wallets").await?;
             let payments = wallets["payments"].as_array().into_iter().flatten();
             let Some(payment) = { payments }.find(|payment| payment["money"] == money["money"])
@@ -111,11 +111,11 @@ impl Sale {
                 return sale_client::publish(api, self.id).await;
             };
             if let Some(page) = payment["url"].as_str() {
-                let form = browser.post(page).timeout(LOOK_PAUSE * LOOKS_MAX);
+                let form = browser.post(page).timeout(POLL_INTERVAL * POLLS_MAX);
                 let form = form.header("content-type", "application/x-www-form-urlencoded");
                 form.body("choice=pay&back=").send().await?;
             }
-            tokio::time::sleep(LOOK_PAUSE).await;
+            tokio::time::sleep(POLL_INTERVAL).await;
         }
         bail!("the sandbox has not paid")
     }

@@ -23,7 +23,7 @@ pub(super) struct Show {
 fn id_of(event: &Value) -> anyhow::Result<String> {
     Ok(event["event_id"]
         .as_str()
-        .context("an event without an id")?
+        .context("the created event has no ID")?
         .to_owned())
 }
 

@@ -37,7 +37,7 @@ use super::scale;
 use super::server::gateway::public_url;
 use super::server::gateway_tls;
 use autoscale::LocalDriver;
-use database::{DatabaseKeeper, DatabaseState};
+use database::{DatabaseState, DatabaseSupervisor};
 use processes::Launcher;
 use readiness::{await_ready, await_return};
 use ready::Ready;
@@ -145,7 +145,7 @@ pub(crate) async fn run(mut context: Context, mut args: UpArgs) -> anyhow::Resul
     }
     saved_options::secrets(&context, known.as_ref(), &mut saved, args.new_keys)?;
     let mut whole = prepare(&context, &args, known, settings.cluster.partitions)?;
-    whole.told = saved;
+    whole.saved_options = saved;
     claim_ports(&context, &mut whole).await?;
     // Skip joined nodes that an operator is running separately.
     let mut grid = whole.clone();
@@ -159,7 +159,7 @@ pub(crate) async fn run(mut context: Context, mut args: UpArgs) -> anyhow::Resul
     }
 
     container::warn(&settings.gateway.identity);
-    let (orders, ordered) = watch::channel(None);
+    let (instructions, instruction_receiver) = watch::channel(None);
     let sandbox = match args.demo || args.showcase {
         true => Some(start_sandbox(&context).await?),
         false => None,
@@ -186,16 +186,16 @@ pub(crate) async fn run(mut context: Context, mut args: UpArgs) -> anyhow::Resul
         sandbox: sandbox.as_ref(),
         video: &video,
         grid: &grid,
-        orders: ordered,
+        instructions: instruction_receiver,
     };
     let nodes = launcher.start_nodes(&whole, &tls)?;
     let gateways = launcher.start_gateways(&tls)?;
     let mut options = DatabaseOptions::new(context.data_dir.path());
     options.database_url.clone_from(&args.database_url);
-    let keeper = DatabaseKeeper {
+    let database_supervisor = DatabaseSupervisor {
         options,
         state,
-        orders,
+        instructions,
         context: &context,
         grid: whole,
         paused: showcase
@@ -216,7 +216,7 @@ pub(crate) async fn run(mut context: Context, mut args: UpArgs) -> anyhow::Resul
         stop_database.send_replace(true);
         outcome
     };
-    let (outcome, ()) = tokio::join!(serving, keeper.run(args.no_database, stopping));
+    let (outcome, ()) = tokio::join!(serving, database_supervisor.run(args.no_database, stopping));
     outcome
 }
 
@@ -285,8 +285,8 @@ async fn refuse_foreign_database(context: &Context, url: &str) -> anyhow::Result
     };
     let directory = context.data_dir.path().display();
     let text = format!(
-        "there is no grid in {directory}, and the database is that of grid {owner}. Is the disk with the data directory \
-         mounted? If it is lost, `grid --data-dir {directory} restore` makes the grid anew from the database; a new grid \
+        "there is no grid in {directory}, and the database belongs to grid {owner}. Is the disk with the data directory \
+         mounted? If it is lost, `grid --data-dir {directory} restore` rebuilds the grid from the database; a new grid \
          needs another database"
     );
     Err(Failure::DataDirectory(text).into())
@@ -413,8 +413,8 @@ async fn claim_ports(context: &Context, grid: &mut GridFile) -> anyhow::Result<(
     for port in of_nodes.into_iter().chain(of_gateways) {
         if !becomes_free(port).await {
             let text = format!(
-                "port {port} is in use, by another grid perhaps; choose others with --port, or with \
-                 --port 0 any"
+                "port {port} is in use, by another grid perhaps; choose another with --port, or any free \
+                 one with --port 0"
             );
             return Err(Failure::Usage(text).into());
         }
@@ -525,11 +525,11 @@ async fn has_tables(state: &DatabaseState) -> bool {
         return false;
     };
     // The embedded database serves one connection at a time, and the pump needs it.
-    let patience = match source.as_str() {
+    let timeout = match source.as_str() {
         "embedded" => Duration::ZERO,
         _ => TABLES_WAIT,
     };
-    let deadline = Instant::now() + patience;
+    let deadline = Instant::now() + timeout;
     while data_pump::database::owner(url).await.is_none() {
         if Instant::now() > deadline {
             return false;

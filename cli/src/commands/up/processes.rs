@@ -44,7 +44,10 @@ fn config(args: &UpArgs) -> anyhow::Result<Option<PathBuf>> {
 
 fn text(path: PathBuf) -> Result<String, Failure> {
     path.into_os_string().into_string().map_err(|path| {
-        Failure::DataDirectory(format!("{} is no UTF-8; choose another", path.display()))
+        Failure::DataDirectory(format!(
+            "{} is not valid UTF-8; choose another path",
+            path.display()
+        ))
     })
 }
 
@@ -58,7 +61,7 @@ pub(super) struct Launcher<'a> {
     /// The processes that `grid up` starts with.
     pub(super) grid: &'a GridFile,
     /// Carries the database's address to the nodes.
-    pub(super) orders: watch::Receiver<Option<Instruction>>,
+    pub(super) instructions: watch::Receiver<Option<Instruction>>,
 }
 
 impl Launcher<'_> {
@@ -180,7 +183,7 @@ impl Launcher<'_> {
                 .showcase
                 .map_or_else(|| watch::channel(0).1, Showcase::kills),
         };
-        NodeProcess::start(spec, self.orders.clone())
+        NodeProcess::start(spec, self.instructions.clone())
     }
 
     /// Starts a standalone gateway, with only the keys and options that it needs.

@@ -47,11 +47,11 @@ struct AwaitedProcess<'a> {
     process: &'a NodeProcess,
     url: String,
     is_node: bool,
-    answer: Answer,
+    answer: ProbeResult,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Answer {
+enum ProbeResult {
     None,
     NotReady,
     Ready,
@@ -59,7 +59,7 @@ enum Answer {
 
 impl AwaitedProcess<'_> {
     /// Whether the process has failed too often to keep waiting for it.
-    fn stays_out(&self) -> bool {
+    fn keeps_failing(&self) -> bool {
         let state = self.process.state();
         let most = match state.refuses {
             true => START_FAILURES_MAX,
@@ -87,17 +87,17 @@ struct Readiness {
     clock: Option<String>,
 }
 
-async fn probe(http: &reqwest::Client, url: &str) -> (Answer, Option<String>) {
+async fn probe(http: &reqwest::Client, url: &str) -> (ProbeResult, Option<String>) {
     let Ok(response) = http.get(format!("{url}/ready")).send().await else {
-        return (Answer::None, None);
+        return (ProbeResult::None, None);
     };
     let is_ready = response.status().is_success();
-    let said: Readiness = response.json().await.unwrap_or_default();
-    match said.clock {
-        _ if is_ready => (Answer::Ready, said.clock),
-        None => (Answer::NotReady, None),
+    let readiness: Readiness = response.json().await.unwrap_or_default();
+    match readiness.clock {
+        _ if is_ready => (ProbeResult::Ready, readiness.clock),
+        None => (ProbeResult::NotReady, None),
         // The node is waiting for the operator to confirm the clock, not for a leader.
-        clock => (Answer::None, clock),
+        clock => (ProbeResult::None, clock),
     }
 }
 
@@ -121,7 +121,7 @@ pub(super) async fn await_ready(
         process,
         url,
         is_node,
-        answer: Answer::None,
+        answer: ProbeResult::None,
     };
     let of_nodes = grid.nodes.iter().map(NodeEntry::gateway_url).zip(nodes);
     let of_gateways = grid.gateways.iter().map(GatewayPlace::url).zip(gateways);
@@ -130,20 +130,20 @@ pub(super) async fn await_ready(
         .chain(of_gateways.map(|gateway| awaited(gateway, false)))
         .collect();
     let mut leaderless_since: Option<Instant> = None;
-    let mut is_clock_told = false;
-    let mut asking: LocalBoxFuture<'_, anyhow::Result<()>> = Box::pin(pending());
+    let mut is_clock_reported = false;
+    let mut prompt: LocalBoxFuture<'_, anyhow::Result<()>> = Box::pin(pending());
     loop {
         let answers = join_all(waiting.iter().map(|one| probe(&http, &one.url))).await;
         for (one, (answer, clock)) in waiting.iter_mut().zip(answers) {
             one.answer = answer;
-            if let Some(clock) = clock.filter(|_| !is_clock_told) {
-                asking = Box::pin(clock::prompt_for_confirmation(context, clock));
-                is_clock_told = true;
+            if let Some(clock) = clock.filter(|_| !is_clock_reported) {
+                prompt = Box::pin(clock::prompt_for_confirmation(context, clock));
+                is_clock_reported = true;
             }
         }
-        waiting.retain(|one| one.answer != Answer::Ready && !one.process.state().was_removed);
+        waiting.retain(|one| one.answer != ProbeResult::Ready && !one.process.state().was_removed);
         let (absent, coming): (Vec<&AwaitedProcess<'_>>, _) =
-            waiting.iter().partition(|one| one.stays_out());
+            waiting.iter().partition(|one| one.keeps_failing());
         if let Some(node) = absent.iter().find(|one| one.is_node) {
             let members = nodes.iter().filter(|node| !node.state().was_removed);
             let missing = absent.iter().filter(|one| one.is_node).count();
@@ -152,7 +152,7 @@ pub(super) async fn await_ready(
             }
             let mut coming = coming.iter().filter(|one| one.is_node).peekable();
             let is_leaderless =
-                coming.peek().is_some() && coming.all(|one| one.answer == Answer::NotReady);
+                coming.peek().is_some() && coming.all(|one| one.answer == ProbeResult::NotReady);
             let since = leaderless_since.get_or_insert_with(Instant::now);
             if !is_leaderless {
                 leaderless_since = None;
@@ -166,9 +166,9 @@ pub(super) async fn await_ready(
         }
         tokio::select! {
             () = tokio::time::sleep(READY_PAUSE) => {}
-            answered = &mut asking => {
+            answered = &mut prompt => {
                 answered?;
-                asking = Box::pin(pending());
+                prompt = Box::pin(pending());
             }
         }
     }
@@ -199,11 +199,11 @@ pub(super) async fn await_return(
         let mut answers = answers.into_iter().map(|(answer, _)| answer);
         let (back, still): (Vec<_>, Vec<_>) = absent
             .into_iter()
-            .partition(|_| answers.next() == Some(Answer::Ready));
+            .partition(|_| answers.next() == Some(ProbeResult::Ready));
         for one in back {
             context
                 .output
-                .say(&format!("{} is there again", one.name))?;
+                .say(&format!("{} is running again", one.name))?;
         }
         absent = still;
     }

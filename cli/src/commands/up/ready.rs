@@ -92,7 +92,7 @@ impl Ready<'_> {
             "nodes": nodes,
             "gateway_processes": gateways,
             "data_dir": self.context.data_dir.path(),
-            "config": self.grid.told.config,
+            "config": self.grid.saved_options.config,
             "database": database,
             "video": self.video.document(),
             "started_in_ms": u64::try_from(self.took.as_millis()).unwrap_or(u64::MAX),
@@ -155,8 +155,8 @@ impl Ready<'_> {
                 name, reason, log, ..
             } = absent;
             text.push_str(&format!(
-                "  {name} stays out: {reason}\n  It is tried again and again, and joins the others once that is \
-                 put right. Its log: {}\n\n",
+                "  {name} cannot start: {reason}\n  It keeps being restarted, and joins the others once \
+                 the cause is fixed. Its log: {}\n\n",
                 log.display()
             ));
         }
@@ -175,11 +175,11 @@ impl Ready<'_> {
             ));
         }
         let tls = self.tls.get(self.grid.nodes.len()..).unwrap_or_default();
-        text.push_str(&of_their_own(&self.grid.gateways, tls));
+        text.push_str(&standalone_gateway_lines(&self.grid.gateways, tls));
         let directory = self.context.data_dir.path().display();
         text.push_str(&format!("  data        {directory}\n"));
         text.push_str(&self.console_line().unwrap_or_default());
-        if let Some(config) = &self.grid.told.config {
+        if let Some(config) = &self.grid.saved_options.config {
             text.push_str(&format!("  settings    {}\n", config.display()));
         }
         let database = match &self.state {
@@ -199,7 +199,7 @@ impl Ready<'_> {
                 };
                 let tables = match self.has_tables {
                     true => "",
-                    false => "; its tables are still being made, and reports wait for them",
+                    false => "; its tables are still being created, and reports wait for them",
                 };
                 let url = without_password(url);
                 format!("{source}, PostgreSQL {version}{durable}{tables}\n              {url}")
@@ -214,7 +214,7 @@ impl Ready<'_> {
                 text.push_str(&demo.text(&gateway.unwrap_or_default()));
             }
             None => text.push_str(&format!(
-                "What to type next, in another terminal:\n\
+                "Try these next, in another terminal:\n\
                  \x20 grid sample venue | grid import venue /dev/stdin    a sale of 20,000 seats\n\
                  \x20 grid sample lots | grid import lots /dev/stdin      500 auctions\n\
                  \x20 grid load onsale --rate {} --duration 10s\n\
@@ -250,7 +250,7 @@ fn path_advice() -> Option<String> {
 }
 
 /// One line for each standalone gateway, with its plain and TLS addresses.
-fn of_their_own(gateways: &[GatewayPlace], tls: &[SocketAddr]) -> String {
+fn standalone_gateway_lines(gateways: &[GatewayPlace], tls: &[SocketAddr]) -> String {
     let mut text = String::new();
     for (place, gateway) in gateways.iter().enumerate() {
         let (id, port, url) = (gateway.id, gateway.port, gateway.url());
@@ -271,16 +271,16 @@ mod tests {
     use super::*;
 
     #[test]
-    fn gateways_of_their_own_are_told_with_their_addresses_for_the_internet() {
+    fn separate_gateways_are_listed_with_their_tls_addresses() {
         let gateways = [1, 2].map(|id| GatewayPlace {
             id,
             port: 7702 + id as u16,
         });
         let tls = ["0.0.0.0:7746", "0.0.0.0:7747"].map(|at| at.parse().expect("an address"));
-        let text = of_their_own(&gateways, &tls);
+        let text = standalone_gateway_lines(&gateways, &tls);
         let lines: Vec<&str> = text.lines().collect();
         assert!(lines[2].contains("http://127.0.0.1:7704 "), "{text}");
         assert!(lines[3].contains("https://0.0.0.0:7747 "), "{text}");
-        assert_eq!(of_their_own(&gateways, &[]).lines().count(), 2);
+        assert_eq!(standalone_gateway_lines(&gateways, &[]).lines().count(), 2);
     }
 }

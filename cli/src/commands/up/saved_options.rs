@@ -27,10 +27,12 @@ pub(super) fn recall(
     let mut saved = match known.filter(|_| !args.forget_options) {
         Some(grid) => SavedOptions {
             database_url: database(context, grid),
-            ..grid.told.clone()
+            ..grid.saved_options.clone()
         },
         None => SavedOptions {
-            keys: known.map(|grid| grid.told.keys.clone()).unwrap_or_default(),
+            keys: known
+                .map(|grid| grid.saved_options.keys.clone())
+                .unwrap_or_default(),
             ..SavedOptions::default()
         },
     };
@@ -41,7 +43,7 @@ pub(super) fn recall(
         })?);
     } else if let Some(config) = saved.config.as_ref().filter(|config| !config.exists()) {
         let text = format!(
-            "the configuration of the last start, {}, is not there any more; name it with --config, or start with \
+            "the configuration of the last start, {}, no longer exists; name it with --config, or start with \
              --forget-options",
             config.display()
         );
@@ -65,7 +67,7 @@ pub(super) fn recall(
 fn database(context: &Context, grid: &GridFile) -> Option<String> {
     let has_private = || context.data_dir.path().join(PRIVATE_DATABASE).exists();
     let last = grid.database_url.clone();
-    let named = grid.told.database_url.clone();
+    let named = grid.saved_options.database_url.clone();
     named.or_else(|| last.filter(|_| !has_private()))
 }
 
@@ -82,8 +84,9 @@ pub(super) fn secrets(
     let directory = &context.data_dir;
     let lost = |path: PathBuf, what: &str| {
         let text = format!(
-            "{} {what}: tickets sold so far would be refused at the doors, and people not be recognised. Put the copy \
-             back that you keep (a backup has ticket.key). If it is lost for good, start once with --new-keys",
+            "{} {what}: tickets sold so far would be rejected at check-in, and logins would be invalid. \
+             Restore your copy of the key (a backup has ticket.key). If it is permanently lost, start \
+             once with --new-keys",
             path.display()
         );
         Failure::DataDirectory(text)
@@ -94,11 +97,11 @@ pub(super) fn secrets(
     });
     let ticket_key = directory.ticket_key_path();
     if has_run && !new_keys && !ticket_key.exists() {
-        return Err(lost(ticket_key, "is gone").into());
+        return Err(lost(ticket_key, "is missing").into());
     }
     let identity_key = directory.identity_key_path();
     if saved.keys.contains_key("identity") && !new_keys && !identity_key.exists() {
-        return Err(lost(identity_key, "is gone").into());
+        return Err(lost(identity_key, "is missing").into());
     }
     let ids = [
         (

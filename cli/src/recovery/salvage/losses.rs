@@ -105,15 +105,15 @@ impl Exchanges {
 
     /// To be called for each partition, in order.
     pub(super) fn note(&mut self, state: &dyn Partition) {
-        let letters = state.post().messages();
+        let messages = state.post().messages();
         let others = || (0..self.partitions).map(PartitionId);
         self.counters.push(Counters {
-            sent: letters.sent(),
+            sent: messages.sent(),
             acknowledged: others()
-                .map(|by| letters.acknowledged(by).mark.number)
+                .map(|by| messages.acknowledged(by).mark.number)
                 .collect(),
             received: others()
-                .map(|from| letters.taken(from).mark.number)
+                .map(|from| messages.taken(from).mark.number)
                 .collect(),
         });
     }
@@ -198,7 +198,7 @@ impl Losses {
         }
         writeln!(
             f,
-            "* Partitions stand at different moments, and disagree on the messages between them, which carry money and \
+            "* Partitions were recovered to different points in time, and disagree on the messages between them, which carry money and \
              tickets. When the doctor of the restored grid reports letters_disagree, run `grid partition settle`, and check \
              recent transfers against the old database."
         )?;
@@ -228,7 +228,7 @@ impl Losses {
 impl fmt::Display for Losses {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.write_table(f)?;
-        writeln!(f, "\nWhat may be missing or wrong:")?;
+        writeln!(f, "\nPossible losses and inconsistencies:")?;
         let empty = self.empty_partitions();
         if !empty.is_empty() {
             let empty = empty.join(", ");

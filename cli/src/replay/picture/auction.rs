@@ -410,7 +410,7 @@ impl AuctionPicture {
         for step in self.steps.iter() {
             let price = step
                 .price
-                .map_or("no bid stands".to_owned(), |price| self.amount(price));
+                .map_or("no active bid".to_owned(), |price| self.amount(price));
             let who = step.alias.map_or("withdrawal".to_owned(), alias_of);
             let clock = time_format::formatted(step.at, "%H:%M:%S.%3f");
             captions.push((

@@ -56,7 +56,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_choice_is_even_and_has_both_ends() {
+    fn sampling_is_even_and_includes_both_ends() {
         let mut few = Sampled::new(4);
         (0..4).for_each(|value| few.push(value));
         assert_eq!(few.iter().copied().collect::<Vec<_>>(), [0, 1, 2, 3]);

@@ -77,13 +77,13 @@ impl AuctionText {
                 rule.extend_ms / 1_000
             );
         }
-        for (name, said) in terms
+        for (name, value) in terms
             .item
             .details()
             .iter()
             .flat_map(|details| details.texts())
         {
-            let _ = write!(text, "\n{name}: {said}");
+            let _ = write!(text, "\n{name}: {value}");
         }
         let _ = write!(
             text,
@@ -142,7 +142,7 @@ impl AuctionText {
                 bids,
                 ..
             } => {
-                let leads = current_price.map_or("nobody leads".to_owned(), |price| {
+                let leads = current_price.map_or("no bidder leads".to_owned(), |price| {
                     format!("{} leads", self.amount(price))
                 });
                 // The next bid reports again whether the reserve is met.

@@ -60,7 +60,7 @@ pub(super) fn of_show(old: Option<&ShowTerms>, new: &ShowTerms) -> String {
         ),
         (
             differs(old.map(|old| &old.share), &new.share),
-            "the house's share",
+            "the operator's share",
         ),
         (differs(old.map(|old| &old.staff), &new.staff), "staff"),
     ];

@@ -133,8 +133,8 @@ impl EventText {
             } => {
                 self.is_moving = *end == TicketEnd::Moved;
                 let verb = match end {
-                    TicketEnd::Returned => "gives back",
-                    TicketEnd::PassedOn => "passes on",
+                    TicketEnd::Returned => "returns",
+                    TicketEnd::PassedOn => "transfers",
                     TicketEnd::Cancelled => "loses, since the event is cancelled,",
                     TicketEnd::Moved => "is moved away from",
                     TicketEnd::TakenOut => "loses, since they are taken out,",
@@ -148,12 +148,16 @@ impl EventText {
 
     /// Describes a declared domain's change event, if it belongs to this event. Most are shown by name only, because this module
     /// cannot know which of their content is public. The private form adds the keys of their SQL records.
-    pub(super) fn domain_change(&mut self, at: Timestamp, fact: &DomainChange) -> Option<String> {
-        let kind = fact.kind();
+    pub(super) fn domain_change(
+        &mut self,
+        at: Timestamp,
+        domain_change: &DomainChange,
+    ) -> Option<String> {
+        let kind = domain_change.kind();
         if kind.entity != self.terms.event_id.0 {
             return None;
         }
-        let what = match fact {
+        let what = match domain_change {
             DomainChange::Show(show::Change::Edited(edited)) => {
                 return Some(self.show_edited(at, edited));
             }
@@ -161,16 +165,16 @@ impl EventText {
             DomainChange::Show(show::Change::Changed(_)) => return None,
             DomainChange::Tickets(order::Change::Changed(changed)) => match changed.order.counter {
                 Some(counter) if counter.way == PaidBy::Cash => {
-                    "order changed, of the counter, in cash"
+                    "order changed, at the counter, in cash"
                 }
-                Some(_) => "order changed, of the counter, by card",
+                Some(_) => "order changed, at the counter, by card",
                 None => kind.name,
             },
             _ => kind.name,
         };
         let mut text = self.columns(at, "", &what.replace('_', " "));
         if self.is_private {
-            for record in fact.records() {
+            for record in domain_change.records() {
                 let key = record.key();
                 let name = format!("{} {}", key.kind, key.part);
                 let _ = write!(text, "  ({})", name.trim_end());
@@ -196,9 +200,9 @@ impl EventText {
 
     fn kept(&self, at: Timestamp, seats: &[SeatIndex], seat_use: SeatUse) -> String {
         let verb = match seat_use {
-            SeatUse::OnSale => "the house releases",
-            SeatUse::HeldBack => "the house holds back",
-            SeatUse::TakenOut => "the house takes out",
+            SeatUse::OnSale => "the organiser releases",
+            SeatUse::HeldBack => "the organiser holds back",
+            SeatUse::TakenOut => "the organiser takes out",
         };
         self.columns(at, "", &self.named(verb, seats))
     }

@@ -53,7 +53,7 @@ impl Invoices {
         if let Some(corrected) = new.corrects.and_then(|number| self.0.get(&number)) {
             let why = match new.reason {
                 Some(CreditReason::Unpaid) => "was not paid in time",
-                Some(CreditReason::Corrected) => "is written anew",
+                Some(CreditReason::Corrected) => "is reissued",
                 Some(CreditReason::TakenBack) | None => "has lots taken back",
             };
             let _ = write!(text, ": {} {why}", corrected.reference);

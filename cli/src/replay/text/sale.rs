@@ -61,18 +61,18 @@ impl SaleText {
     }
 
     /// Formats a change event; `None` if it adds no information.
-    pub(super) fn line(&mut self, at: Timestamp, fact: &Change) -> Option<String> {
+    pub(super) fn line(&mut self, at: Timestamp, change: &Change) -> Option<String> {
         let step_line = |lot, paddle, what| StepLine { lot, paddle, what };
-        let step_line = match fact {
+        let step_line = match change {
             Change::Set(sale) => step_line(None, None, self.stage_of(sale)?),
             Change::Listed(listed) => step_line(Some(listed.lot), None, self.listed(listed)),
             Change::Opened(status) if status.now.live.is_some() => {
                 step_line(Some(status.now.lot), None, "waits for the clerk".to_owned())
             }
-            Change::Opened(stands) => {
-                self.ends.insert(stands.now.lot, stands.now.ends_at.0);
-                let what = format!("is to end at {}", time_format::full(stands.now.ends_at.0));
-                step_line(Some(stands.now.lot), None, what)
+            Change::Opened(opened) => {
+                self.ends.insert(opened.now.lot, opened.now.ends_at.0);
+                let what = format!("is to end at {}", time_format::full(opened.now.ends_at.0));
+                step_line(Some(opened.now.lot), None, what)
             }
             Change::Step(step) => {
                 let buyer = step.now.leader.filter(|_| step.event == LotEvent::Ended);
@@ -247,7 +247,7 @@ impl SaleText {
                 DepositState::Charged => "charged",
                 DepositState::Failed => "not left",
                 DepositState::Returned => "returned",
-                DepositState::Forfeited => "kept by the house",
+                DepositState::Forfeited => "forfeited",
                 DepositState::Applied => "counted towards an invoice",
             };
             let _ = write!(what, ": deposit {deposit}");
@@ -287,7 +287,7 @@ impl SaleText {
             (LotEvent::Ended, _) => "ends unsold: the reserve was not met".to_owned(),
             (LotEvent::HeldBack, _) => "is held back".to_owned(),
             (LotEvent::Released, _) => "takes bids again".to_owned(),
-            (LotEvent::Withdrawn, _) => "is withdrawn by the house".to_owned(),
+            (LotEvent::Withdrawn, _) => "is withdrawn by the auction house".to_owned(),
             (LotEvent::Unpaid, _) => "was not paid for".to_owned(),
             (LotEvent::SecondOffer, _) => format!("takes the second offer, for {price}"),
             (LotEvent::BuyerChanged, _) => format!("becomes its buyer, for {price}"),
@@ -319,7 +319,7 @@ impl SaleText {
 /// Describes the leading paddle, the price, and the reason for that price.
 fn leading_bid(now: &LotNow) -> String {
     let (Some(leader), Some(price), Some(why)) = (now.leader, now.price, now.why) else {
-        return "nobody leads".to_owned();
+        return "no bidder leads".to_owned();
     };
     let why = match why {
         PriceReason::Agreed => "as agreed",
@@ -354,7 +354,7 @@ fn shared(settled: &Settlement) -> String {
         false => ("is settled", "to"),
     };
     format!(
-        "{verb}: {} {way} the seller, {} {way} the house, {} of tax",
+        "{verb}: {} {way} the seller, {} {way} the auction house, {} of tax",
         settled.proceeds, settled.fees, settled.tax
     )
 }

@@ -101,7 +101,7 @@ pub(super) async fn run(context: &Context, args: &DisputeArgs) -> anyhow::Result
     context.output.result(&document, || {
         format!(
             "{out} has {}: {} proofs and {} video segments.\n{}\nIts fingerprint is {fingerprint}.\nRead README.txt before \
-             you pass it on. Verify it with: python3 {out}/verify_dispute.py {out} PUBLIC_KEY",
+             you share the folder. Verify it with: python3 {out}/verify_dispute.py {out} PUBLIC_KEY",
             selection.subject(),
             proofs.len(),
             clip.files.len(),
@@ -147,10 +147,10 @@ fn write(
         ("verify_proof.py".to_owned(), VERIFY_PROOF.to_owned()),
     ];
     for proof in proofs {
-        let fact = &proof.fact;
+        let proven = &proof.fact;
         let name = format!(
             "proofs/{}-{}-{}.json",
-            fact.partition, fact.log_index, fact.seq
+            proven.partition, proven.log_index, proven.seq
         );
         texts.push((name, serde_json::to_string_pretty(proof)? + "\n"));
     }

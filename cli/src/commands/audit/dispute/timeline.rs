@@ -81,18 +81,22 @@ const PHRASES: [&[Phrase]; 9] = [
     CORRECTION, LISTED, OPENED, STEP, ONLINE_BID, CLERK, PADDLE, MESSAGE, SEGMENT,
 ];
 
-fn words(value: &Value) -> String {
+fn value_text(value: &Value) -> String {
     match value {
         Value::String(name) => name.replace('_', " "),
         Value::Bool(true) => "yes".to_owned(),
         Value::Bool(false) => "no".to_owned(),
-        Value::Object(_) => format!("{} {}", words(&value["amount"]), words(&value["currency"])),
+        Value::Object(_) => format!(
+            "{} {}",
+            value_text(&value["amount"]),
+            value_text(&value["currency"])
+        ),
         number => number.to_string(),
     }
 }
 
-fn sentence(fact: &ProofChange) -> anyhow::Result<String> {
-    let mut payload: Value = serde_json::from_str(&fact.payload)?;
+fn sentence(change: &ProofChange) -> anyhow::Result<String> {
+    let mut payload: Value = serde_json::from_str(&change.payload)?;
     let change = payload.pointer_mut("/Domain/Saleroom");
     let change = change.context("a proof is not of a sale")?;
     let step = &change["Step"];
@@ -103,7 +107,7 @@ fn sentence(fact: &ProofChange) -> anyhow::Result<String> {
         let value = change.pointer(pointer)?;
         Some(match template.contains("{text}") {
             true => template.replace("{text}", &value.to_string()),
-            false => template.replace("{}", &words(value)),
+            false => template.replace("{}", &value_text(value)),
         })
     };
     Ok(PHRASES.into_iter().flatten().filter_map(filled).collect())
@@ -113,10 +117,10 @@ fn sentence(fact: &ProofChange) -> anyhow::Result<String> {
 pub(super) fn text(proofs: &[Proof]) -> anyhow::Result<String> {
     let sale_id = proofs.first().context("there are no proofs")?.fact.entity;
     let mut text = format!("{FORMAT}, sale {sale_id}\n\n");
-    for Proof { fact, .. } in proofs {
-        let at = Moment::from_millis(u64::try_from(fact.at_ms)?);
-        let place = format!("{}-{}-{}", fact.partition, fact.log_index, fact.seq);
-        writeln!(text, "{at}  {place:<12}  {}", sentence(fact)?)?;
+    for Proof { fact: change, .. } in proofs {
+        let at = Moment::from_millis(u64::try_from(change.at_ms)?);
+        let place = format!("{}-{}-{}", change.partition, change.log_index, change.seq);
+        writeln!(text, "{at}  {place:<12}  {}", sentence(change)?)?;
     }
     Ok(text)
 }

@@ -6,7 +6,7 @@ use uuid::Uuid;
 
 use crate::api::Api;
 use crate::commands::auctions::sale_client::post_in_batches;
-use crate::commands::import::MISTAKES_SHOWN_MAX;
+use crate::commands::import::ERRORS_SHOWN_MAX;
 use crate::failure::Failure;
 
 /// The change to each lot of a file, in its order.
@@ -69,7 +69,7 @@ impl Changes {
         }
         let listed = bound
             .iter()
-            .take(MISTAKES_SHOWN_MAX)
+            .take(ERRORS_SHOWN_MAX)
             .map(|change| format!("\n  {}", describe(change)));
         Err(Failure::BadInput(format!(
             "{} of the lots that would change have bids; nothing was imported. Check that no lot number has moved, then repeat \

@@ -76,7 +76,7 @@ impl ExistingSale {
     }
 
     /// The user's sale with this title, unless it has ended.
-    pub(super) async fn titled(api: &Api, title: &str) -> anyhow::Result<Option<Self>> {
+    pub(super) async fn find_by_title(api: &Api, title: &str) -> anyhow::Result<Option<Self>> {
         let SaleList { mut sales } = api.get("/v1/saleroom/sales?own=true").await?;
         sales.retain(|sale| sale.terms.title.trim() == title.trim());
         match &sales[..] {
@@ -85,7 +85,7 @@ impl ExistingSale {
             [one, other, ..] => {
                 let (one, other) = (one.sale_id, other.sale_id);
                 let text =
-                    format!("both {one} and {other} have that title: say which with --sale-id");
+                    format!("both {one} and {other} have that title: choose one with --sale-id");
                 Err(Failure::Usage(text).into())
             }
         }

@@ -74,7 +74,7 @@ mod tests {
     }
 
     #[test]
-    fn a_name_finds_its_file_however_it_is_written_and_none_outside() {
+    fn file_lookup_tolerates_spelling_variants_and_stays_inside_the_folders() {
         let folder = folder_with(&["sale/Fotos/Krug.JPG", "sale/Ko\u{308}ln.png", "private.jpg"]);
         let sale = folder.path().join("sale");
         let mut folders = Folders::new(vec![sale.clone()]);
@@ -102,7 +102,7 @@ mod tests {
     }
 
     #[test]
-    fn files_go_to_the_lots_that_they_are_numbered_by_in_their_order() {
+    fn numbered_files_are_assigned_to_their_lots_in_order() {
         let twelve = ["12.jpg", "Lot 012 (2).JPG", "12-3.png", "12_10.jpg"];
         let rest = ["12A_1.jpg", "12-1.jpg", "120.jpg", "._12.jpg", "12.txt"];
         let folder = folder_with(&[&twelve[..], &rest].concat());

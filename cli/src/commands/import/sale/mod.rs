@@ -120,7 +120,7 @@ impl SaleArgs {
             let sale = match (self.sale_id, &self.sale) {
                 (Some(sale_id), _) => Some(ExistingSale::load(api, sale_id).await?),
                 (None, title) => {
-                    ExistingSale::titled(api, title.as_deref().unwrap_or_default()).await?
+                    ExistingSale::find_by_title(api, title.as_deref().unwrap_or_default()).await?
                 }
             };
             Ok((existing::has_lot_edits(api).await?, sale))
@@ -158,7 +158,7 @@ impl SaleArgs {
         }
         if !self.terms.are_given() {
             if target.api.is_some() {
-                let text = "a new sale writes invoices: say in whose name with --issuer and --issuer-address";
+                let text = "a new sale needs an issuer for its invoices: give --issuer and --issuer-address";
                 return Err(Failure::Usage(text.to_owned()).into());
             }
             // The sale may exist, and have an issuer.
@@ -176,7 +176,7 @@ impl SaleArgs {
             ),
             (
                 file.table.layout.heading("start_time").is_some(),
-                "not used: start_time, for the lots of a sale open together",
+                "not used: start_time, because the lots of a sale open together",
             ),
             (
                 target.is_published() && file.has_times,
@@ -196,20 +196,20 @@ impl SaleArgs {
 fn check_columns(file: &mut ParsedFile<'_>, stays_unpublished: bool) -> Result<(), Failure> {
     let reason = |name: &String| {
         format!(
-            "it may affect money, and is not used: say --map FIELD='{name}' or --leave-out '{name}'"
+            "it may affect money, and is not used: add --map FIELD='{name}' or --leave-out '{name}'"
         )
     };
     let columns = money_columns(&file.table);
-    let mistakes = columns
+    let input_errors = columns
         .iter()
         .map(|name| Mistake::at(file.table.line, name, reason(name)));
-    let mistakes: Vec<_> = mistakes.collect();
+    let input_errors: Vec<_> = input_errors.collect();
     if stays_unpublished {
         file.table
             .notes
-            .extend(mistakes.iter().map(ToString::to_string));
-    } else if !mistakes.is_empty() {
-        return Err(refuse(file.path, &mistakes));
+            .extend(input_errors.iter().map(ToString::to_string));
+    } else if !input_errors.is_empty() {
+        return Err(refuse(file.path, &input_errors));
     }
     Ok(())
 }
@@ -224,8 +224,8 @@ pub(super) async fn import(
 ) -> anyhow::Result<()> {
     let known = target.sale.iter().flat_map(|sale| &sale.lots);
     let known: Vec<String> = known.map(|line| line.label.clone()).collect();
-    let SaleEdits { lots, consignors } =
-        edits(&file.table, &file.lots, &known).map_err(|mistakes| refuse(file.path, &mistakes))?;
+    let SaleEdits { lots, consignors } = edits(&file.table, &file.lots, &known)
+        .map_err(|input_errors| refuse(file.path, &input_errors))?;
     let publishes = !target.is_published() && args.sale.is_some() && !args.draft;
     let stays_draft = !target.is_published() && !publishes;
     check_columns(&mut file, stays_draft)?;
@@ -282,7 +282,7 @@ pub(super) async fn import(
     };
     let pictures = checked.edits().iter().flat_map(|lot| &lot.pictures);
     let pictures = pictures.map(Vec::len).sum::<usize>() - kept;
-    let again = || format!("sale {sale_id} is not as the file says yet; import again to go on");
+    let again = || format!("sale {sale_id} is only partly imported; import again to continue");
     let applied = plan.apply(api, sale_id, (checked, args.confirm)).await;
     let imported = report::Imported {
         sale_id,

@@ -90,12 +90,12 @@ impl Plan<'_> {
         let errors = changes.0.iter().zip(lots);
         let errors = errors
             .filter_map(|(change, lot)| Some(Mistake::of_line(lot.line, change.error.as_ref()?)));
-        let mut mistakes: Vec<_> = errors.collect();
+        let mut input_errors: Vec<_> = errors.collect();
         if !self.has_lot_edits && !self.consignors.is_empty() {
-            mistakes.push(Mistake::of_file(needs_upgrade("consignors' details")));
+            input_errors.push(Mistake::of_file(needs_upgrade("consignors' details")));
         }
-        if !mistakes.is_empty() {
-            return Err(refuse(path, &mistakes).into());
+        if !input_errors.is_empty() {
+            return Err(refuse(path, &input_errors).into());
         }
         self.check_ends(&edits, now)?;
         Ok(Checked {

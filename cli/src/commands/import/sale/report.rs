@@ -7,7 +7,7 @@ use uuid::Uuid;
 
 use super::changes::{Changes, describe};
 use super::sources::PictureSources;
-use crate::commands::import::{LOTS_SHOWN_MAX, MISTAKES_SHOWN_MAX, lines};
+use crate::commands::import::{ERRORS_SHOWN_MAX, LOTS_SHOWN_MAX, lines};
 use crate::context::Context;
 use crate::import::table::Table;
 use crate::output;
@@ -25,8 +25,8 @@ pub(super) struct Imported {
 /// Shows the first lines, and counts the rest.
 fn some_lines(all: impl Iterator<Item = String>) -> String {
     let mut all: Vec<String> = all.collect();
-    if let more @ 1.. = all.len().saturating_sub(MISTAKES_SHOWN_MAX) {
-        all.truncate(MISTAKES_SHOWN_MAX);
+    if let more @ 1.. = all.len().saturating_sub(ERRORS_SHOWN_MAX) {
+        all.truncate(ERRORS_SHOWN_MAX);
         all.push(format!("and {more} more; --json names all"));
     }
     lines(&all)
@@ -96,6 +96,6 @@ pub(super) fn dry_run(
         }
         let described = some_lines(preview.changed().map(describe));
         let (notes, left_out) = (lines(notes), left_out(sources));
-        format!("{rows}\n{notes}{left_out}{described}{count} lots are right, with {pictures} pictures; nothing was imported")
+        format!("{rows}\n{notes}{left_out}{described}{count} lots are valid, with {pictures} pictures; nothing was imported")
     })
 }

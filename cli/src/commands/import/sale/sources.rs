@@ -112,7 +112,7 @@ impl PictureSources {
         let (numbered, mut others) = match &args.pictures {
             Some(folder) if folder.is_dir() => by_number(folder, &labels),
             Some(other) => {
-                let text = format!("--pictures: {} is no folder", other.display());
+                let text = format!("--pictures: {} is not a folder", other.display());
                 return Err(Failure::Usage(text).into());
             }
             None => (vec![Vec::new(); lots.len()], Vec::new()),

@@ -97,7 +97,9 @@ impl TermsArgs {
         };
         let seconds = |option: &str, span: Option<SignedDuration>| {
             let seconds = span.map(|span| u32::try_from(span.as_secs())).transpose();
-            seconds.map_err(|_| Failure::Usage(format!("{option} is a time such as 30s or 2m")))
+            seconds.map_err(|_| {
+                Failure::Usage(format!("{option} must be a duration such as 30s or 2m"))
+            })
         };
         let tiers = |option: &str, texts: &[String]| {
             let tier = |text: &String| {

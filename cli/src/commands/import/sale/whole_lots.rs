@@ -27,11 +27,12 @@ pub(super) fn edited(
     now: Moment,
 ) -> (Option<NewLot>, LotChange) {
     let line = sale.line(&edit.label);
-    let spelt = |label: &String| sale.line(label).map_or(label, |line| &line.label).clone();
+    let canonical_label =
+        |label: &String| sale.line(label).map_or(label, |line| &line.label).clone();
     let lot = match before {
         Some(before) => Some(edit.applied_to(before.clone())),
         None => new_lot(edit).map(|lot| NewLot {
-            after: edit.after.as_ref().map(spelt),
+            after: edit.after.as_ref().map(canonical_label),
             ..lot
         }),
     };
@@ -39,7 +40,7 @@ pub(super) fn edited(
     let fields = both.map(|(before, lot)| LotField::differences(before, lot));
     let renamed = both.filter(|(before, lot)| before.title != lot.title);
     let mut change = LotChange {
-        label: spelt(&edit.label),
+        label: canonical_label(&edit.label),
         lot: line.map(|line| line.now.lot),
         is_new: line.is_none(),
         fields: fields.unwrap_or_default(),
@@ -125,7 +126,7 @@ mod tests {
     }
 
     #[test]
-    fn a_whole_lot_keeps_what_its_edit_lacks_and_uses_the_labels_of_the_sale() {
+    fn a_whole_lot_keeps_unedited_fields_and_uses_the_labels_of_the_sale() {
         let (lot, change) = result(json!({"label": "1", "title": "Blue jug"}));
         let expected = json!({"label": "01", "title": "Blue jug", "start": euros("5.00"), "reserve": euros("9.00")});
         assert_eq!(json!(lot), expected);
@@ -140,7 +141,7 @@ mod tests {
     }
 
     #[test]
-    fn what_an_older_grid_would_reject_or_ignore_is_an_error() {
+    fn edits_that_an_older_grid_would_reject_or_ignore_are_errors() {
         for (edit, cause) in [
             (
                 json!({"label": "1", "consignor": "C1"}),

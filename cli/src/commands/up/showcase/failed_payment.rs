@@ -56,7 +56,7 @@ async fn top_up_and_suspend(world: &World) -> anyhow::Result<()> {
                 );
                 if world
                     .api
-                    .order_one(gateway, &path, POLL_PAUSE * 50)
+                    .post_once(gateway, &path, POLL_PAUSE * 50)
                     .await
                     .is_ok()
                 {

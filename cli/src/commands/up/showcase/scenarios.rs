@@ -27,7 +27,7 @@ const BUYERS_MAX: usize = 500;
 const RUSH_PURCHASES: u64 = 2_000;
 const DATABASE_OUTAGE: Duration = Duration::from_secs(15);
 /// How long a scenario waits for a node, a leader or the database.
-const PATIENCE: Duration = Duration::from_secs(90);
+const STATUS_TIMEOUT: Duration = Duration::from_secs(90);
 const POLL_PAUSE: Duration = Duration::from_millis(500);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -168,19 +168,19 @@ async fn rush(world: &Arc<World>, arena: &Arc<Arena>, progress: &Progress) -> an
     Ok(())
 }
 
-/// Polls the status until `look` finds something in it.
+/// Polls the status until `extract` finds something in it.
 async fn await_status<T>(
     world: &World,
     missing: &str,
-    look: impl Fn(&ClusterStatus) -> Option<T>,
+    extract: impl Fn(&ClusterStatus) -> Option<T>,
 ) -> anyhow::Result<T> {
-    let deadline = Instant::now() + PATIENCE;
+    let deadline = Instant::now() + STATUS_TIMEOUT;
     while Instant::now() < deadline {
         if let Some(found) = ClusterStatus::fetch(&world.api)
             .await
             .ok()
             .as_ref()
-            .and_then(&look)
+            .and_then(&extract)
         {
             return Ok(found);
         }
@@ -188,7 +188,7 @@ async fn await_status<T>(
     }
     bail!(
         "{missing} within {} s; see the doctor's findings",
-        PATIENCE.as_secs()
+        STATUS_TIMEOUT.as_secs()
     )
 }
 
@@ -205,7 +205,7 @@ async fn victim(
     progress: &Progress,
     console: u64,
 ) -> anyhow::Result<(u32, u64)> {
-    let deadline = Instant::now() + PATIENCE;
+    let deadline = Instant::now() + STATUS_TIMEOUT;
     loop {
         let health = await_status(
             world,
@@ -286,7 +286,10 @@ async fn stop_database(world: &World, arena: &Arena, progress: &Progress) -> any
     let mut becomes = async move |is_running: bool| {
         let waiting =
             database.wait_for(|state| matches!(state, DatabaseState::Running { .. }) == is_running);
-        matches!(tokio::time::timeout(PATIENCE, waiting).await, Ok(Ok(_)))
+        matches!(
+            tokio::time::timeout(STATUS_TIMEOUT, waiting).await,
+            Ok(Ok(_))
+        )
     };
     ensure!(becomes(true).await, "PostgreSQL has not started yet");
     world.switches.pause_database.send_replace(true);
