@@ -1,7 +1,7 @@
 //! Runs the fuzzer of the gateway's decoders: `cargo run --release -p gateway --features fuzzing --bin
 //! gateway-fuzz -- --minutes 10`. With `--keep`, inputs with new kinds of outcomes go to the corpus.
 //!
-//! Ends with 1 at the first finding, which it prints, with what repeats it.
+//! Exits with 1 at the first finding, and prints the input that reproduces it.
 
 use std::io::{self, Write};
 use std::path::Path;
@@ -12,7 +12,7 @@ use gateway::fuzzing::Fuzzer;
 
 /// Between two looks at the clock.
 const INPUTS_PER_ROUND: u64 = 100_000;
-/// The memory that a run may take on top of what it started with, in bytes.
+/// The allowed growth of resident memory during a run, in bytes.
 const GROWTH_BYTES_MAX: u64 = 128 << 20;
 const PAGE_BYTES: u64 = 4_096;
 
@@ -44,7 +44,7 @@ fn main() -> io::Result<ExitCode> {
         result = fuzzer.run(INPUTS_PER_ROUND);
         let grown = resident_bytes().saturating_sub(at_first);
         if grown > GROWTH_BYTES_MAX {
-            writeln!(out, "it has grown by {grown} bytes")?;
+            writeln!(out, "resident memory grew by {grown} bytes")?;
             return Ok(ExitCode::FAILURE);
         }
     }

@@ -161,7 +161,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn parsing_waits_for_memory_and_rejects_what_can_never_fit() {
+    async fn parsing_waits_for_memory_and_rejects_a_body_that_can_never_fit() {
         let budget = BodyBudget::new(64 * MIB);
         let first = budget.to_parse(Lane::Staff, 30 * MIB).await.expect("room");
         let mut second = Box::pin(budget.to_parse(Lane::Staff, 30 * MIB));

@@ -80,19 +80,19 @@ mod tests {
     use super::*;
 
     #[test]
-    fn large_values_leave_by_their_bytes_long_before_the_count_is_reached() {
+    fn large_values_are_evicted_by_size_before_the_count_limit() {
         let cache = Cache::within_bytes(1_000, 100, |bytes: &usize| *bytes);
         for key in 0..50 {
             cache.insert(key, 20);
             cache.insert(key, 20);
         }
         let generations = cache.generations.lock();
-        let kept = generations.young.values().chain(generations.old.values());
-        assert_eq!(kept.sum::<usize>(), 80);
+        let cached = generations.young.values().chain(generations.old.values());
+        assert_eq!(cached.sum::<usize>(), 80);
     }
 
     #[test]
-    fn memory_is_bounded_and_what_is_used_stays() {
+    fn memory_is_bounded_and_recently_used_entries_stay() {
         let cache = Cache::new(10);
         cache.insert(0, "used");
         for number in 1..100 {

@@ -49,7 +49,7 @@ pub(crate) fn status_from(text: &str) -> Result<Status, Failure> {
         "ended" => Ok(Status::Ended),
         "cancelled" => Ok(Status::Cancelled),
         _ => Err(Failure::bad_request(
-            "`status` is scheduled, open, ended or cancelled",
+            "`status` must be scheduled, open, ended or cancelled",
         )),
     }
 }
@@ -86,7 +86,7 @@ pub(crate) fn raw_minor(raw: &RawValue, field: &str, currency: Currency) -> Resu
 
 pub(crate) fn currency_from(code: &str) -> Result<Currency, Failure> {
     Currency::from_code(code)
-        .ok_or_else(|| Failure::bad_request("`currency` is no known ISO 4217 code"))
+        .ok_or_else(|| Failure::bad_request("`currency` is not a known ISO 4217 code"))
 }
 
 pub(crate) fn time_from(text: &str, field: &str) -> Result<Timestamp, Failure> {
@@ -95,7 +95,9 @@ pub(crate) fn time_from(text: &str, field: &str) -> Result<Timestamp, Failure> {
         .and_then(|at| u64::try_from(at.as_millisecond()).ok())
         .map(Timestamp::from_millis)
         .ok_or_else(|| {
-            Failure::bad_request(format!("`{field}` is a time such as 2026-01-31T20:00:00Z"))
+            Failure::bad_request(format!(
+                "`{field}` must be a time such as 2026-01-31T20:00:00Z"
+            ))
         })
 }
 

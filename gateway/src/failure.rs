@@ -106,20 +106,20 @@ impl Failure {
     pub(crate) fn wrong_gateway() -> Self {
         Self::new(
             ErrorCode::WrongGateway,
-            "this gateway serves clients only; operators ask a node's gateway",
+            "this gateway serves clients only; send admin requests to a node's gateway",
         )
     }
 
     /// Logs that the grid's response does not match the request, which means a bug or mixed versions.
     pub(crate) fn unexpected(what: &'static str) -> Self {
-        tracing::error!(what, "the grid's answer does not fit the question");
+        tracing::error!(what, "the grid's response does not match the request");
         Self::new(ErrorCode::Internal, "the grid gave an unexpected answer")
     }
 
     pub(crate) fn unauthenticated() -> Self {
         Self::new(
             ErrorCode::Unauthenticated,
-            "say who you are: header X-User-Id, or ?user_id= on a WebSocket, with a UUID",
+            "identify yourself with a UUID: header X-User-Id, or ?user_id= on a WebSocket",
         )
     }
 
@@ -134,8 +134,9 @@ impl Failure {
 
     /// The error for a feature that needs a higher feature level than the grid's.
     pub(crate) fn needs_upgrade(what: &str) -> Self {
-        let text =
-            format!("the grid follows rules without {what}: end its upgrade (grid upgrade finish)");
+        let text = format!(
+            "the grid's feature level does not support {what}: finish its upgrade (grid upgrade finish)"
+        );
         Self::new(ErrorCode::Unavailable, text)
     }
 }

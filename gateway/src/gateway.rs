@@ -6,7 +6,8 @@ use std::sync::atomic::Ordering;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use async_recursion::async_recursion as boxed;
+// Used only to box futures; no function here is recursive.
+use async_recursion::async_recursion;
 use futures_util::future::BoxFuture;
 use grid::{GridClient, RoutingClient};
 use grid_config::GatewaySettings;
@@ -26,7 +27,7 @@ use crate::api::ticketing::waiting_room::{self, Lobby};
 use crate::api::units::Catalog;
 use crate::body_budget::BodyBudget;
 use crate::calls::CALLS;
-use crate::connection::accept::Door;
+use crate::connection::accept::Listener;
 use crate::connection::tls::{Encryption, TlsError, TlsOptions};
 use crate::connection::{Admission, Connections, Readiness};
 use crate::edge::Edge;
@@ -45,11 +46,11 @@ use crate::tasks::Tasks;
 use crate::topics::Hub;
 
 /// The target rate at which a draining gateway disconnects clients.
-const SENT_AWAY_PER_S: u64 = 1_000;
+const DISCONNECTS_PER_S: u64 = 1_000;
 /// The limit on the total time for draining. The rate rises to meet it.
-const SEND_AWAY_MS_MAX: u64 = 2_000;
+const DISCONNECT_MS_MAX: u64 = 2_000;
 /// The pause between two batches of disconnections.
-const SEND_AWAY_PAUSE_MS: u64 = 10;
+const DISCONNECT_PAUSE_MS: u64 = 10;
 /// How long shutdown waits for all connections to close.
 const SHUTDOWN_TIMEOUT_MS: u64 = 5_000;
 
@@ -266,19 +267,19 @@ impl Gateway {
     /// Stops accepting connections and disconnects clients gradually, so that their reconnections do not overload the other
     /// gateways. Each client is served until its turn. Use this when the other gateways keep running; [`Gateway::shutdown`] must
     /// follow.
-    #[boxed]
+    #[async_recursion]
     pub async fn send_away(&self) {
         self.shared.tasks.closing.cancel();
         let numbers = self.shared.connections.numbers();
-        for some in numbers.chunks(sent_at_once(numbers.len())) {
+        for some in numbers.chunks(disconnect_batch_size(numbers.len())) {
             self.shared.connections.send_away(some);
-            tokio::time::sleep(Duration::from_millis(SEND_AWAY_PAUSE_MS)).await;
+            tokio::time::sleep(Duration::from_millis(DISCONNECT_PAUSE_MS)).await;
         }
     }
 
     /// Stops accepting connections, finishes requests in flight, and sends `goodbye` to every client. Returns when all
     /// connections have closed, or after five seconds.
-    #[boxed]
+    #[async_recursion]
     pub async fn shutdown(self) {
         let tasks = &self.shared.tasks;
         tasks.closing.cancel();
@@ -290,7 +291,7 @@ impl Gateway {
         }
     }
 
-    /// Serves what `write` returns at `GET /metrics`, as Prometheus text. `write` may block for some
+    /// Serves the output of `write` at `GET /metrics`, as Prometheus text. `write` may block for some
     /// milliseconds.
     pub fn serve_metrics(&self, write: impl Fn() -> String + Send + Sync + 'static) {
         self.shared.metrics_text.set(write);
@@ -388,8 +389,8 @@ impl Gateway {
 }
 
 /// Outbox jobs are retried after any error, so only its code is kept, for operators.
-fn code_on_error<T>(returned: Result<T, Failure>) -> Result<T, String> {
-    returned.map_err(|failure| failure.name().to_owned())
+fn code_on_error<T>(result: Result<T, Failure>) -> Result<T, String> {
+    result.map_err(|failure| failure.name().to_owned())
 }
 
 /// Spawns the gateway's background tasks.
@@ -399,7 +400,7 @@ fn run(shared: &Arc<Shared>) {
     crate::admin::outbox_retry::provide_failed(shared);
     let tasks = &shared.tasks;
     let one = Arc::clone(shared);
-    tasks.spawn_until_stop(async move { one.identity.keep_keys().await });
+    tasks.spawn_until_stop(async move { one.identity.keep_refreshing_keys().await });
     let one = Arc::clone(shared);
     tasks.spawn_until_stop(async move { one.connections.close_revoked(&one.identity).await });
     let one = Arc::clone(shared);
@@ -416,8 +417,8 @@ fn open(
     listener: std::net::TcpListener,
     encryption: Option<Encryption>,
     mode: &Mode,
-) -> Result<Door, GatewayError> {
-    let door = Door::open(listener, encryption).map_err(|source| GatewayError::Io {
+) -> Result<Listener, GatewayError> {
+    let door = Listener::open(listener, encryption).map_err(|source| GatewayError::Io {
         what: "the gateway's socket",
         source,
     })?;
@@ -462,9 +463,9 @@ fn read_metrics_token(path: &Path) -> Result<AdminToken, GatewayError> {
 }
 
 /// The batch size for disconnecting `clients` connections.
-fn sent_at_once(clients: usize) -> usize {
-    let at_leisure = SENT_AWAY_PER_S * SEND_AWAY_PAUSE_MS / 1_000;
-    let in_time = (clients as u64).div_ceil(SEND_AWAY_MS_MAX / SEND_AWAY_PAUSE_MS);
+fn disconnect_batch_size(clients: usize) -> usize {
+    let at_leisure = DISCONNECTS_PER_S * DISCONNECT_PAUSE_MS / 1_000;
+    let in_time = (clients as u64).div_ceil(DISCONNECT_MS_MAX / DISCONNECT_PAUSE_MS);
     at_leisure.max(in_time).max(1) as usize
 }
 
@@ -473,9 +474,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn many_are_sent_away_in_bounded_time_and_few_at_leisure() {
-        assert_eq!(sent_at_once(0), 10);
-        assert_eq!(sent_at_once(333), 10, "a third of a second");
-        assert_eq!(sent_at_once(50_000), 250, "200 times");
+    fn many_clients_are_disconnected_in_bounded_time_and_few_gradually() {
+        assert_eq!(disconnect_batch_size(0), 10);
+        assert_eq!(disconnect_batch_size(333), 10, "a third of a second");
+        assert_eq!(disconnect_batch_size(50_000), 250, "200 times");
     }
 }

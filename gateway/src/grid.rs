@@ -164,7 +164,7 @@ impl Grid {
         let again = (read != Read::Linearizable).then(|| query.clone());
         let answered = self.query_once(partition, query, read, deadline).await?;
         match again {
-            Some(query) if is_nothing(&answered.0) => {
+            Some(query) if is_not_found(&answered.0) => {
                 self.query_once(partition, query, Read::Linearizable, deadline)
                     .await
             }
@@ -180,8 +180,8 @@ impl Grid {
         read: Read,
         deadline: Instant,
     ) -> Result<(Answer, Reflected), Failure> {
-        let asking = self.client.query(partition, query.clone(), read, deadline);
-        let answered = asking.await?;
+        let response = self.client.query(partition, query.clone(), read, deadline);
+        let answered = response.await?;
         let reflected = Reflected {
             position: answered.position,
             age: answered.age,
@@ -233,7 +233,7 @@ impl Grid {
             (auction::Answer::Auction(None), _) => {
                 Err(Failure::not_found("there is no such auction"))
             }
-            _ => Err(Failure::unexpected("an auction was asked for")),
+            _ => Err(Failure::unexpected("expected an auction")),
         }
     }
 
@@ -272,7 +272,7 @@ impl Grid {
                 Ok(event.currency)
             }
             (box_office::Answer::Event(None), _) => Err(no_event()),
-            _ => Err(Failure::unexpected("an event was asked for")),
+            _ => Err(Failure::unexpected("expected an event")),
         }
     }
 }
@@ -312,7 +312,7 @@ pub(crate) fn no_event() -> Failure {
 }
 
 /// Whether an answer means "not found".
-fn is_nothing(answer: &Answer) -> bool {
+fn is_not_found(answer: &Answer) -> bool {
     use processing_unit::ticketing::waiting_room;
 
     match answer {

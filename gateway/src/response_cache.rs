@@ -25,7 +25,7 @@ struct Response {
     /// The hash is no proof against a crafted collision.
     request: String,
     json: Vec<u8>,
-    asked_at: Instant,
+    queried_at: Instant,
 }
 
 #[derive(Debug)]
@@ -37,8 +37,8 @@ pub(crate) struct ResponseCache {
 impl Default for ResponseCache {
     fn default() -> Self {
         Self {
-            responses: Cache::within_bytes(RESPONSES_MAX, BYTES_MAX, |kept| {
-                kept.request.len() + kept.json.len()
+            responses: Cache::within_bytes(RESPONSES_MAX, BYTES_MAX, |cached| {
+                cached.request.len() + cached.json.len()
             }),
             locks: (0..LOCKS).map(|_| Mutex::default()).collect(),
         }
@@ -48,9 +48,9 @@ impl Default for ResponseCache {
 impl ResponseCache {
     /// The response to a request that arrived at `arrived_at`, if one is recent enough.
     pub(crate) fn get(&self, request: &str, arrived_at: Instant) -> Option<Vec<u8>> {
-        let kept = self.responses.get(xxh3_64(request.as_bytes()))?;
-        let is_fresh = arrived_at.saturating_duration_since(kept.asked_at) < AGE_MAX;
-        (is_fresh && kept.request == request).then(|| kept.json.clone())
+        let cached = self.responses.get(xxh3_64(request.as_bytes()))?;
+        let is_fresh = arrived_at.saturating_duration_since(cached.queried_at) < AGE_MAX;
+        (is_fresh && cached.request == request).then(|| cached.json.clone())
     }
 
     /// Waits for another task's query for the same request. Gives up after [`AGE_MAX`], so that requests for a partition that is
@@ -60,7 +60,7 @@ impl ResponseCache {
         tokio::time::timeout(AGE_MAX, lock.lock()).await.ok()
     }
 
-    pub(crate) fn insert(&self, request: String, json: &[u8], asked_at: Instant) {
+    pub(crate) fn insert(&self, request: String, json: &[u8], queried_at: Instant) {
         if json.len() <= RESPONSE_BYTES_MAX {
             let (hash, json) = (xxh3_64(request.as_bytes()), json.to_vec());
             self.responses.insert(
@@ -68,7 +68,7 @@ impl ResponseCache {
                 Arc::new(Response {
                     request,
                     json,
-                    asked_at,
+                    queried_at,
                 }),
             );
         }

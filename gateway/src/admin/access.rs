@@ -72,7 +72,7 @@ impl AdminAccess {
             reason,
             method = %request.method(),
             path = ?request.uri().path(),
-            "refused a request for an admin address"
+            "rejected a request for an admin route"
         );
     }
 }

@@ -27,9 +27,9 @@ pub(super) async fn confirm(
     State(shared): State<Arc<Shared>>,
     known: AuthenticatedCaller,
 ) -> Result<Response, Problem> {
-    known.must_manage("only a manager confirms the clock")?;
-    let returned = shared.node()?.confirm_clocks(shared.grid.deadline()).await;
-    let nodes = returned.into_iter().map(|(node_id, time)| NodeClock {
+    known.must_manage("only a manager can confirm the clock")?;
+    let clocks = shared.node()?.confirm_clocks(shared.grid.deadline()).await;
+    let nodes = clocks.into_iter().map(|(node_id, time)| NodeClock {
         node_id,
         clock_ms: time.map(|time| time.as_millis()),
     });

@@ -50,7 +50,7 @@ pub(super) async fn set_scale(
     known: AuthenticatedCaller,
     body: Body,
 ) -> Result<Response, Problem> {
-    known.must_manage("only a manager configures the autoscaler")?;
+    known.must_manage("only a manager can configure the autoscaler")?;
     let ScaleBody { settings: changes } = body.json().await?;
     let node = shared.node()?;
     let before = decided(node.scale(None, shared.grid.deadline()).await)?;
@@ -90,7 +90,7 @@ pub(super) async fn set_placement(
     known: AuthenticatedCaller,
     body: Body,
 ) -> Result<Response, Problem> {
-    known.must_manage("only a manager changes the placement")?;
+    known.must_manage("only a manager can change the placement")?;
     let body: PlacementBody = body.json().await?;
     let node = shared.node()?;
     let before = decided(node.scale(None, shared.grid.deadline()).await)?
@@ -116,7 +116,7 @@ pub(super) async fn release(
     known: AuthenticatedCaller,
     Path(id): Path<String>,
 ) -> Result<Response, Problem> {
-    known.must_manage("only a manager releases a partition")?;
+    known.must_manage("only a manager can release a partition")?;
     let entity = http::id(&id)?;
     match decided(
         shared

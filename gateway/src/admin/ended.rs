@@ -49,26 +49,26 @@ pub(super) async fn list(
     Path(partition): Path<String>,
     uri: Uri,
 ) -> Result<Response, Problem> {
-    let asked: EndedQuery = Sent::Query(&uri).read()?;
-    check_upgraded(&shared, asked.kind.since())?;
-    let age_ms = asked.older_than_s.saturating_mul(1_000);
-    let by_ms = match (asked.kind, age_ms) {
+    let filter: EndedQuery = Sent::Query(&uri).read()?;
+    check_upgraded(&shared, filter.kind.since())?;
+    let age_ms = filter.older_than_s.saturating_mul(1_000);
+    let by_ms = match (filter.kind, age_ms) {
         // Includes auctions that were closed before their end time, and does not depend on this gateway's clock.
         (Kind::Auction | Kind::Sale | Kind::Requests, 0) => u64::MAX,
         _ => now().as_millis().saturating_sub(age_ms),
     };
-    let question = ended::Query::Ended {
-        kind: asked.kind,
+    let query = ended::Query::Ended {
+        kind: filter.kind,
         by: Moment(Timestamp::from_millis(by_ms)),
-        first: asked.after.get()?.unwrap_or(0),
+        first: filter.after.get()?.unwrap_or(0),
     };
-    let query = Query::Domain(Named(question.into()));
+    let query = Query::Domain(Named(query.into()));
     let partition = http::partition(&partition)?;
-    let returned = shared.grid.query(partition, query, Read::Linearizable);
+    let response = shared.grid.query(partition, query, Read::Linearizable);
     let Answer::Domain(Named(domains::Answer::Ended(ended::Answer::Ended { entities, next }))) =
-        returned.await?.0
+        response.await?.0
     else {
-        return Err(Failure::unexpected("what has ended was asked for").into());
+        return Err(Failure::unexpected("expected a list of ended entities").into());
     };
     ok(&Page {
         items: entities,
@@ -99,14 +99,14 @@ pub(super) async fn archive(
     known: AuthenticatedCaller,
     body: Body,
 ) -> Result<Response, Problem> {
-    known.must_manage("only a manager archives")?;
+    known.must_manage("only a manager can archive entities")?;
     check_upgraded(&shared, LEVEL_ENDED)?;
     let Archive { mut ids } = body.json().await?;
     ids.sort_unstable();
     ids.dedup();
     let named = ids.len();
     if named > ARCHIVED_AT_A_TIME_MAX {
-        let text = format!("`ids` has at most {ARCHIVED_AT_A_TIME_MAX}");
+        let text = format!("`ids` may have at most {ARCHIVED_AT_A_TIME_MAX} entries");
         return Err(Failure::bad_request(text).into());
     }
     let (inquiry, deadline) = (Inquiry::Archive(ids), Instant::now() + ARCHIVE_WAIT);
@@ -117,7 +117,7 @@ pub(super) async fn archive(
         ..failure
     });
     let Finding::Staying(staying) = found? else {
-        return Err(Failure::unexpected("something was to be archived").into());
+        return Err(Failure::unexpected("expected the result of archiving").into());
     };
     let archived = named.saturating_sub(staying.len());
     let staying = staying.into_iter();

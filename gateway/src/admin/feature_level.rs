@@ -11,22 +11,22 @@ use crate::connection::http::{AuthenticatedCaller, Problem, ok};
 use crate::shared::Shared;
 
 #[derive(Serialize)]
-struct Followed {
+struct RaisedLevel {
     /// The grid's feature level after the request.
     rules: u16,
 }
 
-pub(super) async fn follow_newest(
+pub(super) async fn raise_to_newest(
     State(shared): State<Arc<Shared>>,
     known: AuthenticatedCaller,
 ) -> Result<Response, Problem> {
-    known.must_manage("only a manager ends an upgrade")?;
+    known.must_manage("only a manager can finish an upgrade")?;
     let followed = shared
         .node()?
         .raise_feature_level(shared.grid.deadline())
         .await?;
     match followed {
-        Ok(rules) => ok(&Followed { rules }),
+        Ok(rules) => ok(&RaisedLevel { rules }),
         Err(rejection) => Err(membership_refused(&rejection).into()),
     }
 }

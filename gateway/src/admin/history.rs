@@ -51,8 +51,8 @@ pub(super) async fn history(
     let is_of_unit = has("of=unit");
     let has_all = is_of_unit || has("facts=all");
     let Ok(turn) = Arc::clone(&shared.admin()?.history_turn).try_acquire_owned() else {
-        let text = "this node reads another history just now";
-        let retry_after_ms = shared.edge.chance.retry_after_ms();
+        let text = "this node is busy reading other histories: try again shortly";
+        let retry_after_ms = shared.edge.rng.retry_after_ms();
         return Err(Failure::later(ErrorCode::Overloaded, text, retry_after_ms).into());
     };
     let upto = position_of(&shared.grid, id, is_of_unit).await?;
@@ -68,7 +68,7 @@ pub(super) async fn history(
             .await
             .is_none()
         {
-            tracing::debug!(%id, "whoever asked for a history no longer takes it");
+            tracing::debug!(%id, "the client stopped reading the history");
         }
     });
     let body = futures_util::stream::unfold(receiver, |mut receiver| async {
@@ -87,7 +87,7 @@ fn after_index(query: &str) -> Result<u64, Failure> {
         .find_map(|pair| pair.strip_prefix("after="));
     given.map_or(Ok(0), |text| {
         text.parse()
-            .map_err(|_| Failure::bad_request("`after` is the number of a log entry"))
+            .map_err(|_| Failure::bad_request("`after` must be a log index"))
     })
 }
 
@@ -152,8 +152,8 @@ impl Chunks {
 
     async fn flush(&mut self) -> Option<()> {
         let chunk = Bytes::from(std::mem::take(&mut self.lines));
-        let patience = Duration::from_millis(HISTORY_STALL_TIMEOUT_MS);
-        self.sender.send_timeout(chunk, patience).await.ok()
+        let stall_timeout = Duration::from_millis(HISTORY_STALL_TIMEOUT_MS);
+        self.sender.send_timeout(chunk, stall_timeout).await.ok()
     }
 }
 
@@ -222,7 +222,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_place_to_begin_is_an_entrys_number() {
+    fn after_must_be_a_log_index() {
         assert_eq!(after_index(""), Ok(0));
         assert_eq!(after_index("x=1&after=17"), Ok(17));
         for bad in ["after=", "after=-1", "after=3:17:0"] {

@@ -190,10 +190,10 @@ pub(super) async fn change(
     Path((node, action)): Path<(String, String)>,
     body: Body,
 ) -> Result<Response, Problem> {
-    known.must_manage("only a manager gives such orders")?;
+    known.must_manage("only a manager can change the grid's membership")?;
     let node: NodeId = node
         .parse()
-        .map_err(|_| Failure::bad_request("a node is a number"))?;
+        .map_err(|_| Failure::bad_request("the node ID must be a number"))?;
     let MemberBody {
         dry_run,
         fewer_copies,
@@ -210,10 +210,10 @@ pub(super) async fn change(
         },
         ("replace", Some(with)) => MemberAction::Replace { node, with },
         ("replace", None) => {
-            let failure = Failure::bad_request("`with` names the node that takes over");
+            let failure = Failure::bad_request("`with` must name the replacement node");
             return Err(failure.into());
         }
-        _ => return Err(Failure::not_found("there is no such order about a node").into()),
+        _ => return Err(Failure::not_found("unknown action for a node").into()),
     };
     submit(&shared, MemberChange { action, dry_run }).await
 }
@@ -223,7 +223,7 @@ pub(super) async fn set_replicas(
     known: AuthenticatedCaller,
     body: Body,
 ) -> Result<Response, Problem> {
-    known.must_manage("only a manager changes the replica count")?;
+    known.must_manage("only a manager can change the replica count")?;
     let ReplicasBody { replicas, dry_run } = body.json().await?;
     let action = MemberAction::SetReplicas { replicas };
     submit(&shared, MemberChange { action, dry_run }).await

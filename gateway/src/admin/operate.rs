@@ -101,7 +101,7 @@ pub(super) async fn move_leader(
     let partition = http::partition(&id)?;
     let node = node
         .parse()
-        .map_err(|_| Failure::bad_request("a node is a number"))?;
+        .map_err(|_| Failure::bad_request("the node ID must be a number"))?;
     let order = LeaderOrder::TransferTo(node);
     let moving = shared
         .node()?
@@ -150,8 +150,8 @@ pub(super) async fn fetch_snapshot(
     let node = shared.node()?;
     let (index, path) = match moment.at {
         Some(at) => {
-            let kept = node.snapshot_of_moment(partition, Timestamp::from_millis(at));
-            kept.await.map_err(|error| refused(&error))?
+            let lookup = node.snapshot_of_moment(partition, Timestamp::from_millis(at));
+            lookup.await.map_err(|error| refused(&error))?
         }
         None => node
             .newest_snapshot(partition)

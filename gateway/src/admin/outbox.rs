@@ -107,26 +107,28 @@ fn open_jobs(shared: &Shared, node: &GridClient<Unit>) -> Vec<OpenJob> {
             *count += 1;
             *count <= LISTED_MAX
         });
-        all.extend(listed.map(|errand| {
+        all.extend(listed.map(|job| {
             let known = shared.job_progress.get();
-            let course = known.and_then(|known| (known.0)(partition, errand.number));
-            let next_in = course.as_ref().and_then(|course| course.next_in);
+            let job_progress = known.and_then(|known| (known.0)(partition, job.number));
+            let next_in = job_progress.as_ref().and_then(|progress| progress.next_in);
             let next_at = next_in.map(|next_in| {
                 let next_ms = now_ms.saturating_add(next_in.as_millis() as u64);
                 convert::time(Timestamp::from_millis(next_ms))
             });
-            let tries = course.as_ref().map_or(0, |course| course.tries);
-            let last_error = course.and_then(|course| course.last_error);
+            let tries = job_progress
+                .as_ref()
+                .map_or(0, |job_progress| job_progress.tries);
+            let last_error = job_progress.and_then(|job_progress| job_progress.last_error);
             OpenJob {
                 partition,
-                number: errand.number,
-                entity: errand.entity,
-                opened_at: convert::time(errand.at),
-                given_up: errand.given_up.clone(),
+                number: job.number,
+                entity: job.entity,
+                opened_at: convert::time(job.at),
+                given_up: job.given_up.clone(),
                 is_held,
-                kind: JobKind::of(&errand.body),
+                kind: JobKind::of(&job.body),
                 tries,
-                last_error: last_error.or_else(|| errand.given_up.clone()),
+                last_error: last_error.or_else(|| job.given_up.clone()),
                 next_try_at: next_at,
             }
         }));

@@ -52,8 +52,9 @@ pub(super) async fn bidders(
     Listing(list): Listing,
 ) -> Result<Response, Problem> {
     let auction_id = AuctionId(http::id(&id)?);
-    let asked = (list.after.get()?, list.limit.get());
-    let (bids, reflected) = query_bids(&shared.grid, auction_id, asked, Read::Linearizable).await?;
+    let paging = (list.after.get()?, list.limit.get());
+    let (bids, reflected) =
+        query_bids(&shared.grid, auction_id, paging, Read::Linearizable).await?;
     let bidders = bids.iter().map(|bid| Bidder {
         number: bid.number,
         bid_id: bid.bid_id.0,
@@ -76,15 +77,15 @@ pub(super) async fn holders(
         limit: list.limit.get(),
     };
     let partition = shared.grid.layout.partition_of(event_id.0);
-    let asked = shared
+    let response = shared
         .grid
         .query_box_office(partition, query, Read::Linearizable);
-    let (holds, reflected) = match asked.await? {
+    let (holds, reflected) = match response.await? {
         (box_office::Answer::Holds(Some(holds)), reflected) => (holds, reflected),
         (box_office::Answer::Holds(None), _) => {
             return Err(Failure::not_found("there is no such event").into());
         }
-        _ => return Err(Failure::unexpected("holds were asked for").into()),
+        _ => return Err(Failure::unexpected("expected holds").into()),
     };
     let holders = holds.into_iter().map(|hold| {
         let (expires_at, payment_reference) = match hold.state {
@@ -126,11 +127,11 @@ pub(super) async fn events(
         limit,
     };
     let partition = http::partition(&partition)?;
-    let asked = shared
+    let response = shared
         .grid
         .query_box_office(partition, query, Read::Linearizable);
-    let (box_office::Answer::Events(events), reflected) = asked.await? else {
-        return Err(Failure::unexpected("events were asked for").into());
+    let (box_office::Answer::Events(events), reflected) = response.await? else {
+        return Err(Failure::unexpected("expected events").into());
     };
     let listed = events.iter().map(|event| ListedEvent {
         event_id: event.event_id.0,
@@ -152,11 +153,11 @@ pub(super) async fn items(
         limit: list.limit.get(),
     };
     let partition = http::partition(&partition)?;
-    let asked = shared
+    let response = shared
         .grid
         .query_auctions(partition, query, Read::Linearizable);
-    let (auction::Answer::Items(items), reflected) = asked.await? else {
-        return Err(Failure::unexpected("items were asked for").into());
+    let (auction::Answer::Items(items), reflected) = response.await? else {
+        return Err(Failure::unexpected("expected items").into());
     };
     let views = items.into_iter().map(auctions::item).collect();
     ok_at(
@@ -217,17 +218,17 @@ pub(super) async fn records(
         },
     ));
     let partition = http::partition(&partition)?;
-    let asked = shared
+    let response = shared
         .grid
         .query(partition, query, Read::Linearizable)
         .await?;
-    let (answer, reflected) = asked;
+    let (answer, reflected) = response;
     let (records, next) = match answer {
         Answer::Domain(Named(domains::Answer::RecordPage { records, next })) => (records, next),
         Answer::Domain(Named(domains::Answer::Records { records, next })) => {
             (records, next.map(|slot| (slot, 0)))
         }
-        _ => return Err(Failure::unexpected("records were asked for").into()),
+        _ => return Err(Failure::unexpected("expected records").into()),
     };
     let records = records.iter().filter(|record| !record.is_deleted());
     let records: Result<Vec<_>, _> = records.map(RecordView::of).collect();

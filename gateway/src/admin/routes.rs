@@ -64,7 +64,7 @@ pub(crate) fn routes() -> Router<Arc<Shared>> {
             get(elastic::placement).post(elastic::set_placement),
         )
         .route("/reservations/{id}/release", post(elastic::release))
-        .route("/feature-level/raise", post(feature_level::follow_newest))
+        .route("/feature-level/raise", post(feature_level::raise_to_newest))
         .route("/clock/confirm", post(clock::confirm))
         .route("/sessions/{user}/revoke", post(sessions::revoke))
         .merge(units::routes())
@@ -74,5 +74,5 @@ pub(crate) fn routes() -> Router<Arc<Shared>> {
         .route("/letters", get(messages::list))
         .route("/letters/unread", get(messages::unread))
         .route("/letters/{partition}/{with}/settle", post(messages::settle))
-        .route("/rules/follow-newest", post(feature_level::follow_newest))
+        .route("/rules/follow-newest", post(feature_level::raise_to_newest))
 }

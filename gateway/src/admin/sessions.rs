@@ -23,7 +23,7 @@ pub(super) async fn revoke(
     known: AuthenticatedCaller,
     Path(user): Path<String>,
 ) -> Result<Response, Problem> {
-    known.must_manage("only a manager takes sessions back")?;
+    known.must_manage("only a manager can revoke sessions")?;
     let user_id = http::id(&user)?;
     let user = UserId(user_id);
     if shared.identity.is_trusted() && store::account(&shared.grid, user).await?.is_none() {

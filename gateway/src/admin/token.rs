@@ -78,7 +78,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_the_same_digits_match_and_none_are_shown() {
+    fn a_token_matches_only_its_own_digits_and_debug_output_hides_them() {
         let token = AdminToken::random().expect("random bytes");
         let text = token.reveal();
         assert!(token.matches(&text));

@@ -83,7 +83,7 @@ async fn list(context: CallContext<'_>, inquiry: Inquiry) -> Result<Vec<Named<Li
     let grid = context.grid();
     match grid.inquire(&inquiry, grid.deadline()).await? {
         Finding::Listed(listed) => Ok(listed),
-        _ => Err(Failure::unexpected("a list was asked for")),
+        _ => Err(Failure::unexpected("expected a list")),
     }
 }
 
@@ -195,7 +195,7 @@ async fn own<T>(
     } else if let Finding::Holdings(holdings) = grid.inquire(&inquiry, grid.deadline()).await? {
         holdings
     } else {
-        return Err(Failure::unexpected("holdings were asked for"));
+        return Err(Failure::unexpected("expected holdings"));
     };
     let all = holdings.into_iter().flat_map(move |Named(one)| pick(one));
     Ok(all.take(limit.get()))

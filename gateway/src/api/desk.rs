@@ -82,7 +82,7 @@ async fn query_desk(
     let query = query.into();
     match query_entity(context, query.entity(context.by.user()), query).await? {
         Answer::Desk(answer) => Ok(answer),
-        _ => Err(Failure::unexpected("a desk was queried")),
+        _ => Err(Failure::unexpected("expected a desk's answer")),
     }
 }
 
@@ -118,7 +118,7 @@ async fn request(context: CallContext<'_>, (): (), sent: RequestQuery) -> Domain
 /// Adds the names of the staff.
 async fn desk(context: CallContext<'_>, (): (), sent: DeskQuery) -> DomainResult<DeskNow> {
     let desk::Answer::Desk(mut found) = query_desk(context, sent).await? else {
-        return Err(Failure::unexpected("a desk was queried"));
+        return Err(Failure::unexpected("expected a desk's answer"));
     };
     let staff = found.staff.iter().map(|member| member.user).collect();
     let mut names = profile_names(context, staff).await;

@@ -36,7 +36,7 @@ impl<A> From<Box<RawValue>> for DomainResponse<A> {
     }
 }
 
-impl<A: JsonSchema, T: Serialize> context::Answer for DomainResponse<A, T> {
+impl<A: JsonSchema, T: Serialize> context::CallResponse for DomainResponse<A, T> {
     type Schema = A;
 
     fn view(&self) -> &impl Serialize {
@@ -70,7 +70,7 @@ pub(crate) fn command_with<S, A, F>(
 ) -> Call
 where
     S: DeserializeOwned + JsonSchema + 'static,
-    A: context::Answer + 'static,
+    A: context::CallResponse + 'static,
     F: for<'a> Serve<'a, (), S, A> + Send + Sync + 'static,
 {
     Call::with_reader(name, (Method::POST, path), who, serve, Call::read_command)
@@ -86,7 +86,7 @@ pub(crate) fn query_with<S, A, F>(
 ) -> Call
 where
     S: DeserializeOwned + JsonSchema + 'static,
-    A: context::Answer + 'static,
+    A: context::CallResponse + 'static,
     F: for<'a> Serve<'a, (), S, A> + Send + Sync + 'static,
 {
     Call::with_reader(name, (Method::GET, path), who, serve, Call::read_query)
@@ -216,14 +216,11 @@ fn purchase(order: &Command) -> Option<(Uuid, Uuid)> {
     Some((order.event_id().0, subject))
 }
 
-async fn run_query(
-    context: CallContext<'_>,
-    question: DomainQuery,
-) -> Result<Box<RawValue>, Failure> {
+async fn run_query(context: CallContext<'_>, query: DomainQuery) -> Result<Box<RawValue>, Failure> {
     let by = context.by.caller.actor();
-    let entity = question.entity(by.user);
-    let question = question.with_caller(by);
-    let (answer, _) = answer(context.grid(), entity, question, Read::Linearizable).await?;
+    let entity = query.entity(by.user);
+    let query = query.with_caller(by);
+    let (answer, _) = answer(context.grid(), entity, query, Read::Linearizable).await?;
     check_allowed(&answer)?;
     let answer = match answer {
         Answer::Person(person::Answer::Person(returned)) if entity == by.user.0 => {

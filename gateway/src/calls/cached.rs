@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 use tokio::time::Instant;
 use uuid::Uuid;
 
-use super::context::{Answered, Work};
+use super::context::{CallResult, Work};
 use super::operation::Requester;
 use super::partial::{Rest, without};
 use super::sent::Sent;
@@ -44,7 +44,7 @@ pub(super) async fn serve<'a>(
     (shared, by): (&Shared, Requester<'a>),
     (name, sent): (&str, Sent<'_>),
     run: impl Fn(Requester<'a>) -> Result<Work<'a>, Failure>,
-) -> Result<Answered, Failure> {
+) -> Result<CallResult, Failure> {
     let (cache, arrived_at) = (&shared.response_cache, Instant::now());
     let request = match sent {
         Sent::Query(uri) => format!("{name} {uri}"),
@@ -53,7 +53,7 @@ pub(super) async fn serve<'a>(
     let hit = || {
         let json = cache.get(&request, arrived_at)?;
         metrics::counter!("gateway_cache_hits_total").increment(1);
-        Some(Answered {
+        Some(CallResult {
             json,
             reflected: None,
             unread: Vec::new(),
@@ -66,18 +66,15 @@ pub(super) async fn serve<'a>(
     if let Some(answered) = hit() {
         return Ok(answered);
     }
-    let visitor = Caller::guest(
-        Uuid::from_u128(shared.edge.chance.unique()),
-        by.caller.address,
-    );
-    let asked_at = Instant::now();
+    let visitor = Caller::guest(Uuid::from_u128(shared.edge.rng.unique()), by.caller.address);
+    let queried_at = Instant::now();
     let public = run(Requester {
         caller: visitor,
         key: None,
     })?
     .await;
     if let Ok(answered) = &public {
-        cache.insert(request, &answered.json, asked_at);
+        cache.insert(request, &answered.json, queried_at);
     }
     drop(lock);
     match public {

@@ -13,7 +13,7 @@ use serde_json::Value;
 use uuid::Uuid;
 
 use super::cached;
-use super::context::{Answer, Answered, CallContext, Work};
+use super::context::{CallContext, CallResponse, CallResult, Work};
 use super::guard::Guard;
 use super::operation::Requester;
 use super::partial;
@@ -32,7 +32,7 @@ use crate::protocol::waiting::JOIN_QUEUE;
 use crate::quotas::{self, Quota};
 use crate::shared::Shared;
 
-/// Room for a usual answer, in bytes.
+/// The initial capacity of a response buffer, in bytes.
 const ANSWER_BYTES: usize = 384;
 
 /// A request's weight in the rate limits of its address and its user, in ordinary requests.
@@ -63,7 +63,7 @@ type Begin = dyn for<'a> Fn(&Call, CallContext<'a>, &Parts<'_>, Sent<'_>) -> Res
     + Send
     + Sync;
 
-/// `async fn(Asked, address, sent) -> Result<answer, Failure>`, for a request of any lifetime.
+/// `async fn(CallContext, path parameters, request) -> Result<response, Failure>`, for a request of any lifetime.
 pub(crate) trait Serve<'a, I, S, A>: Fn(CallContext<'a>, I, S) -> Self::Work {
     type Work: Future<Output = Result<A, Failure>> + Send + 'a;
 }
@@ -98,11 +98,11 @@ pub struct Call {
     /// The call's index in the table.
     pub(crate) number: usize,
     pub(crate) action: Action,
-    /// Of a good answer.
+    /// The HTTP status of a successful response.
     pub(crate) status: StatusCode,
     pub(crate) class: CommandClass,
     pub(crate) price: Price,
-    /// The longest JSON that comes with it.
+    /// The size limit of the request's JSON.
     pub(crate) bytes_max: usize,
     /// The users who may send a large body, if `action` needs no role.
     pub(crate) guard: Option<Guard>,
@@ -143,9 +143,9 @@ impl PartialEq for Call {
 
 impl Eq for Call {}
 
-/// The lines of the table.
+/// Builds table entries.
 impl Call {
-    /// One that `serve` carries out. `route` is a method and an address; where nothing is sent, `S` is `()`.
+    /// A call with the handler `serve`. `route` is a method and a path. `S` is `()` for a call without input.
     pub(crate) fn new<I, S, A, F>(
         name: &'static str,
         route: (Method, &'static str),
@@ -155,7 +155,7 @@ impl Call {
     where
         I: Address,
         S: DeserializeOwned + JsonSchema + 'static,
-        A: Answer + 'static,
+        A: CallResponse + 'static,
         F: for<'a> Serve<'a, I, S, A> + Send + Sync + 'static,
     {
         Self::with_reader(name, route, who, serve, Self::read::<S>)
@@ -173,23 +173,23 @@ impl Call {
     where
         I: Address,
         S: DeserializeOwned + JsonSchema + 'static,
-        A: Answer + 'static,
+        A: CallResponse + 'static,
         F: for<'a> Serve<'a, I, S, A> + Send + Sync + 'static,
     {
-        let takes_something = TypeId::of::<S>() != TypeId::of::<()>();
+        let takes_input = TypeId::of::<S>() != TypeId::of::<()>();
         let begin: Box<Begin> = Box::new(move |call, context, address, sent| {
             let ids = I::read(address).ok_or_else(|| call.invalid_id(address))?;
             let parsed = read(call, sent);
             // A flat message is checked with its envelope, and a query string by its route.
             let is_all_read =
-                takes_something && parsed.as_ref().is_ok_and(|(_, unread)| unread.is_empty());
+                takes_input && parsed.as_ref().is_ok_and(|(_, unread)| unread.is_empty());
             if !is_all_read && let Sent::Body(json) | Sent::Data(json) = sent {
                 call.check_stray(context.by, (address, sent), json)?;
             }
             let (sent, unread) = parsed?;
             // An `async` block that awaits it would have room for it twice.
             Ok(serve(context, ids, sent)
-                .map(|done| written(&done?, unread))
+                .map(|done| serialise_response(&done?, unread))
                 .boxed())
         });
         Self {
@@ -222,7 +222,7 @@ impl Call {
             is_strict: false,
             purpose: Purpose::Act,
             summary: None,
-            sent: takes_something.then_some(schema::describe::<S>),
+            sent: takes_input.then_some(schema::describe::<S>),
             answer: schema::describe::<A::Schema>,
             known: OnceLock::new(),
             begin,
@@ -354,18 +354,18 @@ impl Call {
     }
 
     /// Whether the response can be as long as a list or a hall. An HTTP connection has one such response at a time.
-    pub(crate) fn may_answer_at_length(&self) -> bool {
+    pub(crate) fn may_have_long_response(&self) -> bool {
         self.is_positioned || self.price != Price::One
     }
 
     /// Whether the call is allowed in a batch: it neither needs the connection nor has a long reply.
     #[must_use]
     pub fn may_be_batched(&self) -> bool {
-        self.name != JOIN_QUEUE && !self.may_answer_at_length()
+        self.name != JOIN_QUEUE && !self.may_have_long_response()
     }
 
     /// Whether the call reads a request body or query.
-    pub(crate) const fn takes_something(&self) -> bool {
+    pub(crate) const fn takes_input(&self) -> bool {
         self.sent.is_some()
     }
 
@@ -442,8 +442,8 @@ impl Call {
             Sent::Message(json) => (Place::Envelope, json, Vec::new()),
         };
         // Calls that take unknown fields leave the name `user` to their clients.
-        let is_personal = matches!(self.who(), Who::Known | Who::Owner)
-            && (*is_closed || !self.takes_something());
+        let is_personal =
+            matches!(self.who(), Who::Known | Who::Owner) && (*is_closed || !self.takes_input());
         let effective = Effective {
             path: &path,
             is_command: self.is_command(),
@@ -463,7 +463,7 @@ impl Call {
     ) -> Result<Work<'a>, Failure> {
         let json = sent.json();
         if json.len() > self.bytes_max {
-            let text = format!("that is too long: at most {} bytes", self.bytes_max);
+            let text = format!("the request is too long: at most {} bytes", self.bytes_max);
             return Err(Failure::new(ErrorCode::MessageTooLarge, text));
         }
         if self.is_cached
@@ -513,7 +513,7 @@ impl Call {
         S: DeserializeOwned + JsonSchema,
     {
         let sent = match sent {
-            _ if !self.takes_something() => Sent::Data("null"),
+            _ if !self.takes_input() => Sent::Data("null"),
             Sent::Query(_) => sent,
             Sent::Message(_) if !self.is_strict => sent,
             _ => return sent.read_all(self.purpose, &self.address),
@@ -526,7 +526,7 @@ impl Call {
     where
         S: DeserializeOwned + JsonSchema,
     {
-        let sent = match self.takes_something() {
+        let sent = match self.takes_input() {
             true => sent,
             false => Sent::Data("null"),
         };
@@ -539,7 +539,7 @@ impl Call {
         S: DeserializeOwned + JsonSchema,
     {
         match sent {
-            Sent::Query(uri) if self.takes_something() => {
+            Sent::Query(uri) if self.takes_input() => {
                 Ok((query_fields(uri, schema_of::<S>)?, Vec::new()))
             }
             _ => self.read_command(sent),
@@ -547,12 +547,15 @@ impl Call {
     }
 }
 
-fn written(answer: &impl Answer, mut unread: Vec<String>) -> Result<Answered, Failure> {
+fn serialise_response(
+    answer: &impl CallResponse,
+    mut unread: Vec<String>,
+) -> Result<CallResult, Failure> {
     unread.extend_from_slice(answer.ignored());
     let mut json = Vec::with_capacity(ANSWER_BYTES);
     serde_json::to_writer(&mut json, answer.view())
-        .map_err(|_| Failure::new(ErrorCode::Internal, "the answer cannot be written"))?;
-    Ok(Answered {
+        .map_err(|_| Failure::new(ErrorCode::Internal, "the response could not be serialised"))?;
+    Ok(CallResult {
         json,
         reflected: answer.reflected(),
         unread,

@@ -25,7 +25,7 @@ pub(crate) struct CallContext<'a> {
     pub(crate) name: &'static str,
     /// Whether the call finishes earlier work, and so is admitted under overload.
     pub(crate) is_draining: bool,
-    /// The JSON that came with it.
+    /// The request's JSON.
     pub(crate) json: &'a str,
     /// How fresh an answer must be.
     pub(crate) fresh: Read,
@@ -133,7 +133,7 @@ impl<'a> CallContext<'a> {
         let partition = self.grid().layout.partition_of(entity);
         match self.fresh {
             Read::AtLeast(cursor) if cursor.partition != partition => Err(Failure::bad_request(
-                "the cursor in `read` is of another topic",
+                "the cursor in `read` belongs to another topic",
             )),
             read => Ok(read),
         }
@@ -141,7 +141,7 @@ impl<'a> CallContext<'a> {
 }
 
 /// The return type of a call's function.
-pub(crate) trait Answer {
+pub(crate) trait CallResponse {
     /// The type whose schema documents the response.
     type Schema: JsonSchema;
     /// Whether the response carries its log position, and so allows stale reads.
@@ -163,7 +163,7 @@ pub(crate) trait Answer {
     }
 }
 
-impl<T: Serialize + JsonSchema> Answer for T {
+impl<T: Serialize + JsonSchema> CallResponse for T {
     type Schema = T;
 
     fn view(&self) -> &impl Serialize {
@@ -175,7 +175,7 @@ impl<T: Serialize + JsonSchema> Answer for T {
 #[derive(Debug)]
 pub(crate) struct Positioned<T>(pub(crate) T, pub(crate) Reflected);
 
-impl<T: Serialize + JsonSchema> Answer for Positioned<T> {
+impl<T: Serialize + JsonSchema> CallResponse for Positioned<T> {
     type Schema = T;
     const IS_POSITIONED: bool = true;
 
@@ -190,7 +190,7 @@ impl<T: Serialize + JsonSchema> Answer for Positioned<T> {
 
 /// The result of an executed call.
 #[derive(Debug)]
-pub(crate) struct Answered {
+pub(crate) struct CallResult {
     pub(crate) json: Vec<u8>,
     pub(crate) reflected: Option<Reflected>,
     /// The request's fields that were ignored.
@@ -198,4 +198,4 @@ pub(crate) struct Answered {
 }
 
 /// A call that is under way.
-pub(crate) type Work<'a> = BoxFuture<'a, Result<Answered, Failure>>;
+pub(crate) type Work<'a> = BoxFuture<'a, Result<CallResult, Failure>>;

@@ -26,12 +26,12 @@ fn check(name: &str, made: impl Fn(&ApiSchemas, &str) -> String) {
         std::fs::write(&path, &made).expect("written");
     } else {
         let hint = "UPDATE_DOCUMENTS=1 cargo test -p gateway --lib calls::documents";
-        assert!(made == present, "web/api/{name} is not as declared: {hint}");
+        assert!(made == present, "web/api/{name} is out of date: {hint}");
     }
 }
 
 #[test]
-fn documents_are_as_the_calls_are_declared() {
+fn api_documents_match_the_call_table() {
     let json = |amend: fn(&ApiSchemas, &mut Value)| {
         move |described: &ApiSchemas, text: &str| {
             let mut document = serde_json::from_str(text).expect("JSON");
@@ -46,7 +46,7 @@ fn documents_are_as_the_calls_are_declared() {
 }
 
 #[test]
-fn every_call_says_what_it_does() {
+fn every_call_has_a_summary_and_unique_names() {
     for call in CALLS.iter() {
         assert!(call.summary().len() > 10, "{}", call.name);
         assert!(
@@ -66,12 +66,12 @@ fn every_call_says_what_it_does() {
 /// [`Untagged`](super::Untagged) would remove the tag of a response that is itself an enum.
 #[test]
 fn no_response_is_an_externally_tagged_enum() {
-    let of_topics = super::topic_table::WATCHED.iter().flat_map(|topic| {
+    let of_topics = super::topic_table::TOPIC_KINDS.iter().flat_map(|topic| {
         let events = topic.events.iter().map(|(_, event)| *event);
         events.chain([topic.snapshot])
     });
-    for returned in CALLS.iter().map(|call| call.answer).chain(of_topics) {
-        let schema = whole(returned);
+    for describe_response in CALLS.iter().map(|call| call.answer).chain(of_topics) {
+        let schema = whole(describe_response);
         let is_tag = |variant: &Value| {
             variant["properties"]
                 .as_object()

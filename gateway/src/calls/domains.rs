@@ -28,20 +28,20 @@ pub(crate) const fn on_own_behalf(user: UserId) -> Actor {
 pub(crate) async fn answer(
     grid: &Grid,
     entity: Uuid,
-    question: DomainQuery,
+    query: DomainQuery,
     read: Read,
 ) -> Result<(Answer, Cursor), Failure> {
-    answer_of(grid, grid.layout.partition_of(entity), question, read).await
+    answer_of(grid, grid.layout.partition_of(entity), query, read).await
 }
 
 /// Like [`answer`], for a partition.
 pub(crate) async fn answer_of(
     grid: &Grid,
     partition: PartitionId,
-    question: DomainQuery,
+    query: DomainQuery,
     read: Read,
 ) -> Result<(Answer, Cursor), Failure> {
-    let query = Query::Domain(Named(question));
+    let query = Query::Domain(Named(query));
     match grid.query(partition, query, read).await? {
         (processing_unit::Answer::Domain(Named(answer)), reflected) => {
             Ok((answer, reflected.position))

@@ -13,7 +13,7 @@ use tracing::{Instrument as _, Span};
 use uuid::Uuid;
 
 use super::call::Call;
-use super::context::{Answered, CallContext};
+use super::context::{CallContext, CallResult};
 use super::guard::Guard;
 use super::operation::Requester;
 use super::queries::query_partition;
@@ -81,10 +81,10 @@ impl LargeRequest {
         self,
         body: Vec<u8>,
         form: fn(&str) -> Sent<'_>,
-    ) -> Result<Answered, Failure> {
+    ) -> Result<CallResult, Failure> {
         let lane = self.lane;
         let scan = move || {
-            let json = shape::harmless(body)?;
+            let json = shape::checked_text(body)?;
             let entity = self
                 .unchecked
                 .and_then(|guard| guard.entity_in(json.as_bytes()));
@@ -117,7 +117,7 @@ impl LargeRequest {
         work.await.ok().flatten().ok_or_else(stopped)?
     }
 
-    async fn work(&self, sent: Sent<'_>) -> Result<Answered, Failure> {
+    async fn work(&self, sent: Sent<'_>) -> Result<CallResult, Failure> {
         let address = self.address.each_ref();
         let address = address.map(|part| part.as_deref().map(|part| Text(part.into())));
         let by = (&*self.shared, self.requester());

@@ -33,7 +33,7 @@ pub use crate::people::authorisation::Who;
 pub(crate) use builders::{command_with, query_with};
 pub use call::Call;
 pub(crate) use call::Price;
-pub(crate) use context::{Answered, CallContext, Positioned, Work};
+pub(crate) use context::{CallContext, CallResult, Positioned, Work};
 pub(crate) use domains::{answer, execute, on_own_behalf, plain, refused};
 pub(crate) use guard::Guard;
 pub(crate) use large::LargeRequest;

@@ -8,14 +8,14 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
 
-use super::context::Answer;
+use super::context::CallResponse;
 use super::sent::Sent;
 use crate::failure::Failure;
 use crate::grid::scatter::{Coverage, Partial};
 
 const PARAMETER: &str = "partial";
 
-impl<T: Serialize + JsonSchema> Answer for Partial<T> {
+impl<T: Serialize + JsonSchema> CallResponse for Partial<T> {
     type Schema = T;
     const MAY_BE_PARTIAL: bool = true;
 

@@ -88,7 +88,7 @@ impl<'a> Sent<'a> {
         let mut parts = Parts::default();
         if !fields.is_empty() {
             let read = serde_json::Deserializer::from_str(self.json())
-                .deserialize_map(Picking(fields, &mut parts));
+                .deserialize_map(FieldPicker(fields, &mut parts));
             read.map_err(|error| {
                 let schema = json!({"type": "object", "additionalProperties": {"type": "string"}});
                 Failure::bad_request(type_errors::in_json(
@@ -128,10 +128,10 @@ pub(super) fn query_fields<T: DeserializeOwned>(
 /// The parts of an address, of which none has more than two.
 pub(crate) type Parts<'a> = [Option<Text<'a>>; 2];
 
-/// Takes some fields of an object, without allocating: every bid and hold comes by here.
-struct Picking<'a, 'b>(&'b [String], &'b mut Parts<'a>);
+/// Takes some fields of an object, without allocating: it runs for every bid and hold.
+struct FieldPicker<'a, 'b>(&'b [String], &'b mut Parts<'a>);
 
-impl<'a> Visitor<'a> for Picking<'a, '_> {
+impl<'a> Visitor<'a> for FieldPicker<'a, '_> {
     type Value = ();
 
     fn expecting(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {

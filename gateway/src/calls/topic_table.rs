@@ -22,27 +22,27 @@ use crate::protocol::topic::OWN;
 /// A kind of topic.
 #[derive(Debug)]
 #[cfg_attr(not(test), expect(dead_code, reason = "a test makes the documents"))]
-pub(crate) struct Watched {
-    /// By which messages name it.
+pub(crate) struct TopicKind {
+    /// The value of `topic` in messages.
     pub(crate) name: &'static str,
     /// The callers that may subscribe. If the topic is public, all subscribers begin with the same snapshot.
     pub(crate) who: Who,
     /// The topic's entity, if the subscription names none.
-    usual: Uuid,
+    default_id: Uuid,
     /// The query for the initial snapshot. A caller who may not see its answer may not subscribe.
-    begins: fn(Uuid) -> DomainQuery,
-    /// That answer.
+    snapshot_query: fn(Uuid) -> DomainQuery,
+    /// The snapshot's schema.
     pub(super) snapshot: Describe,
     /// The names and schemas of the topic's change events.
     pub(super) events: &'static [(&'static str, Describe)],
 }
 
-pub(super) static WATCHED: &[Watched] = &[
-    Watched {
+pub(super) static TOPIC_KINDS: &[TopicKind] = &[
+    TopicKind {
         name: OWN,
         who: Who::Known,
-        usual: Uuid::nil(),
-        begins: |person| DomainQuery::Own {
+        default_id: Uuid::nil(),
+        snapshot_query: |person| DomainQuery::Own {
             user: UserId(person),
         },
         snapshot: describe::<UserOverview>,
@@ -60,17 +60,17 @@ pub(super) static WATCHED: &[Watched] = &[
             ("mark_changed", describe::<reputation::Mark>),
         ],
     },
-    Watched {
+    TopicKind {
         name: desk::TOPIC,
         who: Who::Known,
-        usual: desk::DESK_ID,
-        begins: |desk_id| {
+        default_id: desk::DESK_ID,
+        snapshot_query: |desk_id| {
             let desk_id = Some(desk_id);
-            let asked = desk::DeskQuery {
+            let query = desk::DeskQuery {
                 desk_id,
                 ..Default::default()
             };
-            asked.into()
+            query.into()
         },
         snapshot: describe::<desk::DeskNow>,
         events: &[
@@ -79,33 +79,35 @@ pub(super) static WATCHED: &[Watched] = &[
             ("desk_set", describe::<desk::DeskSet>),
         ],
     },
-    Watched {
+    TopicKind {
         name: order::LEVEL_TOPIC,
         who: Who::Watcher,
-        usual: Uuid::nil(),
-        begins: |event| {
+        default_id: Uuid::nil(),
+        snapshot_query: |event| {
             let event_id = processing_unit::EventId(event);
             order::RulesQuery { event_id }.into()
         },
         snapshot: describe::<Option<order::SaleRules>>,
         events: &[("sale_rules_set", describe::<order::RulesSet>)],
     },
-    Watched {
+    TopicKind {
         name: show::TOPIC,
         who: Who::Watcher,
-        usual: Uuid::nil(),
-        begins: |event| {
+        default_id: Uuid::nil(),
+        snapshot_query: |event| {
             let event_id = processing_unit::EventId(event);
             show::ShowQuery { event_id }.into()
         },
         snapshot: describe::<show::Show>,
         events: &[("show_changed", describe::<show::Show>)],
     },
-    Watched {
+    TopicKind {
         name: saleroom::TOPIC,
         who: Who::Watcher,
-        usual: Uuid::nil(),
-        begins: |sale_id| saleroom::Query::from(saleroom::QueryKind::Head { sale_id }).into(),
+        default_id: Uuid::nil(),
+        snapshot_query: |sale_id| {
+            saleroom::Query::from(saleroom::QueryKind::Head { sale_id }).into()
+        },
         snapshot: describe::<saleroom::SaleHead>,
         events: &[
             ("lot_step", describe::<saleroom::LotStep>),
@@ -114,38 +116,38 @@ pub(super) static WATCHED: &[Watched] = &[
             ("ring_changed", describe::<saleroom::RingChanged>),
         ],
     },
-    Watched {
+    TopicKind {
         name: rates::TOPIC,
         who: Who::Anybody,
-        usual: rates::RATES_ID,
-        begins: |_| DomainQuery::Rates,
+        default_id: rates::RATES_ID,
+        snapshot_query: |_| DomainQuery::Rates,
         snapshot: describe::<Option<rates::Rates>>,
         events: &[("rates_set", describe::<rates::RatesSet>)],
     },
 ];
 
-impl Watched {
+impl TopicKind {
     /// The topic's entity, given the ID in a message. A public topic has only one.
     pub(crate) fn about(&self, id: Option<Uuid>) -> Uuid {
         id.filter(|_| self.who != Who::Anybody)
-            .unwrap_or(self.usual)
+            .unwrap_or(self.default_id)
     }
 }
 
-/// The kind of a name.
-pub(crate) fn watched(name: &str) -> Option<&'static Watched> {
-    WATCHED.iter().find(|topic| topic.name == name)
+/// Finds a kind of topic by its name.
+pub(crate) fn watched(name: &str) -> Option<&'static TopicKind> {
+    TOPIC_KINDS.iter().find(|topic| topic.name == name)
 }
 
 /// A topic's state for a caller, at or after a cursor.
 pub(crate) async fn current_state(
     grid: &Grid,
     by: Actor,
-    (watched, id): (&Watched, Uuid),
+    (watched, id): (&TopicKind, Uuid),
     registered: Cursor,
 ) -> Result<(Box<RawValue>, Cursor), Failure> {
-    let asked = (watched.begins)(id).with_caller(by);
-    let (answer, position) = answer(grid, id, asked, Read::AtLeast(registered)).await?;
+    let query = (watched.snapshot_query)(id).with_caller(by);
+    let (answer, position) = answer(grid, id, query, Read::AtLeast(registered)).await?;
     check_allowed(&answer)?;
     Ok((plain(&answer), position))
 }

@@ -46,13 +46,13 @@ const ACCEPT_RETRY_MS: u64 = 50;
 
 /// A listener for client connections.
 #[derive(Debug)]
-pub(crate) struct Door {
+pub(crate) struct Listener {
     listener: TcpListener,
     pub(crate) address: SocketAddr,
     encryption: Option<Arc<Encryption>>,
 }
 
-impl Door {
+impl Listener {
     pub(crate) fn open(
         listener: std::net::TcpListener,
         encryption: Option<Encryption>,
@@ -88,7 +88,7 @@ impl Door {
         // HSTS applies to all ports of a host name, so on loopback it would affect other local services.
         let is_public = !self.address.ip().is_loopback();
         let router = match &self.encryption {
-            Some(_) if is_public => router.layer(middleware::map_response(router::stay_encrypted)),
+            Some(_) if is_public => router.layer(middleware::map_response(router::add_hsts)),
             _ => router,
         };
         loop {
@@ -130,7 +130,7 @@ impl Door {
                     serve(&shared, router, stream, handshake, (permit, peer)).await;
                 }),
                 Some(encryption) => tasks.spawn(async move {
-                    serve_sealed(&shared, router, stream, &encryption, (permit, peer)).await;
+                    serve_tls(&shared, router, stream, &encryption, (permit, peer)).await;
                 }),
             };
         }
@@ -159,7 +159,7 @@ fn rejection_response(failure: &Failure) -> String {
 }
 
 /// Performs the TLS handshake, then serves the connection.
-async fn serve_sealed(
+async fn serve_tls(
     shared: &Shared,
     router: Router,
     stream: TcpStream,
@@ -185,9 +185,9 @@ async fn serve_sealed(
         Ok(Ok(Some(stream))) => {
             return serve(shared, router, stream, handshake, places).await;
         }
-        Ok(Ok(None)) => "it was plain text".to_owned(),
+        Ok(Ok(None)) => "the client sent plain text".to_owned(),
         Ok(Err(error)) => error.to_string(),
-        Err(_) => "it took too long".to_owned(),
+        Err(_) => "the handshake timed out".to_owned(),
     };
     metrics::counter!("gateway_tls_handshakes_failed_total").increment(1);
     tracing::debug!(error = failed, "a TLS handshake failed");
@@ -254,7 +254,7 @@ async fn serve<I>(
         result = connection.as_mut() => result,
         () = handshake.displaced() => return,
         () = first_is_late => return,
-        () = exchanges.is_wanted() => {
+        () = exchanges.evicted() => {
             connection.as_mut().graceful_shutdown();
             // The replacing connection is already open, so skip the graceful shutdown if it would block.
             let _ = connection.as_mut().now_or_never();
@@ -276,8 +276,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_answer_to_too_many_is_well_formed() {
-        let text = "too many connections of your address";
+    fn the_response_to_too_many_connections_is_well_formed() {
+        let text = "too many connections from your address";
         let text = rejection_response(&Failure::later(ErrorCode::RateLimited, text, 1_001));
         assert!(
             text.starts_with("HTTP/1.1 429 Too Many Requests\r\n"),

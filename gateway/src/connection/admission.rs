@@ -70,7 +70,10 @@ impl Admission {
         if fits || requests == 0 {
             return Ok(permit);
         }
-        let (code, text) = (ErrorCode::Overloaded, "the gateway has too much to do");
+        let (code, text) = (
+            ErrorCode::Overloaded,
+            "the gateway is overloaded: try again shortly",
+        );
         Err(Failure::later(code, text, WORK_RETRY_AFTER_MS))
     }
 }
@@ -80,7 +83,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn requests_and_bytes_are_bounded_and_given_back() {
+    fn requests_and_bytes_are_bounded_and_released() {
         let admission = Admission::new(8, 800);
         let taken: Vec<_> = (0..7)
             .map(|_| admission.admit(CommandClass::New, 10).expect("room"))
@@ -88,7 +91,7 @@ mod tests {
         let refused = admission.admit(CommandClass::New, 10).expect_err("full");
         assert_eq!(refused.code, ErrorCode::Overloaded);
         let last = admission.admit(CommandClass::Draining, 10);
-        let last = last.expect("kept for what drains");
+        let last = last.expect("reserved for draining calls");
         drop(taken);
         admission
             .admit(CommandClass::New, 700)

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use parking_lot::Mutex;
 
-use crate::edge::Chance;
+use crate::edge::Rng;
 use crate::people::{Caller, Identity};
 use crate::topics::{EndReason, Outlet};
 
@@ -97,9 +97,9 @@ impl Connections {
     }
 
     /// A random reconnect delay for a client of a stopping gateway. The window grows with the number of drained connections.
-    pub(super) fn reconnect_after_ms(&self, chance: &Chance) -> u64 {
+    pub(super) fn reconnect_after_ms(&self, rng: &Rng) -> u64 {
         let drained = self.drained.load(Ordering::Relaxed);
-        1 + chance.unique() as u64 % reconnect_spread_ms(drained)
+        1 + rng.unique() as u64 % reconnect_spread_ms(drained)
     }
 }
 
@@ -113,7 +113,7 @@ mod tests {
     use super::reconnect_spread_ms;
 
     #[test]
-    fn few_clients_come_back_at_once_and_many_are_spread() {
+    fn reconnect_delays_spread_with_the_number_of_clients() {
         assert_eq!(reconnect_spread_ms(0), 50);
         assert_eq!(reconnect_spread_ms(400), 100);
         assert_eq!(reconnect_spread_ms(20_000), 5_000);

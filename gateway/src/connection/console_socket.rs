@@ -103,7 +103,7 @@ async fn converse<S: AsyncRead + AsyncWrite + Unpin>(
     let Ok(_place) = admin.console_places.try_acquire() else {
         return Some((
             TRY_AGAIN,
-            "this node serves the most consoles already; use another node",
+            "this node has reached its limit of consoles; use another node",
         ));
     };
     let mut overviews = (backend.subscribe)();

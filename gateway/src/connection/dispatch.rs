@@ -95,7 +95,7 @@ impl Session {
                     self.queues.enter(&self.shared.lobby, event_id, key);
                 }
                 let (shared, call) = (Arc::clone(&self.shared), OwnedCall::new(&envelope, called));
-                let work = work::command(shared, self.caller, call, permit, self.heard);
+                let work = work::command(shared, self.caller, call, permit, self.last_received);
                 self.in_flight.push(Box::pin(work));
             }
             Request::Batch(calls) => {

@@ -159,7 +159,7 @@ mod tests {
     const TEXT: (Data, bool) = (Data::Text, true);
 
     #[test]
-    fn a_whole_text_is_what_the_library_has_masked() {
+    fn a_complete_text_frame_from_tungstenite_is_unmasked() {
         for length in [0, 1, 2, 3, 4, 61, 62, 63, 64, 400] {
             for text in ["ü".repeat(length), format!("{}!", "ü".repeat(length))] {
                 let mut bytes = sent(text.as_bytes(), TEXT, MASK);
@@ -169,7 +169,7 @@ mod tests {
     }
 
     #[test]
-    fn all_else_is_left_as_it_came() {
+    fn other_frames_are_left_unchanged() {
         let whole = sent(b"hello", TEXT, MASK);
         let others = [
             sent(b"hello", TEXT, None),

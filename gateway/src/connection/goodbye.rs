@@ -120,7 +120,7 @@ pub(crate) async fn say(
         }
         _ => {}
     }
-    let saying = async {
+    let closing = async {
         let mut frames = frames.iter();
         if let Some(begun) = frames.next() {
             socket.get_mut().write_all(begun).await?;
@@ -141,7 +141,7 @@ pub(crate) async fn say(
         };
         socket.send(Message::Close(Some(close))).await
     };
-    if !matches!(tokio::time::timeout(timeout, saying).await, Ok(Ok(()))) {
+    if !matches!(tokio::time::timeout(timeout, closing).await, Ok(Ok(()))) {
         return;
     }
     linger(socket.into_inner()).await;

@@ -27,7 +27,7 @@ use crate::grid::Grid;
 /// request timeout.
 const SILENCE_MAX: Duration = Duration::from_millis(5_000);
 /// The pause between probes. Each probe goes to the next partition, round-robin.
-const ASK_PAUSE: Duration = Duration::from_millis(1_000);
+const POLL_PAUSE: Duration = Duration::from_millis(1_000);
 /// The pause after a failed round, so that a recovery shows soon.
 const RETRY_PAUSE: Duration = Duration::from_millis(100);
 /// The timeout of a single probe, after which other partitions are probed.
@@ -73,14 +73,14 @@ impl Readiness {
             if is_answered {
                 self.note_answer(Instant::now());
             }
-            tokio::time::sleep(if is_answered { ASK_PAUSE } else { RETRY_PAUSE }).await;
+            tokio::time::sleep(if is_answered { POLL_PAUSE } else { RETRY_PAUSE }).await;
         }
     }
 }
 
 async fn does_any_answer(
     grid: &Grid,
-    asked: impl Iterator<Item = PartitionId>,
+    targets: impl Iterator<Item = PartitionId>,
     wait: Duration,
 ) -> bool {
     let deadline = Instant::now() + wait;
@@ -91,8 +91,8 @@ async fn does_any_answer(
         let read = Read::Linearizable;
         grid.client.query(partition, query, read, deadline)
     };
-    let asking: FuturesUnordered<_> = asked.map(query).collect();
-    let answers = asking.filter(|answer| std::future::ready(answer.is_ok()));
+    let probes: FuturesUnordered<_> = targets.map(query).collect();
+    let answers = probes.filter(|answer| std::future::ready(answer.is_ok()));
     let mut answers = std::pin::pin!(answers);
     let first = tokio::time::timeout(wait, answers.next()).await;
     matches!(first, Ok(Some(_)))
@@ -103,7 +103,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn silence_counts_only_when_it_lasts_and_ends_with_an_answer() {
+    fn readiness_is_lost_after_lasting_silence_and_restored_by_an_answer() {
         let readiness = Readiness::default();
         let start = Instant::now();
         assert!(!readiness.is_ready(false, start), "not founded yet");
@@ -119,7 +119,7 @@ mod tests {
         let later = founded + SILENCE_MAX + Duration::from_millis(1);
         assert!(
             !readiness.is_ready(true, later),
-            "leaders that nobody hears"
+            "the leaders are unreachable"
         );
         readiness.note_answer(later);
         assert!(readiness.is_ready(false, later));

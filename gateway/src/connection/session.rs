@@ -66,7 +66,7 @@ pub(super) struct Session {
     pub(super) queues: Queues,
     messages: Rate,
     opened: Instant,
-    pub(super) heard: Instant,
+    pub(super) last_received: Instant,
     pinged: Instant,
     timer: Pin<Box<Sleep>>,
     /// The timer's deadline. The timer need not be polled before then.
@@ -140,7 +140,7 @@ pub(super) async fn run(
         queues: Queues::default(),
         messages: Rate::default(),
         opened: now,
-        heard: now,
+        last_received: now,
         pinged: now,
         end: end_of(&caller, now),
         shared,
@@ -171,10 +171,10 @@ pub(super) async fn run(
         shared.metrics.slow_disconnects.increment(1);
     }
     tracing::debug!(user = %caller.user, reason = ending.reason(), "a connection ends");
-    let chance = &shared.edge.chance;
+    let rng = &shared.edge.rng;
     let retry_after_ms = match ending {
-        Ending::Draining => shared.connections.reconnect_after_ms(chance),
-        _ => chance.retry_after_ms(),
+        Ending::Draining => shared.connections.reconnect_after_ms(rng),
+        _ => rng.retry_after_ms(),
     };
     let goodbye = message::goodbye(ending.reason(), retry_after_ms, &cursors);
     let (stream, unsent) = socket.end(ending);
@@ -187,7 +187,7 @@ impl Session {
         let is_resumed = std::mem::take(&mut self.has_yielded);
         self.outlet.register(cx.waker());
         // An empty socket wakes this task when data arrives. Polling it again before then costs as much as a message.
-        let mut is_dry = self.in_flight.len() > 0 && self.socket.is_dry(cx);
+        let mut has_no_input = self.in_flight.len() > 0 && self.socket.has_no_input(cx);
         let mut now = Instant::now();
         loop {
             let ended = self.outlet.ended();
@@ -204,10 +204,10 @@ impl Session {
             {
                 return Poll::Ready(ending);
             }
-            if !is_draining && !is_dry {
-                match self.poll_requests(cx, &mut is_dry) {
+            if !is_draining && !has_no_input {
+                match self.poll_requests(cx, &mut has_no_input) {
                     // If the socket is empty, no further pass is needed: new requests are polled below, and wake this task.
-                    Ok(took) => moved |= took && !is_dry,
+                    Ok(took) => moved |= took && !has_no_input,
                     Err(ending) => return Poll::Ready(ending),
                 }
             }
@@ -238,7 +238,7 @@ impl Session {
                 Poll::Ready(Ok(())) => {
                     self.socket.blocked = None;
                     // A draining session keeps write ownership of the socket, and waits only for in-flight requests.
-                    let may_rest = self.outlet.rest_pen();
+                    let may_rest = self.outlet.release_writer();
                     moved |= was_blocked || !(may_rest || is_draining);
                     if is_draining && self.in_flight.len() == 0 && self.socket.waiting() == 0 {
                         return Poll::Ready(Ending::Draining);
@@ -251,10 +251,10 @@ impl Session {
             }
             // Only a read that finds the socket empty registers a wake-up. If reading stopped for lack of capacity instead, it
             // must resume here.
-            if !moved && (is_dry || is_draining || !self.can_take_request()) {
+            if !moved && (has_no_input || is_draining || !self.can_take_request()) {
                 return Poll::Pending;
             }
-            now = now.max(self.heard);
+            now = now.max(self.last_received);
         }
     }
 
@@ -263,7 +263,7 @@ impl Session {
         while self.timer.as_mut().poll(cx).is_ready() {
             let settings = &self.shared.settings;
             let now = Instant::now();
-            let idle_end = self.heard + Duration::from_millis(settings.idle_timeout_ms);
+            let idle_end = self.last_received + Duration::from_millis(settings.idle_timeout_ms);
             if now >= idle_end {
                 return Poll::Ready(Ending::IdleTimeout);
             }
@@ -313,22 +313,26 @@ impl Session {
     }
 
     /// Reads the client's messages while there is capacity to process them.
-    fn poll_requests(&mut self, cx: &mut Context<'_>, is_dry: &mut bool) -> Result<bool, Ending> {
+    fn poll_requests(
+        &mut self,
+        cx: &mut Context<'_>,
+        has_no_input: &mut bool,
+    ) -> Result<bool, Ending> {
         let mut took = false;
         let mut frame = [0; SHORT_FRAME_BYTES_MAX];
         while self.can_take_request() {
-            let heard = match self.socket.poll_next(cx, &mut frame) {
+            let incoming = match self.socket.poll_next(cx, &mut frame) {
                 Poll::Pending => {
-                    *is_dry = true;
+                    *has_no_input = true;
                     break;
                 }
                 Poll::Ready(Ok(None)) => return Err(Ending::Closed),
                 Poll::Ready(Err(error)) => return Err(Ending::of_error(&error)),
-                Poll::Ready(Ok(Some(heard))) => heard,
+                Poll::Ready(Ok(Some(incoming))) => incoming,
             };
             took = true;
-            self.heard = Instant::now();
-            let message = match heard {
+            self.last_received = Instant::now();
+            let message = match incoming {
                 Incoming::Text(text) => {
                     self.take_request(text);
                     continue;
@@ -363,7 +367,7 @@ impl Session {
     /// # Errors
     /// The retry delay in milliseconds, if the limit is exceeded.
     pub(super) fn count_message(&self) -> Result<(), u64> {
-        let since = self.heard.saturating_duration_since(self.opened);
+        let since = self.last_received.saturating_duration_since(self.opened);
         self.messages.take(MESSAGES, since.as_nanos() as u64)
     }
 

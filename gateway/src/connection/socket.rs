@@ -75,7 +75,7 @@ impl Socket {
     }
 
     /// Whether [`Self::poll_next`] is certain to find nothing. The task is then woken when data arrives.
-    pub(super) fn is_dry(&self, cx: &mut Context<'_>) -> bool {
+    pub(super) fn has_no_input(&self, cx: &mut Context<'_>) -> bool {
         let lent = self.stream.get_ref();
         match &lent.socket {
             ConnectionSocket::Shared(outlet) if lent.is_between_messages() => outlet
@@ -130,11 +130,11 @@ impl Socket {
     }
 
     /// Writes all queued frames and flushes. `Pending` means that the client is not reading. The queue's memory is freed if its
-    /// capacity exceeds `kept` messages.
+    /// capacity exceeds `capacity_max` messages.
     pub(super) fn poll_write(
         &mut self,
         cx: &mut Context<'_>,
-        kept: usize,
+        capacity_max: usize,
     ) -> Poll<Result<(), Error>> {
         if self.writing.is_empty() {
             ready!(self.poll_flush(cx))?;
@@ -156,7 +156,7 @@ impl Socket {
                 break;
             }
         }
-        if self.out.capacity() > kept {
+        if self.out.capacity() > capacity_max {
             self.out = VecDeque::new();
         }
         self.poll_flush(cx)
@@ -211,7 +211,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_waits_is_written_together_up_to_a_bound_and_in_order() {
+    fn queued_frames_are_written_in_order_in_bounded_batches() {
         let lengths = [
             10,
             20,

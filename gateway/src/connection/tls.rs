@@ -75,7 +75,7 @@ pub enum TlsError {
 }
 
 /// The contents of the certificate and key files.
-struct Texts {
+struct PemFiles {
     certificate: Vec<u8>,
     key: Vec<u8>,
 }
@@ -152,18 +152,18 @@ impl Encryption {
             };
             let digest = found.as_ref().ok().map(digest);
             if std::mem::replace(&mut looked_at, digest) != digest {
-                self.take_up(found);
+                self.reload(found);
             }
         }
     }
 
-    fn take_up(&self, found: Result<Texts, TlsError>) {
+    fn reload(&self, found: Result<PemFiles, TlsError>) {
         let (certificate_file, key_file) = (&self.certificate_file, &self.key_file);
         match found.and_then(|texts| certified(&texts, certificate_file, key_file)) {
             Ok(certified) => {
                 *self.shown.0.write() = Arc::new(certified);
                 metrics::counter!("gateway_tls_reloads_total").increment(1);
-                tracing::info!(file = %certificate_file.display(), "new connections get another certificate");
+                tracing::info!(file = %certificate_file.display(), "reloaded the TLS certificate for new connections");
             }
             Err(error) => {
                 metrics::counter!("gateway_tls_reloads_failed_total").increment(1);
@@ -182,26 +182,26 @@ pub(crate) async fn is_tls(stream: &TcpStream) -> io::Result<bool> {
     Ok(stream.peek(&mut first).await? == 1 && first == [HANDSHAKE_RECORD])
 }
 
-fn digest(texts: &Texts) -> (u64, u64) {
+fn digest(texts: &PemFiles) -> (u64, u64) {
     let hash = xxhash_rust::xxh3::xxh3_64;
     (hash(&texts.certificate), hash(&texts.key))
 }
 
-fn read(certificate_file: &PathBuf, key_file: &PathBuf) -> Result<Texts, TlsError> {
+fn read(certificate_file: &PathBuf, key_file: &PathBuf) -> Result<PemFiles, TlsError> {
     let text = |file: &PathBuf| {
         std::fs::read(file).map_err(|source| TlsError::Read {
             file: file.clone(),
             source,
         })
     };
-    Ok(Texts {
+    Ok(PemFiles {
         certificate: text(certificate_file)?,
         key: text(key_file)?,
     })
 }
 
 fn certified(
-    texts: &Texts,
+    texts: &PemFiles,
     certificate_file: &PathBuf,
     key_file: &PathBuf,
 ) -> Result<CertifiedKey, TlsError> {
@@ -284,7 +284,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn both_versions_are_spoken_and_a_new_certificate_is_shown() {
+    async fn both_tls_versions_work_and_a_renewed_certificate_is_served() {
         let directory = tempfile::tempdir().expect("a directory");
         let first = issue(directory.path());
         let encryption = encryption(directory.path()).expect("it fits");
@@ -311,12 +311,12 @@ mod tests {
         };
         tokio::select! {
             () = keeping => {}
-            done = tokio::time::timeout(Duration::from_secs(60), changing) => done.expect("taken up"),
+            done = tokio::time::timeout(Duration::from_secs(60), changing) => done.expect("reloaded"),
         }
     }
 
     #[test]
-    fn what_cannot_be_used_is_named() {
+    fn errors_name_the_unusable_certificate_or_key() {
         let directory = tempfile::tempdir().expect("a directory");
         let path = directory.path();
         let refused = || encryption(path).expect_err("refused").to_string();

@@ -85,7 +85,7 @@ impl AsyncWrite for ConnectionSocket {
 
     fn poll_flush(self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
         match self.get_mut() {
-            Self::Shared(outlet) => outlet.poll_rest(cx),
+            Self::Shared(outlet) => outlet.poll_partial_write(cx),
             Self::Sealed(stream) => Pin::new(stream).poll_flush(cx),
         }
     }
@@ -93,7 +93,7 @@ impl AsyncWrite for ConnectionSocket {
     fn poll_shutdown(self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
         match self.get_mut() {
             Self::Shared(outlet) => {
-                ready!(outlet.poll_rest(cx))?;
+                ready!(outlet.poll_partial_write(cx))?;
                 let stream = outlet.stream()?;
                 Poll::Ready(SockRef::from(stream).shutdown(std::net::Shutdown::Write))
             }

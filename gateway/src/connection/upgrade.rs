@@ -58,7 +58,7 @@ pub(crate) async fn upgrade(
             return;
         };
         let Some((transport, read)) = transport(upgraded) else {
-            tracing::error!("an upgraded connection is none that was accepted");
+            tracing::error!("an upgraded connection has an unexpected socket type");
             return;
         };
         session::run(shared, transport, read, (caller, quota)).await;
@@ -104,29 +104,31 @@ pub(super) fn check(shared: &Shared, request: &Request<Body>) -> Result<String, 
         && has_token(headers, &header::CONNECTION, "upgrade")
         && has_token(headers, &header::UPGRADE, "websocket");
     if !is_upgrade {
-        let failure = Failure::bad_request("this address speaks WebSocket");
+        let failure = Failure::bad_request("this route needs a WebSocket upgrade");
         let response = problem(StatusCode::UPGRADE_REQUIRED, &failure);
         return Err(Problem::other(with_upgrade_headers(response)));
     }
     let peer = request.extensions().get::<PeerAddress>().copied();
     if !shared.identity.admits_origin(peer, headers) {
-        return Err(
-            Failure::new(ErrorCode::Forbidden, "pages of that origin may not connect").into(),
-        );
+        return Err(Failure::new(
+            ErrorCode::Forbidden,
+            "WebSocket connections from this origin are not allowed",
+        )
+        .into());
     }
     if headers
         .get(header::SEC_WEBSOCKET_VERSION)
         .map(|v| v.as_bytes())
         != Some(b"13")
     {
-        let failure = Failure::bad_request("the WebSocket version is 13");
+        let failure = Failure::bad_request("the WebSocket version must be 13");
         let response = problem(StatusCode::UPGRADE_REQUIRED, &failure);
         return Err(Problem::other(with_upgrade_headers(response)));
     }
     if headers.contains_key(header::SEC_WEBSOCKET_PROTOCOL)
         && !has_token(headers, &header::SEC_WEBSOCKET_PROTOCOL, SUBPROTOCOL)
     {
-        return Err(Failure::bad_request("the subprotocol is grid.v1.json").into());
+        return Err(Failure::bad_request("the subprotocol must be grid.v1.json").into());
     }
     let key = headers
         .get(header::SEC_WEBSOCKET_KEY)

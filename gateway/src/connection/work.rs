@@ -10,7 +10,7 @@ use tracing::Instrument;
 use super::admission::WorkPermit;
 use super::strays;
 use crate::body_budget::SMALL_BYTES_MAX;
-use crate::calls::{Answered, LargeRequest, Requester, Sent, Work};
+use crate::calls::{CallResult, LargeRequest, Requester, Sent, Work};
 use crate::failure::Failure;
 use crate::observe::RequestKind;
 use crate::people::Caller;
@@ -127,13 +127,13 @@ fn start<'a>(shared: &'a Arc<Shared>, caller: &Caller, call: &'a OwnedCall) -> W
 fn reply(
     shared: &Shared,
     request: &OwnedCall,
-    result: Result<Answered, Failure>,
+    result: Result<CallResult, Failure>,
     started: Instant,
 ) -> Frame {
     let (id, call) = (request.id(), request.message().call);
     let kind = RequestKind::Call(call.number);
     let result = result.and_then(|answered| {
-        if answered.json.len() > LONG_ANSWER_BYTES_MAX && call.may_answer_at_length() {
+        if answered.json.len() > LONG_ANSWER_BYTES_MAX && call.may_have_long_response() {
             let text = "the answer is too long for a message: ask for less, or over HTTP";
             return Err(Failure::new(ErrorCode::MessageTooLarge, text));
         }
@@ -153,7 +153,7 @@ fn traced<'a>(
     traceparent: Option<&str>,
     begun: Result<Work<'a>, Failure>,
 ) -> Result<Work<'a>, Failure> {
-    let Some(span) = shared.tracer.start(|| traceparent, &shared.edge.chance) else {
+    let Some(span) = shared.tracer.start(|| traceparent, &shared.edge.rng) else {
         return begun;
     };
     Ok(Box::pin(span.context.scope(async move {

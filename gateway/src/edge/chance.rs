@@ -10,12 +10,12 @@ const RETRY_AFTER_MS_MIN: u64 = 250;
 const RETRY_AFTER_MS_SPREAD: u64 = 2_000;
 
 #[derive(Debug)]
-pub(crate) struct Chance {
+pub(crate) struct Rng {
     seed: u64,
     counter: AtomicU64,
 }
 
-impl Chance {
+impl Rng {
     pub(super) fn new(seed: u64) -> Self {
         let counter = AtomicU64::new(0);
         Self { seed, counter }

@@ -58,7 +58,7 @@ impl Exchanges {
     pub(crate) fn begin(&self) -> bool {
         let stage = std::mem::replace(&mut *self.stage.lock(), Stage::Busy);
         match (stage, &self.place) {
-            (Stage::Idle(number), Some(place)) => place.take_back(number),
+            (Stage::Idle(number), Some(place)) => place.mark_busy(number),
             _ => true,
         }
     }
@@ -71,7 +71,7 @@ impl Exchanges {
     }
 
     /// Completes when the idle connection is evicted and must close.
-    pub(crate) async fn is_wanted(&self) {
+    pub(crate) async fn evicted(&self) {
         self.wanted.notified().await;
     }
 
@@ -228,7 +228,7 @@ mod tests {
     use super::*;
 
     #[tokio::test(start_paused = true)]
-    async fn who_reads_a_byte_now_and_then_does_not_get_the_whole_answer() {
+    async fn a_response_to_a_trickling_reader_times_out() {
         let peer = Peer {
             address: IpAddr::V4(Ipv4Addr::LOCALHOST),
             place: None,
@@ -244,7 +244,7 @@ mod tests {
             written = socket.write_all(&[0; 1_000]) => written,
             () = reading => Ok(()),
         };
-        let error = written.expect_err("it took too long");
+        let error = written.expect_err("the exchange timed out");
         assert_eq!(error.kind(), io::ErrorKind::TimedOut);
     }
 }

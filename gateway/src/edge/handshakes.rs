@@ -31,7 +31,7 @@ impl std::fmt::Debug for Handshakes {
 pub(crate) struct Handshake {
     all: Arc<Handshakes>,
     number: u64,
-    gives_way: Arc<Notify>,
+    eviction: Arc<Notify>,
 }
 
 impl Handshakes {
@@ -46,7 +46,7 @@ impl Handshakes {
 
     /// Registers a connection, and evicts the oldest if the set is full.
     pub(crate) fn begin(self: &Arc<Self>) -> Handshake {
-        let gives_way = Arc::new(Notify::new());
+        let eviction = Arc::new(Notify::new());
         let number = self.next.fetch_add(1, Ordering::Relaxed);
         let mut waiting = self.waiting.lock();
         while waiting.len() >= self.max
@@ -55,12 +55,12 @@ impl Handshakes {
             oldest.notify_one();
             self.displaced.increment(1);
         }
-        waiting.insert(number, Arc::clone(&gives_way));
+        waiting.insert(number, Arc::clone(&eviction));
         drop(waiting);
         Handshake {
             all: Arc::clone(self),
             number,
-            gives_way,
+            eviction,
         }
     }
 }
@@ -73,7 +73,7 @@ impl Handshake {
 
     /// Completes when the connection is evicted, which cannot happen after `finish`.
     pub(crate) async fn displaced(&self) {
-        self.gives_way.notified().await;
+        self.eviction.notified().await;
     }
 }
 
@@ -90,7 +90,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_oldest_gives_way_and_whoever_is_through_does_not() {
+    fn the_oldest_handshake_is_evicted_and_finished_ones_are_not() {
         let all = Handshakes::new(2);
         let is_displaced = |handshake: &Handshake| handshake.displaced().now_or_never().is_some();
         let (first, second) = (all.begin(), all.begin());

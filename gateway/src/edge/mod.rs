@@ -37,7 +37,7 @@ use metrics::Counter;
 use crate::failure::Failure;
 use crate::people::Caller;
 use crate::protocol::code::ErrorCode;
-pub(crate) use chance::Chance;
+pub(crate) use chance::Rng;
 use handshakes::Handshakes;
 pub(crate) use rate::{Rate, RateLimit};
 use table::{Account, OpenConnection, Table};
@@ -57,7 +57,7 @@ const ADDRESS_REPLAYS: RateLimit = RateLimit::burst(ADDRESS_REPLAYS_MAX, ADDRESS
 
 /// The limit that was exceeded.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Excess {
+enum ExceededLimit {
     AddressConnections,
     AddressConnects,
     AddressRequests,
@@ -70,14 +70,14 @@ enum Excess {
     UserRequests,
 }
 
-impl Excess {
+impl ExceededLimit {
     /// All variants in declaration order, with the metric labels `by` and `what` and the error message.
     const ALL: [(Self, &'static str, &'static str, &'static str); 9] = [
         (
             Self::AddressConnections,
             "address",
             "connections",
-            "too many connections of your address",
+            "too many connections from your address",
         ),
         (
             Self::AddressConnects,
@@ -89,43 +89,43 @@ impl Excess {
             Self::AddressRequests,
             "address",
             "requests",
-            "too many requests of your address",
+            "too many requests from your address",
         ),
         (
             Self::AddressLogouts,
             "address",
             "logouts",
-            "too many logouts of your address",
+            "too many logouts from your address",
         ),
         (
             Self::AddressCodes,
             "address",
             "codes",
-            "your address has too many codes sent",
+            "too many codes were requested from your address",
         ),
         (
             Self::AddressGuesses,
             "address",
             "logins",
-            "too many logins of your address",
+            "too many logins from your address",
         ),
         (
             Self::AddressReplays,
             "address",
             "replays",
-            "your address goes back far too often: subscribe again later, or without `from`",
+            "too many replays from your address: subscribe again later, or without `from`",
         ),
         (
             Self::UserSockets,
             "user",
             "sockets",
-            "too many WebSockets of yours",
+            "you have too many open WebSockets",
         ),
         (
             Self::UserRequests,
             "user",
             "requests",
-            "too many requests of yours",
+            "you have sent too many requests",
         ),
     ];
 }
@@ -142,7 +142,7 @@ pub(crate) struct Peer {
 pub(crate) struct Quota {
     /// Held only to be released on drop.
     _places: [Option<OpenConnection>; 2],
-    draws_on: Option<(Arc<Account>, RateLimit, Excess)>,
+    draws_on: Option<(Arc<Account>, RateLimit, ExceededLimit)>,
 }
 
 pub(crate) struct Edge {
@@ -158,9 +158,9 @@ pub(crate) struct Edge {
     user_sockets_max: usize,
     user_requests: RateLimit,
     pub(crate) handshakes: Arc<Handshakes>,
-    pub(crate) chance: Chance,
+    pub(crate) rng: Rng,
     started: Instant,
-    refused: [Counter; Excess::ALL.len()],
+    refused: [Counter; ExceededLimit::ALL.len()],
 }
 
 impl std::fmt::Debug for Edge {
@@ -200,9 +200,9 @@ impl Edge {
             user_sockets_max: edge.user_sockets_max,
             user_requests: RateLimit::per_s(edge.user_requests_per_s),
             handshakes: Handshakes::new(edge.handshakes_max),
-            chance: Chance::new(seed),
+            rng: Rng::new(seed),
             started: Instant::now(),
-            refused: Excess::ALL.map(|(_, by, what, _)| {
+            refused: ExceededLimit::ALL.map(|(_, by, what, _)| {
                 metrics::counter!("gateway_limited_total", "by" => by, "what" => what)
             }),
         }
@@ -221,9 +221,9 @@ impl Edge {
         self.proxies.iter().any(|proxy| proxy.contains(address))
     }
 
-    fn refuse(&self, excess: Excess, retry_after_ms: u64) -> Failure {
+    fn refuse(&self, excess: ExceededLimit, retry_after_ms: u64) -> Failure {
         self.refused[excess as usize].increment(1);
-        let (_, _, _, text) = Excess::ALL[excess as usize];
+        let (_, _, _, text) = ExceededLimit::ALL[excess as usize];
         Failure::later(ErrorCode::RateLimited, text, retry_after_ms)
     }
 
@@ -234,9 +234,9 @@ impl Edge {
         account
             .connects
             .take(self.address_connects, now_ns)
-            .map_err(|wait_ms| self.refuse(Excess::AddressConnects, wait_ms))?;
+            .map_err(|wait_ms| self.refuse(ExceededLimit::AddressConnects, wait_ms))?;
         let place = account.open(self.address_connections_max);
-        place.ok_or_else(|| self.refuse(Excess::AddressConnections, PLACE_RETRY_AFTER_MS))
+        place.ok_or_else(|| self.refuse(ExceededLimit::AddressConnections, PLACE_RETRY_AFTER_MS))
     }
 
     /// Admits a connection. A client behind a trusted proxy is counted later, when a request gives its address.
@@ -272,7 +272,7 @@ impl Edge {
                 requests.take_many(price, self.address_requests, now_ns)
             }
         };
-        taken.map_err(|wait_ms| self.refuse(Excess::AddressRequests, wait_ms))
+        taken.map_err(|wait_ms| self.refuse(ExceededLimit::AddressRequests, wait_ms))
     }
 
     /// Charges `price` requests to the user.
@@ -288,7 +288,7 @@ impl Edge {
         let taken = account
             .requests
             .take_many(price, self.user_requests, now_ns);
-        taken.map_err(|wait_ms| self.refuse(Excess::UserRequests, wait_ms))
+        taken.map_err(|wait_ms| self.refuse(ExceededLimit::UserRequests, wait_ms))
     }
 
     /// Charges the client's address for work that a request causes beyond its price.
@@ -308,7 +308,7 @@ impl Edge {
     /// # Errors
     /// `rate_limited`, with a retry delay.
     pub(crate) fn logout(&self, caller: &Caller) -> Result<(), Failure> {
-        let excess = Excess::AddressLogouts;
+        let excess = ExceededLimit::AddressLogouts;
         self.draw(caller.address, |account| &account.logouts, LOGOUTS, excess)
     }
 
@@ -317,7 +317,7 @@ impl Edge {
     /// # Errors
     /// `rate_limited`, with a retry delay.
     pub(crate) fn code(&self, caller: &Caller) -> Result<(), Failure> {
-        let excess = Excess::AddressCodes;
+        let excess = ExceededLimit::AddressCodes;
         self.draw(
             caller.address,
             |account| &account.codes,
@@ -331,7 +331,7 @@ impl Edge {
     /// # Errors
     /// `rate_limited`, with a retry delay.
     pub(crate) fn guess(&self, caller: &Caller) -> Result<(), Failure> {
-        let excess = Excess::AddressGuesses;
+        let excess = ExceededLimit::AddressGuesses;
         self.draw(
             caller.address,
             |account| &account.guesses,
@@ -345,7 +345,7 @@ impl Edge {
     /// # Errors
     /// `rate_limited`, with a retry delay.
     pub(crate) fn replay(&self, client: IpAddr) -> Result<(), Failure> {
-        let excess = Excess::AddressReplays;
+        let excess = ExceededLimit::AddressReplays;
         self.draw(client, |account| &account.replays, ADDRESS_REPLAYS, excess)
     }
 
@@ -355,7 +355,7 @@ impl Edge {
         client: IpAddr,
         rate: impl Fn(&Account) -> &Rate,
         limit: RateLimit,
-        excess: Excess,
+        excess: ExceededLimit,
     ) -> Result<(), Failure> {
         if self.is_exempt(client) {
             return Ok(());
@@ -383,17 +383,17 @@ impl Edge {
             let account = place.map(|place| Arc::clone(place.account()));
             let limit = self.address_requests;
             return Ok(Quota {
-                draws_on: account.map(|account| (account, limit, Excess::AddressRequests)),
+                draws_on: account.map(|account| (account, limit, ExceededLimit::AddressRequests)),
                 _places: [forwarded, None],
             });
         }
         let account = self.users.account(caller.user.0.as_u128(), self.now_ns());
         let place = account
             .open(self.user_sockets_max)
-            .ok_or_else(|| self.refuse(Excess::UserSockets, PLACE_RETRY_AFTER_MS))?;
+            .ok_or_else(|| self.refuse(ExceededLimit::UserSockets, PLACE_RETRY_AFTER_MS))?;
         Ok(Quota {
             _places: [forwarded, Some(place)],
-            draws_on: Some((account, self.user_requests, Excess::UserRequests)),
+            draws_on: Some((account, self.user_requests, ExceededLimit::UserRequests)),
         })
     }
 
@@ -428,13 +428,13 @@ mod tests {
 
     #[test]
     fn the_order_of_the_counters_is_that_of_the_enum() {
-        for (place, (excess, ..)) in Excess::ALL.into_iter().enumerate() {
+        for (place, (excess, ..)) in ExceededLimit::ALL.into_iter().enumerate() {
             assert_eq!(excess as usize, place);
         }
     }
 
     #[test]
-    fn a_subscriber_is_one_address_or_one_network() {
+    fn a_rate_limit_key_is_one_address_or_one_network() {
         let key = |text: &str| key_of(address(text));
         assert_eq!(key("2001:db8::1"), key("2001:db8::ffff:1"));
         assert_ne!(key("2001:db8::1"), key("2001:db8:0:1::1"));
@@ -444,7 +444,7 @@ mod tests {
     }
 
     #[test]
-    fn an_address_has_so_many_connections_and_this_machine_any() {
+    fn connections_are_limited_per_address_except_for_loopback() {
         let edge = edge(|settings| settings.edge.address_connections_max = 2);
         let peers: Vec<_> = std::iter::from_fn(|| edge.connect(address("192.0.2.1")).ok())
             .take(9)
@@ -460,7 +460,7 @@ mod tests {
     }
 
     #[test]
-    fn an_address_logs_out_so_many_users_and_no_more() {
+    fn logouts_are_limited_per_address() {
         let edge = edge(|_| ());
         let logged_out = |from: &str| {
             let from = address(from);

@@ -107,7 +107,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_seldom_comes_at_once_and_then_one_by_one() {
+    fn a_slow_rate_allows_a_burst_and_then_one_at_a_time() {
         let (rate, limit) = (
             Rate::default(),
             RateLimit::burst(3, Duration::from_secs(60)),
@@ -120,7 +120,7 @@ mod tests {
     }
 
     #[test]
-    fn many_at_once_are_paid_for_and_never_impossible() {
+    fn a_bulk_request_is_charged_and_can_always_pass_eventually() {
         let (rate, limit) = (Rate::default(), RateLimit::per_s(10));
         let drawn =
             |count, now| std::iter::from_fn(|| rate.take_many(count, limit, now).ok()).count();

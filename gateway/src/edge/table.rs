@@ -61,7 +61,7 @@ impl Account {
         Some(OpenConnection(Arc::clone(self)))
     }
 
-    fn is_as_new(&self, now_ns: u64) -> bool {
+    fn is_unused(&self, now_ns: u64) -> bool {
         let rates = [
             &self.connects,
             &self.requests,
@@ -83,7 +83,7 @@ impl OpenConnection {
         &self.0
     }
 
-    /// Marks the connection as evictable; `wanted` is notified on eviction. Returns the key for `take_back`.
+    /// Marks the connection as evictable; `wanted` is notified on eviction. Returns the key for `mark_busy`.
     pub(super) fn leave(&self, wanted: &Arc<Notify>) -> u64 {
         let mut idle = self.0.idle.lock();
         let number = idle.next;
@@ -93,7 +93,7 @@ impl OpenConnection {
     }
 
     /// Marks the connection as busy again. Returns false if it was evicted.
-    pub(super) fn take_back(&self, number: u64) -> bool {
+    pub(super) fn mark_busy(&self, number: u64) -> bool {
         self.0.idle.lock().places.remove(&number).is_some()
     }
 }
@@ -116,7 +116,7 @@ impl Shard {
     fn sweep(&mut self, now_ns: u64) {
         let is_held = |account: &Arc<Account>| Arc::strong_count(account) > 1;
         self.accounts
-            .retain(|_, account| is_held(account) || !account.is_as_new(now_ns));
+            .retain(|_, account| is_held(account) || !account.is_unused(now_ns));
         let mut excess = self
             .accounts
             .len()
@@ -181,7 +181,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn places_are_bounded_and_given_back() {
+    fn connection_slots_are_bounded_and_released() {
         let account = Arc::new(Account::default());
         let places: Vec<_> = std::iter::from_fn(|| account.open(3)).collect();
         assert_eq!(places.len(), 3);
@@ -190,24 +190,24 @@ mod tests {
     }
 
     #[test]
-    fn who_is_idle_makes_room_the_longest_first_and_who_is_busy_does_not() {
+    fn the_longest_idle_connection_is_evicted_and_busy_ones_are_not() {
         let account = Arc::new(Account::default());
         let places = [(); 2].map(|()| account.open(2).expect("room"));
         assert!(account.open(2).is_none(), "both are busy");
         let wanted: [Arc<Notify>; 2] = Default::default();
         let numbers = [0, 1].map(|place| places[place].leave(&wanted[place]));
         let third = account.open(2).expect("the first one's");
-        let is_told = |wanted: &Arc<Notify>| wanted.notified().now_or_never().is_some();
-        assert_eq!(wanted.each_ref().map(is_told), [true, false]);
-        assert!(!places[0].take_back(numbers[0]), "it is the third's");
-        assert!(places[1].take_back(numbers[1]));
-        assert!(account.open(2).is_none(), "nobody is idle any more");
+        let is_evicted = |wanted: &Arc<Notify>| wanted.notified().now_or_never().is_some();
+        assert_eq!(wanted.each_ref().map(is_evicted), [true, false]);
+        assert!(!places[0].mark_busy(numbers[0]), "it is the third's");
+        assert!(places[1].mark_busy(numbers[1]));
+        assert!(account.open(2).is_none(), "no connection is idle any more");
         drop((places, third));
         assert_eq!(account.open.load(Ordering::Relaxed), 0);
     }
 
     #[test]
-    fn a_flood_of_addresses_fills_no_memory_and_forgets_nobody_who_is_there() {
+    fn a_flood_of_addresses_is_bounded_in_memory_and_evicts_no_connected_client() {
         let table = Table::new(7);
         let held = table.account(u128::MAX, 0).open(9).expect("room");
         for key in 0..4 * ACCOUNTS_MAX as u128 {
@@ -216,11 +216,11 @@ mod tests {
         }
         assert!(table.len() <= ACCOUNTS_MAX, "{}", table.len());
         let again = table.account(u128::MAX, 2);
-        assert!(Arc::ptr_eq(&again, held.account()), "it was forgotten");
+        assert!(Arc::ptr_eq(&again, held.account()), "the entry was evicted");
     }
 
     #[test]
-    fn those_who_have_rested_go_before_those_who_have_not() {
+    fn entries_with_refilled_limits_are_evicted_first() {
         let table = Table::new(7);
         let limit = RateLimit::per_s(1);
         let busy = 3;

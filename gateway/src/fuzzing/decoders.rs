@@ -25,12 +25,12 @@ use crate::people::Grant;
 use crate::people::guest_access::Returning;
 use crate::protocol::amount::AmountText;
 use crate::protocol::body::{AuctionBody, BidBody, ConfirmBody, EventBody, HoldBody, ItemBody};
-use crate::protocol::shape::harmless;
+use crate::protocol::shape::checked_text;
 use crate::protocol::unknown_fields::{self, Purpose};
 use crate::protocol::waiting::{OpenBody, RateBody, RoomBody};
 
 fn read<T: DeserializeOwned + JsonSchema>(bytes: &[u8], purpose: Purpose) -> Result<T, Failure> {
-    let read = unknown_fields::read(&harmless(bytes.to_vec())?, purpose, &|_| false);
+    let read = unknown_fields::read(&checked_text(bytes.to_vec())?, purpose, &|_| false);
     read.map(|(value, _)| value).map_err(Failure::bad_request)
 }
 
@@ -126,12 +126,12 @@ mod tests {
     use crate::protocol::shape::BODY_BYTES_MAX;
 
     #[test]
-    fn every_body_that_is_read_is_here() {
+    fn every_request_body_has_a_decoder() {
         let by_handlers = sources().matches(concat!("body", ".json")).count();
         // Declared commands are exempt: they are short, and parsed only by their type's deserialiser.
         let calls = CALLS
             .iter()
-            .filter(|call| call.is_command() && call.takes_something());
+            .filter(|call| call.is_command() && call.takes_input());
         let by_calls = calls
             .filter(|call| call.bytes_max >= BODY_BYTES_MAX)
             .count();

@@ -31,16 +31,16 @@ use crate::protocol::code::ErrorCode;
 use crate::protocol::message;
 use crate::protocol::request::{CallMessage, Envelope, Request};
 use decoders::BODIES;
-use mutate::{Chance, mutate};
+use mutate::{Rng, mutate};
 
 /// The target name of the WebSocket message decoder.
 const MESSAGE: &str = "message";
 /// The maximum size of the error response to invalid input, including the echoed request ID and quoted input.
 const ANSWER_BYTES_MAX: usize = 2 << 10;
 /// The maximum number of outcome kinds, and so of new inputs, that are kept per target.
-const KEPT_MAX: usize = 200;
+const SAVED_MAX: usize = 200;
 /// The maximum size of a kept input.
-const KEPT_BYTES_MAX: usize = 4 << 10;
+const SAVED_BYTES_MAX: usize = 4 << 10;
 
 /// An input that exposes a bug. Keep it as a regression test once the bug is fixed.
 #[derive(Debug, thiserror::Error)]
@@ -70,7 +70,7 @@ pub enum CorpusError {
 #[derive(Debug)]
 struct Target {
     name: &'static str,
-    kept: Vec<Vec<u8>>,
+    saved_inputs: Vec<Vec<u8>>,
     /// How many inputs had an outcome of each kind.
     kinds: BTreeMap<String, u64>,
 }
@@ -79,7 +79,7 @@ struct Target {
 #[derive(Debug)]
 pub struct Fuzzer {
     targets: Vec<Target>,
-    chance: Chance,
+    rng: Rng,
     inputs: u64,
 }
 
@@ -108,19 +108,19 @@ impl Fuzzer {
                 }
             }
             paths.sort();
-            let mut kept = vec![b"{}".to_vec()];
+            let mut saved_inputs = vec![b"{}".to_vec()];
             for path in &paths {
-                kept.push(std::fs::read(path).map_err(in_corpus(path))?);
+                saved_inputs.push(std::fs::read(path).map_err(in_corpus(path))?);
             }
             targets.push(Target {
                 name,
-                kept,
+                saved_inputs,
                 kinds: BTreeMap::new(),
             });
         }
         Ok(Self {
             targets,
-            chance: Chance(seed),
+            rng: Rng(seed),
             inputs: 0,
         })
     }
@@ -131,11 +131,11 @@ impl Fuzzer {
     /// The first [`Finding`].
     pub fn replay(&mut self) -> Result<(), Box<Finding>> {
         for target in &mut self.targets {
-            for input in std::mem::take(&mut target.kept) {
+            for input in std::mem::take(&mut target.saved_inputs) {
                 let kind = outcome(target.name, &input)?;
                 self.inputs += 1;
                 *target.kinds.entry(kind).or_default() += 1;
-                target.kept.push(input);
+                target.saved_inputs.push(input);
             }
         }
         Ok(())
@@ -147,24 +147,24 @@ impl Fuzzer {
     /// The first [`Finding`].
     pub fn run(&mut self, inputs: u64) -> Result<(), Box<Finding>> {
         for _ in 0..inputs {
-            let lender = self.chance.below(self.targets.len());
-            let lent = self.chance.below(self.targets[lender].kept.len());
-            let taker = self.chance.below(self.targets.len());
-            let taken = self.chance.below(self.targets[taker].kept.len());
+            let lender = self.rng.below(self.targets.len());
+            let lent = self.rng.below(self.targets[lender].saved_inputs.len());
+            let taker = self.rng.below(self.targets.len());
+            let taken = self.rng.below(self.targets[taker].saved_inputs.len());
             let input = mutate(
-                &mut self.chance,
-                &self.targets[taker].kept[taken],
-                &self.targets[lender].kept[lent],
+                &mut self.rng,
+                &self.targets[taker].saved_inputs[taken],
+                &self.targets[lender].saved_inputs[lent],
             );
             let target = &mut self.targets[taker];
             let kind = outcome(target.name, &input)?;
             self.inputs += 1;
             if let Some(count) = target.kinds.get_mut(&kind) {
                 *count += 1;
-            } else if target.kinds.len() < KEPT_MAX {
+            } else if target.kinds.len() < SAVED_MAX {
                 target.kinds.insert(kind, 1);
-                if input.len() <= KEPT_BYTES_MAX {
-                    target.kept.push(input);
+                if input.len() <= SAVED_BYTES_MAX {
+                    target.saved_inputs.push(input);
                 }
             }
         }
@@ -186,7 +186,7 @@ impl Fuzzer {
         for target in &self.targets {
             let folder = corpus.join(target.name);
             std::fs::create_dir_all(&folder).map_err(in_corpus(&folder))?;
-            for input in &target.kept {
+            for input in &target.saved_inputs {
                 let name = format!("{:016x}", xxhash_rust::xxh3::xxh3_64(input));
                 let path = folder.join(name);
                 std::fs::write(&path, input).map_err(in_corpus(&path))?;
@@ -206,7 +206,7 @@ fn outcome(target: &'static str, input: &[u8]) -> Result<String, Box<Finding>> {
         })
     };
     let decoded = catch_unwind(AssertUnwindSafe(|| decode(target, input)));
-    let decoded = decoded.map_err(|_| finding("it panicked".to_owned()))?;
+    let decoded = decoded.map_err(|_| finding("the decoder panicked".to_owned()))?;
     let Some(answer) = decoded else {
         return Ok("taken".to_owned());
     };
@@ -214,7 +214,7 @@ fn outcome(target: &'static str, input: &[u8]) -> Result<String, Box<Finding>> {
         return Err(finding(format!("an answer of {} bytes", answer.len())));
     }
     let Ok(answer) = serde_json::from_slice::<Value>(&answer) else {
-        return Err(finding("an answer that is no JSON".to_owned()));
+        return Err(finding("a response that is not JSON".to_owned()));
     };
     let code = answer["code"].as_str().unwrap_or_default();
     let is_clients = code == ErrorCode::BadRequest.as_str();
@@ -298,7 +298,7 @@ mod tests {
     }
 
     #[test]
-    fn a_run_is_the_same_again() {
+    fn a_run_is_reproducible_from_its_seed() {
         let run = |seed| {
             let mut fuzzer = Fuzzer::new(&corpus(), seed).expect("a corpus");
             fuzzer.run(2_000).expect("no finding");
@@ -313,13 +313,13 @@ mod tests {
     }
 
     #[test]
-    fn the_corpus_reaches_behind_every_decoder() {
+    fn the_corpus_has_a_valid_input_for_every_decoder() {
         let mut fuzzer = Fuzzer::new(&corpus(), 0).expect("a corpus");
         fuzzer.replay().expect("no finding");
         for target in &fuzzer.targets {
             assert!(
                 target.kinds.contains_key("taken"),
-                "{} takes nothing",
+                "{} accepts no input of the corpus",
                 target.name
             );
         }

@@ -56,9 +56,9 @@ pub(super) const INPUT_BYTES_MAX: usize = 64 << 10;
 
 /// A SplitMix64 generator: a seed gives the same numbers on every platform.
 #[derive(Debug)]
-pub(super) struct Chance(pub(super) u64);
+pub(super) struct Rng(pub(super) u64);
 
-impl Chance {
+impl Rng {
     fn next(&mut self) -> u64 {
         self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
         let mut mixed = self.0;
@@ -81,47 +81,47 @@ impl Chance {
 }
 
 /// Applies one to four mutations to an input. `other` is the source for splicing.
-pub(super) fn mutate(chance: &mut Chance, input: &[u8], other: &[u8]) -> Vec<u8> {
+pub(super) fn mutate(rng: &mut Rng, input: &[u8], other: &[u8]) -> Vec<u8> {
     let mut bytes = input.to_vec();
-    for _ in 0..=chance.below(4) {
-        let place = chance.below(bytes.len() + 1);
-        match chance.below(10) {
+    for _ in 0..=rng.below(4) {
+        let place = rng.below(bytes.len() + 1);
+        match rng.below(10) {
             0 => {
                 if let Some(byte) = bytes.get_mut(place) {
-                    *byte ^= 1 << chance.below(8);
+                    *byte ^= 1 << rng.below(8);
                 }
             }
             1 => {
                 if let Some(byte) = bytes.get_mut(place) {
-                    *byte = chance.below(256) as u8;
+                    *byte = rng.below(256) as u8;
                 }
             }
             2 => {
-                let part = chance.part(bytes.len(), 16);
+                let part = rng.part(bytes.len(), 16);
                 bytes.drain(part);
             }
             3 => bytes.truncate(place),
             4 => {
-                let part = chance.part(bytes.len(), 64);
+                let part = rng.part(bytes.len(), 64);
                 let copy = bytes[part].to_vec();
                 bytes.splice(place..place, copy);
             }
             5 => {
-                let part = chance.part(other.len(), 256);
+                let part = rng.part(other.len(), 256);
                 bytes.splice(place..place, other[part].iter().copied());
             }
             6 => {
-                let part = chance.part(bytes.len(), 12);
-                let word = WORDS[chance.below(WORDS.len())];
+                let part = rng.part(bytes.len(), 12);
+                let word = WORDS[rng.below(WORDS.len())];
                 bytes.splice(part, word.iter().copied());
             }
             7 => {
-                let word = WORDS[chance.below(WORDS.len())];
-                let times = 1 + chance.below(40);
+                let word = WORDS[rng.below(WORDS.len())];
+                let times = 1 + rng.below(40);
                 bytes.splice(place..place, word.repeat(times));
             }
             _ => {
-                let word = WORDS[chance.below(WORDS.len())];
+                let word = WORDS[rng.below(WORDS.len())];
                 bytes.splice(place..place, word.iter().copied());
             }
         }

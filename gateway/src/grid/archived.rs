@@ -19,8 +19,8 @@ const RETRY_AFTER_MS: u64 = 2_000;
 /// How many times one command may find its entity archived.
 const ARCHIVINGS_MAX: usize = 16;
 
-fn later() -> Failure {
-    let text = "that is archived, and the database cannot be asked just now";
+fn database_unavailable() -> Failure {
+    let text = "this entity is archived, and the database is unreachable: try again later";
     Failure::later(ErrorCode::Unavailable, text, RETRY_AFTER_MS)
 }
 
@@ -34,12 +34,13 @@ impl Grid {
         inquiry: &Inquiry,
         deadline: Instant,
     ) -> Result<Finding, Failure> {
-        let payload = inquiry.encode().map_err(|_| later())?;
-        let returned = self.client.inquire(payload.into(), deadline).await;
-        match returned.and_then(|returned| Finding::decode(&returned).ok()) {
-            None | Some(Finding::Later) => Err(later()),
+        let payload = inquiry.encode().map_err(|_| database_unavailable())?;
+        let response = self.client.inquire(payload.into(), deadline).await;
+        match response.and_then(|response| Finding::decode(&response).ok()) {
+            None | Some(Finding::Later) => Err(database_unavailable()),
             Some(Finding::Lost) => {
-                let text = "that is archived, and the database has lost it: tell the operator";
+                let text =
+                    "this entity is archived, and the database has lost it: contact the operator";
                 Err(Failure::new(ErrorCode::Internal, text))
             }
             Some(finding) => Ok(finding),
@@ -55,7 +56,7 @@ impl Grid {
         let inquiry = Inquiry::Ask(pack, Box::new(query));
         match self.inquire(&inquiry, deadline).await? {
             Finding::Answer(answer) => Ok(*answer),
-            _ => Err(Failure::unexpected("an archived answer was asked for")),
+            _ => Err(Failure::unexpected("expected an archived answer")),
         }
     }
 
@@ -77,7 +78,11 @@ impl Grid {
                 match self.inquire(&inquiry, deadline).await? {
                     Finding::Refusal(reply) => return Ok(*reply),
                     Finding::Back => {}
-                    _ => return Err(Failure::unexpected("something was to be brought back")),
+                    _ => {
+                        return Err(Failure::unexpected(
+                            "expected the reply to restoring an archived entity",
+                        ));
+                    }
                 }
             }
             let seed = [&command.key.0.to_le_bytes()[..], &pack.digest.0].concat();
@@ -87,7 +92,7 @@ impl Grid {
                 reply => return Ok(reply),
             }
         }
-        Err(later())
+        Err(database_unavailable())
     }
 
     /// Whether the entity is archived in exactly this pack now.

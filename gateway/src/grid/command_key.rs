@@ -116,7 +116,7 @@ mod tests {
     }
 
     #[test]
-    fn a_clients_key_is_the_same_at_every_gateway_and_no_other_callers() {
+    fn a_clients_key_is_the_same_at_every_gateway_and_differs_between_callers() {
         let [ann, bob] = [1, 2].map(|number| UserId(Uuid::from_u128(number)));
         let make = |keys: &CommandKeys, user| keys.make(LEVEL_2026, user, Some("order-17"));
         let key = make(&keys(7), ann);
@@ -145,7 +145,7 @@ mod tests {
     }
 
     #[test]
-    fn before_an_upgrade_ends_retries_find_what_older_gateways_began() {
+    fn during_an_upgrade_keys_match_those_of_older_gateways() {
         let ann = UserId(Uuid::from_u128(1));
         let made = keys(7).make(LEVEL_2026 - 1, ann, Some("order-17"));
         let made = made.expect("fit");

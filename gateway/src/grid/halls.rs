@@ -55,19 +55,19 @@ impl Grid {
         write: Write,
     ) -> Result<Hall, Failure> {
         let came = Instant::now();
-        let will_do = |hall: &Hall| {
+        let is_acceptable = |hall: &Hall| {
             version.is_some_and(|version| hall.version >= version)
                 || hall.newest_at > came
                 || self.client.feature_level() < LEVEL_HALLS
         };
-        if let Some(hall) = self.halls.known.get(event_id).filter(will_do) {
+        if let Some(hall) = self.halls.known.get(event_id).filter(is_acceptable) {
             return Ok(hall);
         }
-        let turn = self.halls.turn(event_id);
-        let waiting = tokio::time::timeout_at(self.deadline().into(), turn.lock());
+        let fetch_lock = self.halls.fetch_lock(event_id);
+        let waiting = tokio::time::timeout_at(self.deadline().into(), fetch_lock.lock());
         let _turn = waiting.await.map_err(|_| GridError::Unavailable)?;
         let hall = match self.halls.known.get(event_id) {
-            Some(hall) if will_do(&hall) => return Ok(hall),
+            Some(hall) if is_acceptable(&hall) => return Ok(hall),
             known => Box::pin(self.fetch_hall(event_id, known, write)).await?,
         };
         self.halls.known.insert(event_id, hall.clone());
@@ -88,20 +88,21 @@ impl Grid {
             false => Query::Layout { event_id },
         };
         let (partition, newest_at) = (self.layout.partition_of(event_id.0), Instant::now());
-        let asked = self.query_box_office(partition, query, Read::Linearizable);
-        let (version, event) = match (asked.await?.0, known) {
+        let response = self.query_box_office(partition, query, Read::Linearizable);
+        let (version, event) = match (response.await?.0, known) {
             (Answer::Hall(Some((_, None))), Some(known)) => return Ok(Hall { newest_at, ..known }),
             (Answer::Hall(Some((version, Some(event)))), _) => (version, event),
             (Answer::Layout(Some(event)), _) => (0, event),
             (Answer::Hall(None) | Answer::Layout(None), _) => return Err(no_event()),
-            _ => return Err(Failure::unexpected("a hall was asked for")),
+            _ => return Err(Failure::unexpected("expected a hall")),
         };
         // Serialising the largest halls takes a large fraction of a second.
         let written = tokio::task::spawn_blocking(move || write(&event, version)).await;
         let document = written.ok().flatten();
         Ok(Hall {
             version,
-            document: document.ok_or_else(|| Failure::unexpected("a hall can be written"))?,
+            document: document
+                .ok_or_else(|| Failure::unexpected("a hall could not be serialised"))?,
             newest_at,
         })
     }

@@ -4,7 +4,7 @@ use std::time::Instant;
 
 use bytes::Bytes;
 use processing_unit::EventId;
-use tokio::sync::Mutex as Turn;
+use tokio::sync::Mutex;
 
 use crate::cache::Cache;
 
@@ -13,7 +13,7 @@ const HALLS_CACHED_MAX: usize = 128;
 /// Their total size, in bytes.
 const HALLS_CACHED_BYTES_MAX: usize = 128 << 20;
 /// The number of lock stripes. Events share them by ID, so a request for a made-up ID allocates nothing.
-const TURNS: usize = 256;
+const LOCKS: usize = 256;
 
 /// A hall, serialised for clients.
 #[derive(Clone, Debug)]
@@ -34,7 +34,7 @@ pub(super) struct Hall {
 #[derive(Debug)]
 pub(super) struct Halls {
     pub(super) known: Cache<EventId, Hall>,
-    turns: Vec<Turn<()>>,
+    locks: Vec<Mutex<()>>,
 }
 
 impl Halls {
@@ -44,11 +44,11 @@ impl Halls {
                 let Document { json, packed } = &hall.document;
                 json.len() + packed.as_ref().map_or(0, Bytes::len)
             }),
-            turns: (0..TURNS).map(|_| Turn::new(())).collect(),
+            locks: (0..LOCKS).map(|_| Mutex::new(())).collect(),
         }
     }
 
-    pub(super) fn turn(&self, event_id: EventId) -> &Turn<()> {
-        &self.turns[(event_id.0.as_u128() % TURNS as u128) as usize]
+    pub(super) fn fetch_lock(&self, event_id: EventId) -> &Mutex<()> {
+        &self.locks[(event_id.0.as_u128() % LOCKS as u128) as usize]
     }
 }

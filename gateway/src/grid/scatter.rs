@@ -120,7 +120,7 @@ impl<T> Partial<T> {
 /// The rows that a partition has returned so far.
 struct PartitionRows<T> {
     partition: PartitionId,
-    asked: usize,
+    requested: usize,
     rows: Vec<T>,
     is_missing: bool,
 }
@@ -142,7 +142,7 @@ where
         .zip(first_round)
         .map(|(partition, rows)| PartitionRows {
             partition: PartitionId(partition),
-            asked: if rows.is_some() { share } else { 0 },
+            requested: if rows.is_some() { share } else { 0 },
             rows: rows.unwrap_or_default(),
             is_missing: false,
         });
@@ -154,29 +154,32 @@ where
             keys.swap_remove(limit - 1)
         });
         // The page's last key is unknown until every partition has been asked for its share.
-        let is_first_round = all.iter().any(|given| given.asked == 0);
+        let is_first_round = all.iter().any(|given| given.requested == 0);
         let may_have_more = |given: &&mut PartitionRows<T>| {
-            if is_first_round && given.asked > 0 {
+            if is_first_round && given.requested > 0 {
                 return false;
             }
             let is_within = match (&last, given.rows.last()) {
                 (Some(last), Some(row)) => key(row) <= *last,
                 _ => true,
             };
-            !given.is_missing && given.rows.len() >= given.asked && given.asked < limit && is_within
+            !given.is_missing
+                && given.rows.len() >= given.requested
+                && given.requested < limit
+                && is_within
         };
-        let asking = all.iter_mut().filter(may_have_more).map(|given| {
-            given.asked = (given.asked * GROWTH).clamp(share, limit);
-            let asked = query(given.partition, given.asked);
+        let queries = all.iter_mut().filter(may_have_more).map(|given| {
+            given.requested = (given.requested * GROWTH).clamp(share, limit);
+            let response = query(given.partition, given.requested);
             async move {
-                match coverage.wait(asked).await? {
+                match coverage.wait(response).await? {
                     Some(rows) => given.rows = rows,
                     None => given.is_missing = true,
                 }
                 Ok::<(), Failure>(())
             }
         });
-        if try_join_all(asking).await?.is_empty() {
+        if try_join_all(queries).await?.is_empty() {
             let missing = all.iter().filter(|given| given.is_missing).count();
             let rows = all.into_iter().flat_map(|given| given.rows);
             return Ok(Partial::new(rows.collect(), missing));
@@ -241,7 +244,7 @@ pub(crate) async fn page<T, K: Ord>(
 }
 
 pub(crate) fn not_a_list() -> Failure {
-    Failure::unexpected("a list was asked for")
+    Failure::unexpected("expected a list")
 }
 
 /// The rows of one partition, with retries until its leader answers.
@@ -285,7 +288,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_page_reads_little_more_than_it_gives_back() {
+    async fn a_page_reads_few_more_rows_than_it_returns() {
         let mut partitions = vec![Vec::new(); 16];
         for row in 0..20_000_u32 {
             partitions[(row.wrapping_mul(2_654_435_761) >> 28) as usize].push(row);
@@ -297,7 +300,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_page_is_whole_however_its_rows_are_spread() {
+    async fn a_page_is_complete_however_its_rows_are_spread() {
         let mut partitions = vec![Vec::new(); 16];
         partitions[3] = (0..5_000).collect();
         partitions[9] = vec![7_000, 8_000];
@@ -310,7 +313,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn rows_without_an_order_all_come() {
+    async fn unordered_rows_are_all_returned() {
         let query = |partition: PartitionId, count: usize| async move {
             Ok(vec![partition; count.min(40)])
         };

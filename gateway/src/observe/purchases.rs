@@ -19,9 +19,9 @@ use crate::people::authorisation::Action;
 /// The capacity of the buffer.
 const NOTES_MAX: usize = 200_000;
 /// The window in which repeats of a rejection are aggregated.
-const REFUSALS_MS: i64 = 60_000;
+const REJECTIONS_MS: i64 = 60_000;
 /// Error codes of requests that are invalid or name nothing that exists, and so concern no real purchase.
-const OF_NOTHING: [&str; 4] = [
+const INVALID_REQUEST_CODES: [&str; 4] = [
     "bad_request",
     "hold_not_found",
     "message_too_large",
@@ -49,7 +49,7 @@ pub struct PurchaseNote {
     pub times: u32,
 }
 
-/// Groups equal rejections: operation, outcome, address, user and event. The last two are nil for the codes in [`OF_NOTHING`].
+/// Groups equal rejections: operation, outcome, address, user and event. The last two are nil for the codes in [`INVALID_REQUEST_CODES`].
 type RejectionKey = (&'static str, &'static str, IpAddr, Uuid, Uuid);
 
 #[derive(Debug, Default)]
@@ -70,7 +70,7 @@ impl Notes {
             }
             return !is_full;
         }
-        let (person, event) = match OF_NOTHING.contains(&note.outcome) {
+        let (person, event) = match INVALID_REQUEST_CODES.contains(&note.outcome) {
             true => (Uuid::nil(), Uuid::nil()),
             false => (note.person, note.event_id),
         };
@@ -90,7 +90,7 @@ impl Notes {
     /// Drains the new notes, and the repeat counts whose window has ended by `now_ms`.
     fn take(&mut self, now_ms: i64) -> Vec<PurchaseNote> {
         let mut taken = std::mem::take(&mut self.new);
-        let is_young = |note: &PurchaseNote| note.at_ms + REFUSALS_MS > now_ms;
+        let is_young = |note: &PurchaseNote| note.at_ms + REJECTIONS_MS > now_ms;
         self.refused.retain(|_, note| {
             let stays = is_young(note);
             if !stays && note.times > 0 {
@@ -182,38 +182,38 @@ mod tests {
     }
 
     #[test]
-    fn what_is_new_is_told_at_once_and_the_same_refusal_again_is_counted() {
+    fn a_new_outcome_is_reported_at_once_and_repeated_rejections_are_counted() {
         let mut notes = Notes::default();
         for person in [1, 1, 2] {
             notes.add(note(0, person, "ok"));
             notes.add(note(0, person, "sold_out"));
             notes.add(note(0, person, "not_found"));
         }
-        let mut returned = |now_ms| {
-            let returned = notes.take(now_ms).into_iter();
-            let mut returned: Vec<_> = returned.map(|note| (note.outcome, note.times)).collect();
-            returned.sort_unstable();
-            returned
+        let mut reported = |now_ms| {
+            let reported = notes.take(now_ms).into_iter();
+            let mut reported: Vec<_> = reported.map(|note| (note.outcome, note.times)).collect();
+            reported.sort_unstable();
+            reported
         };
         // One note per user who requested seats, and one for all requests for unknown events.
         let refused = [("not_found", 1), ("sold_out", 1), ("sold_out", 1)];
         assert_eq!(
-            returned(REFUSALS_MS - 1),
+            reported(REJECTIONS_MS - 1),
             [&refused[..1], &[("ok", 1); 3], &refused[1..]].concat()
         );
-        assert_eq!(returned(REFUSALS_MS), [("not_found", 2), ("sold_out", 1)]);
+        assert_eq!(reported(REJECTIONS_MS), [("not_found", 2), ("sold_out", 1)]);
         assert_eq!(notes.take(i64::MAX), []);
     }
 
     #[test]
-    fn a_flood_of_nonsense_is_one_note_a_minute() {
+    fn a_flood_of_invalid_requests_is_one_note_a_minute() {
         let mut notes = Notes::default();
         for person in 0..100_000 {
             assert!(notes.add(note(0, person, "hold_not_found")));
         }
-        let returned = notes.take(i64::MAX);
+        let reported = notes.take(i64::MAX);
         assert_eq!(
-            returned.iter().map(|note| note.times).collect::<Vec<_>>(),
+            reported.iter().map(|note| note.times).collect::<Vec<_>>(),
             [1, 99_999]
         );
     }

@@ -113,7 +113,7 @@ impl Served {
         let Some(sums) = self.kinds.get(kind.number()) else {
             return;
         };
-        let sum = if code.is_some_and(ErrorCode::is_the_services_fault) {
+        let sum = if code.is_some_and(ErrorCode::is_server_error) {
             Some(&sums.failed)
         } else {
             if code.is_some() && has_objective(kind) {
@@ -165,7 +165,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn requests_are_counted_by_what_became_of_them() {
+    fn requests_are_counted_by_outcome() {
         let kinds = RequestKind::all(["place_bid", "hold_seats"].into_iter());
         let served = Served::new(&ObjectiveSettings::default(), &kinds);
         let kind = RequestKind::Call(1);

@@ -6,7 +6,7 @@ use grid::trace::{self, Span, SpanContext, Subject};
 use grid_config::TracingSettings;
 use parking_lot::Mutex;
 
-use crate::edge::Chance;
+use crate::edge::Rng;
 use crate::protocol::code::ErrorCode;
 
 /// The length of a `traceparent` of version 00.
@@ -64,14 +64,14 @@ impl Tracer {
     pub(crate) fn start<'a>(
         &self,
         traceparent: impl FnOnce() -> Option<&'a str>,
-        chance: &Chance,
+        rng: &Rng,
     ) -> Option<RequestSpan> {
         if !trace::is_enabled() {
             return None;
         }
         let parent = traceparent().and_then(parse);
         let is_drawn =
-            || self.sample_one_in > 0 && chance.unique().is_multiple_of(self.sample_one_in.into());
+            || self.sample_one_in > 0 && rng.unique().is_multiple_of(self.sample_one_in.into());
         if !parent.map_or_else(is_drawn, |(_, is_sampled)| is_sampled) {
             return None;
         }
@@ -106,7 +106,7 @@ impl RequestSpan {
             subject: Subject::Request {
                 call,
                 error: error.map(|(_, name)| name),
-                is_fault: error.is_some_and(|(code, _)| code.is_the_services_fault()),
+                is_fault: error.is_some_and(|(code, _)| code.is_server_error()),
             },
         });
     }

@@ -11,7 +11,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write;
 
-const LATER: &str = "import(\"./";
+const DYNAMIC_IMPORT: &str = "import(\"./";
 
 /// The text of a module by its name, such as `money.js`.
 type Read<'web> = &'web dyn Fn(&str) -> &'web str;
@@ -185,7 +185,7 @@ impl<'web, 'script> Bundle<'web, 'script> {
 
     fn copy(&mut self, line: &'web str, body: &mut String) {
         for part in untyped(line) {
-            let mut parts = part.split(LATER);
+            let mut parts = part.split(DYNAMIC_IMPORT);
             body.extend(parts.next());
             for rest in parts {
                 self.later.extend(rest.split('"').next());
@@ -205,16 +205,16 @@ mod tests {
     }
 
     #[test]
-    fn comments_go_and_what_stands_beside_them_stays() {
+    fn comments_are_stripped_and_adjacent_code_stays() {
         let source = "/**\n * a\n */\n  // b\n/** @type {A} */ (a).b();\n\
                       c(\"//d\", /** @type {import(\"./e.js\").E} */ (e))\n  * 2;";
         let joined = script("a.js", &|_| source);
-        let kept = "{\n(a).b();\nc(\"//d\", (e))\n* 2;\nreturn";
-        assert!(joined.contains(kept), "{joined}");
+        let expected = "{\n(a).b();\nc(\"//d\", (e))\n* 2;\nreturn";
+        assert!(joined.contains(expected), "{joined}");
     }
 
     #[test]
-    fn modules_run_once_after_what_they_import() {
+    fn modules_run_once_after_their_imports() {
         let read: Read = &|name| match name {
             "page.js" => {
                 "import { show as money } from \"./money.js\";\nimport { sum } from \"./sum.js\";\nmoney(sum);"
@@ -236,7 +236,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_loaded_later_has_no_second_copy_of_a_module() {
+    fn a_lazy_chunk_has_no_second_copy_of_a_module() {
         let read: Read = &|name| match name {
             "page.js" => "import { grid } from \"./client.js\";\nimport(\"./map.js\");",
             "client.js" => "export const grid = 1;",

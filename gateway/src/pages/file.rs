@@ -14,9 +14,9 @@ use flate2::write::GzEncoder;
 use xxhash_rust::xxh3::xxh3_128;
 
 /// For URLs that contain the content hash, and whose content therefore never changes.
-const FOR_EVER: HeaderValue = HeaderValue::from_static("public, max-age=31536000, immutable");
+const IMMUTABLE: HeaderValue = HeaderValue::from_static("public, max-age=31536000, immutable");
 /// Cached but always revalidated, so that files of different builds are not mixed.
-const ASK_EACH_TIME: HeaderValue = HeaderValue::from_static("no-cache");
+const REVALIDATE: HeaderValue = HeaderValue::from_static("no-cache");
 
 #[derive(Debug)]
 pub(super) struct File {
@@ -102,8 +102,8 @@ impl File {
         }
         headers.insert(header::VARY, HeaderValue::from_static("accept-encoding"));
         let caching = match version == Some(&self.tag) {
-            true => FOR_EVER,
-            false => ASK_EACH_TIME,
+            true => IMMUTABLE,
+            false => REVALIDATE,
         };
         headers.insert(header::CACHE_CONTROL, caching);
         response
@@ -131,7 +131,7 @@ mod tests {
     }
 
     #[test]
-    fn a_browser_that_has_the_file_gets_its_tag_alone() {
+    fn a_matching_etag_gets_a_response_without_a_body() {
         let file = File::new("a.css", Bytes::from_static(b"a { color: red }"));
         let first = file.answer(&HeaderMap::new(), None);
         assert_eq!(first.status(), StatusCode::OK);
@@ -146,7 +146,7 @@ mod tests {
     }
 
     #[test]
-    fn who_takes_gzip_gets_it_where_it_is_shorter() {
+    fn gzip_is_served_if_accepted_and_shorter() {
         let long = File::new("a.js", "let a;\n".repeat(99).into());
         let short = File::new("b.js", "let b;\n".into());
         for (accepted, is_packed) in [
@@ -165,14 +165,14 @@ mod tests {
     }
 
     #[test]
-    fn only_an_address_that_names_the_content_is_kept_for_ever() {
+    fn only_a_url_with_the_content_hash_is_immutable() {
         let file = File::new("a.js", "let a;\n".into());
-        let kept = |version| {
+        let cache_control = |version| {
             let response = file.answer(&HeaderMap::new(), version);
             response.headers()[header::CACHE_CONTROL].clone()
         };
-        assert_eq!(kept(Some(&file.tag)), FOR_EVER);
-        assert_eq!(kept(Some("an older program's")), ASK_EACH_TIME);
-        assert_eq!(kept(None), ASK_EACH_TIME);
+        assert_eq!(cache_control(Some(&file.tag)), IMMUTABLE);
+        assert_eq!(cache_control(Some("an older program's")), REVALIDATE);
+        assert_eq!(cache_control(None), REVALIDATE);
     }
 }

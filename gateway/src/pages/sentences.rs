@@ -61,7 +61,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_page_gets_what_its_html_and_its_script_say_and_no_more() {
+    fn a_page_gets_only_the_translations_that_its_html_and_script_use() {
         let all = [
             "Q & A",
             "Say \"yes\"",
@@ -71,13 +71,13 @@ mod tests {
             "Your name",
         ];
         let language = all.map(|key| (key.to_owned(), Value::from(1))).into();
-        let mut said = SentenceKeys::default();
-        said.read_html("<p title=\"Your name\"> Two\n  lines <b>Q &amp; A</b></p>");
-        said.read_script(
+        let mut used_keys = SentenceKeys::default();
+        used_keys.read_html("<p title=\"Your name\"> Two\n  lines <b>Q &amp; A</b></p>");
+        used_keys.read_script(
             "f(t(\"Seat {n}\", { n }), t(\n\"Say \\\"yes\\\"\"), \"Unsaid\", at(id));",
         );
         assert_eq!(
-            said.of(&language),
+            used_keys.of(&language),
             r#"{"Q & A":1,"Say \"yes\"":1,"Seat {n}":1,"Two lines":1,"Your name":1}"#
         );
     }

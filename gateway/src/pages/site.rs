@@ -23,7 +23,7 @@ const LANGUAGES: &str = "languages/";
 /// Its few entries are inlined in the page, so that rendering needs no further request.
 const ENGLISH: &str = "languages/en.json";
 /// The path prefix of a script's lazily loaded chunks, as in `later/event.js/seatmap.js`.
-const LATER: &str = "later/";
+const CHUNK_PREFIX: &str = "later/";
 
 /// An entry of `pages.json`.
 #[derive(Debug, Deserialize)]
@@ -115,7 +115,9 @@ impl Site {
 
     /// Looks up a file by name, preferring the version generated for the page `owner`.
     pub(super) fn file(&self, name: &str, owner: Option<&str>) -> Option<&File> {
-        let script = name.strip_prefix(LATER).and_then(|it| it.split('/').next());
+        let script = name
+            .strip_prefix(CHUNK_PREFIX)
+            .and_then(|it| it.split('/').next());
         let script = script.unwrap_or(name);
         let page = self
             .pages
@@ -152,22 +154,23 @@ impl Site {
         let read = |name: &str| self.folder.text(name);
         let joined = bundle(&page.script, &read);
         let pieces = joined.pieces.iter().map(|(module, text)| {
-            let name = format!("{LATER}{}/{module}", page.script);
+            let name = format!("{CHUNK_PREFIX}{}/{module}", page.script);
             (*module, files.add("", &name, text.clone().into()))
         });
         let pieces: BTreeMap<&str, String> = pieces.collect();
         let script = joined.script(|module| pieces.get(module).cloned().unwrap_or_default());
         let scripts = || joined.pieces.values().chain([&script]).map(String::as_str);
 
-        let mut said = SentenceKeys::default();
+        let mut used_keys = SentenceKeys::default();
         for html in [shell, main, &page.title] {
-            said.read_html(html);
+            used_keys.read_html(html);
         }
-        scripts().for_each(|text| said.read_script(text));
+        scripts().for_each(|text| used_keys.read_script(text));
         let languages = self.languages().iter();
-        let languages = languages.map(|(name, all)| files.add(&owner, name, said.of(all).into()));
+        let languages =
+            languages.map(|(name, all)| files.add(&owner, name, used_keys.of(all).into()));
         let languages = languages.collect::<Vec<_>>().join(" ");
-        let english = self.languages().get(ENGLISH).map(|all| said.of(all));
+        let english = self.languages().get(ENGLISH).map(|all| used_keys.of(all));
         let style = Words::of(scripts().chain([shell, main])).rules_of(&self.style);
 
         let mut places = self.places.clone();

@@ -36,11 +36,11 @@ impl<'page> Words<'page> {
     }
 
     fn has(&self, name: &str) -> bool {
-        let makes_it = |part: &&str| match part.ends_with('-') {
+        let matches_part = |part: &&str| match part.ends_with('-') {
             true => name.starts_with(part),
             false => name.ends_with(part),
         };
-        self.whole.contains(name) || self.parts.iter().any(makes_it)
+        self.whole.contains(name) || self.parts.iter().any(matches_part)
     }
 
     fn may_match(&self, selectors: &str) -> bool {
@@ -64,23 +64,23 @@ impl<'page> Words<'page> {
         let mut parts = sheet.split("/*");
         let mut plain = parts.next().unwrap_or_default().to_owned();
         plain.extend(parts.filter_map(|part| Some(part.split_once("*/")?.1)));
-        self.kept(&plain)
+        self.used_rules(&plain)
     }
 
-    fn kept(&self, mut rules: &str) -> String {
-        let mut kept = String::new();
+    fn used_rules(&self, mut rules: &str) -> String {
+        let mut used_rules = String::new();
         while let Some((head, body, rest)) = first_rule(rules) {
             rules = rest;
             let body = match GROUPS.iter().any(|group| head.starts_with(group)) {
-                true => self.kept(body),
+                true => self.used_rules(body),
                 false if head.starts_with('@') || self.may_match(head) => body.to_owned(),
                 false => continue,
             };
             if !body.is_empty() {
-                kept.extend([head, "{", &body, "}"]);
+                used_rules.extend([head, "{", &body, "}"]);
             }
         }
-        kept
+        used_rules
     }
 }
 
@@ -105,13 +105,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_rule_goes_only_where_the_page_cannot_have_what_it_names() {
+    fn a_rule_is_dropped_only_if_its_selector_cannot_match_the_page() {
         let page = [
             "<p class=\"badge\">",
             "lot(`seat-${kind}`, `${prefix}-name`)",
         ];
         let words = Words::of(page.into_iter());
-        for kept in [
+        for used_rules in [
             "p{a: b;}",
             ".badge.good{content: \"}\";}",
             ".lot, .badge{a: b;}",
@@ -119,7 +119,7 @@ mod tests {
             ".seat-sold{a: b;}#buyer-name{a: b;}",
             "@keyframes in{from { opacity: 0; }}",
         ] {
-            assert_eq!(words.rules_of(kept), kept);
+            assert_eq!(words.rules_of(used_rules), used_rules);
         }
         let sheet = "/* .badge { */ .lot .badge, p#lot { a: b; }\n@media print { .lot { a: b; } }\n\
                      @media (a: 1.5em) { .badges { a: b; } .badge { c: d; } }";

@@ -69,7 +69,7 @@ const TYPE_BACK: &str = r#"
 "#;
 
 #[test]
-fn an_amount_that_is_typed_as_it_is_shown_stays_that_amount() {
+fn a_formatted_amount_parses_back_to_the_same_amount() {
     let source = bundle::bundle("money.js", &|name| match name {
         "language.js" => "export const locale = 'en';\nexport const t = String;",
         _ => named(name),
@@ -80,7 +80,7 @@ fn an_amount_that_is_typed_as_it_is_shown_stays_that_amount() {
         .args(["--input-type=module", "--eval", TYPE_BACK, &source])
         .output();
     let Ok(output) = node else {
-        test_support::skip!("what the pages read as amounts, because there is no Node.js");
+        test_support::skip!("the pages' parsing of amounts, because there is no Node.js");
         return;
     };
     let wrong = String::from_utf8_lossy(&output.stdout);
@@ -131,7 +131,7 @@ fn the_descriptions_and_the_client_know_every_code() {
 }
 
 #[test]
-fn the_types_name_what_the_client_exports() {
+fn the_type_declarations_name_the_clients_exports() {
     let exports = |name: &str| -> BTreeSet<&'static str> {
         let lines = named(name).lines();
         lines
@@ -178,7 +178,7 @@ fn every_page_is_in_the_table() {
 fn a_page_is_the_shell_around_its_own_part() {
     for (page, whole) in wholes() {
         let name = &page.main;
-        assert!(!whole.contains("{{"), "{name} has a place not filled");
+        assert!(!whole.contains("{{"), "{name} has an unfilled placeholder");
         for once in [
             "<!doctype html>\n<html lang=\"en\" data-time-zone=\"Europe/Berlin\"",
             &format!("<title>{} · Spacegrid</title>\n", page.title),
@@ -196,7 +196,7 @@ fn a_page_is_the_shell_around_its_own_part() {
 }
 
 #[test]
-fn the_house_stands_around_every_page_as_text() {
+fn the_operators_branding_is_escaped_on_every_page() {
     let folder = tempfile::tempdir().expect("temporary directory");
     let logo_file = folder.path().join("mask.svg");
     let house = BrandingSettings {
@@ -226,7 +226,7 @@ fn the_house_stands_around_every_page_as_text() {
 }
 
 #[test]
-fn pages_keep_to_their_own_policy() {
+fn pages_obey_their_content_security_policy() {
     for (page, text) in wholes() {
         let name = &page.main;
         for forbidden in [
@@ -246,7 +246,7 @@ fn pages_keep_to_their_own_policy() {
 }
 
 #[test]
-fn what_a_page_links_is_served_and_kept_for_ever() {
+fn linked_files_are_served_as_immutable() {
     for (page, text) in wholes() {
         let mut count = 0;
         let script = served(&SITE, &page.script, None);
@@ -265,9 +265,9 @@ fn what_a_page_links_is_served_and_kept_for_ever() {
                 page.main
             );
             let caching = response.headers()[header::CACHE_CONTROL].to_str();
-            let is_kept = caching.expect("text").contains("immutable");
-            assert_eq!(is_kept, !version.is_empty(), "{address}");
-            count += usize::from(is_kept);
+            let is_immutable = caching.expect("text").contains("immutable");
+            assert_eq!(is_immutable, !version.is_empty(), "{address}");
+            count += usize::from(is_immutable);
         }
         assert!(count >= 3, "{}: script, style and icon", page.main);
     }
@@ -291,7 +291,7 @@ fn every_sentence_reaches_a_page_and_no_page_gets_them_all() {
 }
 
 #[test]
-fn a_browser_is_told_early_of_the_sentences_that_it_will_want() {
+fn a_page_preloads_the_translations_for_the_browsers_language() {
     for (named, wanted) in [
         ("pt-BR,de-AT;q=0.9,en;q=0.8", Some("de")),
         ("en-GB,de;q=0.9", None),
@@ -310,7 +310,7 @@ fn a_browser_is_told_early_of_the_sentences_that_it_will_want() {
 const FIRST_LOADS_MAX: [(&str, usize, usize); 2] = [("index", 45, 56), ("event", 66, 83)];
 
 #[test]
-fn the_pages_that_everybody_opens_stay_light() {
+fn the_most_visited_pages_stay_within_their_size_budgets() {
     for (owner, english_max, any_max) in FIRST_LOADS_MAX {
         let weight = |name: &str| {
             let text = served(&SITE, name, Some(owner));
@@ -323,19 +323,19 @@ fn the_pages_that_everybody_opens_stay_light() {
         let any = english + sentences.expect("a language");
         assert!(
             english <= english_max * 1_000 && any <= any_max * 1_000,
-            "{owner}: {english} and {any} bytes: load later what is not needed at once"
+            "{owner}: {english} and {any} bytes: move code that is not needed at once into a lazy chunk"
         );
     }
 }
 
 /// [`bundle`] supports no other syntax.
 #[test]
-fn modules_import_and_export_as_they_can_be_joined() {
+fn modules_use_only_imports_and_exports_that_can_be_bundled() {
     let bundled = FOLDER
         .names()
         .filter(|name| !name.starts_with(folder::CONSOLE));
     for module in bundled.filter(|name| name.ends_with(".js")) {
-        assert!(!imports_itself(module), "{module} is in a circle");
+        assert!(!imports_itself(module), "{module} is in an import cycle");
         for line in named(module).lines() {
             if line.starts_with("import") || line.starts_with("export {") {
                 assert!(bundle::import_of(line).is_some(), "{module}: {line}");

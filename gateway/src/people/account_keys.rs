@@ -182,7 +182,7 @@ impl AccountKeys {
     }
 
     /// Whether a token has the header of an account's token. Does not verify it.
-    pub(super) fn is_meant(&self, token: &str) -> bool {
+    pub(super) fn has_own_header(&self, token: &str) -> bool {
         token.starts_with(&self.head)
     }
 
@@ -225,7 +225,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_signed_counts_for_its_purpose_its_grid_and_its_time() {
+    fn a_signature_is_valid_only_for_its_purpose_and_grid_until_it_expires() {
         let (keys, other) = (AccountKeys::new(&[7; 32]), AccountKeys::new(&[8; 32]));
         let pair = (Uuid::from_u128(1), Uuid::from_u128(2));
         let text = keys.sign(Purpose::Gift, pair);
@@ -241,7 +241,7 @@ mod tests {
         let token = |at_s| keys.issue((UserId(pair.0), pair.1), (Vec::new(), false), at_s);
         let session = |keys: &AccountKeys, at_s| {
             let token = token(at_s).expect("written");
-            assert!(keys.is_meant(&token));
+            assert!(keys.has_own_header(&token));
             let caller = keys.verify(&token, Ipv4Addr::LOCALHOST.into());
             caller.map(|caller| caller.session)
         };

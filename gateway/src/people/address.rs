@@ -31,7 +31,7 @@ pub(super) fn client_address(
     if !is_trusted(address) {
         return address;
     }
-    for before in said_from_end(headers).into_iter().take(HOPS_MAX) {
+    for before in forwarded_last_first(headers).into_iter().take(HOPS_MAX) {
         // A trusted proxy did not report its peer, so the proxy is the last known hop.
         let Some(before) = before else {
             break;
@@ -50,7 +50,7 @@ pub(super) fn is_forwarded(headers: &HeaderMap) -> bool {
 }
 
 /// The forwarded addresses, last first. An entry without a usable address is `None`.
-fn said_from_end(headers: &HeaderMap) -> Vec<Option<IpAddr>> {
+fn forwarded_last_first(headers: &HeaderMap) -> Vec<Option<IpAddr>> {
     let texts = |name| {
         // Invalid UTF-8 from a client must not hide the entries that a proxy appended.
         let values = headers.get_all(name).iter();
@@ -131,7 +131,7 @@ mod tests {
     }
 
     #[test]
-    fn only_trusted_proxies_are_believed() {
+    fn forwarding_headers_count_only_from_trusted_proxies() {
         let seen = |peer: &str, forwarded: &[&str]| {
             let entries = forwarded.iter();
             let headers: Vec<(&'static str, &[u8])> = entries
@@ -203,7 +203,7 @@ mod tests {
     }
 
     #[test]
-    fn what_a_client_adds_hides_nothing_that_its_proxy_says() {
+    fn a_clients_forwarding_header_cannot_hide_the_proxys_entry() {
         let both: [(&'static str, &[u8]); 2] = [
             (FORWARDED, b"for=127.0.0.1"),
             (FORWARDED_FOR, b"203.0.113.7"),

@@ -4,7 +4,7 @@
 //! their destination (a node writes them to a separate file). They contain no token, ticket or payment
 //! reference.
 //!
-//! Rejections cost an attacker nothing, so at most [`REFUSALS_PER_S_MAX`] a second are recorded, and the
+//! Rejections cost an attacker nothing, so at most [`REJECTIONS_PER_S_MAX`] a second are recorded, and the
 //! next record counts the skipped ones. All logins and purchases are recorded.
 
 use std::net::IpAddr;
@@ -20,7 +20,7 @@ use crate::failure::Failure;
 
 /// The target of the audit log's records.
 pub const AUDIT_LOG: &str = "audit";
-const REFUSALS_PER_S_MAX: u32 = 200;
+const REJECTIONS_PER_S_MAX: u32 = 200;
 /// A longer `Origin` is truncated in the log.
 const ORIGIN_CHARS_MAX: usize = 200;
 
@@ -56,7 +56,7 @@ impl Audit {
             window.began = now;
             window.recorded = 0;
         }
-        if window.recorded >= REFUSALS_PER_S_MAX {
+        if window.recorded >= REJECTIONS_PER_S_MAX {
             window.left_out += 1;
             return None;
         }
@@ -187,10 +187,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_flood_of_refusals_is_counted_and_not_written() {
+    fn a_flood_of_rejections_is_counted_and_not_logged() {
         let audit = Audit::default();
         let start = Instant::now();
-        for _ in 0..REFUSALS_PER_S_MAX {
+        for _ in 0..REJECTIONS_PER_S_MAX {
             assert_eq!(audit.admit_rejection(start), Some(0));
         }
         assert_eq!(audit.admit_rejection(start), None);

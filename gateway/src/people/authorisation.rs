@@ -182,7 +182,7 @@ const ADDRESSES: [(Method, &str, Action); 22] = [
 
 /// The result of looking a route up in the table.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Ruling {
+pub(crate) enum RoutePermission {
     /// The route needs permission for this action.
     For(Action),
     /// The route has rows, but none for this method.
@@ -193,9 +193,9 @@ pub(crate) enum Ruling {
 
 /// Looks up a request's action by method and route pattern. Routes outside `/v1/` pass: probes and pages are public,
 /// and admin routes have their own guard.
-pub(crate) fn ruling(method: &Method, pattern: &str) -> Ruling {
+pub(crate) fn route_permission(method: &Method, pattern: &str) -> RoutePermission {
     if !pattern.starts_with("/v1/") {
-        return Ruling::For(Action::SEE_PUBLIC);
+        return RoutePermission::For(Action::SEE_PUBLIC);
     }
     let method = match *method {
         Method::HEAD => &Method::GET,
@@ -206,11 +206,11 @@ pub(crate) fn ruling(method: &Method, pattern: &str) -> Ruling {
         .filter(|(_, row, _)| *row == pattern || is_below_me(row, pattern))
         .peekable();
     if rows.peek().is_none() {
-        return Ruling::Nobody;
+        return RoutePermission::Nobody;
     }
     match rows.find(|(allowed, _, _)| allowed == method) {
-        Some((_, _, action)) => Ruling::For(*action),
-        None => Ruling::NoMethod,
+        Some((_, _, action)) => RoutePermission::For(*action),
+        None => RoutePermission::NoMethod,
     }
 }
 
@@ -237,7 +237,7 @@ mod tests {
     }
 
     #[test]
-    fn guests_watch_only_where_that_is_set() {
+    fn guests_watch_only_if_the_setting_allows_it() {
         let guest = Caller::guest(Uuid::nil(), Ipv4Addr::LOCALHOST.into());
         for guest in [None, Some(&guest)] {
             assert!(!allows(Action::WATCH, guest, false));
@@ -247,7 +247,7 @@ mod tests {
     }
 
     #[test]
-    fn roles_of_other_houses_count_for_nothing() {
+    fn unknown_role_names_grant_nothing() {
         let roles =
             Roles::of(["Admin", "ADMIN", "administrator", "", "offline_access"].into_iter());
         assert_eq!(roles, Roles::default());
@@ -255,7 +255,7 @@ mod tests {
 
     /// Every route in the source code must have a row for each of its methods.
     #[test]
-    fn no_address_is_without_a_row() {
+    fn every_route_is_in_the_permission_table() {
         let source = sources();
         let mut found = 0;
         for part in source.split(".route(").skip(1) {
@@ -278,15 +278,24 @@ mod tests {
             ] {
                 if handlers.contains(name) {
                     methods += 1;
-                    let ruling = ruling(&method, address);
-                    assert!(matches!(ruling, Ruling::For(_)), "{method} {address}");
+                    let route_permission = route_permission(&method, address);
+                    assert!(
+                        matches!(route_permission, RoutePermission::For(_)),
+                        "{method} {address}"
+                    );
                 }
             }
             assert!(methods > 0, "{address} has no method that this test knows");
             found += 1;
         }
         assert!(found >= 12, "only {found} addresses were found");
-        assert_eq!(ruling(&Method::GET, "/v1/unheard-of"), Ruling::Nobody);
-        assert_eq!(ruling(&Method::PATCH, "/v1/login"), Ruling::NoMethod);
+        assert_eq!(
+            route_permission(&Method::GET, "/v1/unheard-of"),
+            RoutePermission::Nobody
+        );
+        assert_eq!(
+            route_permission(&Method::PATCH, "/v1/login"),
+            RoutePermission::NoMethod
+        );
     }
 }

@@ -44,7 +44,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_token_is_what_follows_the_scheme() {
+    fn the_token_follows_the_bearer_scheme() {
         let with = |values: &[&str]| {
             let mut headers = HeaderMap::new();
             for value in values {

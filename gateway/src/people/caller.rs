@@ -54,11 +54,11 @@ impl Caller {
             None => query_user?,
         };
         let user = UserId(Uuid::try_parse(named.trim()).ok()?);
-        Some(Self::known(user, Roles::default(), 0, None, address).believed(headers))
+        Some(Self::known(user, Roles::default(), 0, None, address).with_claimed_roles(headers))
     }
 
     /// Adds the default roles of mode `trusted` and the roles that the headers claim.
-    pub(super) fn believed(self, headers: &HeaderMap) -> Self {
+    pub(super) fn with_claimed_roles(self, headers: &HeaderMap) -> Self {
         let named = headers
             .get(ROLES_HEADER)
             .and_then(|value| value.to_str().ok())

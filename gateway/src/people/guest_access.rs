@@ -28,7 +28,7 @@ pub(crate) async fn links_ended(grid: &Grid, user: UserId) -> Result<u32, Failur
     let query = DomainQuery::Person(person::Query::LinksEnded { user });
     match calls::answer(grid, user.0, query, Read::Linearizable).await? {
         (Answer::Person(person::Answer::LinksEnded(count)), _) => Ok(count),
-        _ => Err(Failure::unexpected("links were asked for")),
+        _ => Err(Failure::unexpected("expected links")),
     }
 }
 
@@ -51,21 +51,21 @@ pub(crate) struct Returning {
 }
 
 /// `POST /v1/guests/return`: exchanges an emailed link for a read-only login.
-pub(super) async fn come_back(
+pub(super) async fn redeem_return_link(
     State(shared): State<Arc<Shared>>,
     body: Body,
 ) -> Result<Response, Problem> {
     let Returning { link } = body.json().await?;
-    let way = shared.identity.find_back(&link)?;
+    let way = shared.identity.verify_return_link(&link)?;
     let user = UserId(way.user);
     if links_ended(&shared.grid, user).await? != way.links_ended {
-        let text = "this link was taken back: take the one in the latest mail";
+        let text = "this link was revoked: use the one in the latest email";
         return Err(Failure::new(ErrorCode::Forbidden, text).into());
     }
     // Access codes are unavailable until the upgrade ends, so the link gives full access.
     match shared.grid.client.feature_level() >= LEVEL_TICKETS {
-        true => created(&shared.identity.let_look(way.user)?),
-        false => created(&shared.identity.welcome(user)?),
+        true => created(&shared.identity.read_only_login(way.user)?),
+        false => created(&shared.identity.guest_login(user)?),
     }
 }
 
@@ -76,8 +76,8 @@ pub(super) async fn send_code(
 ) -> Result<Response, Problem> {
     let (caller, user) = (known.caller, known.caller.user);
     let query = DomainQuery::Person(person::Query::Payer { user });
-    let asked = calls::answer(&shared.grid, user.0, query, Read::Linearizable);
-    let (Answer::Person(person::Answer::Addressee(Some(addressee))), _) = asked.await? else {
+    let response = calls::answer(&shared.grid, user.0, query, Read::Linearizable);
+    let (Answer::Person(person::Answer::Addressee(Some(addressee))), _) = response.await? else {
         return Err(refused(person::Rejection::NoAddress {}).into());
     };
     let key = known.requester().key(&shared.grid)?;
@@ -102,7 +102,7 @@ pub(super) async fn log_in(
     let shown: ShowAccessCode = body.json().await?;
     let (caller, code) = (known.caller, codes::digits(&shown.code));
     // Issue the login first, so that a failure does not consume the code.
-    let login = shared.identity.welcome(caller.user)?;
+    let login = shared.identity.guest_login(caller.user)?;
     let key = (known.requester().key(&shared.grid)?, "show_access_code");
     let order = Command::Person(person::Command::ShowAccessCode(ShowAccessCode { code }));
     calls::execute(&shared.grid, key, caller.actor(), order).await?;

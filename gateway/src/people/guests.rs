@@ -21,7 +21,7 @@ use crate::protocol::code::ErrorCode;
 /// The lifetime of a guest's login.
 const LIFE_S: u64 = 86_400;
 /// The lifetime of an emailed link: longer than tickets are sold in advance.
-const WAY_BACK_DAYS: u64 = 400;
+const RETURN_LINK_DAYS: u64 = 400;
 /// The random bytes of a guest's user ID. The remaining bytes are the tag.
 const RANDOM_BYTES: usize = 10;
 /// The length of a link's signature.
@@ -88,9 +88,9 @@ impl GuestKey {
     }
 
     /// The signed token for a link in an email to a guest; `None` for other users.
-    pub(super) fn way_back(&self, way: ReturnLink, now_s: u64) -> Option<String> {
+    pub(super) fn return_link(&self, way: ReturnLink, now_s: u64) -> Option<String> {
         let ReturnLink { user, links_ended } = way;
-        let last_day = now_s / 86_400 + WAY_BACK_DAYS;
+        let last_day = now_s / 86_400 + RETURN_LINK_DAYS;
         // A count of zero is omitted, which matches the links from before revocation existed.
         let way = match links_ended {
             0 => format!("{}.{last_day}", user.simple()),
@@ -101,7 +101,7 @@ impl GuestKey {
     }
 
     /// Verifies a link's signature and expiry. Only the user's partition knows whether it was revoked.
-    pub(super) fn find_back(&self, shown: &str, now_s: u64) -> Option<ReturnLink> {
+    pub(super) fn verify_return_link(&self, shown: &str, now_s: u64) -> Option<ReturnLink> {
         let (way, sign) = shown.trim().rsplit_once('.')?;
         let (user, rest) = way.split_once('.')?;
         let (last_day, links_ended) = rest.split_once('.').unwrap_or((rest, "0"));
@@ -123,8 +123,9 @@ impl GuestKey {
             life_s: LIFE_S,
         };
         let issued = self.logins.issue(&order);
-        let access_token =
-            issued.map_err(|_| Failure::new(ErrorCode::Internal, "the login cannot be written"))?;
+        let access_token = issued.map_err(|_| {
+            Failure::new(ErrorCode::Internal, "the guest's token could not be issued")
+        })?;
         Ok(GuestLogin {
             access_token,
             expires_in: LIFE_S,
@@ -137,7 +138,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_way_back_is_for_guests_and_for_as_long_as_it_says() {
+    fn a_return_link_is_only_for_guests_and_expires() {
         let key = GuestKey::of(&[7; 32]);
         let other = GuestKey::of(&[8; 32]);
         let now_s = 1_800_000_000;
@@ -148,32 +149,35 @@ mod tests {
                 user: guest,
                 links_ended: 0,
             };
-            let way = key.way_back(of_guest, now_s).expect("a guest's");
-            assert_eq!(way.split('.').count(), 3, "as they always were");
-            assert_eq!(key.find_back(&way, now_s), Some(of_guest));
-            assert_eq!(key.find_back(&way, now_s + 400 * 86_400), Some(of_guest));
-            assert_eq!(key.find_back(&way, now_s + 401 * 86_400), None);
-            assert_eq!(other.find_back(&way, now_s), None);
+            let way = key.return_link(of_guest, now_s).expect("a guest's");
+            assert_eq!(way.split('.').count(), 3, "the released format");
+            assert_eq!(key.verify_return_link(&way, now_s), Some(of_guest));
+            assert_eq!(
+                key.verify_return_link(&way, now_s + 400 * 86_400),
+                Some(of_guest)
+            );
+            assert_eq!(key.verify_return_link(&way, now_s + 401 * 86_400), None);
+            assert_eq!(other.verify_return_link(&way, now_s), None);
             let longer = way.replacen(".2", ".3", 1);
             assert_ne!(longer, way);
-            assert_eq!(key.find_back(&longer, now_s), None);
-            assert_eq!(other.way_back(of_guest, now_s), None);
+            assert_eq!(key.verify_return_link(&longer, now_s), None);
+            assert_eq!(other.return_link(of_guest, now_s), None);
             let later = ReturnLink {
                 links_ended: 7,
                 ..of_guest
             };
-            let way = key.way_back(later, now_s).expect("a guest's");
-            assert_eq!(key.find_back(&way, now_s), Some(later));
+            let way = key.return_link(later, now_s).expect("a guest's");
+            assert_eq!(key.verify_return_link(&way, now_s), Some(later));
             let raised = way.replacen(".7.", ".8.", 1);
-            assert_eq!(key.find_back(&raised, now_s), None);
+            assert_eq!(key.verify_return_link(&raised, now_s), None);
         }
         let known = ReturnLink {
             user: Uuid::from_u128(0x6f0e_2d52_3a5c_4c8e_9b58_1f2d_3c4b_5a69),
             links_ended: 0,
         };
-        assert_eq!(key.way_back(known, now_s), None);
+        assert_eq!(key.return_link(known, now_s), None);
         for wrong in ["", ".", "..", "a.b.c", "é.1.é"] {
-            assert_eq!(key.find_back(wrong, now_s), None, "{wrong}");
+            assert_eq!(key.verify_return_link(wrong, now_s), None, "{wrong}");
         }
     }
 }

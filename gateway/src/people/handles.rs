@@ -101,7 +101,7 @@ mod tests {
     }
 
     #[test]
-    fn handles_are_named_as_they_always_were() {
+    fn handles_keep_their_released_values() {
         let naming = Naming::new(Uuid::nil());
         let handle = |text| {
             naming

@@ -57,7 +57,7 @@ fn start() -> SyncSender<Job> {
         waiting.into_iter().for_each(|job| job());
     });
     if let Err(error) = started {
-        tracing::error!(%error, "no thread for passwords: nobody logs in by one here");
+        tracing::error!(%error, "the password hashing thread did not start: password logins fail on this gateway");
     }
     jobs
 }
@@ -67,7 +67,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn so_many_passwords_wait_and_the_next_is_refused() {
+    async fn the_hashing_queue_is_bounded_and_rejects_further_passwords() {
         let hashing = Hashing::default();
         let (began, has_begun) = oneshot::channel();
         let (go_on, may_go_on) = oneshot::channel::<()>();

@@ -16,14 +16,14 @@ const FORWARDED_PREFIX: &str = "x-forwarded-";
 
 /// Why a request is not local.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Stranger {
-    /// It names another host.
+pub(super) enum NotLocal {
+    /// The request names another host.
     OtherHost,
-    /// It came through a proxy.
+    /// The request came through a proxy.
     Forwarded,
 }
 
-impl Stranger {
+impl NotLocal {
     /// The error message, with the remedy.
     pub(super) const fn text(self) -> &'static str {
         match self {
@@ -31,7 +31,7 @@ impl Stranger {
                 "in mode `trusted` a gateway serves its own machine: ask for localhost or 127.0.0.1, not by another name"
             }
             Self::Forwarded => {
-                "in mode `trusted` a gateway serves nobody through a proxy: set gateway.identity.mode to \"token\""
+                "in mode `trusted` a gateway rejects requests through a proxy: set gateway.identity.mode to \"token\""
             }
         }
     }
@@ -39,24 +39,24 @@ impl Stranger {
 
 /// Checks that the host name is local and that no proxy forwarded the request. A request without a host passes,
 /// because it is not from a browser.
-pub(super) fn check(uri: &Uri, headers: &HeaderMap) -> Result<(), Stranger> {
+pub(super) fn check(uri: &Uri, headers: &HeaderMap) -> Result<(), NotLocal> {
     let mut hosts = headers.get_all(header::HOST).iter();
     let host = hosts.next();
-    let is_named = host.is_none_or(|host| host.to_str().is_ok_and(is_here))
+    let is_named = host.is_none_or(|host| host.to_str().is_ok_and(is_local))
         && hosts.next().is_none()
-        && uri.authority().is_none_or(|at| is_here(at.as_str()));
+        && uri.authority().is_none_or(|at| is_local(at.as_str()));
     if !is_named {
-        return Err(Stranger::OtherHost);
+        return Err(NotLocal::OtherHost);
     }
     let mut names = headers.keys().map(header::HeaderName::as_str);
     match names.any(|name| FORWARDING.contains(&name) || name.starts_with(FORWARDED_PREFIX)) {
-        true => Err(Stranger::Forwarded),
+        true => Err(NotLocal::Forwarded),
         false => Ok(()),
     }
 }
 
 /// Names that end with `.localhost` are never resolved by DNS (RFC 6761, section 6.3).
-fn is_here(authority: &str) -> bool {
+fn is_local(authority: &str) -> bool {
     let host = host_of(authority);
     let is_below = host.len() > 10 && host.to_ascii_lowercase().ends_with(".localhost");
     is_loopback_host(host) || is_below
@@ -66,7 +66,7 @@ fn is_here(authority: &str) -> bool {
 mod tests {
     use super::*;
 
-    fn checked(uri: &str, headers: &[(&'static str, &str)]) -> Result<(), Stranger> {
+    fn checked(uri: &str, headers: &[(&'static str, &str)]) -> Result<(), NotLocal> {
         let mut map = HeaderMap::new();
         for (name, value) in headers {
             map.append(*name, value.parse().expect("a header"));
@@ -100,17 +100,17 @@ mod tests {
             "[::]:7700",
         ] {
             let found = checked("/", &[("host", host)]);
-            assert_eq!(found, Err(Stranger::OtherHost), "{host}");
+            assert_eq!(found, Err(NotLocal::OtherHost), "{host}");
         }
         assert_eq!(checked("/", &[]), Ok(()), "HTTP/1.0");
         let two = [("host", "localhost"), ("host", "evil.example")];
-        assert_eq!(checked("/", &two), Err(Stranger::OtherHost));
+        assert_eq!(checked("/", &two), Err(NotLocal::OtherHost));
         let absolute = checked("http://evil.example/", &[("host", "localhost")]);
-        assert_eq!(absolute, Err(Stranger::OtherHost));
+        assert_eq!(absolute, Err(NotLocal::OtherHost));
     }
 
     #[test]
-    fn whoever_comes_through_a_proxy_is_elsewhere() {
+    fn a_proxied_request_is_not_local() {
         for name in [
             "forwarded",
             "via",
@@ -120,7 +120,7 @@ mod tests {
             "x-forwarded-proto",
         ] {
             let found = checked("/", &[("host", "localhost"), (name, "127.0.0.1")]);
-            assert_eq!(found, Err(Stranger::Forwarded), "{name}");
+            assert_eq!(found, Err(NotLocal::Forwarded), "{name}");
         }
     }
 }

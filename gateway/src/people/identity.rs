@@ -127,7 +127,7 @@ impl Identity {
     ///
     /// # Errors
     /// `forbidden` in mode `trusted`, for a request with a foreign host name or through a proxy.
-    pub(crate) fn admit_way(&self, uri: &Uri, headers: &HeaderMap) -> Result<(), Failure> {
+    pub(crate) fn check_local(&self, uri: &Uri, headers: &HeaderMap) -> Result<(), Failure> {
         match self.tokens {
             Some(_) => Ok(()),
             None => here::check(uri, headers)
@@ -155,9 +155,9 @@ impl Identity {
     }
 
     /// Refreshes the provider's keys periodically. Returns at once if there is no provider.
-    pub(crate) async fn keep_keys(&self) {
+    pub(crate) async fn keep_refreshing_keys(&self) {
         if let Some(tokens) = &self.tokens {
-            tokens.verifier.keep_keys().await;
+            tokens.verifier.keep_refreshing_keys().await;
         }
     }
 
@@ -176,17 +176,17 @@ impl Identity {
     /// # Errors
     /// `forbidden` if accounts are disabled.
     pub(crate) fn accounts(&self) -> Result<&AccountKeys, Failure> {
-        let text = "this house has no accounts of its own: see GET /v1/login";
+        let text = "this site has no accounts of its own: see GET /v1/login";
         let keys = self.has_accounts.then_some(&self.keys);
         keys.ok_or_else(|| Failure::new(ErrorCode::Forbidden, text))
     }
 
     fn is_of_account(&self, token: &str) -> bool {
-        self.has_accounts && self.keys.is_meant(token)
+        self.has_accounts && self.keys.has_own_header(token)
     }
 
     /// Whether a request's identity headers are trusted: in mode `trusted`, unless it has an account's token.
-    fn believes(&self, headers: &HeaderMap) -> bool {
+    fn trusts_headers(&self, headers: &HeaderMap) -> bool {
         self.is_trusted()
             && !matches!(Bearer::of(headers), Bearer::Token(token) if self.is_of_account(token))
     }
@@ -253,7 +253,7 @@ impl Identity {
         headers: &HeaderMap,
         address: IpAddr,
     ) -> Result<Option<Caller>, Failure> {
-        if self.believes(headers) {
+        if self.trusts_headers(headers) {
             return Ok(Caller::from_trusted(headers, None, address));
         }
         match Bearer::of(headers) {
@@ -261,7 +261,7 @@ impl Identity {
             Bearer::Token(token) => {
                 let caller = self.of_token(token, address).await?;
                 Ok(Some(match self.is_trusted() {
-                    true => caller.believed(headers),
+                    true => caller.with_claimed_roles(headers),
                     false => caller,
                 }))
             }
@@ -289,7 +289,7 @@ impl Identity {
             values.next()
         };
         let mut by_header = None;
-        if !self.believes(headers) {
+        if !self.trusts_headers(headers) {
             by_header = self.of_request(headers, address).await?;
         } else if let Some(caller) = Caller::from_trusted(headers, parameter("user_id"), address) {
             return Ok(caller);
@@ -332,7 +332,7 @@ impl Identity {
             _ if self.is_of_account(token) => self.keys.verify(token, address),
             Some(tokens) => tokens.verifier.verify(token, now_s()).await,
             None => {
-                let text = "this gateway takes callers at their word; there are no tokens";
+                let text = "this gateway runs in mode `trusted`, which has no tokens";
                 return Err(Failure::bad_request(text));
             }
         };
@@ -355,7 +355,7 @@ impl Identity {
     pub(crate) async fn renew(&self, caller: Caller, token: &str) -> Result<Caller, Failure> {
         let renewed = self.of_token(token, caller.address).await?;
         if caller.is_guest || renewed.user != caller.user {
-            let text = "a connection stays its user's; open another for another";
+            let text = "a connection cannot change its user: open a new connection";
             let failure = Failure::new(ErrorCode::Forbidden, text);
             self.audit
                 .record_rejection(Some(&caller), caller.address, "authenticate", &failure);
@@ -363,7 +363,7 @@ impl Identity {
         }
         self.audit.session_renewed(&renewed);
         Ok(match self.is_trusted() {
-            true => renewed.believed(&HeaderMap::new()),
+            true => renewed.with_claimed_roles(&HeaderMap::new()),
             false => renewed,
         })
     }
@@ -371,7 +371,7 @@ impl Identity {
     /// The key for guest logins, or `forbidden` if guests may not buy.
     fn guests(&self) -> Result<&GuestKey, Failure> {
         let tokens = self.tokens.as_ref();
-        let text = "people log in here before they buy";
+        let text = "guests cannot buy on this site: log in first";
         tokens
             .and_then(|tokens| tokens.guests.as_ref())
             .ok_or_else(|| Failure::new(ErrorCode::Forbidden, text))
@@ -389,7 +389,7 @@ impl Identity {
     ///
     /// # Errors
     /// `forbidden` if guests may not buy, or if the user is not a guest.
-    pub(crate) fn welcome(&self, user: UserId) -> Result<GuestLogin, Failure> {
+    pub(crate) fn guest_login(&self, user: UserId) -> Result<GuestLogin, Failure> {
         let guests = self.guests()?;
         if !guests.is_guest(user.0) {
             let text = "this is for people without an account: log in";
@@ -402,10 +402,11 @@ impl Identity {
     ///
     /// # Errors
     /// `forbidden` if guests may not buy, or if the link is invalid or expired.
-    pub(crate) fn find_back(&self, link: &str) -> Result<ReturnLink, Failure> {
-        let found = self.guests()?.find_back(link, now_s());
+    pub(crate) fn verify_return_link(&self, link: &str) -> Result<ReturnLink, Failure> {
+        let found = self.guests()?.verify_return_link(link, now_s());
         found.ok_or_else(|| {
-            let text = "this link is not whole, or too old: copy all of it from the latest mail";
+            let text =
+                "this link is not whole, or has expired: copy all of it from the latest email";
             Failure::new(ErrorCode::Forbidden, text)
         })
     }
@@ -414,7 +415,7 @@ impl Identity {
     ///
     /// # Errors
     /// `forbidden` if guests may not buy.
-    pub(crate) fn let_look(&self, user: Uuid) -> Result<GuestLogin, Failure> {
+    pub(crate) fn read_only_login(&self, user: Uuid) -> Result<GuestLogin, Failure> {
         self.guests()?.issue(user, Role::Holder, now_s())
     }
 
@@ -424,10 +425,10 @@ impl Identity {
         guests.is_some_and(|guests| guests.is_guest(user.0))
     }
 
-    /// The token for a link in an email to a guest. [`Self::find_back`] verifies it.
-    pub(crate) fn way_back(&self, way: ReturnLink) -> Option<String> {
+    /// The token for a link in an email to a guest. [`Self::verify_return_link`] verifies it.
+    pub(crate) fn return_link(&self, way: ReturnLink) -> Option<String> {
         let guests = self.tokens.as_ref()?.guests.as_ref()?;
-        guests.way_back(way, now_s())
+        guests.return_link(way, now_s())
     }
 
     /// The name and email address from the user's provider token, if cached.
@@ -458,7 +459,7 @@ impl Identity {
     /// # Errors
     /// `bad_request` if they have none.
     pub(crate) fn check_session(&self, caller: &Caller) -> Result<(), Failure> {
-        let text = "this gateway takes callers at their word; it has no sessions";
+        let text = "this gateway runs in mode `trusted`, which has no sessions";
         self.has_token(caller)
             .then_some(())
             .ok_or_else(|| Failure::bad_request(text))
@@ -552,8 +553,7 @@ impl Identity {
             None => Failure::unauthenticated(),
             Some(_) => Failure::new(
                 ErrorCode::Unauthenticated,
-                "show a token: header `Authorization: Bearer …`, or on a WebSocket `?ticket=` with a ticket of \
-                 POST /v1/ws-tickets",
+                "send a token: header `Authorization: Bearer …`, or on a WebSocket `?ticket=` with a ticket of POST /v1/ws-tickets",
             ),
         }
     }

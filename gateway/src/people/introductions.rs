@@ -70,7 +70,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_address_is_proven_where_the_provider_says_so() {
+    fn an_email_address_is_verified_only_if_the_provider_says_so() {
         let known = Introductions::default();
         let ann = UserId(Uuid::from_u128(1));
         for (claims, wanted) in [

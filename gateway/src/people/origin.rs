@@ -110,7 +110,7 @@ mod tests {
     }
 
     #[test]
-    fn listed_pages_are_allowed_letter_by_letter() {
+    fn listed_origins_must_match_exactly() {
         let listed = ["https://shop.example".to_owned()];
         let allowed = |origin: &str, is_loopback| {
             let mut headers = HeaderMap::new();

@@ -22,7 +22,7 @@ pub(crate) async fn of(grid: &Grid, user: UserId) -> Result<Person, Failure> {
     let query = DomainQuery::Person(person::Query::Person { user, by });
     match calls::answer(grid, user.0, query, Read::Linearizable).await? {
         (Answer::Person(person::Answer::Person(person)), _) => Ok(person),
-        _ => Err(Failure::unexpected("a person was asked for")),
+        _ => Err(Failure::unexpected("expected a person")),
     }
 }
 

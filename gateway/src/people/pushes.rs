@@ -46,7 +46,7 @@ impl SetPush {
         } = self;
         if endpoint.len() > ENDPOINT_BYTES_MAX || !(stop || push::is_allowed(&endpoint, services)) {
             return Err(Failure::bad_request(
-                "endpoint: this house pushes by no such service",
+                "endpoint: this push service is not allowed on this site",
             ));
         }
         let [p256dh, auth] = [p256dh, auth].map(|text| text.trim_end_matches('=').to_owned());

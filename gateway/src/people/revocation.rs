@@ -23,7 +23,7 @@ const ISSUING_S_MAX: u64 = 60;
 pub(super) struct RevocationList {
     known: watch::Receiver<Arc<Revocations>>,
     /// Waited on by one task.
-    news: tokio::sync::Mutex<watch::Receiver<Arc<Revocations>>>,
+    updates: tokio::sync::Mutex<watch::Receiver<Arc<Revocations>>>,
     /// How long a revocation is kept: the longest token lifetime, plus leeway.
     remembered_s: u64,
 }
@@ -32,7 +32,7 @@ impl RevocationList {
     pub(super) fn new(grid: &Grid, settings: &IdentitySettings) -> Self {
         let known = grid.client.revocations();
         Self {
-            news: tokio::sync::Mutex::new(known.clone()),
+            updates: tokio::sync::Mutex::new(known.clone()),
             known,
             remembered_s: settings.token_life_max_s.max(TOKEN_LIFE_S) + 2 * settings.leeway_s,
         }
@@ -50,7 +50,7 @@ impl RevocationList {
 
     /// Waits until the revocations change.
     pub(super) async fn changed(&self) {
-        if self.news.lock().await.changed().await.is_err() {
+        if self.updates.lock().await.changed().await.is_err() {
             // The grid has shut down, so no more revocations can arrive.
             std::future::pending::<()>().await;
         }

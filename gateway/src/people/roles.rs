@@ -38,7 +38,7 @@ impl Role {
         Self::Holder,
     ];
 
-    /// Its name in a token.
+    /// The role's name in a token.
     pub(crate) const fn as_str(self) -> &'static str {
         match self {
             Self::Bidder => "bidder",

@@ -24,7 +24,7 @@ pub(crate) fn routes() -> Router<Arc<Shared>> {
         .route("/v1/login", get(login))
         .route("/v1/login/tokens", post(tokens))
         .route("/v1/guests", post(guest))
-        .route("/v1/guests/return", post(guest_access::come_back))
+        .route("/v1/guests/return", post(guest_access::redeem_return_link))
         .route("/v1/guests/code", post(guest_access::send_code))
         .route("/v1/guests/login", post(guest_access::log_in))
         .route("/v1/ws-tickets", post(ticket))
@@ -70,7 +70,7 @@ async fn tokens(State(shared): State<Arc<Shared>>, body: Body) -> Result<Respons
 /// Issues a login for a new guest, whose user ID is in a partition that answers.
 async fn guest(State(shared): State<Arc<Shared>>) -> Result<Response, Problem> {
     let user = shared.grid.place(|| shared.identity.new_guest_id()).await?;
-    created(&shared.identity.welcome(UserId(user))?)
+    created(&shared.identity.guest_login(UserId(user))?)
 }
 
 /// A ticket with which the caller opens one WebSocket at this gateway.

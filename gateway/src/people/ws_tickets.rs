@@ -31,14 +31,14 @@ const SECRET_BYTES: usize = 32;
 type Secret = [u8; SECRET_BYTES];
 
 #[derive(Debug, Default)]
-struct Book {
+struct TicketStore {
     waiting: BTreeMap<Secret, (Caller, Instant)>,
     /// In order of expiry. May include tickets that were redeemed.
     order: VecDeque<(Instant, Secret)>,
     of_user: BTreeMap<UserId, usize>,
 }
 
-impl Book {
+impl TicketStore {
     fn take(&mut self, secret: &Secret) -> Option<(Caller, Instant)> {
         let (caller, until) = self.waiting.remove(secret)?;
         if let Some(count) = self.of_user.get_mut(&caller.user) {
@@ -63,7 +63,7 @@ impl Book {
 
 #[derive(Debug)]
 pub(super) struct WsTickets {
-    book: Mutex<Book>,
+    book: Mutex<TicketStore>,
     life: Duration,
 }
 
@@ -94,10 +94,13 @@ impl WsTickets {
         book.drop_old(now);
         let has = book.of_user.get(&caller.user).copied().unwrap_or(0);
         let refused = if has >= TICKETS_PER_USER_MAX {
-            let text = "too many tickets of yours wait to be used";
+            let text = "you have too many unused WebSocket tickets";
             Some((ErrorCode::RateLimited, text))
         } else if book.waiting.len() >= TICKETS_MAX || book.order.len() >= 2 * TICKETS_MAX {
-            Some((ErrorCode::Overloaded, "too many tickets wait to be used"))
+            Some((
+                ErrorCode::Overloaded,
+                "the gateway has too many unused WebSocket tickets",
+            ))
         } else {
             None
         };
@@ -136,7 +139,7 @@ mod tests {
     }
 
     #[test]
-    fn a_ticket_is_good_once_and_for_a_while() {
+    fn a_ticket_is_single_use_and_expires() {
         let (tickets, now) = (WsTickets::new(30), Instant::now());
         let first = tickets.issue(&caller(1), now).expect("room").ticket;
         let second = tickets.issue(&caller(2), now).expect("room").ticket;
@@ -150,7 +153,7 @@ mod tests {
     }
 
     #[test]
-    fn tickets_are_bounded_for_each_and_for_all() {
+    fn tickets_are_bounded_per_user_and_in_total() {
         let (tickets, now) = (WsTickets::new(30), Instant::now());
         for _ in 0..TICKETS_PER_USER_MAX {
             tickets.issue(&caller(1), now).map(drop).expect("room");

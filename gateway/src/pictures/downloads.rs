@@ -22,7 +22,7 @@ const MISSED_MAX: usize = 1_024;
 /// How long a failure is cached.
 const MISSED_FOR: Duration = Duration::from_secs(2);
 /// The maximum number of concurrent fetches per gateway, so that pictures never fill a pump's queue.
-const TURNS: usize = 4;
+const FETCHES_MAX: usize = 4;
 
 type PictureKey = (PictureId, PictureSize);
 
@@ -32,7 +32,7 @@ pub(crate) struct PictureCache {
     small: Cache<PictureId, Bytes>,
     missed: Cache<PictureKey, (Instant, Failure)>,
     /// Locks striped by picture ID. Concurrent requests for one picture wait for the first, and then find it in the cache.
-    turns: [Mutex<()>; TURNS],
+    turns: [Mutex<()>; FETCHES_MAX],
 }
 
 impl Default for PictureCache {
@@ -46,7 +46,7 @@ impl Default for PictureCache {
     }
 }
 
-fn later() -> Failure {
+fn database_unavailable() -> Failure {
     let text = "pictures are kept in the database, which cannot be reached just now";
     Failure::later(ErrorCode::Unavailable, text, MISSED_FOR.as_millis() as u64)
 }
@@ -56,7 +56,7 @@ async fn fetch_picture(grid: &Grid, (id, size): PictureKey) -> Result<Bytes, Fai
     match grid.inquire(&inquiry, grid.deadline()).await {
         Ok(Finding::Picture(Some(jpeg))) => Ok(jpeg.into_vec().into()),
         Ok(Finding::Picture(None)) => Err(Failure::not_found("there is no such picture")),
-        _ => Err(later()),
+        _ => Err(database_unavailable()),
     }
 }
 
@@ -76,9 +76,9 @@ impl PictureCache {
     }
 
     async fn turn(&self, id: PictureId, deadline: Instant) -> Result<MutexGuard<'_, ()>, Failure> {
-        let turn = self.turns[usize::from(id[0]) % TURNS].lock();
+        let turn = self.turns[usize::from(id[0]) % FETCHES_MAX].lock();
         let turn = tokio::time::timeout_at(deadline.into(), turn).await;
-        turn.map_err(|_| later())
+        turn.map_err(|_| database_unavailable())
     }
 
     /// Returns a picture through the cache. Concurrent requests for it share one database query.
@@ -109,7 +109,11 @@ impl PictureCache {
     }
 
     /// Fetches a picture from the database, bypassing the cache.
-    pub(super) async fn anew(&self, grid: &Grid, wanted: PictureKey) -> Result<Bytes, Failure> {
+    pub(super) async fn fetch_uncached(
+        &self,
+        grid: &Grid,
+        wanted: PictureKey,
+    ) -> Result<Bytes, Failure> {
         let _turn = self.turn(wanted.0, grid.deadline()).await?;
         fetch_picture(grid, wanted).await
     }
@@ -130,7 +134,7 @@ impl PictureCache {
         }));
         match grid.inquire(&inquiry, grid.deadline()).await {
             Ok(Finding::Kept) => Ok(()),
-            _ => Err(later()),
+            _ => Err(database_unavailable()),
         }
     }
 }
@@ -144,25 +148,23 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn a_crowd_asks_the_database_once_also_for_what_is_not_there() {
+    async fn concurrent_requests_share_one_fetch_even_for_a_missing_picture() {
         let showing = PictureCache::default();
         let deadline = Instant::now() + Duration::from_secs(600);
-        for (id, found) in [(1, Ok(Bytes::from("jpeg"))), (2, Err(later()))] {
-            let asked = Cell::new(0);
+        for (id, found) in [
+            (1, Ok(Bytes::from("jpeg"))),
+            (2, Err(database_unavailable())),
+        ] {
+            let fetches = Cell::new(0);
             let crowd = (0..1_000).map(|_| {
                 showing.once(([id; 16], PictureSize::Small), deadline, async {
-                    asked.set(asked.get() + 1);
+                    fetches.set(fetches.get() + 1);
                     tokio::task::yield_now().await;
                     found.clone()
                 })
             });
-            assert!(
-                join_all(crowd)
-                    .await
-                    .iter()
-                    .all(|returned| *returned == found)
-            );
-            assert_eq!(asked.get(), 1);
+            assert!(join_all(crowd).await.iter().all(|result| *result == found));
+            assert_eq!(fetches.get(), 1);
         }
     }
 }

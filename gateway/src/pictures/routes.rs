@@ -68,10 +68,17 @@ async fn show(
 ) -> Result<Response, Problem> {
     let id = u128::from_str_radix(&text, 16).map(u128::to_be_bytes).ok();
     let id = id.filter(|id| pictures::written(*id) == text);
-    let id = id.ok_or_else(|| Failure::bad_request("a picture's id is 32 of 0-9 and a-f"))?;
+    let id = id.ok_or_else(|| {
+        Failure::bad_request("a picture's ID must be 32 lowercase hexadecimal digits")
+    })?;
     let jpeg = match method {
         // Clients use HEAD to decide whether to upload a picture again, so it must bypass the cache.
-        Method::HEAD => shared.picture_cache.anew(&shared.grid, (id, size)).await?,
+        Method::HEAD => {
+            shared
+                .picture_cache
+                .fetch_uncached(&shared.grid, (id, size))
+                .await?
+        }
         _ => shared.picture_cache.jpeg(&shared.grid, (id, size)).await?,
     };
     Ok((HEADERS, jpeg).into_response())

@@ -90,7 +90,7 @@ impl PictureUploads {
             let _held = (turn, received, decoding);
             pictures::prepare(&file).map(|prepared| (pictures::id_of(&file), prepared))
         });
-        let gave_up = |_| Err(Unfit::Damaged("its decoder gave up".to_owned()));
+        let gave_up = |_| Err(Unfit::Damaged("its decoder failed".to_owned()));
         let prepared = prepared.await.unwrap_or_else(gave_up);
         prepared.map_err(|unfit| to_failure(&unfit))
     }

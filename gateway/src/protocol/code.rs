@@ -91,7 +91,7 @@ impl ErrorCode {
     }
 
     /// Whether the code is a service failure, as opposed to a normal rejection of the request.
-    pub(crate) const fn is_the_services_fault(self) -> bool {
+    pub(crate) const fn is_server_error(self) -> bool {
         matches!(
             self,
             Self::Overloaded | Self::Unavailable | Self::Internal | Self::MemoryFull

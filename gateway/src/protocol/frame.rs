@@ -72,18 +72,18 @@ fn write(parts: &[&[u8]], wire: &mut Vec<u8>) -> usize {
 
 #[cfg(test)]
 mod tests {
-    use tokio_tungstenite::tungstenite::protocol::frame::Frame as Library;
+    use tokio_tungstenite::tungstenite::protocol::frame::Frame as TungsteniteFrame;
     use tokio_tungstenite::tungstenite::protocol::frame::coding::{Data, OpCode};
 
     use super::*;
 
     #[test]
-    fn the_frame_is_what_the_library_makes() {
+    fn frames_match_those_of_tungstenite() {
         for bytes in [0, 1, 125, 126, 127, 65_535, 65_536] {
             let payload = Bytes::from(vec![b'x'; bytes]);
             let frame = Frame::text(&payload);
             let mut expected = Vec::new();
-            let made = Library::message(payload.clone(), OpCode::Data(Data::Text), true);
+            let made = TungsteniteFrame::message(payload.clone(), OpCode::Data(Data::Text), true);
             made.format(&mut expected).expect("in memory");
             assert_eq!(frame.wire(), &expected, "{bytes}");
             assert_eq!(frame.payload(), payload);

@@ -16,7 +16,7 @@ const UPDATES_PER_S_MIN: f64 = 1_000.0 / UPDATE_INTERVALS_MS[UPDATE_INTERVALS_MS
 pub(crate) enum Pace {
     /// Every auction event as it happens, and seat updates at the gateway's full rate.
     #[default]
-    AsItComes,
+    Immediate,
     /// Only the latest state, at the interval with this index in [`UPDATE_INTERVALS_MS`].
     Merged(usize),
 }
@@ -30,11 +30,11 @@ impl UpdatesPerS {
     /// The fastest pace that does not exceed the requested rate.
     pub(super) fn pace(self) -> Result<Pace, String> {
         let wanted = self.0.min(UPDATES_PER_S_MAX);
-        let keeps_to_it = |interval_ms: &u64| updates_per_s(*interval_ms) <= wanted;
-        let place = UPDATE_INTERVALS_MS.iter().position(keeps_to_it);
+        let is_within_rate = |interval_ms: &u64| updates_per_s(*interval_ms) <= wanted;
+        let place = UPDATE_INTERVALS_MS.iter().position(is_within_rate);
         place
             .map(Pace::Merged)
-            .ok_or_else(|| format!("`updates_per_s` is at least {UPDATES_PER_S_MIN}"))
+            .ok_or_else(|| format!("`updates_per_s` must be at least {UPDATES_PER_S_MIN}"))
     }
 }
 
@@ -44,7 +44,7 @@ impl Pace {
 
     /// Every pace, in the order of [`Self::place`].
     pub(crate) fn all() -> impl Iterator<Item = Self> {
-        std::iter::once(Self::AsItComes).chain(Self::merged())
+        std::iter::once(Self::Immediate).chain(Self::merged())
     }
 
     /// Every pace that merges updates.
@@ -55,7 +55,7 @@ impl Pace {
     /// The index in a table of all paces.
     pub(crate) fn place(self) -> usize {
         match self {
-            Self::AsItComes => 0,
+            Self::Immediate => 0,
             Self::Merged(place) => 1 + place,
         }
     }
@@ -63,7 +63,7 @@ impl Pace {
     /// The interval between merged updates, or `None` if updates are not merged.
     pub(crate) fn interval_ms(self) -> Option<u64> {
         match self {
-            Self::AsItComes => None,
+            Self::Immediate => None,
             Self::Merged(place) => UPDATE_INTERVALS_MS.get(place).copied(),
         }
     }
@@ -72,7 +72,7 @@ impl Pace {
     pub(crate) fn of_seats(self, seat_interval_ms: u64) -> Self {
         match self.interval_ms() {
             Some(interval_ms) if interval_ms > seat_interval_ms => self,
-            _ => Self::AsItComes,
+            _ => Self::Immediate,
         }
     }
 }
@@ -87,8 +87,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_asked_for_is_rounded_down_and_bounded() {
-        let interval_ms = |asked| UpdatesPerS(asked).pace().map(Pace::interval_ms);
+    fn the_requested_rate_is_rounded_down_and_bounded() {
+        let interval_ms = |requested| UpdatesPerS(requested).pace().map(Pace::interval_ms);
         assert_eq!(interval_ms(2.0), Ok(Some(500)));
         assert_eq!(interval_ms(1.9), Ok(Some(1_000)));
         assert_eq!(interval_ms(UPDATES_PER_S_MAX), Ok(Some(200)));
@@ -100,16 +100,16 @@ mod tests {
     }
 
     #[test]
-    fn every_pace_has_its_own_place() {
+    fn every_pace_has_its_own_index() {
         let places: Vec<usize> = Pace::all().map(Pace::place).collect();
         assert_eq!(places, (0..Pace::COUNT).collect::<Vec<_>>());
     }
 
     #[test]
-    fn seats_are_not_told_more_often_than_the_gateway_tells_them() {
+    fn seat_updates_are_no_faster_than_the_gateways_interval() {
         let twice_a_second = UpdatesPerS(2.0).pace().expect("not too rare");
         assert_eq!(twice_a_second.of_seats(200), twice_a_second);
-        assert_eq!(twice_a_second.of_seats(500), Pace::AsItComes);
-        assert_eq!(Pace::AsItComes.of_seats(200), Pace::AsItComes);
+        assert_eq!(twice_a_second.of_seats(500), Pace::Immediate);
+        assert_eq!(Pace::Immediate.of_seats(200), Pace::Immediate);
     }
 }

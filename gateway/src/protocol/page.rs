@@ -19,8 +19,8 @@ pub(crate) struct Limit(Option<usize>);
 
 impl Limit {
     pub(crate) fn get(self) -> usize {
-        let asked = self.0.unwrap_or(PAGE_LIMIT_DEFAULT);
-        asked.clamp(1, PAGE_LIMIT_MAX)
+        let requested = self.0.unwrap_or(PAGE_LIMIT_DEFAULT);
+        requested.clamp(1, PAGE_LIMIT_MAX)
     }
 }
 
@@ -34,7 +34,7 @@ impl After {
     /// Parses the cursor as the list's sort key.
     pub(crate) fn get<T: FromStr>(&self) -> Result<Option<T>, Failure> {
         let read = self.0.as_deref().map(str::parse).transpose();
-        read.map_err(|_| Failure::bad_request("`after` is no cursor of this list"))
+        read.map_err(|_| Failure::bad_request("`after` is not a cursor of this list"))
     }
 }
 

@@ -196,7 +196,7 @@ fn echoable(raw: &RawValue) -> Result<Option<&str>, &'static str> {
     if is_whole {
         Ok(Some(json))
     } else {
-        Err("`id` is a number or a short string")
+        Err("`id` must be a number or a short string")
     }
 }
 
@@ -354,7 +354,7 @@ fn required<T>(value: Option<T>, field: &str) -> Result<T, String> {
 fn batch<'a>(calls: &[&'a RawValue]) -> Result<Vec<Result<Envelope<'a>, BadMessage<'a>>>, String> {
     if calls.is_empty() || calls.len() > BATCH_CALLS_MAX {
         return Err(format!(
-            "`calls` has between 1 and {BATCH_CALLS_MAX} commands"
+            "`calls` must have between 1 and {BATCH_CALLS_MAX} commands"
         ));
     }
     let read = |call: &&'a RawValue| {
@@ -363,7 +363,7 @@ fn batch<'a>(calls: &[&'a RawValue]) -> Result<Vec<Result<Envelope<'a>, BadMessa
             Request::Call(called) if called.call.may_be_batched() => Ok(envelope),
             _ => Err(BadMessage {
                 id: envelope.id,
-                reason: "that cannot be in a batch".to_owned(),
+                reason: "this request cannot be in a batch".to_owned(),
             }),
         }
     };

@@ -59,13 +59,13 @@ pub(crate) fn check(json: &[u8]) -> Result<(), ShapeError> {
 }
 
 /// A body as text, if it is UTF-8 and passes [`check`].
-pub(crate) fn harmless(mut bytes: Vec<u8>) -> Result<String, Failure> {
+pub(crate) fn checked_text(mut bytes: Vec<u8>) -> Result<String, Failure> {
     // Windows tools save JSON with a byte order mark, which RFC 8259 lets a parser ignore.
     if bytes.starts_with("\u{feff}".as_bytes()) {
         bytes.drain(..3);
     }
     check(&bytes).map_err(|error| Failure::bad_request(error.to_string()))?;
-    String::from_utf8(bytes).map_err(|_| Failure::bad_request("the body is no UTF-8"))
+    String::from_utf8(bytes).map_err(|_| Failure::bad_request("the body is not UTF-8"))
 }
 
 /// Advances past the closing quote of a string.
@@ -101,7 +101,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn depth_counts_what_is_open_and_not_what_stands_in_strings() {
+    fn depth_counts_open_brackets_outside_strings() {
         let nested = |levels: usize| format!("{}{}", "[".repeat(levels), "]".repeat(levels));
         assert_eq!(check(nested(16).as_bytes()), Ok(()));
         assert_eq!(check(nested(17).as_bytes()), Err(ShapeError::TooDeep));
@@ -116,7 +116,7 @@ mod tests {
     }
 
     #[test]
-    fn numbers_end() {
+    fn the_length_of_numbers_is_bounded() {
         let number = |digits: usize| format!("[1,{},\"{}\"]", "7".repeat(digits), "7".repeat(999));
         assert_eq!(check(number(128).as_bytes()), Ok(()));
         assert_eq!(
@@ -127,7 +127,7 @@ mod tests {
     }
 
     #[test]
-    fn what_a_parser_quotes_is_cut() {
+    fn input_quoted_in_a_parse_error_is_truncated() {
         let long = format!("\"{}\"", "ü".repeat(5_000));
         let error = serde_json::from_str::<u32>(&long).expect_err("no number");
         let reason = reason(&error);

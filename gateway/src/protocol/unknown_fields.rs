@@ -24,13 +24,13 @@ const NAMED_MAX: usize = 32;
 /// The maximum length of a name that is checked for typos. Longer names are truncated in the response.
 const NAME_BYTES_MAX: usize = 64;
 /// Words that are too generic to make two names similar.
-const FAINT_WORDS: [&str; 4] = ["id", "is", "of", "max"];
+const GENERIC_WORDS: [&str; 4] = ["id", "is", "of", "max"];
 
 /// Field names that clients use to withhold seats from sale. Ignoring one would put those seats on sale.
-const KEEPS_FROM_SALE: [&str; 3] = ["held_back", "blocked", "not_for_sale"];
+const WITHHOLDING_FIELDS: [&str; 3] = ["held_back", "blocked", "not_for_sale"];
 
 /// Fields added after the first releases. Older clients may use these names for their own data.
-const CAME_LATER: [&str; 9] = [
+const NEWER_FIELDS: [&str; 9] = [
     "about", "billing", "capacity", "code", "codes", "groups", "phases", "rank", "total",
 ];
 
@@ -71,20 +71,20 @@ pub(crate) fn read<T: DeserializeOwned + JsonSchema>(
         let mut given: Map<String, Value> =
             serde_json::from_str(json).map_err(|error| shape::reason(&error))?;
         given.retain(|name, _| !is_expected(name));
-        look((&given.into(), &schema_of::<T>()), "", purpose, &mut unread)?;
+        collect_unknown((&given.into(), &schema_of::<T>()), "", purpose, &mut unread)?;
     }
     Ok((value, unread.into_iter().collect()))
 }
 
 /// Cached per type, because some clients send an extra field with every request.
 pub(crate) fn schema_of<T: JsonSchema>() -> Arc<Value> {
-    static MADE: Mutex<BTreeMap<Cow<'static, str>, Arc<Value>>> = Mutex::new(BTreeMap::new());
+    static SCHEMAS: Mutex<BTreeMap<Cow<'static, str>, Arc<Value>>> = Mutex::new(BTreeMap::new());
     let make = || Arc::new(schema::whole(schema::describe::<T>));
-    Arc::clone(MADE.lock().entry(T::schema_id()).or_insert_with(make))
+    Arc::clone(SCHEMAS.lock().entry(T::schema_id()).or_insert_with(make))
 }
 
 /// Collects the paths of the fields that are not in the schema, such as `sections[].rows[].colour`.
-fn look(
+fn collect_unknown(
     (value, schema): (&Value, &Value),
     path: &str,
     purpose: Purpose,
@@ -93,7 +93,9 @@ fn look(
     if let Value::Array(items) = value {
         let path = format!("{path}[]");
         let mut items = items.iter();
-        return items.try_for_each(|item| look((item, &schema["items"]), &path, purpose, unread));
+        return items.try_for_each(|item| {
+            collect_unknown((item, &schema["items"]), &path, purpose, unread)
+        });
     }
     let (Value::Object(given), Value::Object(known)) = (value, &schema["properties"]) else {
         return Ok(());
@@ -103,13 +105,13 @@ fn look(
         let shown = &name[..name.floor_char_boundary(NAME_BYTES_MAX)];
         let path = format!("{path}{dot}{shown}");
         if let Some(schema) = known.get(name) {
-            look((value, schema), &path, purpose, unread)?;
+            collect_unknown((value, schema), &path, purpose, unread)?;
         } else if unread.len() < NAMED_MAX && !unread.contains(&path) {
             let lacking = known.keys().filter(|field| {
-                !given.contains_key(*field) && !CAME_LATER.contains(&field.as_str())
+                !given.contains_key(*field) && !NEWER_FIELDS.contains(&field.as_str())
             });
-            if let Some(objection) = objection(name, lacking, purpose) {
-                return Err(format!("`{path}` {objection}"));
+            if let Some(rejection_reason) = rejection_reason(name, lacking, purpose) {
+                return Err(format!("`{path}` {rejection_reason}"));
             }
             unread.insert(path);
         }
@@ -118,7 +120,7 @@ fn look(
 }
 
 /// The reason to reject an unknown field instead of ignoring it, if any.
-fn objection<'a>(
+fn rejection_reason<'a>(
     name: &str,
     mut lacking: impl Iterator<Item = &'a String>,
     purpose: Purpose,
@@ -129,10 +131,10 @@ fn objection<'a>(
     if purpose == Purpose::Act {
         return None;
     }
-    if KEEPS_FROM_SALE.iter().any(|word| resembles(name, word)) {
+    if WITHHOLDING_FIELDS.iter().any(|word| resembles(name, word)) {
         return Some("is no field of this request: the seats would be sold".to_owned());
     }
-    (!CAME_LATER.contains(&name) && is_of_a_request(name))
+    (!NEWER_FIELDS.contains(&name) && is_of_a_request(name))
         .then(|| "does not belong here, but elsewhere in a request".to_owned())
 }
 
@@ -166,7 +168,7 @@ fn resembles(one: &str, other: &str) -> bool {
         _ => 2,
     };
     let has_all = |some: &[String], all: &[String]| {
-        let says_something = |word: &String| !FAINT_WORDS.contains(&word.as_str());
+        let says_something = |word: &String| !GENERIC_WORDS.contains(&word.as_str());
         some.iter().all(|word| all.contains(word)) && some.iter().any(says_something)
     };
     strsim::damerau_levenshtein(&letters.0, &letters.1) <= edits_max
@@ -214,7 +216,7 @@ mod tests {
     }
 
     #[test]
-    fn a_slip_for_a_field_is_refused_by_name() {
+    fn a_misspelt_field_is_rejected_by_name() {
         for (rest, meant) in [
             (r#""reserve":"75000.00""#, "`reserve_price` is"),
             (r#""reservePrice":"75000.00""#, "`reserve_price` is"),
@@ -235,7 +237,7 @@ mod tests {
     }
 
     #[test]
-    fn whatever_else_a_program_sends_is_named() {
+    fn other_unknown_fields_are_listed_as_ignored() {
         for (rest, names) in [
             (r#""title":"A""#, &[][..]),
             (

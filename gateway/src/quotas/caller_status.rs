@@ -125,8 +125,8 @@ async fn runs_a_sale(context: CallContext<'_>) -> Option<bool> {
         limit: Some(1),
         ..SalesQuery::default()
     };
-    let question = saleroom::Query::from(saleroom::QueryKind::Sales { asked: own });
-    let rows = query_all(context, question.into(), |answer| match answer {
+    let query = saleroom::Query::from(saleroom::QueryKind::Sales { asked: own });
+    let rows = query_all(context, query.into(), |answer| match answer {
         Answer::Saleroom(saleroom::Answer::Sales(list)) => Some(list.sales),
         _ => None,
     });
@@ -146,13 +146,9 @@ async fn has_a_paid_ticket(context: CallContext<'_>) -> Option<bool> {
     has_any(scatter::concat_all(context.partitions(), &query, paid).await)
 }
 
-async fn try_query(
-    context: CallContext<'_>,
-    entity: Uuid,
-    question: DomainQuery,
-) -> Option<Answer> {
-    let question = question.with_caller(context.by.caller.actor());
-    let answer = domains::answer(context.grid(), entity, question, Read::Linearizable);
+async fn try_query(context: CallContext<'_>, entity: Uuid, query: DomainQuery) -> Option<Answer> {
+    let query = query.with_caller(context.by.caller.actor());
+    let answer = domains::answer(context.grid(), entity, query, Read::Linearizable);
     Some(context.coverage.wait(answer).await.ok()??.0)
 }
 

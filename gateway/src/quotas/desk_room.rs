@@ -34,7 +34,7 @@ pub(super) async fn check(
     let query = desk::Query::Usage { desk_id }.into();
     let (answer, _) = calls::answer(&shared.grid, desk_id, query, Read::Linearizable).await?;
     let Answer::Desk(desk::Answer::Usage(usage)) = answer else {
-        return Err(Failure::unexpected("a desk's usage was asked for"));
+        return Err(Failure::unexpected("expected a desk's usage"));
     };
     let is_full = usage.open_text_bytes * 100 >= TEXT_BYTES_MAX * percent
         || (is_new_request && usage.requests * 100 >= REQUESTS_MAX as u64 * percent);

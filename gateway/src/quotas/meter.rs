@@ -6,7 +6,7 @@ use uuid::Uuid;
 use super::{
     Class, Meter, QUOTA_EXCEEDED, Usage, caller_status, charge, charge_as, desk_room, status_of,
 };
-use crate::calls::context::{Answered, Work};
+use crate::calls::context::{CallResult, Work};
 use crate::calls::sent::Sent;
 use crate::failure::Failure;
 use crate::people::{Caller, Role};
@@ -78,7 +78,7 @@ async fn with_price_code<'a>(
     (shared, caller): (&'a Shared, Caller),
     sent: Sent<'a>,
     work: Work<'a>,
-) -> Result<Answered, Failure> {
+) -> Result<CallResult, Failure> {
     // Serde also reads a struct from an array, so a body that is no object may have a code.
     let has_none = sent
         .field("code")
@@ -100,10 +100,10 @@ async fn at_desk<'a>(
     (shared, caller): (&'a Shared, Caller),
     (quota, sent): (Quota, Sent<'a>),
     work: Work<'a>,
-) -> Result<Answered, Failure> {
+) -> Result<CallResult, Failure> {
     let desk_id = sent.field("desk_id")?;
     let desk_id = desk_id.map(|id| Uuid::try_parse(id.as_str())).transpose();
-    let desk_id = desk_id.map_err(|_| Failure::bad_request("`desk_id` is no UUID"))?;
+    let desk_id = desk_id.map_err(|_| Failure::bad_request("`desk_id` must be a UUID"))?;
     let status = status_of(shared, caller, desk_id).await?;
     if status.is_desk_staff {
         return work.await;

@@ -241,7 +241,7 @@ mod tests {
     }
 
     #[test]
-    fn an_edit_is_told_by_a_snapshot_if_that_shows_it() {
+    fn an_edit_that_changes_the_snapshot_is_sent_as_one() {
         let mut board = board();
         let mut event = small_hall();
         event.max_seats_per_buyer += 1;

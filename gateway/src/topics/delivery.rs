@@ -187,12 +187,12 @@ mod tests {
     }
 
     #[tokio::test(flavor = "multi_thread", worker_threads = 4)]
-    async fn with_helpers_everybody_gets_each_message_once_and_in_order() {
+    async fn with_helpers_every_subscriber_gets_each_message_once_and_in_order() {
         all_get_all_in_order().await;
     }
 
     #[tokio::test]
-    async fn alone_too() {
+    async fn without_helpers_every_subscriber_gets_each_message_once_and_in_order() {
         all_get_all_in_order().await;
     }
 }

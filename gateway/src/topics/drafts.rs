@@ -41,7 +41,7 @@ impl Hub {
         if !topics_of(id).contains(&topic) || due().is_none() {
             return Ok(());
         }
-        let _turn = self.turn_of(id).await;
+        let _turn = self.query_lock_of(id).await;
         if let Some(position) = due()
             && Box::pin(
                 self.grid

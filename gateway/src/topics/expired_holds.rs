@@ -98,7 +98,7 @@ mod tests {
     }
 
     #[test]
-    fn they_grow_backwards_without_a_gap_or_a_double() {
+    fn expired_holds_extend_backwards_without_gaps_or_duplicates() {
         let mut known = holds(10, 11..=14);
         known.extend_back(holds(2, 3..=8), 8);
         assert_eq!(known.from(), 10, "there may be some between 8 and 10");

@@ -77,7 +77,7 @@ pub(super) fn edited(event: NewEvent) -> Change {
 
 /// A subscriber that gets each event immediately.
 pub(super) fn at_once(user: UserId, connection: u64) -> (SubscriberKey, Pace) {
-    ((user, connection), Pace::AsItComes)
+    ((user, connection), Pace::Immediate)
 }
 
 pub(super) fn taken(outlet: &Outlet) -> Vec<Value> {
@@ -94,7 +94,7 @@ pub(super) fn outlet() -> Arc<Outlet> {
         let start = Cursor::after_entry(PartitionId(0), 0);
         outlet.opened(topic, start).expect("current");
     }
-    assert!(outlet.rest_pen());
+    assert!(outlet.release_writer());
     outlet
 }
 

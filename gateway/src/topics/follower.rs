@@ -71,7 +71,7 @@ impl Hub {
                     self.dispatch(partition, &slice).await;
                     let mut registry = self.registry(partition);
                     registry.advance(slice.upto_index);
-                    registry.untold().for_each(|pace| timetable.want(pace));
+                    registry.pending().for_each(|pace| timetable.want(pace));
                     keys.confirm(slice.serial);
                     continue;
                 }
@@ -80,7 +80,7 @@ impl Hub {
                 Err(FeedError::CursorAhead)
                     if is_recent(*ahead_since.get_or_insert_with(Instant::now)) => {}
                 Err(error @ (FeedError::CursorTooOld | FeedError::CursorAhead)) => {
-                    tracing::warn!(%partition, %error, "this node's feed begins anew; its subscribers resume");
+                    tracing::warn!(%partition, %error, "this node's feed restarts; its subscribers resume");
                     keys.confirm(0);
                     self.registry(partition).restart(0);
                     return tokio::time::sleep(Duration::from_millis(FEED_RETRY_MS)).await;
@@ -95,7 +95,7 @@ impl Hub {
         let dispatches = {
             let mut registry = self.registry(partition);
             registry.publish(pace);
-            registry.untold().for_each(|pace| timetable.want(pace));
+            registry.pending().for_each(|pace| timetable.want(pace));
             registry.take_dispatches()
         };
         self.deliver(dispatches).await;
@@ -149,10 +149,10 @@ impl Timetable {
     }
 
     fn want(&mut self, pace: Pace) {
-        let telling = &mut self.0[pace.place()];
-        telling
+        let timer = &mut self.0[pace.place()];
+        timer
             .next
-            .get_or_insert_with(|| telling.rests_until.max(Instant::now()));
+            .get_or_insert_with(|| timer.rests_until.max(Instant::now()));
     }
 
     /// Waits until a pace is due, and starts its next interval.
@@ -162,9 +162,9 @@ impl Timetable {
             return std::future::pending().await;
         };
         tokio::time::sleep_until(at).await;
-        let telling = &mut self.0[pace.place()];
-        telling.next = None;
-        telling.rests_until = Instant::now() + telling.pause;
+        let timer = &mut self.0[pace.place()];
+        timer.next = None;
+        timer.rests_until = Instant::now() + timer.pause;
         pace
     }
 }

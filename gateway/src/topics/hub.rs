@@ -6,7 +6,7 @@ use bytes::Bytes;
 use grid::{FeedKeys, GridError, KeyLease};
 use grid_core::PartitionId;
 use parking_lot::{Mutex, MutexGuard};
-use tokio::sync::{Mutex as Turn, MutexGuard as HeldTurn};
+use tokio::sync::{Mutex as AsyncMutex, MutexGuard as AsyncMutexGuard};
 use uuid::Uuid;
 
 use super::outlet::Outlet;
@@ -38,9 +38,9 @@ pub(super) struct Partition {
     /// The IDs of the topics that the registry has, or is about to get.
     pub(super) keys: Arc<FeedKeys>,
     /// Serialises queries to the grid on behalf of subscribers.
-    asking: Turn<()>,
+    query_lock: AsyncMutex<()>,
     /// Serialises replays that read the log.
-    pub(super) reading_log: Turn<()>,
+    pub(super) reading_log: AsyncMutex<()>,
 }
 
 impl Hub {
@@ -54,8 +54,8 @@ impl Hub {
             Partition {
                 keys: registry.keys(),
                 registry: Mutex::new(registry),
-                asking: Turn::new(()),
-                reading_log: Turn::new(()),
+                query_lock: AsyncMutex::new(()),
+                reading_log: AsyncMutex::new(()),
             }
         };
         Arc::new(Self {
@@ -82,9 +82,9 @@ impl Hub {
     }
 
     /// Takes the query lock of the topic's partition. Check the cache again afterwards: the previous holder may have filled it.
-    pub(super) async fn turn_of(&self, id: Uuid) -> HeldTurn<'_, ()> {
+    pub(super) async fn query_lock_of(&self, id: Uuid) -> AsyncMutexGuard<'_, ()> {
         let partition = self.grid.layout.partition_of(id);
-        self.partition(partition).asking.lock().await
+        self.partition(partition).query_lock.lock().await
     }
 
     /// Adds a topic to its partition's feed, and waits until the registry gets all of its further events. Hold the lease until the

@@ -165,7 +165,7 @@ pub(crate) mod tests {
     }
 
     #[test]
-    fn what_is_added_to_a_section_is_of_that_section() {
+    fn added_seats_belong_to_their_section() {
         let layout = EventLayout::new(&larger_hall());
         assert_eq!(layout.sections.len(), 2);
         assert_eq!(layout.sections[0].parts, [0..3, 5..7]);

@@ -102,7 +102,7 @@ mod tests {
 
     /// The messages must match those of released builds, byte for byte.
     #[test]
-    fn events_of_auctions_are_written_as_ever() {
+    fn auction_events_keep_their_released_format() {
         let (auction_id, bid_id) = (AuctionId(ID), BidId(ID));
         let end_time = Timestamp::from_millis(1_760_000_000_123);
         let changes = [

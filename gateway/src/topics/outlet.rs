@@ -71,7 +71,7 @@ pub(crate) struct Outlet {
 }
 
 impl Outlet {
-    /// The connection's task starts with write ownership, until it calls [`Self::rest_pen`].
+    /// The connection's task starts with write ownership, until it calls [`Self::release_writer`].
     pub(crate) fn new(
         stream: TcpStream,
         (subscriptions_max, queue_max): (usize, usize),
@@ -123,7 +123,7 @@ impl Outlet {
         let verdict = state.subscriptions.judge(delivery, is_free);
         match verdict {
             Verdict::Nothing => return false,
-            Verdict::TooSlow => self.give_up(state, EndReason::SlowConsumer),
+            Verdict::TooSlow => self.disconnect(state, EndReason::SlowConsumer),
             Verdict::Behind => {}
             Verdict::Send => match &self.stream {
                 Some(stream) if is_free => {
@@ -136,9 +136,9 @@ impl Outlet {
                     }
                     state.task_writes = true;
                 }
-                _ if state.replaces_one_that_waits(delivery) => return true,
+                _ if state.replaces_queued(delivery) => return true,
                 _ if state.queue.len() >= self.queue_max => {
-                    self.give_up(state, EndReason::SlowConsumer);
+                    self.disconnect(state, EndReason::SlowConsumer);
                 }
                 _ => {
                     state.queue.push_back(Arc::clone(delivery));
@@ -147,9 +147,9 @@ impl Outlet {
             },
         }
         // If the queue is longer, its first event has already woken the task.
-        let is_news = state.queue.len() <= 1 || state.ended.is_some();
+        let must_wake = state.queue.len() <= 1 || state.ended.is_some();
         drop(guard);
-        if is_news {
+        if must_wake {
             self.waker.wake();
         }
         verdict == Verdict::Behind
@@ -162,7 +162,7 @@ impl Outlet {
     }
 
     /// Ends the connection and drops its queue.
-    fn give_up(&self, state: &mut State, reason: EndReason) {
+    fn disconnect(&self, state: &mut State, reason: EndReason) {
         let left_out = std::mem::take(&mut state.queue);
         self.waiting.decrement(left_out.len() as f64);
         state.ended = Some(reason);
@@ -197,7 +197,7 @@ impl Outlet {
 
     /// Releases write ownership after the task has written and flushed its data, unless more output is pending. Returns whether
     /// the hub may write again.
-    pub(crate) fn rest_pen(&self) -> bool {
+    pub(crate) fn release_writer(&self) -> bool {
         let mut state = self.state.lock();
         let is_free = state.queue.is_empty()
             && state.rest.is_empty()
@@ -281,7 +281,7 @@ impl Outlet {
     }
 
     /// Completes the hub's partial write, if any.
-    pub(crate) fn poll_rest(&self, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
+    pub(crate) fn poll_partial_write(&self, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
         // Without the socket the hub has written nothing.
         let Some(stream) = &self.stream else {
             return Poll::Ready(Ok(()));
@@ -310,7 +310,7 @@ impl Outlet {
     pub(crate) fn poll_write(&self, cx: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
         let stream = self.stream()?;
         self.state.lock().task_writes = true;
-        ready!(self.poll_rest(cx))?;
+        ready!(self.poll_partial_write(cx))?;
         loop {
             match stream.try_write(bytes) {
                 Err(error) if error.kind() == io::ErrorKind::WouldBlock => {}
@@ -322,14 +322,14 @@ impl Outlet {
 }
 
 impl State {
-    /// Replaces the topic's last queued event with this one, if both are [`IfSlow::GiveWay`].
-    fn replaces_one_that_waits(&mut self, delivery: &Arc<Delivery>) -> bool {
-        if delivery.if_slow != IfSlow::GiveWay {
+    /// Replaces the topic's last queued event with this one, if both are [`IfSlow::KeepLatest`].
+    fn replaces_queued(&mut self, delivery: &Arc<Delivery>) -> bool {
+        if delivery.if_slow != IfSlow::KeepLatest {
             return false;
         }
         let mut latest_first = self.queue.iter_mut().rev();
         match latest_first.find(|waiting| waiting.topic == delivery.topic) {
-            Some(waiting) if waiting.if_slow == IfSlow::GiveWay => {
+            Some(waiting) if waiting.if_slow == IfSlow::KeepLatest => {
                 *waiting = Arc::clone(delivery);
                 true
             }
@@ -393,7 +393,7 @@ mod tests {
     }
 
     #[test]
-    fn events_that_wait_are_counted_as_they_come_and_go() {
+    fn the_gauge_tracks_queued_events() {
         let counted = Arc::new(Counted::default());
         let begin = || {
             let waiting = Gauge::from_arc(Arc::clone(&counted));
@@ -414,7 +414,7 @@ mod tests {
         for index in 4..9 {
             other.push(&delivery(index, ""));
         }
-        assert_eq!(waiting(), 0, "a slow consumer is given up");
+        assert_eq!(waiting(), 0, "a slow consumer is disconnected");
         drop(other);
         assert_eq!(waiting(), 0);
     }
@@ -437,12 +437,12 @@ mod tests {
     }
 
     #[test]
-    fn of_an_auctions_prices_only_the_latest_waits_and_never_for_what_came_later() {
+    fn only_an_auctions_latest_price_is_queued_and_it_stays_before_later_events() {
         let outlet = Outlet::detached(4);
         subscribe(&outlet);
         let price = |index| {
             let mut price = delivery(index, "");
-            Arc::get_mut(&mut price).expect("not shared").if_slow = IfSlow::GiveWay;
+            Arc::get_mut(&mut price).expect("not shared").if_slow = IfSlow::KeepLatest;
             price
         };
         for index in 1..8 {
@@ -466,9 +466,9 @@ mod tests {
         assert_eq!(
             outlet.take().expect("queued").cursor,
             at(1),
-            "the task has the pen"
+            "the task has write ownership"
         );
-        assert!(outlet.rest_pen());
+        assert!(outlet.release_writer());
         outlet.push(&delivery(2, "second"));
         assert!(outlet.take().is_none());
         let mut frame = [0; 8];
@@ -482,12 +482,12 @@ mod tests {
         near.writable().await.expect("open");
         let outlet = Arc::new(Outlet::new(near, (16, 64), Gauge::noop()));
         subscribe(&outlet);
-        assert!(outlet.rest_pen());
+        assert!(outlet.release_writer());
         // Far more than the socket's buffers hold, so the hub's write is partial.
         let text = "x".repeat(8 << 20);
         outlet.push(&delivery(1, &text));
         outlet.push(&delivery(2, "queued"));
-        assert!(!outlet.rest_pen(), "something waits");
+        assert!(!outlet.release_writer(), "output is pending");
         let writer = Arc::clone(&outlet);
         let written =
             tokio::spawn(

@@ -82,7 +82,7 @@ impl ResumeRequest {
                     is_of_this_history: self.epoch.is_some(),
                 })
             })
-            .ok_or_else(|| Failure::bad_request("`from` is no cursor of this topic"))
+            .ok_or_else(|| Failure::bad_request("`from` is not a cursor of this topic"))
     }
 }
 
@@ -102,7 +102,7 @@ pub(super) type Missed = (Vec<Bytes>, Cursor);
 
 impl Hub {
     /// Finds the events after a client's cursor: in the gateway's cache through `known`, or else in the grid through `read`.
-    pub(super) async fn recall<F>(
+    pub(super) async fn find_missed<F>(
         &self,
         (topic, address): (Topic, IpAddr),
         (seen, registered): (ClientCursor, Cursor),
@@ -122,7 +122,7 @@ impl Hub {
             return Ok((Vec::new(), live_after));
         }
         {
-            let _turn = self.turn_of(topic.id()).await;
+            let _turn = self.query_lock_of(topic.id()).await;
             if let Some(known) = known() {
                 return Ok(known);
             }
@@ -151,8 +151,9 @@ impl Hub {
 
     /// The retryable error for a client that is ahead of this gateway. A snapshot would move its state backwards.
     fn behind(&self) -> Failure {
-        let text = "this gateway does not have yet what you have seen: subscribe again later, or at another";
-        let retry_after_ms = self.edge.chance.retry_after_ms();
+        let text =
+            "this gateway is behind your cursor: subscribe again later, or at another gateway";
+        let retry_after_ms = self.edge.rng.retry_after_ms();
         Failure::later(ErrorCode::Unavailable, text, retry_after_ms)
     }
 

@@ -61,7 +61,7 @@ pub(crate) struct Registry {
     public: BTreeSet<Topic>,
     /// The index of the last entry that edited a draft. It may not be dispatched yet.
     draft_edited_at: u64,
-    untold: PendingUpdates,
+    pending: PendingUpdates,
     /// Messages that the follower has not yet taken for delivery.
     dispatches: Vec<Dispatch>,
 }
@@ -78,7 +78,7 @@ impl Registry {
             leases: BTreeMap::new(),
             public: BTreeSet::new(),
             draft_edited_at: 0,
-            untold: Default::default(),
+            pending: Default::default(),
             dispatches: Vec::new(),
         }
     }
@@ -125,7 +125,7 @@ impl Registry {
         self.leases.clear();
         self.public.clear();
         self.draft_edited_at = 0;
-        self.untold = Default::default();
+        self.pending = Default::default();
         self.dispatches.clear();
         self.position = index;
     }
@@ -272,7 +272,7 @@ impl Registry {
         outlets
     }
 
-    /// Dispatches a batch. Mergeable changes are published later (see [`Self::untold`]).
+    /// Dispatches a batch. Mergeable changes are published later (see [`Self::pending`]).
     pub(crate) fn dispatch(&mut self, filtered: &FilteredBatch<Change>) {
         let batch = &filtered.batch;
         if !self.streams.is_empty() || !self.events.is_empty() {
@@ -393,7 +393,7 @@ impl Registry {
             return;
         };
         let merges = delivered.price.is_some();
-        let waiting = topic.price_before(of, &delivered, &mut self.untold);
+        let waiting = topic.price_before(of, &delivered, &mut self.pending);
         self.dispatches.extend(waiting);
         if stream::ends_replay(change) {
             topic.ring = Ring::new(cursor);
@@ -414,14 +414,14 @@ impl Registry {
             if !topic.subscribers.has(pace) {
                 continue;
             }
-            if merges && pace != Pace::AsItComes {
-                self.untold[pace.place()].insert(of);
+            if merges && pace != Pace::Immediate {
+                self.pending[pace.place()].insert(of);
                 continue;
             }
             self.dispatches.push(Dispatch {
                 delivery: Arc::clone(&delivered.shared),
                 audience: match delivered.own {
-                    Some((user, None)) => topic.subscribers.but(user, pace),
+                    Some((user, None)) => topic.subscribers.except(user, pace),
                     _ => topic.subscribers.at(pace),
                 },
             });
@@ -441,7 +441,7 @@ mod tests {
     }
 
     #[test]
-    fn everybody_gets_an_auction_event_and_its_owner_their_own() {
+    fn every_subscriber_gets_an_auction_event_and_its_owner_a_personal_version() {
         let mut registry = Registry::new(PartitionId(3), "epoch");
         let euro = Currency::from_code("EUR").expect("known");
         let (anna, ben) = (outlet(), outlet());
@@ -476,7 +476,7 @@ mod tests {
     }
 
     #[test]
-    fn a_feed_that_begins_anew_sends_everybody_away() {
+    fn a_feed_restart_disconnects_all_subscribers() {
         let mut registry = Registry::new(PartitionId(0), "epoch");
         let euro = Currency::from_code("EUR").expect("known");
         let anna = outlet();
@@ -492,7 +492,7 @@ mod tests {
     }
 
     #[test]
-    fn those_who_come_back_find_the_recent_past_though_everybody_was_gone() {
+    fn recent_events_stay_cached_after_the_last_subscriber_leaves() {
         let mut registry = Registry::new(PartitionId(0), "epoch");
         let euro = Currency::from_code("EUR").expect("known");
         let from = registry.register(
@@ -507,7 +507,7 @@ mod tests {
         assert_eq!(
             registry.take_dispatches().len(),
             2,
-            "nobody gets the second"
+            "the second event has no subscriber"
         );
         registry.register(
             (Topic::Auction(ID), Some(euro)),
@@ -516,7 +516,7 @@ mod tests {
             outlet(),
         );
         let (events, upto) = registry
-            .since(Topic::Auction(ID), from, (ANNA, Pace::AsItComes))
+            .since(Topic::Auction(ID), from, (ANNA, Pace::Immediate))
             .expect("known");
         assert_eq!((events.len(), upto.index), (2, 2));
         let event: Value = serde_json::from_slice(&events[1]).expect("JSON");
@@ -524,13 +524,13 @@ mod tests {
         let before = Cursor::after_entry(PartitionId(0), 0);
         let unknown = Cursor { seq: 0, ..before };
         assert_eq!(
-            registry.since(Topic::Auction(ID), unknown, (ANNA, Pace::AsItComes)),
+            registry.since(Topic::Auction(ID), unknown, (ANNA, Pace::Immediate)),
             None
         );
     }
 
     #[test]
-    fn what_nobody_watches_is_kept_within_bounds() {
+    fn idle_topics_are_bounded() {
         let mut registry = Registry::new(PartitionId(0), "epoch");
         let euro = Currency::from_code("EUR").expect("known");
         for number in 0..IDLE_TOPICS_MAX as u128 + 2 {

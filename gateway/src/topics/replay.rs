@@ -72,8 +72,8 @@ impl EventReplay {
             match change {
                 Change::Auction(change) => messages.extend(self.auction(change, cursor, at)?),
                 // Subscribers of a single auction get no messages about its invoice.
-                Change::Domain(Named(fact)) if self.of.is_none() => {
-                    messages.extend(of_sale(fact, cursor, at));
+                Change::Domain(Named(change)) if self.of.is_none() => {
+                    messages.extend(of_sale(change, cursor, at));
                 }
                 Change::BoxOffice(change) => {
                     let (event_id, seats) =
@@ -152,9 +152,10 @@ impl EventReplay {
 }
 
 /// The public message for a change event of a sale with lots.
-fn of_sale(fact: &DomainChange, cursor: Cursor, at: Timestamp) -> Option<Bytes> {
-    let kind = fact.kind();
-    let (DomainChange::Saleroom(_), Audience::Everybody { topic, entity }) = (fact, kind.audience)
+fn of_sale(change: &DomainChange, cursor: Cursor, at: Timestamp) -> Option<Bytes> {
+    let kind = change.kind();
+    let (DomainChange::Saleroom(_), Audience::Everybody { topic, entity }) =
+        (change, kind.audience)
     else {
         return None;
     };
@@ -163,7 +164,7 @@ fn of_sale(fact: &DomainChange, cursor: Cursor, at: Timestamp) -> Option<Bytes> 
     Some(message::topic(
         kind.name,
         of,
-        &Untagged(fact),
+        &Untagged(change),
         cursor,
         at_ms,
     ))
@@ -234,7 +235,7 @@ mod tests {
     }
 
     #[test]
-    fn an_auction_is_told_as_to_its_subscribers() {
+    fn an_auction_is_replayed_as_its_subscribers_received_it() {
         let mut for_all = EventReplay::new(None);
         assert_eq!(
             replayed(&mut for_all, 4, &[created()]),
@@ -259,7 +260,7 @@ mod tests {
     }
 
     #[test]
-    fn a_history_without_its_beginning_cannot_be_told() {
+    fn a_history_without_its_beginning_cannot_be_replayed() {
         let changes = [bid()];
         let delivered =
             EventReplay::new(None).entry((PARTITION, 7), Timestamp::ZERO, (0..).zip(&changes));
@@ -267,7 +268,7 @@ mod tests {
     }
 
     #[test]
-    fn an_edit_that_adds_seats_is_told_as_a_snapshot() {
+    fn an_edit_that_adds_seats_is_replayed_as_a_snapshot() {
         let created = Change::BoxOffice(box_office::Change::EventCreated {
             host: ANNA,
             event: Arc::new(small_hall()),
@@ -282,7 +283,7 @@ mod tests {
     }
 
     #[test]
-    fn seats_are_told_once_an_entry_and_an_expiry_to_its_holder() {
+    fn seats_are_replayed_once_per_entry_and_an_expiry_only_to_its_holder() {
         let event_id = EventId(Uuid::from_u128(5));
         let created = Change::BoxOffice(box_office::Change::EventCreated {
             host: UserId(Uuid::from_u128(1)),

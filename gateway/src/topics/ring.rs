@@ -123,7 +123,7 @@ pub(super) fn as_delivered<'a>(
     (user, pace): (UserId, Pace),
 ) -> Vec<Bytes> {
     match pace {
-        Pace::AsItComes => past
+        Pace::Immediate => past
             .filter_map(|delivered| delivered.payload_for(user))
             .collect(),
         Pace::Merged(_) => merged(past, user),
@@ -180,7 +180,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_there_is_told_and_what_is_missing_is_not_guessed() {
+    fn the_ring_answers_only_for_cursors_that_it_covers() {
         let mut ring = Ring::new(at(10));
         for index in [11, 13, 14] {
             ring.push(ring_event(index));
@@ -192,7 +192,7 @@ mod tests {
     }
 
     #[test]
-    fn the_oldest_goes_and_the_ring_knows_it() {
+    fn evicting_the_oldest_event_shortens_the_rings_reach() {
         let mut ring = Ring::new(at(0));
         for index in 1..=RING_EVENTS_MAX as u64 + 2 {
             ring.push(ring_event(index));
@@ -205,7 +205,7 @@ mod tests {
     }
 
     #[test]
-    fn it_grows_backwards_without_a_gap_or_a_double() {
+    fn the_ring_extends_backwards_without_gaps_or_duplicates() {
         let mut ring = Ring::new(at(10));
         ring.push(ring_event(12));
         // The replay ends before the ring starts, so there may be a gap.

@@ -62,8 +62,8 @@ impl Stream {
     /// reconnect and resume their other subscriptions.
     pub(super) fn change(&mut self, change: &Change, cursor: Cursor) {
         self.changed = cursor.max(self.changed);
-        if let Change::Domain(Named(fact)) = change
-            && let Some(staff) = fact.staff()
+        if let Change::Domain(Named(domain_change)) = change
+            && let Some(staff) = domain_change.staff()
         {
             let by_login = &self.by_login;
             let may = |key: &SubscriberKey| staff.contains(&key.0) || by_login.contains(key);
@@ -87,7 +87,7 @@ impl Stream {
         if self
             .snapshot
             .as_ref()
-            .is_none_or(|(_, kept)| *kept < position)
+            .is_none_or(|(_, cached)| *cached < position)
         {
             self.snapshot = Some((snapshot, position));
         }
@@ -95,8 +95,9 @@ impl Stream {
 
     /// The cached snapshot, unless the topic has changed since.
     pub(super) fn snapshot(&self) -> Option<(Snapshot, Cursor)> {
-        let kept = self.snapshot.as_ref();
-        kept.filter(|(_, position)| self.changed <= *position)
+        let cached = self.snapshot.as_ref();
+        cached
+            .filter(|(_, position)| self.changed <= *position)
             .cloned()
     }
 }
@@ -107,7 +108,7 @@ pub(super) fn topic_of(change: &Change) -> Option<Topic> {
         Change::Auction(change) => Some(Topic::Auction(change.auction_id()?.0)),
         // Seats are sent as current state. The lobby notifies waiting users, based on the room's marker.
         Change::BoxOffice(_) | Change::WaitingRoom(_) => None,
-        Change::Domain(Named(fact)) => match fact.kind().audience {
+        Change::Domain(Named(domain_change)) => match domain_change.kind().audience {
             Audience::Log => None,
             Audience::Person(user) => Some(Topic::Declared(OWN, user.0)),
             Audience::Staff { topic, entity, .. } | Audience::Everybody { topic, entity } => {
@@ -174,13 +175,13 @@ pub(super) fn ring_event(
                 price: None,
             })
         }
-        Change::Domain(Named(fact)) => {
-            let (kind, at) = (fact.kind(), Some(cursor.to_string()));
+        Change::Domain(Named(domain_change)) => {
+            let (kind, at) = (domain_change.kind(), Some(cursor.to_string()));
             Some(RingEvent {
                 shared: delivery(&message::topic(
                     kind.name,
                     topic,
-                    &Untagged(fact),
+                    &Untagged(domain_change),
                     at,
                     Some(at_ms),
                 )),
@@ -269,17 +270,17 @@ mod tests {
         assert!(outlet.begin(DESK));
         let live_after = registry.register(
             (DESK, None),
-            ((user, 1), Pace::AsItComes),
+            ((user, 1), Pace::Immediate),
             is_manager,
             Arc::clone(&outlet),
         );
         outlet.opened(DESK, live_after).expect("current");
-        assert!(outlet.rest_pen());
+        assert!(outlet.release_writer());
         outlet
     }
 
     #[test]
-    fn staff_hear_of_a_request_but_whoever_asked_it() {
+    fn a_request_is_sent_to_all_staff_except_its_author() {
         let mut registry = Registry::new(PartitionId(0), "epoch");
         let (anna, ben) = (
             watcher(&mut registry, ANNA, false),
@@ -296,14 +297,14 @@ mod tests {
         assert_eq!(for_ben[0]["data"]["request"]["number"], 1);
         // Resuming clients get the same messages.
         let missed = |user| {
-            let delivered = registry.since(DESK, from, (user, Pace::AsItComes));
+            let delivered = registry.since(DESK, from, (user, Pace::Immediate));
             delivered.expect("known").0.len()
         };
         assert_eq!((missed(ANNA), missed(BEN)), (1, 2));
     }
 
     #[test]
-    fn who_leaves_the_staff_hears_nothing_more() {
+    fn a_removed_staff_member_gets_no_further_events() {
         let mut registry = Registry::new(PartitionId(0), "epoch");
         let anna = watcher(&mut registry, ANNA, false);
         let ben = watcher(&mut registry, BEN, false);
@@ -312,7 +313,7 @@ mod tests {
         deliver(&mut registry);
         assert_eq!(anna.ended(), Some(EndReason::Resync));
         assert_eq!((ben.ended(), eve.ended()), (None, None), "she manages");
-        let heard = [&anna, &ben, &eve].map(|outlet| taken(outlet).len());
-        assert_eq!(heard, [0, 1, 1]);
+        let received = [&anna, &ben, &eve].map(|outlet| taken(outlet).len());
+        assert_eq!(received, [0, 1, 1]);
     }
 }

@@ -111,12 +111,12 @@ impl Hub {
         pace: Pace,
     ) -> SubscribedHead<'a> {
         let interval_ms = pace.interval_ms().unwrap_or(self.seat_update_interval_ms);
-        let is_asked = subscriber.pace != Pace::AsItComes;
+        let is_pace_requested = subscriber.pace != Pace::Immediate;
         SubscribedHead {
             id: subscriber.request_id.as_deref(),
             topic,
             epoch: &self.grid.epoch,
-            updates_per_s: is_asked.then(|| updates_per_s(interval_ms)),
+            updates_per_s: is_pace_requested.then(|| updates_per_s(interval_ms)),
         }
     }
 
@@ -130,7 +130,7 @@ impl Hub {
         let by = subscriber.outlet.viewer();
         let registered = self.registry_of(topic.id()).register(
             (topic, None),
-            (subscriber.key, Pace::AsItComes),
+            (subscriber.key, Pace::Immediate),
             by.is_manager,
             Arc::clone(&subscriber.outlet),
         );
@@ -142,7 +142,7 @@ impl Hub {
                 .await
                 .map(|(data, position)| (Arc::new(data), position))?,
         };
-        let head = self.head(subscriber, topic, Pace::AsItComes);
+        let head = self.head(subscriber, topic, Pace::Immediate);
         // The snapshot of a user's own topic covers all missed events.
         let past = if topic.is_own() { Past::Unasked } else { past };
         let missed = |seen| self.missed((topic, None), seen, registered, subscriber);
@@ -167,7 +167,7 @@ impl Hub {
         let watch = subscriber.watch.as_deref().ok_or_else(missing)?;
         let registered = self.registry_of(topic.id()).register(
             (topic, None),
-            (subscriber.key, Pace::AsItComes),
+            (subscriber.key, Pace::Immediate),
             false,
             Arc::clone(&subscriber.outlet),
         );
@@ -176,7 +176,7 @@ impl Hub {
         let data = output_of(called, &watch.to, watch.roles)?;
         self.registry_of(topic.id())
             .add_watcher(topic, subscriber.key, watch, position);
-        let head = self.head(subscriber, topic, Pace::AsItComes);
+        let head = self.head(subscriber, topic, Pace::Immediate);
         let missed = |seen| self.missed((topic, None), seen, registered, subscriber);
         let mut messages = match self.resume(head, past, missed).await? {
             Resumed::Told(opening) => return Ok(opening),
@@ -229,7 +229,7 @@ impl Hub {
         let currency = match self.grid.known_currency(AuctionId(id)) {
             Some(currency) => currency,
             None => {
-                let _turn = self.turn_of(id).await;
+                let _turn = self.query_lock_of(id).await;
                 self.grid.auction_currency(AuctionId(id)).await?
             }
         };
@@ -304,7 +304,7 @@ impl Hub {
             Ok((as_delivered(events.iter(), reader), live_after))
         };
         let requester = (topic, subscriber.address);
-        self.recall(requester, (seen, registered), known, read)
+        self.find_missed(requester, (seen, registered), known, read)
             .await
     }
 
@@ -322,7 +322,7 @@ impl Hub {
         if let Some(known) = known() {
             return Ok(known);
         }
-        let _turn = self.turn_of(topic.id()).await;
+        let _turn = self.query_lock_of(topic.id()).await;
         if let Some(known) = known() {
             return Ok(known);
         }
@@ -341,7 +341,7 @@ impl Hub {
     ) -> Result<Opening, Failure> {
         // Check that the event exists before allocating state for it.
         if self.grid.known_event_currency(EventId(id)).is_none() {
-            let _turn = self.turn_of(id).await;
+            let _turn = self.query_lock_of(id).await;
             self.grid.event_currency(EventId(id)).await?;
         }
         let pace = subscriber.pace.of_seats(self.seat_update_interval_ms);
@@ -351,7 +351,7 @@ impl Hub {
             Arc::clone(&subscriber.outlet),
         );
         if !has_board {
-            let _turn = self.turn_of(id).await;
+            let _turn = self.query_lock_of(id).await;
             let is_loaded = self.registry_of(id).with_board(id, |_, _| ()).is_ok();
             if !is_loaded {
                 self.load_board(id, registered).await?;
@@ -444,7 +444,7 @@ impl Hub {
             Ok((messages, replayed_to))
         };
         let requester = (Topic::Event(id), subscriber.address);
-        self.recall(requester, (seen, registered), known, read)
+        self.find_missed(requester, (seen, registered), known, read)
             .await
     }
 
@@ -462,7 +462,7 @@ impl Hub {
             let (event, layout_at) =
                 query(box_office::Query::Layout { event_id }, seats_at.position).await?;
             let (Answer::Seats(seats), Answer::Layout(event)) = (seats, event) else {
-                return Err(Failure::unexpected("seats and their layout were asked for"));
+                return Err(Failure::unexpected("expected seats and their layout"));
             };
             let (seats, event) = seats.zip(event).ok_or_else(no_event)?;
             if seats.states.len() == event.seat_count() {

@@ -85,7 +85,7 @@ impl Subscribers {
     }
 
     /// All subscribers of a pace, except one user's connections.
-    pub(super) fn but(&self, user: UserId, pace: Pace) -> Audience {
+    pub(super) fn except(&self, user: UserId, pace: Pace) -> Audience {
         let others = self.groups[pace.place()].outlets.iter();
         let others = others.filter(|(key, _)| key.0 != user);
         others.map(|(_, outlet)| Arc::clone(outlet)).collect()

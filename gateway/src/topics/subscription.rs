@@ -43,7 +43,7 @@ pub(crate) enum IfSlow {
     /// Skip it; a later catch-up update covers it.
     CatchUp,
     /// Queue it, and let the next event of its kind supersede it.
-    GiveWay,
+    KeepLatest,
 }
 
 #[derive(Debug)]
@@ -55,7 +55,7 @@ enum Stage {
         /// The cursor of the last event.
         after: Cursor,
         /// Seat updates have been sent up to this log index.
-        told_index: u64,
+        sent_index: u64,
         is_behind: bool,
     },
 }
@@ -125,21 +125,21 @@ impl Subscriptions {
             return None;
         };
         let mut after = live_after;
-        let mut told_index = live_after.index;
+        let mut sent_index = live_after.index;
         let mut due = std::mem::take(held);
         due.retain(|delivery| {
             let is_new = delivery.cursor > after;
             if is_new {
                 after = delivery.cursor;
                 if delivery.if_slow == IfSlow::CatchUp {
-                    told_index = after.index;
+                    sent_index = after.index;
                 }
             }
             is_new
         });
         entry.stage = Stage::Live {
             after,
-            told_index,
+            sent_index,
             is_behind: false,
         };
         Some(due)
@@ -164,9 +164,9 @@ impl Subscriptions {
             Stage::Opening { .. } => None,
             Stage::Live {
                 after,
-                told_index,
+                sent_index,
                 is_behind: true,
-            } => Some(Cursor::after_entry(after.partition, *told_index).min(*after)),
+            } => Some(Cursor::after_entry(after.partition, *sent_index).min(*after)),
             Stage::Live { after, .. } => Some(*after),
         };
         let entries = self.entries.iter();
@@ -195,11 +195,11 @@ impl Subscriptions {
                 Verdict::Behind
             }
             Stage::Live {
-                after, told_index, ..
+                after, sent_index, ..
             } => {
                 *after = delivery.cursor;
                 if delivery.if_slow == IfSlow::CatchUp {
-                    *told_index = delivery.cursor.index;
+                    *sent_index = delivery.cursor.index;
                 }
                 Verdict::Send
             }
@@ -230,7 +230,7 @@ impl Subscriptions {
         let place = self.position(topic)?;
         let Stage::Live {
             after,
-            told_index,
+            sent_index,
             is_behind,
         } = &mut self.entries[place].stage
         else {
@@ -240,7 +240,7 @@ impl Subscriptions {
             return None;
         }
         *after = cursor.max(*after);
-        Some(std::mem::replace(told_index, cursor.index))
+        Some(std::mem::replace(sent_index, cursor.index))
     }
 
     fn position(&self, topic: Topic) -> Option<usize> {
@@ -274,7 +274,7 @@ mod tests {
     }
 
     #[test]
-    fn held_events_follow_the_snapshot_without_gap_or_double() {
+    fn buffered_events_follow_the_snapshot_without_gaps_or_duplicates() {
         let mut subscriptions = Subscriptions::new(8, 8);
         assert!(subscriptions.begin(TOPIC));
         for event in [
@@ -296,7 +296,7 @@ mod tests {
     }
 
     #[test]
-    fn subscriptions_and_what_they_hold_are_bounded() {
+    fn subscriptions_and_their_buffers_are_bounded() {
         let mut subscriptions = Subscriptions::new(1, 2);
         assert!(subscriptions.begin(TOPIC));
         assert!(!subscriptions.begin(Topic::Event(Uuid::nil())));

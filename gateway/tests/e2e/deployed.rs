@@ -30,14 +30,14 @@ async fn pages_at_the_public_url_are_allowed_and_no_others() {
         ("https://www.tickets.example", false),
     ] {
         let headers = [("authorization", login.as_str()), ("origin", origin)];
-        let asked = grid.call(
+        let request = grid.call(
             Method::POST,
             "/v1/ws-tickets",
             None,
             &headers,
             Some(json!({})),
         );
-        let (status, answer) = asked.await;
+        let (status, answer) = request.await;
         assert_eq!(status.is_success(), is_allowed, "{origin}: {answer}");
     }
     // iOS offers push only to a site that it can install.

@@ -1,5 +1,5 @@
 //! A grid of one or three nodes with gateways, and clients for it. Every wait ends on a condition, or fails the test after
-//! [`PATIENCE`].
+//! [`TIMEOUT`].
 
 use std::collections::{BTreeMap, VecDeque};
 use std::net::TcpListener;
@@ -19,14 +19,14 @@ use tokio_tungstenite::{MaybeTlsStream, WebSocketStream, connect_async};
 use uuid::Uuid;
 
 /// How long anything may take before the test fails.
-pub(crate) const PATIENCE: Duration = Duration::from_secs(30);
+pub(crate) const TIMEOUT: Duration = Duration::from_secs(30);
 
 pub(crate) const ADMIN_TOKEN: &str =
     "00112233445566778899aabbccddeeff00112233445566778899aabbccddeeff";
 
 /// Waits for a future, or fails the test.
-pub(crate) async fn patiently<T>(what: &str, future: impl Future<Output = T>) -> T {
-    tokio::time::timeout(PATIENCE, future)
+pub(crate) async fn with_timeout<T>(what: &str, future: impl Future<Output = T>) -> T {
+    tokio::time::timeout(TIMEOUT, future)
         .await
         .unwrap_or_else(|_| panic!("{what} took too long"))
 }
@@ -75,7 +75,7 @@ impl Grid {
     }
 
     /// Like `with`, but the node's change feed keeps only the last change in memory. Earlier changes must be read from the log.
-    pub(crate) async fn forgetful(change: impl FnOnce(&mut GatewaySettings)) -> Self {
+    pub(crate) async fn with_short_feed(change: impl FnOnce(&mut GatewaySettings)) -> Self {
         let settings = NodeSettings {
             feed_bytes_max: 1,
             ..NodeSettings::default()
@@ -105,7 +105,7 @@ impl Grid {
     }
 
     /// Sends all later requests to this address.
-    pub(crate) fn come_by(&mut self, address: std::net::SocketAddr) {
+    pub(crate) fn use_address(&mut self, address: std::net::SocketAddr) {
         self.address = address.to_string();
     }
 
@@ -218,7 +218,7 @@ impl Grid {
 
     /// Waits until `/ready` returns this status.
     pub(crate) async fn says_ready(&self, status: StatusCode) {
-        patiently("readiness", async {
+        with_timeout("readiness", async {
             while self.get("/ready").await.0 != status {
                 tokio::time::sleep(Duration::from_millis(20)).await;
             }
@@ -273,7 +273,7 @@ impl Grid {
         if let Some(body) = body {
             request = request.json(&body);
         }
-        let response = patiently("a response", request.send())
+        let response = with_timeout("a response", request.send())
             .await
             .expect("a response");
         let status = response.status();
@@ -348,11 +348,11 @@ impl Grid {
             let value = value.parse().expect("a header");
             request.headers_mut().insert(*name, value);
         }
-        match patiently("a connection", connect_async(request)).await {
+        match with_timeout("a connection", connect_async(request)).await {
             Ok((socket, _)) => Ok(Client {
                 socket,
                 next_id: 0,
-                kept: VecDeque::new(),
+                buffered: VecDeque::new(),
             }),
             Err(Error::Http(refused)) => Err(refused.status()),
             Err(error) => panic!("the connection broke: {error}"),
@@ -421,7 +421,7 @@ pub(crate) struct Client {
     pub(crate) socket: WebSocketStream<MaybeTlsStream<TcpStream>>,
     next_id: u64,
     /// Events that arrived while the client waited for a reply.
-    kept: VecDeque<Value>,
+    buffered: VecDeque<Value>,
 }
 
 impl Client {
@@ -435,16 +435,16 @@ impl Client {
     }
 
     pub(crate) async fn send_text(&mut self, text: &str) {
-        patiently("sending", self.socket.send(Message::text(text)))
+        with_timeout("sending", self.socket.send(Message::text(text)))
             .await
             .expect("sent");
     }
 
     /// The next JSON message; `None` when the server has closed.
     pub(crate) async fn next(&mut self) -> Option<Value> {
-        match self.kept.pop_front() {
-            Some(kept) => Some(kept),
-            None => patiently("a message", self.receive()).await,
+        match self.buffered.pop_front() {
+            Some(buffered) => Some(buffered),
+            None => with_timeout("a message", self.receive()).await,
         }
     }
 
@@ -469,7 +469,7 @@ impl Client {
 
     /// The next message of a type; others before it are dropped.
     pub(crate) async fn expect_type(&mut self, kind: &str) -> Value {
-        patiently(kind, async {
+        with_timeout(kind, async {
             loop {
                 let message = self.expect().await;
                 if message["type"] == kind {
@@ -485,15 +485,15 @@ impl Client {
         self.next_id += 1;
         request["id"] = json!(self.next_id);
         self.send_text(&request.to_string()).await;
-        patiently("a reply", async {
+        with_timeout("a reply", async {
             loop {
                 let Some(message) = self.receive().await else {
-                    panic!("closed without an answer, after {:?}", self.kept.back());
+                    panic!("closed without an answer, after {:?}", self.buffered.back());
                 };
                 if message["id"] == request["id"] {
                     return message;
                 }
-                self.kept.push_back(message);
+                self.buffered.push_back(message);
             }
         })
         .await

@@ -3,14 +3,14 @@
 use serde_json::{Value, json};
 use spacegrid_client::{Client, Gateways};
 
-use crate::harness::{Grid, patiently, person};
+use crate::harness::{Grid, person, with_timeout};
 
 #[tokio::test]
 async fn a_partial_list_of_a_healthy_grid_is_complete() {
     let grid = Grid::start().await;
     let event_id = grid.event(60).await;
     let gateways = Gateways::new([grid.url("")]).expect("an address");
-    let connecting = patiently("connecting", Client::connect(gateways, person(1)));
+    let connecting = with_timeout("connecting", Client::connect(gateways, person(1)));
     let mut client = connecting.await.expect("connected");
 
     let shows = client

@@ -9,7 +9,7 @@ use processing_unit::Unit;
 use reqwest::{Method, StatusCode};
 use serde_json::json;
 
-use crate::harness::{Grid, NodePlace, free_port, patiently, person};
+use crate::harness::{Grid, NodePlace, free_port, person, with_timeout};
 
 /// A follower learns of a commit slightly later than the client does.
 const ROUNDS: u128 = 20;
@@ -17,7 +17,7 @@ const ROUNDS: u128 = 20;
 const UNREADY_MAX: Duration = Duration::from_secs(12);
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn what_was_just_made_is_found_at_every_gateway() {
+async fn a_new_entity_is_found_at_every_gateway_at_once() {
     let nodes = Grid::three().await;
     let mut watchers = Vec::new();
     for node in &nodes {
@@ -30,14 +30,14 @@ async fn what_was_just_made_is_found_at_every_gateway() {
             let snapshot = watcher.request(subscribe).await;
             assert_eq!(snapshot["type"], "snapshot", "{snapshot}");
             let path = format!("/v1/auctions/{auction}?read=stale");
-            let (status, returned) = node.get(&path).await;
-            assert_eq!(status, StatusCode::OK, "{returned}");
+            let (status, response) = node.get(&path).await;
+            assert_eq!(status, StatusCode::OK, "{response}");
         }
         let event = nodes[0].event(60).await;
         for (node, watcher) in nodes.iter().zip(&mut watchers) {
             let path = format!("/v1/events/{event}?read=stale");
-            let (status, returned) = node.get(&path).await;
-            assert_eq!(status, StatusCode::OK, "{returned}");
+            let (status, response) = node.get(&path).await;
+            assert_eq!(status, StatusCode::OK, "{response}");
             let subscribe = json!({"type": "subscribe", "event_id": event});
             let snapshot = watcher.request(subscribe).await;
             assert_eq!(snapshot["type"], "snapshot", "{snapshot}");
@@ -78,7 +78,7 @@ async fn a_gateway_is_ready_while_a_majority_answers_through_it() {
     .expect("a gateway");
     let url = format!("http://{}/ready", alone.address());
     let alone_says = async |wanted: StatusCode| {
-        patiently("the other gateway's word", async {
+        with_timeout("the other gateway's readiness", async {
             while http_client::plain()
                 .get(&url)
                 .send()
@@ -100,12 +100,12 @@ async fn a_gateway_is_ready_while_a_majority_answers_through_it() {
     let lost = Instant::now();
     while lost.elapsed() < Duration::from_secs(3) {
         assert_eq!(one.get("/ready").await.0, StatusCode::OK);
-        let returned = http_client::plain()
+        let response = http_client::plain()
             .get(&url)
             .send()
             .await
             .expect("an answer");
-        assert_eq!(returned.status(), StatusCode::OK);
+        assert_eq!(response.status(), StatusCode::OK);
         tokio::time::sleep(Duration::from_millis(50)).await;
     }
 

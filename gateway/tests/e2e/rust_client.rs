@@ -9,18 +9,18 @@ use tokio::io::copy_bidirectional;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::watch;
 
-use crate::harness::{Grid, patiently, person};
+use crate::harness::{Grid, person, with_timeout};
 
 async fn client(grid: &Grid, number: u128) -> Client {
     let gateways = Gateways::new([grid.url("")]).expect("an address");
     let connecting = Client::connect(gateways, person(number));
-    patiently("connecting", connecting)
+    with_timeout("connecting", connecting)
         .await
         .expect("connected")
 }
 
 async fn next(client: &mut Client) -> Event {
-    let update = patiently("an update", client.next_update()).await;
+    let update = with_timeout("an update", client.next_update()).await;
     update.expect("an update").event
 }
 
@@ -43,10 +43,10 @@ async fn a_rust_program_bids_and_buys() {
         "{first:?}"
     );
     let bid = client.bid(auction, "100.00").await.expect("accepted");
-    let returned = next(&mut client).await;
+    let received = next(&mut client).await;
     assert!(
-        matches!(returned, Event::BidPlaced { bid_id, own: true, .. } if bid_id == bid.bid_id),
-        "{returned:?}"
+        matches!(received, Event::BidPlaced { bid_id, own: true, .. } if bid_id == bid.bid_id),
+        "{received:?}"
     );
     let mut other = self::client(&grid, 2).await;
     let refused = other.bid(auction, "99.00").await.expect_err("too low");
@@ -117,12 +117,12 @@ async fn breakable(to: String) -> (SocketAddr, watch::Sender<u32>) {
 }
 
 #[tokio::test]
-async fn a_client_that_is_cut_off_again_and_again_is_told_everything_once() {
+async fn a_repeatedly_disconnected_client_receives_every_event_once() {
     let mut grid = Grid::start().await;
     let auction = id(&grid.open_auction(person(9)).await);
     let mut bidders = [client(&grid, 1).await, client(&grid, 2).await];
     let (address, cuts) = breakable(grid.address().to_owned()).await;
-    grid.come_by(address);
+    grid.use_address(address);
     let mut watcher = client(&grid, 3).await;
     watcher
         .subscribe(Topic::Auction(auction), None)
@@ -143,11 +143,11 @@ async fn a_client_that_is_cut_off_again_and_again_is_told_everything_once() {
             }
         }
         for amount in first..first + 10 {
-            let returned = next(&mut watcher).await;
+            let received = next(&mut watcher).await;
             let expected = format!("{amount}.00");
             assert!(
-                matches!(&returned, Event::BidPlaced { amount, .. } if amount.amount == expected),
-                "{returned:?} instead of {expected}"
+                matches!(&received, Event::BidPlaced { amount, .. } if amount.amount == expected),
+                "{received:?} instead of {expected}"
             );
         }
     }
@@ -200,7 +200,7 @@ async fn without_a_gateway_there_is_an_error_in_time() {
     let gateways = Gateways::new([format!("http://{address}")]).expect("an address");
     let deadline = Duration::from_millis(300);
     let connecting = Client::connect_within(gateways, person(1), deadline);
-    let refused = patiently("the deadline", connecting).await;
-    let refused = refused.expect_err("nobody is there");
+    let refused = with_timeout("the deadline", connecting).await;
+    let refused = refused.expect_err("no gateway is listening");
     assert!(refused.is_retryable(), "{refused}");
 }

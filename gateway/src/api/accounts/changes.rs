@@ -85,7 +85,9 @@ async fn checked(
     ];
     let count = texts.into_iter().flatten().count() + usize::from(sent.add_passkey.is_some());
     let one_thing = || {
-        Failure::bad_request("one of mail, phone, login, password, add_passkey and remove_passkey")
+        Failure::bad_request(
+            "send exactly one of mail, phone, login, password, add_passkey and remove_passkey",
+        )
     };
     if count != 1 {
         return Err(one_thing());
@@ -101,7 +103,7 @@ async fn checked(
             held.text = code.to;
         }
         return Ok(AccountChange::Mail(
-            win((grid, key), user, held, show_code()).await?,
+            claim_handle((grid, key), user, held, show_code()).await?,
         ));
     }
     match (
@@ -116,7 +118,7 @@ async fn checked(
                 .phone(text)
                 .ok_or_else(|| Failure::bad_request(rule))?;
             return Ok(AccountChange::Phone(Some(
-                win((grid, key), user, held, show_code()).await?,
+                claim_handle((grid, key), user, held, show_code()).await?,
             )));
         }
         (_, Some(text)) => {
@@ -125,7 +127,7 @@ async fn checked(
                 .login(text)
                 .ok_or_else(|| Failure::bad_request(rule))?;
             return Ok(AccountChange::Login(Some(
-                win((grid, key), user, held, Act::Claim(user)).await?,
+                claim_handle((grid, key), user, held, Act::Claim(user)).await?,
             )));
         }
         (None, None) => {}
@@ -163,7 +165,7 @@ async fn checked(
 }
 
 /// Claims a handle for the user. Fails with `taken` if another user owns it.
-async fn win(
+async fn claim_handle(
     (grid, key): (&Grid, CommandKey),
     user: UserId,
     held: Identifier,

@@ -88,10 +88,11 @@ pub(super) async fn request_code(
     let to = match (&name, &found) {
         (Name::Phone(number), _) => {
             let address = shared.settings.identity.address_of_phone(&number.text);
-            let rule = "who: this house sends nothing to phones; use a mail address";
+            let rule = "who: this house sends nothing to phones; use an email address";
             let address = address.ok_or_else(|| Failure::bad_request(rule))?;
             if !shared.settings.quotas.allows_texts_to(&number.text) {
-                let rule = "who: no texts are sent to that country; use a mail address";
+                let rule =
+                    "who: this site sends no text messages to that country; use an email address";
                 return Err(Failure::bad_request(rule));
             }
             // Texts cost money, so an anonymous caller cannot have one sent to an unknown number.

@@ -60,7 +60,7 @@ pub(super) async fn accept(
         return Err(needed(terms));
     }
     store::check_second_factors(grid)?;
-    store::order_once(
+    store::submit_once(
         grid,
         store::request_key(context)?,
         user,

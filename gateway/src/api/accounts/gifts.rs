@@ -28,7 +28,7 @@ const PAGE_BYTES_MAX: usize = 200;
 /// The lines of the table.
 pub(crate) fn calls() -> Vec<Call> {
     vec![
-        query_with("whom", "/v1/whom", Who::Known, whom)
+        query_with("whom", "/v1/whom", Who::Known, find_recipient)
             .alias("find_recipient", "/v1/gifts/recipient"),
         command_with("offer_gift", "/v1/gifts/offer", Who::Known, offer)
             .quota(Quota::Each(Meter::Transfers))
@@ -37,7 +37,7 @@ pub(crate) fn calls() -> Vec<Call> {
             .described_as("List the gifts that the caller has offered."),
         command_with("withdraw_gift", "/v1/gifts/withdraw", Who::Known, withdraw)
             .quota(Quota::Commands),
-        query_with("gift", "/v1/gift", Who::Anybody, look),
+        query_with("gift", "/v1/gift", Who::Anybody, show_gift),
         command_with("take_gift", "/v1/gifts/take", Who::Known, take).quota(Quota::Commands),
     ]
 }
@@ -82,7 +82,7 @@ async fn short_name(grid: &Grid, user: UserId) -> Result<Option<String>, Failure
         .map(shortened))
 }
 
-async fn whom(
+async fn find_recipient(
     context: CallContext<'_>,
     (): (),
     sent: RecipientQuery,
@@ -190,7 +190,7 @@ async fn execute(context: CallContext<'_>, command: Command) -> Result<Gift, Fai
     store::check_feature_level(context.grid())?;
     match calls::execute(context.grid(), key, context.by.caller.actor(), command).await? {
         Done::Gift(gift) => Ok(gift),
-        _ => Err(Failure::unexpected("a gift was ordered")),
+        _ => Err(Failure::unexpected("expected the reply to a gift command")),
     }
 }
 
@@ -253,7 +253,7 @@ pub(super) async fn of(grid: &Grid, from: UserId) -> Result<gift::Answer, Failur
     let query = DomainQuery::Gift(gift::Query { from });
     match calls::answer(grid, from.0, query, Read::Linearizable).await? {
         (Answer::Gift(gifts), _) => Ok(gifts),
-        _ => Err(Failure::unexpected("gifts were asked for")),
+        _ => Err(Failure::unexpected("expected gifts")),
     }
 }
 
@@ -306,7 +306,11 @@ fn read_link(shared: &Shared, link: &str) -> Result<(UserId, Uuid), Failure> {
     Ok((UserId(from), gift_id))
 }
 
-async fn look(context: CallContext<'_>, (): (), sent: GiftQuery) -> Result<OfferedGift, Failure> {
+async fn show_gift(
+    context: CallContext<'_>,
+    (): (),
+    sent: GiftQuery,
+) -> Result<OfferedGift, Failure> {
     let (from, gift_id) = read_link(context.shared, &sent.link)?;
     let gift = one(context.grid(), from, gift_id)
         .await?
@@ -361,7 +365,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_stranger_learns_a_first_name_and_a_letter() {
+    fn a_name_is_shortened_to_the_first_name_and_an_initial() {
         for (name, short) in [
             ("Ann Mary Lee", "Ann L."),
             ("Анна Ли", "Анна Л."),

@@ -83,7 +83,7 @@ async fn join(shared: &Shared, address: Uuid) -> Result<(), Failure> {
             }
             // The guest may have changed the address, or registered, since the record was made.
             if confirmed_address(shared, guest).await? == Some(address) {
-                store::order(grid, owner, AccountCommand::MoveIn(guest)).await?;
+                store::submit(grid, owner, AccountCommand::MoveIn(guest)).await?;
                 room -= 1;
             }
         }

@@ -11,7 +11,7 @@ use serde::Deserialize;
 use uuid::Uuid;
 
 use super::codes::{check_person, known_device, typed};
-use super::merge::{self, Former};
+use super::merge::{self, FormerUser};
 use super::passkeys::ShownPasskey;
 use super::passwords;
 use super::sessions::{self, Key, SessionTokens, label};
@@ -73,7 +73,7 @@ struct LoginSubject {
 #[derive(Clone, Copy)]
 struct Registration {
     /// The identity whose user ID the account keeps.
-    former: Option<Former>,
+    former: Option<FormerUser>,
 }
 
 impl From<(UserId, Proof)> for LoginSubject {
@@ -96,11 +96,11 @@ fn code_expired() -> Failure {
 }
 
 pub(super) async fn log_in(
-    asked: CallContext<'_>,
+    context: CallContext<'_>,
     (): (),
     mut sent: LogIn,
 ) -> Result<SessionTokens, Failure> {
-    let (shared, mut caller) = (asked.shared, asked.by.caller);
+    let (shared, mut caller) = (context.shared, context.by.caller);
     // Otherwise an attacker could send a guest the login link of the attacker's account, and so take over the guest's
     // tickets.
     if sent.link.is_some() && shared.identity.is_guest(caller.user) {
@@ -110,12 +110,12 @@ pub(super) async fn log_in(
     shared.edge.guess(&caller)?;
     check_person(sent.name.as_ref(), sent.language.as_ref())?;
     let entered = match Box::pin(find(shared, &caller, &mut sent)).await {
-        Ok(found) => Box::pin(enter(shared, &caller, found, sent)).await,
+        Ok(found) => Box::pin(complete_login(shared, &caller, found, sent)).await,
         Err(failure) => Err(failure),
     };
     if let Some(audit) = shared.identity.audit() {
         let outcome = entered.as_ref().map(|entered| entered.user);
-        audit.account(&caller, asked.name, outcome);
+        audit.account(&caller, context.name, outcome);
     }
     entered
 }
@@ -139,7 +139,7 @@ async fn find(shared: &Shared, caller: &Caller, sent: &mut LogIn) -> Result<Logi
         }
         (None, (None, Some(link), None, None)) => {
             let read = ids(&link).filter(|[_, secret]| !secret.is_nil());
-            let rule = "link: it is not whole; copy all of it from the mail";
+            let rule = "link: it is incomplete; copy the whole link from the email";
             let [handle, secret] = read.ok_or_else(|| Failure::bad_request(rule))?;
             by_code(shared, caller, (handle, Shown::Link(secret)), sent).await
         }
@@ -287,7 +287,7 @@ async fn by_provider(shared: &Shared, caller: &Caller) -> Result<(UserId, Proof)
     Ok((user, Proof::Handle(link)))
 }
 
-async fn enter(
+async fn complete_login(
     shared: &Shared,
     caller: &Caller,
     found: LoginSubject,
@@ -312,7 +312,7 @@ async fn enter(
     };
     let links = link(shared, former, user).await?;
     let mut had = None;
-    if let Some(Former { number, .. }) = former.filter(|former| former.number != user) {
+    if let Some(FormerUser { number, .. }) = former.filter(|former| former.number != user) {
         let own = merge::own(grid, number).await?;
         let has_some = !own.orders.is_empty() || !own.wallets.is_empty() || links.is_some();
         had = (has_some || find_ticket(shared, number, None).await?.is_some()).then_some(own);
@@ -331,7 +331,7 @@ async fn enter(
             .unwrap_or(Uuid::from_u128(random()?)),
         secret: Uuid::from_u128(random()?),
     };
-    let enter = Enter {
+    let complete_login = Enter {
         proof: found.proof,
         session: Session {
             id: key.session_id,
@@ -348,10 +348,10 @@ async fn enter(
         links,
         consent,
     };
-    let account = open_session(shared, user, enter, before.is_none()).await?;
+    let account = open_session(shared, user, complete_login, before.is_none()).await?;
     sessions::end_tokens(shared, before.as_deref(), Some(&account)).await?;
     if let Some(own) = had.filter(|_| links.is_none()) {
-        merge::bring_money(grid, &own, user).await;
+        merge::transfer_money(grid, &own, user).await;
     }
     guests::join_at_login(shared, mail).await;
     // Revoke the guest's token, so that it gives no access to the new account. This counts as a logout, and logouts are
@@ -380,12 +380,12 @@ async fn enter(
 async fn open_session(
     shared: &Shared,
     user: UserId,
-    enter: Enter,
+    complete_login: Enter,
     is_new: bool,
 ) -> Result<Box<Account>, Failure> {
-    let created = match &enter.proof {
+    let created = match &complete_login.proof {
         Proof::Mail(mail) if is_new => Some(Box::new(Account {
-            sessions: vec![enter.session.clone()],
+            sessions: vec![complete_login.session.clone()],
             ..Account::new(mail.clone())
         })),
         _ => None,
@@ -394,7 +394,12 @@ async fn open_session(
     if is_new {
         shared.login_batching.wait().await;
     }
-    store::order(&shared.grid, user, AccountCommand::Enter(Box::new(enter))).await?;
+    store::submit(
+        &shared.grid,
+        user,
+        AccountCommand::Enter(Box::new(complete_login)),
+    )
+    .await?;
     match created {
         Some(account) => Ok(account),
         None => store::known(&shared.grid, user).await,
@@ -404,7 +409,7 @@ async fn open_session(
 /// Links the provider's identity to the account. Returns the handle that records the link.
 async fn link(
     shared: &Shared,
-    former: Option<Former>,
+    former: Option<FormerUser>,
     user: UserId,
 ) -> Result<Option<Uuid>, Failure> {
     let Some(link) = former.and_then(|former| former.link) else {

@@ -17,7 +17,7 @@ use crate::shared::Shared;
 
 /// The caller's user ID, which belongs to no other account.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Former {
+pub(super) struct FormerUser {
     pub(super) number: UserId,
     /// For a user of the identity provider: the handle that maps their token to the account.
     pub(super) link: Option<Uuid>,
@@ -33,7 +33,7 @@ pub(super) async fn former(
     shared: &Shared,
     caller: &Caller,
     mail: Uuid,
-) -> Result<Option<Former>, Failure> {
+) -> Result<Option<FormerUser>, Failure> {
     let (number, identity) = (caller.user, &shared.identity);
     if caller.is_guest || caller.session.is_some() {
         return Ok(None);
@@ -61,7 +61,7 @@ pub(super) async fn former(
     let account = store::account(&shared.grid, number).await?;
     let has_account = account.is_some();
     let is_free = account.is_none_or(|account| account.mail.handle == mail);
-    Ok(is_free.then_some(Former {
+    Ok(is_free.then_some(FormerUser {
         number,
         link,
         has_account,
@@ -71,13 +71,13 @@ pub(super) async fn former(
 pub(crate) async fn own(grid: &Grid, user: UserId) -> Result<UserOverview, Failure> {
     match calls::answer(grid, user.0, DomainQuery::Own { user }, Read::Linearizable).await? {
         (Answer::Own(own), _) => Ok(own),
-        _ => Err(Failure::unexpected("what somebody has was asked for")),
+        _ => Err(Failure::unexpected("expected a user's overview")),
     }
 }
 
 /// Transfers a guest's money to the account. If a transfer fails, the money stays under the guest's user ID, which the
 /// account can still use.
-pub(super) async fn bring_money(grid: &Grid, has: &UserOverview, to: UserId) {
+pub(super) async fn transfer_money(grid: &Grid, has: &UserOverview, to: UserId) {
     let balances = has.wallets.iter().map(|wallet| wallet.balance.available);
     for money in balances.filter(|money| money.minor > 0) {
         let transfer = Transfer {
@@ -89,7 +89,7 @@ pub(super) async fn bring_money(grid: &Grid, has: &UserOverview, to: UserId) {
         if let Err(failure) = store::execute(grid, has.user, Command::from(transfer)).await {
             tracing::warn!(
                 code = failure.name(),
-                "a guest's money stays under their number"
+                "a guest's money could not be transferred, and stays under the guest's user ID"
             );
         }
     }

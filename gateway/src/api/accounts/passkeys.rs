@@ -107,7 +107,7 @@ impl NewPasskey {
             let (ceremony, key) = passkey::register(&client, &data, &id).ok()?;
             Some((challenged_at(shared, &ceremony)?, key))
         };
-        let rule = "add_passkey: one that verifies its user, made on a page of this house for a fresh challenge";
+        let rule = "add_passkey: the passkey must verify its user, and be created on this site for a fresh challenge";
         let (answered_up_to, key) = answered().ok_or_else(|| Failure::bad_request(rule))?;
         Ok(Passkey {
             label: label(self.label.as_deref()),

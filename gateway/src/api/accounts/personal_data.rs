@@ -71,7 +71,7 @@ pub(super) async fn personal_data(
     PersonalDataQuery { user }: PersonalDataQuery,
 ) -> Result<PersonalData, Failure> {
     let grid = context.grid();
-    let unexpected = || Failure::unexpected("personal data was queried");
+    let unexpected = || Failure::unexpected("expected personal data");
     let query = person::Query::News { user }.into();
     let notifications = match read(context, LEVEL_PEOPLE, (user.0, query)).await? {
         Some(Answer::Person(person::Answer::News(own))) => own.news,

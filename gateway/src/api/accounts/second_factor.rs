@@ -100,7 +100,7 @@ pub(super) async fn check(
             step.map_or(FactorAttempt::Wrong, FactorAttempt::Step)
         }
     };
-    store::order(&shared.grid, user, AccountCommand::CheckFactor(attempt)).await
+    store::submit(&shared.grid, user, AccountCommand::CheckFactor(attempt)).await
 }
 
 /// Where a second factor is required, an account that has one changes its factors only in a session that used one. Otherwise a
@@ -248,7 +248,7 @@ pub(super) async fn reset(
     }
     let before = store::known(grid, user).await?;
     let by = caller.user;
-    store::order_once(
+    store::submit_once(
         grid,
         store::request_key(context)?,
         user,

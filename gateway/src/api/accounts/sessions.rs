@@ -132,7 +132,7 @@ pub(super) async fn renew(
         .session(session_id, now)
         .filter(|session| session.secret == hash);
     if session.ok_or_else(over)?.seen_at + SEEN_MS <= now {
-        store::order(context.grid(), user, AccountCommand::Seen(session_id)).await?;
+        store::submit(context.grid(), user, AccountCommand::Seen(session_id)).await?;
     }
     let acts_as = sent.user.unwrap_or(user);
     // A merged user ID that has since got its own account belongs to that account.
@@ -142,7 +142,7 @@ pub(super) async fn renew(
     if !is_theirs {
         return Err(Failure::new(
             ErrorCode::Forbidden,
-            "this number has not moved into the account",
+            "this user ID has not been merged into the account",
         ));
     }
     let key = Key {
@@ -181,7 +181,7 @@ pub(crate) async fn end_all(shared: &Shared, user: UserId) -> Result<(), Failure
     }
     let before = store::account(&shared.grid, user).await?;
     end_tokens(shared, before.as_deref(), None).await?;
-    store::order(
+    store::submit(
         &shared.grid,
         user,
         AccountCommand::EndSessions { but: None },
@@ -364,7 +364,7 @@ pub(super) async fn changed(
     command: AccountCommand,
 ) -> Result<OwnAccount, Failure> {
     let (shared, caller) = (context.shared, context.by.caller);
-    store::order_once(
+    store::submit_once(
         context.grid(),
         change_key(context, before)?,
         caller.user,

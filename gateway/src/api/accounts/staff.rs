@@ -17,7 +17,7 @@ use crate::grid::Grid;
 use crate::people::profile;
 
 /// Staff members that are read concurrently.
-const ASKED_AT_A_TIME: usize = 16;
+const READS_AT_A_TIME: usize = 16;
 
 /// An account and its staff roles.
 #[derive(Debug, Serialize, JsonSchema)]
@@ -70,7 +70,7 @@ pub(super) async fn list(context: CallContext<'_>, (): (), (): ()) -> Result<Sta
     let grid = context.grid();
     let listed = store::handle(grid, STAFF_ID).await?.listed;
     let members = stream::iter(listed).map(|user| member(grid, user));
-    let members: Vec<_> = members.buffered(ASKED_AT_A_TIME).try_collect().await?;
+    let members: Vec<_> = members.buffered(READS_AT_A_TIME).try_collect().await?;
     let mut staff: Vec<_> = members.into_iter().flatten().collect();
     staff.retain(|one| !one.roles.is_empty());
     staff.sort_by(|one, other| one.mail.cmp(&other.mail));
@@ -97,7 +97,7 @@ pub(super) async fn set_roles(
     }
     let is_unchanged = sent.roles == before.roles;
     let (roles, by) = (sent.roles, context.by.user());
-    store::order_once(grid, key, user, AccountCommand::SetRoles { roles, by }).await?;
+    store::submit_once(grid, key, user, AccountCommand::SetRoles { roles, by }).await?;
     // A retry completes an interrupted revocation. Each one reaches a second further, so a burst of them would lock the user out.
     let is_just_revoked = identity.issuing_at_s(user) > now().as_millis() / 1_000;
     if !(is_unchanged && is_just_revoked) {
@@ -108,7 +108,7 @@ pub(super) async fn set_roles(
     if !ends_as_manager && let Err(failure) = managers::check_not_last(context, user, &before).await
     {
         let roles = before.roles;
-        store::order(grid, user, AccountCommand::SetRoles { roles, by }).await?;
+        store::submit(grid, user, AccountCommand::SetRoles { roles, by }).await?;
         return Err(failure);
     }
     if !has_roles {

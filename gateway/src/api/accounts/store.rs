@@ -53,7 +53,7 @@ pub(crate) fn no_mail() -> Failure {
 pub(crate) fn check_feature_level(grid: &Grid) -> Result<(), Failure> {
     match grid.client.feature_level() >= LEVEL_PEOPLE {
         true => Ok(()),
-        false => Err(Failure::needs_upgrade("accounts, gifts and news")),
+        false => Err(Failure::needs_upgrade("accounts, gifts and notifications")),
     }
 }
 
@@ -75,7 +75,7 @@ pub(crate) async fn handle(grid: &Grid, handle: Uuid) -> Result<handle::Answer, 
     let query = DomainQuery::Handle(handle::Query { handle });
     match calls::answer(grid, handle, query, Read::Linearizable).await? {
         (Answer::Handle(answer), _) => Ok(answer),
-        _ => Err(Failure::unexpected("a handle was asked for")),
+        _ => Err(Failure::unexpected("expected a handle")),
     }
 }
 
@@ -96,7 +96,9 @@ pub(super) async fn act_once(
     let key = (key.of_part(handle.as_bytes()), "handle");
     match calls::execute(grid, key, calls::on_own_behalf(UserId(handle)), command).await? {
         Done::Handle(owned) => Ok(owned.owner),
-        _ => Err(Failure::unexpected("a handle was ordered")),
+        _ => Err(Failure::unexpected(
+            "expected the reply to a handle command",
+        )),
     }
 }
 
@@ -108,7 +110,7 @@ pub(crate) async fn account(grid: &Grid, user: UserId) -> Result<Option<Box<Acco
     let query = DomainQuery::Person(person::Query::Account { user });
     match calls::answer(grid, user.0, query, Read::Linearizable).await? {
         (Answer::Person(person::Answer::Account(account)), _) => Ok(account),
-        _ => Err(Failure::unexpected("an account was asked for")),
+        _ => Err(Failure::unexpected("expected an account")),
     }
 }
 
@@ -140,16 +142,16 @@ pub(super) async fn account_of_owner(
     Ok(account.map(|account| (owner, account)))
 }
 
-pub(super) async fn order(
+pub(super) async fn submit(
     grid: &Grid,
     user: UserId,
     command: AccountCommand,
 ) -> Result<(), Failure> {
-    order_once(grid, grid.command_key(user, None)?, user, command).await
+    submit_once(grid, grid.command_key(user, None)?, user, command).await
 }
 
-/// Like [`order`], at most once for a [`request_key`].
-pub(super) async fn order_once(
+/// Like [`submit`], at most once for a [`request_key`].
+pub(super) async fn submit_once(
     grid: &Grid,
     key: CommandKey,
     user: UserId,

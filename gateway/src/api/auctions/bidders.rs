@@ -23,7 +23,7 @@ async fn reputation(grid: &Grid, owner: Uuid) -> Result<Reputation, Failure> {
     let query = Reputation::for_user(UserId(owner));
     match calls::answer(grid, owner, query, Read::Linearizable).await? {
         (domains::Answer::Reputation(reputation), _) => Ok(reputation),
-        _ => Err(Failure::unexpected("a reputation was asked for")),
+        _ => Err(Failure::unexpected("expected a reputation")),
     }
 }
 
@@ -144,7 +144,7 @@ pub(crate) async fn prepare_erasure(context: CallContext<'_>, user: UserId) -> R
     let (domains::Answer::Wallet(wallet::Answer::Wallets(own)), _) =
         calls::answer(grid, user.0, query, Read::Linearizable).await?
     else {
-        return Err(Failure::unexpected("wallets were asked for"));
+        return Err(Failure::unexpected("expected wallets"));
     };
     if !sales.is_empty() || own.wallets.iter().any(|wallet| wallet.owed.is_some()) {
         return Err(store::refused(person::Rejection::ObligationsOpen { sales }));

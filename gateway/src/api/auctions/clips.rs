@@ -86,7 +86,7 @@ impl Clip {
                 limit: Some(ROWS_MAX),
             };
             let Answer::Catalogue(page) = query_sale(context, query.into()).await? else {
-                return Err(Failure::unexpected("a catalogue was asked for"));
+                return Err(Failure::unexpected("expected a catalogue"));
             };
             for now in page.lots.iter().map(|line| line.now) {
                 match now.live.filter(|it| it.ring == ring).map(|it| it.phase) {
@@ -117,7 +117,7 @@ impl Clip {
         for lot in lots {
             let query = LotQuery { sale_id, lot };
             let Answer::Lot(page) = query_sale(context, query.into()).await? else {
-                return Err(Failure::unexpected("a lot was asked for"));
+                return Err(Failure::unexpected("expected a lot"));
             };
             if page.now.live.is_some_and(|it| it.ring == ring) && self.lies_within(&page.steps) {
                 return Ok(true);

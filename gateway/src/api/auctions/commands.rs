@@ -85,7 +85,7 @@ pub(crate) fn calls() -> Vec<Call> {
 }
 
 impl<'a> Operation<'a> {
-    /// Without a currency, a refusal's amounts are left out.
+    /// Without a currency, a rejection's amounts are left out.
     fn auction(
         self,
         command: auction::Command,
@@ -126,7 +126,9 @@ async fn create_item(
     );
     match operation.auction(command, None).await? {
         auction::Reply::ItemCreated { item_id } => Ok(ItemCreated { item_id: item_id.0 }),
-        _ => Err(Failure::unexpected("an item was created")),
+        _ => Err(Failure::unexpected(
+            "expected the reply to creating an item",
+        )),
     }
 }
 
@@ -177,7 +179,9 @@ async fn create(
             auction_id: auction_id.0,
             item_id: item_id.0,
         }),
-        (Ok(_), _) => Err(Failure::unexpected("an auction was created")),
+        (Ok(_), _) => Err(Failure::unexpected(
+            "expected the reply to creating an auction",
+        )),
         (Err(failure), Some(what)) => Err(failure.too_new(what)),
         (Err(failure), None) => Err(failure),
     }
@@ -235,7 +239,11 @@ async fn change(
             let currency = context.grid().auction_currency(AuctionId(id)).await?;
             ("ended", Some(views::outcome(&outcome, currency, false)))
         }
-        _ => return Err(Failure::unexpected("an auction was changed")),
+        _ => {
+            return Err(Failure::unexpected(
+                "expected the reply to changing an auction",
+            ));
+        }
     };
     Ok(AuctionChanged { status, outcome })
 }
@@ -279,7 +287,7 @@ async fn place_bid(context: CallContext<'_>, id: Uuid, bid: BidBody) -> Result<B
             minimum_next: convert::money(minimum_next, currency),
             end_time: convert::time(end_time),
         }),
-        _ => Err(Failure::unexpected("a bid was placed")),
+        _ => Err(Failure::unexpected("expected the reply to placing a bid")),
     }
 }
 
@@ -296,6 +304,8 @@ async fn withdraw_bid(
     let operation = context.on("withdraw_bid", id)?.id(bid_id);
     match operation.auction(command, None).await? {
         auction::Reply::BidWithdrawn => Ok(Empty {}),
-        _ => Err(Failure::unexpected("a bid was withdrawn")),
+        _ => Err(Failure::unexpected(
+            "expected the reply to withdrawing a bid",
+        )),
     }
 }

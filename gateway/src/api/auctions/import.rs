@@ -132,12 +132,12 @@ async fn read_lots(context: CallContext<'_>, (): (), sent: ReadLots) -> Result<L
             limit: Some(ROWS_MAX),
         };
         let Answer::Catalogue(page) = query_sale(context, query.into()).await? else {
-            return Err(Failure::unexpected("a catalogue was asked for"));
+            return Err(Failure::unexpected("expected a catalogue"));
         };
         if !page.is_staff {
             return Err(Failure::new(
                 ErrorCode::Forbidden,
-                "only the sale's staff and managers may",
+                "only the sale's staff and managers may import lots",
             ));
         }
         let is_last = page.lots.len() < ROWS_MAX as usize;
@@ -153,7 +153,7 @@ impl ReadLots {
     fn read(self, currency: Currency, labels: &[String]) -> Result<LotsRead, Failure> {
         let file = STANDARD
             .decode(&self.file)
-            .map_err(|_| Failure::bad_request("`file` is no base64"))?;
+            .map_err(|_| Failure::bad_request("`file` is not valid base64"))?;
         if file.len() > FILE_BYTES_MAX {
             let text =
                 "a catalogue has 8 MB at most: remove pictures from it, or import it in parts";
@@ -190,7 +190,7 @@ impl ReadLots {
             sheet: self.sheet.as_deref(),
             is_upload: true,
         };
-        let to_failure = |mistakes: Vec<_>| Failure::bad_request(listed(&mistakes).join("\n"));
+        let to_failure = |errors: Vec<_>| Failure::bad_request(listed(&errors).join("\n"));
         let mut table = table::read(&file, format, &columns).map_err(to_failure)?;
         let mut notes = std::mem::take(&mut table.notes);
         // The response lists these columns in `ignored_columns`.
@@ -202,16 +202,16 @@ impl ReadLots {
         {
             Ok(read) => read,
             // The page needs the headings, so that the user can map the missing column.
-            Err(mistakes)
-                if mistakes
+            Err(errors)
+                if errors
                     .iter()
                     .any(|it| it.line == table.line && !it.place.is_empty()) =>
             {
-                let missing = mistakes.iter().filter(|it| it.line == table.line);
+                let missing = errors.iter().filter(|it| it.line == table.line);
                 notes.extend(missing.map(|it| format!("no column was recognised as {}", it.place)));
                 (Vec::new(), sale::SaleEdits::default())
             }
-            Err(mistakes) => return Err(to_failure(mistakes)),
+            Err(errors) => return Err(to_failure(errors)),
         };
         let (pictures, missing_pictures) = match_pictures(&lots, &self.picture_files);
         let lines = lots.iter().zip(edits.lots).zip(pictures);

@@ -69,6 +69,6 @@ pub(super) async fn rings_for(
     check_allowed(&found)?;
     match found {
         domains::Answer::Saleroom(Answer::Rings(rings)) => Ok(rings),
-        _ => Err(Failure::unexpected("rings were asked for")),
+        _ => Err(Failure::unexpected("expected rings")),
     }
 }

@@ -95,9 +95,7 @@ pub(crate) async fn add_of_sale(
             None
         }
         _ => {
-            return Err(Failure::unexpected(
-                "the details of an email were asked for",
-            ));
+            return Err(Failure::unexpected("expected the details of an email"));
         }
     };
     let zone = shared.house.time_zone();

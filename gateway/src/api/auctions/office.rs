@@ -126,7 +126,7 @@ pub(super) async fn query_sale(
 ) -> Result<Answer, Failure> {
     match query_entity(context, query.entity(context.by.user()), query).await? {
         domains::Answer::Saleroom(answer) => Ok(answer),
-        _ => Err(Failure::unexpected("a sale was asked for")),
+        _ => Err(Failure::unexpected("expected a sale")),
     }
 }
 
@@ -153,7 +153,7 @@ pub(super) async fn invoice(
     which: InvoiceQuery,
 ) -> Result<InvoicePage, Failure> {
     let Answer::Invoice(mut page) = query_sale(context, which.into()).await? else {
-        return Err(Failure::unexpected("an invoice was asked for"));
+        return Err(Failure::unexpected("expected an invoice"));
     };
     let sellers = page
         .sellers
@@ -171,7 +171,7 @@ async fn corrections(
     check_feature_level(context)?;
     match query_sale(context, which.into()).await? {
         Answer::Corrections(corrections) => Ok(corrections),
-        _ => Err(Failure::unexpected("corrections were asked for")),
+        _ => Err(Failure::unexpected("expected corrections")),
     }
 }
 
@@ -182,7 +182,7 @@ async fn consignors(
 ) -> Result<SaleConsignors, Failure> {
     check_feature_level(context)?;
     let Answer::Consignors(mut page) = query_sale(context, which.into()).await? else {
-        return Err(Failure::unexpected("consignors were asked for"));
+        return Err(Failure::unexpected("expected consignors"));
     };
     let sellers = page
         .consignors
@@ -199,7 +199,7 @@ async fn statement(
 ) -> Result<StatementPage, Failure> {
     check_feature_level(context)?;
     let Answer::Statement(mut page) = query_sale(context, which.into()).await? else {
-        return Err(Failure::unexpected("a statement was asked for"));
+        return Err(Failure::unexpected("expected a statement"));
     };
     add_names(context, vec![(page.user, &mut page.details.name)]).await?;
     Ok(*page)
@@ -239,7 +239,7 @@ async fn users_of(context: CallContext<'_>, sale_id: Uuid) -> Result<Vec<UserId>
     .await?
     {
         Answer::People(users) => Ok(users),
-        _ => Err(Failure::unexpected("a sale's users were asked for")),
+        _ => Err(Failure::unexpected("expected a sale's users")),
     }
 }
 

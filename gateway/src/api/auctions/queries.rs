@@ -44,11 +44,11 @@ pub(crate) fn calls() -> Vec<Call> {
 async fn item(context: CallContext<'_>, id: Uuid, (): ()) -> Result<ItemView, Failure> {
     let (grid, item_id) = (context.grid(), ItemId(id));
     let partition = grid.layout.partition_of(id);
-    let returned = grid.query_auctions(partition, Query::Item { item_id }, Read::Linearizable);
-    match returned.await?.0 {
+    let response = grid.query_auctions(partition, Query::Item { item_id }, Read::Linearizable);
+    match response.await?.0 {
         Answer::Item(Some(item)) => Ok(views::item(item)),
         Answer::Item(None) => Err(Failure::not_found("there is no such item")),
-        _ => Err(Failure::unexpected("an item was asked for")),
+        _ => Err(Failure::unexpected("expected an item")),
     }
 }
 
@@ -118,13 +118,13 @@ async fn bids(
 ) -> Result<Positioned<Page<BidView>>, Failure> {
     let (before, limit) = (list.after.get()?, list.limit.get());
     let currency = context.grid().auction_currency(AuctionId(id)).await?;
-    let returned = query_bids(
+    let response = query_bids(
         context.grid(),
         AuctionId(id),
         (before, limit),
         context.read_of(id)?,
     );
-    let (bids, reflected) = returned.await?;
+    let (bids, reflected) = response.await?;
     let views = bids
         .iter()
         .map(|bid| views::bid(bid, currency, context.by.viewer()));
@@ -150,7 +150,7 @@ pub(crate) async fn query_bids(
     match grid.query_auctions(partition, query, read).await? {
         (Answer::Bids(Some(bids)), reflected) => Ok((bids, reflected)),
         (Answer::Bids(None), _) => Err(Failure::not_found("there is no such auction")),
-        _ => Err(Failure::unexpected("bids were asked for")),
+        _ => Err(Failure::unexpected("expected bids")),
     }
 }
 

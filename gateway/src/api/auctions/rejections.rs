@@ -7,7 +7,7 @@ use crate::convert::status;
 use crate::failure::{Detail, Failure};
 use crate::protocol::code::ErrorCode;
 
-/// An auction's refusal. Without a currency, amounts are left out.
+/// Converts an auction's rejection. Without a currency, amounts are left out.
 pub(crate) fn auction_rejection(
     rejection: &auction::Rejection,
     currency: Option<Currency>,
@@ -63,7 +63,7 @@ mod tests {
     }
 
     #[test]
-    fn refusals_keep_what_a_program_needs() {
+    fn rejections_keep_their_machine_readable_details() {
         let low = auction::Rejection::BidTooLow { minimum: 15_100 };
         let minimum = r#"{"minimum":"151.00"}"#.to_owned();
         assert_eq!(seen(&low), (ErrorCode::BidTooLow, minimum));

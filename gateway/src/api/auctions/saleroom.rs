@@ -44,7 +44,7 @@ use crate::quotas::{Meter, Quota};
 /// The longest terms or lots of one command, in bytes.
 pub(super) const CATALOGUE_BYTES_MAX: usize = 256 << 10;
 /// The most steps of one search in one partition, of 256 lots each.
-const LOOKS_MAX: usize = 256;
+const SEARCH_STEPS_MAX: usize = 256;
 /// Archived single auctions that a search looks at.
 const ARCHIVED_MAX: u32 = 200;
 
@@ -76,7 +76,7 @@ pub(crate) fn calls() -> Vec<Call> {
         query::<SaleAccountQuery, SaleAccount>("sale_account", "/v1/saleroom/account", Known)
             .priced(Price::AllPartitions),
     ];
-    let looking = [
+    let browsing = [
         query_with("list_sales", "/v1/saleroom/sales", Watcher, list).priced(Price::AllPartitions),
         query_with("find_lots", "/v1/saleroom/find", Watcher, find)
             .priced(Price::AllPartitions)
@@ -136,7 +136,7 @@ pub(crate) fn calls() -> Vec<Call> {
             .priced(Price::AllPartitions),
         command::<DecideObjection, Mark>("decide_objection", "/v1/reputation/decide", Staff),
     ];
-    let calls = running.into_iter().chain(looking).chain(bidding);
+    let calls = running.into_iter().chain(browsing).chain(bidding);
     calls.chain(paying).chain(reputations).collect()
 }
 
@@ -186,7 +186,7 @@ async fn paddles(
 ) -> Result<SalePaddles, Failure> {
     let answer = query_entity(context, which.sale_id, which.into()).await?;
     let domains::Answer::Saleroom(Answer::Paddles(mut page)) = answer else {
-        return Err(Failure::unexpected("paddles were asked for"));
+        return Err(Failure::unexpected("expected paddles"));
     };
     let is_bidder = |user| page.paddles.iter().any(|line| line.paddle.user == user);
     let managers = managers::among(context.grid(), is_bidder).await?;
@@ -196,7 +196,7 @@ async fn paddles(
     Ok(page)
 }
 
-fn wanting(wanted: QueryKind) -> DomainQuery {
+fn sale_query(wanted: QueryKind) -> DomainQuery {
     saleroom::Query::from(wanted).into()
 }
 
@@ -205,7 +205,7 @@ async fn list(
     (): (),
     which: SalesQuery,
 ) -> Result<Partial<SaleList>, Failure> {
-    let query = wanting(QueryKind::Sales {
+    let query = sale_query(QueryKind::Sales {
         asked: which.clone(),
     });
     let all = query_all(context, query, |answer| match answer {
@@ -220,7 +220,7 @@ async fn list(
 async fn own(context: CallContext<'_>, (): (), (): ()) -> Result<Partial<OwnSales>, Failure> {
     let all = query_all(
         context,
-        wanting(QueryKind::OwnSales {}),
+        sale_query(QueryKind::OwnSales {}),
         |answer| match answer {
             domains::Answer::Saleroom(Answer::OwnSales(own)) => Some(own.sales),
             _ => None,
@@ -270,18 +270,18 @@ async fn find(
             .sale_id
             .is_none_or(|id| layout.partition_of(id) == *partition)
     };
-    let looks = layout
+    let searches = layout
         .iter()
         .filter(may_have)
-        .map(|partition| look_through(context, partition, &wanted).map_ok(|part| vec![part]));
-    let mut parts = context.coverage.concat(looks).await?;
+        .map(|partition| search_partition(context, partition, &wanted).map_ok(|part| vec![part]));
+    let mut parts = context.coverage.concat(searches).await?;
     for part in std::mem::take(&mut parts.list) {
         parts.is_partial |= part.is_partial;
         search.merge(part);
     }
     if wanted.ended && wanted.sale_id.is_none() {
-        parts.is_partial |= !look_in_archive(context, &mut search, &wanted).await;
-        parts.is_partial |= !look_in_archived_sales(context, &mut search, &wanted).await;
+        parts.is_partial |= !search_archive(context, &mut search, &wanted).await;
+        parts.is_partial |= !search_archived_sales(context, &mut search, &wanted).await;
     }
     // `Partial` writes `is_partial`, which must not appear twice.
     Ok(parts.map(|_| FoundLots {
@@ -291,25 +291,25 @@ async fn find(
 }
 
 /// Searches a partition in steps, so that bids are applied between them.
-async fn look_through(
+async fn search_partition(
     context: CallContext<'_>,
     partition: PartitionId,
     wanted: &FindLots,
 ) -> Result<FoundLots, Failure> {
     let mut search = Search::new(wanted).map_err(|rejection| refused(rejection.into()))?;
     let mut next = Some(LookFrom::Sale(wanted.sale_id.unwrap_or_default(), 0));
-    for _ in 0..LOOKS_MAX {
+    for _ in 0..SEARCH_STEPS_MAX {
         let Some(from) = next else {
             break;
         };
-        let query = wanting(QueryKind::Find {
+        let query = sale_query(QueryKind::Find {
             asked: Box::new(wanted.clone()),
             from,
         });
         let domains::Answer::Saleroom(Answer::Found(part, further)) =
             query_partition(context, partition, query).await?
         else {
-            return Err(Failure::unexpected("lots were looked for"));
+            return Err(Failure::unexpected("expected the result of a lot search"));
         };
         search.merge(part);
         next = further;
@@ -321,7 +321,7 @@ async fn look_through(
 }
 
 /// The database tolerates no typos, and is skipped while it is down. Returns whether all archived auctions were searched.
-async fn look_in_archive(
+async fn search_archive(
     context: CallContext<'_>,
     search: &mut Search<'_>,
     wanted: &FindLots,
@@ -349,8 +349,8 @@ async fn look_in_archive(
     listed.len() < ARCHIVED_MAX as usize
 }
 
-/// Like [`look_in_archive`], for sales with lots.
-async fn look_in_archived_sales(
+/// Like [`search_archive`], for sales with lots.
+async fn search_archived_sales(
     context: CallContext<'_>,
     search: &mut Search<'_>,
     wanted: &FindLots,

@@ -109,7 +109,7 @@ impl SaleRing {
             limit: Some(1),
         };
         let Answer::Catalogue(page) = query_sale(context, query.into()).await? else {
-            return Err(Failure::unexpected("a catalogue was asked for"));
+            return Err(Failure::unexpected("expected a catalogue"));
         };
         Ok(matches!(
             page.sale.stage,

@@ -49,7 +49,7 @@ fn allow((is_offered, what): (bool, &str)) -> Result<(), Failure> {
         true => Ok(()),
         false => Err(Failure::new(
             ErrorCode::Forbidden,
-            format!("this house does not offer {what}"),
+            format!("this site does not offer {what}"),
         )),
     }
 }

@@ -30,7 +30,7 @@ pub trait ProviderQueries: fmt::Debug + Send + Sync {
     fn concerned<'a>(
         &'a self,
         provider: &'a str,
-        news: &'a Value,
+        webhook: &'a Value,
     ) -> Pin<Box<dyn Future<Output = Option<Concerned>> + Send + 'a>>;
 
     /// Whether a price can be charged.

@@ -88,7 +88,7 @@ async fn quote(
         Read::Linearizable,
     );
     let (Answer::Rates(rates), _) = rates.await? else {
-        return Err(Failure::unexpected("the rates were asked for"));
+        return Err(Failure::unexpected("expected the rates"));
     };
     let rate = rates.and_then(|rates| rates.between(sell.currency, buy));
     as_caller(context, &fingerprint_of(&at(None)), at(rate)).await

@@ -31,9 +31,9 @@ use crate::shared::Shared;
 /// The maximum age of a webhook's signature, in seconds. Older ones are replays.
 const SIGNED_S_MAX: i64 = 300;
 /// The number of payments that one webhook refreshes concurrently.
-const LOOKS_AT_A_TIME: usize = 16;
+const REFRESHES_AT_A_TIME: usize = 16;
 /// The pauses between retries, in ms, while an event is overloaded or its leader changes.
-const LOOK_PAUSES_MS: [u64; 5] = [100, 300, 1_000, 2_000, 3_000];
+const RETRY_PAUSES_MS: [u64; 5] = [100, 300, 1_000, 2_000, 3_000];
 
 pub(crate) fn routes() -> Router<Arc<Shared>> {
     Router::new()
@@ -49,7 +49,8 @@ async fn receive(
 ) -> Result<Response, Problem> {
     let text = sent.text().await?;
     let settings = shared.payments.get();
-    let settings = settings.ok_or_else(|| Failure::not_found("nobody takes payments here"))?;
+    let settings =
+        settings.ok_or_else(|| Failure::not_found("this gateway has no payment provider"))?;
     if provider == "stripe" {
         let signature = headers.get("stripe-signature");
         let signature = signature.and_then(|value| value.to_str().ok());
@@ -63,37 +64,37 @@ async fn receive(
             return Err(Failure::bad_request("the signature is wrong, missing or too old").into());
         }
     }
-    let news = serde_json::from_str(&text).unwrap_or_default();
+    let webhook = serde_json::from_str(&text).unwrap_or_default();
     let concerned = match &settings.providers {
-        Some(providers) => providers.concerned(&provider, &news).await,
-        None => Some(subject(&news).into_iter().collect()),
+        Some(providers) => providers.concerned(&provider, &webhook).await,
+        None => Some(payment_in(&webhook).into_iter().collect()),
     };
-    let is_told = match concerned {
+    let is_accepted = match concerned {
         // Runs to its end even if the provider disconnects, because this may be the only report of a refund.
-        Some(concerned) => tokio::spawn(look_at_all(Arc::clone(&shared.grid), concerned)).await,
+        Some(concerned) => tokio::spawn(refresh_all(Arc::clone(&shared.grid), concerned)).await,
         None => Ok(false),
     };
-    if !is_told.unwrap_or(false) {
-        let text = "this cannot be looked into just now: bring these news again";
-        let retry_after_ms = shared.edge.chance.retry_after_ms();
+    if !is_accepted.unwrap_or(false) {
+        let text = "the webhook cannot be processed now: deliver it again later";
+        let retry_after_ms = shared.edge.rng.retry_after_ms();
         return Err(Failure::later(ErrorCode::Unavailable, text, retry_after_ms).into());
     }
     ok(&json!({}))
 }
 
-/// Has the provider asked about payments. Returns whether the grid has taken all of it.
-async fn look_at_all(grid: Arc<Grid>, concerned: Concerned) -> bool {
-    let looks = concerned
+/// Refreshes each payment from its provider. Returns whether the grid accepted every command.
+async fn refresh_all(grid: Arc<Grid>, concerned: Concerned) -> bool {
+    let refreshes = concerned
         .into_iter()
-        .map(|(entity, payment_id)| look_patiently(&grid, entity, payment_id));
-    let looks = futures_util::stream::iter(looks).buffer_unordered(LOOKS_AT_A_TIME);
-    let returned: Vec<bool> = looks.collect().await;
-    returned.into_iter().all(|is_told| is_told)
+        .map(|(entity, payment_id)| refresh_with_retries(&grid, entity, payment_id));
+    let refreshes = futures_util::stream::iter(refreshes).buffer_unordered(REFRESHES_AT_A_TIME);
+    let accepted: Vec<bool> = refreshes.collect().await;
+    accepted.into_iter().all(|is_accepted| is_accepted)
 }
 
-async fn look_patiently(grid: &Grid, entity: Uuid, payment_id: Uuid) -> bool {
-    for pause_ms in LOOK_PAUSES_MS {
-        if look(grid, entity, payment_id).await {
+async fn refresh_with_retries(grid: &Grid, entity: Uuid, payment_id: Uuid) -> bool {
+    for pause_ms in RETRY_PAUSES_MS {
+        if refresh(grid, entity, payment_id).await {
             return true;
         }
         tokio::time::sleep(Duration::from_millis(pause_ms)).await;
@@ -102,28 +103,28 @@ async fn look_patiently(grid: &Grid, entity: Uuid, payment_id: Uuid) -> bool {
 }
 
 /// Has the grid refresh a payment from its provider. Returns whether the grid accepted the command.
-async fn look(grid: &Grid, entity: Uuid, payment_id: Uuid) -> bool {
+async fn refresh(grid: &Grid, entity: Uuid, payment_id: Uuid) -> bool {
     for command in provider_events::commands((entity, payment_id), grid.client.feature_level()) {
         let Ok(key) = grid.command_key(UserId(Uuid::nil()), None) else {
             return false;
         };
-        let looking = Operation::create(grid, key, "payment_news", entity, "").execute(command);
-        match looking
+        let reply = Operation::create(grid, key, "payment_news", entity, "").execute(command);
+        match reply
             .await
             .as_ref()
             .map_or(EventOutcome::Busy, EventOutcome::from)
         {
             EventOutcome::Unknown => {}
-            heard => return heard == EventOutcome::Taken,
+            outcome => return outcome == EventOutcome::Taken,
         }
     }
     true
 }
 
 /// The payment that a webhook names in the metadata, where Stripe and YooKassa return the grid's IDs.
-fn subject(news: &Value) -> Option<(Uuid, Uuid)> {
+fn payment_in(webhook: &Value) -> Option<(Uuid, Uuid)> {
     let places = ["/data/object/metadata", "/object/metadata"];
-    let metadata = places.iter().find_map(|place| news.pointer(place))?;
+    let metadata = places.iter().find_map(|place| webhook.pointer(place))?;
     let id = |name: &str| Uuid::try_parse(metadata[name].as_str()?).ok();
     Some((id("entity")?, id("payment_id")?))
 }
@@ -163,7 +164,7 @@ mod tests {
     }
 
     #[test]
-    fn only_fresh_news_with_the_secrets_signature_count() {
+    fn a_webhook_needs_a_recent_signature_with_the_right_secret() {
         let text = r#"{"id":"evt_1"}"#;
         let good = signature(SECRET, 1_000, text);
         let old = signature("whsec_old", 1_000, text);
@@ -191,20 +192,20 @@ mod tests {
     }
 
     #[test]
-    fn news_of_both_providers_name_their_payment() {
+    fn the_payment_is_found_in_stripe_and_yookassa_webhooks() {
         let (event, order) = (Uuid::from_u128(1), Uuid::from_u128(2));
         let metadata = json!({"entity": event, "payment_id": order});
         let stripe = json!({"type": "checkout.session.completed", "data": {"object": {"metadata": metadata}}});
         let yookassa = json!({"type": "notification", "event": "payment.succeeded", "object": {"metadata": metadata}});
-        for news in [stripe, yookassa] {
-            assert_eq!(subject(&news), Some((event, order)));
+        for webhook in [stripe, yookassa] {
+            assert_eq!(payment_in(&webhook), Some((event, order)));
         }
         for other in [
             json!(null),
             json!({}),
             json!({"object": {"metadata": {"entity": "x"}}}),
         ] {
-            assert_eq!(subject(&other), None, "{other}");
+            assert_eq!(payment_in(&other), None, "{other}");
         }
     }
 }

@@ -84,7 +84,7 @@ async fn read(context: CallContext<'_>, event_id: EventId) -> Result<Original, F
             shared_codes,
             rules,
         }),
-        _ => Err(Failure::unexpected("an event was asked for")),
+        _ => Err(Failure::unexpected("expected an event")),
     }
 }
 
@@ -264,6 +264,6 @@ pub(super) async fn add_date(
     }
     match query_entity(context, event_id.0, ShowQuery { event_id }.into()).await? {
         domains::Answer::Show(Answer::Show(show)) => Ok(*show),
-        _ => Err(Failure::unexpected("a show was asked for")),
+        _ => Err(Failure::unexpected("expected a show")),
     }
 }

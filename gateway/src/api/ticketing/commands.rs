@@ -207,7 +207,9 @@ pub(crate) async fn create(
     let box_office::Reply::EventCreated { seats, .. } =
         created.map_err(|failure| failure.too_new("halls with more than rows of seats"))?
     else {
-        return Err(Failure::unexpected("an event was created"));
+        return Err(Failure::unexpected(
+            "expected the reply to creating an event",
+        ));
     };
     if let Some(edit) = edit {
         calls::execute(
@@ -269,8 +271,8 @@ async fn hold_seats(
         SeatChoice::Request(request) if request.code.is_some() => Some(request.clone()),
         _ => None,
     };
-    let mut held = match holding(&context, event_id, choice) {
-        Ok(holding) => holding
+    let mut held = match submit_hold(&context, event_id, choice) {
+        Ok(submit_hold) => submit_hold
             .await
             .map_err(|failure| failure.too_new("these options for seat requests"))
             .and_then(held),
@@ -305,13 +307,13 @@ async fn hold_with_shared_code(
         && let Some(retry) = retries.next(context).await?
     {
         let choice = SeatChoice::Request(request.clone());
-        result = holding(&retry, event_id, choice)?.await.and_then(held);
+        result = submit_hold(&retry, event_id, choice)?.await.and_then(held);
     }
     result
 }
 
 /// Not an `async fn`, because each hold that waits for the grid would then keep the memory of its operation's hasher.
-fn holding<'a>(
+fn submit_hold<'a>(
     context: &CallContext<'a>,
     event_id: Uuid,
     choice: SeatChoice,
@@ -319,7 +321,7 @@ fn holding<'a>(
     let (buyer, id) = (context.by.user(), EventId(event_id));
     let named = match &choice {
         SeatChoice::Seats(seats) => seats.len(),
-        SeatChoice::Request(wish) => wish.seats.len(),
+        SeatChoice::Request(seat_request) => seat_request.seats.len(),
         SeatChoice::BestAvailable { .. } => 0,
     };
     if named > SEATS_PER_REQUEST_MAX {
@@ -348,10 +350,10 @@ fn holding<'a>(
                 quantity,
             }
         }
-        SeatChoice::Request(wish) => {
-            operation = operation.text(&serde_json::to_string(&wish).unwrap_or_default());
+        SeatChoice::Request(seat_request) => {
+            operation = operation.text(&serde_json::to_string(&seat_request).unwrap_or_default());
             let is_upgraded = context.grid().client.feature_level() >= LEVEL_HALLS;
-            match *wish {
+            match *seat_request {
                 // Below feature level 15 prices cannot change, so the shown total needs no check.
                 SeatRequest {
                     seats,
@@ -363,10 +365,10 @@ fn holding<'a>(
                     buyer,
                     seats,
                 },
-                wish => box_office::Command::Hold {
+                seat_request => box_office::Command::Hold {
                     event_id: id,
                     buyer,
-                    wish: Box::new(wish),
+                    wish: Box::new(seat_request),
                 },
             }
         }
@@ -388,7 +390,7 @@ fn held(reply: box_office::Reply) -> Result<Hold, Failure> {
             total: convert::money(total, currency),
             expires_at: convert::time(expires_at),
         }),
-        _ => Err(Failure::unexpected("seats were held")),
+        _ => Err(Failure::unexpected("expected the reply to holding seats")),
     }
 }
 
@@ -419,7 +421,7 @@ async fn confirm_hold(
         let text = "selling other seats than those on hold needs the role cashier";
         Err(Failure::new(ErrorCode::Forbidden, text))
     } else if takes_buyers_word {
-        take_buyers_word(context, event, hold, payment.payment_reference).await
+        confirm_as_buyer(context, event, hold, payment.payment_reference).await
     } else {
         fetch_bought(context, event, hold).await
     };
@@ -466,7 +468,7 @@ async fn take_payment(
     tickets(context.shared, event_id, reply?, payment_reference)
 }
 
-async fn take_buyers_word(
+async fn confirm_as_buyer(
     context: CallContext<'_>,
     event_id: EventId,
     hold_id: HoldId,
@@ -494,22 +496,21 @@ async fn fetch_bought(
 ) -> Result<Tickets, Failure> {
     let partition = context.grid().layout.partition_of(event_id.0);
     let query = box_office::Query::Sale { event_id, hold_id };
-    let returned = context
+    let response = context
         .grid()
         .query_box_office(partition, query, Read::Linearizable);
-    match returned.await?.0 {
+    match response.await?.0 {
         box_office::Answer::Sale(Some(sale)) if sale.buyer == context.by.user() => {
             let reference = sale.payment_reference.clone();
             let reply = box_office::Reply::AlreadyConfirmed(sale);
             tickets(context.shared, event_id, reply, reference)
         }
         box_office::Answer::Sale(_) => {
-            let text = "the shop has not said yet that this is paid for: ask again in some seconds. Whoever may \
-                        say it has the role cashier";
+            let text = "the shop has not reported this payment yet: try again in a few seconds. Reporting a payment needs the role cashier";
             let reason = "payment_not_confirmed";
             Err(Failure::new(ErrorCode::Forbidden, text).with(Detail::Reason { reason }))
         }
-        _ => Err(Failure::unexpected("a sale was asked for")),
+        _ => Err(Failure::unexpected("expected a sale")),
     }
 }
 
@@ -527,7 +528,11 @@ fn tickets(
         box_office::Reply::AlreadyConfirmed(sale) => {
             (sale.currency, sale.tickets, sale.payment_reference)
         }
-        _ => return Err(Failure::unexpected("a hold was confirmed")),
+        _ => {
+            return Err(Failure::unexpected(
+                "expected the reply to confirming a hold",
+            ));
+        }
     };
     let tickets = tickets.into_iter();
     Ok(Tickets {
@@ -556,6 +561,8 @@ async fn release_hold(
     };
     match operation.box_office(command).await? {
         box_office::Reply::Released { seats } => Ok(Released { released: seats }),
-        _ => Err(Failure::unexpected("a hold was released")),
+        _ => Err(Failure::unexpected(
+            "expected the reply to releasing a hold",
+        )),
     }
 }

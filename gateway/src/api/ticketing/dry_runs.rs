@@ -26,7 +26,7 @@ pub(crate) async fn edit_hall(
     });
     match query_partition(context, partition, query.into()).await? {
         Answer::Show(show::Answer::HallPreview(effect)) => Ok(plain(&effect).into()),
-        _ => Err(Failure::unexpected("the effect of an edit was asked for")),
+        _ => Err(Failure::unexpected("expected the effect of an edit")),
     }
 }
 
@@ -45,8 +45,6 @@ pub(crate) async fn sell_at_counter(
         Answer::Tickets(order::Answer::CounterPreview(Err(rejection))) => {
             Err(refused(rejection.into()))
         }
-        _ => Err(Failure::unexpected(
-            "the price of a counter sale was asked for",
-        )),
+        _ => Err(Failure::unexpected("expected the price of a counter sale")),
     }
 }

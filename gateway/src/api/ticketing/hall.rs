@@ -306,7 +306,7 @@ fn marks<'a>(seats: &'a RowSeats, plan: &RowPlan) -> BTreeMap<&'static str, Name
             .map(|place| seats.name(*place))
             .collect::<Names<'a>>()
     };
-    let kept = |wanted| {
+    let seats_used_as = |wanted| {
         plan.uses
             .iter()
             .filter(|(_, own)| **own == wanted)
@@ -318,8 +318,8 @@ fn marks<'a>(seats: &'a RowSeats, plan: &RowPlan) -> BTreeMap<&'static str, Name
         ("accessible", names(&plan.accessible)),
         ("companion", names(&plan.companion)),
         ("poor_view", names(&plan.poor_view)),
-        ("held_back", kept(SeatUse::HeldBack)),
-        ("taken_out", kept(SeatUse::TakenOut)),
+        ("held_back", seats_used_as(SeatUse::HeldBack)),
+        ("taken_out", seats_used_as(SeatUse::TakenOut)),
     ];
     all.into_iter()
         .filter(|(_, names)| !names.is_empty())

@@ -14,7 +14,7 @@ pub(super) async fn invoice_order(
     (): (),
     sent: InvoiceOrder,
 ) -> Result<TicketInvoice, Failure> {
-    let unexpected = || Failure::unexpected("an invoice was requested");
+    let unexpected = || Failure::unexpected("expected an invoice");
     let (command, by) = (Command::from(sent.clone()), context.by.caller.actor());
     let reply = execute(context, &fingerprint_of(&command), by, command).await?;
     let mut invoice: TicketInvoice = serde_json::from_str(reply.get()).map_err(|_| unexpected())?;

@@ -56,7 +56,7 @@ pub(crate) async fn show(
 ) -> Result<Response, Problem> {
     let event_id = EventId(http::id(&id)?);
     let wanted: LayoutQuery = Sent::Query(&uri).read().map_err(|_| {
-        Failure::bad_request("`version` is a whole number: the event's `hall_version`")
+        Failure::bad_request("`version` must be a whole number: the event's `hall_version`")
     })?;
     let by = caller.map_or(Actor::NOBODY, Caller::actor);
     shared.grid.check_cached_visible((event_id, by)).await?;

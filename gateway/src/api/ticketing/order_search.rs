@@ -88,7 +88,7 @@ pub(crate) async fn find_orders(
     })
     .await?
     else {
-        return Err(Failure::unexpected("orders were asked for"));
+        return Err(Failure::unexpected("expected orders"));
     };
     let theirs: BTreeSet<UserId> = orders
         .iter()
@@ -116,7 +116,7 @@ pub(crate) async fn names(
             .or_default()
             .push(user);
     }
-    let asking = by_partition
+    let lookups = by_partition
         .into_iter()
         .map(|(partition, people)| async move {
             let mut found = Vec::new();
@@ -127,10 +127,10 @@ pub(crate) async fn names(
                 };
                 match query_partition(context, partition, query.into()).await? {
                     domains::Answer::Person(person::Answer::Names(names)) => found.extend(names),
-                    _ => return Err(Failure::unexpected("names were asked for")),
+                    _ => return Err(Failure::unexpected("expected names")),
                 }
             }
             Ok(found)
         });
-    context.coverage.concat(asking).await
+    context.coverage.concat(lookups).await
 }

@@ -160,7 +160,7 @@ async fn return_terms(
         Answer::Tickets(order::Answer::ReturnTerms(terms)) => terms.ok_or_else(|| {
             Failure::not_found("you have no such ticket, or an external shop sold it")
         }),
-        _ => Err(Failure::unexpected("return terms were requested")),
+        _ => Err(Failure::unexpected("expected return terms")),
     }
 }
 

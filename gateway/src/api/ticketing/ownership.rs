@@ -31,7 +31,7 @@ pub(crate) async fn office(
             Ok(*office)
         }
         domains::Answer::Show(Answer::Office(_)) => Err(no_right()),
-        _ => Err(Failure::unexpected("an event's office was asked for")),
+        _ => Err(Failure::unexpected("expected an event's office")),
     }
 }
 
@@ -84,7 +84,7 @@ async fn check_artist(
 ) -> Result<(), Failure> {
     let owner = match query_entity(context, artist_id, ArtistQuery { artist_id }.into()).await {
         Ok(domains::Answer::Show(Answer::Artist(artist))) => artist.owner,
-        Ok(_) => return Err(Failure::unexpected("an artist was asked for")),
+        Ok(_) => return Err(Failure::unexpected("expected an artist")),
         Err(failure) if failure.code == ErrorCode::NotFound => {
             let text = "about.artist_id: there is no such artist";
             return Err(Failure::bad_request(text));

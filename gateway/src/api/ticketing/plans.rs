@@ -1,4 +1,4 @@
-//! Reads the seating plan that an organiser sends. Nothing is kept: the hall comes back, to be looked at and made an event of.
+//! Reads the seating plan that an organiser sends. It stores nothing, and returns the hall for review.
 
 use axum::http::Method;
 use base64::Engine as _;
@@ -106,7 +106,7 @@ impl ReadPlan {
     fn read(self) -> Result<Plan, Failure> {
         let currency = currency_from(&self.currency)?;
         let file = STANDARD.decode(&self.file);
-        let file = file.map_err(|_| Failure::bad_request("`file` is no base64"))?;
+        let file = file.map_err(|_| Failure::bad_request("`file` is not valid base64"))?;
         if file.len() > FILE_BYTES_MAX {
             let megabytes = FILE_BYTES_MAX / 1_000_000;
             let text =
@@ -120,7 +120,7 @@ impl ReadPlan {
             ));
         }
         let prices = self.prices.into_iter();
-        let wishes = ImportOptions {
+        let options = ImportOptions {
             currency: Some(currency),
             prices: prices.map(|it| (it.category, it.price)).collect(),
             sell_others: self.held_back.is_some(),
@@ -129,8 +129,8 @@ impl ReadPlan {
         };
         let columns = Columns::new(plans::FIELDS, &[], &[], &[]).map_err(Failure::bad_request)?;
         let plan = Source::of(&file, table::Format::default())
-            .and_then(|source| source.read(columns, &wishes))
-            .map_err(|mistakes| to_failure(&mistakes))?;
+            .and_then(|source| source.read(columns, &options))
+            .map_err(|errors| to_failure(&errors))?;
         match plan.currency.filter(|own| *own != currency) {
             Some(own) => Err(Failure::bad_request(format!(
                 "the plan's prices are in {own}, and the event's in {currency}: change one of them"
@@ -140,9 +140,9 @@ impl ReadPlan {
     }
 }
 
-/// A mistake a line.
-fn to_failure(mistakes: &[Mistake]) -> Failure {
-    let mut lines = uploads::listed(mistakes);
+/// Lists the errors, one per line.
+fn to_failure(errors: &[Mistake]) -> Failure {
+    let mut lines = uploads::listed(errors);
     if lines.iter().any(|line| line.contains(" --")) {
         lines.push(
             "options such as these are those of `grid import venue`: here, change the file".into(),

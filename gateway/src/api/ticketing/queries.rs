@@ -143,7 +143,7 @@ async fn show(
     let (Answer::Event(event), reflected) =
         query_event(context, id, Query::Event { event_id }).await?
     else {
-        return Err(Failure::unexpected("an event was asked for"));
+        return Err(Failure::unexpected("expected an event"));
     };
     let mut view = views::event(event.ok_or_else(no_event)?);
     view.waiting_room =
@@ -163,7 +163,7 @@ async fn overview(
     let (Answer::Overview(counts), reflected) =
         query_event(context, id, Query::Overview { event_id }).await?
     else {
-        return Err(Failure::unexpected("an overview was asked for"));
+        return Err(Failure::unexpected("expected an overview"));
     };
     let view = OverviewView {
         event_id: id,
@@ -182,7 +182,7 @@ async fn seats(
         section: Some(section.clone()),
     };
     let (Answer::Seats(seats), reflected) = query_event(context, id, query).await? else {
-        return Err(Failure::unexpected("seats were asked for"));
+        return Err(Failure::unexpected("expected seats"));
     };
     let Some(seats) = seats else {
         context.grid().event_currency(EventId(id)).await?;
@@ -210,7 +210,7 @@ async fn tickets(
         limit,
     };
     let (Answer::Tickets(rows), reflected) = query_event(context, id, query).await? else {
-        return Err(Failure::unexpected("tickets were asked for"));
+        return Err(Failure::unexpected("expected tickets"));
     };
     let rows = rows.ok_or_else(no_event)?.into_iter();
     let views = rows.map(|row| views::ticket_row(row, event_id, currency, &context.shared.signer));

@@ -29,7 +29,7 @@ pub(super) async fn read(context: CallContext<'_>, event_id: EventId) -> Result<
     let query = show::Query::from(QueryKind::Schedule { event_id });
     match query_entity(context, event_id.0, query.into()).await? {
         Answer::Show(show::Answer::Schedule(schedule)) => Ok(*schedule),
-        _ => Err(Failure::unexpected("a schedule was asked for")),
+        _ => Err(Failure::unexpected("expected a schedule")),
     }
 }
 

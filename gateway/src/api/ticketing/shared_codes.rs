@@ -165,7 +165,9 @@ impl Retries {
         let key = (grid.command_key(caller.user, None)?, "transfer_code_seats");
         match execute(grid, key, Actor::new(caller.user, true), transfer.into()).await {
             Ok(Done::Show(show::Done::CodeSeats(seats))) => Ok(Some(seats)),
-            Ok(_) => Err(Failure::unexpected("a code's seats were transferred")),
+            Ok(_) => Err(Failure::unexpected(
+                "expected the reply to transferring a code's seats",
+            )),
             Err(failure) => unless_unavailable(failure),
         }
     }
@@ -181,7 +183,7 @@ impl Retries {
         });
         match query_entity(context, event_id.0, query.into()).await {
             Ok(Answer::Show(show::Answer::CodeSeats(seats))) => Ok(Some(seats)),
-            Ok(_) => Err(Failure::unexpected("a code's seats were asked for")),
+            Ok(_) => Err(Failure::unexpected("expected a code's seats")),
             Err(failure) => unless_unavailable(failure),
         }
     }

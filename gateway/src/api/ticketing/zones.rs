@@ -33,10 +33,10 @@ pub(crate) fn of_place(place: &str) -> Option<String> {
             "Etc" | "SystemV" | "US" | "Canada" | "Brazil" | "Mexico"
         );
         let zone = fold(&zone.replace('_', " "));
-        let ends_so = city
+        let has_suffix = city
             .strip_suffix(&zone)
             .is_some_and(|before| before.is_empty() || before.ends_with(char::is_whitespace));
-        (is_place && ends_so).then(|| name.to_owned())
+        (is_place && has_suffix).then(|| name.to_owned())
     };
     let mut found: Vec<String> = jiff::tz::db()
         .available()

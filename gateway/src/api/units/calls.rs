@@ -16,7 +16,7 @@ use uuid::Uuid;
 
 use super::catalog::{KnownUnit, query};
 use super::outcomes::{busy, denied, output_of};
-use crate::calls::context::Answer;
+use crate::calls::context::CallResponse;
 use crate::calls::{Call, CallContext, Operation, Requester, Sent, Who, on_own_behalf};
 use crate::convert::now;
 use crate::failure::Failure;
@@ -104,7 +104,7 @@ struct Output {
 #[expect(dead_code, reason = "only its schema is used")]
 struct UnitOutput(Value);
 
-impl Answer for Output {
+impl CallResponse for Output {
     type Schema = UnitOutput;
 
     fn view(&self) -> &impl Serialize {
@@ -118,24 +118,24 @@ impl Answer for Output {
 
 /// The caller as units know them. A guest who came by an emailed link counts as anonymous.
 fn identity(caller: &Caller) -> (Option<Uuid>, Roles) {
-    use units::Role as Granted;
+    use units::Role as UnitRole;
 
     if caller.is_guest || caller.roles.has(Role::Holder) {
-        return (None, Roles::from_iter([Granted::Anyone]));
+        return (None, Roles::from_iter([UnitRole::Anyone]));
     }
-    let is_granted = |role: &Granted| match role {
-        Granted::Anyone | Granted::User => true,
-        Granted::Bidder => caller.roles.has(Role::Bidder),
-        Granted::Buyer => caller.roles.has(Role::Buyer),
-        Granted::Host => caller.roles.has(Role::Host),
-        Granted::Manager => caller.is_manager,
-        Granted::Admin => caller.roles.has(Role::Admin),
-        Granted::Cashier => caller.roles.has(Role::Cashier),
-        Granted::Steward => caller.roles.has(Role::Steward),
+    let is_granted = |role: &UnitRole| match role {
+        UnitRole::Anyone | UnitRole::User => true,
+        UnitRole::Bidder => caller.roles.has(Role::Bidder),
+        UnitRole::Buyer => caller.roles.has(Role::Buyer),
+        UnitRole::Host => caller.roles.has(Role::Host),
+        UnitRole::Manager => caller.is_manager,
+        UnitRole::Admin => caller.roles.has(Role::Admin),
+        UnitRole::Cashier => caller.roles.has(Role::Cashier),
+        UnitRole::Steward => caller.roles.has(Role::Steward),
     };
     (
         Some(caller.user.0),
-        Granted::ALL.into_iter().filter(is_granted).collect(),
+        UnitRole::ALL.into_iter().filter(is_granted).collect(),
     )
 }
 
@@ -241,7 +241,7 @@ async fn admit(
             ignored,
         });
     }
-    // A refusal needs the current version.
+    // A rejection needs the current version.
     let partition = shared.grid.layout.partition_of(call.to.key);
     let unit = Box::pin(shared.units.fetch(&shared.grid, &call.to.unit, partition)).await?;
     let ignored = check(&unit, kind, &call, &input)?;

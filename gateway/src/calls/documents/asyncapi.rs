@@ -4,7 +4,7 @@ use processing_unit::units;
 use serde_json::{Map, Value, json};
 
 use super::schemas::{ApiSchemas, Event, MARK, Topic, forget_declared};
-use crate::calls::topic_table::WATCHED;
+use crate::calls::topic_table::TOPIC_KINDS;
 use crate::calls::{CALLS, Call};
 use crate::protocol::topic::OWN;
 
@@ -23,14 +23,14 @@ pub(super) fn amend(described: &ApiSchemas, document: &mut Value) {
         described
             .events
             .iter()
-            .map(|returned| (returned.name.clone(), event(returned))),
+            .map(|declared_event| (declared_event.name.clone(), event(declared_event))),
     );
     made.insert("snapshot".to_owned(), snapshot(described));
     for (name, message) in &made {
         assert!(messages[name].is_null(), "{name} is described by hand too");
         messages[name] = message.clone();
     }
-    let topics = WATCHED.iter().map(|topic| topic.name);
+    let topics = TOPIC_KINDS.iter().map(|topic| topic.name);
     let topics: Value = topics.chain([units::TOPIC]).collect();
     for at in [
         "/subscribe/payload",
@@ -96,7 +96,7 @@ fn request(call: &Call, named: &Option<Value>) -> Value {
             require(&mut payload, "type", json!({"const": call.name}));
         }
         Some(sent) if !call.address.is_empty() => require(&mut payload, "data", sent),
-        Some(sent) if !call.takes_something() => payload["properties"]["data"] = sent,
+        Some(sent) if !call.takes_input() => payload["properties"]["data"] = sent,
         _ => named
             .iter()
             .for_each(|sent| require(&mut payload, "data", sent.clone())),

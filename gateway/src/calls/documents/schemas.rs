@@ -7,7 +7,7 @@ use schemars::SchemaGenerator;
 use schemars::generate::SchemaSettings;
 use serde_json::{Map, Value, json};
 
-use crate::calls::topic_table::WATCHED;
+use crate::calls::topic_table::TOPIC_KINDS;
 use crate::calls::{CALLS, partial};
 use crate::protocol::code::own_codes;
 use crate::protocol::schema::{Describe, describe};
@@ -61,23 +61,26 @@ impl ApiSchemas {
     pub(super) fn new() -> Self {
         let mut reading = generator(SchemaSettings::draft2020_12());
         let mut writing = generator(SchemaSettings::draft2020_12().for_serialize());
-        let mut returned = |describe: Describe| as_written(describe(&mut writing).to_value());
+        let mut output_schema = |describe: Describe| as_written(describe(&mut writing).to_value());
         let calls = CALLS.iter().map(|call| {
             let sent = call.sent.map(|sent| sent(&mut reading).to_value());
-            (call.name, (sent, returned(call.answer)))
+            (call.name, (sent, output_schema(call.answer)))
         });
         let mut calls: BTreeMap<_, _> = calls.collect();
-        let mut events = of_auctions_and_events(&mut returned);
+        let mut events = of_auctions_and_events(&mut output_schema);
         let mut snapshots = vec![
-            (Topic::By("auction_id"), returned(describe::<AuctionView>)),
+            (
+                Topic::By("auction_id"),
+                output_schema(describe::<AuctionView>),
+            ),
             (
                 Topic::By("event_id"),
-                returned(describe::<EventSnapshotData<'_>>),
+                output_schema(describe::<EventSnapshotData<'_>>),
             ),
         ];
-        for watched in WATCHED {
+        for watched in TOPIC_KINDS {
             let topic = Topic::Named(watched.name);
-            snapshots.push((topic, returned(watched.snapshot)));
+            snapshots.push((topic, output_schema(watched.snapshot)));
             events.extend(watched.events.iter().map(|(name, data)| Event {
                 name: (*name).to_owned(),
                 topic,
@@ -85,7 +88,7 @@ impl ApiSchemas {
                     "Sent to the subscribers of the topic `{}` that it concerns.",
                     watched.name
                 ),
-                data: returned(*data),
+                data: output_schema(*data),
                 has: EACH,
             }));
         }
@@ -150,7 +153,7 @@ fn resolve<'a>(schema: &'a mut Value, named: &'a mut Map<String, Value>) -> &'a 
     }
 }
 
-fn of_auctions_and_events(returned: &mut impl FnMut(Describe) -> Value) -> Vec<Event> {
+fn of_auctions_and_events(output_schema: &mut impl FnMut(Describe) -> Value) -> Vec<Event> {
     let event = |name: &str, field, has, summary: &str, data| Event {
         name: name.to_owned(),
         topic: Topic::By(field),
@@ -164,38 +167,38 @@ fn of_auctions_and_events(returned: &mut impl FnMut(Describe) -> Value) -> Vec<E
             "auction_id",
             EACH,
             "Replaces bid and extension events for subscribers who requested merged updates.",
-            returned(describe::<PriceChangedData>),
+            output_schema(describe::<PriceChangedData>),
         ),
         event(
             "seats_changed",
             "event_id",
             &["cursor"],
             "Merged seat changes: at most one message every 200 ms, with the latest states.",
-            returned(describe::<SeatsChangedData<'_>>),
+            output_schema(describe::<SeatsChangedData<'_>>),
         ),
         event(
             "hold_expired",
             "event_id",
             &[],
             "Sent only to the hold's buyer.",
-            returned(describe::<HoldExpiredData<'_>>),
+            output_schema(describe::<HoldExpiredData<'_>>),
         ),
         event(
             "queue_position",
             "event_id",
             &[],
             "A waiting user's latest position. Older positions are dropped.",
-            returned(describe::<PositionData>),
+            output_schema(describe::<PositionData>),
         ),
         event(
             "admitted",
             "event_id",
             &[],
             "The pass that is needed to hold this event's seats.",
-            returned(describe::<PassView>),
+            output_schema(describe::<PassView>),
         ),
     ];
-    let each = returned(describe::<AuctionEventData>);
+    let each = output_schema(describe::<AuctionEventData>);
     for data in each["anyOf"].as_array().expect("one an event") {
         let name = data["title"].as_str().expect("its type");
         events.push(event(

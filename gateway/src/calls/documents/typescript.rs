@@ -93,7 +93,7 @@ pub(super) fn types(described: &ApiSchemas) -> String {
         let with_address = named(name).filter(|call| !call.address.is_empty());
         let sent = with_address.map_or_else(|| sent.clone(), |call| call.sent());
         let mut sent = sent.as_ref().map_or("undefined".to_owned(), typescript);
-        if named(name).is_some_and(|call| call.takes_partial && !call.takes_something()) {
+        if named(name).is_some_and(|call| call.takes_partial && !call.takes_input()) {
             sent.push_str(" | undefined");
         }
         let answer = typescript(answer);

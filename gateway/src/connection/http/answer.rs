@@ -16,7 +16,7 @@ const AGE_HEADER: &str = "grid-age-ms";
 
 fn written(value: &impl Serialize) -> Result<Vec<u8>, Failure> {
     serde_json::to_vec(value)
-        .map_err(|_| Failure::new(ErrorCode::Internal, "the response cannot be written"))
+        .map_err(|_| Failure::new(ErrorCode::Internal, "the response could not be serialised"))
 }
 
 pub(super) fn json<T: Serialize>(status: StatusCode, value: &T) -> Result<Response, Problem> {

@@ -20,7 +20,7 @@ use crate::connection::strays;
 use crate::failure::Failure;
 use crate::people::{Caller, PeerAddress};
 use crate::protocol::misplaced::query_as_json;
-use crate::protocol::shape::harmless;
+use crate::protocol::shape::checked_text;
 use crate::protocol::text::Text;
 use crate::shared::Shared;
 
@@ -104,7 +104,10 @@ async fn serve_unit(
     let Ok(body) = Body::from_request(Request::from_parts(parts, body), &shared).await;
     let unread = body.unread();
     let (body, stray) = match call.is_command() {
-        true => (Some(harmless(body.bytes(PAYLOAD_BYTES_MAX).await?)?), None),
+        true => (
+            Some(checked_text(body.bytes(PAYLOAD_BYTES_MAX).await?)?),
+            None,
+        ),
         false => (None, body.stray().await?),
     };
     let json = units::request_of(&shared, &path, &uri, body).await?;
@@ -138,7 +141,7 @@ async fn serve(
         false => Read::Linearizable,
     };
     let address = RawPathParams::from_request_parts(&mut parts, &()).await;
-    let address = address.map_err(|_| Failure::bad_request("the address is no UTF-8"))?;
+    let address = address.map_err(|_| Failure::bad_request("the path is not UTF-8"))?;
     let mut address = address.iter().map(|(_, part)| Text(part.into()));
     let address: Parts<'_> = [address.next(), address.next()];
     let uri = parts.uri.clone();
@@ -151,7 +154,7 @@ async fn serve(
     let begin = |sent| call.begin((&shared, by), (&address, sent), read);
     let query = uri.query().map(|query| query_as_json(Some(query)));
     let json;
-    let done = if call.is_command() && call.takes_something() {
+    let done = if call.is_command() && call.takes_input() {
         let reader = body.start_reading(call.bytes_max).await?;
         if let Some(start) = reader.if_large() {
             let admitted = LargeRequest::admit((&shared, by), (call, &address), start);
@@ -163,7 +166,7 @@ async fn serve(
             }
             Box::pin(request.run(body, |json| Sent::Body(json))).await?
         } else {
-            json = harmless(reader.finish().await?)?;
+            json = checked_text(reader.finish().await?)?;
             if let Some(query) = &query {
                 strays::check((&shared, by), (call, &address, Sent::Body(&json)), query).await?;
             }
@@ -190,7 +193,7 @@ mod tests {
     use crate::calls::named;
 
     #[test]
-    fn lists_count_for_what_they_ask() {
+    fn lists_are_priced_by_the_work_that_they_request() {
         for (name, address, expected) in [
             ("auctions", "/v1/auctions?q=nothing&limit=1", 10),
             ("events", "/v1/events", 10),
@@ -213,7 +216,7 @@ mod tests {
     }
 
     #[test]
-    fn only_what_leaves_less_to_do_is_let_in_first() {
+    fn only_calls_that_finish_earlier_work_are_draining() {
         let draining = CALLS
             .iter()
             .filter(|call| call.class == CommandClass::Draining);

@@ -24,7 +24,7 @@ use crate::people::{Caller, Identified};
 use crate::protocol::code::ErrorCode;
 use crate::protocol::misplaced::body_as_json;
 use crate::protocol::page::Paging;
-use crate::protocol::shape::{BODY_BYTES_MAX, harmless};
+use crate::protocol::shape::{BODY_BYTES_MAX, checked_text};
 use crate::protocol::unknown_fields::{self, Purpose};
 use crate::shared::Shared;
 
@@ -117,7 +117,7 @@ pub(super) fn fresh(uri: &Uri) -> Result<Read, Failure> {
         )),
         (Some(cursor), None) => {
             let read = cursor.parse().map(Read::AtLeast);
-            read.map_err(|_| Failure::bad_request("`read` is `latest`, `stale` or a cursor"))
+            read.map_err(|_| Failure::bad_request("`read` must be `latest`, `stale` or a cursor"))
         }
     }
 }
@@ -131,7 +131,7 @@ pub(crate) fn id(text: &str) -> Result<Uuid, Failure> {
 pub(crate) fn partition(text: &str) -> Result<PartitionId, Failure> {
     text.parse()
         .map(PartitionId)
-        .map_err(|_| Failure::bad_request("a partition is a number"))
+        .map_err(|_| Failure::bad_request("the partition must be a number"))
 }
 
 /// A request body that has not been read yet, with the collector for its ignored fields.
@@ -175,11 +175,11 @@ impl Body {
         let shared = Arc::clone(&self.shared);
         let reader = self.start_reading(BODY_BYTES_MAX).await?;
         let Some((_, length)) = reader.if_large() else {
-            return parse(harmless(reader.finish().await?)?);
+            return parse(checked_text(reader.finish().await?)?);
         };
         let budget = &shared.body_budget;
         let received = budget.to_receive(Lane::Public, length).await?;
-        let json = harmless(reader.finish().await?)?;
+        let json = checked_text(reader.finish().await?)?;
         let parsed = budget.to_parse(Lane::Public, parsing_bytes(&json)).await?;
         let parsing = tokio::task::spawn_blocking(move || {
             let _reserved = (received, parsed);
@@ -231,7 +231,7 @@ mod tests {
     }
 
     #[test]
-    fn freshness_is_the_latest_unless_asked_otherwise() {
+    fn reads_are_linearizable_by_default() {
         assert_eq!(read(""), Ok(Read::Linearizable));
         assert_eq!(read("read=latest"), Ok(Read::Linearizable));
         assert_eq!(read("read=stale"), Ok(Read::Stale));

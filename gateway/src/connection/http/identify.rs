@@ -17,7 +17,7 @@ use crate::admin::routes::PREFIX;
 use crate::api::units::routes::HANDLER_PATH;
 use crate::calls::{CALLS, Call};
 use crate::failure::Failure;
-use crate::people::authorisation::{self, Ruling};
+use crate::people::authorisation::{self, RoutePermission};
 use crate::people::{Caller, Identified, PeerAddress};
 use crate::protocol::code::ErrorCode;
 use crate::shared::Shared;
@@ -66,21 +66,26 @@ async fn identified(
     let Some(pattern) = request.extensions.get::<MatchedPath>() else {
         return Ok(Identified(None));
     };
-    let ruling = match call {
-        Some(call) => Ruling::For(call.action),
-        None if CALLS.iter().any(|call| call.has_path(pattern.as_str())) => Ruling::NoMethod,
-        None if pattern.as_str() == HANDLER_PATH => Ruling::NoMethod,
-        None => authorisation::ruling(&request.method, pattern.as_str()),
+    let route_permission = match call {
+        Some(call) => RoutePermission::For(call.action),
+        None if CALLS.iter().any(|call| call.has_path(pattern.as_str())) => {
+            RoutePermission::NoMethod
+        }
+        None if pattern.as_str() == HANDLER_PATH => RoutePermission::NoMethod,
+        None => authorisation::route_permission(&request.method, pattern.as_str()),
     };
-    let action = match ruling {
-        Ruling::For(action) => action,
-        Ruling::NoMethod => return Err(no_method().into_response()),
-        Ruling::Nobody => {
+    let action = match route_permission {
+        RoutePermission::For(action) => action,
+        RoutePermission::NoMethod => return Err(no_method().into_response()),
+        RoutePermission::Nobody => {
             tracing::error!(
                 pattern = pattern.as_str(),
-                "an address has no row in the table of who may"
+                "a route is missing from the permission table"
             );
-            let failure = Failure::new(ErrorCode::Forbidden, "nobody may use this address");
+            let failure = Failure::new(
+                ErrorCode::Forbidden,
+                "this route has no permission rule, so all requests are denied",
+            );
             return Err(refuse(failure));
         }
     };

@@ -62,7 +62,7 @@ fn admit(shared: &Shared, request: &Request) -> Result<(), Failure> {
     if !matches!(request.uri().path(), "/health" | "/ready") {
         shared
             .identity
-            .admit_way(request.uri(), request.headers())?;
+            .check_local(request.uri(), request.headers())?;
     }
     let Some(peer) = request.extensions().get::<Peer>() else {
         return Ok(());

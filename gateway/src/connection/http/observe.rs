@@ -67,7 +67,10 @@ pub(super) async fn observe(
             Err(failure) => Problem::from(failure).into_response(),
         }
     } else {
-        let failure = Failure::new(ErrorCode::Forbidden, "pages of that origin may not ask");
+        let failure = Failure::new(
+            ErrorCode::Forbidden,
+            "requests from this origin are not allowed",
+        );
         Problem::from(failure).into_response()
     };
     let code = response.extensions().get::<ErrorCode>().copied();
@@ -92,7 +95,7 @@ fn start_span(
         return None;
     }
     let traceparent = || request.headers().get("traceparent")?.to_str().ok();
-    let span = shared.tracer.start(traceparent, &shared.edge.chance)?;
+    let span = shared.tracer.start(traceparent, &shared.edge.rng)?;
     Some((span, call_of(request).map_or("other", |call| call.name)))
 }
 
@@ -105,7 +108,7 @@ fn request_id(shared: &Shared, headers: &HeaderMap) -> HeaderValue {
     if let Some(given) = headers.get(REQUEST_ID).filter(is_fit) {
         return given.clone();
     }
-    HeaderValue::from_str(&format!("{:032x}", shared.edge.chance.unique()))
+    HeaderValue::from_str(&format!("{:032x}", shared.edge.rng.unique()))
         .unwrap_or(HeaderValue::from_static("unknown"))
 }
 

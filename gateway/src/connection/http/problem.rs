@@ -87,7 +87,7 @@ pub(crate) fn problem(status: StatusCode, failure: &Failure) -> Response {
 
 /// The 405 response for a method that the route does not support.
 pub(crate) fn no_method() -> Problem {
-    let failure = Failure::bad_request("the address does not have that method");
+    let failure = Failure::bad_request("this route does not support that method");
     Problem::other(problem(StatusCode::METHOD_NOT_ALLOWED, &failure))
 }
 
@@ -96,7 +96,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn whoever_is_not_known_is_told_how_to_say_who_they_are() {
+    fn an_unauthenticated_response_names_the_authentication_scheme() {
         let scheme = |failure| {
             let response = Problem::from(failure).into_response();
             response.headers().get(header::WWW_AUTHENTICATE).cloned()

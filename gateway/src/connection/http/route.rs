@@ -59,7 +59,7 @@ impl GatewayAddress {
 }
 
 /// Whether a URL reaches the same gateway from every machine.
-fn is_for_everybody(url: &str) -> bool {
+fn is_remotely_reachable(url: &str) -> bool {
     let Ok(url) = url.parse::<Uri>() else {
         return false;
     };
@@ -96,25 +96,25 @@ pub(super) async fn route(
     let mut gateways = shared.grid.client.gateways();
     let peer = peer.map(|Extension(peer)| peer);
     if !shared.identity.is_of_this_machine(peer, &headers) {
-        gateways.retain(|url| is_for_everybody(url));
+        gateways.retain(|url| is_remotely_reachable(url));
     }
     // Nodes behind one balancer share its address.
     gateways.sort_unstable();
     gateways.dedup();
     let preferred = match (topic, shared.settings.gateways_per_topic) {
-        (Some(topic), count @ 1..) => steer(&mut gateways, topic, count),
+        (Some(topic), count @ 1..) => rank_by_affinity(&mut gateways, topic, count),
         _ => &mut gateways,
     };
-    shuffle(preferred, || shared.edge.chance.unique());
+    shuffle(preferred, || shared.edge.rng.unique());
     let places = gateways.into_iter().filter_map(GatewayAddress::at);
     ok(&Route {
         gateways: places.take(ROUTE_GATEWAYS_MAX).collect(),
-        retry_after_ms: shared.edge.chance.retry_after_ms(),
+        retry_after_ms: shared.edge.rng.retry_after_ms(),
     })
 }
 
 /// Sorts the gateways by their affinity to a topic, and returns the first `count`.
-fn steer(gateways: &mut [String], topic: Uuid, count: usize) -> &mut [String] {
+fn rank_by_affinity(gateways: &mut [String], topic: Uuid, count: usize) -> &mut [String] {
     gateways.sort_by_cached_key(|url| xxh3_64(&[topic.as_bytes(), url.as_bytes()].concat()));
     let count = count.min(gateways.len());
     &mut gateways[..count]
@@ -143,7 +143,10 @@ mod tests {
         let mut firsts = std::collections::BTreeSet::new();
         for topic in (0..100).map(Uuid::from_u128) {
             let (mut six, mut seven) = (urls(6), urls(7));
-            let (before, after) = (steer(&mut six, topic, 2), steer(&mut seven, topic, 2));
+            let (before, after) = (
+                rank_by_affinity(&mut six, topic, 2),
+                rank_by_affinity(&mut seven, topic, 2),
+            );
             assert!(
                 after
                     .iter()
@@ -176,14 +179,14 @@ mod tests {
     }
 
     #[test]
-    fn strangers_are_told_no_address_that_means_their_own_machine() {
+    fn loopback_addresses_are_not_advertised_to_remote_clients() {
         for url in [
             "http://10.0.0.1:7700",
             "https://grid.example",
             "https://grid.example/some/path",
             "http://[2001:db8::1]:7700",
         ] {
-            assert!(is_for_everybody(url), "{url}");
+            assert!(is_remotely_reachable(url), "{url}");
         }
         for url in [
             "http://0.0.0.0:7700",
@@ -195,12 +198,12 @@ mod tests {
             "http://localhost:7700",
             "",
         ] {
-            assert!(!is_for_everybody(url), "{url}");
+            assert!(!is_remotely_reachable(url), "{url}");
         }
     }
 
     #[test]
-    fn a_websocket_address_follows_from_a_gateways() {
+    fn the_websocket_url_is_derived_from_the_gateways_url() {
         let place = GatewayAddress::at("https://grid.example/".to_owned()).expect("HTTP");
         assert_eq!(place.websocket, "wss://grid.example/v1/ws");
         assert!(GatewayAddress::at(String::new()).is_none());

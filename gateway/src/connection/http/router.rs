@@ -77,7 +77,7 @@ pub(crate) fn router(shared: Arc<Shared>) -> Router {
 }
 
 /// Adds an HSTS header, so that the browser uses only TLS for the next year.
-pub(crate) async fn stay_encrypted(mut response: Response) -> Response {
+pub(crate) async fn add_hsts(mut response: Response) -> Response {
     let a_year = HeaderValue::from_static("max-age=31536000");
     response
         .headers_mut()

@@ -30,7 +30,7 @@ impl Unread {
         }
         let (head, body) = response.into_parts();
         let Ok(bytes) = to_bytes(body, ANSWER_BYTES_MAX).await else {
-            tracing::error!("an answer is longer than any should be");
+            tracing::error!("a response exceeds the size limit");
             return Response::from_parts(head, Body::empty());
         };
         let body = with_ignored(&bytes, &fields).map_or_else(|_| bytes.into(), Body::from);

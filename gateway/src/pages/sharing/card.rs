@@ -40,7 +40,7 @@ impl Card {
     pub(super) fn head(&self, house: &str, origin: &str, address: &str) -> String {
         let url = format!("{origin}{address}");
         let picture = self.picture.as_ref().map(|id| picture_address(origin, id));
-        let look = picture
+        let card_type = picture
             .as_ref()
             .map_or("summary", |_| "summary_large_image");
         let mut head = format!(
@@ -57,7 +57,7 @@ impl Card {
             ("property", "og:description", self.description.as_str()),
             ("property", "og:url", url.as_str()),
             ("property", "og:image", picture.as_deref().unwrap_or("")),
-            ("name", "twitter:card", look),
+            ("name", "twitter:card", card_type),
         ] {
             if !content.is_empty() {
                 let content = escaped(content);
@@ -90,7 +90,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn no_name_breaks_out_of_its_place() {
+    fn names_are_escaped_in_tags_and_structured_data() {
         let name = "\"></title></script><!--<b>&amp;";
         let card = Card {
             title: name.to_owned(),

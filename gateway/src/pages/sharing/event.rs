@@ -105,11 +105,11 @@ impl EventState {
         // A numeric date, because a card is not localised.
         let time = self.written(show.starts_at, "%Y-%m-%d %H:%M");
         let reason = rules.cancelled.as_ref().and_then(|it| it.reason.as_deref());
-        let returned = reason.or(show.about.description.as_deref());
+        let description = reason.or(show.about.description.as_deref());
         let (artist, venue) = (Some(show.artist.as_str()), Some(show.venue.as_str()));
         Card {
             title: show.name.clone(),
-            description: summary(&[artist, time.as_deref(), venue, returned]),
+            description: summary(&[artist, time.as_deref(), venue, description]),
             picture: show.about.pictures.first().cloned(),
             data: Some(self.data(origin)),
         }
@@ -189,11 +189,11 @@ mod tests {
     use super::*;
 
     fn read<Read: serde::de::DeserializeOwned>(value: Value) -> Read {
-        serde_json::from_value(value).expect("as the gateway tells it")
+        serde_json::from_value(value).expect("a valid view")
     }
 
     #[test]
-    fn an_event_is_told_by_its_halls_clock_with_the_price_and_the_state_of_now() {
+    fn an_event_card_has_the_venues_local_time_and_the_current_price_and_status() {
         let euros = |amount| json!([{"amount": amount, "currency": "EUR"}]);
         let mut standing = EventState {
             show: read(json!({

@@ -14,8 +14,8 @@ use crate::shared::Shared;
 pub(super) async fn of_auction(shared: &Shared, id: Uuid) -> Option<Card> {
     let (grid, auction_id) = (&shared.grid, AuctionId(id));
     let query = auction::Query::Auction { auction_id };
-    let asking = grid.query_auctions(grid.layout.partition_of(id), query, Read::Stale);
-    let auction::Answer::Auction(Some(auction)) = asking.await.ok()?.0 else {
+    let response = grid.query_auctions(grid.layout.partition_of(id), query, Read::Stale);
+    let auction::Answer::Auction(Some(auction)) = response.await.ok()?.0 else {
         return None;
     };
     Some(Card {
@@ -27,8 +27,8 @@ pub(super) async fn of_auction(shared: &Shared, id: Uuid) -> Option<Card> {
 
 pub(super) async fn of_sale(shared: &Shared, sale_id: Uuid) -> Option<Card> {
     let partition = shared.grid.layout.partition_of(sale_id);
-    let asking = query_sales(&shared.grid, partition, QueryKind::Head { sale_id });
-    let Answer::Head(head) = asking.await? else {
+    let response = query_sales(&shared.grid, partition, QueryKind::Head { sale_id });
+    let Answer::Head(head) = response.await? else {
         return None;
     };
     let terms = &head.terms;

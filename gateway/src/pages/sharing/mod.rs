@@ -33,11 +33,11 @@ const FRESH_FOR: Duration = Duration::from_secs(10);
 /// How long a missing or failed result is cached.
 const MISSED_FOR: Duration = Duration::from_secs(2);
 /// How long a page request waits for its card.
-const CARD_PATIENCE: Duration = Duration::from_millis(250);
+const CARD_TIMEOUT: Duration = Duration::from_millis(250);
 /// How long a sitemap request waits for all partitions.
-const SITEMAP_PATIENCE: Duration = Duration::from_secs(2);
+const SITEMAP_TIMEOUT: Duration = Duration::from_secs(2);
 /// The maximum number of concurrent lookups per gateway. Further requests get the cached page, or the plain one.
-const TURNS: usize = 4;
+const LOOKUPS_MAX: usize = 4;
 /// The maximum length of a host name with its port.
 const HOST_BYTES_MAX: usize = 260;
 
@@ -46,7 +46,7 @@ const HOST_BYTES_MAX: usize = 260;
 pub(super) struct Sharing {
     /// Each file with its expiry time, keyed by a hash of all its inputs other than the query results.
     remembered: Cache<u128, (Instant, Option<Arc<File>>)>,
-    turns: Semaphore,
+    lookup_permits: Semaphore,
 }
 
 impl Default for Sharing {
@@ -55,7 +55,7 @@ impl Default for Sharing {
             remembered: Cache::within_bytes(REMEMBERED_MAX, REMEMBERED_BYTES_MAX, |(_, page)| {
                 page.as_ref().map_or(0, |page| page.bytes.len())
             }),
-            turns: Semaphore::new(TURNS),
+            lookup_permits: Semaphore::new(LOOKUPS_MAX),
         }
     }
 }
@@ -83,7 +83,7 @@ impl Sharing {
             Some(File::new("page.html", page.into()))
         };
         let name = format!("{origin}{} {}", subject.address(), plain.tag);
-        self.once(&name, CARD_PATIENCE, making).await
+        self.once(&name, CARD_TIMEOUT, making).await
     }
 
     /// The sitemap of upcoming events and running sales.
@@ -92,24 +92,27 @@ impl Sharing {
             let text = sitemap::write(shared, origin).await?;
             Some(File::new("sitemap.xml", text.into()))
         };
-        self.once(origin, SITEMAP_PATIENCE, making).await
+        self.once(origin, SITEMAP_TIMEOUT, making).await
     }
 
     async fn once(
         &self,
         name: &str,
-        patience: Duration,
+        time_limit: Duration,
         making: impl Future<Output = Option<File>>,
     ) -> Option<Arc<File>> {
         let (key, now) = (xxh3_128(name.as_bytes()), Instant::now());
         let (until, old) = self.remembered.get(key).unwrap_or((now, None));
-        let turn = (until <= now).then(|| self.turns.try_acquire().ok());
+        let turn = (until <= now).then(|| self.lookup_permits.try_acquire().ok());
         let Some(_turn) = turn.flatten() else {
             return old;
         };
         // Extend the old entry, so that concurrent requests do not repeat the query.
-        self.remembered.insert(key, (now + patience, old));
-        let made = tokio::time::timeout(patience, making).await.ok().flatten();
+        self.remembered.insert(key, (now + time_limit, old));
+        let made = tokio::time::timeout(time_limit, making)
+            .await
+            .ok()
+            .flatten();
         let made = made.map(Arc::new);
         let lasting = made.as_ref().map_or(MISSED_FOR, |_| FRESH_FOR);
         let until = Instant::now() + lasting;
@@ -155,24 +158,24 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn a_crowd_asks_once_and_a_silent_grid_leaves_the_plain_page() {
-        let (sharing, asked) = (Sharing::default(), Cell::new(0));
+    async fn concurrent_requests_share_one_lookup_and_a_timeout_leaves_the_plain_page() {
+        let (sharing, lookups) = (Sharing::default(), Cell::new(0));
         let making = async || {
-            asked.set(asked.get() + 1);
+            lookups.set(lookups.get() + 1);
             tokio::task::yield_now().await;
             Some(File::new("page.html", "card".into()))
         };
         let long = Duration::from_secs(600);
         let crowd = join_all((0..100).map(|_| sharing.once("a", long, making()))).await;
-        assert_eq!((asked.get(), crowd.iter().flatten().count()), (1, 1));
+        assert_eq!((lookups.get(), crowd.iter().flatten().count()), (1, 1));
         assert!(sharing.once("a", long, making()).await.is_some());
         let silent = sharing.once("b", Duration::ZERO, std::future::pending());
         assert!(silent.await.is_none());
-        assert_eq!(asked.get(), 1);
+        assert_eq!(lookups.get(), 1);
     }
 
     #[test]
-    fn the_public_has_an_address_only_where_it_may_look() {
+    fn there_is_a_public_origin_only_if_guests_may_watch() {
         let mut settings = GatewaySettings::default();
         let of = |settings: &GatewaySettings, host: &str| {
             let request = [(header::HOST, host.parse().expect("a header"))];

@@ -13,11 +13,11 @@ use crate::grid::Grid;
 pub(super) async fn public_query(
     grid: &Grid,
     partition: PartitionId,
-    question: DomainQuery,
+    query: DomainQuery,
 ) -> Option<Answer> {
-    let query = Query::Domain(Named(question));
-    let asking = grid.query_once(partition, query, Read::Stale, grid.deadline());
-    match asking.await.ok()?.0 {
+    let query = Query::Domain(Named(query));
+    let response = grid.query_once(partition, query, Read::Stale, grid.deadline());
+    match response.await.ok()?.0 {
         processing_unit::Answer::Domain(Named(answer)) => Some(answer),
         _ => None,
     }

@@ -18,8 +18,8 @@ impl Subject {
     pub(crate) fn of(uri: &Uri) -> Option<Self> {
         let (kind, id) = uri.path().strip_prefix('/')?.split_once('/')?;
         let id = id.parse().ok()?;
-        let mut asked = uri.query().unwrap_or_default().split('&');
-        let lot = asked.find_map(|pair| pair.strip_prefix("lot=")?.parse().ok());
+        let mut parameters = uri.query().unwrap_or_default().split('&');
+        let lot = parameters.find_map(|pair| pair.strip_prefix("lot=")?.parse().ok());
         match kind {
             "event" => Some(Self::Event(id)),
             "artist" => Some(Self::Artist(id)),

@@ -130,7 +130,7 @@ mod tests {
         let annas = named.user();
         assert_eq!(annas, claims("").user());
         named.iss = "https://b".to_owned();
-        assert_ne!(annas, named.user(), "another house's Anna");
+        assert_ne!(annas, named.user(), "the same subject at another issuer");
         named.sub = id.to_owned();
         let as_it_is = UserId(Uuid::parse_str(id).expect("a UUID"));
         assert_eq!(named.user(), as_it_is);

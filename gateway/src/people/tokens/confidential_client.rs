@@ -91,12 +91,12 @@ impl ConfidentialClient {
         let unusable = |why: String| KeysError::LoginSecret(format!("{}: {why}", path.display()));
         let secret = std::fs::read_to_string(path).map_err(|error| unusable(error.to_string()))?;
         if secret.trim().is_empty() {
-            return Err(unusable("there is no secret in it".to_owned()));
+            return Err(unusable("the file contains no secret".to_owned()));
         }
         let address = settings.login_url.as_ref().or(settings.issuer.as_ref());
         let address = address.map_or("", |address| address.trim_end_matches('/'));
         let (provider, description) = ProviderClient::new(&format!("{address}{DESCRIPTION}"))
-            .map_err(|error| unusable(format!("{address} cannot be asked: {error}")))?;
+            .map_err(|error| unusable(format!("the request to {address} failed: {error}")))?;
         Ok(Some(Self {
             id: id.clone(),
             secret: secret.trim().to_owned(),
@@ -115,13 +115,13 @@ impl ConfidentialClient {
     pub(crate) async fn redeem(&self, grant: &Grant) -> Result<ProviderTokens, Failure> {
         let again = |code, text| Failure::later(code, text, RETRY_AFTER_MS);
         let Ok(_place) = self.places.try_acquire() else {
-            let text = "too many people log in at once; ask again";
+            let text = "too many logins are in progress; try again";
             return Err(again(ErrorCode::Overloaded, text));
         };
         let why = match self.request_tokens(grant).await {
             Ok(Ok(tokens)) => return Ok(tokens),
             Ok(Err(rejection)) if LOGIN_OVER.contains(&rejection.error.as_str()) => {
-                let text = "the identity provider wants a new login";
+                let text = "the identity provider requires a new login";
                 let reason = "login_over";
                 return Err(
                     Failure::new(ErrorCode::Unauthenticated, text).with(Detail::Reason { reason })
@@ -130,8 +130,8 @@ impl ConfidentialClient {
             Ok(Err(rejection)) => format!("{}: {}", rejection.error, rejection.error_description),
             Err(why) => why,
         };
-        tracing::warn!(why, "the identity provider gives the pages no tokens");
-        let text = "the identity provider gives no tokens just now; ask again";
+        tracing::warn!(why, "the token request to the identity provider failed");
+        let text = "the identity provider is not issuing tokens now; try again";
         Err(again(ErrorCode::Unavailable, text))
     }
 
@@ -147,7 +147,7 @@ impl ConfidentialClient {
         let request = Request::post(endpoint)
             .header(header::CONTENT_TYPE, "application/x-www-form-urlencoded")
             .header(header::ACCEPT, "application/json")
-            .body(self.form(grant).into())
+            .body(self.form(grant))
             .map_err(|error| error.to_string())?;
         let (status, text) = self.provider.send(request).await?;
         let unread = |error: serde_json::Error| format!("the answer is {status}: {error}");
@@ -190,6 +190,6 @@ impl ConfidentialClient {
         let address = description.token_endpoint;
         address
             .parse()
-            .map_err(|_| format!("the provider's token endpoint is no address: {address}"))
+            .map_err(|_| format!("the provider's token endpoint is not a valid URL: {address}"))
     }
 }

@@ -36,7 +36,7 @@ pub enum KeysError {
 }
 
 #[derive(Debug)]
-enum KeysAt {
+enum KeyLocation {
     Web(Box<ProviderClient>, Uri),
     File(PathBuf),
 }
@@ -44,7 +44,7 @@ enum KeysAt {
 /// The keys, and where to fetch them again.
 #[derive(Debug)]
 pub(crate) struct KeySource {
-    place: KeysAt,
+    place: KeyLocation,
     present: RwLock<Option<Arc<KeySet>>>,
     /// When the last fetch began; held during one.
     fetching: tokio::sync::Mutex<Option<Instant>>,
@@ -57,7 +57,7 @@ pub(crate) struct KeySource {
 pub(crate) enum Missing {
     /// The provider has no such key.
     Unknown,
-    /// Its key is for another algorithm.
+    /// The token's key is for another algorithm.
     OtherAlgorithm,
     /// No fetch has succeeded yet.
     NotFetched,
@@ -73,7 +73,7 @@ impl KeySource {
             ProviderUrlError::Insecure => KeysError::Insecure(url.to_owned()),
             ProviderUrlError::NoAuthorities(error) => KeysError::NoAuthorities(error),
         })?;
-        let place = KeysAt::Web(Box::new(client), uri);
+        let place = KeyLocation::Web(Box::new(client), uri);
         Ok(Self::new(place, None, (refresh, refresh_min)))
     }
 
@@ -85,11 +85,11 @@ impl KeySource {
         if keys.len() == 0 {
             return Err(unusable("it has no key that can be used".to_owned()));
         }
-        Ok(Self::new(KeysAt::File(path), Some(keys), times))
+        Ok(Self::new(KeyLocation::File(path), Some(keys), times))
     }
 
     fn new(
-        place: KeysAt,
+        place: KeyLocation,
         keys: Option<KeySet>,
         (refresh, refresh_min): (Duration, Duration),
     ) -> Self {
@@ -148,7 +148,7 @@ impl KeySource {
                     .increment(1);
                 tracing::warn!(
                     error,
-                    "the identity provider's keys cannot be fetched; those known go on counting"
+                    "the identity provider's keys cannot be fetched; the cached keys stay in use"
                 );
             }
         }
@@ -156,8 +156,8 @@ impl KeySource {
 
     async fn fetch(&self) -> Result<KeySet, String> {
         let text = match &self.place {
-            KeysAt::Web(client, uri) => client.get(uri).await?,
-            KeysAt::File(path) => {
+            KeyLocation::Web(client, uri) => client.get(uri).await?,
+            KeyLocation::File(path) => {
                 let read = tokio::fs::read(path).await;
                 read.map(Bytes::from).map_err(|error| error.to_string())?
             }

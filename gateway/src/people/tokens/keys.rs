@@ -50,7 +50,7 @@ pub(crate) enum NoKey {
 
 /// The text is not a JWKS document.
 #[derive(Debug, thiserror::Error)]
-#[error("that is no set of JSON web keys: {0}")]
+#[error("invalid JSON Web Key Set: {0}")]
 pub(crate) struct NotKeys(#[from] serde_json::Error);
 
 /// All keys of a provider.
@@ -116,14 +116,14 @@ fn usable(document: Value) -> Option<Key> {
         }
         _ => return None,
     };
-    let said = match key.common.key_algorithm {
+    let declared = match key.common.key_algorithm {
         None => Some(algorithm),
         Some(KeyAlgorithm::RS256) => Some(Algorithm::RS256),
         Some(KeyAlgorithm::ES256) => Some(Algorithm::ES256),
         Some(KeyAlgorithm::EdDSA) => Some(Algorithm::EdDSA),
         Some(_) => None,
     };
-    if !is_for_signatures || said != Some(algorithm) {
+    if !is_for_signatures || declared != Some(algorithm) {
         return None;
     }
     Some(Key {

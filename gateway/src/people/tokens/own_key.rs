@@ -147,7 +147,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_public_key_is_read_as_it_is_written_and_tells_nothing_of_the_secret() {
+    fn a_public_key_round_trips_and_does_not_reveal_the_secret() {
         let key = IdentityKey::from_seed(&[9; 32]);
         let text = key.public().to_string();
         assert_eq!(format!("{text}\n").parse(), Ok(key.public()));

@@ -72,20 +72,20 @@ impl TokenError {
     pub(crate) fn failure(self) -> Failure {
         let text = match self {
             Self::KeysAway => {
-                let text = "tokens cannot be checked just now; ask again";
+                let text = "tokens cannot be verified now; try again";
                 return Failure::later(ErrorCode::Unavailable, text, KEYS_RETRY_AFTER_MS);
             }
-            Self::Malformed => "that is no token",
-            Self::Algorithm => "the token is signed in a way that is not allowed",
+            Self::Malformed => "the token is malformed",
+            Self::Algorithm => "the token's signature algorithm is not allowed",
             Self::UnknownKey => "the token is signed with a key that is not known",
             Self::Signature => "the token's signature is wrong",
-            Self::Expired => "the token has run out; get a new one",
-            Self::NotYetValid => "the token is not good yet",
+            Self::Expired => "the token has expired; get a new one",
+            Self::NotYetValid => "the token is not valid yet",
             Self::Issuer => "the token is from another issuer",
             Self::Audience => "the token is for another audience",
-            Self::Claims => "the token does not say what it must",
-            Self::TooLong => "the token is good for too long",
-            Self::Revoked => "the token was taken back; log in again",
+            Self::Claims => "the token has missing or invalid claims",
+            Self::TooLong => "the token's lifetime is too long",
+            Self::Revoked => "the token was revoked; log in again",
             Self::Ticket => "the ticket is unknown here, used or too old; get a new one",
         };
         let reason = self.reason();
@@ -244,7 +244,7 @@ impl Verifier {
     }
 
     /// Refreshes the provider's keys periodically. Returns at once if there is no provider.
-    pub(crate) async fn keep_keys(&self) {
+    pub(crate) async fn keep_refreshing_keys(&self) {
         if let Some(provider) = &self.provider {
             provider.keys.keep_fresh().await;
         }

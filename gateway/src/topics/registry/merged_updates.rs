@@ -18,13 +18,13 @@ use crate::topics::subscription::{Delivery, IfSlow};
 
 impl Registry {
     /// The paces that have pending updates.
-    pub(crate) fn untold(&self) -> impl Iterator<Item = Pace> {
-        Pace::all().filter(|pace| !self.untold[pace.place()].is_empty())
+    pub(crate) fn pending(&self) -> impl Iterator<Item = Pace> {
+        Pace::all().filter(|pace| !self.pending[pace.place()].is_empty())
     }
 
     /// Publishes the pending updates of a pace: one message per changed topic, with its current state.
     pub(crate) fn publish(&mut self, pace: Pace) {
-        for topic in std::mem::take(&mut self.untold[pace.place()]) {
+        for topic in std::mem::take(&mut self.pending[pace.place()]) {
             match topic {
                 Topic::Event(id) => self.publish_seats(id, pace),
                 _ => {
@@ -49,7 +49,7 @@ impl Registry {
         }
         let Some(board) = &topic.board else {
             // The update stays pending until the board is loaded.
-            self.untold[pace.place()].insert(Topic::Event(event_id));
+            self.pending[pace.place()].insert(Topic::Event(event_id));
             return;
         };
         let since = std::mem::replace(&mut topic.delivered[pace.place()], position);
@@ -70,14 +70,14 @@ impl Stream {
         &mut self,
         of: Topic,
         next: &RingEvent,
-        untold: &mut PendingUpdates,
+        pending: &mut PendingUpdates,
     ) -> Vec<Dispatch> {
         let mut dispatches = Vec::new();
         for pace in Pace::merged() {
-            let untold = &mut untold[pace.place()];
+            let pending = &mut pending[pace.place()];
             let audience = match (&next.price, &next.own) {
-                (None, _) if untold.remove(&of) => self.subscribers.at(pace),
-                (Some(_), Some((owner, _))) if untold.contains(&of) => {
+                (None, _) if pending.remove(&of) => self.subscribers.at(pace),
+                (Some(_), Some((owner, _))) if pending.contains(&of) => {
                     self.subscribers.of(*owner, iter::once(pace))
                 }
                 _ => continue,
@@ -92,7 +92,7 @@ impl Stream {
         let (price, cursor) = self.price.filter(|_| !audience.is_empty())?;
         let message = price.message(of, cursor);
         Some(Dispatch {
-            delivery: Delivery::new((of, cursor), &message, IfSlow::GiveWay),
+            delivery: Delivery::new((of, cursor), &message, IfSlow::KeepLatest),
             audience,
         })
     }
@@ -156,18 +156,18 @@ mod tests {
     }
 
     #[test]
-    fn prices_are_merged_for_whoever_asked_and_a_result_follows_the_last_of_them() {
+    fn prices_are_merged_on_request_and_the_result_follows_the_last_price() {
         let mut registry = Registry::new(PartitionId(0), "epoch");
-        let each = watcher(&mut registry, ANNA, Pace::AsItComes);
+        let each = watcher(&mut registry, ANNA, Pace::Immediate);
         let merged = watcher(&mut registry, BEN, MERGED);
         registry.dispatch(&batch(1, vec![bid_of(ANNA, ID, 10_000), extended(9_000)]));
         registry.dispatch(&batch(2, vec![bid_of(ANNA, ID, 10_100)]));
-        assert!(registry.untold().eq([MERGED]));
+        assert!(registry.pending().eq([MERGED]));
         deliver(&mut registry);
         assert_eq!((taken(&each).len(), taken(&merged).len()), (3, 0));
 
         registry.publish(MERGED);
-        assert_eq!(registry.untold().count(), 0);
+        assert_eq!(registry.pending().count(), 0);
         deliver(&mut registry);
         let delivered = taken(&merged);
         assert_eq!(prices(&delivered), [("price_changed", "101.00")]);
@@ -175,7 +175,7 @@ mod tests {
         assert_eq!(delivered[0]["data"]["end_time"], "1970-01-01T00:00:09.000Z");
 
         registry.dispatch(&batch(3, vec![bid_of(ANNA, ID, 10_200), ended()]));
-        assert_eq!(registry.untold().count(), 0);
+        assert_eq!(registry.pending().count(), 0);
         deliver(&mut registry);
         let delivered = taken(&merged);
         assert_eq!(
@@ -190,7 +190,7 @@ mod tests {
     }
 
     #[test]
-    fn own_bids_are_told_each_among_merged_ones() {
+    fn own_bids_are_sent_individually_among_merged_prices() {
         let mut registry = Registry::new(PartitionId(0), "epoch");
         let ben = watcher(&mut registry, BEN, MERGED);
         let from = registry.cursor();
@@ -228,7 +228,7 @@ mod tests {
     }
 
     #[test]
-    fn those_of_each_pace_are_told_all_seats_since_their_own_last_update() {
+    fn each_pace_gets_all_seat_changes_since_its_last_update() {
         let mut registry = Registry::new(PartitionId(0), "epoch");
         let (anna, ben) = (outlet(), outlet());
         let (from, _) = registry.register_event(ID, at_once(ANNA, 1), Arc::clone(&anna));
@@ -240,7 +240,7 @@ mod tests {
             registry.publish(pace);
             deliver(registry);
             let updates = taken(outlet);
-            assert!(outlet.rest_pen());
+            assert!(outlet.release_writer());
             updates
                 .iter()
                 .map(|update| update["data"]["seats"].clone())
@@ -249,13 +249,13 @@ mod tests {
         registry.dispatch(&batch(1, vec![held(0)]));
         let first = json!(["A-1-1", "held"]);
         assert_eq!(
-            delivered(&mut registry, &anna, Pace::AsItComes),
+            delivered(&mut registry, &anna, Pace::Immediate),
             [json!([first])]
         );
         registry.dispatch(&batch(2, vec![held(1)]));
         let second = json!(["A-1-2", "held"]);
         assert_eq!(
-            delivered(&mut registry, &anna, Pace::AsItComes),
+            delivered(&mut registry, &anna, Pace::Immediate),
             [json!([second])]
         );
         assert_eq!(
@@ -266,7 +266,7 @@ mod tests {
     }
 
     #[test]
-    fn seat_changes_are_merged_and_an_expired_hold_is_told_to_its_holder() {
+    fn seat_changes_are_merged_and_an_expired_hold_is_sent_to_its_holder() {
         let mut registry = Registry::new(PartitionId(0), "epoch");
         let (anna, ben) = (outlet(), outlet());
         let (from, has_board) = registry.register_event(ID, at_once(ANNA, 1), Arc::clone(&anna));
@@ -277,8 +277,8 @@ mod tests {
             .expect("complete");
         registry.dispatch(&batch(1, vec![held(0), held(1)]));
         registry.dispatch(&batch(2, vec![expired(0)]));
-        assert!(registry.untold().eq([Pace::AsItComes]));
-        registry.publish(Pace::AsItComes);
+        assert!(registry.pending().eq([Pace::Immediate]));
+        registry.publish(Pace::Immediate);
         deliver(&mut registry);
         let for_ben = taken(&ben);
         assert_eq!(for_ben.len(), 1);
@@ -294,9 +294,9 @@ mod tests {
         assert_eq!(
             anna.behind(),
             Some(Topic::Event(ID)),
-            "her seats follow what waited"
+            "her seats follow the queued update"
         );
-        registry.publish(Pace::AsItComes);
+        registry.publish(Pace::Immediate);
         deliver(&mut registry);
         assert!(taken(&ben).is_empty());
     }
@@ -311,7 +311,7 @@ mod tests {
             .expect("complete");
         let delivered = |registry: &mut Registry, index, change| {
             registry.dispatch(&batch(index, vec![change]));
-            registry.publish(Pace::AsItComes);
+            registry.publish(Pace::Immediate);
             deliver(registry);
         };
         delivered(&mut registry, 1, held(0));
@@ -323,7 +323,7 @@ mod tests {
         let merged: Value = serde_json::from_slice(&merged).expect("JSON");
         assert_eq!(merged["data"]["seats"], json!([["A-1-2", "available"]]));
         assert_eq!(merged["cursor"], "0:3:4294967295");
-        assert!(ben.rest_pen());
+        assert!(ben.release_writer());
         delivered(&mut registry, 4, held(2));
         assert_eq!(taken(&ben).len(), 1);
     }

@@ -121,7 +121,7 @@ impl Registry {
             self.dispatches.push(dispatch(event_id, topic, &expiry));
         }
         for pace in Pace::all().filter(|pace| topic.subscribers.has(*pace)) {
-            self.untold[pace.place()].insert(Topic::Event(event_id));
+            self.pending[pace.place()].insert(Topic::Event(event_id));
         }
     }
 }
@@ -154,7 +154,7 @@ mod tests {
     }
 
     fn received(registry: &mut Registry, outlet: &Outlet) -> Vec<Value> {
-        registry.publish(Pace::AsItComes);
+        registry.publish(Pace::Immediate);
         deliver(registry);
         taken(outlet)
     }
@@ -166,7 +166,7 @@ mod tests {
     }
 
     #[test]
-    fn added_seats_are_told_by_one_snapshot_to_the_quick_the_slow_and_who_comes_back() {
+    fn added_seats_reach_fast_slow_and_resuming_subscribers_in_one_snapshot() {
         let mut registry = Registry::new(PartitionId(0), "epoch");
         let (quick, slow) = (outlet(), outlet());
         registry.register_event(ID, at_once(ANNA, 1), Arc::clone(&quick));
@@ -175,13 +175,13 @@ mod tests {
         loading.expect("complete");
         registry.dispatch(&batch(1, vec![held(0)]));
         assert_eq!(received(&mut registry, &quick).len(), 1);
-        assert!(quick.rest_pen());
+        assert!(quick.release_writer());
         registry.dispatch(&batch(2, vec![edited(larger_hall()), held(6)]));
         let messages = received(&mut registry, &quick);
         assert_eq!(messages.len(), 1);
         assert_eq!(first_states(&messages[0]), "haaah");
         assert_eq!(messages[0]["epoch"], "epoch");
-        assert!(quick.rest_pen());
+        assert!(quick.release_writer());
         registry.dispatch(&batch(3, vec![held(5)]));
         let messages = received(&mut registry, &quick);
         assert_eq!(messages[0]["data"]["seats"], json!([["A-3-1", "held"]]));
@@ -196,7 +196,7 @@ mod tests {
     }
 
     #[test]
-    fn what_happens_to_added_seats_while_the_board_is_read_is_not_lost() {
+    fn changes_to_added_seats_while_the_board_loads_are_not_lost() {
         let mut registry = Registry::new(PartitionId(0), "epoch");
         let anna = outlet();
         registry.register_event(ID, at_once(ANNA, 1), Arc::clone(&anna));
@@ -215,7 +215,7 @@ mod tests {
     }
 
     #[test]
-    fn an_edit_that_the_board_was_read_after_does_not_take_it_back() {
+    fn an_edit_older_than_the_loaded_board_does_not_revert_it() {
         let mut registry = Registry::new(PartitionId(0), "epoch");
         let anna = outlet();
         registry.register_event(ID, at_once(ANNA, 1), Arc::clone(&anna));
@@ -273,7 +273,7 @@ mod tests {
     }
 
     #[test]
-    fn a_buyer_who_comes_back_is_told_of_the_seats_and_of_the_hold() {
+    fn a_resuming_buyer_gets_the_seat_changes_and_the_expired_hold() {
         let mut registry = Registry::new(PartitionId(0), "epoch");
         let (from, _) = registry.register_event(ID, at_once(BEN, 1), outlet());
         assert_eq!(registry.event_since(ID, from, ANNA), None, "no board yet");
@@ -293,7 +293,7 @@ mod tests {
     }
 
     #[test]
-    fn what_the_grid_told_of_an_events_past_is_known_to_the_next() {
+    fn an_events_replayed_history_is_cached_for_the_next_subscriber() {
         let mut registry = Registry::new(PartitionId(0), "epoch");
         registry.restart(20);
         registry.register_event(ID, at_once(BEN, 1), outlet());

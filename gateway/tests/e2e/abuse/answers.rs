@@ -4,7 +4,7 @@ use super::wire::{ONE, Raw, get, send_raw, upgrade};
 use crate::harness::Grid;
 
 #[tokio::test]
-async fn a25_no_answer_can_be_framed_or_taken_for_something_else() {
+async fn a25_responses_forbid_framing_and_content_sniffing() {
     let grid = Grid::start().await;
     for path in [
         "/",

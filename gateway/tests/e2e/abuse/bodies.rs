@@ -7,7 +7,7 @@ use tokio::net::TcpStream;
 use super::public::{CAFE, HERE, Visitor, code, event_of, public_grid};
 use crate::accounts::identity_provider::bearer;
 use crate::accounts::post::once;
-use crate::harness::{in_hours, patiently, person, text};
+use crate::harness::{in_hours, person, text, with_timeout};
 
 const HALL: &str = "/v1/shows/hall";
 
@@ -18,14 +18,14 @@ async fn send_start(by: &Visitor<'_>, path: &str, length: usize, start: &str) ->
         "POST {path} HTTP/1.1\r\nhost: localhost\r\nauthorization: {}\r\ncontent-length: {length}\r\n\r\n{start}",
         bearer(&by.token)
     );
-    let sent = patiently("sending", stream.write_all(request.as_bytes())).await;
+    let sent = with_timeout("sending", stream.write_all(request.as_bytes())).await;
     sent.expect("the gateway takes all that is sent");
     stream
 }
 
 async fn status(mut stream: TcpStream) -> String {
     let mut line = [0; 12];
-    let read = patiently("a response", stream.read_exact(&mut line)).await;
+    let read = with_timeout("a response", stream.read_exact(&mut line)).await;
     read.expect("a response");
     String::from_utf8_lossy(&line[9..]).into_owned()
 }

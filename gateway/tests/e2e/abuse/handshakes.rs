@@ -35,7 +35,7 @@ async fn a01_pages_of_other_origins_get_no_socket() {
 }
 
 #[tokio::test]
-async fn a02_what_is_no_handshake_of_rfc_6455_is_refused() {
+async fn a02_a_handshake_that_violates_rfc_6455_is_rejected() {
     let grid = Grid::start().await;
     let good = upgrade(&of(person(1)), "");
     let bad = [
@@ -61,7 +61,7 @@ async fn a02_what_is_no_handshake_of_rfc_6455_is_refused() {
 }
 
 #[tokio::test]
-async fn a04_a_token_in_the_address_counts_for_nothing() {
+async fn a04_a_token_in_the_url_is_ignored() {
     let mode = Mode::Token {
         own_key: Some(own_key().public()),
     };

@@ -12,7 +12,7 @@ use super::wire::{
     ONE, OTHER, Raw, assert_limited, connect, frame, get, of, only_the_harness_is_exempt,
     request_and_keep_open, send_raw, upgrade,
 };
-use crate::harness::{Grid, patiently, person};
+use crate::harness::{Grid, person, with_timeout};
 
 /// How many of `count` requests for a page are let through.
 async fn passed(
@@ -34,7 +34,7 @@ async fn passed(
 }
 
 #[tokio::test]
-async fn a08_a_client_that_makes_up_addresses_is_still_one() {
+async fn a08_forged_addresses_do_not_evade_a_clients_limit() {
     let grid = Grid::with(|settings| {
         only_the_harness_is_exempt(settings);
         settings.identity.trusted_proxies = vec![OTHER.to_string()];
@@ -72,7 +72,7 @@ async fn a09_connections_of_one_address_are_bounded() {
     assert!(other.starts_with("HTTP/1.1 200 "), "{other}");
     // Closing a connection frees its slot.
     sockets.pop();
-    patiently("a place", async {
+    with_timeout("a place", async {
         while !send_raw(&grid, ONE, &get("/health", ""))
             .await
             .starts_with("HTTP/1.1 200 ")
@@ -83,7 +83,7 @@ async fn a09_connections_of_one_address_are_bounded() {
 }
 
 #[tokio::test]
-async fn a09_connections_that_are_being_answered_give_way_to_nobody() {
+async fn a09_busy_connections_are_never_evicted() {
     let grid = Grid::with(|settings| {
         only_the_harness_is_exempt(settings);
         settings.edge.address_connections_max = 3;
@@ -102,17 +102,17 @@ async fn a09_connections_that_are_being_answered_give_way_to_nobody() {
         );
         let sent = connection.write_all(request.as_bytes()).await;
         sent.expect("still open");
-        let mut asked = [0; 25];
-        let reading = patiently("a word", connection.read_exact(&mut asked));
+        let mut interim = [0; 25];
+        let reading = with_timeout("100 Continue", connection.read_exact(&mut interim));
         reading.await.expect("still open");
-        assert_eq!(&asked, b"HTTP/1.1 100 Continue\r\n\r\n");
+        assert_eq!(&interim, b"HTTP/1.1 100 Continue\r\n\r\n");
         busy.push(connection);
     }
     assert_limited(&send_raw(&grid, ONE, &get("/health", "")).await);
     // After its response the connection is idle, so it can be evicted.
     let sent = busy[0].write_all(br#"{"name":"Vase"}"#).await;
     sent.expect("still open");
-    patiently("a place", async {
+    with_timeout("a place", async {
         while !send_raw(&grid, ONE, &get("/health", ""))
             .await
             .starts_with("HTTP/1.1 200 ")
@@ -123,7 +123,7 @@ async fn a09_connections_that_are_being_answered_give_way_to_nobody() {
 }
 
 #[tokio::test]
-async fn a10_an_address_that_connects_again_and_again_is_held_off() {
+async fn a10_connection_attempts_of_one_address_are_rate_limited() {
     let grid = Grid::with(|settings| {
         only_the_harness_is_exempt(settings);
         settings.edge.address_connects_per_s = 1;
@@ -175,7 +175,7 @@ async fn a_crowd_behind_one_address_gets_in_and_a_flood_does_not() {
 }
 
 #[tokio::test]
-async fn a12_connections_that_ask_for_nothing_give_way() {
+async fn a12_idle_connections_are_evicted() {
     let grid = Grid::with(|settings| settings.edge.handshakes_max = 4).await;
     let mut idle = Vec::new();
     for _ in 0..40 {
@@ -183,7 +183,7 @@ async fn a12_connections_that_ask_for_nothing_give_way() {
     }
     // The oldest idle connections are evicted before any timeout.
     for stream in &mut idle[..30] {
-        let end = patiently("the end", stream.read(&mut [0; 1])).await;
+        let end = with_timeout("the end", stream.read(&mut [0; 1])).await;
         assert!(matches!(end, Ok(0) | Err(_)), "{end:?}");
     }
     let answer = send_raw(&grid, ONE, &get("/health", "")).await;
@@ -193,7 +193,7 @@ async fn a12_connections_that_ask_for_nothing_give_way() {
     for _ in 0..40 {
         idle.push(connect(&grid, ONE).await);
     }
-    let _ = patiently("the end", idle[60].read(&mut [0; 1])).await;
+    let _ = with_timeout("the end", idle[60].read(&mut [0; 1])).await;
     assert_eq!(socket.request(r#"{"type":"ping"}"#).await["type"], "reply");
     grid.stop().await;
 }
@@ -210,7 +210,7 @@ async fn a21_control_frames_without_end_close_the_connection() {
 }
 
 #[tokio::test]
-async fn a22_a_user_is_one_however_many_sockets_they_have() {
+async fn a22_a_users_limits_span_all_their_sockets() {
     let grid = Grid::with(|settings| {
         only_the_harness_is_exempt(settings);
         settings.edge.user_requests_per_s = 1;
@@ -255,7 +255,7 @@ async fn a22_a_user_is_one_however_many_sockets_they_have() {
     assert_limited(limited.expect("one that was too many"));
     // A socket that is closed makes room.
     sockets.pop();
-    patiently("a place", async {
+    with_timeout("a place", async {
         while !Raw::open(&grid, OTHER, &upgrade(&of(person(1)), ""))
             .await
             .is_open()
@@ -300,18 +300,18 @@ async fn a33_an_address_logs_out_a_thousand_times_and_no_more() {
     // This mode has no sessions to end, but logout requests still count against the limit.
     for number in 0..=1_000 {
         let path = "/v1/logout";
-        let asked = grid.call(Method::POST, path, Some(person(number)), &[], None);
+        let request = grid.call(Method::POST, path, Some(person(number)), &[], None);
         let expected = match number {
             0..1_000 => "bad_request",
             _ => "rate_limited",
         };
-        assert_eq!(asked.await.1["code"], expected, "{number}");
+        assert_eq!(request.await.1["code"], expected, "{number}");
     }
     grid.stop().await;
 }
 
 #[tokio::test]
-async fn a34_a_list_counts_for_what_it_costs() {
+async fn a34_a_list_is_charged_by_its_cost() {
     let grid = Grid::with(|settings| {
         only_the_harness_is_exempt(settings);
         settings.edge.address_requests_per_s = 10;
@@ -351,18 +351,18 @@ fn resume(field: &str, id: &str, (partition, index): &(String, u64)) -> String {
 
 /// More users of one IP address than its quota of log reads allows resume from the same cursor at once. They must share a read.
 async fn assert_shared(grid: &Grid, request: &str) {
-    let asking = (0..24).map(async |number| {
+    let requests = (0..24).map(async |number| {
         let mut socket = Raw::of_person(grid, ONE, person(100 + number)).await;
         socket.request(request).await
     });
-    for resumed in join_all(asking).await {
+    for resumed in join_all(requests).await {
         assert_eq!(resumed["data"]["mode"], "replayed", "{resumed}");
     }
 }
 
 #[tokio::test]
-async fn a35_the_log_is_read_for_one_at_a_time_and_for_an_address_in_measure() {
-    let grid = Grid::forgetful(only_the_harness_is_exempt).await;
+async fn a35_log_replays_run_one_at_a_time_and_are_limited_per_address() {
+    let grid = Grid::with_short_feed(only_the_harness_is_exempt).await;
     let auction = grid.open_auction(person(9)).await;
     let mut bidders = [grid.connect(person(1)).await, grid.connect(person(2)).await];
     let mut bid = async |amount: usize| {

@@ -96,7 +96,7 @@ async fn post(grid: &Grid, path: &str, body: Vec<u8>) -> (StatusCode, Value) {
 }
 
 #[tokio::test]
-async fn a19_nesting_has_a_bottom() {
+async fn a19_nesting_depth_is_bounded() {
     let grid = Grid::start().await;
     let mut socket = Raw::of_person(&grid, ONE, person(1)).await;
     for (open, close) in [("[", "]"), ("{\"x\":", "}")] {
@@ -117,7 +117,7 @@ async fn a19_nesting_has_a_bottom() {
 }
 
 #[tokio::test]
-async fn a20_what_can_be_read_in_two_ways_is_not_read() {
+async fn a20_ambiguous_input_is_rejected() {
     let grid = Grid::start().await;
     let auction = grid.open_auction(person(9)).await;
     let mut socket = Raw::of_person(&grid, ONE, person(1)).await;
@@ -143,7 +143,7 @@ async fn a20_what_can_be_read_in_two_ways_is_not_read() {
         let answer = socket.request(&message).await;
         assert_eq!(answer["code"], "bad_request", "{message:.200}: {answer}");
         let text = answer["message"].as_str().expect("a text");
-        assert!(text.len() <= 256, "what was sent comes back: {text:.300}");
+        assert!(text.len() <= 256, "the error echoes the input: {text:.300}");
     }
     let mut body = auction_body();
     body["starting_price"] = json!(0);

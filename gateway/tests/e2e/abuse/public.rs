@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use uuid::Uuid;
 
 use crate::accounts::identity_provider::{bearer, now_s, own_key};
-use crate::harness::{Grid, event_body, patiently, person, text};
+use crate::harness::{Grid, event_body, person, text, with_timeout};
 
 /// Exempt from all limits.
 pub(super) const HERE: &str = "127.0.0.1";
@@ -81,7 +81,9 @@ impl<'a> Visitor<'a> {
         if !self.token.is_empty() {
             request = request.header("authorization", bearer(&self.token));
         }
-        let response = patiently(path, request.send()).await.expect("a response");
+        let response = with_timeout(path, request.send())
+            .await
+            .expect("a response");
         response.json().await.expect("JSON")
     }
 

@@ -6,7 +6,7 @@ use serde_json::json;
 
 use super::public::{CAFE, HERE, HOME, Visitor, code, event_of, public_grid};
 use crate::accounts::identity_provider::bearer;
-use crate::accounts::post::Post;
+use crate::accounts::post::MockServices;
 use crate::harness::{Grid, person, text};
 
 const EXCEEDED: &str = "quota_exceeded";
@@ -154,7 +154,7 @@ async fn texts_and_mails_are_limited_by_account_recipient_address_and_country() 
         quotas.text_countries_blocked = vec!["+1876".to_owned()];
     })
     .await;
-    let post = Post::start(&grid, &[]).await;
+    let post = MockServices::start(&grid, &[]).await;
     let login = post.enter("ann@example.com").await;
     let nobody = Visitor::anonymous(&grid, CAFE);
     let token = text(&login["access_token"]);

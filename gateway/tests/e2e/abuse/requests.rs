@@ -5,10 +5,10 @@ use std::time::Duration;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
 use super::wire::{ONE, body, connect, exchange, get, rest, send_raw};
-use crate::harness::{Grid, patiently, person};
+use crate::harness::{Grid, person, with_timeout};
 
 #[tokio::test]
-async fn a11_a_head_that_comes_drop_by_drop_is_cut_off() {
+async fn a11_trickling_headers_time_out() {
     let grid = Grid::with(|settings| settings.edge.header_timeout_ms = 300).await;
     let mut stream = connect(&grid, ONE).await;
     stream
@@ -16,7 +16,7 @@ async fn a11_a_head_that_comes_drop_by_drop_is_cut_off() {
         .await
         .expect("sent");
     // Trickling bytes does not keep the connection alive.
-    patiently("the end", async {
+    with_timeout("the end", async {
         while stream.write_all(b"x").await.is_ok() {
             tokio::time::sleep(Duration::from_millis(20)).await;
         }
@@ -27,7 +27,7 @@ async fn a11_a_head_that_comes_drop_by_drop_is_cut_off() {
 
 /// Load balancers keep idle connections open for reuse.
 #[tokio::test]
-async fn a_connection_that_was_of_use_is_kept_for_the_next_request() {
+async fn a_used_connection_is_kept_alive_for_the_next_request() {
     let grid = Grid::with(|settings| settings.edge.header_timeout_ms = 100).await;
     let mut stream = connect(&grid, ONE).await;
     for _ in 0..3 {
@@ -35,7 +35,7 @@ async fn a_connection_that_was_of_use_is_kept_for_the_next_request() {
         stream.write_all(request).await.expect("still open");
         let mut answer = Vec::new();
         while !answer.ends_with(b"}") {
-            let read = patiently("an answer", stream.read_buf(&mut answer)).await;
+            let read = with_timeout("an answer", stream.read_buf(&mut answer)).await;
             assert_ne!(read.expect("still open"), 0, "it was closed");
         }
         assert!(answer.starts_with(b"HTTP/1.1 200 "));
@@ -45,7 +45,7 @@ async fn a_connection_that_was_of_use_is_kept_for_the_next_request() {
 }
 
 #[tokio::test]
-async fn a13_a_body_that_does_not_come_is_not_waited_for() {
+async fn a13_a_stalled_body_times_out() {
     let grid = Grid::with(|settings| settings.edge.body_timeout_ms = 300).await;
     let request = format!(
         "POST /v1/items HTTP/1.1\r\nhost: localhost\r\nx-user-id: {}\r\ncontent-length: 99\r\n\r\n{{",
@@ -60,7 +60,7 @@ async fn a13_a_body_that_does_not_come_is_not_waited_for() {
 }
 
 #[tokio::test]
-async fn a14_heads_and_bodies_have_an_end() {
+async fn a14_header_and_body_sizes_are_bounded() {
     let grid = Grid::start().await;
     let long = format!("x-long: {}\r\n", "x".repeat(64 << 10));
     let many: String = (0..100).map(|n| format!("x-{n}: x\r\n")).collect();
@@ -136,12 +136,12 @@ async fn a15_a_request_is_read_in_one_way_only() {
 }
 
 #[tokio::test]
-async fn a24_an_answer_that_nobody_takes_is_given_up() {
+async fn a24_an_unread_response_times_out() {
     let grid = Grid::with(|settings| settings.edge.answer_timeout_ms = 300).await;
     let mut stream = connect(&grid, ONE).await;
     // More responses than the socket buffers hold for a client that does not read.
     let request = b"GET /web/spacegrid.js HTTP/1.1\r\nhost: localhost\r\n\r\n";
-    patiently("the end", async {
+    with_timeout("the end", async {
         while stream.write_all(request).await.is_ok() {}
     })
     .await;

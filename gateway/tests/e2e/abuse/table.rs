@@ -43,7 +43,7 @@ fn every_row_of_the_table_names_tests_that_exist() {
                 let mut sources = files.iter().flat_map(std::fs::read_to_string);
                 sources.any(|source| source.contains(&format!("fn {name}()")))
             });
-            assert!(has_it, "{test} of row {} is nowhere", row[0]);
+            assert!(has_it, "{test} of row {} does not exist", row[0]);
         }
     }
 }

@@ -6,7 +6,7 @@ use super::wire::{ONE, Raw, get, of, send_raw, upgrade};
 use crate::harness::{Grid, person};
 
 #[tokio::test]
-async fn a28_a_page_whose_name_leads_here_is_answered_nothing() {
+async fn a28_dns_rebinding_is_rejected() {
     let grid = Grid::start().await;
     let rebound = |request: String| request.replace("host: localhost", "host: evil.example:7700");
     for path in ["/", "/v1/auctions", "/metrics", "/admin/v1/status"] {
@@ -21,7 +21,7 @@ async fn a28_a_page_whose_name_leads_here_is_answered_nothing() {
 }
 
 #[tokio::test]
-async fn a29_nobody_is_a_manager_through_a_proxy() {
+async fn a29_a_proxied_request_cannot_claim_the_manager_role() {
     let grid = Grid::start().await;
     let event = grid.event(60).await;
     let tickets = format!("/v1/events/{event}/tickets");

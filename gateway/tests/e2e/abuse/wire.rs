@@ -7,7 +7,7 @@ use serde_json::Value;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpSocket, TcpStream};
 
-use crate::harness::{Grid, patiently};
+use crate::harness::{Grid, with_timeout};
 
 /// A client address that is subject to the limits, unlike the harness's own.
 pub(super) const ONE: Ipv4Addr = Ipv4Addr::new(127, 0, 0, 9);
@@ -26,7 +26,7 @@ pub(super) async fn connect(grid: &Grid, from: Ipv4Addr) -> TcpStream {
     let socket = TcpSocket::new_v4().expect("a socket");
     socket.bind((from, 0).into()).expect("an address");
     let to = grid.address().parse().expect("an address");
-    patiently("a connection", socket.connect(to))
+    with_timeout("a connection", socket.connect(to))
         .await
         .expect("connected")
 }
@@ -43,7 +43,7 @@ pub(super) async fn request_and_keep_open(stream: &mut TcpStream, path: &str) ->
     let _ = stream.write_all(request.as_bytes()).await;
     let mut head = Vec::new();
     while !head.ends_with(b"\r\n\r\n") {
-        match patiently("an answer", stream.read_u8()).await {
+        match with_timeout("an answer", stream.read_u8()).await {
             Ok(byte) => head.push(byte),
             Err(_) => return String::new(),
         }
@@ -54,7 +54,7 @@ pub(super) async fn request_and_keep_open(stream: &mut TcpStream, path: &str) ->
         .nth(1)
         .and_then(|rest| rest.split("\r\n").next());
     let length = length.and_then(|length| length.parse().ok()).unwrap_or(0);
-    let _ = patiently("the body", stream.read_exact(&mut vec![0; length])).await;
+    let _ = with_timeout("the body", stream.read_exact(&mut vec![0; length])).await;
     head
 }
 
@@ -66,14 +66,14 @@ pub(super) async fn exchange(mut stream: TcpStream, bytes: &[u8]) -> String {
 
 pub(super) async fn rest(stream: &mut TcpStream) -> String {
     let mut received = Vec::new();
-    let _ = patiently("the end", stream.read_to_end(&mut received)).await;
+    let _ = with_timeout("the end", stream.read_to_end(&mut received)).await;
     String::from_utf8_lossy(&received).into_owned()
 }
 
 /// Sends one request from an IP address on a new connection, and returns the response. A rejection that is sent before the request
 /// was read may be lost in a reset; the request is then retried.
 pub(super) async fn send_raw(grid: &Grid, from: Ipv4Addr, request: &str) -> String {
-    patiently("an answer", async {
+    with_timeout("an answer", async {
         loop {
             let answer = exchange(connect(grid, from).await, request.as_bytes()).await;
             if !answer.is_empty() {
@@ -129,7 +129,7 @@ impl Raw {
         let _ = stream.write_all(request.as_bytes()).await;
         let mut head = Vec::new();
         while !head.ends_with(b"\r\n\r\n") {
-            match patiently("the handshake", stream.read_u8()).await {
+            match with_timeout("the handshake", stream.read_u8()).await {
                 Ok(byte) => head.push(byte),
                 Err(_) => break,
             }
@@ -150,14 +150,14 @@ impl Raw {
 
     /// Returns whether the server still accepts bytes.
     pub(super) async fn send(&mut self, bytes: &[u8]) -> bool {
-        patiently("sending", self.stream.write_all(bytes))
+        with_timeout("sending", self.stream.write_all(bytes))
             .await
             .is_ok()
     }
 
     /// The next text message, or the code and reason of the close; `None` at the end.
     async fn next(&mut self) -> Option<Result<Value, (u16, String)>> {
-        patiently("a frame", next_of(&mut self.stream)).await
+        with_timeout("a frame", next_of(&mut self.stream)).await
     }
 
     /// Sends a text message and returns the answer.
@@ -171,7 +171,7 @@ impl Raw {
 
     /// Asserts that a `goodbye` comes next, followed by the matching close frame.
     pub(super) async fn assert_goodbye(&mut self, reason: &str, code: u16, what: &str) {
-        patiently(what, goodbye_of(&mut self.stream, reason, code, what)).await;
+        with_timeout(what, goodbye_of(&mut self.stream, reason, code, what)).await;
     }
 
     /// Sends the same bytes repeatedly until the server sends this `goodbye`.
@@ -182,7 +182,7 @@ impl Raw {
             std::future::pending::<()>().await;
         };
         let goodbye = goodbye_of(&mut read, reason, code, "a flood");
-        patiently("the goodbye", async {
+        with_timeout("the goodbye", async {
             tokio::select! { () = flood => {}, () = goodbye => {} }
         })
         .await;

@@ -3,7 +3,7 @@
 use reqwest::Method;
 use serde_json::{Value, json};
 
-use super::post::{By, PASSWORD, Post, code_in, link_in, once};
+use super::post::{By, MockServices, PASSWORD, code_in, link_in, once};
 use crate::accounts::identity_provider::{Provider, RSA, bearer, claims};
 use crate::harness::{Grid, person, text};
 
@@ -12,9 +12,9 @@ const ANN: &str = "ann@example.com";
 #[tokio::test]
 async fn a_stolen_phone_is_logged_out_and_the_other_devices_stay() {
     let grid = Grid::start().await;
-    let post = Post::start(&grid, &[]).await;
+    let post = MockServices::start(&grid, &[]).await;
     let phone = post
-        .enter_with(By::Nobody, ANN, json!({"label": "Phone"}))
+        .enter_with(By::Anonymous, ANN, json!({"label": "Phone"}))
         .await;
     let tablet = post.enter(ANN).await;
     let laptop = post.enter(ANN).await;
@@ -45,7 +45,7 @@ async fn a_stolen_phone_is_logged_out_and_the_other_devices_stay() {
     assert_eq!(
         post.renewed(&phone).await["user"],
         phone["user"],
-        "nobody ends another's"
+        "a user cannot end another user's session"
     );
     post.done(By::Login(&laptop), "end_session", end).await;
     assert_eq!(
@@ -80,12 +80,12 @@ async fn a_stolen_phone_is_logged_out_and_the_other_devices_stay() {
 #[tokio::test]
 async fn a_new_password_needs_the_old_one_or_a_code_and_ends_the_other_sessions() {
     let grid = Grid::start().await;
-    let post = Post::start(&grid, &[]).await;
+    let post = MockServices::start(&grid, &[]).await;
     let first = post
-        .enter_with(By::Nobody, ANN, json!({"new_password": PASSWORD}))
+        .enter_with(By::Anonymous, ANN, json!({"new_password": PASSWORD}))
         .await;
     let by = |password: &str| json!({"who": ANN, "password": password});
-    let second = post.done(By::Nobody, "log_in", by(PASSWORD)).await;
+    let second = post.done(By::Anonymous, "log_in", by(PASSWORD)).await;
     let long = "ночью все кошки серы, ".repeat(4);
     let change = |old: &str| json!({"password": long, "old_password": old});
     assert_eq!(
@@ -99,19 +99,19 @@ async fn a_new_password_needs_the_old_one_or_a_code_and_ends_the_other_sessions(
     post.mail(ANN, "The password of your account was changed")
         .await;
     assert_eq!(
-        post.rejection_code(By::Nobody, "log_in", by(PASSWORD))
+        post.rejection_code(By::Anonymous, "log_in", by(PASSWORD))
             .await,
         "wrong_login"
     );
     assert_eq!(
-        post.rejection_code(By::Nobody, "log_in", by(long.trim()))
+        post.rejection_code(By::Anonymous, "log_in", by(long.trim()))
             .await,
         "wrong_login"
     );
-    post.done(By::Nobody, "log_in", by(&long)).await;
+    post.done(By::Anonymous, "log_in", by(&long)).await;
 
     post.enter_with(
-        By::Nobody,
+        By::Anonymous,
         ANN,
         json!({"new_password": "it was forgotten again"}),
     )
@@ -119,16 +119,16 @@ async fn a_new_password_needs_the_old_one_or_a_code_and_ends_the_other_sessions(
     post.has_ended(&second).await;
     post.mail(ANN, "The password of your account was changed")
         .await;
-    post.done(By::Nobody, "log_in", by("it was forgotten again"))
+    post.done(By::Anonymous, "log_in", by("it was forgotten again"))
         .await;
 }
 
 #[tokio::test]
-async fn address_phone_and_login_are_one_accounts_and_each_change_is_told() {
+async fn email_phone_and_login_are_unique_and_each_change_notifies_the_owner() {
     let grid =
         Grid::with(|settings| settings.identity.phone_mail = Some("{phone}@sms.test".to_owned()))
             .await;
-    let post = Post::start(&grid, &[]).await;
+    let post = MockServices::start(&grid, &[]).await;
     let (ann, ben) = (post.enter(ANN).await, post.enter("ben@example.com").await);
     let change = async |of: &Value, what| {
         post.rejection_code(By::Login(of), "change_account", what)
@@ -137,9 +137,13 @@ async fn address_phone_and_login_are_one_accounts_and_each_change_is_told() {
 
     assert_eq!(change(&ann, json!({"login": "Annie"})).await, "");
     assert_eq!(change(&ben, json!({"login": "ANNIE"})).await, "taken");
-    let code = code_in(&post.code_mail(By::Nobody, "annie", ANN).await);
+    let code = code_in(&post.code_mail(By::Anonymous, "annie", ANN).await);
     let by_login = post
-        .done(By::Nobody, "log_in", json!({"who": "annie", "code": code}))
+        .done(
+            By::Anonymous,
+            "log_in",
+            json!({"who": "annie", "code": code}),
+        )
         .await;
     assert_eq!(by_login["user"], ann["user"]);
 
@@ -180,12 +184,12 @@ async fn address_phone_and_login_are_one_accounts_and_each_change_is_told() {
 }
 
 #[tokio::test]
-async fn managers_give_roles_and_what_they_take_is_gone_at_once() {
+async fn managers_grant_roles_and_revocation_is_immediate() {
     let provider = Provider::start(&[RSA]).await;
     let grid = provider
         .grid(|identity| identity.accounts = Some(true))
         .await;
-    let post = Post::start(&grid, &[]).await;
+    let post = MockServices::start(&grid, &[]).await;
     let manager = RSA.sign(&claims(person(9), &["manager"]));
     let ann = post.enter(ANN).await;
     let roles = |roles: &[&str]| json!({"who": "ANN@example.com", "roles": roles});
@@ -220,9 +224,9 @@ async fn managers_give_roles_and_what_they_take_is_gone_at_once() {
 }
 
 #[tokio::test]
-async fn whoever_is_forgotten_is_logged_out_and_their_names_are_free() {
+async fn an_erased_user_is_logged_out_and_their_handles_are_released() {
     let grid = Grid::start().await;
-    let post = Post::start(&grid, &[]).await;
+    let post = MockServices::start(&grid, &[]).await;
     let (ann, ben) = (post.enter(ANN).await, post.enter("ben@example.com").await);
     let login = json!({"login": "annie"});
     post.done(By::Login(&ann), "change_account", login.clone())

@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use super::post::{By, Post, code_in, link_in};
+use super::post::{By, MockServices, code_in, link_in};
 use crate::harness::{Grid, person};
 
 const ANN: &str = "ann@example.com";
@@ -18,14 +18,14 @@ async fn with_terms(is_required: bool) -> Grid {
     grid.await
 }
 
-async fn consent_of(post: &Post<'_>, login: &Value) -> Value {
+async fn consent_of(post: &MockServices<'_>, login: &Value) -> Value {
     post.done(By::Login(login), "person", json!({})).await["consents"][0].clone()
 }
 
 #[tokio::test]
 async fn an_old_client_registers_without_consent_and_the_user_accepts_later() {
     let grid = with_terms(false).await;
-    let post = Post::start(&grid, &[]).await;
+    let post = MockServices::start(&grid, &[]).await;
     let terms = json!({"version": VERSION, "url": URL});
     assert_eq!(grid.get("/v1/login").await.1["accounts"]["consent"], terms);
     let ann = post.enter(ANN).await;
@@ -49,19 +49,19 @@ async fn an_old_client_registers_without_consent_and_the_user_accepts_later() {
 #[tokio::test]
 async fn required_consent_rejects_only_registrations_and_leaves_their_code_valid() {
     let grid = with_terms(true).await;
-    let post = Post::start(&grid, &[]).await;
-    let anns = post.code_mail(By::Nobody, ANN, ANN).await;
+    let post = MockServices::start(&grid, &[]).await;
+    let anns = post.code_mail(By::Anonymous, ANN, ANN).await;
     let guess = json!({"who": ANN, "code": "none"});
-    let guessed = post.rejection_code(By::Nobody, "log_in", guess).await;
+    let guessed = post.rejection_code(By::Anonymous, "log_in", guess).await;
     assert_eq!(guessed, "wrong_code", "it reveals nothing about accounts");
     let ben = "ben@example.com";
-    let bens = post.code_mail(By::Nobody, ben, ben).await;
+    let bens = post.code_mail(By::Anonymous, ben, ben).await;
     for (by, mut login) in [
         (
             By::Number(person(1)),
             json!({"who": ANN, "code": code_in(&anns)}),
         ),
-        (By::Nobody, json!({"link": link_in(&bens, "#link=")})),
+        (By::Anonymous, json!({"link": link_in(&bens, "#link=")})),
     ] {
         for version in [Value::Null, "2025".into()] {
             login["consent"] = version;

@@ -2,19 +2,19 @@
 
 use serde_json::json;
 
-use super::post::{By, Post, link_in, number, once};
+use super::post::{By, MockServices, link_in, number, once};
 use crate::harness::{Grid, person, text};
 use crate::payments::wallets::{euros, pay_in, wallets_when};
 use crate::ticketing::orders::buy;
 
 #[tokio::test]
-async fn a_ticket_goes_to_a_friend_without_an_account_and_its_sender_is_told() {
+async fn a_ticket_goes_to_a_friend_without_an_account_and_its_sender_is_notified() {
     let grid = Grid::start().await;
-    let post = Post::start(&grid, &[]).await;
+    let post = MockServices::start(&grid, &[]).await;
     let event = grid.event(60).await;
     let (anns, bens) = ("ann@example.com", "ben@example.com");
     let ann = post
-        .enter_with(By::Nobody, anns, json!({"name": "Ann Lee"}))
+        .enter_with(By::Anonymous, anns, json!({"name": "Ann Lee"}))
         .await;
     buy(&grid, &event, number(&ann), &["A-1-1"]).await;
     let tickets =
@@ -47,7 +47,9 @@ async fn a_ticket_goes_to_a_friend_without_an_account_and_its_sender_is_told() {
     );
     let link = link_in(&mail, "http://pages.test/gift#").expect("a link");
     assert_eq!(gift["link"], link);
-    let seen = post.done(By::Nobody, "gift", json!({ "link": link })).await;
+    let seen = post
+        .done(By::Anonymous, "gift", json!({ "link": link }))
+        .await;
     assert_eq!(
         (&seen["from_name"], seen.get("to_mail")),
         (&json!("Ann L."), None)
@@ -78,7 +80,7 @@ async fn a_ticket_goes_to_a_friend_without_an_account_and_its_sender_is_told() {
         (&ben["user"], None)
     );
 
-    for (asked, whom) in [
+    for (request, whom) in [
         (
             json!({"mail": "ANN@example.com"}),
             json!({"is_known": true, "name": "Ann L."}),
@@ -89,14 +91,14 @@ async fn a_ticket_goes_to_a_friend_without_an_account_and_its_sender_is_told() {
         ),
         (json!({"user": person(77)}), json!({"is_known": false})),
     ] {
-        assert_eq!(post.done(By::Login(&ben), "whom", asked).await, whom);
+        assert_eq!(post.done(By::Login(&ben), "whom", request).await, whom);
     }
 }
 
 #[tokio::test]
-async fn money_goes_by_a_code_to_scan_to_one_of_all_who_take_it_unless_the_house_allows_none() {
+async fn a_money_gift_by_link_goes_to_exactly_one_taker_unless_transfers_are_disabled() {
     let grid = Grid::start().await;
-    let post = Post::start(&grid, &[]).await;
+    let post = MockServices::start(&grid, &[]).await;
     let ann = person(1);
     pay_in(&grid, ann, "20.00").await;
     let offer = |amount| json!({"money": euros(amount)});
@@ -108,8 +110,8 @@ async fn money_goes_by_a_code_to_scan_to_one_of_all_who_take_it_unless_the_house
             .await,
         "insufficient_funds"
     );
-    let asked = json!({"link": gift["link"], "page": "https://tickets.example/gift"});
-    assert!(text(&post.done(By::Nobody, "gift", asked).await["qr"]).contains("<svg"));
+    let request = json!({"link": gift["link"], "page": "https://tickets.example/gift"});
+    assert!(text(&post.done(By::Anonymous, "gift", request).await["qr"]).contains("<svg"));
     let take = (2..10).map(|one| {
         post.call(
             By::Number(person(one)),

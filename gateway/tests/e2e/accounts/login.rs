@@ -6,7 +6,7 @@ use credentials::testing::Authenticator;
 use futures_util::future::join_all;
 use serde_json::{Value, json};
 
-use super::post::{By, PASSWORD, Post, code_in, link_in, number};
+use super::post::{By, MockServices, PASSWORD, code_in, link_in, number};
 use crate::accounts::identity_provider::{Provider, RSA, claims};
 use crate::accounts::profiles::link_in_mail;
 use crate::accounts::tokens::{from_mail, user_of};
@@ -15,9 +15,9 @@ use crate::payments::wallets::{euros, pay_in};
 use crate::ticketing::orders::buy;
 
 #[tokio::test]
-async fn an_address_has_one_account_however_it_is_written_and_whoever_comes_at_once() {
+async fn an_address_gets_one_account_across_spellings_and_concurrent_logins() {
     let grid = Grid::start().await;
-    let post = Post::start(&grid, &[]).await;
+    let post = MockServices::start(&grid, &[]).await;
     for (address, mailed_to, others) in [
         (
             "ann.lee@gmail.com",
@@ -30,7 +30,7 @@ async fn an_address_has_one_account_however_it_is_written_and_whoever_comes_at_o
             ["ANN@ПОЧТА.РФ", "ann@xn--80a1acny.xn--p1ai"],
         ),
     ] {
-        let code = code_in(&post.code_mail(By::Nobody, address, mailed_to).await);
+        let code = code_in(&post.code_mail(By::Anonymous, address, mailed_to).await);
         let shown = json!({"who": address, "code": code});
         let at_once = (1..=8).map(|one| {
             post.call(
@@ -48,10 +48,14 @@ async fn an_address_has_one_account_however_it_is_written_and_whoever_comes_at_o
         assert_eq!(entered[0]["is_new"], true);
         for other in others {
             // The code is not sent to the typed spelling, which may be another person's address.
-            let code = code_in(&post.code_mail(By::Nobody, other, mailed_to).await);
+            let code = code_in(&post.code_mail(By::Anonymous, other, mailed_to).await);
             let spaced = format!(" {} {}", &code[..3], &code[3..]);
             let again = post
-                .done(By::Nobody, "log_in", json!({"who": other, "code": spaced}))
+                .done(
+                    By::Anonymous,
+                    "log_in",
+                    json!({"who": other, "code": spaced}),
+                )
                 .await;
             assert_eq!(
                 (&again["user"], &again["is_new"]),
@@ -63,18 +67,18 @@ async fn an_address_has_one_account_however_it_is_written_and_whoever_comes_at_o
 }
 
 #[tokio::test]
-async fn wrong_codes_end_a_code_and_not_its_link_and_nobody_learns_who_has_an_account() {
+async fn wrong_guesses_void_a_code_but_not_its_link_and_reveal_no_accounts() {
     let grid = Grid::start().await;
-    let post = Post::start(&grid, &[]).await;
+    let post = MockServices::start(&grid, &[]).await;
     let who = "ann@example.com";
-    let mail = post.code_mail(By::Nobody, who, who).await;
+    let mail = post.code_mail(By::Anonymous, who, who).await;
     let show = async |code: &str| {
-        post.rejection_code(By::Nobody, "log_in", json!({"who": who, "code": code}))
+        post.rejection_code(By::Anonymous, "log_in", json!({"who": who, "code": code}))
             .await
     };
     let bens = code_in(
         &post
-            .code_mail(By::Nobody, "ben@example.com", "ben@example.com")
+            .code_mail(By::Anonymous, "ben@example.com", "ben@example.com")
             .await,
     );
     let wrong = if bens == code_in(&mail) {
@@ -87,19 +91,19 @@ async fn wrong_codes_end_a_code_and_not_its_link_and_nobody_learns_who_has_an_ac
     }
     assert_eq!(show(&code_in(&mail)).await, "wrong_code", "the sixth try");
     let link = json!({"link": link_in(&mail, "http://pages.test/login#link=")});
-    post.done(By::Nobody, "log_in", link.clone()).await;
+    post.done(By::Anonymous, "log_in", link.clone()).await;
     assert_eq!(
-        post.rejection_code(By::Nobody, "log_in", link).await,
+        post.rejection_code(By::Anonymous, "log_in", link).await,
         "code_expired"
     );
 
     let ask = async |who: &str| {
-        post.call(By::Nobody, "ask_code", json!({ "who": who }))
+        post.call(By::Anonymous, "ask_code", json!({ "who": who }))
             .await
     };
     let guess = async |who: &str| {
         post.call(
-            By::Nobody,
+            By::Anonymous,
             "log_in",
             json!({"who": who, "password": PASSWORD}),
         )
@@ -114,9 +118,9 @@ async fn wrong_codes_end_a_code_and_not_its_link_and_nobody_learns_who_has_an_ac
 #[tokio::test]
 async fn strangers_who_guess_are_slowed_and_the_owner_is_not_locked_out() {
     let grid = Grid::start().await;
-    let post = Post::start(&grid, &[]).await;
+    let post = MockServices::start(&grid, &[]).await;
     let who = "quandt@example.com";
-    let code = code_in(&post.code_mail(By::Nobody, who, who).await);
+    let code = code_in(&post.code_mail(By::Anonymous, who, who).await);
     for (weak, why) in [
         ("otters", "short"),
         ("1234567890", "common"),
@@ -124,17 +128,17 @@ async fn strangers_who_guess_are_slowed_and_the_owner_is_not_locked_out() {
         (&"otter ".repeat(50), "long"),
     ] {
         let shown = json!({"who": who, "code": code, "new_password": weak});
-        let refused = post.call(By::Nobody, "log_in", shown).await;
+        let refused = post.call(By::Anonymous, "log_in", shown).await;
         assert_eq!(
             (&refused["code"], &refused["data"]["why"]),
             (&json!("weak_password"), &json!(why))
         );
     }
     let shown = json!({"who": who, "code": code, "new_password": PASSWORD});
-    let first = post.done(By::Nobody, "log_in", shown).await;
+    let first = post.done(By::Anonymous, "log_in", shown).await;
     let show = async |password: &str, device: &Value| {
         let shown = json!({"who": who, "password": password, "device": device});
-        post.rejection_code(By::Nobody, "log_in", shown).await
+        post.rejection_code(By::Anonymous, "log_in", shown).await
     };
     assert_eq!(
         show(&PASSWORD.to_uppercase(), &first["device"]).await,
@@ -153,12 +157,12 @@ async fn strangers_who_guess_are_slowed_and_the_owner_is_not_locked_out() {
     assert_eq!(show(PASSWORD, &first["device"]).await, "");
 
     while post
-        .rejection_code(By::Nobody, "ask_code", json!({ "who": who }))
+        .rejection_code(By::Anonymous, "ask_code", json!({ "who": who }))
         .await
         != "too_many_codes"
     {}
     post.done(
-        By::Nobody,
+        By::Anonymous,
         "ask_code",
         json!({"who": who, "device": first["device"]}),
     )
@@ -166,14 +170,14 @@ async fn strangers_who_guess_are_slowed_and_the_owner_is_not_locked_out() {
 }
 
 #[tokio::test]
-async fn one_password_for_many_accounts_is_stopped_by_where_it_comes_from() {
+async fn password_spraying_is_limited_by_source_address() {
     let grid = Grid::with(|settings| settings.edge.exempt.clear()).await;
-    let post = Post::start(&grid, &[]).await;
+    let post = MockServices::start(&grid, &[]).await;
     let mut tried = 0;
     while tried < 1_000 {
         // The attempt is counted before it is checked, and a code needs no password hashing.
         let shown = json!({"who": format!("person{tried}@example.com"), "code": "123456"});
-        if post.rejection_code(By::Nobody, "log_in", shown).await == "rate_limited" {
+        if post.rejection_code(By::Anonymous, "log_in", shown).await == "rate_limited" {
             break;
         }
         tried += 1;
@@ -182,14 +186,16 @@ async fn one_password_for_many_accounts_is_stopped_by_where_it_comes_from() {
 }
 
 #[tokio::test]
-async fn a_passkey_opens_its_account_once_a_challenge_and_from_own_pages_alone() {
+async fn a_passkey_logs_in_once_per_challenge_and_only_from_the_sites_origin() {
     let grid = Grid::start().await;
-    let post = Post::start(&grid, &[]).await;
+    let post = MockServices::start(&grid, &[]).await;
     let ann = post.enter("ann@example.com").await;
     let challenge = async || {
-        let returned = post.done(By::Nobody, "passkey_challenge", json!({})).await;
+        let response = post
+            .done(By::Anonymous, "passkey_challenge", json!({}))
+            .await;
         URL_SAFE_NO_PAD
-            .decode(text(&returned["challenge"]))
+            .decode(text(&response["challenge"]))
             .expect("base64url")
     };
     let (key, own, foreign) = (
@@ -220,7 +226,7 @@ async fn a_passkey_opens_its_account_once_a_challenge_and_from_own_pages_alone()
     };
     let right = shown(&key, &challenge().await, own);
     assert_eq!(
-        post.done(By::Nobody, "log_in", right.clone()).await["user"],
+        post.done(By::Anonymous, "log_in", right.clone()).await["user"],
         ann["user"]
     );
     for wrong in [
@@ -230,7 +236,7 @@ async fn a_passkey_opens_its_account_once_a_challenge_and_from_own_pages_alone()
         shown(&Authenticator::new(), &challenge().await, own),
     ] {
         assert_eq!(
-            post.rejection_code(By::Nobody, "log_in", wrong).await,
+            post.rejection_code(By::Anonymous, "log_in", wrong).await,
             "wrong_login"
         );
     }
@@ -238,15 +244,15 @@ async fn a_passkey_opens_its_account_once_a_challenge_and_from_own_pages_alone()
     post.done(By::Login(&ann), "change_account", remove).await;
     let removed = shown(&key, &challenge().await, own);
     assert_eq!(
-        post.rejection_code(By::Nobody, "log_in", removed).await,
+        post.rejection_code(By::Anonymous, "log_in", removed).await,
         "wrong_login"
     );
 }
 
 #[tokio::test]
-async fn what_a_guest_bought_moves_in_with_its_codes() {
+async fn a_guests_purchases_merge_into_the_account_with_their_codes() {
     let grid = Grid::start().await;
-    let post = Post::start(&grid, &[]).await;
+    let post = MockServices::start(&grid, &[]).await;
     let event = grid.event(60).await;
     let (first, second, mail) = (person(1), person(2), "ann@example.com");
     let tickets = async |by| post.done(by, "own_tickets", json!({})).await["items"].clone();
@@ -267,13 +273,15 @@ async fn what_a_guest_bought_moves_in_with_its_codes() {
     assert_eq!(
         account["moved_in"],
         json!([second]),
-        "who has nothing brings nothing"
+        "a guest without purchases is not merged"
     );
     let acting = |user| json!({"refresh_token": phone["refresh_token"], "user": user});
-    let as_second = post.done(By::Nobody, "renew_login", acting(second)).await;
+    let as_second = post
+        .done(By::Anonymous, "renew_login", acting(second))
+        .await;
     assert_eq!(tickets(By::Login(&as_second)).await, seconds);
     assert_eq!(
-        post.rejection_code(By::Nobody, "renew_login", acting(person(3)))
+        post.rejection_code(By::Anonymous, "renew_login", acting(person(3)))
             .await,
         "forbidden"
     );
@@ -284,7 +292,7 @@ async fn what_a_guest_bought_moves_in_with_its_codes() {
     guests_join_the_account_of_their_confirmed_address(&post).await;
 }
 
-async fn guests_join_the_account_of_their_confirmed_address(post: &Post<'_>) {
+async fn guests_join_the_account_of_their_confirmed_address(post: &MockServices<'_>) {
     let mail = "bea@example.com";
     let [early, unconfirmed, moved_away, erased, late] = [11, 12, 13, 14, 15].map(person);
     let enter_address = async |guest, address: &str| {
@@ -330,7 +338,7 @@ async fn a_guests_token_and_links_end_with_the_account_and_a_forwarded_link_take
         (identity.guests_may_buy, identity.accounts) = (true, Some(true));
     };
     let grid = provider.grid(with_both).await;
-    let post = Post::start(&grid, &[]).await;
+    let post = MockServices::start(&grid, &[]).await;
     let (_, guest) = grid
         .call(reqwest::Method::POST, "/v1/guests", None, &[], None)
         .await;
@@ -346,7 +354,7 @@ async fn a_guests_token_and_links_end_with_the_account_and_a_forwarded_link_take
         .call(reqwest::Method::POST, "/v1/guests", None, &[], None)
         .await;
     let mallorys = post
-        .code_mail(By::Nobody, "mal@example.com", "mal@example.com")
+        .code_mail(By::Anonymous, "mal@example.com", "mal@example.com")
         .await;
     let lured = post
         .done(
@@ -374,31 +382,31 @@ async fn a_providers_login_links_to_the_account_of_the_address_that_it_vouches_f
     assert_eq!(
         without.get("/v1/login").await.1.get("accounts"),
         None,
-        "nobody registers unless the house says so"
+        "registration is off unless the operator enables it"
     );
-    let asked = json!({"who": "ann@example.com"});
-    let asked = without.call(
+    let request = json!({"who": "ann@example.com"});
+    let request = without.call(
         reqwest::Method::POST,
         "/v1/accounts/code",
         None,
         &[],
-        Some(asked),
+        Some(request),
     );
-    assert_eq!(asked.await.1["code"], "forbidden");
+    assert_eq!(request.await.1["code"], "forbidden");
 
     let grid = provider
         .grid(|identity| identity.accounts = Some(true))
         .await;
-    let post = Post::start(&grid, &[]).await;
+    let post = MockServices::start(&grid, &[]).await;
     let mail = "ann@example.com";
     let ann = post.enter(mail).await;
     for (who, is_proven, linked) in [
         (person(1), false, Value::Null),
         (person(2), true, ann["user"].clone()),
     ] {
-        let mut said = claims(who, &["bidder"]);
-        (said["email"], said["email_verified"]) = (mail.into(), is_proven.into());
-        let token = RSA.sign(&said);
+        let mut token_claims = claims(who, &["bidder"]);
+        (token_claims["email"], token_claims["email_verified"]) = (mail.into(), is_proven.into());
+        let token = RSA.sign(&token_claims);
         let by_provider = async || {
             post.call(By::Token(&token), "log_in", json!({"provider": true}))
                 .await

@@ -9,8 +9,8 @@ use reqwest::Method;
 use serde_json::{Value, json};
 use tokio::sync::mpsc;
 
-use super::post::{By, Post, link_in, number};
-use crate::harness::{Grid, patiently, person, text};
+use super::post::{By, MockServices, link_in, number};
+use crate::harness::{Grid, person, text, with_timeout};
 
 /// A mock push service. It rejects the first push as overloaded, and accepts the others.
 async fn push_service() -> (String, mpsc::Receiver<(Uri, HeaderMap, Bytes)>) {
@@ -35,14 +35,14 @@ async fn push_service() -> (String, mpsc::Receiver<(Uri, HeaderMap, Bytes)>) {
 }
 
 #[tokio::test]
-async fn whoever_is_outbid_is_told_on_the_page_by_mail_and_by_push_and_stops_each() {
+async fn an_outbid_user_is_notified_on_the_page_by_email_and_by_push_and_can_stop_each() {
     let (origin, mut taken) = push_service().await;
     let services = vec![origin.clone()];
     let grid = Grid::with(|settings| settings.identity.push_services.clone_from(&services)).await;
-    let post = Post::start(&grid, &services).await;
+    let post = MockServices::start(&grid, &services).await;
     let mail = "ann@example.com";
     let ann = post
-        .enter_with(By::Nobody, mail, json!({"language": "ru"}))
+        .enter_with(By::Anonymous, mail, json!({"language": "ru"}))
         .await;
     let browser = Browser::new();
     let at = |endpoint: String| {
@@ -70,19 +70,19 @@ async fn whoever_is_outbid_is_told_on_the_page_by_mail_and_by_push_and_stops_eac
                 .is_success()
         );
     }
-    let news = page.expect_type("news_came").await["data"]["news"].clone();
+    let notification = page.expect_type("news_came").await["data"]["news"].clone();
     assert_eq!(
-        (&news["kind"], &news["about"]),
+        (&notification["kind"], &notification["about"]),
         (&json!("outbid"), &json!(auction))
     );
     assert_eq!(
         post.done(By::Login(&ann), "news", json!({})).await,
-        json!({"news": [news]})
+        json!({"news": [notification]})
     );
     let mailed = post
         .mail(mail, &format!("http://pages.test/auction/{auction}"))
         .await;
-    let (uri, headers, sealed) = patiently("a push", taken.recv()).await.expect("one");
+    let (uri, headers, sealed) = with_timeout("a push", taken.recv()).await.expect("one");
     let (_, login) = grid.get("/v1/login").await;
     let signed = headers["authorization"].to_str().expect("text");
     assert!(

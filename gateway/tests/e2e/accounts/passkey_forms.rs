@@ -5,7 +5,7 @@ use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use credentials::testing::Authenticator;
 use serde_json::json;
 
-use super::post::{By, Post, number};
+use super::post::{By, MockServices, number};
 use crate::harness::{Grid, text};
 
 const ORIGIN: &str = "http://localhost:7700";
@@ -13,11 +13,13 @@ const ORIGIN: &str = "http://localhost:7700";
 #[tokio::test]
 async fn a_passkey_whose_browser_gives_out_no_public_key_logs_in() {
     let grid = Grid::start().await;
-    let post = Post::start(&grid, &[]).await;
+    let post = MockServices::start(&grid, &[]).await;
     let ann = post.enter("ann@example.com").await;
     let challenge = async || {
-        let returned = post.done(By::Nobody, "passkey_challenge", json!({})).await;
-        let challenge = URL_SAFE_NO_PAD.decode(text(&returned["challenge"]));
+        let response = post
+            .done(By::Anonymous, "passkey_challenge", json!({}))
+            .await;
+        let challenge = URL_SAFE_NO_PAD.decode(text(&response["challenge"]));
         challenge.expect("base64url")
     };
     let key = Authenticator::new();
@@ -27,6 +29,6 @@ async fn a_passkey_whose_browser_gives_out_no_public_key_logs_in() {
     post.done(By::Login(&ann), "change_account", change).await;
     let mut passkey = key.get(&challenge().await, ORIGIN).to_json();
     passkey["user_handle"] = URL_SAFE_NO_PAD.encode(number(&ann)).into();
-    let login = post.done(By::Nobody, "log_in", json!({ "passkey": passkey }));
+    let login = post.done(By::Anonymous, "log_in", json!({ "passkey": passkey }));
     assert_eq!(login.await["user"], ann["user"]);
 }

@@ -12,12 +12,12 @@ use tokio_util::sync::{CancellationToken, DropGuard};
 use uuid::Uuid;
 
 use crate::accounts::identity_provider::bearer;
-use crate::harness::{Grid, patiently, text};
+use crate::harness::{Grid, text, with_timeout};
 
 pub(crate) const PASSWORD: &str = "three tired otters";
 
 /// Provides a grid's mail server, payments and pushes until it is dropped.
-pub(crate) struct Post<'a> {
+pub(crate) struct MockServices<'a> {
     pub(crate) grid: &'a Grid,
     /// The sandbox's URL.
     pub(crate) url: String,
@@ -29,7 +29,7 @@ pub(crate) struct Post<'a> {
 /// A request's credentials.
 #[derive(Clone, Copy)]
 pub(crate) enum By<'a> {
-    Nobody,
+    Anonymous,
     /// In mode `trusted`.
     Number(Uuid),
     /// The response to a login.
@@ -39,7 +39,7 @@ pub(crate) enum By<'a> {
 
 /// Polls until `look` returns a value.
 pub(crate) async fn once<T>(what: &str, look: impl AsyncFn() -> Option<T>) -> T {
-    patiently(what, async {
+    with_timeout(what, async {
         loop {
             match look().await {
                 Some(there) => return there,
@@ -68,7 +68,7 @@ pub(crate) fn link_in(mail: &Value, before: &str) -> Option<String> {
     rest.split_whitespace().next().map(str::to_owned)
 }
 
-impl<'a> Post<'a> {
+impl<'a> MockServices<'a> {
     pub(crate) async fn start(grid: &'a Grid, push_services: &[String]) -> Self {
         let book = tempfile::tempdir().expect("temporary directory");
         let started = outbox::sandbox::start(&book.path().join("book")).await;
@@ -81,12 +81,12 @@ impl<'a> Post<'a> {
             server_url: Some(sandbox.mail_url),
             ..MailSettings::default()
         };
-        let facts = grid
+        let content = grid
             .gateway
             .as_ref()
             .expect("it runs")
             .mail_content_source();
-        let mailer = outbox::Mailer::new(&mail, "http://pages.test", Arc::new(facts));
+        let mailer = outbox::Mailer::new(&mail, "http://pages.test", Arc::new(content));
         let pushes = outbox::Pushes::new(gateway::push_key(&[7; 32]), push_services.to_vec());
         let outside = outbox::Outside {
             providers: outbox::Providers::new(&payments).expect("a client"),
@@ -114,8 +114,8 @@ impl<'a> Post<'a> {
     /// The oldest mail to an address that has these words and was not read yet.
     pub(crate) async fn mail(&self, to: &str, words: &str) -> Value {
         once(&format!("a mail to {to} with {words:?}"), async || {
-            let asked = self.grid.http.get(format!("{}/mail.json", self.url)).send();
-            let all: Vec<Value> = asked.await.expect("mails").json().await.expect("JSON");
+            let request = self.grid.http.get(format!("{}/mail.json", self.url)).send();
+            let all: Vec<Value> = request.await.expect("mails").json().await.expect("JSON");
             let mut its = all.into_iter().rev();
             its.find(|mail| {
                 mail["to"] == to
@@ -137,7 +137,7 @@ impl<'a> Post<'a> {
             .http
             .request(call.method.clone(), self.grid.url(call.path));
         request = match by {
-            By::Nobody => request,
+            By::Anonymous => request,
             By::Number(user) => request.header("x-user-id", user.to_string()),
             By::Login(login) => {
                 request.header("authorization", bearer(&text(&login["access_token"])))
@@ -148,7 +148,7 @@ impl<'a> Post<'a> {
             true => request.json(&data),
             false => request.query(&data),
         };
-        let answered = patiently(name, request.send()).await.expect("an answer");
+        let answered = with_timeout(name, request.send()).await.expect("an answer");
         answered.json().await.expect("JSON")
     }
 
@@ -172,18 +172,18 @@ impl<'a> Post<'a> {
 
     /// Logs in with an emailed code. `more` adds fields to the request.
     pub(crate) async fn enter_with(&self, by: By<'_>, mail: &str, mut more: Value) -> Value {
-        more["code"] = code_in(&self.code_mail(By::Nobody, mail, mail).await).into();
+        more["code"] = code_in(&self.code_mail(By::Anonymous, mail, mail).await).into();
         more["who"] = mail.into();
         self.done(by, "log_in", more).await
     }
 
     pub(crate) async fn enter(&self, mail: &str) -> Value {
-        self.enter_with(By::Nobody, mail, json!({})).await
+        self.enter_with(By::Anonymous, mail, json!({})).await
     }
 
     pub(crate) async fn renewed(&self, login: &Value) -> Value {
         let renew = json!({"refresh_token": login["refresh_token"]});
-        self.call(By::Nobody, "renew_login", renew).await
+        self.call(By::Anonymous, "renew_login", renew).await
     }
 
     /// Waits until both tokens of a session are rejected.

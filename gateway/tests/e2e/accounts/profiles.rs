@@ -30,8 +30,8 @@ async fn code_in(grid: &Grid, user: Uuid, kind: MailKind) -> String {
     let partition = client.layout().partition_of(user.0);
     let deadline = Instant::now() + Duration::from_secs(10);
     let query = Query::Domain(Named(question));
-    let asked = client.query(partition, query, Read::Linearizable, deadline);
-    let response = match asked.await.expect("an answer").answer {
+    let request = client.query(partition, query, Read::Linearizable, deadline);
+    let response = match request.await.expect("an answer").answer {
         Answer::Domain(Named(domains::Answer::Person(person::Answer::Addressee(response)))) => {
             response
         }
@@ -55,7 +55,7 @@ pub(crate) async fn link_in_mail(grid: &Grid, user: Uuid, page: &str) -> String 
 }
 
 #[tokio::test]
-async fn a_link_in_a_mail_stops_such_mails_of_that_person() {
+async fn an_unsubscribe_link_stops_that_kind_of_email_for_its_user() {
     let grid = Grid::start().await;
     let ann = person(1);
     let set = json!({"name": "Ann"});
@@ -80,8 +80,8 @@ async fn a_link_in_a_mail_stops_such_mails_of_that_person() {
         .await;
     assert_eq!(status, StatusCode::FORBIDDEN);
     let manager = [("x-roles", "manager")];
-    let asked = grid.call(Method::GET, &path, Some(person(2)), &manager, None);
-    assert_eq!(asked.await.0, StatusCode::OK);
+    let request = grid.call(Method::GET, &path, Some(person(2)), &manager, None);
+    assert_eq!(request.await.0, StatusCode::OK);
     grid.stop().await;
 }
 
@@ -115,13 +115,13 @@ async fn a_link_in_a_mail_shows_tickets_and_does_more_only_with_a_code() {
         with_login(&grid, &guest, &holds, wanted.clone()).await.0,
         StatusCode::CREATED
     );
-    let said = json!({"name": "Ann", "mail": "ann@example.com"});
-    let (_, saved) = with_login(&grid, &guest, "/v1/person/set", said).await;
+    let profile = json!({"name": "Ann", "mail": "ann@example.com"});
+    let (_, saved) = with_login(&grid, &guest, "/v1/person/set", profile).await;
     assert_eq!(saved["needs_code"], true, "{saved}");
 
     let link = link_in_mail(&grid, user, "orders").await;
-    let (_, returned) = from_mail(&grid, &link).await;
-    let holder = text(&returned["access_token"]);
+    let (_, response) = from_mail(&grid, &link).await;
+    let holder = text(&response["access_token"]);
     for own in ["/v1/orders", "/v1/me/tickets", "/v1/me/holds", "/v1/person"] {
         assert_eq!(
             with_login(&grid, &holder, own, Value::Null).await.0,
@@ -169,13 +169,13 @@ async fn a_link_in_a_mail_shows_tickets_and_does_more_only_with_a_code() {
 }
 
 #[tokio::test]
-async fn codes_go_to_one_address_eight_times_an_hour_whoever_asks() {
+async fn an_address_gets_at_most_eight_codes_an_hour_across_all_callers() {
     let grid = Grid::start().await;
     let mail = json!({"mail": "Ann@example.com"});
     let mut outcomes = Vec::new();
     for number in 0..9 {
-        let asked = grid.post("/v1/person/set", person(number), mail.clone());
-        outcomes.push(text_of(&asked.await.1["code"]));
+        let request = grid.post("/v1/person/set", person(number), mail.clone());
+        outcomes.push(text_of(&request.await.1["code"]));
     }
     assert!(outcomes[..8].iter().all(String::is_empty), "{outcomes:?}");
     assert_eq!(outcomes[8], "too_many_codes");

@@ -21,12 +21,12 @@ async fn bid(grid: &Grid, token: &str) -> String {
     let amount = Some(json!({"amount": "1.00"}));
     let (_, answer) = grid.call(Method::POST, &path, None, &headers, amount).await;
     let reason = answer["data"]["reason"].as_str();
-    let returned = reason.or(answer["code"].as_str());
-    returned.expect("a refusal").to_owned()
+    let response = reason.or(answer["code"].as_str());
+    response.expect("a refusal").to_owned()
 }
 
 #[tokio::test]
-async fn auth0_has_roles_in_a_claim_of_the_houses_own() {
+async fn auth0_has_roles_in_a_custom_claim() {
     let provider = Provider::start(&[RSA]).await;
     let house = "https://house.eu.auth0.com/";
     let grid = provider
@@ -69,7 +69,7 @@ fn of_entra(issuer: &str, audience: &str) -> Value {
 }
 
 #[tokio::test]
-async fn entra_ids_tenants_do_not_speak_for_each_other() {
+async fn entra_id_tenants_cannot_impersonate_each_other() {
     let provider = Provider::start(&[]).await;
     let issuer = |tenant: &str| format!("https://login.microsoftonline.com/{tenant}/v2.0");
     provider.publish_with_issuers(&[(RSA, &issuer("{tenantid}")), (RSA_NEXT, &issuer(PERSONAL))]);
@@ -106,7 +106,7 @@ async fn entra_ids_tenants_do_not_speak_for_each_other() {
 }
 
 #[tokio::test]
-async fn googles_id_tokens_count_where_they_are_for_the_pages() {
+async fn google_id_tokens_are_accepted_if_issued_for_the_pages() {
     let provider = Provider::start(&[RSA]).await;
     let pages = "610000000001-pages.apps.googleusercontent.com";
     let grid = provider
@@ -176,7 +176,7 @@ async fn a_gateway_with_the_pages_secret_gets_tokens_for_them() {
         .await;
     let (_, login) = grid.get("/v1/login").await;
     assert_eq!(login["provider"]["token_endpoint"], "/v1/login/tokens");
-    for (refresh_token, status, returned) in [
+    for (refresh_token, status, response) in [
         (
             "good",
             StatusCode::OK,
@@ -194,15 +194,15 @@ async fn a_gateway_with_the_pages_secret_gets_tokens_for_them() {
         ),
     ] {
         let grant = json!({"grant_type": "refresh_token", "refresh_token": refresh_token});
-        let asked = grid.call(Method::POST, "/v1/login/tokens", None, &[], Some(grant));
-        let (answered, answer) = asked.await;
+        let request = grid.call(Method::POST, "/v1/login/tokens", None, &[], Some(grant));
+        let (answered, answer) = request.await;
         assert_eq!(answered, status, "{answer}");
         let answer = if status == StatusCode::OK {
             &answer
         } else {
             &answer["data"]
         };
-        assert_eq!(answer, &returned);
+        assert_eq!(answer, &response);
     }
     grid.stop().await;
 }

@@ -7,7 +7,7 @@ use gateway::TokenOrder;
 use grid_config::ProtectedRole;
 use serde_json::{Value, json};
 
-use super::post::{By, Post, number};
+use super::post::{By, MockServices, number};
 use super::second_factor::{ANN, App, by_password, register, with_factor};
 use crate::accounts::identity_provider::{Provider, RSA, bearer, claims, now_s, own_key};
 use crate::harness::{Client, Grid, event_body, in_hours, person, text};
@@ -39,7 +39,7 @@ fn providers_token(user: u128, role: &str, amr: &[&str]) -> String {
 }
 
 /// The `reason` of a rejection, or else its code; empty if the call succeeds.
-async fn reason(post: &Post<'_>, by: By<'_>, name: &str, data: Value) -> String {
+async fn reason(post: &MockServices<'_>, by: By<'_>, name: &str, data: Value) -> String {
     let answer = post.call(by, name, data).await;
     let reason = answer["data"]["reason"].as_str();
     reason.or(answer["code"].as_str()).unwrap_or("").to_owned()
@@ -52,7 +52,7 @@ async fn connect(grid: &Grid, token: &str) -> Client {
 }
 
 /// Registers Ann as a manager and host, and returns her login without a second factor.
-async fn appoint(post: &Post<'_>, operator: &str) -> Value {
+async fn appoint(post: &MockServices<'_>, operator: &str) -> Value {
     let ann = register(post).await;
     let roles = json!({"who": ANN, "roles": ["manager", "host"]});
     post.done(By::Token(operator), "set_roles", roles).await;
@@ -64,7 +64,7 @@ async fn appoint(post: &Post<'_>, operator: &str) -> Value {
 async fn listed_roles_count_only_with_a_second_factor_until_a_manager_resets_it() {
     let provider = Provider::start(&[RSA]).await;
     let grid = requiring(&provider, &[ProtectedRole::Manager, ProtectedRole::Host]).await;
-    let (post, operator) = (Post::start(&grid, &[]).await, operators_token());
+    let (post, operator) = (MockServices::start(&grid, &[]).await, operators_token());
     let ann = appoint(&post, &operator).await;
     let by = By::Login(&ann);
     let event = post.done(By::Token(&operator), "create_event", event_body(60));
@@ -91,7 +91,7 @@ async fn listed_roles_count_only_with_a_second_factor_until_a_manager_resets_it(
     let staff = socket.data(json!({"type": "staff"})).await;
     assert_eq!(staff["staff"][0]["has_second_factor"], true);
     let login = with_factor(&by_password(), &app.recovery_codes[0]);
-    let second = post.done(By::Nobody, "log_in", login).await;
+    let second = post.done(By::Anonymous, "log_in", login).await;
     let (by, reset) = (By::Login(&second), json!({ "who": ANN }));
     post.done(by, "create_event", event_body(60)).await;
 
@@ -101,7 +101,7 @@ async fn listed_roles_count_only_with_a_second_factor_until_a_manager_resets_it(
         .await;
     post.has_ended(&second).await;
     post.mail(ANN, "A manager has reset").await;
-    let again = post.done(By::Nobody, "log_in", by_password()).await;
+    let again = post.done(By::Anonymous, "log_in", by_password()).await;
     let listed = reason(&post, By::Login(&again), "staff", json!({})).await;
     assert_eq!(listed, NEEDED);
 }
@@ -110,10 +110,12 @@ async fn listed_roles_count_only_with_a_second_factor_until_a_manager_resets_it(
 async fn a_passkey_is_two_factors_and_a_password_alone_cannot_add_another() {
     let provider = Provider::start(&[RSA]).await;
     let grid = requiring(&provider, &[ProtectedRole::Manager]).await;
-    let post = Post::start(&grid, &[]).await;
+    let post = MockServices::start(&grid, &[]).await;
     let ann = appoint(&post, &operators_token()).await;
     let challenge = async || {
-        let reply = post.done(By::Nobody, "passkey_challenge", json!({})).await;
+        let reply = post
+            .done(By::Anonymous, "passkey_challenge", json!({}))
+            .await;
         let bytes = URL_SAFE_NO_PAD.decode(text(&reply["challenge"]));
         bytes.expect("base64url")
     };
@@ -138,7 +140,7 @@ async fn a_passkey_is_two_factors_and_a_password_alone_cannot_add_another() {
         passkey["id"] = id.clone();
         passkey["user_handle"] = URL_SAFE_NO_PAD.encode(number(&ann)).into();
         let login = json!({ "passkey": passkey });
-        post.done(By::Nobody, "log_in", login).await
+        post.done(By::Anonymous, "log_in", login).await
     };
     App::enrol(&post, &by_passkey().await).await;
     let without_code = by_passkey().await;
@@ -150,7 +152,7 @@ async fn a_passkey_is_two_factors_and_a_password_alone_cannot_add_another() {
 async fn a_providers_roles_and_named_staff_need_the_claim_amr() {
     let provider = Provider::start(&[RSA]).await;
     let grid = requiring(&provider, &[ProtectedRole::Manager, ProtectedRole::Staff]).await;
-    let post = Post::start(&grid, &[]).await;
+    let post = MockServices::start(&grid, &[]).await;
     for (role, amr, expected) in [
         ("manager", &["pwd"][..], NEEDED),
         ("admin", &[][..], NEEDED),

@@ -123,7 +123,7 @@ async fn messages(grid: &Grid) -> Vec<String> {
 }
 
 /// Classifies a response: `role` or `code` if that is missing, or else the error code, which is empty on success.
-fn objection<'a>(code: &'a Value, reason: &Value) -> &'a str {
+fn denial<'a>(code: &'a Value, reason: &Value) -> &'a str {
     match (code.as_str(), reason.as_str()) {
         (Some("forbidden"), Some("role_missing")) => "role",
         (Some("forbidden"), Some("code_needed")) => "code",
@@ -148,8 +148,8 @@ impl Caller {
     }
 
     async fn without_account(grid: &Grid, column: usize) -> Self {
-        let asked = grid.call(Method::POST, "/v1/guests", None, &[], None);
-        let login = text(&asked.await.1["access_token"]);
+        let request = grid.call(Method::POST, "/v1/guests", None, &[], None);
+        let login = text(&request.await.1["access_token"]);
         Self {
             column,
             login: Some(login),
@@ -160,7 +160,7 @@ impl Caller {
     async fn all(grid: &Grid) -> Vec<Self> {
         let guest = Self::without_account(grid, 1).await;
         let link = link_in_mail(grid, user_of(&guest.login.expect("a login")), "orders").await;
-        let (_, returned) = from_mail(grid, &link).await;
+        let (_, response) = from_mail(grid, &link).await;
         let mut all = vec![
             Self {
                 column: 0,
@@ -168,7 +168,7 @@ impl Caller {
             },
             Self {
                 column: 1,
-                login: Some(text(&returned["access_token"])),
+                login: Some(text(&response["access_token"])),
             },
             Self::without_account(grid, 2).await,
         ];
@@ -188,7 +188,7 @@ impl Caller {
             .collect()
     }
 
-    /// Sends an HTTP request as this caller, and returns its `objection`.
+    /// Sends an HTTP request as this caller, and returns its `denial`.
     async fn call(&self, grid: &Grid, method: &Method, path: &str, body: &Value) -> String {
         let shown = self.shown();
         let shown: Vec<_> = shown
@@ -197,10 +197,10 @@ impl Caller {
             .collect();
         let body = (method != Method::GET).then(|| body.clone());
         let (_, answer) = grid.call(method.clone(), path, None, &shown, body).await;
-        objection(&answer["code"], &answer["data"]["reason"]).to_owned()
+        denial(&answer["code"], &answer["data"]["reason"]).to_owned()
     }
 
-    /// Sends WebSocket messages as this caller, and returns the `objection` to each.
+    /// Sends WebSocket messages as this caller, and returns the `denial` to each.
     async fn say(&self, grid: &Grid, messages: &[Value]) -> Vec<String> {
         let shown = self.shown();
         let shown: Vec<_> = shown
@@ -211,27 +211,27 @@ impl Caller {
         let mut objections = Vec::new();
         for message in messages {
             let answer = socket.request(message.clone()).await;
-            objections.push(objection(&answer["code"], &answer["detail"]["reason"]).to_owned());
+            objections.push(denial(&answer["code"], &answer["detail"]["reason"]).to_owned());
         }
         objections
     }
 
-    fn check(&self, row: &Row, what: &str, objection: &str) {
+    fn check(&self, row: &Row, what: &str, denial: &str) {
         let expected = match (row.cells[self.column], self.column) {
             ("", 0) => "unauthenticated",
             ("", _) => "role",
             ("code", _) => "code",
             _ => {
-                let is_refused = ["unauthenticated", "role", "code"].contains(&objection);
+                let is_refused = ["unauthenticated", "role", "code"].contains(&denial);
                 assert!(
                     !is_refused,
-                    "{what} by {}: {objection}",
+                    "{what} by {}: {denial}",
                     COLUMNS[self.column].0
                 );
                 return;
             }
         };
-        assert_eq!(objection, expected, "{what} by {}", COLUMNS[self.column].0);
+        assert_eq!(denial, expected, "{what} by {}", COLUMNS[self.column].0);
     }
 }
 
@@ -322,7 +322,7 @@ impl About<'_> {
 }
 
 #[tokio::test]
-async fn every_role_may_do_what_the_document_says_and_nothing_else() {
+async fn every_role_has_exactly_the_documented_permissions() {
     let provider = Provider::start(&[RSA]).await;
     let grid = provider
         .grid(|identity| identity.guests_may_buy = true)
@@ -345,21 +345,21 @@ async fn every_role_may_do_what_the_document_says_and_nothing_else() {
     let messages: Vec<_> = names.iter().map(|name| nothing.message(name)).collect();
     for caller in Caller::all(&grid).await {
         let objections = caller.say(&grid, &messages).await;
-        for (name, objection) in names.iter().zip(&objections) {
+        for (name, denial) in names.iter().zip(&objections) {
             // `authenticate` depends on the token's validity, not on the role.
             if name != "authenticate" {
                 let request = requests.iter().find(|(known, ..)| known == name);
                 let address = request.map(|(_, method, path)| format!("{method} {path}"));
                 let row = row_of(&table, name, &address.unwrap_or_default());
-                caller.check(row, name, objection);
+                caller.check(row, name, denial);
             }
         }
         for (name, method, path) in &requests {
             let address = format!("{method} {path}");
-            let objection = caller
+            let denial = caller
                 .call(&grid, method, &nothing.path(path), &json!({}))
                 .await;
-            caller.check(row_of(&table, name, &address), &address, &objection);
+            caller.check(row_of(&table, name, &address), &address, &denial);
         }
     }
     for row in &table {
@@ -449,7 +449,7 @@ impl Sale {
 }
 
 #[tokio::test]
-async fn where_the_document_says_own_another_of_the_same_role_may_not() {
+async fn a_permission_documented_as_own_excludes_other_users_with_the_role() {
     let provider = Provider::start(&[RSA]).await;
     let grid = provider.grid(|_| ()).await;
     let table = table();
@@ -476,12 +476,12 @@ async fn where_the_document_says_own_another_of_the_same_role_may_not() {
             {
                 let caller = Caller::with(role, number);
                 let what = format!("{name} by {role} {number}");
-                let check = |objection: &str| match number {
-                    2 => assert_eq!(objection, "forbidden", "{what}"),
+                let check = |denial: &str| match number {
+                    2 => assert_eq!(denial, "forbidden", "{what}"),
                     _ => {
-                        let is_allowed = ["", "not_found"].contains(&objection)
-                            || (name == "open_waiting_room" && objection == "waiting_room_state");
-                        assert!(is_allowed, "{what}: {objection}");
+                        let is_allowed = ["", "not_found"].contains(&denial)
+                            || (name == "open_waiting_room" && denial == "waiting_room_state");
+                        assert!(is_allowed, "{what}: {denial}");
                     }
                 };
                 let fresh = async || match number {
@@ -499,8 +499,8 @@ async fn where_the_document_says_own_another_of_the_same_role_may_not() {
                 check(&caller.call(&grid, method, &path, &data).await);
                 if names.contains(name) {
                     let sale = fresh().await;
-                    let said = [sale.about().message(name)];
-                    check(&caller.say(&grid, &said).await[0]);
+                    let to_send = [sale.about().message(name)];
+                    check(&caller.say(&grid, &to_send).await[0]);
                 }
                 tried += 1;
             }

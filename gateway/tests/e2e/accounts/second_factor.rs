@@ -4,7 +4,7 @@ use credentials::testing::totp_code;
 use futures_util::future::join_all;
 use serde_json::{Value, json};
 
-use super::post::{By, PASSWORD, Post, code_in, link_in};
+use super::post::{By, MockServices, PASSWORD, code_in, link_in};
 use crate::accounts::identity_provider::{Provider, RSA, claims, now_s};
 use crate::harness::{Grid, person, text};
 
@@ -23,7 +23,7 @@ pub(crate) fn confirmation(started: &Value) -> Value {
 }
 
 impl App {
-    pub(super) async fn enrol(post: &Post<'_>, login: &Value) -> Self {
+    pub(super) async fn enrol(post: &MockServices<'_>, login: &Value) -> Self {
         let started = post.done(By::Login(login), "start_totp", json!({})).await;
         let confirmed = post.done(By::Login(login), "confirm_totp", confirmation(&started));
         let codes = confirmed.await["recovery_codes"].clone();
@@ -49,15 +49,15 @@ pub(super) fn by_password() -> Value {
     json!({"who": ANN, "password": PASSWORD})
 }
 
-pub(super) async fn register(post: &Post<'_>) -> Value {
+pub(super) async fn register(post: &MockServices<'_>) -> Value {
     let password = json!({ "new_password": PASSWORD });
-    post.enter_with(By::Nobody, ANN, password).await
+    post.enter_with(By::Anonymous, ANN, password).await
 }
 
 #[tokio::test]
 async fn an_app_counts_once_confirmed_and_its_secret_is_never_shown_again() {
     let grid = Grid::start().await;
-    let post = Post::start(&grid, &[]).await;
+    let post = MockServices::start(&grid, &[]).await;
     let (ann, ben) = (register(&post).await, post.enter("ben@example.com").await);
     let by = By::Login(&ann);
     let started = post.done(by, "start_totp", json!({})).await;
@@ -69,18 +69,18 @@ async fn an_app_counts_once_confirmed_and_its_secret_is_never_shown_again() {
     assert_eq!(rejected, "wrong_second_factor");
     let foreign = post.rejection_code(By::Login(&ben), "confirm_totp", confirmation(&started));
     assert_eq!(foreign.await, "bad_request");
-    let other_device = post.done(By::Nobody, "log_in", by_password()).await;
+    let other_device = post.done(By::Anonymous, "log_in", by_password()).await;
 
     let confirm = confirmation(&started);
     let confirmed = post.done(by, "confirm_totp", confirm.clone()).await;
     post.has_ended(&other_device).await;
     post.mail(ANN, "An authenticator app was set up").await;
     let replay = with_factor(&by_password(), &text(&confirm["code"]));
-    let rejected = post.rejection_code(By::Nobody, "log_in", replay).await;
+    let rejected = post.rejection_code(By::Anonymous, "log_in", replay).await;
     assert_eq!(rejected, "wrong_second_factor");
     let code = totp_code(&key, now_s(), 1);
     let spaced = with_factor(&by_password(), &format!(" {} {}", &code[..3], &code[3..]));
-    post.done(By::Nobody, "log_in", spaced).await;
+    post.done(By::Anonymous, "log_in", spaced).await;
 
     let recovery_code = text(&confirmed["recovery_codes"][0]);
     for name in ["account", "person", "news"] {
@@ -97,7 +97,7 @@ async fn an_app_counts_once_confirmed_and_its_secret_is_never_shown_again() {
     let wrong = "wrong_second_factor";
     for (login, rejection) in [(old, wrong), (new.clone(), ""), (new, wrong)] {
         assert_eq!(
-            post.rejection_code(By::Nobody, "log_in", login).await,
+            post.rejection_code(By::Anonymous, "log_in", login).await,
             rejection
         );
     }
@@ -107,7 +107,7 @@ async fn an_app_counts_once_confirmed_and_its_secret_is_never_shown_again() {
 
     post.done(by, "disable_totp", json!({})).await;
     post.mail(ANN, "The authenticator app was removed").await;
-    post.done(By::Nobody, "log_in", by_password()).await;
+    post.done(By::Anonymous, "log_in", by_password()).await;
 }
 
 #[tokio::test]
@@ -119,7 +119,7 @@ async fn every_way_to_log_in_needs_the_second_factor_and_can_be_repeated_with_it
         identity.phone_mail = Some("{phone}@sms.test".to_owned());
     });
     let grid = grid.await;
-    let post = Post::start(&grid, &[]).await;
+    let post = MockServices::start(&grid, &[]).await;
     let mut linked = claims(person(2), &["bidder"]);
     (linked["email"], linked["email_verified"]) = (ANN.into(), true.into());
     let linked = RSA.sign(&linked);
@@ -141,50 +141,50 @@ async fn every_way_to_log_in_needs_the_second_factor_and_can_be_repeated_with_it
         let right = with_factor(&login, &codes.pop().expect("enough codes"));
         assert_eq!(post.done(by, "log_in", right).await["user"], ann["user"]);
     };
-    let mail = async || post.code_mail(By::Nobody, ANN, ANN).await;
-    needs_it(By::Nobody, by_password()).await;
+    let mail = async || post.code_mail(By::Anonymous, ANN, ANN).await;
+    needs_it(By::Anonymous, by_password()).await;
     needs_it(By::Token(&linked), json!({"provider": true})).await;
     let link = json!({"link": link_in(&mail().await, "#link=")});
-    needs_it(By::Nobody, link.clone()).await;
-    let used = post.rejection_code(By::Nobody, "log_in", link).await;
+    needs_it(By::Anonymous, link.clone()).await;
+    let used = post.rejection_code(By::Anonymous, "log_in", link).await;
     assert_eq!(used, "code_expired");
-    let code = code_in(&post.code_mail(By::Nobody, phone, sms).await);
-    needs_it(By::Nobody, json!({"who": phone, "code": code})).await;
+    let code = code_in(&post.code_mail(By::Anonymous, phone, sms).await);
+    needs_it(By::Anonymous, json!({"who": phone, "code": code})).await;
     let guest = grid.call(reqwest::Method::POST, "/v1/guests", None, &[], None);
     let (guest, code) = (guest.await.1, code_in(&mail().await));
     needs_it(By::Login(&guest), json!({"who": ANN, "code": code})).await;
 
     let (code, new_password) = (code_in(&mail().await), "a lantern under snow");
     let guess = json!({"who": ANN, "code": "none"});
-    let guessed = post.rejection_code(By::Nobody, "log_in", guess).await;
+    let guessed = post.rejection_code(By::Anonymous, "log_in", guess).await;
     assert_eq!(guessed, "wrong_code", "the first factor is checked first");
     let reset = json!({"who": ANN, "code": code, "new_password": new_password});
     let rejected = post
-        .rejection_code(By::Nobody, "log_in", reset.clone())
+        .rejection_code(By::Anonymous, "log_in", reset.clone())
         .await;
     assert_eq!(rejected, "second_factor_needed");
     let still_open = post.renewed(&ann).await;
     assert_eq!(still_open["user"], ann["user"], "the reset changed nothing");
-    needs_it(By::Nobody, reset).await;
-    needs_it(By::Nobody, json!({"who": ANN, "password": new_password})).await;
+    needs_it(By::Anonymous, reset).await;
+    needs_it(By::Anonymous, json!({"who": ANN, "password": new_password})).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn more_gateways_and_logins_give_no_second_use_of_a_code_and_no_more_guesses() {
     let nodes = Grid::three().await;
-    let posts = join_all(nodes.iter().map(|node| Post::start(node, &[]))).await;
+    let posts = join_all(nodes.iter().map(|node| MockServices::start(node, &[]))).await;
     // Any node may send the email, each to its own mail server.
-    let asked = json!({ "who": ANN });
-    posts[0].done(By::Nobody, "ask_code", asked).await;
+    let request = json!({ "who": ANN });
+    posts[0].done(By::Anonymous, "ask_code", request).await;
     let mails = posts.iter().map(|post| Box::pin(post.mail(ANN, "")));
     let code = code_in(&futures_util::future::select_all(mails).await.0);
     let first = json!({"who": ANN, "code": code, "new_password": PASSWORD});
-    let ann = posts[0].done(By::Nobody, "log_in", first).await;
+    let ann = posts[0].done(By::Anonymous, "log_in", first).await;
     let app = App::enrol(&posts[0], &ann).await;
     let everywhere = async |code: &str| {
         let login = with_factor(&by_password(), code);
         let logins =
-            (posts.iter()).map(|post| post.rejection_code(By::Nobody, "log_in", login.clone()));
+            (posts.iter()).map(|post| post.rejection_code(By::Anonymous, "log_in", login.clone()));
         let mut rejections = join_all(logins).await;
         rejections.sort();
         rejections
@@ -198,5 +198,5 @@ async fn more_gateways_and_logins_give_no_second_use_of_a_code_and_no_more_guess
     assert_eq!(everywhere("2").await, [paused, wrong, wrong]);
     assert_eq!(everywhere(&app.next_code()).await, [paused; 3]);
     let recovery = with_factor(&by_password(), &app.recovery_codes[1]);
-    posts[1].done(By::Nobody, "log_in", recovery).await;
+    posts[1].done(By::Anonymous, "log_in", recovery).await;
 }

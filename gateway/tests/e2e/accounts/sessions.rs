@@ -106,7 +106,7 @@ async fn a_session_ends_with_its_token_unless_a_fresh_one_comes() {
 }
 
 #[tokio::test]
-async fn a_logout_closes_every_socket_and_takes_back_older_tokens() {
+async fn a_logout_closes_every_socket_and_revokes_older_tokens() {
     let provider = Provider::start(&[RSA]).await;
     let grid = provider.grid(|_| ()).await;
     let (annas, bens) = (token(1), token(2));
@@ -131,7 +131,7 @@ async fn a_logout_closes_every_socket_and_takes_back_older_tokens() {
         later["iat"] = json!(now_s());
         RSA.sign(&later)
     };
-    crate::harness::patiently("a token of a later second", async {
+    crate::harness::with_timeout("a token of a later second", async {
         while post(&grid, "/v1/ws-tickets", &fresh()).await.0 != StatusCode::CREATED {
             tokio::time::sleep(std::time::Duration::from_millis(50)).await;
         }
@@ -141,13 +141,17 @@ async fn a_logout_closes_every_socket_and_takes_back_older_tokens() {
 }
 
 #[tokio::test]
-async fn an_operator_takes_sessions_back() {
+async fn an_operator_revokes_sessions() {
     let provider = Provider::start(&[RSA]).await;
     let grid = provider.grid(|_| ()).await;
     let mut anna = connect(&grid, &token(1)).await;
     let path = format!("/admin/v1/sessions/{}/revoke", person(1));
     let (status, _) = grid.order(&path, json!({})).await;
-    assert_eq!(status, StatusCode::UNAUTHORIZED, "nobody gives the order");
+    assert_eq!(
+        status,
+        StatusCode::UNAUTHORIZED,
+        "the request names no manager"
+    );
     let secret = bearer(crate::harness::ADMIN_TOKEN);
     let headers = [("authorization", secret.as_str()), ("x-roles", "manager")];
     let by = Some(person(99));
@@ -168,7 +172,7 @@ async fn trusted_callers_have_no_sessions() {
 }
 
 #[tokio::test]
-async fn whoever_is_not_logged_in_is_told_how_to() {
+async fn an_anonymous_caller_gets_the_login_options() {
     let provider = Provider::start(&[RSA]).await;
     let grid = provider
         .grid(|identity| identity.guests_may_watch = false)

@@ -13,7 +13,7 @@ use ring::hmac;
 use serde_json::json;
 use uuid::Uuid;
 
-use super::post::{By, Post, code_in};
+use super::post::{By, MockServices, code_in};
 use crate::harness::{Grid, text};
 
 /// Sends a command directly to the grid, bypassing the gateway.
@@ -38,7 +38,7 @@ async fn a_number_stored_with_its_trunk_prefix_still_logs_in() {
     let grid =
         Grid::with(|settings| settings.identity.phone_mail = Some("{phone}@sms.test".to_owned()))
             .await;
-    let post = Post::start(&grid, &[]).await;
+    let post = MockServices::start(&grid, &[]).await;
     let act = |handle, act| domains::Command::Handle(handle::Command { handle, act });
     let seed = Uuid::from_u128(7);
     store(
@@ -68,9 +68,9 @@ async fn a_number_stored_with_its_trunk_prefix_still_logs_in() {
     store(&grid, (3, user), command.into()).await;
 
     let typed = "+44 07400 123456";
-    let sent = post.code_mail(By::Nobody, typed, "4407400123456@sms.test");
+    let sent = post.code_mail(By::Anonymous, typed, "4407400123456@sms.test");
     let login = json!({"who": typed, "code": code_in(&sent.await)});
-    let entered = post.done(By::Nobody, "log_in", login).await;
+    let entered = post.done(By::Anonymous, "log_in", login).await;
     assert_eq!(entered["user"], ann["user"]);
     grid.stop().await;
 }

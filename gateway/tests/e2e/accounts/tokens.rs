@@ -46,7 +46,7 @@ pub(crate) fn own_token(key: &IdentityKey, roles: &[&str]) -> String {
 }
 
 #[tokio::test]
-async fn tokens_of_each_algorithm_and_of_the_grids_own_key_count() {
+async fn tokens_of_each_algorithm_and_of_the_grids_own_key_are_accepted() {
     let provider = Provider::start(&[RSA, EC, ED]).await;
     let grid = provider.grid(|_| ()).await;
     for key in [RSA, EC, ED] {
@@ -170,7 +170,13 @@ async fn a_new_key_is_fetched_once_and_the_old_ones_stay_while_the_provider_is_a
     assert_taken(&grid, &RSA_NEXT.sign(&good), "known now").await;
     assert_eq!(provider.fetches(), fetched);
     provider.set_away(true);
-    assert_refused(&grid, &ED.sign(&good), "unknown_key", "nobody to ask").await;
+    assert_refused(
+        &grid,
+        &ED.sign(&good),
+        "unknown_key",
+        "the provider is unreachable",
+    )
+    .await;
     assert!(provider.fetches() > fetched);
     assert_taken(&grid, &RSA.sign(&good), "while the provider is away").await;
     provider.set_away(false);
@@ -181,7 +187,7 @@ async fn a_new_key_is_fetched_once_and_the_old_ones_stay_while_the_provider_is_a
 }
 
 #[tokio::test]
-async fn made_up_keys_cost_the_provider_nothing_and_its_absence_is_said() {
+async fn unknown_key_ids_do_not_flood_the_provider_and_its_outage_is_reported() {
     let provider = Provider::start(&[RSA]).await;
     provider.set_away(true);
     let grid = provider
@@ -319,7 +325,7 @@ async fn guests_watch_and_do_nothing_else() {
 }
 
 #[tokio::test]
-async fn nothing_public_tells_who_bids() {
+async fn public_data_does_not_identify_bidders() {
     let provider = Provider::start(&[RSA]).await;
     let grid = provider.grid(|_| ()).await;
     let token = |user: Uuid, roles: &[&str]| bearer(&RSA.sign(&claims(user, roles)));
@@ -357,9 +363,9 @@ async fn nothing_public_tells_who_bids() {
         let bid = json!({"type": "place_bid", "auction_id": auction, "amount": amount});
         bidder.data(bid).await;
         assert_eq!(bidder.expect_type("bid_placed").await["data"]["own"], true);
-        let returned = guest.expect_type("bid_placed").await;
-        assert_eq!(returned["data"].get("own"), None);
-        seen += &returned.to_string();
+        let response = guest.expect_type("bid_placed").await;
+        assert_eq!(response["data"].get("own"), None);
+        seen += &response.to_string();
     }
     seen += &grid.get(&format!("{path}/bids")).await.1.to_string();
     seen += &grid.get(&path).await.1.to_string();
@@ -390,8 +396,8 @@ async fn people_without_an_account_buy_and_do_not_bid_where_that_is_allowed() {
         closed.get("/v1/login").await.1["guests_may_buy"],
         Value::Null
     );
-    let asked = closed.call(Method::POST, "/v1/guests", None, &[], None);
-    assert_eq!(asked.await.0, StatusCode::FORBIDDEN);
+    let request = closed.call(Method::POST, "/v1/guests", None, &[], None);
+    assert_eq!(request.await.0, StatusCode::FORBIDDEN);
     closed.stop().await;
 
     let grid = provider
@@ -417,8 +423,8 @@ async fn people_without_an_account_buy_and_do_not_bid_where_that_is_allowed() {
     let bids = format!("/v1/auctions/{}/bids", text(&made.await.1["auction_id"]));
     let mut buyers = Vec::new();
     for _ in 0..2 {
-        let asked = grid.call(Method::POST, "/v1/guests", None, &[], None);
-        let (status, login) = asked.await;
+        let request = grid.call(Method::POST, "/v1/guests", None, &[], None);
+        let (status, login) = request.await;
         assert_eq!(status, StatusCode::CREATED, "{login}");
         let shown = bearer(&text(&login["access_token"]));
         let guest = [("authorization", shown.as_str())];

@@ -8,7 +8,7 @@ use tokio_tungstenite::tungstenite::Message;
 use tokio_tungstenite::tungstenite::protocol::frame::coding::CloseCode;
 use uuid::Uuid;
 
-use crate::harness::{Grid, auction_body, event_body, patiently, person};
+use crate::harness::{Grid, auction_body, event_body, person, with_timeout};
 
 #[tokio::test]
 async fn unreadable_messages_are_refused_and_the_connection_lives() {
@@ -78,7 +78,7 @@ async fn unreadable_messages_are_refused_and_the_connection_lives() {
 }
 
 #[tokio::test]
-async fn unknown_things_are_not_found() {
+async fn unknown_entities_are_not_found() {
     let grid = Grid::start().await;
     let event = grid.event(60).await;
     let mut client = grid.connect(person(2)).await;
@@ -182,7 +182,7 @@ async fn bad_bodies_are_refused_with_a_problem() {
 }
 
 #[tokio::test]
-async fn whoever_does_not_say_who_they_are_is_turned_away() {
+async fn an_unidentified_caller_is_rejected() {
     let grid = Grid::start().await;
     let (status, problem) = grid
         .call(
@@ -207,7 +207,7 @@ async fn whoever_does_not_say_who_they_are_is_turned_away() {
 }
 
 #[tokio::test]
-async fn other_web_pages_are_turned_away() {
+async fn foreign_origins_are_rejected() {
     let grid = Grid::start().await;
     let origin = [("origin", "http://evil.example")];
     let (status, _) = grid
@@ -249,7 +249,7 @@ async fn an_oversized_message_closes_with_1009() {
     let goodbye = client.expect().await;
     assert_eq!(goodbye["type"], "goodbye");
     assert_eq!(goodbye["data"]["reason"], "message_too_large");
-    match patiently("the close", client.socket.next()).await {
+    match with_timeout("the close", client.socket.next()).await {
         Some(Ok(Message::Close(Some(frame)))) => assert_eq!(frame.code, CloseCode::Size),
         other => panic!("a close frame, not {other:?}"),
     }
@@ -284,7 +284,7 @@ async fn too_many_messages_are_limited_by_rate() {
         }
         limited
     };
-    let ((), limited) = patiently("the flood", async { tokio::join!(flood, read) }).await;
+    let ((), limited) = with_timeout("the flood", async { tokio::join!(flood, read) }).await;
     assert!(limited > 0, "all {count} passed");
     client.socket = sink.reunite(stream).expect("the same socket");
     grid.stop().await;
@@ -297,7 +297,7 @@ async fn connections_beyond_the_limit_get_503() {
     let mut held = tokio::net::TcpStream::connect(grid.address())
         .await
         .expect("connected");
-    let refused = patiently("a refusal", async {
+    let refused = with_timeout("a refusal", async {
         loop {
             let mut next = tokio::net::TcpStream::connect(grid.address())
                 .await

@@ -12,7 +12,7 @@ use tokio::net::TcpStream;
 use tokio_tungstenite::tungstenite::Message;
 use tokio_tungstenite::tungstenite::protocol::frame::coding::CloseCode;
 
-use crate::harness::{Grid, event_body, patiently, person};
+use crate::harness::{Grid, event_body, person, with_timeout};
 
 #[tokio::test]
 async fn a_stopping_gateway_says_goodbye() {
@@ -25,24 +25,24 @@ async fn a_stopping_gateway_says_goodbye() {
     assert_eq!(goodbye["type"], "goodbye");
     assert_eq!(goodbye["data"]["reason"], "draining");
     assert!(goodbye["data"]["retry_after_ms"].as_u64() > Some(0));
-    match patiently("the close", client.socket.next()).await {
+    match with_timeout("the close", client.socket.next()).await {
         Some(Ok(Message::Close(Some(frame)))) => assert_eq!(frame.code, CloseCode::Away),
         other => panic!("a close frame, not {other:?}"),
     }
-    patiently("the stop", stop).await.expect("stopped");
+    with_timeout("the stop", stop).await.expect("stopped");
     assert!(TcpStream::connect(grid.address()).await.is_err());
     grid.stop().await;
 }
 
 #[tokio::test]
-async fn clients_are_sent_away_one_after_the_other_and_nobody_comes_in() {
+async fn draining_disconnects_clients_gradually_and_accepts_no_new_ones() {
     let mut grid = Grid::start().await;
     let mut clients = Vec::new();
     for number in 0..25 {
         clients.push(grid.connect(person(number)).await);
     }
     let gateway = grid.gateway.take().expect("running");
-    patiently("sending them away", gateway.send_away()).await;
+    with_timeout("disconnecting the clients", gateway.send_away()).await;
     assert!(TcpStream::connect(grid.address()).await.is_err());
     for client in &mut clients {
         let goodbye = client.expect_type("goodbye").await;
@@ -51,7 +51,7 @@ async fn clients_are_sent_away_one_after_the_other_and_nobody_comes_in() {
         let wait_ms = goodbye["data"]["retry_after_ms"].as_u64();
         assert!(wait_ms.is_some_and(|wait_ms| wait_ms <= 50), "{goodbye}");
     }
-    patiently("the stop", gateway.shutdown()).await;
+    with_timeout("the stop", gateway.shutdown()).await;
     grid.stop().await;
 }
 
@@ -66,7 +66,7 @@ async fn a_silent_client_is_pinged_and_a_dead_one_closed() {
     // A client that reads answers pings, and so stays connected without sending messages.
     let mut pings = 0;
     while pings < 20 {
-        match patiently("a ping", client.socket.next()).await {
+        match with_timeout("a ping", client.socket.next()).await {
             Some(Ok(Message::Ping(_))) => pings += 1,
             other => panic!("a ping, not {other:?}"),
         }
@@ -77,7 +77,7 @@ async fn a_silent_client_is_pinged_and_a_dead_one_closed() {
     let dead = grid.connect(person(2)).await;
     let mut stream = dead.socket.into_inner();
     let mut received = Vec::new();
-    patiently("the end", stream.read_to_end(&mut received))
+    with_timeout("the end", stream.read_to_end(&mut received))
         .await
         .expect("closed in order");
     let received = String::from_utf8_lossy(&received);
@@ -94,7 +94,7 @@ async fn half_a_request_is_cut_off() {
         .await
         .expect("sent");
     let mut received = Vec::new();
-    let end = patiently("the end", stream.read_to_end(&mut received)).await;
+    let end = with_timeout("the end", stream.read_to_end(&mut received)).await;
     assert!(end.is_ok() || received.is_empty());
     grid.stop().await;
 }
@@ -110,21 +110,21 @@ async fn a_client_that_speaks_all_the_time_is_pinged_too() {
             tokio::time::sleep(Duration::from_millis(50)).await;
         }
     };
-    let heard = async {
+    let received = async {
         for _ in 0..3 {
             let message = stream.next().await;
             assert!(matches!(message, Some(Ok(Message::Ping(_)))), "{message:?}");
         }
     };
-    patiently("three pings", async {
-        tokio::select! { () = speak => panic!("it was cut"), () = heard => {} }
+    with_timeout("three pings", async {
+        tokio::select! { () = speak => panic!("it was cut"), () = received => {} }
     })
     .await;
     grid.stop().await;
 }
 
 #[tokio::test]
-async fn a_slow_consumer_is_sent_away_and_others_are_not() {
+async fn a_slow_consumer_is_disconnected_and_others_are_not() {
     let grid = Grid::with(|settings| settings.send_queue_max = 16).await;
     let auction = grid.open_auction(person(9)).await;
     let subscribe = json!({"type": "subscribe", "auction_id": auction});

@@ -60,7 +60,7 @@ async fn admin_addresses_are_for_holders_of_the_token() {
 }
 
 #[tokio::test]
-async fn operators_order_snapshots_and_fetch_them() {
+async fn operators_take_snapshots_and_fetch_them() {
     let grid = Grid::start().await;
     let (status, taken) = grid
         .order("/admin/v1/partitions/0/snapshot", json!({"node": 1}))
@@ -116,7 +116,7 @@ async fn a_request_keeps_its_id_and_gets_one_otherwise() {
 }
 
 #[tokio::test]
-async fn metrics_come_from_whoever_keeps_them() {
+async fn metrics_come_from_the_registered_source() {
     let grid = Grid::start().await;
     assert_eq!(grid.get("/metrics").await.0, StatusCode::NOT_FOUND);
     let gateway = grid.gateway.as_ref().expect("it runs");
@@ -258,7 +258,7 @@ async fn pages_come_with_their_policy_and_are_not_sent_twice() {
 }
 
 #[tokio::test]
-async fn where_there_is_nothing_people_get_a_page_and_programs_a_problem() {
+async fn an_unknown_path_gives_browsers_a_page_and_programs_a_problem_document() {
     let grid = Grid::start().await;
     for (path, accepted, kind) in [
         (
@@ -274,8 +274,8 @@ async fn where_there_is_nothing_people_get_a_page_and_programs_a_problem() {
             "application/problem+json",
         ),
     ] {
-        let asked = grid.http.get(grid.url(path)).header("accept", accepted);
-        let sent = asked.send().await.expect("sent");
+        let request = grid.http.get(grid.url(path)).header("accept", accepted);
+        let sent = request.send().await.expect("sent");
         assert_eq!(sent.status(), StatusCode::NOT_FOUND, "{path}");
         assert_eq!(sent.headers()["content-type"], kind, "{path}");
         let policy = sent.headers()["content-security-policy"].to_str();
@@ -285,7 +285,7 @@ async fn where_there_is_nothing_people_get_a_page_and_programs_a_problem() {
 }
 
 #[tokio::test]
-async fn a_read_says_what_it_reflects_and_is_as_fresh_as_it_is_asked_to_be() {
+async fn a_read_reports_its_position_and_has_the_requested_freshness() {
     let grid = Grid::start().await;
     let event = grid.event(60).await;
     let seats = format!("/v1/events/{event}/seats");
@@ -297,8 +297,8 @@ async fn a_read_says_what_it_reflects_and_is_as_fresh_as_it_is_asked_to_be() {
         assert_eq!(overview["event_id"], event);
     }
     let age = async |read: &str| {
-        let asked = grid.http.get(grid.url(&format!("{seats}?read={read}")));
-        let response = asked.send().await.expect("sent");
+        let request = grid.http.get(grid.url(&format!("{seats}?read={read}")));
+        let response = request.send().await.expect("sent");
         assert_eq!(response.status(), StatusCode::OK, "{read}");
         let age = response.headers().get("grid-age-ms").cloned();
         age.map(|age| age.to_str().expect("text").parse::<u64>())
@@ -333,18 +333,18 @@ async fn a_gateway_that_is_about_to_stop_serves_on_and_says_that_it_is_not_ready
 }
 
 #[tokio::test]
-async fn a_gateway_with_too_much_to_do_says_when_to_come_back() {
+async fn an_overloaded_gateway_returns_a_retry_delay() {
     // The gateway admits only one request at a time, of any size.
     let grid = Grid::with(|settings| {
         settings.work_max = 1;
         settings.work_bytes_max = 1;
     })
     .await;
-    let asking = (0..40).map(|number| {
+    let requests = (0..40).map(|number| {
         let body = json!({"name": format!("Vase {number}")});
         grid.post("/v1/items", person(1), body)
     });
-    let answers = futures_util::future::join_all(asking).await;
+    let answers = futures_util::future::join_all(requests).await;
     let made = answers
         .iter()
         .filter(|(status, _)| *status == StatusCode::CREATED)
@@ -361,12 +361,12 @@ async fn a_gateway_with_too_much_to_do_says_when_to_come_back() {
     let (status, _) = grid
         .post("/v1/items", person(1), json!({"name": "The last"}))
         .await;
-    assert_eq!(status, StatusCode::CREATED, "room is given back");
+    assert_eq!(status, StatusCode::CREATED, "capacity is released");
     grid.stop().await;
 }
 
 #[tokio::test]
-async fn clients_are_told_where_to_connect() {
+async fn the_route_endpoint_lists_gateways_to_connect_to() {
     let grid = Grid::with_address("http://grid.example:7700", Mode::Trusted).await;
     let (status, route) = grid.get("/v1/route").await;
     assert_eq!(status, StatusCode::OK, "{route}");

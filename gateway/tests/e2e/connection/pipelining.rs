@@ -7,7 +7,7 @@ use grid_config::GatewaySettings;
 use serde_json::json;
 use tokio_tungstenite::tungstenite::Message;
 
-use crate::harness::{Grid, patiently, person};
+use crate::harness::{Grid, person, with_timeout};
 
 /// The session stops reading while its reply queue is full. It must resume by itself, because no more data arrives to wake it.
 #[tokio::test]
@@ -17,7 +17,7 @@ async fn requests_beyond_the_in_flight_limit_are_all_answered() {
         let auction = grid.open_auction(person(9)).await;
         let mut client = grid.connect(person(1)).await;
         let mut unanswered: BTreeSet<u64> = (0..8 * limit as u64).collect();
-        patiently("all replies", async {
+        with_timeout("all replies", async {
             for id in &unanswered {
                 let bid =
                     json!({"type": "place_bid", "id": id, "auction_id": auction, "amount": 100 + id});

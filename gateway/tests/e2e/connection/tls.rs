@@ -14,7 +14,7 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio_rustls::TlsConnector;
 
 use crate::accounts::identity_provider::own_key;
-use crate::harness::{Grid, patiently, person, text};
+use crate::harness::{Grid, person, text, with_timeout};
 
 const BIDS: u32 = 200;
 
@@ -66,20 +66,20 @@ async fn tunnel(to: SocketAddr, trusted: CertificateDer<'static>) -> SocketAddr 
 }
 
 /// A grid that all clients reach over TLS.
-async fn sealed(mode: Mode, listen: &str) -> (tempfile::TempDir, Grid) {
+async fn tls_grid(mode: Mode, listen: &str) -> (tempfile::TempDir, Grid) {
     let directory = tempfile::tempdir().expect("a directory");
     let trusted = issue(directory.path());
     let mut grid = Grid::with_tls(mode, options(directory.path(), listen), |_| ()).await;
     let gateway = grid.gateway.as_ref().expect("running");
     let port = gateway.tls_address().expect("it listens").port();
     let to = SocketAddr::from(([127, 0, 0, 1], port));
-    grid.come_by(tunnel(to, trusted).await);
+    grid.use_address(tunnel(to, trusted).await);
     (directory, grid)
 }
 
 #[tokio::test]
 async fn a_purchase_and_an_auction_over_tls() {
-    let (_directory, grid) = sealed(Mode::Trusted, "127.0.0.1:0").await;
+    let (_directory, grid) = tls_grid(Mode::Trusted, "127.0.0.1:0").await;
     let event = grid.event(300).await;
     let mut buyer = grid.connect(person(1)).await;
     let hold = json!({"type": "hold_seats", "event_id": event, "seats": ["A-1-1"], "key": "h1"});
@@ -114,7 +114,7 @@ async fn a_purchase_and_an_auction_over_tls() {
 }
 
 #[tokio::test]
-async fn what_is_no_tls_is_told_so_and_what_stays_silent_goes() {
+async fn the_tls_port_rejects_plain_text_and_closes_silent_connections() {
     let directory = tempfile::tempdir().expect("a directory");
     issue(directory.path());
     let tls = options(directory.path(), "127.0.0.1:0");
@@ -122,43 +122,45 @@ async fn what_is_no_tls_is_told_so_and_what_stays_silent_goes() {
     let grid = Grid::with_tls(Mode::Trusted, tls, change).await;
     let address = grid.gateway.as_ref().expect("running").tls_address();
     let address = address.expect("it listens");
-    let said = async |bytes: &[u8]| {
+    let send_plain = async |bytes: &[u8]| {
         let mut stream = TcpStream::connect(address).await.expect("it listens");
         stream.write_all(bytes).await.expect("sent");
         let mut answer = Vec::new();
-        let reading = patiently("the end", stream.read_to_end(&mut answer)).await;
+        let reading = with_timeout("the end", stream.read_to_end(&mut answer)).await;
         reading.map(|_| String::from_utf8_lossy(&answer).into_owned())
     };
-    let returned = said(b"GET /ready HTTP/1.1\r\nhost: here\r\n\r\n").await;
-    let returned = returned.expect("an answer");
-    assert!(returned.starts_with("HTTP/1.1 400 "), "{returned}");
+    let response = send_plain(b"GET /ready HTTP/1.1\r\nhost: here\r\n\r\n").await;
+    let response = response.expect("an answer");
+    assert!(response.starts_with("HTTP/1.1 400 "), "{response}");
     assert!(
-        returned.contains("this port speaks https and wss"),
-        "{returned}"
+        response.contains("this port speaks https and wss"),
+        "{response}"
     );
     // A client that sends nothing, and one that abandons its handshake.
-    assert_eq!(said(b"").await.expect("closed"), "");
-    let begun = said(&[22, 3, 1]).await.unwrap_or_default();
+    assert_eq!(send_plain(b"").await.expect("closed"), "");
+    let begun = send_plain(&[22, 3, 1]).await.unwrap_or_default();
     assert!(!begun.contains("HTTP"), "{begun}");
     assert_eq!(grid.get("/ready").await.0, StatusCode::OK);
     grid.stop().await;
 }
 
 #[tokio::test]
-async fn only_a_public_address_binds_browsers_to_tls() {
+async fn only_a_public_address_sends_hsts() {
     let header = async |grid: &Grid| {
-        let asked = grid.http.get(grid.url("/ready")).send();
-        let response = patiently("a response", asked).await.expect("a response");
+        let request = grid.http.get(grid.url("/ready")).send();
+        let response = with_timeout("a response", request)
+            .await
+            .expect("a response");
         response.headers().get("strict-transport-security").cloned()
     };
     let mode = || Mode::Token {
         own_key: Some(own_key().public()),
     };
-    let (_directory, public) = sealed(mode(), "0.0.0.0:0").await;
-    let returned = header(&public).await.expect("told");
-    assert_eq!(returned, "max-age=31536000");
+    let (_directory, public) = tls_grid(mode(), "0.0.0.0:0").await;
+    let response = header(&public).await.expect("told");
+    assert_eq!(response, "max-age=31536000");
     public.stop().await;
-    let (_directory, private) = sealed(mode(), "127.0.0.1:0").await;
+    let (_directory, private) = tls_grid(mode(), "127.0.0.1:0").await;
     assert_eq!(header(&private).await, None);
     private.stop().await;
 }

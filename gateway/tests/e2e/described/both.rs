@@ -5,12 +5,12 @@ use gateway::calls::named;
 use serde_json::{Value, json};
 use uuid::Uuid;
 
-use super::socket::Talk;
-use super::walk::{TestRequest, Walk, nobody};
+use super::socket::SchemaChecker;
+use super::walk::{TestRequest, Walk, anonymous};
 
 /// Makes a call that must succeed and be applied once. Returns the HTTP response and the WebSocket reply.
 pub(super) async fn both_ways(
-    (walk, talk): (&mut Walk<'_>, &mut Talk),
+    (walk, checker): (&mut Walk<'_>, &mut SchemaChecker),
     (user, roles): (Uuid, &str),
     name: &str,
     data: Value,
@@ -21,13 +21,13 @@ pub(super) async fn both_ways(
     } else {
         String::new()
     };
-    let asked = TestRequest {
+    let request = TestRequest {
         user: Some(user),
         roles,
         key: &key,
-        ..nobody()
+        ..anonymous()
     };
-    let answer = walk.call(asked, name, data.clone()).await;
+    let answer = walk.call(request, name, data.clone()).await;
     let mut message = json!({ "type": name });
     if !data.is_null() {
         message["data"] = data;
@@ -37,7 +37,7 @@ pub(super) async fn both_ways(
     }
     let (query, roles) = (format!("user_id={user}"), [("x-roles", roles)]);
     let connected = walk.grid.try_connect(&query, &roles).await;
-    let reply = talk
+    let reply = checker
         .say(&mut connected.expect("a connection"), message)
         .await;
     assert_eq!(reply["type"], "reply", "{name}: {reply}");

@@ -7,9 +7,9 @@ use serde_json::{Value, json};
 use uuid::Uuid;
 
 use super::routes::pages;
-use super::walk::{TestRequest, Walk, by, filled, nobody, served, with};
+use super::walk::{TestRequest, Walk, anonymous, by, filled, served, with};
 use super::{desk, saleroom, shows};
-use crate::accounts::post::{Post, code_in, once};
+use crate::accounts::post::{MockServices, code_in, once};
 use crate::accounts::profiles::{link_to_stop, mail_code};
 use crate::accounts::second_factor::confirmation;
 use crate::harness::{ADMIN_TOKEN, Grid, auction_body, event_body, person, text};
@@ -70,11 +70,11 @@ impl Walk<'_> {
         self.post(path, &[], with(1, json!({ "code": code }))).await;
         let news = json!({"purpose": "news", "is_given": true});
         self.post("/v1/person/consent", &[], with(1, news)).await;
-        let returned = self
+        let response = self
             .request(Method::GET, "/v1/person", &[], by(1), 200)
             .await;
         assert_eq!(
-            (&returned["name"], &returned["mail"]),
+            (&response["name"], &response["mail"]),
             (&json!("Ann"), &json!("ann@example.com"))
         );
         let query = &format!("?user={}", person(1));
@@ -92,7 +92,10 @@ impl Walk<'_> {
             .await;
         let link = link_to_stop(self.grid, person(1)).await;
         let (_, query) = link.split_once('?').expect("signed");
-        let stop = |query| TestRequest { query, ..nobody() };
+        let stop = |query| TestRequest {
+            query,
+            ..anonymous()
+        };
         let signed = format!("?{query}");
         self.post("/stop-mail", &[], stop(&signed)).await;
         let another = signed.replace("tickets", "events");
@@ -100,8 +103,8 @@ impl Walk<'_> {
             .await;
     }
 
-    async fn create(&mut self, address: &str, ids: &[&str], asked: TestRequest<'_>) -> Value {
-        self.request(Method::POST, address, ids, asked, 201).await
+    async fn create(&mut self, address: &str, ids: &[&str], request: TestRequest<'_>) -> Value {
+        self.request(Method::POST, address, ids, request, 201).await
     }
 
     async fn auctions(&mut self) -> String {
@@ -123,9 +126,10 @@ impl Walk<'_> {
             .await;
         assert!(own["reserve_price"].is_object());
         let show = "/v1/auctions/{id}";
-        self.request(Method::GET, show, &[&unknown], nobody(), 404)
+        self.request(Method::GET, show, &[&unknown], anonymous(), 404)
             .await;
-        self.request(Method::GET, show, &["x"], nobody(), 400).await;
+        self.request(Method::GET, show, &["x"], anonymous(), 400)
+            .await;
         let first = json!({"amount": "100.00"});
         let early = with(2, first.clone());
         self.request(Method::POST, bids, &[&id], early, 409).await;
@@ -134,7 +138,7 @@ impl Walk<'_> {
         self.request(Method::POST, bids, &[&id], own, 403).await;
         let stranger = TestRequest {
             body: Some(first.clone()),
-            ..nobody()
+            ..anonymous()
         };
         self.request(Method::POST, bids, &[&id], stranger, 401)
             .await;
@@ -218,7 +222,8 @@ impl Walk<'_> {
             .await;
         let id = text(&made["event_id"]);
         let (queue, room) = ("/v1/events/{id}/queue", "/v1/events/{id}/waiting-room");
-        self.request(Method::GET, room, &[&id], nobody(), 404).await;
+        self.request(Method::GET, room, &[&id], anonymous(), 404)
+            .await;
         let new = with(1, json!({"rate_per_minute": 60_000}));
         self.create(room, &[&id], new).await;
         let best = with(2, json!({"quantity": 1, "best_available": true}));
@@ -260,7 +265,7 @@ impl Walk<'_> {
 
     async fn wallets(&mut self) {
         let _provider = provider(self.grid).await;
-        self.request(Method::GET, "/v1/rates", &[], nobody(), 404)
+        self.request(Method::GET, "/v1/rates", &[], anonymous(), 404)
             .await;
         let rates = json!({"base": "EUR", "date": "2026-12-18", "rates": {"USD": "1.1"}});
         let manager = TestRequest {
@@ -318,13 +323,13 @@ impl Walk<'_> {
         self.get(records, &["0"]).await;
         self.get("/admin/v1/errands", &[]).await;
         self.get("/admin/v1/outbox/backlog", &[]).await;
-        self.post("/admin/v1/outbox/retry", &[], nobody()).await;
+        self.post("/admin/v1/outbox/retry", &[], anonymous()).await;
         self.get("/admin/v1/letters", &[]).await;
         self.get("/admin/v1/letters/unread", &[]).await;
         let step = "/admin/v1/errands/{partition}/{number}/{step}";
-        self.post(step, &["0", "0", "release"], nobody()).await;
+        self.post(step, &["0", "0", "release"], anonymous()).await;
         let settle = "/admin/v1/letters/{partition}/{with}/settle";
-        self.post(settle, &["0", "1"], nobody()).await;
+        self.post(settle, &["0", "1"], anonymous()).await;
         self.suspended_work().await;
     }
 
@@ -374,8 +379,8 @@ impl Walk<'_> {
             .await;
         self.person().await;
         let news = "/v1/payment-news/{provider}";
-        let asked = with(1, json!({}));
-        self.request(Method::POST, news, &["plain"], asked, 404)
+        let request = with(1, json!({}));
+        self.request(Method::POST, news, &["plain"], request, 404)
             .await;
         let gateway = self.grid.gateway.as_ref().expect("it runs");
         gateway.takes_payments(TakesPayments::default());
@@ -397,16 +402,16 @@ impl Walk<'_> {
         let returns = json!({"event_id": event, "steps": [{"hours_before": 24, "percent": 50}]});
         self.post("/v1/sales/returns", &[], with(99, returns)).await;
         let query = format!("?event_id={event}");
-        let asked = |user| TestRequest {
+        let request = |user| TestRequest {
             query: &query,
             ..by(user)
         };
-        self.request(Method::GET, "/v1/sales/rules", &[], asked(1), 200)
+        self.request(Method::GET, "/v1/sales/rules", &[], request(1), 200)
             .await;
-        self.request(Method::GET, "/v1/sales/orders", &[], asked(99), 200)
+        self.request(Method::GET, "/v1/sales/orders", &[], request(99), 200)
             .await;
-        let patient = json!({"event_id": event, "bank_days": 2});
-        self.post("/v1/sales/payments", &[], with(99, patient))
+        let with_bank_days = json!({"event_id": event, "bank_days": 2});
+        self.post("/v1/sales/payments", &[], with(99, with_bank_days))
             .await;
         self.post("/v1/sales/retry-refunds", &[], with(99, order.clone()))
             .await;
@@ -434,8 +439,9 @@ impl Walk<'_> {
         };
         let staff = json!({"staff": [{"user": person(desk::LEAD), "role": "lead"}]});
         self.post("/v1/desk/set", &[], manager(staff)).await;
-        let nobody = json!({"receivers": []});
-        self.post("/v1/desk/receivers", &[], manager(nobody)).await;
+        let anonymous = json!({"receivers": []});
+        self.post("/v1/desk/receivers", &[], manager(anonymous))
+            .await;
         let again = json!({"receiver": Uuid::nil(), "number": 1});
         let path = "/v1/desk/send-again";
         self.request(Method::POST, path, &[], manager(again), 404)
@@ -451,7 +457,7 @@ impl Walk<'_> {
     }
 
     async fn accounts(&mut self) {
-        let post = Post::start(self.grid, &[]).await;
+        let post = MockServices::start(self.grid, &[]).await;
         let (giver, who) = (40, "walker@example.com");
         pay_in(self.grid, person(giver), "9.00").await;
         let offer = json!({"money": euros("1.00")});
@@ -464,9 +470,10 @@ impl Walk<'_> {
         )
         .await;
         self.call(by(giver), "gifts", Value::Null).await;
-        self.call(nobody(), "ask_code", json!({ "who": who })).await;
+        self.call(anonymous(), "ask_code", json!({ "who": who }))
+            .await;
         let shown = json!({"who": who, "code": code_in(&post.mail(who, "").await)});
-        let login = self.call(nobody(), "log_in", shown).await;
+        let login = self.call(anonymous(), "log_in", shown).await;
         let auction_id = self.grid.open_auction(person(giver)).await;
         let roles = json!({"who": who, "roles": ["manager"]});
         self.call(
@@ -480,7 +487,7 @@ impl Walk<'_> {
         .await;
         post.token_ends(&text(&login["access_token"])).await;
         let renew = json!({"refresh_token": login["refresh_token"]});
-        let login = self.call(nobody(), "renew_login", renew).await;
+        let login = self.call(anonymous(), "renew_login", renew).await;
         self.token = Some(text(&login["access_token"]));
         for (name, data) in [
             ("passkey_challenge", json!({})),
@@ -497,13 +504,13 @@ impl Walk<'_> {
             ("end_session", json!({"others": true})),
             ("accept_terms", json!({"consent": "1"})),
         ] {
-            self.call(nobody(), name, data).await;
+            self.call(anonymous(), name, data).await;
         }
-        let started = self.call(nobody(), "start_totp", json!({})).await;
-        self.call(nobody(), "confirm_totp", confirmation(&started))
+        let started = self.call(anonymous(), "start_totp", json!({})).await;
+        self.call(anonymous(), "confirm_totp", confirmation(&started))
             .await;
         for name in ["renew_recovery_codes", "disable_totp"] {
-            self.call(nobody(), name, json!({})).await;
+            self.call(anonymous(), name, json!({})).await;
         }
         self.token = None;
         let manager = TestRequest {
@@ -515,7 +522,7 @@ impl Walk<'_> {
     }
 
     async fn probes_and_pages(&mut self) {
-        self.request(Method::GET, "/metrics", &[], nobody(), 404)
+        self.request(Method::GET, "/metrics", &[], anonymous(), 404)
             .await;
         let gateway = self.grid.gateway.as_ref().expect("it runs");
         gateway.serve_metrics(|| "things_total 3\n".to_owned());
@@ -545,7 +552,8 @@ impl Walk<'_> {
             ("/ws", "connectShort"),
             ("/admin/live", "watchConsole"),
         ] {
-            self.request(Method::GET, address, &[], nobody(), 426).await;
+            self.request(Method::GET, address, &[], anonymous(), 426)
+                .await;
             self.done.insert(operation.to_owned());
         }
         self.grid.connect(person(1)).await.assert_alive().await;
@@ -557,20 +565,23 @@ impl Walk<'_> {
         }
         self.get("/admin/v1/digests/{partition}", &["0"]).await;
         let query = "?kind=auction";
-        let ended = TestRequest { query, ..nobody() };
+        let ended = TestRequest {
+            query,
+            ..anonymous()
+        };
         let list = "/admin/v1/partitions/{partition}/ended";
         self.request(Method::GET, list, &["0"], ended, 200).await;
-        self.request(Method::GET, "/v1/archive/events", &[], nobody(), 503)
+        self.request(Method::GET, "/v1/archive/events", &[], anonymous(), 503)
             .await;
         let snapshot = "/admin/v1/partitions/{partition}/snapshot";
         let node = || TestRequest {
             body: Some(json!({"node": 1})),
-            ..nobody()
+            ..anonymous()
         };
         self.post(snapshot, &["0"], node()).await;
         self.get(snapshot, &["0"]).await;
         let decide = "/admin/v1/partitions/{partition}/entries/{index}/{action}";
-        self.request(Method::POST, decide, &["0", "7", "skip"], nobody(), 400)
+        self.request(Method::POST, decide, &["0", "7", "skip"], anonymous(), 400)
             .await;
         let rebuild = "/admin/v1/partitions/{partition}/rebuild";
         self.request(Method::POST, rebuild, &["0"], node(), 400)
@@ -594,7 +605,7 @@ impl Walk<'_> {
         }
         let grant = TestRequest {
             body: Some(json!({"grant_type": "refresh_token", "refresh_token": "r"})),
-            ..nobody()
+            ..anonymous()
         };
         self.request(Method::POST, "/v1/login/tokens", &[], grant, 400)
             .await;
@@ -647,7 +658,7 @@ async fn every_described_address_answers_as_described() {
         .map(|operation| text(&operation["operationId"]))
         .filter(|name| !walk.done.contains(name) && !REFUSED_HERE.contains(&name.as_str()))
         .collect();
-    assert!(missed.is_empty(), "never done here: {missed:?}");
+    assert!(missed.is_empty(), "not covered by this test: {missed:?}");
     for call in CALLS.iter().filter(|call| call.is_command()) {
         let is_elsewhere = saleroom::has_address(call.path) || shows::has_address(call.path);
         assert!(

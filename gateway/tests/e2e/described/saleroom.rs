@@ -10,9 +10,9 @@ use serde_json::{Value, json};
 use uuid::Uuid;
 
 use super::both::both_ways;
-use super::socket::Talk;
-use super::walk::{TestRequest, Walk, nobody};
-use crate::accounts::post::{By, Post, number, once};
+use super::socket::SchemaChecker;
+use super::walk::{TestRequest, Walk, anonymous};
+use crate::accounts::post::{By, MockServices, number, once};
 use crate::harness::{Client, Grid, in_hours, person, text};
 use crate::payments::wallets::{choose, euros, pay_in};
 
@@ -48,10 +48,10 @@ fn party(name: &str) -> Value {
     json!({"name": name, "address": "1 High Street\nLeeds"})
 }
 
-struct Story<'a> {
-    post: &'a Post<'a>,
+struct Scenario<'a> {
+    post: &'a MockServices<'a>,
     walk: Walk<'a>,
-    talk: Talk,
+    checker: SchemaChecker,
     ann: Uuid,
     ben: Uuid,
     seller: Uuid,
@@ -59,15 +59,15 @@ struct Story<'a> {
     sale: String,
 }
 
-impl Story<'_> {
+impl Scenario<'_> {
     /// Makes a call over HTTP and WebSocket. It must succeed.
     async fn call(&mut self, user: Uuid, name: &str, data: Value) -> Value {
         let roles = if user == MANAGER { "manager" } else { "bidder" };
-        let ways = (&mut self.walk, &mut self.talk);
+        let ways = (&mut self.walk, &mut self.checker);
         let (answer, reply) = both_ways(ways, (user, roles), name, data).await;
-        let tells_it = format!("{answer}{reply}").contains(MAXIMUM);
+        let reveals_maximum = format!("{answer}{reply}").contains(MAXIMUM);
         assert!(
-            user == self.ann || !tells_it,
+            user == self.ann || !reveals_maximum,
             "{name} tells a maximum: {answer}"
         );
         answer
@@ -88,20 +88,20 @@ impl Story<'_> {
         &self,
         user: Uuid,
         (name, data): (&str, Value),
-        is_so: impl Fn(&Value) -> bool,
+        has_state: impl Fn(&Value) -> bool,
     ) -> Value {
         once(name, async || {
-            let asked = self
+            let request = self
                 .post
                 .call(By::Number(user), name, self.about(data.clone()));
-            Some(asked.await).filter(&is_so)
+            Some(request.await).filter(&has_state)
         })
         .await
     }
 
     async fn deposit_is(&self, user: Uuid, state: &str) {
-        let is_so = |own: &Value| own["paddle"]["deposit"] == state;
-        self.when(user, ("my_sale", json!({})), is_so).await;
+        let has_state = |own: &Value| own["paddle"]["deposit"] == state;
+        self.when(user, ("my_sale", json!({})), has_state).await;
     }
 
     /// Registers, and returns the provider's page for the deposit.
@@ -116,9 +116,9 @@ impl Story<'_> {
     async fn booked(&self, page: &Value, (pointer, value): (&str, &str)) {
         let address = text(&page["url"]).replace("/pay/", "/payments/");
         once(&format!("{value} at the provider"), async || {
-            let returned = self.post.grid.http.get(&address).send().await;
-            let returned: Value = returned.expect("there").json().await.expect("JSON");
-            (returned.pointer(pointer)? == value).then_some(())
+            let response = self.post.grid.http.get(&address).send().await;
+            let response: Value = response.expect("there").json().await.expect("JSON");
+            (response.pointer(pointer)? == value).then_some(())
         })
         .await;
     }
@@ -140,7 +140,7 @@ impl Story<'_> {
 
     async fn watching(&mut self, user: Uuid, topic: Value) -> (Client, Value) {
         let mut client = self.post.grid.connect(user).await;
-        let first = self.talk.say(&mut client, topic).await;
+        let first = self.checker.say(&mut client, topic).await;
         (client, first)
     }
 
@@ -152,7 +152,7 @@ impl Story<'_> {
     async fn expect_message(&mut self, client: &mut Client, words: &str) {
         loop {
             let event = client.expect().await;
-            self.talk.check(&event);
+            self.checker.check(&event);
             let event = event.to_string();
             assert!(!event.contains(MAXIMUM), "{event}");
             if event.contains(words) {
@@ -318,13 +318,13 @@ impl Story<'_> {
 
         // No invoice lapses within a minute and a half, so there is no offer.
         let declined = self.about(json!({"lot": 1}));
-        let asked = TestRequest {
+        let request = TestRequest {
             user: Some(self.ben),
             body: Some(declined.clone()),
-            ..nobody()
+            ..anonymous()
         };
         self.walk
-            .request(Method::POST, "/v1/saleroom/second-offer", &[], asked, 404)
+            .request(Method::POST, "/v1/saleroom/second-offer", &[], request, 404)
             .await;
         let declined = json!({"type": "answer_second_offer", "data": declined});
         assert_eq!(
@@ -354,8 +354,9 @@ impl Story<'_> {
             .as_ref()
             .expect("it runs")
             .takes_payments(TakesPayments::default());
-        let news = json!({"object": {"metadata": changes["payments"][0]}});
-        grid.post("/v1/payment-news/plain", person(1), news).await;
+        let webhook = json!({"object": {"metadata": changes["payments"][0]}});
+        grid.post("/v1/payment-news/plain", person(1), webhook)
+            .await;
         let is_disputed = |page: &Value| page["invoice"]["is_disputed"] == true;
         self.when(self.ann, ("invoice", json!({"number": 3})), is_disputed)
             .await;
@@ -421,8 +422,8 @@ impl Story<'_> {
         grid.post(&format!("{at}/bids"), self.ann, json!({"amount": "150.00"}))
             .await;
         grid.post(&format!("{at}/close"), HOST, json!({})).await;
-        let asked = json!({"auction_id": auction, "issuer": party("Hall & Sons"), "tax": "19"});
-        self.call(HOST, "invoice_auction", asked).await;
+        let request = json!({"auction_id": auction, "issuer": party("Hall & Sons"), "tax": "19"});
+        self.call(HOST, "invoice_auction", request).await;
         self.sale = auction;
         self.mail(ANN, "comes to 150.00 EUR", "/invoice/SALE?number=1")
             .await;
@@ -436,56 +437,58 @@ impl Story<'_> {
 #[tokio::test]
 async fn a_sale_goes_from_its_draft_to_its_paid_invoice_as_described() {
     let grid = Grid::with(|settings| settings.video = live::media_server()).await;
-    let post = Post::start(&grid, &[]).await;
+    let post = MockServices::start(&grid, &[]).await;
     let (ann, ben, seller) = tokio::join!(post.enter(ANN), post.enter(BEN), post.enter(SELLER));
     let (ann, ben) = (number(&ann), number(&ben));
-    let mut story = Story {
+    let mut scenario = Scenario {
         post: &post,
         walk: Walk::through(&grid).await,
-        talk: Talk::with(&grid).await,
+        checker: SchemaChecker::with(&grid).await,
         ann,
         ben,
         seller: number(&seller),
         sale: String::new(),
     };
-    story.draft().await;
-    let (mut watcher, _) = story.watching(person(1), story.topic()).await;
-    let pages = [story.register(ann).await, story.register(ben).await];
+    scenario.draft().await;
+    let (mut watcher, _) = scenario.watching(person(1), scenario.topic()).await;
+    let pages = [scenario.register(ann).await, scenario.register(ben).await];
     for page in &pages {
         choose(&grid, page, "pay").await;
     }
-    story.deposit_is(ann, "on_card").await;
-    story.deposit_is(ben, "on_card").await;
-    story.bidding().await;
+    scenario.deposit_is(ann, "on_card").await;
+    scenario.deposit_is(ben, "on_card").await;
+    scenario.bidding().await;
 
     let auction = grid.open_auction(HOST).await;
-    let found = story.call(ben, "find_lots", json!({"q": "guitor"})).await;
+    let found = scenario
+        .call(ben, "find_lots", json!({"q": "guitor"}))
+        .await;
     let found = found["lots"].as_array().expect("lots").iter();
     let mut found: Vec<_> = found.map(|one| text(&one["title"])).collect();
     found.sort();
     assert_eq!(found, ["A guitar", "Guitar stand"]);
 
-    let (mut own, _) = story
+    let (mut own, _) = scenario
         .watching(ann, json!({"type": "subscribe", "topic": "own"}))
         .await;
-    story.end().await;
-    story
+    scenario.end().await;
+    scenario
         .expect_message(&mut watcher, r#""stage":"ended""#)
         .await;
-    story.booked(&pages[1], ("/state", "lapsed")).await;
-    story.booked(&pages[0], ("/state", "held")).await;
-    story.paying().await;
-    story.booked(&pages[0], ("/state", "lapsed")).await;
-    story.expect_message(&mut own, "mark_changed").await;
-    story.second_sale().await;
-    story.objection().await;
-    story.single_auction(auction).await;
-    story.office().await;
-    story.live().await;
+    scenario.booked(&pages[1], ("/state", "lapsed")).await;
+    scenario.booked(&pages[0], ("/state", "held")).await;
+    scenario.paying().await;
+    scenario.booked(&pages[0], ("/state", "lapsed")).await;
+    scenario.expect_message(&mut own, "mark_changed").await;
+    scenario.second_sale().await;
+    scenario.objection().await;
+    scenario.single_auction(auction).await;
+    scenario.office().await;
+    scenario.live().await;
 
     let missed: Vec<_> = messages()
-        .filter(|name| !story.talk.seen.contains(*name))
+        .filter(|name| !scenario.checker.seen.contains(*name))
         .collect();
-    assert!(missed.is_empty(), "never said here: {missed:?}");
+    assert!(missed.is_empty(), "not covered by this test: {missed:?}");
     grid.stop().await;
 }

@@ -6,9 +6,9 @@ use serde_json::{Value, json};
 use uuid::Uuid;
 
 use super::both::both_ways;
-use super::socket::Talk;
-use super::walk::{TestRequest, Walk, by, nobody, with};
-use crate::accounts::post::{Post, number};
+use super::socket::SchemaChecker;
+use super::walk::{TestRequest, Walk, anonymous, by, with};
+use crate::accounts::post::{MockServices, number};
 use crate::harness::{Grid, event_body, in_hours, person, text};
 use crate::payments::wallets::euros;
 
@@ -43,16 +43,16 @@ pub(super) fn messages() -> impl Iterator<Item = &'static str> {
     calls.map(|call| call.name).chain(["show_changed"])
 }
 
-struct Story<'a> {
+struct Scenario<'a> {
     walk: Walk<'a>,
-    talk: Talk,
+    checker: SchemaChecker,
     /// The ID of the current event.
     event: String,
 }
 
-impl Story<'_> {
+impl Scenario<'_> {
     async fn call(&mut self, who: u128, name: &str, data: Value) -> Value {
-        let ways = (&mut self.walk, &mut self.talk);
+        let ways = (&mut self.walk, &mut self.checker);
         both_ways(ways, (person(who), "host"), name, data).await.0
     }
 
@@ -81,9 +81,9 @@ impl Story<'_> {
 
         let mut watcher = self.walk.grid.connect(person(2)).await;
         let watch = json!({"type": "subscribe", "topic": "show", "topic_id": self.event});
-        self.talk.say(&mut watcher, watch).await;
+        self.checker.say(&mut watcher, watch).await;
         let watch = json!({"type": "subscribe", "event_id": self.event});
-        self.talk.say(&mut watcher, watch).await;
+        self.checker.say(&mut watcher, watch).await;
         let plan = json!({"file": PLAN, "currency": "EUR", "prices": [{"category": "Gold", "price": "80"}]});
         let mut add = self.call(HOST, "read_plan", plan).await["sections"].clone();
         let row = json!({"name": "T", "seats": 2, "table": true, "held_back": true, "rank": 1, "floor": "Up",
@@ -93,13 +93,16 @@ impl Story<'_> {
         let effect = self.request(HOST, "edit_hall", json!({ "add": add })).await;
         assert_eq!(effect["added"], 4);
         for _ in ["show_changed", "snapshot"] {
-            self.talk.check(&watcher.expect().await);
+            self.checker.check(&watcher.expect().await);
         }
         let query = "?version=1";
         let (address, ids) = ("/v1/events/{id}/layout", [self.event.as_str()]);
-        let asked = TestRequest { query, ..nobody() };
+        let request = TestRequest {
+            query,
+            ..anonymous()
+        };
         self.walk
-            .request(Method::GET, address, &ids, asked, 200)
+            .request(Method::GET, address, &ids, request, 200)
             .await;
 
         let who = json!({"who": "clerk@example.com"});
@@ -168,7 +171,7 @@ impl Story<'_> {
                 .await;
         }
         let transfer = json!({"kind": "event", "id": event, "who": person(3)});
-        let ways = (&mut self.walk, &mut self.talk);
+        let ways = (&mut self.walk, &mut self.checker);
         both_ways(ways, (person(9), "manager"), "set_host", transfer).await;
     }
 }
@@ -176,18 +179,18 @@ impl Story<'_> {
 #[tokio::test]
 async fn an_event_is_run_as_described() {
     let grid = Grid::start().await;
-    let post = Post::start(&grid, &[]).await;
+    let post = MockServices::start(&grid, &[]).await;
     let clerk = number(&post.enter("clerk@example.com").await);
-    let mut story = Story {
+    let mut scenario = Scenario {
         walk: Walk::through(&grid).await,
-        talk: Talk::with(&grid).await,
+        checker: SchemaChecker::with(&grid).await,
         event: String::new(),
     };
-    story.making(clerk).await;
-    story.selling().await;
+    scenario.making(clerk).await;
+    scenario.selling().await;
     let missed: Vec<_> = messages()
-        .filter(|name| !story.talk.seen.contains(*name))
+        .filter(|name| !scenario.checker.seen.contains(*name))
         .collect();
-    assert!(missed.is_empty(), "never said here: {missed:?}");
+    assert!(missed.is_empty(), "not covered by this test: {missed:?}");
     grid.stop().await;
 }

@@ -8,18 +8,18 @@ use uuid::Uuid;
 
 use super::document::Document;
 use super::{desk, saleroom, shows};
-use crate::accounts::post::{Post, code_in, number};
+use crate::accounts::post::{MockServices, code_in, number};
 use crate::harness::{Client, Grid, auction_body, event_body, person, text};
 use crate::payments::wallets::{choose, euros, pay, provider};
 use crate::ticketing::orders::{hold, order_at};
 
 /// Checks sent and received messages against the AsyncAPI document.
-pub(super) struct Talk {
+pub(super) struct SchemaChecker {
     document: Document,
     pub(super) seen: BTreeSet<String>,
 }
 
-impl Talk {
+impl SchemaChecker {
     pub(super) async fn with(grid: &Grid) -> Self {
         let (_, document) = grid.get("/asyncapi.json").await;
         Self {
@@ -118,7 +118,7 @@ impl Talk {
     }
 
     async fn accounts(&mut self, grid: &Grid) {
-        let post = Post::start(grid, &[]).await;
+        let post = MockServices::start(grid, &[]).await;
         let call = |name: &str, data: Value| json!({"type": name, "data": data});
         let (mut client, who) = (grid.connect(person(40)).await, "talker@example.com");
         self.say(&mut client, call("ask_code", json!({ "who": who })))
@@ -311,14 +311,14 @@ impl Talk {
                 .await;
             assert_eq!(refused["code"], "forbidden", "{refused}");
         }
-        let mut slip = auction_body();
-        let reserve = slip
+        let mut misspelt = auction_body();
+        let reserve = misspelt
             .as_object_mut()
             .expect("fields")
             .remove("reserve_price");
-        slip["reserve"] = reserve.expect("it has one");
+        misspelt["reserve"] = reserve.expect("it has one");
         let refused = host
-            .request(json!({"type": "create_auction", "data": slip}))
+            .request(json!({"type": "create_auction", "data": misspelt}))
             .await;
         assert!(
             text(&refused["message"]).contains("`reserve_price` is"),
@@ -342,7 +342,7 @@ impl Talk {
             .await;
         assert_eq!(
             many["data"]["answers"][0]["message"],
-            "that cannot be in a batch"
+            "this request cannot be in a batch"
         );
         let (_, all) = grid.get(&format!("/v1/events/{event}/seats/Stalls")).await;
         assert_eq!(text(&all["states"]).len(), 15_000);
@@ -384,8 +384,8 @@ impl Talk {
         );
         assert_eq!(set.await.0, StatusCode::OK);
         let now = self.say(&mut client, json!({"type": "rates"})).await;
-        let returned = self.expect_message(&mut watcher, "rates_set").await;
-        assert_eq!(returned["data"]["rates"], now["data"]);
+        let response = self.expect_message(&mut watcher, "rates_set").await;
+        assert_eq!(response["data"]["rates"], now["data"]);
         // The change has invalidated the snapshot that was cached for new subscribers.
         let later = self.say(&mut grid.connect(person(3)).await, watch).await;
         assert_eq!(later["data"], now["data"]);
@@ -523,8 +523,9 @@ impl Talk {
         for query in ["sale_rules", "event_orders"] {
             self.say(&mut host, call(query, &id)).await;
         }
-        let patient = json!({"event_id": event, "bank_days": 2});
-        self.say(&mut host, call("set_payments", &patient)).await;
+        let with_bank_days = json!({"event_id": event, "bank_days": 2});
+        self.say(&mut host, call("set_payments", &with_bank_days))
+            .await;
         self.say(&mut host, call("retry_refunds", &order)).await;
         let mut unknown = order.clone();
         unknown["refund_id"] = json!(Uuid::nil());
@@ -534,8 +535,8 @@ impl Talk {
         let watch = json!({"type": "subscribe", "topic": "sale_rules", "topic_id": event});
         self.say(&mut client, watch).await;
         let cancelled = self.say(&mut host, call("cancel_event", &id)).await;
-        let returned = self.expect_message(&mut client, "sale_rules_set").await;
-        assert_eq!(returned["data"]["rules"], cancelled["data"]);
+        let response = self.expect_message(&mut client, "sale_rules_set").await;
+        assert_eq!(response["data"]["rules"], cancelled["data"]);
     }
 }
 
@@ -548,15 +549,15 @@ async fn created(grid: &Grid, path: &str, user: Uuid, body: Value, id: &str) -> 
 #[tokio::test]
 async fn every_described_message_is_as_described() {
     let mut grid = Grid::start().await;
-    let mut talk = Talk::with(&grid).await;
-    talk.auction(&grid).await;
-    talk.seats(&grid).await;
-    talk.waiting_room(&grid).await;
-    talk.by_data(&grid).await;
-    talk.at_length(&grid).await;
-    talk.wallets(&grid).await;
-    talk.accounts(&grid).await;
-    talk.units(&grid).await;
+    let mut checker = SchemaChecker::with(&grid).await;
+    checker.auction(&grid).await;
+    checker.seats(&grid).await;
+    checker.waiting_room(&grid).await;
+    checker.by_data(&grid).await;
+    checker.at_length(&grid).await;
+    checker.wallets(&grid).await;
+    checker.accounts(&grid).await;
+    checker.units(&grid).await;
     let mut client = grid.connect(person(1)).await;
     client.assert_alive().await;
     for what in [
@@ -570,27 +571,27 @@ async fn every_described_message_is_as_described() {
         "requests",
     ] {
         let archived = json!({"type": format!("archived_{what}"), "data": {}});
-        let refused = talk.say(&mut client, archived).await;
+        let refused = checker.say(&mut client, archived).await;
         assert_eq!(refused["code"], "unavailable", "there is no database");
     }
     let authenticate = json!({"type": "authenticate", "token": "none"});
-    let refused = talk.say(&mut client, authenticate).await;
+    let refused = checker.say(&mut client, authenticate).await;
     assert_eq!(refused["code"], "bad_request", "{refused}");
     let gateway = grid.gateway.take().expect("it runs");
     let stopping = tokio::spawn(gateway.shutdown());
-    talk.expect_message(&mut client, "goodbye").await;
+    checker.expect_message(&mut client, "goodbye").await;
     drop(client);
     stopping.await.expect("it stops");
     let elsewhere = saleroom::messages().chain(shows::messages());
-    talk.seen.extend(elsewhere.map(str::to_owned));
-    let described: BTreeSet<String> = talk
+    checker.seen.extend(elsewhere.map(str::to_owned));
+    let described: BTreeSet<String> = checker
         .document
         .map("/components/messages")
         .keys()
         .cloned()
         .collect();
-    let missed: Vec<_> = described.difference(&talk.seen).collect();
-    assert!(missed.is_empty(), "never said here: {missed:?}");
+    let missed: Vec<_> = described.difference(&checker.seen).collect();
+    assert!(missed.is_empty(), "not covered by this test: {missed:?}");
     grid.stop().await;
 }
 

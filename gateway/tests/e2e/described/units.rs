@@ -4,16 +4,16 @@ use reqwest::Method;
 use serde_json::{Value, json};
 use test_support::modules::{COUNTER, PARKING_1, PARKING_2};
 
-use super::socket::Talk;
+use super::socket::SchemaChecker;
 use super::walk::{TestRequest, Walk, by, with};
-use crate::harness::{ADMIN_TOKEN, Grid, patiently, person};
+use crate::harness::{ADMIN_TOKEN, Grid, person, with_timeout};
 
 const ENTITY: &str = "counter/counter/a";
 
 /// Waits until a unit has no pending change.
 async fn settle(grid: &Grid, unit: &str) {
     let url = grid.url(&format!("/admin/v1/units/{unit}"));
-    patiently("the change ends", async {
+    with_timeout("the change ends", async {
         loop {
             let response = grid.http.get(&url).bearer_auth(ADMIN_TOKEN).send().await;
             let described: Value = response.expect("a response").json().await.expect("JSON");
@@ -220,7 +220,7 @@ impl Walk<'_> {
     }
 }
 
-impl Talk {
+impl SchemaChecker {
     pub(super) async fn units(&mut self, grid: &Grid) {
         deploy(grid, COUNTER, "").await;
         let (mut watcher, mut caller) =

@@ -8,7 +8,7 @@ use uuid::Uuid;
 
 use super::submitted;
 use super::walk::filled;
-use crate::harness::{Client, Grid, patiently, person};
+use crate::harness::{Client, Grid, person, with_timeout};
 
 /// The commands that store nothing, and return a new secret each time.
 const FRESH_SECRETS: [&str; 4] = [
@@ -176,7 +176,7 @@ impl<'a> Variants<'a> {
             .headers(self.credentials.clone())
             .header("idempotency-key", &self.key);
         let request = request.query(&query).json(&merged(body.into(), in_body));
-        let response = patiently("a response", request.send())
+        let response = with_timeout("a response", request.send())
             .await
             .expect("a response");
         let is_success = response.status().is_success();

@@ -9,7 +9,7 @@ use uuid::Uuid;
 
 use super::document::Document;
 use super::variants::Variants;
-use crate::harness::{ADMIN_TOKEN, Grid, patiently, person, text};
+use crate::harness::{ADMIN_TOKEN, Grid, person, text, with_timeout};
 
 /// One request, in the document's terms.
 pub(super) struct TestRequest<'a> {
@@ -21,7 +21,7 @@ pub(super) struct TestRequest<'a> {
     pub(super) key: &'a str,
 }
 
-pub(super) const fn nobody() -> TestRequest<'static> {
+pub(super) const fn anonymous() -> TestRequest<'static> {
     TestRequest {
         user: None,
         roles: "",
@@ -34,7 +34,7 @@ pub(super) const fn nobody() -> TestRequest<'static> {
 pub(super) fn by(number: u128) -> TestRequest<'static> {
     TestRequest {
         user: Some(person(number)),
-        ..nobody()
+        ..anonymous()
     }
 }
 
@@ -89,20 +89,20 @@ impl<'a> Walk<'a> {
         method: Method,
         address: &str,
         ids: &[&str],
-        asked: TestRequest<'_>,
+        test_request: TestRequest<'_>,
         expected: u16,
     ) -> Value {
         let name = method.as_str().to_lowercase();
         let operation = self.document.0["paths"][address][&name].clone();
         assert!(operation.is_object(), "{name} {address} is not described");
         let what = format!("{name} {address}");
-        if let Some(body) = &asked.body
+        if let Some(body) = &test_request.body
             && expected < 300
         {
             let schema = &operation["requestBody"]["content"]["application/json"]["schema"];
             self.document.check(&what, schema, body);
         }
-        let is_dry_run = asked
+        let is_dry_run = test_request
             .body
             .as_ref()
             .is_some_and(|body| body["dry_run"] == true);
@@ -112,16 +112,16 @@ impl<'a> Walk<'a> {
         let command =
             command.filter(|call| expected < 300 && !is_dry_run && self.varied.insert(call.name));
         let mut path = filled(address, ids);
-        path.push_str(asked.query);
+        path.push_str(test_request.query);
         let mut request = self.grid.http.request(method, self.grid.url(&path));
-        if let Some(user) = asked.user {
+        if let Some(user) = test_request.user {
             request = request.header("x-user-id", user.to_string());
         }
-        if !asked.roles.is_empty() {
-            request = request.header("x-roles", asked.roles);
+        if !test_request.roles.is_empty() {
+            request = request.header("x-roles", test_request.roles);
         }
-        if !asked.key.is_empty() {
-            request = request.header("idempotency-key", asked.key);
+        if !test_request.key.is_empty() {
+            request = request.header("idempotency-key", test_request.key);
         } else if let Some(call) = command {
             request = request.header("idempotency-key", format!("ключ {}", call.name));
         }
@@ -131,7 +131,7 @@ impl<'a> Walk<'a> {
         if let Some(token) = &self.token {
             request = request.bearer_auth(token);
         }
-        if let Some(body) = asked.body {
+        if let Some(body) = test_request.body {
             request = request.json(&body);
         }
         let (request, mut variants) = (request.build().expect("a request"), None);
@@ -141,7 +141,7 @@ impl<'a> Walk<'a> {
             ));
             Box::pin(made.misplace_each_field()).await;
         }
-        let response = patiently("a response", self.grid.http.execute(request))
+        let response = with_timeout("a response", self.grid.http.execute(request))
             .await
             .expect("a response");
         let status = response.status();
@@ -184,16 +184,18 @@ impl<'a> Walk<'a> {
     }
 
     pub(super) async fn get(&mut self, address: &str, ids: &[&str]) -> Value {
-        self.request(Method::GET, address, ids, nobody(), 200).await
+        self.request(Method::GET, address, ids, anonymous(), 200)
+            .await
     }
 
     pub(super) async fn post(
         &mut self,
         address: &str,
         ids: &[&str],
-        asked: TestRequest<'_>,
+        test_request: TestRequest<'_>,
     ) -> Value {
-        self.request(Method::POST, address, ids, asked, 200).await
+        self.request(Method::POST, address, ids, test_request, 200)
+            .await
     }
 
     /// Makes a call of the call table by its name. It must succeed.

@@ -36,7 +36,7 @@ fn paid(reference: &str) -> Value {
 }
 
 #[tokio::test]
-async fn nobody_gets_tickets_for_their_own_word() {
+async fn a_buyer_cannot_confirm_their_own_payment() {
     let provider = Provider::start(&[RSA]).await;
     let grid = provider.grid(|_| ()).await;
     let confirm = hold(&grid, 60).await;
@@ -56,12 +56,12 @@ async fn nobody_gets_tickets_for_their_own_word() {
         assert_eq!(again, sold, "and the first payment");
     }
     let (status, _) = send_as(&grid, (2, "bidder"), &confirm, paid("card-1")).await;
-    assert_eq!(status, StatusCode::FORBIDDEN, "somebody else's tickets");
+    assert_eq!(status, StatusCode::FORBIDDEN, "another buyer's tickets");
     grid.stop().await;
 }
 
 #[tokio::test]
-async fn a_buyers_word_counts_where_that_is_set() {
+async fn a_buyer_confirms_their_own_payment_if_the_setting_allows_it() {
     let provider = Provider::start(&[RSA]).await;
     let grid = provider
         .grid(|identity| identity.buyers_may_confirm = true)
@@ -84,7 +84,7 @@ async fn a_payment_that_comes_late_buys_the_seats_if_they_are_free() {
     let with_seats = json!({"payment_reference": "card-1", "seats": ["A-1-1", "A-1-2"]});
     // The hold runs out while the payment is on its way.
     let seats = confirm.split("/holds/").next().expect("an event");
-    crate::harness::patiently("the hold's end", async {
+    crate::harness::with_timeout("the hold's end", async {
         loop {
             let (_, shown) = grid.get(&format!("{seats}/seats")).await;
             if shown["sections"][0]["held"] == 0 {

@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use tokio_util::sync::{CancellationToken, DropGuard};
 use uuid::Uuid;
 
-use crate::harness::{Grid, patiently, person, text};
+use crate::harness::{Grid, person, text, with_timeout};
 
 /// A payment provider that serves the grid until it is dropped.
 pub(crate) struct Provider {
@@ -49,10 +49,10 @@ pub(crate) fn euros(amount: &str) -> Value {
 
 /// Waits until a user's wallets satisfy the predicate, and returns them.
 pub(crate) async fn wallets_when(grid: &Grid, user: Uuid, is_so: impl Fn(&Value) -> bool) -> Value {
-    patiently("a change of the wallets", async {
+    with_timeout("a change of the wallets", async {
         loop {
-            let asked = grid.call(Method::GET, "/v1/wallets", Some(user), &[], None);
-            let (_, wallets) = asked.await;
+            let request = grid.call(Method::GET, "/v1/wallets", Some(user), &[], None);
+            let (_, wallets) = request.await;
             if is_so(&wallets) {
                 return wallets;
             }
@@ -110,7 +110,7 @@ async fn each_call_of_a_batch_has_its_own_answer() {
         .request(json!({"type": "batch", "calls": calls}))
         .await;
     let answers = answered["data"]["answers"].as_array().expect("answers");
-    let returned: Vec<&str> = answers
+    let response: Vec<&str> = answers
         .iter()
         .map(|answer| {
             let code = answer["code"].as_str();
@@ -118,7 +118,7 @@ async fn each_call_of_a_batch_has_its_own_answer() {
         })
         .collect();
     assert_eq!(
-        returned,
+        response,
         [
             "reply",
             "reply",
@@ -142,7 +142,7 @@ async fn each_call_of_a_batch_has_its_own_answer() {
 }
 
 #[tokio::test]
-async fn what_the_house_does_not_offer_is_refused_on_every_way_and_told() {
+async fn disabled_features_are_reported_and_rejected_on_every_transport() {
     let grid = Grid::with(|settings| {
         settings.wallets.transfers = false;
         settings.wallets.withdrawals = false;
@@ -152,8 +152,8 @@ async fn what_the_house_does_not_offer_is_refused_on_every_way_and_told() {
     assert_eq!(login["not_offered"], json!(["transfers", "withdrawals"]));
     let anna = person(1);
     let transfer = json!({"to": person(2), "money": euros("1.00")});
-    let returned = grid.post("/v1/wallets/transfer", anna, transfer.clone());
-    let (status, refused) = returned.await;
+    let response = grid.post("/v1/wallets/transfer", anna, transfer.clone());
+    let (status, refused) = response.await;
     assert_eq!(
         (status.as_u16(), &refused["code"]),
         (403, &json!("forbidden"))

@@ -19,9 +19,9 @@ impl ProviderQueries for Strict {
     fn concerned<'a>(
         &'a self,
         provider: &'a str,
-        news: &'a Value,
+        webhook: &'a Value,
     ) -> Pin<Box<dyn Future<Output = Option<Concerned>> + Send + 'a>> {
-        let is_known = provider == "plain" && news["object"] == "a payment of another grid";
+        let is_known = provider == "plain" && webhook["object"] == "a payment of another grid";
         let found = is_known.then(|| vec![(person(1), person(2))]);
         Box::pin(std::future::ready(found))
     }
@@ -35,7 +35,7 @@ impl ProviderQueries for Strict {
 }
 
 #[tokio::test]
-async fn news_that_cannot_be_looked_into_are_to_come_again() {
+async fn a_webhook_that_cannot_be_processed_must_be_redelivered() {
     let grid = Grid::start().await;
     let gateway = grid.gateway.as_ref().expect("it runs");
     gateway.takes_payments(TakesPayments {
@@ -48,10 +48,10 @@ async fn news_that_cannot_be_looked_into_are_to_come_again() {
         (&login["pays_here"], &login["needs_mail"]),
         (&json!(true), &json!(true))
     );
-    let tell = |news: Value| grid.post("/v1/payment-news/plain", person(1), news);
-    let (status, refused) = tell(json!({"object": "a refund"})).await;
+    let deliver = |webhook: Value| grid.post("/v1/payment-news/plain", person(1), webhook);
+    let (status, refused) = deliver(json!({"object": "a refund"})).await;
     assert_eq!(status, StatusCode::SERVICE_UNAVAILABLE, "{refused}");
-    let (status, _) = tell(json!({"object": "a payment of another grid"})).await;
+    let (status, _) = deliver(json!({"object": "a payment of another grid"})).await;
     assert_eq!(status, StatusCode::OK, "and nothing comes of it");
 
     let mut event = event_body(60);

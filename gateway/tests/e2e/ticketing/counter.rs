@@ -5,7 +5,7 @@ use reqwest::StatusCode;
 use serde_json::json;
 use uuid::Uuid;
 
-use crate::harness::{Grid, patiently, person, text};
+use crate::harness::{Grid, person, text, with_timeout};
 use crate::payments::wallets::{choose, provider};
 use crate::ticketing::orders::{hold, host, order_at};
 
@@ -13,7 +13,7 @@ use crate::ticketing::orders::{hold, host, order_at};
 async fn print(grid: &Grid, by: Uuid, path: &str) -> (u16, usize) {
     let request = grid.http.get(grid.url(path));
     let answer = request.header("x-user-id", by.to_string()).send();
-    let answer = patiently("pages", answer).await.expect("an answer");
+    let answer = with_timeout("pages", answer).await.expect("an answer");
     let status = answer.status().as_u16();
     let bytes = answer.bytes().await.expect("a body");
     let pages = String::from_utf8_lossy(&bytes).matches("/MediaBox").count();
@@ -21,7 +21,7 @@ async fn print(grid: &Grid, by: Uuid, path: &str) -> (u16, usize) {
 }
 
 #[tokio::test]
-async fn clerks_print_what_the_counter_sold_and_take_no_cash_beside_fiscal_receipts() {
+async fn clerks_print_counter_sales_and_take_no_cash_beside_fiscal_receipts() {
     let grid = Grid::start().await;
     let _provider = provider(&grid).await;
     let event = grid.event(60).await;

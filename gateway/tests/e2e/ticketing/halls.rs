@@ -9,17 +9,17 @@ use spacegrid_client::{Code, Error, Event, Gateways, Snapshot, Topic};
 use uuid::Uuid;
 
 use crate::accounts::post::once;
-use crate::harness::{Client, Grid, event_body, in_hours, patiently, person, text};
+use crate::harness::{Client, Grid, event_body, in_hours, person, text, with_timeout};
 use crate::payments::wallets::euros;
 use crate::ticketing::orders::host;
 
 /// An event of [`host`].
-struct Night<'a> {
+struct TestEvent<'a> {
     grid: &'a Grid,
     id: String,
 }
 
-impl<'a> Night<'a> {
+impl<'a> TestEvent<'a> {
     /// The default event, with these fields overridden.
     async fn with(grid: &'a Grid, fields: Value) -> Self {
         let body = joined(event_body(60), fields);
@@ -40,7 +40,7 @@ impl<'a> Night<'a> {
             false => request.query(&data),
         };
         let answer = request.header("x-user-id", by.to_string()).send();
-        let answer = patiently(name, answer).await.expect("an answer");
+        let answer = with_timeout(name, answer).await.expect("an answer");
         answer.json().await.expect("JSON")
     }
 
@@ -50,9 +50,9 @@ impl<'a> Night<'a> {
         answer
     }
 
-    async fn hold(&self, buyer: u128, wish: Value) -> Value {
+    async fn hold(&self, buyer: u128, seat_request: Value) -> Value {
         let path = format!("/v1/events/{}/holds", self.id);
-        self.grid.post(&path, person(buyer), wish).await.1
+        self.grid.post(&path, person(buyer), seat_request).await.1
     }
 
     async fn confirm(&self, buyer: u128, hold: &Value) -> Value {
@@ -105,7 +105,7 @@ struct Watcher {
 }
 
 impl Watcher {
-    async fn take(&mut self, night: &Night<'_>) {
+    async fn take(&mut self, night: &TestEvent<'_>) {
         let message = self.client.expect().await;
         if message["type"] == "seats_changed" {
             for seat in list(&message["data"]["seats"]) {
@@ -115,18 +115,18 @@ impl Watcher {
             }
         } else if message["type"] == "snapshot" {
             let layout = night.get("/layout").await;
-            let returned = list(&message["data"]["sections"]);
-            for (section, returned) in list(&layout["sections"]).iter().zip(returned) {
+            let received = list(&message["data"]["sections"]);
+            for (section, received) in list(&layout["sections"]).iter().zip(received) {
                 let labels = labels(section).into_iter();
                 self.seats
-                    .extend(labels.zip(text(&returned["states"]).chars()));
+                    .extend(labels.zip(text(&received["states"]).chars()));
             }
             self.snapshots.push(message);
         }
     }
 
     /// Applies updates until the seat map matches the grid's.
-    async fn follows(&mut self, night: &Night<'_>) {
+    async fn follows(&mut self, night: &TestEvent<'_>) {
         let seats = night.seats().await;
         while self.seats != seats {
             self.take(night).await;
@@ -159,7 +159,7 @@ fn labels(section: &Value) -> Vec<String> {
 }
 
 #[tokio::test]
-async fn a_hall_is_sold_as_it_is_spelt() {
+async fn a_hall_is_sold_with_the_labels_of_its_plan() {
     let grid = Grid::start().await;
     let stalls = json!({"name": "Stalls", "price": "40.00", "rows": [
         {"name": "A", "seats": 6, "aisles_after": ["3"], "held_back": ["1"],
@@ -170,7 +170,7 @@ async fn a_hall_is_sold_as_it_is_spelt() {
         {"name": "Pit", "price": "20.00", "standing": true, "capacity": 30},
         {"name": "Side-Box", "price": "90.00", "rows": [{"name": "T-1", "seats": ["a-1", "b"], "table": true}]},
     ]);
-    let night = Night::with(&grid, json!({ "sections": sections })).await;
+    let night = TestEvent::with(&grid, json!({ "sections": sections })).await;
     let layout = night.get("/layout").await;
     assert_eq!(layout["sections"][0], stalls);
     let standing = json!([{"name": "GA", "seats": 30, "standing": true}]);
@@ -216,14 +216,14 @@ async fn a_hall_is_sold_as_it_is_spelt() {
 async fn rust_client(grid: &Grid) -> spacegrid_client::Client {
     let gateways = Gateways::new([grid.url("")]).expect("an address");
     let connecting = spacegrid_client::Client::connect(gateways, person(60));
-    let connected = patiently("connecting", connecting).await;
+    let connected = with_timeout("connecting", connecting).await;
     connected.expect("connected")
 }
 
 #[tokio::test]
 async fn layouts_and_watchers_follow_a_hall_that_is_edited() {
     let grid = Grid::start().await;
-    let night = Night::with(&grid, json!({})).await;
+    let night = TestEvent::with(&grid, json!({})).await;
     assert_eq!(night.get("/layout").await["version"], 0);
     let mut watcher = night.watch(json!({})).await;
     watcher.follows(&night).await;
@@ -244,7 +244,7 @@ async fn layouts_and_watchers_follow_a_hall_that_is_edited() {
     watcher.follows(&night).await;
     assert_eq!((watcher.seats["A-3-4"], watcher.snapshots.len()), ('h', 2));
     loop {
-        let update = patiently("an update", rust.next_update()).await;
+        let update = with_timeout("an update", rust.next_update()).await;
         if let Event::Snapshot(Snapshot::Sale(sale)) = update.expect("an update").event
             && sale.sections[0].total == 24
         {
@@ -273,8 +273,8 @@ async fn layouts_and_watchers_follow_a_hall_that_is_edited() {
     while watcher.snapshots.len() < 3 {
         watcher.take(&night).await;
     }
-    let returned = &watcher.snapshots[2]["data"]["sections"][1];
-    assert_eq!(returned["price"], euros("25.00"));
+    let received = &watcher.snapshots[2]["data"]["sections"][1];
+    assert_eq!(received["price"], euros("25.00"));
     night.add_row("C", json!({"name": "1", "seats": 2})).await;
     assert_eq!(night.get("/seats/C").await["states"], "aa");
     assert_eq!(night.get("/layout").await["version"], 4);
@@ -285,7 +285,7 @@ async fn layouts_and_watchers_follow_a_hall_that_is_edited() {
     back.follows(&night).await;
 
     // This event has had no subscriber at this gateway, so the replay must come from the grid.
-    let other = Night::with(&grid, json!({})).await;
+    let other = TestEvent::with(&grid, json!({})).await;
     let seen = grid.http.get(grid.url(&format!("/v1/events/{}", other.id)));
     let seen = seen.send().await.expect("an answer");
     let cursor = seen.headers()["grid-position"].to_str().expect("text");
@@ -299,13 +299,13 @@ async fn layouts_and_watchers_follow_a_hall_that_is_edited() {
 }
 
 #[tokio::test]
-async fn nobody_pays_another_price_than_they_were_shown() {
+async fn a_buyer_pays_only_the_price_that_they_were_shown() {
     let grid = Grid::start().await;
     let offers = json!({
         "groups": [{"name": "Children", "off": {"percent": 50}}],
         "codes": [{"code": "Friends", "off": {"amount": euros("5.00")}, "seats_max": 2}],
     });
-    let night = Night::with(&grid, offers).await;
+    let night = TestEvent::with(&grid, offers).await;
     let early = night.hold(1, json!({"seats": ["A-1-1", "A-1-2"]})).await;
     let version = night.done("show", json!({})).await["version"].clone();
     let dearer = json!([{"section": "A", "price": euros("60.00")}]);
@@ -349,7 +349,7 @@ async fn nobody_pays_another_price_than_they_were_shown() {
     let next = night.done("add_date", next).await;
     assert_eq!(next["about"]["series_id"], night.id.as_str());
     let id = text(&next["event_id"]);
-    let next = Night { grid: &grid, id };
+    let next = TestEvent { grid: &grid, id };
     let more = next.hold(3, coded(&["A-1-1", "A-1-2"], "friends")).await;
     assert_eq!(
         more["data"]["left"], 1,
@@ -357,7 +357,7 @@ async fn nobody_pays_another_price_than_they_were_shown() {
     );
     let third = json!({"starts_at": in_hours(96), "draft": true});
     let id = text(&next.done("add_date", third).await["event_id"]);
-    let third = Night { grid: &grid, id };
+    let third = TestEvent { grid: &grid, id };
     assert_eq!(third.get("").await["code"], "not_found");
     let unpublished = third.hold(3, coded(&["A-1-1"], "friends")).await;
     assert_eq!(unpublished["code"], "not_published", "{unpublished}");
@@ -372,7 +372,7 @@ async fn nobody_pays_another_price_than_they_were_shown() {
     );
     let none = next.hold(4, coded(&["A-1-1"], "friends")).await;
     assert_eq!(none["code"], "code_used_up", "{none}");
-    let over = Night::with(&grid, json!({"starts_at": in_hours(-3)})).await;
+    let over = TestEvent::with(&grid, json!({"starts_at": in_hours(-3)})).await;
     assert_eq!(
         over.hold(1, json!({"quantity": 1})).await["code"],
         "on_sale_closed"
@@ -388,7 +388,7 @@ async fn an_added_or_moved_date_keeps_the_local_time_of_its_end() {
         "time_zone": "Europe/Berlin", "starts_at": "2036-10-18T22:00:00+02:00",
         "about": {"ends_at": "2036-10-19T05:00:00+02:00"},
     });
-    let night = Night::with(&grid, fields).await;
+    let night = TestEvent::with(&grid, fields).await;
     let date = json!({"starts_at": "2036-10-25T22:00:00+02:00"});
     let added = night.done("add_date", date).await;
     assert_eq!(added["about"]["ends_at"], "2036-10-26T04:00:00.000Z");
@@ -400,11 +400,11 @@ async fn an_added_or_moved_date_keeps_the_local_time_of_its_end() {
 }
 
 #[tokio::test]
-async fn staff_do_what_they_were_given_and_no_more() {
+async fn staff_have_only_the_rights_that_they_were_granted() {
     let grid = Grid::start().await;
     let row = json!({"name": "1", "seats": 4, "held_back": true});
     let hall = json!({"sections": [{"name": "A", "price": "30.00", "rows": [row]}]});
-    let night = Night::with(&grid, hall).await;
+    let night = TestEvent::with(&grid, hall).await;
     let (clerk, editor) = (person(7), person(8));
     let staff =
         json!({"staff": [{"user": clerk, "may": ["counter"]}, {"user": editor, "may": ["edit"]}]});

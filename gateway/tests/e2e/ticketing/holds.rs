@@ -124,7 +124,7 @@ async fn the_same_sale_over_http() {
 }
 
 #[tokio::test]
-async fn a_hold_that_runs_out_is_told_to_its_holder_only() {
+async fn an_expired_hold_is_reported_only_to_its_holder() {
     let grid = Grid::start().await;
     let event = grid.event(1).await;
     let mut anna = grid.connect(person(1)).await;

@@ -6,7 +6,7 @@ use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
 use uuid::Uuid;
 
-use crate::harness::{Grid, event_body, patiently, person, text};
+use crate::harness::{Grid, event_body, person, text, with_timeout};
 use crate::payments::wallets::{choose, provider};
 
 /// The host of the event that [`Grid::event`] creates.
@@ -23,12 +23,12 @@ pub(crate) async fn hold(grid: &Grid, event: &str, buyer: Uuid, seats: &[&str]) 
 
 /// Waits until a user's newest order reaches a stage, and returns it.
 pub(crate) async fn order_at(grid: &Grid, buyer: Uuid, stage: &str) -> Value {
-    patiently(stage, async {
+    with_timeout(stage, async {
         loop {
-            let asked = grid.call(Method::GET, "/v1/orders", Some(buyer), &[], None);
-            let (_, returned) = asked.await;
-            if returned["orders"][0]["stage"] == stage {
-                return returned["orders"][0].clone();
+            let request = grid.call(Method::GET, "/v1/orders", Some(buyer), &[], None);
+            let (_, received) = request.await;
+            if received["orders"][0]["stage"] == stage {
+                return received["orders"][0].clone();
             }
             tokio::time::sleep(Duration::from_millis(20)).await;
         }
@@ -51,7 +51,7 @@ pub(crate) async fn buy(grid: &Grid, event: &str, buyer: Uuid, seats: &[&str]) -
 }
 
 #[tokio::test]
-async fn a_ticket_is_paid_for_shown_at_the_door_passed_on_and_given_back() {
+async fn a_ticket_is_paid_for_checked_in_transferred_and_returned() {
     let grid = Grid::start().await;
     let _provider = provider(&grid).await;
     let event = grid.event(60).await;
@@ -63,8 +63,8 @@ async fn a_ticket_is_paid_for_shown_at_the_door_passed_on_and_given_back() {
     );
 
     let codes = async |of: Uuid| {
-        let asked = grid.call(Method::GET, "/v1/me/tickets", Some(of), &[], None);
-        let (_, tickets) = asked.await;
+        let request = grid.call(Method::GET, "/v1/me/tickets", Some(of), &[], None);
+        let (_, tickets) = request.await;
         let mut tickets = tickets["items"].as_array().expect("a list").clone();
         tickets.sort_by_key(|ticket| text(&ticket["seat"]));
         tickets
@@ -123,7 +123,7 @@ async fn a_ticket_is_paid_for_shown_at_the_door_passed_on_and_given_back() {
         (StatusCode::OK, &json!(["A-1-3"])),
         "{given}"
     );
-    patiently("the money is back", async {
+    with_timeout("the money is back", async {
         loop {
             let order = order_at(&grid, anna, "paid").await;
             if order["refunds"][0]["stage"] == "sent" {
@@ -162,7 +162,7 @@ async fn after_a_declined_payment_another_card_may_be_tried_and_a_cancelled_even
         StatusCode::FORBIDDEN
     );
     grid.post("/v1/sales/cancel", host(), cancel).await;
-    patiently("his money is back", async {
+    with_timeout("his money is back", async {
         while order_at(&grid, ben, "paid").await["refunds"][0]["stage"] != "sent" {}
     })
     .await;
@@ -190,7 +190,7 @@ async fn after_a_declined_payment_another_card_may_be_tried_and_a_cancelled_even
 }
 
 #[tokio::test]
-async fn an_event_has_the_clocks_of_its_place() {
+async fn an_event_has_the_time_zone_of_its_venue() {
     let grid = Grid::start().await;
     let new = async |venue: &str, zone: Value| {
         let mut body = event_body(60);

@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use crate::accounts::identity_provider::{Provider, RSA, bearer, claims};
-use crate::accounts::post::{By, Post, number, once};
+use crate::accounts::post::{By, MockServices, number, once};
 use crate::harness::{Grid, auction_body, event_body, in_hours, person, text};
 use crate::payments::wallets::euros;
 use crate::ticketing::orders::{buy, host};
@@ -20,15 +20,15 @@ fn sale_terms(staff: &Value) -> Value {
 async fn reserve_seen_by(grid: &Grid, token: &str, auction_id: &Value) -> Value {
     let (path, login) = (format!("/v1/auctions/{}", text(auction_id)), bearer(token));
     let headers = [("authorization", login.as_str())];
-    let asked = grid.call(reqwest::Method::GET, &path, None, &headers, None);
-    asked.await.1["reserve_price"].clone()
+    let request = grid.call(reqwest::Method::GET, &path, None, &headers, None);
+    request.await.1["reserve_price"].clone()
 }
 
 #[tokio::test]
 async fn a_former_host_has_no_rights_and_a_manager_transfers_what_they_hosted() {
     let provider = Provider::start(&[RSA]).await;
     let grid = provider.grid(|_| ()).await;
-    let post = Post::start(&grid, &[]).await;
+    let post = MockServices::start(&grid, &[]).await;
     let tokens = [(1, "host"), (1, "bidder"), (2, "host"), (9, "manager")];
     let tokens = tokens.map(|(user, role)| token(user, role));
     let [first, former, second, manager] = [0, 1, 2, 3].map(|at| By::Token(&tokens[at]));
@@ -120,7 +120,7 @@ async fn a_former_host_has_no_rights_and_a_manager_transfers_what_they_hosted() 
 #[tokio::test]
 async fn an_event_cannot_refer_to_another_hosts_artist_or_series() {
     let grid = Grid::start().await;
-    let post = Post::start(&grid, &[]).await;
+    let post = MockServices::start(&grid, &[]).await;
     let [owner, rival, editor] = [1, 2, 3].map(|user| By::Number(person(user)));
     let band = json!({"about": {"name": "Band"}});
     let artist_id = post.done(owner, "set_artist", band).await["artist_id"].clone();
@@ -164,7 +164,7 @@ async fn an_event_cannot_refer_to_another_hosts_artist_or_series() {
 #[tokio::test]
 async fn staff_see_the_email_addresses_only_of_users_who_bought_or_accepted_a_ticket() {
     let grid = Grid::start().await;
-    let post = Post::start(&grid, &[]).await;
+    let post = MockServices::start(&grid, &[]).await;
     let (event, staff) = (grid.event(60).await, By::Number(host()));
     let mut logins = Vec::new();
     for name in ["ann", "ben", "cy", "di"] {
@@ -172,7 +172,7 @@ async fn staff_see_the_email_addresses_only_of_users_who_bought_or_accepted_a_ti
             format!("{name}@secret.example"),
             json!({"name": format!("{name} Lee")}),
         );
-        logins.push(post.enter_with(By::Nobody, &mail, more).await);
+        logins.push(post.enter_with(By::Anonymous, &mail, more).await);
     }
     let [buyer, accepter, recipient, at_counter] = [0, 1, 2, 3].map(|at| &logins[at]);
     let order = buy(&grid, &event, number(buyer), &["A-1-1", "A-1-2"]).await;
@@ -220,7 +220,7 @@ async fn staff_see_the_email_addresses_only_of_users_who_bought_or_accepted_a_ti
 #[tokio::test]
 async fn a_desk_refunds_an_order_that_its_client_bought_as_a_guest() {
     let grid = Grid::start().await;
-    let post = Post::start(&grid, &[]).await;
+    let post = MockServices::start(&grid, &[]).await;
     let (event, mail, guest) = (grid.event(60).await, "ann@example.com", person(1));
     let client = post.enter(mail).await;
     let order = buy(&grid, &event, guest, &["A-1-1"]).await;
@@ -280,7 +280,7 @@ async fn the_last_manager_keeps_the_role_and_a_host_sees_which_bidders_have_it()
     let grid = provider
         .grid(|identity| identity.accounts = Some(true))
         .await;
-    let post = Post::start(&grid, &[]).await;
+    let post = MockServices::start(&grid, &[]).await;
     let tokens = [token(9, "manager"), token(1, "host")];
     let [operator, auctioneer] = [0, 1].map(|at| By::Token(&tokens[at]));
     let (ann, ben) = (

@@ -44,7 +44,7 @@ pub(crate) async fn described(response: reqwest::Response) -> Value {
 }
 
 #[tokio::test]
-async fn a_phone_hears_of_a_concert_that_is_moved_and_gets_the_ticket_as_it_is_now() {
+async fn a_phone_is_notified_of_a_rescheduled_event_and_gets_the_updated_pass() {
     let folder = tempfile::tempdir().expect("temporary");
     let grid = Grid::with(|settings| {
         settings.public_url = Some("https://tickets.example".to_owned());
@@ -62,8 +62,8 @@ async fn a_phone_hears_of_a_concert_that_is_moved_and_gets_the_ticket_as_it_is_n
     let ticket = text(&sold["tickets"][0]["ticket_id"]);
 
     let page = grid.url(&format!("/v1/me/tickets/{ticket}/pkpass"));
-    let asked = grid.http.get(page).header("x-user-id", anna.to_string());
-    let pass = described(asked.send().await.expect("an answer")).await;
+    let request = grid.http.get(page).header("x-user-id", anna.to_string());
+    let pass = described(request.send().await.expect("an answer")).await;
     assert_eq!(pass["webServiceURL"], "https://tickets.example/passes");
     let (serial, token) = (
         text(&pass["serialNumber"]),
@@ -84,18 +84,18 @@ async fn a_phone_hears_of_a_concert_that_is_moved_and_gets_the_ticket_as_it_is_n
     assert_eq!(keep(&shown).await, StatusCode::OK, "it knows that already");
     let (_, all) = grid.get(&registrations).await;
     assert_eq!(all["serialNumbers"], json!([serial]), "the first time");
-    let since = |returned: &Value| {
-        let tag = text(&returned["lastUpdated"]);
+    let since = |received: &Value| {
+        let tag = text(&received["lastUpdated"]);
         format!("{registrations}?passesUpdatedSince={tag}")
     };
-    let news = since(&all);
-    assert_eq!(grid.get(&news).await.0, StatusCode::NO_CONTENT);
+    let updates = since(&all);
+    assert_eq!(grid.get(&updates).await.0, StatusCode::NO_CONTENT);
 
     let gateway = grid.gateway.as_ref().expect("it runs");
-    let tell = gateway.pass_update_source();
+    let pass_updates = gateway.pass_update_source();
     let devices = async || {
         let event = EventId(Uuid::parse_str(&event).expect("an id"));
-        let (_, apple) = tell(event).await.expect("news");
+        let (_, apple) = pass_updates(event).await.expect("news");
         let (_, devices) = apple.expect("there is an account");
         devices
             .into_iter()
@@ -106,7 +106,7 @@ async fn a_phone_hears_of_a_concert_that_is_moved_and_gets_the_ticket_as_it_is_n
     let moved = json!({"event_id": event, "starts_at": "2099-06-02T19:00:00Z", "venue": "Town hall, New York"});
     let (status, rules) = grid.post("/v1/sales/move", host(), moved).await;
     assert_eq!(status, StatusCode::OK, "{rules}");
-    let (status, changed) = grid.get(&news).await;
+    let (status, changed) = grid.get(&updates).await;
     assert_eq!(
         (status, &changed["serialNumbers"]),
         (StatusCode::OK, &json!([serial]))
@@ -114,8 +114,8 @@ async fn a_phone_hears_of_a_concert_that_is_moved_and_gets_the_ticket_as_it_is_n
     assert_eq!(grid.get(&since(&changed)).await.0, StatusCode::NO_CONTENT);
 
     let latest = grid.url(&format!("/passes/v1/passes/{PASS_TYPE}/{serial}"));
-    let asked = grid.http.get(latest).header("authorization", &shown);
-    let now = described(asked.send().await.expect("an answer")).await;
+    let request = grid.http.get(latest).header("authorization", &shown);
+    let now = described(request.send().await.expect("an answer")).await;
     assert!(now.to_string().contains("Town hall, New York"), "{now}");
     assert_eq!(now["barcodes"], pass["barcodes"], "the same ticket");
 

@@ -3,7 +3,7 @@
 use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
 
-use crate::harness::{Grid, patiently, person, text};
+use crate::harness::{Grid, person, text, with_timeout};
 
 const HOST: u128 = 9;
 
@@ -67,8 +67,8 @@ async fn a_buyer_waits_is_admitted_and_buys_with_the_pass() {
     let confirm = json!({"type": "confirm_hold", "event_id": event, "hold_id": held["hold_id"],
                          "payment_reference": "pay-1"});
     anna.data(confirm).await;
-    let returned = anna.expect_type("queue_position").await;
-    assert_eq!(returned["data"]["state"], "bought");
+    let received = anna.expect_type("queue_position").await;
+    assert_eq!(received["data"]["state"], "bought");
     // The signature is still valid, but the partition knows that the pass was used.
     let refused = anna
         .refused(hold(&event, Some(pass)), "waiting_room_required")
@@ -78,7 +78,7 @@ async fn a_buyer_waits_is_admitted_and_buys_with_the_pass() {
 }
 
 #[tokio::test]
-async fn a_paused_room_tells_positions_and_admits_when_it_resumes() {
+async fn a_paused_room_reports_positions_and_admits_when_it_resumes() {
     let grid = Grid::start().await;
     let event = open_room(&grid, json!({"rate_per_minute": 60_000})).await;
     let room = format!("/v1/events/{event}/waiting-room");
@@ -107,13 +107,13 @@ async fn a_paused_room_tells_positions_and_admits_when_it_resumes() {
     let mut ben = grid.connect(person(2)).await;
     ben.data(json!({"type": "join_queue", "event_id": event}))
         .await;
-    let returned = ben.expect_type("queue_position").await;
-    assert_eq!(returned["data"]["state"], "paused");
-    assert_eq!(returned["data"]["position"], 2);
+    let received = ben.expect_type("queue_position").await;
+    assert_eq!(received["data"]["state"], "paused");
+    assert_eq!(received["data"]["position"], 2);
     assert_eq!(
-        returned["data"].get("estimate_s"),
+        received["data"].get("estimate_s"),
         None,
-        "nothing honest to say"
+        "a paused room has no estimate"
     );
 
     // When the user ahead leaves, the next one is notified.
@@ -171,7 +171,7 @@ async fn a_withheld_secret_opens_the_room_and_the_order_is_public() {
             tokio::time::sleep(std::time::Duration::from_millis(50)).await;
         }
     };
-    let state = patiently("the list is sealed", sealed).await;
+    let state = with_timeout("the list is sealed", sealed).await;
     assert_eq!((&state["early"], state.get("secret")), (&json!(5), None));
     let open = async |digit: &str| {
         let path = format!("{room}/open");

@@ -132,7 +132,7 @@ async fn cursors_of_another_history_get_a_snapshot() {
 
 /// Simulates a gateway that lags behind its client, by resuming from a cursor in the future.
 #[tokio::test]
-async fn a_watcher_who_has_seen_more_is_never_sent_back() {
+async fn a_watcher_ahead_of_the_gateway_is_never_rewound() {
     let (grid, auction) = open().await;
     let (mut watcher, snapshot) = watch(&grid, 3, &auction).await;
     let (cursor, epoch) = (text(&snapshot["cursor"]), text(&snapshot["epoch"]));
@@ -187,7 +187,7 @@ fn apply(board: &mut BTreeMap<String, String>, update: &Value) {
 }
 
 #[tokio::test]
-async fn seat_updates_add_up_to_the_truth_across_a_cut() {
+async fn seat_updates_add_up_to_the_current_state_across_a_reconnect() {
     let grid = Grid::with(|settings| settings.seat_update_interval_ms = 50).await;
     let event = grid.event(60).await;
     let mut watcher = grid.connect(person(3)).await;
@@ -276,7 +276,7 @@ async fn a_cursor_of_another_history_is_known_by_its_epoch() {
 }
 
 #[tokio::test]
-async fn a_goodbye_says_where_to_go_on() {
+async fn a_goodbye_has_the_cursors_to_resume_from() {
     let (mut grid, auction) = open().await;
     let (mut watcher, _) = watch(&grid, 3, &auction).await;
     raise(&grid, &auction, 100, 103).await;
@@ -303,7 +303,7 @@ async fn a_goodbye_says_where_to_go_on() {
 }
 
 #[tokio::test]
-async fn those_who_do_not_read_cost_the_others_nothing() {
+async fn stalled_subscribers_do_not_delay_the_others() {
     let grid = Grid::with(|settings| settings.send_queue_max = 64).await;
     let auction = grid.open_auction(person(9)).await;
     let (mut idle, _) = watch(&grid, 3, &auction).await;

@@ -34,7 +34,7 @@ fn update(kind: &str, amount: &str) -> (String, Option<String>) {
 }
 
 #[tokio::test]
-async fn whoever_asks_for_prices_gets_the_latest_and_then_the_result() {
+async fn a_subscriber_to_merged_prices_gets_the_latest_and_then_the_result() {
     let grid = Grid::start().await;
     let (host, last) = (person(9), 140);
     let auction = grid.open_auction(host).await;
@@ -64,7 +64,7 @@ async fn whoever_asks_for_prices_gets_the_latest_and_then_the_result() {
 }
 
 #[tokio::test]
-async fn own_bids_come_each_and_a_merged_past_is_resumed_exactly() {
+async fn own_bids_arrive_individually_and_a_merged_stream_resumes_exactly() {
     let grid = Grid::start().await;
     let auction = grid.open_auction(person(9)).await;
     let (mut me, mut other) = (grid.connect(person(1)).await, grid.connect(person(2)).await);
@@ -106,7 +106,7 @@ async fn own_bids_come_each_and_a_merged_past_is_resumed_exactly() {
 }
 
 #[tokio::test]
-async fn seats_come_at_the_pace_that_was_asked_for() {
+async fn seat_updates_arrive_at_the_requested_pace() {
     let grid = Grid::start().await;
     let event = grid.event(60).await;
     let mut watcher = grid.connect(person(3)).await;

@@ -41,8 +41,8 @@ struct TicketFilter {
 async fn query_show(grid: &Grid, by: Actor, wanted: QueryKind) -> Result<show::Answer, Failure> {
     let query = DomainQuery::Show(wanted.into());
     let entity = query.entity(by.user);
-    let asked = calls::answer(grid, entity, query.with_caller(by), Read::Linearizable);
-    match asked.await?.0 {
+    let response = calls::answer(grid, entity, query.with_caller(by), Read::Linearizable);
+    match response.await?.0 {
         Answer::Show(show::Answer::Refused(rejection)) => {
             Err(calls::refused(domains::Rejection::Show(rejection)))
         }
@@ -59,11 +59,11 @@ async fn printable(
 ) -> Result<Order, Failure> {
     let office = query_show(grid, by, QueryKind::Office(OfficeQuery { event_id }));
     let show::Answer::Office(office) = office.await? else {
-        return Err(Failure::unexpected("rights were asked for"));
+        return Err(Failure::unexpected("expected rights"));
     };
     let prints_all = office.may.contains(&Right::Orders);
     if !prints_all && !office.may.contains(&Right::Counter) {
-        let text = "printing needs the right `orders`, or `counter` for what was sold there";
+        let text = "printing needs the right `orders`, or `counter` for counter sales";
         return Err(Failure::new(ErrorCode::Forbidden, text));
     }
     let wanted = QueryKind::Orders {
@@ -74,7 +74,7 @@ async fn printable(
         before: None,
     };
     let show::Answer::Orders(orders, _) = query_show(grid, by, wanted).await? else {
-        return Err(Failure::unexpected("orders were asked for"));
+        return Err(Failure::unexpected("expected orders"));
     };
     let fits =
         |order: &Order| order.order_id == order_id && (prints_all || order.counter.is_some());

@@ -36,7 +36,7 @@ async fn ticket(
     format: &'static dyn TicketFormat,
 ) -> Result<Response, Problem> {
     if !format.is_offered(&shared.house) {
-        return Err(Failure::not_found("this house has no such passes").into());
+        return Err(Failure::not_found("this site does not issue passes of this kind").into());
     }
     let ticket_id = http::id(&ticket_id)?;
     let own = find_ticket(&shared, known.caller.user, Some(ticket_id)).await?;

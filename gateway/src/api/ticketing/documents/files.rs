@@ -55,14 +55,14 @@ pub(crate) struct KnownEvent {
 
 impl KnownEvent {
     pub(crate) async fn of(grid: &Grid, event_id: EventId) -> Result<Self, Failure> {
-        let question = DomainQuery::Tickets(order::Query::Rules { event_id });
-        let asked = calls::answer(grid, event_id.0, question, Read::Linearizable);
-        match asked.await? {
+        let query = DomainQuery::Tickets(order::Query::Rules { event_id });
+        let response = calls::answer(grid, event_id.0, query, Read::Linearizable);
+        match response.await? {
             (Answer::Tickets(order::Answer::Rules(rules)), _) => Ok(Self {
                 view: event(grid, event_id).await?,
                 rules,
             }),
-            _ => Err(Failure::unexpected("an event's rules were asked for")),
+            _ => Err(Failure::unexpected("expected an event's rules")),
         }
     }
 
@@ -91,14 +91,14 @@ impl KnownEvent {
         (ticket_id, seat): (TicketId, &str),
     ) -> Result<Option<order::TicketHolder>, Failure> {
         let event_id = self.view.event_id;
-        let question = DomainQuery::Tickets(order::Query::Ticket {
+        let query = DomainQuery::Tickets(order::Query::Ticket {
             event_id,
             seat: seat.to_owned(),
             ticket_id,
         });
-        match calls::answer(grid, event_id.0, question, Read::Linearizable).await? {
+        match calls::answer(grid, event_id.0, query, Read::Linearizable).await? {
             (Answer::Tickets(order::Answer::Ticket(good)), _) => Ok(good),
-            _ => Err(Failure::unexpected("a ticket was asked for")),
+            _ => Err(Failure::unexpected("expected a ticket")),
         }
     }
 
@@ -130,11 +130,11 @@ impl KnownEvent {
 async fn event(grid: &Grid, event_id: EventId) -> Result<box_office::EventView, Failure> {
     let partition = grid.layout.partition_of(event_id.0);
     let query = box_office::Query::Event { event_id };
-    let asked = grid.query_box_office(partition, query, Read::Linearizable);
-    match asked.await?.0 {
+    let response = grid.query_box_office(partition, query, Read::Linearizable);
+    match response.await?.0 {
         box_office::Answer::Event(Some(event)) => Ok(event),
         box_office::Answer::Event(None) => Err(Failure::not_found("there is no such event")),
-        _ => Err(Failure::unexpected("an event was asked for")),
+        _ => Err(Failure::unexpected("expected an event")),
     }
 }
 
@@ -184,7 +184,7 @@ pub(crate) async fn print(
     format: &'static dyn TicketFormat,
 ) -> Result<Vec<u8>, Failure> {
     let house = Arc::clone(house);
-    aside(move || format.write(&ticket, &house)).await
+    render_blocking(move || format.write(&ticket, &house)).await
 }
 
 /// Renders several tickets as one PDF.
@@ -193,19 +193,19 @@ pub(crate) async fn print_pages(
     all: Vec<PrintedTicket>,
 ) -> Result<Vec<u8>, Failure> {
     let house = Arc::clone(house);
-    aside(move || tickets::pages(&all, &house)).await
+    render_blocking(move || tickets::pages(&all, &house)).await
 }
 
 /// Renders on a blocking thread, because a PDF takes some milliseconds.
-async fn aside(
+async fn render_blocking(
     write: impl FnOnce() -> Result<Vec<u8>, Unwritable> + Send + 'static,
 ) -> Result<Vec<u8>, Failure> {
     let written = tokio::task::spawn_blocking(write).await;
     let written = written.map_err(|error| error.to_string());
     let written = written.and_then(|written| written.map_err(|error| error.to_string()));
     written.map_err(|error| {
-        tracing::error!(%error, "a ticket cannot be written");
-        Failure::new(ErrorCode::Internal, "the ticket cannot be written")
+        tracing::error!(%error, "a ticket could not be rendered");
+        Failure::new(ErrorCode::Internal, "the ticket could not be rendered")
     })
 }
 
@@ -270,7 +270,7 @@ mod tests {
     }
 
     #[test]
-    fn names_are_told_from_advertisements() {
+    fn advertisements_are_not_accepted_as_names() {
         for name in [
             "Ann Lee",
             "نجيب محفوظ",

@@ -5,7 +5,7 @@
 use std::sync::Arc;
 
 use axum::Router;
-use axum::extract::{Query as Asked, State};
+use axum::extract::{Query as QueryString, State};
 use axum::response::Response;
 use axum::routing::post;
 use base64::Engine;
@@ -57,7 +57,7 @@ pub(crate) async fn content(
     language: Option<&str>,
 ) -> Result<(Value, Vec<Attached>), Failure> {
     let language = Language::of(language);
-    let mut facts = match mail.kind {
+    let mut fields = match mail.kind {
         MailKind::LoginCode => return Ok((login_link(shared, user.0).await?, Vec::new())),
         // An email with a code may go to an unconfirmed address, so it has no links that give access.
         kind if kind.has_code() => return Ok((json!({}), Vec::new())),
@@ -66,23 +66,23 @@ pub(crate) async fn content(
         _ if mail.consignor.is_some() => json!({"pages": {}}),
         _ => json!({"pages": own_pages(shared, user, mail).await?}),
     };
-    facts["title"] = mail.title.clone().into();
-    facts["change"] = mail.change.map(AccountPart::as_str).into();
-    facts["seats"] = seat_names(shared, mail, language).await?.into();
-    facts["order"] = mail
+    fields["title"] = mail.title.clone().into();
+    fields["change"] = mail.change.map(AccountPart::as_str).into();
+    fields["seats"] = seat_names(shared, mail, language).await?.into();
+    fields["order"] = mail
         .order_id
         .map(|id| format!("{:.8}", id.to_string()))
         .into();
-    facts["is_free"] = mail.money.is_some_and(|money| money.minor == 0).into();
-    facts["money"] = mail.money.map(money).into();
-    add_of_sale(shared, user, mail, &mut facts).await?;
+    fields["is_free"] = mail.money.is_some_and(|money| money.minor == 0).into();
+    fields["money"] = mail.money.map(money).into();
+    add_of_sale(shared, user, mail, &mut fields).await?;
     let Some(event_id) = mail.event_id else {
-        return Ok((facts, Vec::new()));
+        return Ok((fields, Vec::new()));
     };
     let event = KnownEvent::of(&shared.grid, event_id).await?;
-    facts["event"] = event_fields(&shared.house, &event);
+    fields["event"] = event_fields(&shared.house, &event);
     if mail.kind == MailKind::TicketsReady {
-        facts["returns"] = return_policy(&shared.house, &event).into();
+        fields["returns"] = return_policy(&shared.house, &event).into();
     }
     let has_tickets = matches!(
         mail.kind,
@@ -95,11 +95,11 @@ pub(crate) async fn content(
         true => tickets(shared, (user, language), &event, &mail.seats).await?,
         false => Vec::new(),
     };
-    let is_news = matches!(mail.kind, MailKind::EventMoved | MailKind::EventCancelled);
-    if has_tickets || is_news {
+    let is_event_change = matches!(mail.kind, MailKind::EventMoved | MailKind::EventCancelled);
+    if has_tickets || is_event_change {
         files.push(calendar(&shared.house, &event).await?);
     }
-    Ok((facts, files))
+    Ok((fields, files))
 }
 
 async fn seat_names(
@@ -115,9 +115,9 @@ async fn seat_names(
     {
         let seats = mail.seats.iter().take(TICKETS_MAX).cloned().collect();
         let query = domains::DomainQuery::Tickets(order::Query::SeatKinds { event_id, seats });
-        let asked = calls::answer(&shared.grid, event_id.0, query, Read::Linearizable);
-        let (domains::Answer::Tickets(order::Answer::SeatKinds(found)), _) = asked.await? else {
-            return Err(Failure::unexpected("the kinds of seats were asked for"));
+        let response = calls::answer(&shared.grid, event_id.0, query, Read::Linearizable);
+        let (domains::Answer::Tickets(order::Answer::SeatKinds(found)), _) = response.await? else {
+            return Err(Failure::unexpected("expected the kinds of seats"));
         };
         kinds = found;
     }
@@ -151,14 +151,14 @@ async fn own_pages(shared: &Shared, user: UserId, mail: &Mail) -> Result<Value, 
     // For a guest, this email is the only way back to their tickets.
     let is_guest =
         shared.identity.is_guest(user) && store::account(&shared.grid, user).await?.is_none();
-    let way_back = match is_guest {
-        true => shared.identity.way_back(ReturnLink {
+    let return_link = match is_guest {
+        true => shared.identity.return_link(ReturnLink {
             user: user.0,
             links_ended: guest_access::links_ended(&shared.grid, user).await?,
         }),
         false => None,
     };
-    let page = |name: &str| match &way_back {
+    let page = |name: &str| match &return_link {
         Some(way) => format!("/login#{name}={way}"),
         None => format!("/{name}"),
     };
@@ -252,11 +252,11 @@ async fn tickets(
     let partition = shared.grid.layout.partition_of(event_id.0);
     let limit = TICKETS_MAX;
     let query = box_office::Query::TicketsOf { buyer, limit };
-    let asked = shared
+    let response = shared
         .grid
         .query_box_office(partition, query, Read::Linearizable);
-    let (box_office::Answer::TicketsOf(all), _) = asked.await? else {
-        return Err(Failure::unexpected("tickets were asked for"));
+    let (box_office::Answer::TicketsOf(all), _) = response.await? else {
+        return Err(Failure::unexpected("expected tickets"));
     };
     let person = profile::of(&shared.grid, buyer).await?;
     let mut files = Vec::new();
@@ -303,10 +303,10 @@ fn stop_address(signer: &TicketSigner, user: UserId, about: Subject) -> String {
 /// `POST /stop-mail`: one-click unsubscribe (RFC 8058), without a login.
 async fn stop(
     State(shared): State<Arc<Shared>>,
-    asked: Result<Asked<Stop>, axum::extract::rejection::QueryRejection>,
+    parameters: Result<QueryString<Stop>, axum::extract::rejection::QueryRejection>,
 ) -> Result<Response, Problem> {
-    let wrong = || Failure::bad_request("this link is not whole: copy all of it from the mail");
-    let Asked(stop) = asked.map_err(|_| wrong())?;
+    let wrong = || Failure::bad_request("this link is not whole: copy all of it from the email");
+    let QueryString(stop) = parameters.map_err(|_| wrong())?;
     let sign = URL_SAFE_NO_PAD.decode(&stop.sign).map_err(|_| wrong())?;
     if !shared
         .signer
@@ -335,7 +335,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_seats_name_is_no_path() {
+    fn a_seat_name_cannot_make_a_file_name_a_path() {
         for (seat, name) in [
             ("A-1-12", "A-1-12.pdf"),
             ("Parkett/Loge-1-2", "Parkett-Loge-1-2.pdf"),

@@ -11,7 +11,7 @@
 use std::sync::Arc;
 
 use axum::Router;
-use axum::extract::{Path, Query as Asked, State};
+use axum::extract::{Path, Query as QueryString, State};
 use axum::http::{HeaderMap, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use axum::routing::{get, post};
@@ -48,7 +48,7 @@ pub(crate) fn routes() -> Router<Arc<Shared>> {
     Router::new()
         .route(
             "/passes/v1/devices/{device}/registrations/{pass_type}/{serial}",
-            post(keep).delete(drop_pass),
+            post(register_pass).delete(drop_pass),
         )
         .route(
             "/passes/v1/devices/{device}/registrations/{pass_type}",
@@ -80,7 +80,10 @@ pub(crate) async fn forget(grid: &Grid, devices: Vec<Uuid>) {
     for device in devices {
         let ticket_id = None;
         if let Err(failure) = order(grid, passes::Command::Drop { device, ticket_id }).await {
-            tracing::debug!(code = failure.name(), "a device is forgotten later");
+            tracing::debug!(
+                code = failure.name(),
+                "a device could not be unregistered yet"
+            );
         }
     }
 }
@@ -91,18 +94,18 @@ async fn devices(grid: &Grid, event_id: EventId) -> Result<Vec<(Uuid, String)>, 
     for partition in grid.layout.iter() {
         let mut first = Some(0);
         while let Some(from) = first {
-            let question = passes::Query::OfEvent {
+            let query = passes::Query::OfEvent {
                 event_id,
                 first: from,
             };
-            let query = Query::Domain(Named(DomainQuery::Passes(question)));
-            let asked = grid.query(partition, query, Read::Linearizable).await?;
+            let query = Query::Domain(Named(DomainQuery::Passes(query)));
+            let response = grid.query(partition, query, Read::Linearizable).await?;
             let processing_unit::Answer::Domain(Named(Answer::Passes(passes::Answer::Devices {
                 devices,
                 next,
-            }))) = asked.0
+            }))) = response.0
             else {
-                return Err(Failure::unexpected("devices were asked for"));
+                return Err(Failure::unexpected("expected devices"));
             };
             all.extend(devices);
             first = next;
@@ -115,8 +118,10 @@ async fn order(grid: &Grid, order: passes::Command) -> Result<PassesSaved, Failu
     let by = calls::on_own_behalf(UserId(order.device()));
     let key = (grid.command_key(by.user, None)?, "saved_pass");
     match calls::execute(grid, key, by, Command::Passes(order)).await? {
-        Done::Passes(kept) => Ok(kept),
-        _ => Err(Failure::unexpected("a pass was kept")),
+        Done::Passes(saved) => Ok(saved),
+        _ => Err(Failure::unexpected(
+            "expected the reply to a wallet pass command",
+        )),
     }
 }
 
@@ -148,7 +153,7 @@ pub(crate) struct Device {
     push_token: String,
 }
 
-async fn keep(
+async fn register_pass(
     State(shared): State<Arc<Shared>>,
     Path((device, pass_type, serial)): Path<(String, String, String)>,
     headers: HeaderMap,
@@ -202,21 +207,21 @@ struct Since {
 async fn changed(
     State(shared): State<Arc<Shared>>,
     Path((device, _)): Path<(String, String)>,
-    Asked(since): Asked<Since>,
+    QueryString(since): QueryString<Since>,
 ) -> Result<Response, Problem> {
     if shared.grid.client.feature_level() < LEVEL_TICKETS {
         return Ok(StatusCode::NO_CONTENT.into_response());
     }
     let device = device_id(&device);
-    let question = DomainQuery::Passes(passes::Query::OfDevice { device });
-    let asked = calls::answer(&shared.grid, device, question, Read::Linearizable);
-    let (Answer::Passes(passes::Answer::Passes(kept)), _) = asked.await? else {
-        return Err(Failure::unexpected("passes were asked for").into());
+    let query = DomainQuery::Passes(passes::Query::OfDevice { device });
+    let response = calls::answer(&shared.grid, device, query, Read::Linearizable);
+    let (Answer::Passes(passes::Answer::Passes(saved)), _) = response.await? else {
+        return Err(Failure::unexpected("expected passes").into());
     };
     let since = since.tag.and_then(|tag| tag.parse::<u64>().ok());
     let mut newest = 0;
     let mut serials = Vec::new();
-    for pass in kept {
+    for pass in saved {
         let Ok(event) = KnownEvent::of(&shared.grid, pass.event_id).await else {
             continue;
         };
@@ -278,7 +283,7 @@ async fn log(body: Body) -> Result<Response, Problem> {
     let Logs { logs } = body.json().await?;
     for line in logs.iter().take(8) {
         let line: String = line.chars().take(200).collect();
-        tracing::info!(line, "a phone's wallet has something to say");
+        tracing::info!(line, "a wallet app sent a log message");
     }
     Ok(StatusCode::OK.into_response())
 }

@@ -66,7 +66,7 @@ pub(crate) fn calls() -> Vec<Call> {
 
 fn digits(text: &str, field: &str) -> Result<[u8; 32], Failure> {
     hex::FromHex::from_hex(text)
-        .map_err(|_| Failure::bad_request(format!("`{field}` has 64 hexadecimal digits")))
+        .map_err(|_| Failure::bad_request(format!("`{field}` must have 64 hexadecimal digits")))
 }
 
 /// Hands a command over; a grid that follows older rules does not know it.
@@ -141,7 +141,9 @@ async fn create(
             let (marker, _) = marker_of(context.grid(), event_id, Read::Linearizable).await?;
             Ok(views::room(&marker.room))
         }
-        _ => Err(Failure::unexpected("a waiting room was created")),
+        _ => Err(Failure::unexpected(
+            "expected the reply to creating a waiting room",
+        )),
     }
 }
 
@@ -201,7 +203,9 @@ async fn change(
             phase: phase(now),
             paused: is_paused,
         }),
-        _ => Err(Failure::unexpected("a waiting room was changed")),
+        _ => Err(Failure::unexpected(
+            "expected the reply to changing a waiting room",
+        )),
     }
 }
 
@@ -220,7 +224,9 @@ async fn join(context: CallContext<'_>, id: Uuid, (): ()) -> Result<QueueView, F
                 None,
             ))
         }
-        _ => Err(Failure::unexpected("a waiting room was joined")),
+        _ => Err(Failure::unexpected(
+            "expected the reply to joining a waiting room",
+        )),
     }
 }
 
@@ -232,7 +238,9 @@ async fn leave(context: CallContext<'_>, id: Uuid, (): ()) -> Result<Empty, Fail
             context.shared.lobby.dismiss(event_id, user);
             Ok(Empty {})
         }
-        _ => Err(Failure::unexpected("a waiting room was left")),
+        _ => Err(Failure::unexpected(
+            "expected the reply to leaving a waiting room",
+        )),
     }
 }
 

@@ -19,15 +19,15 @@ use crate::protocol::waiting::{Position, PositionData};
 /// Events that are remembered to have a waiting room.
 const ROOMS_CACHED_MAX: usize = 4_096;
 /// The minimum interval between position updates near the front of the queue.
-const TOLD_NEAR_MS: u64 = 900;
+const UPDATE_NEAR_MS: u64 = 900;
 /// The interval in the middle of the queue.
-const TOLD_MIDDLE_MS: u64 = 5_000;
+const UPDATE_MIDDLE_MS: u64 = 5_000;
 /// The interval at the back of the queue.
-const TOLD_FAR_MS: u64 = 15_000;
+const UPDATE_FAR_MS: u64 = 15_000;
 /// The interval between checks whether an admitted user's pass has ended.
-const PASS_LOOK_MS: u64 = 3_000;
+const PASS_CHECK_MS: u64 = 3_000;
 /// The most users of one room that a round notifies. The next round continues with the others.
-const TELLS_PER_ROUND_MAX: usize = 4_000;
+const UPDATES_PER_ROUND_MAX: usize = 4_000;
 
 /// Users with fewer entries ahead are near the front.
 const NEAR_RANKS: u32 = 200;
@@ -62,8 +62,8 @@ struct Waiter {
     notified: Option<(&'static str, Position, Instant)>,
     /// Whether the entry's status must be read from the partition.
     is_unknown: bool,
-    /// When it was asked last.
-    asked: Option<Instant>,
+    /// When the partition was last queried about this user.
+    queried_at: Option<Instant>,
 }
 
 impl Default for Lobby {
@@ -93,7 +93,7 @@ impl Lobby {
             rank: None,
             notified: None,
             is_unknown: true,
-            asked: None,
+            queried_at: None,
         };
         let mut rooms = self.rooms.lock();
         rooms
@@ -150,7 +150,7 @@ impl Lobby {
                 break;
             }
             if waiter.may_have_changed(room, now) {
-                waiter.asked = Some(now);
+                waiter.queried_at = Some(now);
                 if users.last() != Some(user) {
                     users.push(*user);
                 }
@@ -213,7 +213,7 @@ impl Lobby {
         let mut notified = 0;
         waiters.next = None;
         for (key, waiter) in waiters.people.range_mut(from..) {
-            if notified >= TELLS_PER_ROUND_MAX {
+            if notified >= UPDATES_PER_ROUND_MAX {
                 waiters.next = Some(*key);
                 break;
             }
@@ -233,12 +233,12 @@ impl Lobby {
 }
 
 impl Waiter {
-    /// Whether the partition may know something new.
+    /// Whether this user's state in the partition may have changed.
     fn may_have_changed(&self, room: &RoomView, now: Instant) -> bool {
         if self.notified.is_some_and(|(state, ..)| state == "admitted") {
-            let pause = Duration::from_millis(PASS_LOOK_MS);
+            let pause = Duration::from_millis(PASS_CHECK_MS);
             return self
-                .asked
+                .queried_at
                 .is_none_or(|at| now.saturating_duration_since(at) >= pause);
         }
         let is_admitted = match self.rank {
@@ -288,9 +288,9 @@ impl Waiter {
         let position = position(ahead, Some(&marker.room));
         if let Some((notified, before, at)) = self.notified {
             let wait_ms = match ahead {
-                Some(ahead) if ahead < NEAR_RANKS => TOLD_NEAR_MS,
-                Some(ahead) if ahead < MIDDLE_RANKS => TOLD_MIDDLE_MS,
-                _ => TOLD_FAR_MS,
+                Some(ahead) if ahead < NEAR_RANKS => UPDATE_NEAR_MS,
+                Some(ahead) if ahead < MIDDLE_RANKS => UPDATE_MIDDLE_MS,
+                _ => UPDATE_FAR_MS,
             };
             let is_early = now.saturating_duration_since(at) < Duration::from_millis(wait_ms);
             let moved = (before.ahead, before.estimate_s) != (position.ahead, position.estimate_s);
@@ -366,7 +366,7 @@ mod tests {
     }
 
     #[test]
-    fn a_person_is_told_their_position_their_pass_and_the_end() {
+    fn a_waiter_is_notified_of_their_position_their_pass_and_its_end() {
         let lobby = Lobby::default();
         let signer = TicketSigner::new(&[7; 32]);
         let mailbox = Arc::new(Mailbox::default());
@@ -403,7 +403,7 @@ mod tests {
         assert_eq!(notified["type"], "admitted");
         assert!(notified["data"]["pass"].is_string());
         assert!(query_room(&served, now).is_empty());
-        let later = now + Duration::from_millis(PASS_LOOK_MS);
+        let later = now + Duration::from_millis(PASS_CHECK_MS);
         assert_eq!(query_room(&served, later), [ANNA], "the pass may be over");
 
         place.standing = EntryStatus::Bought;
@@ -414,7 +414,7 @@ mod tests {
     }
 
     #[test]
-    fn nobody_makes_the_gateway_ask_about_rooms_that_are_not_there() {
+    fn clients_cannot_make_the_gateway_poll_nonexistent_rooms() {
         let lobby = Lobby::default();
         let mailbox = Arc::new(Mailbox::default());
         lobby.enter(EVENT, (ANNA, 1), &mailbox);
@@ -426,10 +426,10 @@ mod tests {
     }
 
     #[test]
-    fn a_round_tells_a_bounded_number_and_the_next_goes_on() {
+    fn a_round_notifies_a_bounded_number_of_waiters_and_the_next_continues() {
         let lobby = Lobby::default();
         let signer = TicketSigner::new(&[7; 32]);
-        let people = TELLS_PER_ROUND_MAX + 100;
+        let people = UPDATES_PER_ROUND_MAX + 100;
         let mailboxes: Vec<_> = (0..people).map(|_| Arc::new(Mailbox::default())).collect();
         let start = marker(0);
         let user = |number: usize| UserId(Uuid::from_u128(100 + number as u128));
@@ -440,10 +440,10 @@ mod tests {
             assert!(read(mailbox).is_some());
         }
         let now = Instant::now() + Duration::from_secs(600);
-        let heard = || mailboxes.iter().filter(|mailbox| mailbox.take().is_some());
+        let notified = || mailboxes.iter().filter(|mailbox| mailbox.take().is_some());
         lobby.notify(EVENT, &marker(10), now);
-        assert_eq!(heard().count(), TELLS_PER_ROUND_MAX);
+        assert_eq!(notified().count(), UPDATES_PER_ROUND_MAX);
         lobby.notify(EVENT, &marker(10), now);
-        assert_eq!(heard().count(), 100);
+        assert_eq!(notified().count(), 100);
     }
 }

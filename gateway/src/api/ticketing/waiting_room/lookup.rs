@@ -19,7 +19,7 @@ pub(super) async fn marker_of(
     match query_room(grid, event_id, query, read).await? {
         (Answer::Marker(Some(marker)), reflected) => Ok((marker, reflected)),
         (Answer::Marker(None), _) => Err(no_room()),
-        _ => Err(Failure::unexpected("a marker was asked for")),
+        _ => Err(Failure::unexpected("expected a marker")),
     }
 }
 

@@ -14,7 +14,7 @@ use crate::grid::Grid;
 
 /// The interval between rounds of position updates, in ms.
 const QUEUE_ROUND_MS: u64 = 1_000;
-/// People of one room about whom a round asks the partition.
+/// The most users of one room whose places a round queries.
 const PLACES_PER_ROUND_MAX: usize = 10_000;
 
 /// Notifies the users who wait on this node, once a round, until the gateway stops. A round costs one query per event, and one per
@@ -25,7 +25,7 @@ pub(crate) async fn send_positions(grid: &Grid, lobby: &Lobby, signer: &TicketSi
         for event_id in lobby.events() {
             // The next round makes up for a failed one.
             if let Err(failure) = round(grid, lobby, signer, event_id).await {
-                tracing::debug!(%event_id, ?failure, "a waiting room cannot be looked at");
+                tracing::debug!(%event_id, ?failure, "a waiting room could not be queried");
             }
         }
     }

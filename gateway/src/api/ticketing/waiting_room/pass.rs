@@ -79,7 +79,7 @@ mod tests {
     }
 
     #[test]
-    fn a_pass_serves_its_person_its_event_and_its_time() {
+    fn a_pass_is_valid_only_for_its_user_and_event_until_it_expires() {
         let signer = TicketSigner::new(&[7; 32]);
         let pass = issue(&signer, EVENT, ANNA, at(1_000));
         let check = |event, user, now| check(&signer, &pass, event, user, at(now));
@@ -93,7 +93,7 @@ mod tests {
     }
 
     #[test]
-    fn no_changed_or_cut_pass_serves() {
+    fn an_altered_or_truncated_pass_is_invalid() {
         let signer = TicketSigner::new(&[7; 32]);
         let pass = issue(&signer, EVENT, ANNA, at(1_000));
         let bytes = URL_SAFE_NO_PAD.decode(&pass).expect("own text");

@@ -58,7 +58,7 @@ async fn place(
         context.read_of(id)?,
     );
     let (Answer::Places(places), reflected) = notified.await? else {
-        return Err(Failure::unexpected("places were asked for"));
+        return Err(Failure::unexpected("expected places"));
     };
     let (room, mut places) = places.ok_or_else(no_room)?;
     let place = places.pop().flatten();
@@ -91,7 +91,7 @@ async fn order(
     let (Answer::Order(rows), reflected) =
         query_room(context.grid(), id, query, context.read_of(id)?).await?
     else {
-        return Err(Failure::unexpected("an order was asked for"));
+        return Err(Failure::unexpected("expected the queue order"));
     };
     let rows = rows.ok_or_else(no_room)?;
     context.check_visible(id, reflected.position).await?;

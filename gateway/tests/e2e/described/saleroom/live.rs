@@ -3,7 +3,7 @@
 use grid_config::{VideoOrigins, VideoSettings};
 use serde_json::{Value, json};
 
-use super::{ANN, HOST, MANAGER, Story, party};
+use super::{ANN, HOST, MANAGER, Scenario, party};
 use crate::accounts::post::{By, once};
 use crate::harness::{in_hours, text};
 use crate::payments::wallets::euros;
@@ -18,7 +18,7 @@ pub(super) fn media_server() -> Option<VideoOrigins> {
     .origins()
 }
 
-impl Story<'_> {
+impl Scenario<'_> {
     pub(super) async fn live(&mut self) {
         let ann = self.ann;
         let terms = json!({"title": "Evening sale", "currency": "EUR", "first_end": in_hours(2), "issuer": party("Hall & Sons")});

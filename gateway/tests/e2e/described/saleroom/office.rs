@@ -5,7 +5,7 @@ use base64::engine::general_purpose::STANDARD;
 use serde_json::{Value, json};
 use uuid::Uuid;
 
-use super::{ANN, HOST, SELLER, Story, party};
+use super::{ANN, HOST, SELLER, Scenario, party};
 use crate::accounts::post::{By, code_in, number, once};
 use crate::harness::{in_hours, text};
 use crate::payments::wallets::{euros, pay_in};
@@ -13,7 +13,7 @@ use crate::payments::wallets::{euros, pay_in};
 const CONSIGNOR: &str = "eva@example.com";
 const GUEST: &str = "guest@example.com";
 
-impl Story<'_> {
+impl Scenario<'_> {
     async fn code_of(&self, user: Uuid, name: &str, data: Value) -> String {
         self.post.rejection_code(By::Number(user), name, data).await
     }
