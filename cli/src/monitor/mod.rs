@@ -12,12 +12,12 @@ mod backups;
 mod database_routes;
 mod history;
 mod overview;
-mod picture;
 mod pulse;
 mod routes;
 mod showcase_link;
 #[cfg(test)]
 mod tests;
+mod topology;
 
 use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::path::PathBuf;

@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 
 use super::history::SETTLE_MS;
 use super::pulse::{PERIOD_MS, next_period};
-use super::{Monitor, picture};
+use super::{Monitor, topology};
 use crate::doctor::{self, SlowObservations};
 use crate::process::recent_errors::now_ms;
 use crate::status::cluster::ClusterStatus;
@@ -100,8 +100,8 @@ pub(super) async fn compute(monitor: &Monitor, slow: SlowObservations) -> Value 
     let mut overview = json!({
         "node_id": cluster.node_id,
         "health": cluster.health.state,
-        "nodes": map.map(|map| picture::nodes(map, &cluster.nodes, &cluster.health)).unwrap_or_default(),
-        "partitions": map.map(|map| picture::partitions(map, &cluster.health, scale.as_ref().map(|scale| &scale.load))).unwrap_or_default(),
+        "nodes": map.map(|map| topology::nodes(map, &cluster.nodes, &cluster.health)).unwrap_or_default(),
+        "partitions": map.map(|map| topology::partitions(map, &cluster.health, scale.as_ref().map(|scale| &scale.load))).unwrap_or_default(),
         "gateways": cluster.gateways(),
         "moves": moves,
         "scale": scale.as_ref().map(|scale| json!({

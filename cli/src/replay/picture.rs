@@ -5,9 +5,9 @@
 //! Memory is bounded regardless of the history's length: excess points are downsampled evenly.
 
 mod auction;
+mod downsample;
 mod event;
 mod film;
-mod sample;
 
 use std::io::Write;
 

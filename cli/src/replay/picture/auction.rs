@@ -6,8 +6,8 @@ use grid_core::Timestamp;
 use processing_unit::UserId;
 use processing_unit::auctions::auction::{Change, NewAuction, NotSoldReason, Outcome};
 
+use super::downsample::Sampled;
 use super::film::Film;
-use super::sample::Sampled;
 use crate::common::time_format;
 use crate::drawing::axis::{TimeAxis, ValueAxis};
 use crate::drawing::svg::{Anchor, COLOURS, FAINT_INK, INK, Svg, px, shortened};

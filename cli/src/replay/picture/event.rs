@@ -5,8 +5,8 @@ use std::fmt::Write as _;
 use grid_core::Timestamp;
 use processing_unit::ticketing::box_office::{Change, NewEvent, RowKind, Section};
 
+use super::downsample::Sampled;
 use super::film::Film;
-use super::sample::Sampled;
 use crate::common::time_format;
 use crate::drawing::axis::{TimeAxis, ValueAxis};
 use crate::drawing::svg::{Anchor, FAINT_INK, INK, Svg, px, shortened};
