@@ -22,7 +22,7 @@ fn every_wrong_line_of_a_catalogue_is_named_and_nothing_is_sent() {
     assert_eq!(outcome.code, 4, "{outcome:?}");
     let message = text(&outcome.json["error"]["message"]);
     for expected in [
-        "3 mistakes",
+        "3 errors",
         "line 3, starting_price",
         "line 4, starting_price",
     ] {

@@ -273,7 +273,7 @@ fn until_and_since_cut_the_history(folder: &tempfile::TempDir, id: &str, events:
     let printed = lines(folder.path(), &too_early);
     assert_eq!(printed.len(), 1, "{printed:?}");
     assert!(
-        printed[0].starts_with("there was nothing yet"),
+        printed[0].starts_with("the entity did not exist yet"),
         "{printed:?}"
     );
     let since: Vec<_> = events

@@ -129,7 +129,7 @@ async fn a_lost_quorum_is_reported_and_the_survivor_yields_a_backup() {
     let before = checksums(Path::new(&fleet.path("node-1")));
     let unaccepted = salvage(&fleet, "backup", &[]).json;
     assert_eq!(unaccepted["error"]["code"], "data_loss", "{unaccepted}");
-    assert!(text(&unaccepted["error"]["message"]).contains("What may be missing"));
+    assert!(text(&unaccepted["error"]["message"]).contains("Possible losses and inconsistencies"));
     assert!(!Path::new(&fleet.path("backup")).exists());
     salvage(&fleet, "backup", &["--accept-data-loss"]).done();
     assert_eq!(checksums(Path::new(&fleet.path("node-1"))), before);
