@@ -15,6 +15,7 @@ use crate::common::slots::remove_and_free;
 use crate::feature_level::{LEVEL_DESK, LEVEL_LEAN, LEVEL_PEOPLE};
 use crate::ids::UserId;
 use crate::messages::{Context, may_notify, write};
+use crate::moment::Moment;
 
 /// Maximum requests listed per user. SQL has all of them.
 const REQUESTS_LISTED_MAX: usize = 100;
@@ -38,11 +39,7 @@ impl DeskSpace {
                 requests.push_back(own);
             }
         }
-        // The user was erased while this update was in transit.
-        let is_late = person.forgotten_at.is_some_and(|at| own.filed_at.0 <= at);
-        if person.desks.insert(own.desk_id) && is_late {
-            write(context, (user.0, own.desk_id), Notice::Forget {});
-        }
+        self.remember_desk(context, user, own.desk_id, own.filed_at);
         if is_answered && context.feature_level() >= LEVEL_PEOPLE && may_notify(context) {
             let mail = Mail {
                 about: Some(own.request_id),
@@ -52,6 +49,22 @@ impl DeskSpace {
         }
         let request = own;
         context.emit(Change::OwnChanged(OwnRequestChanged { user, request }));
+    }
+
+    /// Records that a desk has stored personal data of a user at a time, for [`Self::forget`].
+    pub(super) fn remember_desk(
+        &mut self,
+        context: Context,
+        user: UserId,
+        desk_id: Uuid,
+        stored_at: Moment,
+    ) {
+        let person = self.person(user);
+        // The user was erased while the desk's message was in transit.
+        let is_late = person.forgotten_at.is_some_and(|at| stored_at.0 <= at);
+        if person.desks.insert(desk_id) && is_late {
+            write(context, (user.0, desk_id), Notice::Forget {});
+        }
     }
 
     /// Drops the copy of an archived request, and the user's entry if erasure does not need it.
@@ -82,7 +95,7 @@ impl DeskSpace {
         }
     }
 
-    /// Deletes a user's message texts at every desk.
+    /// Deletes a user's message texts and display name at every desk.
     pub(crate) fn forget(&mut self, context: Context, user: UserId) {
         if context.feature_level() < LEVEL_DESK {
             return;

@@ -11,7 +11,7 @@ pub use super::receivers::{WEBHOOKS_KEPT_MAX, WebhookKind, WebhookStage, Webhook
 pub use super::request::*;
 pub use super::settings::*;
 use crate::domain::message::{self, ChangeKind, RecordKey, commands, rejections};
-use crate::feature_level::{LEVEL_DESK, LEVEL_LEAN};
+use crate::feature_level::{LEVEL_DESK, LEVEL_LEAN, LEVEL_REPAIRS};
 use crate::ids::{EventId, HoldId, TicketId, UserId};
 use crate::moment::Moment;
 
@@ -523,6 +523,11 @@ pub enum Notice {
     },
     /// From a desk: the request was reloaded. Its client gets their copy back, without a notification.
     Returned(OwnRequest),
+    /// To a staff member: this desk stores their display name, so their erasure must reach it.
+    StaffNamed {
+        /// When the name was set.
+        at: Moment,
+    },
 }
 
 impl message::Notice for Notice {
@@ -530,6 +535,7 @@ impl message::Notice for Notice {
         match self {
             Self::Changed(_) | Self::Forget {} => LEVEL_DESK,
             Self::Archived { .. } | Self::Returned(_) => LEVEL_LEAN,
+            Self::StaffNamed { .. } => LEVEL_REPAIRS,
         }
     }
 }

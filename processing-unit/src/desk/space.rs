@@ -88,6 +88,9 @@ impl DeskSpace {
             Notice::Changed(own) => self.keep_own(context, UserId(message.to), own),
             Notice::Archived { request_id } => self.drop_own(UserId(message.to), request_id),
             Notice::Returned(own) => self.restore_own(UserId(message.to), own),
+            Notice::StaffNamed { at } => {
+                self.remember_desk(context, UserId(message.to), message.from, at)
+            }
             Notice::Forget {} => {
                 self.erase_staff_name(context, message.to, UserId(message.from));
                 self.erase_texts(

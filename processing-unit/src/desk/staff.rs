@@ -5,13 +5,15 @@
 use std::collections::BTreeMap;
 
 use super::messages::{
-    ANSWER_WITHIN_MINUTES_MAX, BePresent, CLOSE_AFTER_HOURS_MAX, Change, DESK_NAME_BYTES_MAX,
-    DeskRole, DeskSet, Done, PRESENT_S, PRESENT_S_MAX, Presence, PresenceChanged, Rejection,
-    STAFF_MAX, STAFF_NAME_BYTES_MAX, SetDesk, Staff, WEIGHT_MAX,
+    ANSWER_WITHIN_MINUTES_MAX, BePresent, CLOSE_AFTER_HOURS_MAX, Change, DESK_ID,
+    DESK_NAME_BYTES_MAX, DeskRole, DeskSet, Done, Notice, PRESENT_S, PRESENT_S_MAX, Presence,
+    PresenceChanged, Rejection, STAFF_MAX, STAFF_NAME_BYTES_MAX, SetDesk, Staff, WEIGHT_MAX,
 };
 use super::state::Member;
 use super::work::Work;
+use crate::feature_level::LEVEL_REPAIRS;
 use crate::ids::{Actor, UserId};
+use crate::messages::write;
 
 fn check(rule: &str, holds: bool) -> Result<(), Rejection> {
     match holds {
@@ -44,7 +46,21 @@ impl Work<'_, '_> {
         let staff = &mut self.desk.rules.staff;
         let member = staff.get_mut(&user).ok_or(Rejection::NotStaff {})?;
         if let Some(name) = name {
-            member.name = (!name.is_empty()).then(|| name.to_owned());
+            let name = (!name.is_empty()).then(|| name.to_owned());
+            let is_new = name.is_some() && name != member.name;
+            // Every erasure reaches the main desk.
+            if is_new && self.desk_id != DESK_ID && self.context.feature_level() >= LEVEL_REPAIRS {
+                if !self.context.may_request() {
+                    return Err(Rejection::Busy {});
+                }
+                let at = self.context.now().into();
+                write(
+                    self.context,
+                    (self.desk_id, user.0),
+                    Notice::StaffNamed { at },
+                );
+            }
+            member.name = name;
         }
         if for_s == 0 {
             self.mark_away(user);

@@ -268,7 +268,7 @@ impl Desk {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct OwnRequests {
     pub(super) requests: VecDeque<OwnRequest>,
-    /// Every desk at which they have filed a request. The default desk may be missing once its requests are archived.
+    /// Every desk at which they have filed a request or set a display name. The default desk may be missing.
     pub(super) desks: BTreeSet<Uuid>,
     /// When their personal data was erased.
     #[serde(default, skip_serializing_if = "Option::is_none")]

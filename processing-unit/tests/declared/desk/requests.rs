@@ -579,6 +579,34 @@ fn the_same_text_about_two_orders_is_two_requests() {
 }
 
 #[test]
+fn erasure_removes_a_staff_members_name_at_another_desk() {
+    for is_in_transit in [false, true] {
+        let (eve, other) = (user(50), Uuid::from_u128(77));
+        let mut grid = TestGrid::new();
+        let open = serde_json::json!({"desk_id": other, "staff": [{"user": eve, "role": "lead"}]});
+        let open: SetDesk = serde_json::from_value(open).expect("valid");
+        grid.order_as(manager(), open.into()).expect("a manager");
+        let presence = BePresent {
+            desk_id: Some(other),
+            for_s: None,
+            name: Some("Eve Marzipan".to_owned()),
+        };
+        grid.order(eve, presence.into())
+            .expect("she is on the staff");
+        if !is_in_transit {
+            grid.settle();
+        }
+        let partition = grid.layout.partition_of(other);
+        assert!(has_text(&state(&mut grid, partition), "Marzipan"));
+
+        grid.order(eve, ForgetPerson { user: None }.into())
+            .expect("she may erase herself");
+        grid.settle();
+        assert!(!has_text(&state(&mut grid, partition), "Marzipan"));
+    }
+}
+
+#[test]
 fn a_clients_requests_messages_and_text_are_limited_and_need_an_existing_desk() {
     let (ann, eve) = (user(1), user(50));
     let mut grid = staffed(&[eve]);
