@@ -51,9 +51,9 @@ const RESTRICTED: [(&str, &[&str]); 15] = [
     // These two only talk to gateways, and build without consensus or a database driver.
     (
         "benches",
-        &["cli/console", "grid/core", "http-client", "client"],
+        &["cli/shared", "grid/core", "http-client", "client"],
     ),
-    ("cli/console", &["processing-unit", "http-client"]),
+    ("cli/shared", &["processing-unit", "http-client"]),
     ("cli/huge-pages", &[]),
     ("integrations/credentials", &[]),
     ("integrations/pictures", &[]),

@@ -10,7 +10,7 @@ const FOLDERS: [&str; 9] = [
     "../grid/src",
     "../cli/src",
     "../cli/tests/e2e",
-    "../cli/console/src",
+    "../cli/shared/src",
     "../data-pump/src",
     "../processing-unit/tests/declared",
 ];
