@@ -33,7 +33,7 @@ use std::process::ExitCode;
 
 use clap::{Parser, Subcommand};
 // Modules shared with `grid`, re-imported so that paths such as `crate::api` resolve.
-use grid_console::{
+use cli_shared::{
     api, beside, context, data_dir, database_query, draw, failure, output, rolling, seat_map,
     sequence, svg, value_axis, view, writers,
 };
@@ -81,7 +81,7 @@ fn run(global: GlobalArgs, command: LoadCommand) -> anyhow::Result<()> {
         .with_writer(std::io::stderr)
         .with_ansi(false)
         .init();
-    if let Some(warning) = grid_console::quick_build::warning().filter(|_| !global.json) {
+    if let Some(warning) = cli_shared::quick_build::warning().filter(|_| !global.json) {
         eprintln!("{warning}");
     }
     harness::machine::allow_open_files();

@@ -36,7 +36,7 @@ use std::process::ExitCode;
 use clap::{CommandFactory, FromArgMatches};
 use nix::sys::stat::{Mode, umask};
 // Modules shared with the load generator, imported here so that paths such as `crate::api` resolve.
-use grid_console::{
+use cli_shared::{
     admin_token, api, beside, context, data_dir, database_query, draw, failure, membership, output,
     private_file, rolling, seat_map, sequence, writers,
 };

@@ -43,7 +43,7 @@ impl Machine {
             memory_gib: memory_kib.unwrap_or_default() / f64::from(1 << 20),
             kernel: text("/proc/sys/kernel/osrelease").trim().to_owned(),
             version: env!("CARGO_PKG_VERSION"),
-            profile: if grid_console::quick_build::IS_QUICK {
+            profile: if cli_shared::quick_build::IS_QUICK {
                 "debug"
             } else {
                 "release"

@@ -1,6 +1,6 @@
 //! Chart axes: a time axis that stretches its busiest period, and the shared value axis.
 
-pub(crate) use grid_console::value_axis::{ValueAxis, round_step};
+pub(crate) use cli_shared::value_axis::{ValueAxis, round_step};
 use grid_core::Timestamp;
 
 use super::svg::{Anchor, FAINT_INK, GRID, Svg};

@@ -2,4 +2,4 @@
 
 pub(crate) mod axis;
 
-pub(crate) use grid_console::svg;
+pub(crate) use cli_shared::svg;

@@ -117,7 +117,7 @@ pub(super) async fn compute(monitor: &Monitor, slow: SlowObservations) -> Value 
             "failed": jobs().map(|post| post.errands_given_up).sum::<u64>(),
         },
         "has_database": monitor.database.get().is_some(),
-        "build_warning": grid_console::quick_build::warning(),
+        "build_warning": cli_shared::quick_build::warning(),
         "backups": monitor.backups.state(),
         "showcase": showcase,
     });

@@ -167,9 +167,9 @@ impl ClusterStatus {
 
 #[cfg(test)]
 mod tests {
+    use cli_shared::view::{ClusterView, WriterView};
     use data_pump::pump::{WriterState, WriterStatus};
     use grid::balance::View;
-    use grid_console::view::{ClusterView, WriterView};
     use grid_core::PartitionId;
     use serde_json::json;
 

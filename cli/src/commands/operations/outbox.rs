@@ -4,7 +4,7 @@ use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
 use clap::Subcommand;
-use grid_console::view::ClusterView;
+use cli_shared::view::ClusterView;
 use outbox::webhooks::Secrets;
 use processing_unit::domains::JobKind;
 use serde::{Deserialize, Serialize};

@@ -3,7 +3,7 @@
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use grid_console::quick_build;
+use cli_shared::quick_build;
 use serde_json::json;
 
 use super::database::DatabaseState;

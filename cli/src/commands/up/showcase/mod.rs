@@ -19,7 +19,7 @@ mod world;
 use std::sync::Arc;
 
 use anyhow::Context as _;
-use grid_console::quick_build::IS_QUICK;
+use cli_shared::quick_build::IS_QUICK;
 use parking_lot::Mutex;
 use serde_json::{Value, json};
 use tokio::net::TcpListener;

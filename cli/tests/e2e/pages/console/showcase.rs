@@ -162,7 +162,7 @@ async fn the_showcase_survives_its_scenarios_and_the_console_shows_them() {
     page.until("location.pathname.startsWith('/console')").await;
     page.eval(FAIL_FIRST_LOOKUPS).await;
     enter_token(&mut page, &grid.admin_token()).await;
-    if grid_console::quick_build::IS_QUICK && std::env::var_os("TEST_GRID").is_none() {
+    if cli_shared::quick_build::IS_QUICK && std::env::var_os("TEST_GRID").is_none() {
         assert!(text(&grid.ready["build_warning"]).contains("is slow"));
         page.until(&shows("#build-warning", "./up without --quick"))
             .await;
