@@ -122,7 +122,7 @@ mod tests {
     }
 
     #[test]
-    fn processor_time_and_wakeups_of_this_process_grow() {
+    fn wakeups_of_this_process_grow_and_its_processor_time_never_falls() {
         let pid = i32::try_from(std::process::id()).expect("a number");
         let before = Usage::read(pid).expect("this process exists");
         assert!((1..before.resident_kib).contains(&before.anonymous_kib));

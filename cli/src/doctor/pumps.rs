@@ -60,7 +60,7 @@ fn stuck(active: &[ActiveWriter]) -> Vec<Finding> {
             "the log no longer reaches back to the database's checkpoint: the database is new, or was \
              restored from an older backup",
             "restore a newer backup of the database, which keeps the history; or fill its tables from the \
-             grid's memory: `grid pump resync` shows the history that would be missing, `grid pump resync --repair` does it",
+             grid's memory: `grid pump resync` shows the gap in the history, `grid pump resync --repair` does it",
         ),
         (
             WriterErrorKind::DatabaseAhead,
@@ -242,7 +242,7 @@ pub(super) mod tests {
     }
 
     #[test]
-    fn each_kind_of_stuck_pump_has_a_remedy() {
+    fn each_kind_of_stuck_pump_is_critical_and_shows_its_error() {
         for error_kind in [
             WriterErrorKind::ForeignDatabase,
             WriterErrorKind::ResyncNeeded,

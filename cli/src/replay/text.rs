@@ -197,7 +197,7 @@ mod tests {
             json!({"LetIn": let_in}),
         ];
         let mut history = sample::event();
-        let last = history.last_mut().expect("the change has a line");
+        let last = history.last_mut().expect("the history has an entry");
         last.changes
             .extend((100..).zip(order_changes).map(|(seq, change)| {
                 let change = DomainChange::Tickets(

@@ -170,7 +170,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn events_of_other_targets_are_disabled_for_the_audit_log() {
+    fn the_audit_layer_enables_no_level_below_info() {
         let highest = layer::<tracing_subscriber::Registry>().max_level_hint();
         assert_eq!(highest, Some(LevelFilter::INFO));
     }

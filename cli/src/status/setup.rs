@@ -183,7 +183,7 @@ mod tests {
     }
 
     #[test]
-    fn certificates_are_reported_with_their_purpose() {
+    fn certificate_expiry_is_reported_and_cached() {
         let folder = tempfile::tempdir().expect("temporary directory");
         let certificates = certs::Certificates::new(folder.path().to_owned());
         certificates.create_ca(100).expect("made");

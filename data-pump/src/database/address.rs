@@ -289,7 +289,7 @@ mod tests {
     }
 
     #[test]
-    fn a_ca_file_turns_on_verification_except_over_a_unix_socket() {
+    fn a_ca_file_turns_on_verification_and_a_unix_socket_turns_off_tls() {
         let mode = |url| Address::parse(url).expect("an address").servers[0].get_ssl_mode();
         let with_authority = "postgres://h/d?sslmode=require&sslrootcert=/ca.pem";
         assert!(matches!(mode(with_authority), PgSslMode::VerifyCa));

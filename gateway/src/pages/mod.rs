@@ -206,7 +206,7 @@ impl Pages {
             return no_file();
         };
         let Some(file) = self.sharing.sitemap(shared, &origin).await else {
-            let text = "the sitemap timed out: try again later";
+            let text = "the sitemap is not ready: try again later";
             let failure = Failure::later(ErrorCode::Unavailable, text, SITEMAP_AGAIN_MS);
             return Problem::from(failure).into_response();
         };

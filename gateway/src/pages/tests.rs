@@ -196,7 +196,7 @@ fn a_page_is_the_shell_around_its_own_part() {
 }
 
 #[test]
-fn the_operators_branding_is_escaped_on_every_page() {
+fn the_operators_branding_is_applied_and_escaped() {
     let folder = tempfile::tempdir().expect("temporary directory");
     let logo_file = folder.path().join("mask.svg");
     let house = BrandingSettings {
@@ -246,7 +246,7 @@ fn pages_obey_their_content_security_policy() {
 }
 
 #[test]
-fn linked_files_are_served_as_immutable() {
+fn linked_files_are_served_and_versioned_ones_are_immutable() {
     for (page, text) in wholes() {
         let mut count = 0;
         let script = served(&SITE, &page.script, None);

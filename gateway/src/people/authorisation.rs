@@ -255,7 +255,7 @@ mod tests {
 
     /// Every route in the source code must have a row for each of its methods.
     #[test]
-    fn every_route_is_in_the_permission_table() {
+    fn every_v1_route_is_in_the_permission_table() {
         let source = sources();
         let mut found = 0;
         for part in source.split(".route(").skip(1) {

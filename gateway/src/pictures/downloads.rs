@@ -148,7 +148,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn concurrent_requests_share_one_fetch_even_for_a_missing_picture() {
+    async fn concurrent_requests_share_one_fetch_even_if_it_fails() {
         let showing = PictureCache::default();
         let deadline = Instant::now() + Duration::from_secs(600);
         for (id, found) in [

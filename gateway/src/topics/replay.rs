@@ -283,7 +283,7 @@ mod tests {
     }
 
     #[test]
-    fn seats_are_replayed_once_per_entry_and_an_expiry_only_to_its_holder() {
+    fn seats_are_replayed_once_per_entry_and_an_expiry_to_its_holder() {
         let event_id = EventId(Uuid::from_u128(5));
         let created = Change::BoxOffice(box_office::Change::EventCreated {
             host: UserId(Uuid::from_u128(1)),

@@ -27,7 +27,7 @@ impl ReplayPace {
 /// How far back a feed may go for a reconnecting client.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub enum Reach {
-    /// Only the replica's memory, which is cheap. An older cursor gives [`FeedError::CursorTooOld`].
+    /// Only the replica's memory, which is cheap. An older cursor gives [`FeedError::CursorTooOld`](super::FeedError::CursorTooOld).
     Memory,
     /// Also the log. This replays it on a copy of the whole partition, and each node runs one such replay at a time.
     Log,

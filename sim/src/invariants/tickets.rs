@@ -87,7 +87,7 @@ impl Invariant for Tickets {
                     copies.find(|copy| copy.order_id == order.order_id)
                 });
                 if copy.is_some_and(|copy| copy != order) {
-                    return Err(format!("the buyer received a different outcome: {order:?}"));
+                    return Err(format!("the buyer's copy of the order differs: {order:?}"));
                 }
             }
         }

@@ -204,7 +204,7 @@ mod tests {
     }
 
     #[test]
-    fn large_rate_changes_need_confirmation() {
+    fn large_rate_changes_are_detected() {
         let SetRates {
             base,
             date,

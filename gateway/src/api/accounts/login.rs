@@ -331,7 +331,7 @@ async fn complete_login(
             .unwrap_or(Uuid::from_u128(random()?)),
         secret: Uuid::from_u128(random()?),
     };
-    let complete_login = Enter {
+    let enter = Enter {
         proof: found.proof,
         session: Session {
             id: key.session_id,
@@ -348,7 +348,7 @@ async fn complete_login(
         links,
         consent,
     };
-    let account = open_session(shared, user, complete_login, before.is_none()).await?;
+    let account = open_session(shared, user, enter, before.is_none()).await?;
     sessions::end_tokens(shared, before.as_deref(), Some(&account)).await?;
     if let Some(own) = had.filter(|_| links.is_none()) {
         merge::transfer_money(grid, &own, user).await;
@@ -380,12 +380,12 @@ async fn complete_login(
 async fn open_session(
     shared: &Shared,
     user: UserId,
-    complete_login: Enter,
+    enter: Enter,
     is_new: bool,
 ) -> Result<Box<Account>, Failure> {
-    let created = match &complete_login.proof {
+    let created = match &enter.proof {
         Proof::Mail(mail) if is_new => Some(Box::new(Account {
-            sessions: vec![complete_login.session.clone()],
+            sessions: vec![enter.session.clone()],
             ..Account::new(mail.clone())
         })),
         _ => None,
@@ -394,12 +394,7 @@ async fn open_session(
     if is_new {
         shared.login_batching.wait().await;
     }
-    store::submit(
-        &shared.grid,
-        user,
-        AccountCommand::Enter(Box::new(complete_login)),
-    )
-    .await?;
+    store::submit(&shared.grid, user, AccountCommand::Enter(Box::new(enter))).await?;
     match created {
         Some(account) => Ok(account),
         None => store::known(&shared.grid, user).await,

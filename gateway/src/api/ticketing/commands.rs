@@ -272,7 +272,7 @@ async fn hold_seats(
         _ => None,
     };
     let mut held = match submit_hold(&context, event_id, choice) {
-        Ok(submit_hold) => submit_hold
+        Ok(submitted) => submitted
             .await
             .map_err(|failure| failure.too_new("these options for seat requests"))
             .and_then(held),

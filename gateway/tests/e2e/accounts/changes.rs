@@ -124,7 +124,7 @@ async fn a_new_password_needs_the_old_one_or_a_code_and_ends_the_other_sessions(
 }
 
 #[tokio::test]
-async fn email_phone_and_login_are_unique_and_each_change_notifies_the_owner() {
+async fn phone_and_login_are_unique_and_a_new_phone_or_email_notifies_the_owner() {
     let grid =
         Grid::with(|settings| settings.identity.phone_mail = Some("{phone}@sms.test".to_owned()))
             .await;

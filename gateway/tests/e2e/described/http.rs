@@ -439,8 +439,8 @@ impl Walk<'_> {
         };
         let staff = json!({"staff": [{"user": person(desk::LEAD), "role": "lead"}]});
         self.post("/v1/desk/set", &[], manager(staff)).await;
-        let anonymous = json!({"receivers": []});
-        self.post("/v1/desk/receivers", &[], manager(anonymous))
+        let no_receivers = json!({"receivers": []});
+        self.post("/v1/desk/receivers", &[], manager(no_receivers))
             .await;
         let again = json!({"receiver": Uuid::nil(), "number": 1});
         let path = "/v1/desk/send-again";

@@ -242,7 +242,7 @@ mod tests {
         let told = async { tokio::join!(first, second, reading) };
         tokio::select! {
             biased;
-            _ = &mut third => panic!("no payment has ended"),
+            _ = &mut third => panic!("the third payment is still open"),
             (first, second, ()) = told => {
                 assert_eq!((first, second), (Some(PaymentStatus::Paid), Some(PaymentStatus::Paid)));
             }

@@ -188,7 +188,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn phones_are_notified_and_unreachable_ones_are_removed() {
+    async fn notifying_phones_returns_those_with_invalid_tokens() {
         let made = rcgen::generate_simple_self_signed(["house".to_owned()]).expect("made");
         let push = ApplePush {
             url: apple().await,

@@ -164,7 +164,7 @@ pub(super) struct Lot {
     pub(super) about: Arc<NewLot>,
     /// See [`words::folded`](super::words::folded).
     pub(super) words: Arc<str>,
-    /// Derived: see [`words::extra_words_of_lot`](super::words::more_of_lot).
+    /// Derived: see [`words::extra_words_of_lot`](super::words::extra_words_of_lot).
     #[serde(skip)]
     pub(super) more_words: Arc<str>,
     pub(super) state: LotState,

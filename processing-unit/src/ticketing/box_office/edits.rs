@@ -134,7 +134,7 @@ impl BoxOfficeSpace {
             return;
         };
         let old = &index.layout;
-        let (mut priced, mut stored_terms) = (Vec::new(), Vec::new());
+        let (mut priced, mut changed_uses) = (Vec::new(), Vec::new());
         let old_prices = old.all_prices();
         for (seat, price) in (0..).zip(new.all_prices().iter()) {
             let is_new = seat >= old.seats();
@@ -146,7 +146,7 @@ impl BoxOfficeSpace {
             }
             let seat_use = new.use_of(seat);
             if seat_use != old.use_of(seat) && !event.is_occupied(seat) {
-                stored_terms.push((seat, seat_use));
+                changed_uses.push((seat, seat_use));
                 if let Some(state) = event.seats.get_mut(seat as usize) {
                     *state = if seat_use == SeatUse::OnSale {
                         Seat::FREE
@@ -165,7 +165,7 @@ impl BoxOfficeSpace {
         index.set_layout(event, new);
         index.sizes.hall = bytes;
         event.emit_terms(context, priced.into());
-        event.emit_off_sale_seats(context, &stored_terms);
+        event.emit_off_sale_seats(context, &changed_uses);
     }
 }
 

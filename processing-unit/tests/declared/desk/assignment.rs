@@ -101,7 +101,7 @@ impl Model {
         self.given += 1;
         self.staff
             .get_mut(&to)
-            .expect("the caller is on the staff")
+            .expect("the agent is on the staff")
             .1 = self.given;
         let modelled = &mut self.requests[place];
         (modelled.assignee, modelled.given_at) = (Some(to), now);
@@ -170,7 +170,7 @@ impl Model {
             if let Some((_, who)) = away.filter(|(at, _)| *at == first) {
                 self.staff
                     .get_mut(&who)
-                    .expect("the caller is on the staff")
+                    .expect("the agent is on the staff")
                     .0 = None;
                 self.round_at = Some(now);
             } else if let Some((_, place)) = late.filter(|(at, _)| *at == first) {

@@ -282,7 +282,7 @@ pub(super) async fn import(
     };
     let pictures = checked.edits().iter().flat_map(|lot| &lot.pictures);
     let pictures = pictures.map(Vec::len).sum::<usize>() - kept;
-    let again = || format!("sale {sale_id} is only partly imported; import again to continue");
+    let again = || format!("sale {sale_id} is not fully imported; import again to continue");
     let applied = plan.apply(api, sale_id, (checked, args.confirm)).await;
     let imported = report::Imported {
         sale_id,
