@@ -309,7 +309,7 @@ fn took(began: Instant) -> Duration {
 #[derive(Debug, thiserror::Error)]
 pub enum Unusable {
     /// The system has no root certificates.
-    #[error("the system's certificate authorities cannot be read: {0}")]
+    #[error(transparent)]
     NoAuthorities(io::Error),
     /// A key cannot be read.
     #[error("{}: {error}", path.display())]
