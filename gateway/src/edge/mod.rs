@@ -21,10 +21,10 @@
 //! This module does not limit the gateway's total load (see `admission` and `connections_max`) or the traffic of one
 //! connection (see `ws`).
 
-mod chance;
 pub(crate) mod exchange;
 pub(crate) mod handshakes;
 mod rate;
+mod rng;
 mod table;
 
 use std::net::IpAddr;
@@ -37,9 +37,9 @@ use metrics::Counter;
 use crate::failure::Failure;
 use crate::people::Caller;
 use crate::protocol::code::ErrorCode;
-pub(crate) use chance::Rng;
 use handshakes::Handshakes;
 pub(crate) use rate::{Rate, RateLimit};
+pub(crate) use rng::Rng;
 use table::{Account, OpenConnection, Table};
 
 /// The retry delay for an address or user with too many connections. One may have closed by then.

@@ -23,7 +23,7 @@ use super::second_factor::{self, Policy};
 use super::tokens::confidential_client::{ConfidentialClient, Grant, ProviderTokens};
 use super::tokens::verifier::{KeysError, TokenError, Verifier};
 use super::ws_tickets::{IssuedTicket, WsTickets};
-use super::{here, origin};
+use super::{loopback, origin};
 use crate::failure::{Detail, Failure};
 use crate::grid::Grid;
 use crate::protocol::code::ErrorCode;
@@ -130,7 +130,7 @@ impl Identity {
     pub(crate) fn check_local(&self, uri: &Uri, headers: &HeaderMap) -> Result<(), Failure> {
         match self.tokens {
             Some(_) => Ok(()),
-            None => here::check(uri, headers)
+            None => loopback::check(uri, headers)
                 .map_err(|stranger| Failure::new(ErrorCode::Forbidden, stranger.text())),
         }
     }

@@ -7,7 +7,7 @@
 //!   Caller × Action ─► authorisation table ─► executed, or rejected ─► audit log
 //! ```
 //!
-//! In mode `trusted` callers name themselves, and the gateway serves only this machine ([`here`]). In mode `token` they
+//! In mode `trusted` callers name themselves, and the gateway serves only this machine ([`loopback`]). In mode `token` they
 //! present a signed token. A token that cannot be verified is rejected, never treated as anonymous.
 //!
 //! Invariants: a token never appears in a URL or a log; a ticket admits one connection, once; every message and every
@@ -26,11 +26,11 @@ pub(crate) mod guest_access;
 mod guests;
 mod handles;
 mod hashing;
-mod here;
 mod identity;
 mod introductions;
 mod login;
 mod login_batching;
+mod loopback;
 mod mailboxes;
 mod origin;
 pub(crate) mod profile;

@@ -6,7 +6,7 @@ use tokio::net::TcpStream;
 
 use super::public::{CAFE, HERE, Visitor, code, event_of, public_grid};
 use crate::accounts::identity_provider::bearer;
-use crate::accounts::post::once;
+use crate::accounts::mock_services::once;
 use crate::harness::{in_hours, person, text, with_timeout};
 
 const HALL: &str = "/v1/shows/hall";

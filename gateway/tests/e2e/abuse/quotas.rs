@@ -6,7 +6,7 @@ use serde_json::json;
 
 use super::public::{CAFE, HERE, HOME, Visitor, code, event_of, public_grid};
 use crate::accounts::identity_provider::bearer;
-use crate::accounts::post::MockServices;
+use crate::accounts::mock_services::MockServices;
 use crate::harness::{Grid, person, text};
 
 const EXCEEDED: &str = "quota_exceeded";

@@ -3,7 +3,7 @@
 use reqwest::Method;
 use serde_json::{Value, json};
 
-use super::post::{By, MockServices, PASSWORD, code_in, link_in, once};
+use super::mock_services::{By, MockServices, PASSWORD, code_in, link_in, once};
 use crate::accounts::identity_provider::{Provider, RSA, bearer, claims};
 use crate::harness::{Grid, person, text};
 

@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use super::post::{By, MockServices, code_in, link_in};
+use super::mock_services::{By, MockServices, code_in, link_in};
 use crate::harness::{Grid, person};
 
 const ANN: &str = "ann@example.com";
@@ -40,7 +40,7 @@ async fn an_old_client_registers_without_consent_and_the_user_accepts_later() {
     assert_eq!(consent["version"], VERSION);
     assert!(consent["purpose"] == "personal_data" && consent["at"].is_string());
 
-    let path = format!("/v1/person?user={}", super::post::number(&ann));
+    let path = format!("/v1/person?user={}", super::mock_services::number(&ann));
     let (get, manager) = (reqwest::Method::GET, [("x-roles", "manager")]);
     let (_, shown) = grid.call(get, &path, Some(person(9)), &manager, None).await;
     assert_eq!(shown["consents"][0], consent);

@@ -2,7 +2,7 @@
 
 use serde_json::json;
 
-use super::post::{By, MockServices, link_in, number, once};
+use super::mock_services::{By, MockServices, link_in, number, once};
 use crate::harness::{Grid, person, text};
 use crate::payments::wallets::{euros, pay_in, wallets_when};
 use crate::ticketing::orders::buy;

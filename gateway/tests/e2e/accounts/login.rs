@@ -6,7 +6,7 @@ use credentials::testing::Authenticator;
 use futures_util::future::join_all;
 use serde_json::{Value, json};
 
-use super::post::{By, MockServices, PASSWORD, code_in, link_in, number};
+use super::mock_services::{By, MockServices, PASSWORD, code_in, link_in, number};
 use crate::accounts::identity_provider::{Provider, RSA, claims};
 use crate::accounts::profiles::link_in_mail;
 use crate::accounts::tokens::{from_mail, user_of};

@@ -9,7 +9,7 @@ use reqwest::Method;
 use serde_json::{Value, json};
 use tokio::sync::mpsc;
 
-use super::post::{By, MockServices, link_in, number};
+use super::mock_services::{By, MockServices, link_in, number};
 use crate::harness::{Grid, person, text, with_timeout};
 
 /// A mock push service. It rejects the first push as overloaded, and accepts the others.

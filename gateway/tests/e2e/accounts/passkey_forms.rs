@@ -5,7 +5,7 @@ use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use credentials::testing::Authenticator;
 use serde_json::json;
 
-use super::post::{By, MockServices, number};
+use super::mock_services::{By, MockServices, number};
 use crate::harness::{Grid, text};
 
 const ORIGIN: &str = "http://localhost:7700";

@@ -7,7 +7,7 @@ use gateway::TokenOrder;
 use grid_config::ProtectedRole;
 use serde_json::{Value, json};
 
-use super::post::{By, MockServices, number};
+use super::mock_services::{By, MockServices, number};
 use super::second_factor::{ANN, App, by_password, register, with_factor};
 use crate::accounts::identity_provider::{Provider, RSA, bearer, claims, now_s, own_key};
 use crate::harness::{Client, Grid, event_body, in_hours, person, text};

@@ -4,7 +4,7 @@ use credentials::testing::totp_code;
 use futures_util::future::join_all;
 use serde_json::{Value, json};
 
-use super::post::{By, MockServices, PASSWORD, code_in, link_in};
+use super::mock_services::{By, MockServices, PASSWORD, code_in, link_in};
 use crate::accounts::identity_provider::{Provider, RSA, claims, now_s};
 use crate::harness::{Grid, person, text};
 

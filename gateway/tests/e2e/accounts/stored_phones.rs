@@ -13,7 +13,7 @@ use ring::hmac;
 use serde_json::json;
 use uuid::Uuid;
 
-use super::post::{By, MockServices, code_in};
+use super::mock_services::{By, MockServices, code_in};
 use crate::harness::{Grid, text};
 
 /// Sends a command directly to the grid, bypassing the gateway.

@@ -8,7 +8,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::desk;
 use super::walk::{TestRequest, Walk, by};
-use crate::accounts::post::once;
+use crate::accounts::mock_services::once;
 use crate::harness::person;
 use crate::payments::wallets::provider;
 use crate::ticketing::orders::buy;

@@ -9,7 +9,7 @@ use uuid::Uuid;
 use super::routes::pages;
 use super::walk::{TestRequest, Walk, anonymous, by, filled, served, with};
 use super::{desk, saleroom, shows};
-use crate::accounts::post::{MockServices, code_in, once};
+use crate::accounts::mock_services::{MockServices, code_in, once};
 use crate::accounts::profiles::{link_to_stop, mail_code};
 use crate::accounts::second_factor::confirmation;
 use crate::harness::{ADMIN_TOKEN, Grid, auction_body, event_body, person, text};

@@ -12,7 +12,7 @@ use uuid::Uuid;
 use super::both::both_ways;
 use super::socket::SchemaChecker;
 use super::walk::{TestRequest, Walk, anonymous};
-use crate::accounts::post::{By, MockServices, number, once};
+use crate::accounts::mock_services::{By, MockServices, number, once};
 use crate::harness::{Client, Grid, in_hours, person, text};
 use crate::payments::wallets::{choose, euros, pay_in};
 

@@ -8,7 +8,7 @@ use uuid::Uuid;
 use super::both::both_ways;
 use super::socket::SchemaChecker;
 use super::walk::{TestRequest, Walk, anonymous, by, with};
-use crate::accounts::post::{MockServices, number};
+use crate::accounts::mock_services::{MockServices, number};
 use crate::harness::{Grid, event_body, in_hours, person, text};
 use crate::payments::wallets::euros;
 

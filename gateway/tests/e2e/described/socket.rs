@@ -8,7 +8,7 @@ use uuid::Uuid;
 
 use super::document::Document;
 use super::{desk, saleroom, shows};
-use crate::accounts::post::{MockServices, code_in, number};
+use crate::accounts::mock_services::{MockServices, code_in, number};
 use crate::harness::{Client, Grid, auction_body, event_body, person, text};
 use crate::payments::wallets::{choose, euros, pay, provider};
 use crate::ticketing::orders::{hold, order_at};

@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use spacegrid_client::{Code, Error, Event, Gateways, Snapshot, Topic};
 use uuid::Uuid;
 
-use crate::accounts::post::once;
+use crate::accounts::mock_services::once;
 use crate::harness::{Client, Grid, event_body, in_hours, person, text, with_timeout};
 use crate::payments::wallets::euros;
 use crate::ticketing::orders::host;

@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use crate::accounts::identity_provider::{Provider, RSA, bearer, claims};
-use crate::accounts::post::{By, MockServices, number, once};
+use crate::accounts::mock_services::{By, MockServices, number, once};
 use crate::harness::{Grid, auction_body, event_body, in_hours, person, text};
 use crate::payments::wallets::euros;
 use crate::ticketing::orders::{buy, host};

@@ -4,7 +4,7 @@ use grid_config::{VideoOrigins, VideoSettings};
 use serde_json::{Value, json};
 
 use super::{ANN, HOST, MANAGER, Scenario, party};
-use crate::accounts::post::{By, once};
+use crate::accounts::mock_services::{By, once};
 use crate::harness::{in_hours, text};
 use crate::payments::wallets::euros;
 

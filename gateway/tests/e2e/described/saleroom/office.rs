@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 use uuid::Uuid;
 
 use super::{ANN, HOST, SELLER, Scenario, party};
-use crate::accounts::post::{By, code_in, number, once};
+use crate::accounts::mock_services::{By, code_in, number, once};
 use crate::harness::{in_hours, text};
 use crate::payments::wallets::{euros, pay_in};
 
