@@ -53,14 +53,14 @@ fn later(index: u64, days: u64) -> Entry {
     batch
 }
 
-/// The number of days since the `sale` fixture.
+/// The number of days since the `sale` fixture. Rounded up, so that an entry of that age never falls into the previous month.
 async fn age_days(connection: &mut PgConnection) -> u64 {
     let now_ms = number(
         connection,
         "SELECT (extract(epoch FROM now()) * 1000)::bigint",
     )
     .await;
-    (now_ms.unsigned_abs() - START_MS) / 86_400_000
+    (now_ms.unsigned_abs() - START_MS).div_ceil(86_400_000)
 }
 
 #[tokio::test]
