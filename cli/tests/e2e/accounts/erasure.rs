@@ -203,7 +203,7 @@ async fn export_and_erase(grid: &Grid, clock: &FaultyClocks, ann: uuid::Uuid) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn whoever_is_forgotten_is_found_nowhere_once_the_time_has_passed() {
+async fn an_erased_user_is_in_no_file_or_table_after_the_retention_periods() {
     let folder = tempfile::tempdir().expect("temporary directory");
     let (Some(clock), Some(database)) = (
         FaultyClocks::build(folder.path()),
