@@ -213,6 +213,18 @@ pub(crate) struct PaymentRecords {
     book: Vec<Payment>,
 }
 
+impl PaymentRecords {
+    /// Whether the provider's payments are unchanged. A dashboard refund or a dispute comes unannounced, and can reach SQL after
+    /// these records were read.
+    pub(crate) async fn is_current(
+        &self,
+        provider: &Provider,
+        event_id: Uuid,
+    ) -> anyhow::Result<bool> {
+        Ok(provider.book(event_id).await? == self.book)
+    }
+}
+
 /// Fills in each order's payment reference, which the grid shows only to the buyer. It is the order's paid payment that no refund
 /// names separately.
 fn fill_payment_references(orders: &mut [Order], book: &[Payment]) {

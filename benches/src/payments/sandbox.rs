@@ -21,7 +21,7 @@ pub(crate) struct Provider {
 }
 
 /// A payment in the provider's records.
-#[derive(Clone, Debug, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
 pub(super) struct Payment {
     pub(super) reference: String,
     pub(super) payment_id: Uuid,
@@ -36,7 +36,7 @@ pub(super) struct Payment {
 }
 
 /// A refund or a dispute, in any state.
-#[derive(Clone, Debug, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
 pub(super) struct Reversal {
     pub(super) amount: String,
     pub(super) state: String,

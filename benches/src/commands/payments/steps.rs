@@ -20,8 +20,8 @@ use crate::harness::pace::StopSignal;
 use crate::harness::plan::Plan;
 use crate::harness::report::{Run, Stopwatch};
 use crate::payments::{
-    ActionCounts, AtOncePlan, AtOnceReport, BehaviourShares, Buyers, Order, Provider,
-    Reconciliation, orders, settled,
+    ActionCounts, AtOncePlan, AtOnceReport, BehaviourShares, Buyers, Order, PaymentRecords,
+    Provider, Reconciliation, orders, settled,
 };
 use crate::seat_map::SeatMap;
 use crate::ticketing::onsale::{EventOnSale, PaymentMode, RunningSales, SalePace};
@@ -36,6 +36,8 @@ pub(super) const LATE_S: u64 = 10;
 const PAYS_AFTER_MS: u64 = 300;
 /// The duration of bank operations, and the delay before an external refund or a dispute.
 const BANK_MS: u64 = 4_000;
+/// How often the sources are compared while the provider's records keep changing.
+const RECONCILIATIONS_MAX: u32 = 5;
 /// Checkouts per seat on sale. Above 1, because some payments fail.
 const DEMAND: f64 = 1.2;
 /// The request rate of the second wave, which buys the expired holds' seats, as a fraction of `--rate`.
@@ -228,7 +230,25 @@ impl PaymentsRun<'_> {
         last: Instant,
     ) -> anyhow::Result<Reconciliation> {
         let output = self.context.output;
-        let records = settled(output, self.api, &self.provider, event_id, last).await?;
+        let mut attempts = 1;
+        loop {
+            let records = settled(output, self.api, &self.provider, event_id, last).await?;
+            let result = self.reconcile(event_id, &records).await?;
+            if result.ok
+                || attempts == RECONCILIATIONS_MAX
+                || records.is_current(&self.provider, event_id).await?
+            {
+                return Ok(result);
+            }
+            attempts += 1;
+        }
+    }
+
+    async fn reconcile(
+        &self,
+        event_id: Uuid,
+        records: &PaymentRecords,
+    ) -> anyhow::Result<Reconciliation> {
         let check = &self.args.common.check;
         let url = match check.no_database {
             true => None,
@@ -245,7 +265,7 @@ impl PaymentsRun<'_> {
             }
         };
         let map = SeatMap::read(self.api, event_id).await?;
-        Ok(Reconciliation::compare(&records, written.as_deref(), &map))
+        Ok(Reconciliation::compare(records, written.as_deref(), &map))
     }
 
     /// Cancels the event while another one sells.
