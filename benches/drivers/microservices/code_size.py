@@ -9,7 +9,7 @@ PEER = "benches/peers/microservices"
 # For each row, the files of Spacegrid and those of the microservices.
 PARTS = {
     "lines of code: the sale": (
-        [f"{folder}/**/*.rs" for folder in ("processing-unit/src/ticketing/box_office", "gateway/src/api/ticketing")],
+        [f"{folder}/**/*.rs" for folder in ("apps/rules/src/ticketing/box_office", "gateway/src/api/ticketing")],
         [f"{PEER}/{service}/*" for service in ("edge", "inventory", "orders", "seat-map")]
         + [f"benches/peers/sale/{name}.js" for name in ("hall", "messages", "tickets")],
     ),

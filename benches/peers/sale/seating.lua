@@ -1,6 +1,6 @@
 -- Finds the best adjacent seats: in the first row that fits the party without leaving an orphan (a single free seat), or
 -- else in the first row that fits it, and there nearest to the middle. The grid's rule is similar, but never skips a row to
--- avoid an orphan (processing-unit/src/ticketing/box_office/best_available.rs).
+-- avoid an orphan (apps/rules/src/ticketing/box_office/best_available.rs).
 --
 -- A row is a string with one character per seat: `a` available, `h` held, `s` sold. Each row has a summary of one byte, so
 -- that a search reads the summaries and one row, not the hall.

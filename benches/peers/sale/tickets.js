@@ -1,4 +1,4 @@
-/** Tickets in the gateway's format, with an Ed25519-signed code (integrations/tickets/src/code.rs). */
+/** Tickets in the gateway's format, with an Ed25519-signed code (apps/integrations/tickets/src/code.rs). */
 import { createPrivateKey, randomBytes, sign } from "node:crypto";
 
 const CODE_VERSION = "01";

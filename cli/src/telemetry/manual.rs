@@ -93,8 +93,8 @@ fn the_catalogue_lists_exactly_the_recorded_metrics() {
         "gateway",
         "data-pump",
         "cli",
-        "integrations/outbox",
-        "integrations/tickets",
+        "apps/integrations/outbox",
+        "apps/integrations/tickets",
     ] {
         measured(&root().join(folder).join("src"), &mut found);
     }

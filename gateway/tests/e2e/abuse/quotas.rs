@@ -211,7 +211,7 @@ async fn commands_drafts_and_pictures_are_limited_and_an_events_staff_keeps_work
         EXCEEDED
     );
     let upload = async |file: &'static [u8]| host.post_text("/v1/pictures", file).await;
-    let picture = include_bytes!("../../../../integrations/tickets/src/icon.png");
+    let picture = include_bytes!("../../../../apps/integrations/tickets/src/icon.png");
     assert_eq!(code(&upload(b"no picture").await), "bad_request");
     // This grid has no database to store it in, but it has been decoded.
     assert_ne!(code(&upload(picture).await), EXCEEDED);

@@ -6,13 +6,13 @@ use std::path::Path;
 const FOLDERS: [&str; 9] = [
     "tests/e2e",
     "src",
-    "../integrations/outbox/src",
+    "../apps/integrations/outbox/src",
     "../grid/src",
     "../cli/src",
-    "../cli/tests/e2e",
+    "../tests/e2e",
     "../cli/shared/src",
     "../data-pump/src",
-    "../processing-unit/tests/declared",
+    "../apps/rules/tests/declared",
 ];
 /// Rows of the list of abuse. Those of logins and sessions have the numbers of ASVS.
 const ITEMS: usize = 48;

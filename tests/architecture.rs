@@ -1,0 +1,477 @@
+//! Checks the rules of the code map: the layers of crates, the purity of the core, the places that use openraft, import
+//! circles, and the length of files.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fs;
+use std::path::{Path, PathBuf};
+
+/// The maximum length of a file, not counting its tests. A longer file should be split.
+const FILE_LINES_MAX: usize = 620;
+
+fn root() -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR"))
+        .join("..")
+        .canonicalize()
+        .expect("the workspace")
+}
+
+fn sources(folder: &Path) -> Vec<PathBuf> {
+    let mut found = Vec::new();
+    for entry in fs::read_dir(folder).expect("a folder") {
+        let path = entry.expect("an entry").path();
+        if path.is_dir() {
+            found.extend(sources(&path));
+        } else if path.extension().is_some_and(|extension| extension == "rs") {
+            found.push(path);
+        }
+    }
+    found
+}
+
+/// The top-level folders with crates, from the top down. A crate may use its own folder and those after it.
+const LAYERS: [&str; 14] = [
+    "benches",
+    "cli",
+    "gateway",
+    "data-pump",
+    "integrations",
+    "sim",
+    "processing-unit",
+    "grid",
+    "web",
+    "config",
+    "http-client",
+    "client",
+    "sdk",
+    "testing",
+];
+
+/// Crates that may use less than their layer allows, with the folders that they may use.
+const RESTRICTED: [(&str, &[&str]); 15] = [
+    // These two only talk to gateways, and build without consensus or a database driver.
+    (
+        "benches",
+        &["cli/shared", "grid/core", "http-client", "client"],
+    ),
+    ("cli/shared", &["processing-unit", "http-client"]),
+    ("cli/huge-pages", &[]),
+    ("apps/integrations/credentials", &[]),
+    ("apps/integrations/pictures", &[]),
+    ("apps/integrations/tickets", &["config"]),
+    // File readers need the currencies and the limits of halls.
+    ("apps/integrations/sheets", &["processing-unit"]),
+    (
+        "apps/integrations/plans",
+        &["processing-unit", "apps/integrations/sheets"],
+    ),
+    (
+        "processing-unit",
+        &["grid/core", "processing-unit/deployed"],
+    ),
+    ("processing-unit/deployed", &["grid/core"]),
+    ("grid/core", &[]),
+    ("web", &[]),
+    ("config", &[]),
+    // Users build these into their programs.
+    ("client", &[]),
+    ("sdk", &[]),
+];
+
+fn manifest(folder: &str) -> toml::Table {
+    let text = fs::read_to_string(root().join(folder).join("Cargo.toml")).expect("a manifest");
+    text.parse().expect("valid TOML")
+}
+
+/// The folders of all crates.
+fn crates() -> Vec<String> {
+    let members = manifest("")["workspace"]["members"].clone();
+    members.try_into().expect("a list of folders")
+}
+
+fn dependencies(folder: &str, section: &str) -> Vec<String> {
+    let manifest = manifest(folder);
+    let table = manifest.get(section).and_then(toml::Value::as_table);
+    table
+        .into_iter()
+        .flat_map(|table| table.keys().cloned())
+        .collect()
+}
+
+/// The folders of the project's own crates among a crate's dependencies.
+fn own_dependencies(folder: &str, section: &str) -> Vec<String> {
+    let workspace = manifest("");
+    let folder_of = |name: String| {
+        let declared = workspace["workspace"]["dependencies"].get(&name);
+        let path = declared.expect("declared in the workspace").get("path")?;
+        path.as_str().map(str::to_owned)
+    };
+    dependencies(folder, section)
+        .into_iter()
+        .filter_map(folder_of)
+        .collect()
+}
+
+#[test]
+fn crates_depend_only_downwards() {
+    let layer = |folder: &str| {
+        let top = folder.split('/').next();
+        let found = LAYERS.iter().position(|layer| Some(*layer) == top);
+        found.unwrap_or_else(|| panic!("{folder} is in no layer"))
+    };
+    for folder in crates() {
+        let restricted = RESTRICTED.iter().find(|(name, _)| *name == folder);
+        for section in ["dependencies", "dev-dependencies", "build-dependencies"] {
+            for used in own_dependencies(&folder, section) {
+                let is_restricted = section == "dependencies"
+                    && restricted.is_some_and(|(_, allowed)| !allowed.contains(&used.as_str()));
+                // Only the binary embeds the pages, so that editing one recompiles nothing else.
+                let embeds_pages = used == "web" && folder != "cli";
+                assert!(
+                    layer(&used) >= layer(&folder) && !is_restricted && !embeds_pages,
+                    "{folder} may not depend on {used}"
+                );
+            }
+        }
+    }
+    for folder in ["gateway", "data-pump"] {
+        let used = own_dependencies(folder, "dependencies");
+        for other in ["data-pump", "apps/integrations/outbox", "sim"] {
+            assert!(
+                !used.contains(&other.to_owned()),
+                "{folder} may not depend on {other}"
+            );
+        }
+    }
+}
+
+#[test]
+fn the_pure_crates_have_no_way_to_the_outside() {
+    let harmless = [
+        "bincode",
+        "blake3",
+        "bytes",
+        "deployed",
+        "grid-core",
+        "hashbrown",
+        "rmp-serde",
+        "rustc-hash",
+        "schemars",
+        "serde",
+        "serde_bytes",
+        "serde_json",
+        "sha2",
+        "smallvec",
+        "thiserror",
+        "unicode-normalization",
+        "uuid",
+        "wasm-encoder",
+        "wasmi",
+        "wasmparser",
+        "xxhash-rust",
+    ];
+    let forbidden = [
+        "SystemTime",
+        "Instant::now",
+        "std::fs",
+        "std::net",
+        "std::env",
+        "std::thread",
+        "f64",
+    ];
+    for folder in ["grid/core", "processing-unit", "processing-unit/deployed"] {
+        for dependency in dependencies(folder, "dependencies") {
+            assert!(
+                harmless.contains(&dependency.as_str()),
+                "{folder} uses {dependency}"
+            );
+        }
+        for path in sources(&root().join(folder).join("src")) {
+            let text = fs::read_to_string(&path).expect("a source file");
+            // A serde format needs a method for every primitive type. It computes nothing with them.
+            let text = text
+                .replace("serialize_f64(f64)", "")
+                .replace("fn deserialize_f64", "")
+                .replace("visit_f64(f64::from_le_bytes", "");
+            for word in forbidden {
+                assert!(!text.contains(word), "{} names {word}", path.display());
+            }
+        }
+    }
+}
+
+/// A domain must be readable without knowing unrelated domains.
+#[test]
+fn no_domain_knows_the_list_of_them() {
+    let folder = root().join("apps/rules/src");
+    // The last three hold requests to a whole unit: about archived entities, and about payments.
+    let above = [
+        "lib",
+        "domains",
+        "unit",
+        "unit/admission",
+        "unit/feed_key",
+        "unit/messages",
+        "unit/preparation",
+        "archive/unpacked",
+        "archive/inquiry",
+        "payments/provider_events",
+    ];
+    let above = above.map(|name| folder.join(format!("{name}.rs")));
+    for path in sources(&folder) {
+        let text = fs::read_to_string(&path).expect("a source file");
+        for list in ["crate::domains", "crate::unit::"] {
+            let is_named = text.contains(list) && !above.contains(&path);
+            assert!(!is_named, "{} names {list}", path.display());
+        }
+    }
+}
+
+/// Runs the advisory check on a lock file with this one dependency.
+fn advisories_of(name: &str, version: &str) -> std::process::Output {
+    let folder = tempfile::tempdir().expect("temporary directory");
+    let scripts = folder.path().join("scripts");
+    fs::create_dir(&scripts).expect("made");
+    for name in ["advisories", "advisories.json"] {
+        fs::copy(root().join("scripts").join(name), scripts.join(name)).expect("copied");
+    }
+    let lock =
+        format!("[[package]]\nname = \"{name}\"\nversion = \"{version}\"\nsource = \"registry\"\n");
+    fs::write(folder.path().join("Cargo.lock"), lock).expect("written");
+    let mut check = std::process::Command::new(scripts.join("advisories"));
+    check.output().expect("Python is installed")
+}
+
+#[test]
+fn a_dependency_with_a_known_fault_is_found() {
+    let found = advisories_of("tracing-subscriber", "0.3.19");
+    assert_eq!(found.status.code(), Some(1), "{found:?}");
+    let said = String::from_utf8_lossy(&found.stderr);
+    assert!(said.contains("RUSTSEC-2025-0055"), "{said}");
+    let mended = advisories_of("tracing-subscriber", "0.3.20");
+    assert!(mended.status.success(), "{mended:?}");
+}
+
+#[test]
+fn openraft_is_named_in_one_folder_only() {
+    let raft = root().join("grid/src/raft");
+    // The async runtime counts as part of the platform.
+    let platform = root().join("grid/src/platform");
+    for folder in crates() {
+        for path in sources(&root().join(folder).join("src")) {
+            let text = fs::read_to_string(&path).expect("a source file");
+            let named = text
+                .lines()
+                .any(|line| line.contains("openraft") && !line.trim_start().starts_with("//"));
+            assert!(
+                !named
+                    || path.ends_with("process/logging.rs")
+                    || path.starts_with(&raft)
+                    || path.starts_with(&platform),
+                "{} names openraft",
+                path.display()
+            );
+        }
+    }
+}
+
+#[test]
+fn a_file_holds_one_idea_and_says_which() {
+    for folder in crates() {
+        for path in sources(&root().join(folder).join("src")) {
+            let text = fs::read_to_string(&path).expect("a source file");
+            let code = text.split("#[cfg(test)]\nmod ").next().unwrap_or_default();
+            let lines = code.lines().count();
+            assert!(
+                lines <= FILE_LINES_MAX,
+                "{} has {lines} lines",
+                path.display()
+            );
+            assert!(
+                text.starts_with("//!"),
+                "{} does not open with its purpose",
+                path.display()
+            );
+        }
+    }
+}
+
+#[test]
+fn tests_that_the_documents_name_exist() {
+    let text = fs::read_to_string(root().join("docs/development/testing.md")).expect("a document");
+    let table = text.split("\n## Faults and their tests").nth(1);
+    let quoted = table
+        .expect("the table of faults")
+        .split('`')
+        .skip(1)
+        .step_by(2);
+    let is_a_name =
+        |word: &&str| word.matches('_').count() > 2 && !word.contains([' ', '-', '/', '.']);
+    let names: Vec<&str> = quoted.filter(is_a_name).collect();
+    assert!(names.len() > 30, "{names:?}");
+    let own = [
+        "grid",
+        "cli",
+        "sim",
+        "integrations",
+        "gateway",
+        "data-pump",
+        "processing-unit",
+        "benches",
+    ];
+    let own = own.map(|part| root().join(part));
+    let code: String = own
+        .iter()
+        .flat_map(|folder| sources(folder))
+        .map(|file| fs::read_to_string(file).expect("text"))
+        .collect();
+    for name in names {
+        assert!(
+            code.contains(&format!("fn {name}(")),
+            "there is no test {name}"
+        );
+    }
+}
+
+/// The gateway cannot depend on `web`, so each has its own rule for which files are pages.
+#[test]
+fn the_embedded_pages_are_those_that_the_gateway_reads_from_their_folder() {
+    let read = gateway::WebFiles::read(&root().join("web")).expect("the pages");
+    assert_eq!(gateway::WebFiles::embedded(web::FILES), read);
+}
+
+/// The most files of one crate that may import each other in a circle.
+const CIRCLE_FILES_MAX: usize = 9;
+
+/// Expands `a::{b, c::d}` into `a::b` and `a::c::d`.
+fn single_paths(tree: &str) -> Vec<String> {
+    let Some((start, rest)) = tree.split_once('{') else {
+        return vec![tree.split(" as ").next().unwrap_or(tree).trim().to_owned()];
+    };
+    let mut depth = 0;
+    let parts = rest
+        .trim_end()
+        .strip_suffix('}')
+        .unwrap_or(rest)
+        .split(|letter| {
+            depth += i32::from(letter == '{') - i32::from(letter == '}');
+            letter == ',' && depth == 0
+        });
+    let parts = parts.map(str::trim).filter(|part| !part.is_empty());
+    parts
+        .flat_map(|part| single_paths(&format!("{}{part}", start.trim())))
+        .collect()
+}
+
+/// The modules of a crate, each with the paths of its `use` declarations, and whether those are re-exports. Tests are left out.
+fn imports(folder: &Path) -> BTreeMap<String, Vec<(String, bool)>> {
+    let mut modules = BTreeMap::new();
+    for path in sources(folder) {
+        let name = path
+            .strip_prefix(folder)
+            .expect("inside")
+            .with_extension("");
+        let name = name
+            .to_string_lossy()
+            .trim_end_matches("/mod")
+            .replace('/', "::");
+        let text = fs::read_to_string(&path).expect("a source file");
+        let code = text
+            .split("#[cfg(test)]\nmod tests {")
+            .next()
+            .unwrap_or_default();
+        let mut used = Vec::new();
+        for (at, _) in code.match_indices("use ") {
+            let before = code[..at].rsplit('\n').next().unwrap_or_default().trim();
+            let tree = code[at + 4..].split(';').next().unwrap_or_default();
+            if before.is_empty() || (before.starts_with("pub") && !before.contains(' ')) {
+                used.extend(
+                    single_paths(tree)
+                        .iter()
+                        .map(|path| (absolute(&name, path), !before.is_empty())),
+                );
+            }
+        }
+        if !["lib", "main"].contains(&name.as_str())
+            && !name.contains("test")
+            && !name.contains("fuzzing")
+        {
+            modules.insert(name, used);
+        }
+    }
+    modules
+}
+
+/// A path from the crate's root, given the module in which it is written.
+fn absolute(module: &str, path: &str) -> String {
+    match path.split_once("::") {
+        Some(("crate", rest)) => rest.to_owned(),
+        Some(("self", rest)) => absolute(module, rest),
+        Some(("super", rest)) => absolute(
+            module.rsplit_once("::").map_or("", |(parent, _)| parent),
+            rest,
+        ),
+        _ if module.is_empty() => path.to_owned(),
+        _ => format!("{module}::{path}"),
+    }
+}
+
+/// The module that defines an imported item. Named re-exports are followed.
+fn definer<'a>(
+    modules: &'a BTreeMap<String, Vec<(String, bool)>>,
+    path: &str,
+) -> Option<&'a String> {
+    let (mut path, mut seen) = (path, BTreeSet::new());
+    // Paths into other crates can lead back to their start.
+    while seen.insert(path) {
+        let (parent, item) = path.rsplit_once("::")?;
+        let Some((module, used)) = modules.get_key_value(parent) else {
+            path = parent;
+            continue;
+        };
+        let is_source = |(other, is_public): &&(String, bool)| {
+            *is_public && other != path && other.ends_with(&format!("::{item}"))
+        };
+        match used.iter().find(is_source) {
+            Some((source, _)) => path = source,
+            // The import of a whole module says nothing about the items that are used.
+            None => return Some(module).filter(|_| item != "self" && !modules.contains_key(path)),
+        }
+    }
+    None
+}
+
+#[test]
+fn no_large_group_of_files_imports_each_other() {
+    for folder in crates() {
+        let modules = imports(&root().join(&folder).join("src"));
+        let edges: BTreeMap<&String, Vec<&String>> = (modules.iter())
+            .map(|(module, used)| {
+                let imported = used.iter().filter(|(path, is_public)| {
+                    !is_public || !path.starts_with(&format!("{module}::"))
+                });
+                (
+                    module,
+                    imported
+                        .filter_map(|(path, _)| definer(&modules, path))
+                        .collect(),
+                )
+            })
+            .collect();
+        let reached_from = |module| {
+            let (mut reached, mut next) = (BTreeSet::new(), vec![module]);
+            while let Some(module) = next.pop() {
+                next.extend(edges[module].iter().filter(|other| reached.insert(**other)));
+            }
+            (module, reached)
+        };
+        let reach: BTreeMap<&String, BTreeSet<&String>> =
+            modules.keys().map(reached_from).collect();
+        for (module, reached) in &reach {
+            let circle: Vec<_> = reached
+                .iter()
+                .filter(|other| reach[*other].contains(module))
+                .collect();
+            assert!(circle.len() <= CIRCLE_FILES_MAX, "{folder}: {circle:?}");
+        }
+    }
+}
