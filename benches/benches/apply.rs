@@ -2,15 +2,13 @@
 //! of 256 single-seat holds, the search for two adjacent seats in a hall with only single seats left, and best-available holds
 //! until a hall is full.
 
+use app_rules::ticketing::box_office::{self, NewEvent, Row, RowKind, RowPlan, RowSeats, Section};
+use app_rules::{Command, Currency, EventId, LEVEL_HALLS, Reply, Unit, UserId};
 use criterion::{BatchSize, Criterion, Throughput, criterion_group, criterion_main};
 use grid_core::entry::ENTRY_FORMAT;
 use grid_core::{
     CommandRecord, Entry, IdempotencyKey, Outcome, PartitionId, PartitionState, Timestamp, codec,
 };
-use processing_unit::ticketing::box_office::{
-    self, NewEvent, Row, RowKind, RowPlan, RowSeats, Section,
-};
-use processing_unit::{Command, Currency, EventId, LEVEL_HALLS, Reply, Unit, UserId};
 use uuid::Uuid;
 
 const ENTRY_COMMANDS: u32 = 256;

@@ -1,6 +1,6 @@
 //! Maps each parsed subcommand to its implementation in [`crate::commands`].
 
-use processing_unit::archive::ended::Kind;
+use app_rules::archive::ended::Kind;
 
 use crate::cli::Command;
 use crate::commands::storage::archive::{DeskCommand, SaleCommand, archive};

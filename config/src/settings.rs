@@ -90,6 +90,8 @@ pub struct ClusterSettings {
     pub election_timeout_max_ms: u64,
     /// Default `always`.
     pub wal_sync: WalSync,
+    /// Whether the grid has the applications, ticketing and auctions. Default true; fixed when the grid is created.
+    pub apps: bool,
 }
 
 impl Default for ClusterSettings {
@@ -101,6 +103,7 @@ impl Default for ClusterSettings {
             election_timeout_min_ms: 600,
             election_timeout_max_ms: 1_000,
             wal_sync: WalSync::Always,
+            apps: true,
         }
     }
 }
@@ -110,13 +113,15 @@ impl ClusterSettings {
     #[must_use]
     pub fn fingerprint(&self) -> String {
         format!(
-            "partitions={};replicas={};heartbeat={};election={}..{};sync={:?}",
+            "partitions={};replicas={};heartbeat={};election={}..{};sync={:?}{}",
             self.partitions,
             self.replicas,
             self.heartbeat_interval_ms,
             self.election_timeout_min_ms,
             self.election_timeout_max_ms,
-            self.wal_sync
+            self.wal_sync,
+            // Released builds have the applications, and do not know this part.
+            if self.apps { "" } else { ";apps=false" }
         )
     }
 

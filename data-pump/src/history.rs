@@ -20,10 +20,10 @@ mod tests;
 
 use std::ops::ControlFlow;
 
+use app_rules::Change;
 use async_recursion::async_recursion;
 use futures_util::TryStreamExt;
 use grid_core::{PartitionId, Timestamp};
-use processing_unit::Change;
 use sqlx::{AssertSqlSafe, Connection, Executor, PgConnection};
 use uuid::Uuid;
 

@@ -332,7 +332,7 @@ impl Verifier {
         visit: &mut (dyn FnMut(WrittenRecord) + Send),
     ) -> Result<(), sqlx::Error> {
         // A derived pack ID has its owner's ID from the tenth character on, with the part's number XORed into the last eight: see
-        // `processing_unit::archive::pack_id`.
+        // `app_rules::archive::pack_id`.
         let mut rows = sqlx::query_as(
             "WITH away AS (SELECT entity, kind FROM archived WHERE partition = $1)
              SELECT kind, entity, part, data::text AS data
@@ -351,7 +351,7 @@ impl Verifier {
         )
             .bind(i32::try_from(partition).unwrap_or(i32::MAX))
             .bind(requests_in_memory)
-            .bind(i64::from(processing_unit::desk::BLOCK_REQUESTS))
+            .bind(i64::from(app_rules::desk::BLOCK_REQUESTS))
             .fetch(self.connected().await?);
         while let Some(row) = rows.try_next().await? {
             visit(row);

@@ -6,6 +6,8 @@ mod refill;
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
+use app_rules::ticketing::box_office::{self, NewEvent, Row, RowSeats, Section};
+use app_rules::{Command, Currency, EventId, Query, Reply, Unit, UserId};
 use data_pump::archive::{ArchiveKey, ArchiveReader, PartitionReadiness, Target, rebuild};
 use data_pump::database::{Database, DatabaseChoice, DatabaseError, DatabaseOptions, provide};
 use data_pump::pump::{Pump, PumpOptions, ServedRequests, WriterErrorKind};
@@ -14,8 +16,6 @@ use data_pump::verify::Verifier;
 use grid::{CommandRequest, GridClient, GridNode, NodeOptions, Read};
 use grid_config::{ClusterSettings, NodeSettings, ObjectiveSettings, PumpSettings};
 use grid_core::{IdempotencyKey, Timestamp};
-use processing_unit::ticketing::box_office::{self, NewEvent, Row, RowSeats, Section};
-use processing_unit::{Command, Currency, EventId, Query, Reply, Unit, UserId};
 use sqlx::{Connection, PgConnection};
 use uuid::Uuid;
 
@@ -197,7 +197,7 @@ async fn compare(client: &GridClient<Unit>, database: &Database) {
             .query(partition, query, Read::Linearizable, deadline)
             .await
             .expect("answered");
-        let processing_unit::Answer::BoxOffice(box_office::Answer::Seats(Some(in_grid))) =
+        let app_rules::Answer::BoxOffice(box_office::Answer::Seats(Some(in_grid))) =
             answered.answer
         else {
             panic!("the event is there");

@@ -1,9 +1,9 @@
 //! Converts scalar values between domain types and wire types: money, times and states. Whole resources are converted in their
 //! domain's folder.
 
+use app_rules::Currency;
+use app_rules::auctions::auction::Status;
 use grid_core::Timestamp;
-use processing_unit::Currency;
-use processing_unit::auctions::auction::Status;
 use serde_json::value::RawValue;
 
 use crate::failure::Failure;
@@ -108,14 +108,14 @@ pub(crate) fn seconds_to_ms(seconds: u64, field: &str) -> Result<u64, Failure> {
 }
 
 /// Formats a zoned time for email templates.
-pub(crate) fn zoned_text(at: processing_unit::Moment, zone: &jiff::tz::TimeZone) -> String {
+pub(crate) fn zoned_text(at: app_rules::Moment, zone: &jiff::tz::TimeZone) -> String {
     let at_ms = i64::try_from(at.0.as_millis()).unwrap_or(i64::MAX);
     let at = jiff::Timestamp::from_millisecond(at_ms).unwrap_or_default();
     at.to_zoned(zone.clone()).to_string()
 }
 
 /// Formats an amount for email templates.
-pub(crate) fn money_text(amount: processing_unit::Money) -> String {
+pub(crate) fn money_text(amount: app_rules::Money) -> String {
     amount.to_string()
 }
 

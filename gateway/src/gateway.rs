@@ -7,13 +7,13 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 // Used only to box futures; no function here is recursive.
+use app_rules::accounts::person::Mail;
+use app_rules::{EventId, Unit, UserId};
 use async_recursion::async_recursion;
 use futures_util::future::BoxFuture;
 use grid::{GridClient, RoutingClient};
 use grid_config::GatewaySettings;
 use jiff::tz::TimeZone;
-use processing_unit::accounts::person::Mail;
-use processing_unit::{EventId, Unit, UserId};
 use tickets::{Issuer, PassService, TicketSigner};
 use tokio::sync::Semaphore;
 use uuid::Uuid;

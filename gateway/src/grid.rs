@@ -12,15 +12,13 @@ mod visibility;
 
 use std::time::{Duration, Instant};
 
+use app_rules::auctions::auction;
+use app_rules::ticketing::box_office;
+use app_rules::ticketing::box_office::Query as BoxOfficeQuery;
+use app_rules::{Answer, AuctionId, Command, Currency, EventId, Named, Query, Reply, Unit, UserId};
 use futures_util::FutureExt as _;
 use grid::{CommandClass, EncodedCommand, Executed, GridError, REQUEST_LOG, Read, RoutingClient};
 use grid_core::{Cursor, IdempotencyKey, PartitionId, SlotLayout, Space};
-use processing_unit::auctions::auction;
-use processing_unit::ticketing::box_office;
-use processing_unit::ticketing::box_office::Query as BoxOfficeQuery;
-use processing_unit::{
-    Answer, AuctionId, Command, Currency, EventId, Named, Query, Reply, Unit, UserId,
-};
 use xxhash_rust::xxh3;
 
 use crate::cache::Cache;
@@ -290,9 +288,9 @@ fn named_form(body: &[u8]) -> Option<Vec<u8>> {
 
 /// Converts the rejections that commands of all domains can get, so that no handler needs to know them.
 fn check_admitted(reply: Reply) -> Result<Reply, Failure> {
-    use processing_unit::budget::Rejection::{EntityFull, MemoryFull};
-    use processing_unit::domains::Rejection::{Budget, Suspension};
-    use processing_unit::suspension::Rejection::{CommandSkipped, EntitySuspended};
+    use app_rules::budget::Rejection::{EntityFull, MemoryFull};
+    use app_rules::domains::Rejection::{Budget, Suspension};
+    use app_rules::suspension::Rejection::{CommandSkipped, EntitySuspended};
 
     let Reply::Domain(Named(Err(rejection))) = &reply else {
         return Ok(reply);
@@ -313,7 +311,7 @@ pub(crate) fn no_event() -> Failure {
 
 /// Whether an answer means "not found".
 fn is_not_found(answer: &Answer) -> bool {
-    use processing_unit::ticketing::waiting_room;
+    use app_rules::ticketing::waiting_room;
 
     match answer {
         Answer::Auction(answer) => matches!(
@@ -350,15 +348,15 @@ fn epoch(grid_id: u128) -> String {
 
 #[cfg(test)]
 mod tests {
-    use processing_unit::auctions::saleroom::BidOnLot;
-    use processing_unit::domains::Issued;
+    use app_rules::auctions::saleroom::BidOnLot;
+    use app_rules::domains::Issued;
     use uuid::Uuid;
 
     use super::*;
 
     #[test]
     fn rejections_of_the_unit_reach_clients_with_their_code_and_status() {
-        use processing_unit::{budget, suspension};
+        use app_rules::{budget, suspension};
 
         let rejections = [
             budget::Rejection::MemoryFull {}.into(),

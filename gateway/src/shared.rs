@@ -2,11 +2,11 @@
 
 use std::sync::{Arc, OnceLock};
 
+use app_rules::Unit;
 use grid::GridClient;
 use grid_config::GatewaySettings;
 use grid_core::PartitionId;
 use jiff::tz::TimeZone;
-use processing_unit::Unit;
 use tickets::{Issuer, TicketSigner};
 
 use crate::admin::{AdminAccess, AdminToken, JobProgressSource};

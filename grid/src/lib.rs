@@ -60,8 +60,10 @@ pub use cluster::{
 #[expect(deprecated, reason = "released paths")]
 pub use deprecated::{DiskTrouble, OpenErrands, Refusal};
 pub use error::{GridError, OperationError, StartError};
-pub use feed::filtered::{FeedKeys, FilteredBatch, FilteredFeed, FilteredSlice, KeyLease};
-pub use feed::{Feed, FeedError, FeedSlice, Reach};
+pub use feed::filtered::{
+    ErasedFilteredSlice, FeedKeys, FilteredBatch, FilteredFeed, FilteredSlice, KeyLease,
+};
+pub use feed::{ErasedSlice, Feed, FeedError, FeedSlice, Reach};
 pub use health::status::{
     BacklogState, BacklogStatus, ClockJump, DamagedFile, DiskProblem, Divergence, FollowerStatus,
     GatewayEntry, NodeReport, NodeStatus, PostStatus, ReplicaDigest, ReplicaRole, ReplicaStatus,

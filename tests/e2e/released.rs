@@ -22,8 +22,8 @@ use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
+use app_rules::LEVEL_UNITS;
 use jiff::{SignedDuration, Timestamp};
-use processing_unit::LEVEL_UNITS;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 use tempfile::TempDir;

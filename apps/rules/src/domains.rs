@@ -1,16 +1,14 @@
 //! All domains of a partition, and the dispatch of commands, cross-partition messages, queries and deadlines to them.
 //!
-//! The [table](crate::domain::table) lists the domains. A table in the gateway defines the client calls and their permissions.
+//! The [table](crate::table) lists the domains. A table in the gateway defines the client calls and their permissions.
 
 mod archived;
 mod budgets;
-mod suspended;
-mod unread_messages;
+mod suspended_payments;
 
-use grid_core::key::SLOT_COUNT;
 use grid_core::relay::outbox::OutboxJob;
 use grid_core::{PartitionMessage, Slot, Timestamp};
-use serde::de::DeserializeOwned;
+use processing_unit::jobs::read_result;
 use serde_bytes::ByteBuf;
 
 use crate::accounts::follow::FollowSpace;
@@ -23,37 +21,42 @@ use crate::auctions::auction::AuctionSpace;
 use crate::auctions::reputation::ReputationSpace;
 use crate::auctions::saleroom::SaleroomSpace;
 use crate::budget::{BudgetSpace, Reserves};
-use crate::common::named::from_bytes;
 use crate::desk::DeskSpace;
 use crate::domain::Domain;
-use crate::domain::records::RecordPage;
-use crate::domain::table::domains;
+use crate::domain::records::{RECORD_PAGE_BYTES_MAX, RecordPage};
+use crate::domain::set::DomainSet;
+use crate::domain::unread_messages::{self, Unread};
 use crate::feature_level::LEVEL_ACCESS;
 use crate::host::HostSpace;
 use crate::ids::UserId;
-use crate::messages::Context;
+use crate::messages::{Change, Context};
 use crate::payments::rates::RatesSpace;
 use crate::payments::wallet::{self, WalletSpace};
-use crate::suspension::{SuspensionSpace, Work};
+use crate::suspension::{SuspensionSpace, Work, WorkDetails};
+use crate::table::domains;
 use crate::ticketing::box_office;
 use crate::ticketing::on_sale::Sales;
 use crate::ticketing::order::OrderSpace;
 use crate::ticketing::passes::PassSpace;
 use crate::ticketing::show::ShowSpace;
 use crate::units::UnitsSpace;
-use unread_messages::Unread;
+use suspended_payments::PaymentDetails;
 use uuid::Uuid;
 
 pub use crate::domain::message::{Audience, ChangeKind, JobKind, RecordKey};
 pub use crate::messages::{
     Answer, Command, DomainChange, DomainQuery, Done, Issued, Notice, REJECTION_CODES, Record,
-    RecordData, Rejection, Task, UnreadMessages, UserOverview, read_task, write_result,
+    RecordData, Rejection, Task, UserOverview, job_kind, read_task,
 };
+pub use processing_unit::messages::{UnreadMessages, write_result};
 
-/// A response to [`DomainQuery::Records`] ends with the slot that brings it to this many records.
-const RECORDS_LISTED_MIN: usize = 1_000;
-/// A response to [`DomainQuery::RecordPage`] also ends within a slot, at this logical size in bytes.
-const RECORD_PAGE_BYTES_MAX: u64 = 1 << 20;
+/// Keeps a statement only if the list before it is not empty.
+macro_rules! if_any {
+    ([] $statement:expr) => {};
+    ([$($item:ident)+] $statement:expr) => {
+        $statement
+    };
+}
 
 macro_rules! states {
     ($($field:ident: $Space:ty = $Name:ident {
@@ -126,35 +129,6 @@ macro_rules! states {
                 due.into_iter().filter(|(at, _)| at.is_some()).min_by_key(|(at, _)| *at)?.1
             }
 
-            fn set_suspended(&mut self, entity: Uuid, is_suspended: bool) {
-                self.suspensions.set_suspended(entity, is_suspended);
-                self.auctions.set_suspended(entity, is_suspended);
-                self.sales.set_suspended(entity, is_suspended);
-                $($(
-                    // Naming `$due` selects the domains that have deadlines.
-                    _ = stringify!($due);
-                    self.$field.set_suspended(entity, is_suspended);
-                )?)*
-            }
-
-            /// Fires the earliest deadline if it is due, and returns whether it was.
-            pub(crate) fn fire_next(&mut self, context: Context) -> bool {
-                let due = self.next_deadline().filter(|at| *at <= context.now());
-                if due.is_none() {
-                    return false;
-                }
-                if let Some(work) = self.suspensions.take_due() {
-                    self.deliver_work(context, work);
-                } else if self.auctions.next_deadline() == due {
-                    self.auctions.fire_next(context);
-                } else if self.sales.next_deadline() == due {
-                    self.sales.fire_next(context);
-                } $($(else if self.$field.$due() == due {
-                    self.$field.$fire(context $(, &mut self.$fire_with)*);
-                })?)*
-                true
-            }
-
             /// Applies a command.
             ///
             /// # Errors
@@ -175,41 +149,8 @@ macro_rules! states {
                 }
             }
 
-            /// Delivers a cross-partition message, or stores it until it can be read.
-            pub(crate) fn deliver(&mut self, context: Context, message: &PartitionMessage) {
-                let notice = unread_messages::read(context.feature_level(), message);
-                if self.queue_if_archived(context, message, notice.as_ref().ok()) {
-                    return;
-                }
-                match notice {
-                    Ok(notice) if self.reject_if_full(context, message, &notice) => {}
-                    $($(Ok(Notice::$Message(notice)) => {
-                        self.$field.$receive(context, message, notice $(, &mut self.$receive_with)*);
-                    })*)*
-                    Err(_) => self.unread.store(context.now(), message),
-                }
-            }
-
-            /// Hands the result of an outbox job to its domain.
-            pub(crate) fn finish_job(
-                &mut self,
-                context: Context,
-                job: &OutboxJob,
-                result: Option<&[u8]>,
-            ) {
-                let task = read_task(&job.body);
-                if let Some(pack) = task.as_ref().and_then(|task| self.away_of_job(job, task)) {
-                    let waiting = Waiting::Errand(job.clone(), result.map(ByteBuf::from));
-                    return self.ended.queue_input(pack.entity, waiting);
-                }
-                match task {
-                    $($(Some(Task::$Job(task)) => {
-                        let result = read_result(result);
-                        self.$field
-                            .$finish(context, job, &task, result.as_ref() $(, &mut self.$finish_with)*);
-                    })*)*
-                    Some(Task::Passes(_)) | None => {}
-                }
+            fn add_table_records(&self, slot: Slot, page: &mut RecordPage<Record>) {
+                $(if_any!([$($Kind)*] self.$field.records(slot, page));)*
             }
 
             /// Dispatches a query to its domain.
@@ -234,15 +175,85 @@ macro_rules! states {
                 }
             }
         }
+
+        impl DomainSet<Change> for Domains {
+            type Notice = Notice;
+
+            fn suspensions(&mut self) -> &mut SuspensionSpace<impl WorkDetails> {
+                &mut self.suspensions
+            }
+
+            fn unread(&mut self) -> &mut Unread {
+                &mut self.unread
+            }
+
+            fn set_suspended(&mut self, entity: Uuid, is_suspended: bool) {
+                self.suspensions.set_suspended(entity, is_suspended);
+                self.auctions.set_suspended(entity, is_suspended);
+                self.sales.set_suspended(entity, is_suspended);
+                $($(
+                    // Naming `$due` selects the domains that have deadlines.
+                    _ = stringify!($due);
+                    self.$field.set_suspended(entity, is_suspended);
+                )?)*
+            }
+
+            fn fire_next(&mut self, context: Context) -> bool {
+                let due = self.next_deadline().filter(|at| *at <= context.now());
+                if due.is_none() {
+                    return false;
+                }
+                if let Some(work) = self.suspensions.take_due() {
+                    self.deliver_work(context, work);
+                } else if self.auctions.next_deadline() == due {
+                    self.auctions.fire_next(context);
+                } else if self.sales.next_deadline() == due {
+                    self.sales.fire_next(context);
+                } $($(else if self.$field.$due() == due {
+                    self.$field.$fire(context $(, &mut self.$fire_with)*);
+                })?)*
+                true
+            }
+
+            fn deliver(&mut self, context: Context, message: &PartitionMessage) {
+                let notice = unread_messages::read(context.feature_level(), message);
+                if self.queue_if_archived(context, message, notice.as_ref()) {
+                    return;
+                }
+                match notice {
+                    Some(notice) if self.reject_if_full(context, message, &notice) => {}
+                    $($(Some(Notice::$Message(notice)) => {
+                        self.$field.$receive(context, message, notice $(, &mut self.$receive_with)*);
+                    })*)*
+                    None => self.unread.store(context.now(), message),
+                }
+            }
+
+            fn finish_job(
+                &mut self,
+                context: Context,
+                job: &OutboxJob,
+                result: Option<&[u8]>,
+            ) {
+                let task = read_task(&job.body);
+                if let Some(pack) = task.as_ref().and_then(|task| self.away_of_job(job, task)) {
+                    let waiting = Waiting::Errand(job.clone(), result.map(ByteBuf::from));
+                    return self.ended.queue_input(pack.entity, waiting);
+                }
+                match task {
+                    $($(Some(Task::$Job(task)) => {
+                        let result = read_result(result);
+                        self.$field
+                            .$finish(context, job, &task, result.as_ref() $(, &mut self.$finish_with)*);
+                    })*)*
+                    Some(Task::Passes(_)) | None => {}
+                }
+            }
+        }
     };
 }
 
 domains!(states);
-
-/// Decodes the response of a provider or mail server. `None` if an operator abandoned the job, or the response is unreadable.
-fn read_result<T: DeserializeOwned>(result: Option<&[u8]>) -> Option<T> {
-    result.and_then(|bytes| from_bytes(bytes).ok())
-}
 
 impl Domains {
     /// The three oldest domains, whose parts in a slot's snapshot are identified by position.
@@ -290,18 +301,6 @@ impl Domains {
         Ok(reply)
     }
 
-    /// Delivers stored cross-partition messages that have become readable. Returns whether there were any.
-    pub(crate) fn deliver_readable(&mut self, context: Context, limit: usize) -> bool {
-        let readable = self
-            .unread
-            .take(context.feature_level(), context.now(), limit);
-        let has_any = !readable.is_empty();
-        for message in readable {
-            self.deliver_late(context, Work::Message(message));
-        }
-        has_any
-    }
-
     /// Delivers the messages and job results that waited for an entity just restored from the archive.
     pub(crate) fn deliver_released(&mut self, context: Context) {
         for waiting in self.ended.take_released() {
@@ -338,28 +337,19 @@ impl Domains {
         page.records
     }
 
-    fn add_records(&self, slot: Slot, page: &mut RecordPage) {
-        for (_, domain) in self.named() {
-            domain.records(slot, page);
-        }
+    fn add_records(&self, slot: Slot, page: &mut RecordPage<Record>) {
+        self.add_table_records(slot, page);
         for terms in self.sales.box_office.terms_in(slot) {
             page.add(|| Record::Show(terms));
         }
     }
 
-    /// Fills a page, starting at slot `first`. Returns its records, and the slot and skip count of the next page.
-    fn record_page(&self, first: u16, mut page: RecordPage) -> (Vec<Record>, Option<(u16, u64)>) {
-        for slot in (first..SLOT_COUNT).filter_map(Slot::new) {
-            self.add_records(slot, &mut page);
-            if page.is_cut {
-                return (page.records, Some((slot.number(), page.passed)));
-            }
-            if page.records.len() >= RECORDS_LISTED_MIN {
-                return (page.records, Some((slot.number() + 1, 0)));
-            }
-            page.begin_next_slot();
-        }
-        (page.records, None)
+    fn record_page(
+        &self,
+        first: u16,
+        page: RecordPage<Record>,
+    ) -> (Vec<Record>, Option<(u16, u64)>) {
+        page.fill(first, |slot, page| self.add_records(slot, page))
     }
 
     /// # Errors

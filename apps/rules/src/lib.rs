@@ -1,4 +1,4 @@
-//! The processing unit: Spacegrid's business state, and the deterministic state machines that change it.
+//! The applications' processing unit: their business state, and the deterministic state machines that change it.
 //!
 //! Each domain has a module, and the domains are grouped by area:
 //!
@@ -14,7 +14,7 @@
 //!
 //! [`Unit`] combines them into the single [`grid_core::Space`] that a partition holds. It calls [`auctions::auction`],
 //! [`ticketing::box_office`] and [`ticketing::waiting_room`] directly, and all other domains through the table in
-//! `domain/table.rs`.
+//! `table.rs`.
 //!
 //! ```text
 //!   imports:  feature_level, ids, money ◄── a domain's messages ◄── messages ◄── a domain's space ◄── domains ◄── unit
@@ -29,19 +29,13 @@
 //! The crate reads no clock, draws no random numbers, and uses no network, files or SQL. Time and entropy come with the log
 //! entry, and the crate's dependencies exclude the rest.
 
-mod feature_level;
-
 pub mod ids;
-mod moment;
-pub mod money;
-
-mod domain;
 mod messages;
+mod table;
 
 pub mod budget;
 pub mod desk;
 pub mod host;
-pub mod suspension;
 
 pub mod accounts;
 pub mod archive;
@@ -52,7 +46,6 @@ pub mod payments;
 mod subject;
 pub mod ticketing;
 mod unit;
-pub mod units;
 
 pub use archive::unpacked::{PackSummary, Unpacked};
 pub use common::folding::{fold, fold_code};
@@ -62,6 +55,8 @@ pub use ids::{AuctionId, BidId, EventId, HoldId, ItemId, TicketId, UserId};
 pub use messages::Change;
 pub use moment::Moment;
 pub use money::{Currency, Money};
+use processing_unit::{domain, feature_level, moment};
+pub use processing_unit::{money, suspension, units};
 pub use unit::{
-    Answer, Command, CompactBid, CompactBidReply, Prepare, Query, Reply, Unit, UnitView,
+    Answer, Command, CompactBid, CompactBidReply, Prepare, Query, Reply, Unit, UnitView, WithApps,
 };

@@ -1,14 +1,11 @@
 //! The inputs and outputs of a partition, across all domains. Every stored or transmitted enum is assembled here from the domains'
 //! own message types.
 //!
-//! Messages of the domains in the [table](crate::domain::table) are stored by the names of their variants and fields (see
+//! Messages of the domains in the [table](crate::table) are stored by the names of their variants and fields (see
 //! [`Named`](crate::Named)), so new variants and fields can be added.
 
-use std::fmt::Debug;
-use std::ops::Deref;
-
-use grid_core::relay::outbox::JOBS_OPEN_MAX;
 use grid_core::{ApplyContext, PartitionMessage};
+pub(crate) use processing_unit::jobs::{JobClass, body_of};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize, Serializer};
 use uuid::Uuid;
@@ -23,19 +20,20 @@ use crate::auctions::auction::messages as auction;
 use crate::auctions::reputation::messages as reputation;
 use crate::auctions::saleroom::messages as saleroom;
 use crate::budget::messages as budget;
-use crate::common::named::{Named, from_bytes, to_bytes};
+use crate::common::named::{Named, from_bytes};
+use crate::common::requests::ClientMessage;
 use crate::desk::messages as desk;
 use crate::desk::webhook;
 use crate::domain::message::{self, JobKind};
-use crate::domain::table::domains;
+use crate::domain::unread_messages::UnreadMessages;
 use crate::feature_level::LEVEL_REPAIRS;
 use crate::host::messages as host;
 use crate::ids::{Actor, EventId, UserId};
-use crate::moment::Moment;
 use crate::payments::payment;
 use crate::payments::rates::messages as rates;
 use crate::payments::wallet::messages as wallet;
 use crate::suspension::messages as suspension;
+use crate::table::domains;
 use crate::ticketing::box_office::messages as box_office;
 use crate::ticketing::order::desk_refunds;
 use crate::ticketing::order::messages as order;
@@ -47,36 +45,6 @@ use crate::units::messages as units;
 /// The context of the log entry that is being applied: its time and entropy, and the sink for change events.
 pub(crate) type Context<'a, 'b> = &'a mut ApplyContext<'b, Change>;
 
-/// Declares enums with one variant per message type of a domain. Each enum dereferences to the trait that its variants share.
-macro_rules! wholes {
-    ($($(#[$about:meta])* $Whole:ident: $Says:path {
-        $($(#[$of_part:meta])* $Name:ident($Part:ty),)*
-    })*) => {$(
-        $(#[$about])*
-        #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-        #[expect(missing_docs, reason = "each variant is documented by its type")]
-        pub enum $Whole {
-            $($(#[$of_part])* $Name($Part),)*
-        }
-
-        $(impl From<$Part> for $Whole {
-            fn from(part: $Part) -> Self {
-                Self::$Name(part)
-            }
-        })*
-
-        impl Deref for $Whole {
-            type Target = dyn $Says;
-
-            fn deref(&self) -> &Self::Target {
-                match self {
-                    $(Self::$Name(part) => part,)*
-                }
-            }
-        }
-    )*};
-}
-
 macro_rules! messages {
     ($($field:ident: $Space:ty = $Name:ident {
         command $Command:ty => $apply:ident($($apply_with:ident),*) -> $Done:ty $(| $Rejection:ty)?,
@@ -87,7 +55,7 @@ macro_rules! messages {
         $(record $Kind:ident($Record:ty),)*
         $(due $due:ident => $fire:ident($($fire_with:ident),*),)?
     })*) => {
-        wholes! {
+        processing_unit::domain_enums! {
             /// A command of any domain in the table.
             Command: message::Command { $($Name($Command),)* }
 
@@ -229,15 +197,13 @@ macro_rules! messages {
             }
         }
 
-        impl JobKind {
-            /// The kind of the outbox job with this body.
-            #[must_use]
-            pub fn of(body: &[u8]) -> Self {
-                match read_task(body) {
-                    $($(Some(Task::$Job(task)) => message::Task::kind(&task),)*)*
-                    Some(Task::Passes(_)) => Self::Phone,
-                    None => Self::Unknown,
-                }
+        /// The kind of the outbox job with this body.
+        #[must_use]
+        pub fn job_kind(body: &[u8]) -> JobKind {
+            match read_task(body) {
+                $($(Some(Task::$Job(task)) => message::Task::kind(&task),)*)*
+                Some(Task::Passes(_)) => JobKind::Phone,
+                None => JobKind::Unknown,
             }
         }
     };
@@ -293,7 +259,7 @@ where
 }
 
 // Each client request is a struct of its own, which converts through its domain's enum.
-impl<T: message::ClientMessage> From<T> for Command
+impl<T: ClientMessage> From<T> for Command
 where
     Self: From<T::Wrapper>,
 {
@@ -302,7 +268,7 @@ where
     }
 }
 
-impl<T: message::ClientMessage> From<T> for DomainQuery
+impl<T: ClientMessage> From<T> for DomainQuery
 where
     Self: From<T::Wrapper>,
 {
@@ -324,16 +290,7 @@ impl Record {
 }
 
 /// A command with its caller.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct Issued {
-    /// The caller and their roles.
-    #[serde(with = "crate::ids::with_roles")]
-    pub by: Actor,
-    /// The command, stored under the name `order`.
-    #[serde(rename = "order")]
-    pub command: Command,
-}
+pub type Issued = processing_unit::messages::Issued<Command>;
 
 /// The current state of a user's wallets, payments, orders and support requests.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -352,58 +309,10 @@ pub struct UserOverview {
     pub requests: Vec<desk::OwnRequest>,
 }
 
-/// One sender's cross-partition messages that cannot be decoded yet.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub struct UnreadMessages {
-    /// The ID of the sending entity.
-    pub from: Uuid,
-    /// When the oldest message arrived.
-    pub since: Moment,
-    /// The number of messages.
-    pub letters: u64,
-}
-
 /// Decodes the body of an outbox job; `None` if this build does not know the task.
 #[must_use]
 pub fn read_task(body: &[u8]) -> Option<Task> {
     from_bytes(body).ok()
-}
-
-/// Encodes a job's result for the log: that of a payment ([`payment::TaskResult`]), an email ([`person::MailOutcome`]) or a webhook
-/// ([`webhook::WebhookOutcome`]).
-#[must_use]
-pub fn write_result(result: &impl Serialize) -> Vec<u8> {
-    // An empty result counts as declined, but encoding these types cannot fail.
-    to_bytes(result).unwrap_or_default()
-}
-
-/// The body of an outbox job or a cross-partition message.
-///
-/// A value that cannot be encoded is a bug of its type. It is sent all the same, as text that no reader accepts: the job
-/// then fails and the message stays unread, and `grid doctor` reports both.
-pub(crate) fn body_of(value: &(impl Serialize + Debug)) -> Vec<u8> {
-    to_bytes(value).unwrap_or_else(|error| format!("{error}: {value:?}").into_bytes())
-}
-
-/// The jobs that must leave room in the outbox for payments. Each class also leaves room for the classes before it.
-#[derive(Clone, Copy, Debug)]
-pub(crate) enum JobClass {
-    /// Login codes, gift offers and webhooks.
-    Optional,
-    Notification,
-    BulkNotification,
-}
-
-impl JobClass {
-    pub(crate) fn has_room(self, context: &ApplyContext<'_, Change>) -> bool {
-        let eighths_left_free = match self {
-            _ if context.feature_level() < LEVEL_REPAIRS => 4,
-            Self::Optional => 2,
-            Self::Notification => 3,
-            Self::BulkNotification => 4,
-        };
-        context.jobs_left() > JOBS_OPEN_MAX / 8 * eighths_left_free
-    }
 }
 
 /// Whether to send a message with a notification. Since feature level 26 it may exceed the limit of the queue, so a command that can
@@ -446,7 +355,7 @@ mod tests {
     fn a_job_or_message_that_cannot_be_encoded_is_sent_as_an_unreadable_one() {
         let body = body_of(&Unencodable);
         assert_eq!(body, b"cannot encode: a planted bug: Unencodable");
-        assert_eq!(JobKind::of(&body), JobKind::Unknown);
+        assert_eq!(job_kind(&body), JobKind::Unknown);
         assert!(from_bytes::<Notice>(&body).is_err());
     }
 }

@@ -7,17 +7,16 @@
 mod admission;
 mod compact;
 mod feed_key;
+mod kind;
 mod messages;
 mod preparation;
 
-use grid_core::entry::TICK_DEADLINES_MAX;
 use grid_core::relay::outbox::OutboxJob;
 use grid_core::wire_codec::{self, WireCodec};
 use grid_core::{
     CodecError, Demand, EntitySize, FeedKey, Part, PartitionMessage, Skipped, Slot, SlowAnswer,
     Space, SpaceKind, SpaceView, Timestamp, codec, erased,
 };
-use serde_bytes::ByteBuf;
 use uuid::Uuid;
 
 use crate::archive::ended::{Away, Spaces};
@@ -25,6 +24,8 @@ use crate::auctions::saleroom;
 use crate::budget::{self, WatchList};
 use crate::common::named::Named;
 use crate::common::slots::SlotsView;
+use crate::domain::parts::{NamedViews, restore_parts};
+use crate::domain::set::DomainSet as _;
 use crate::domains::{self, Domains};
 use crate::feature_level::{
     LEVEL_ACCESS, LEVEL_BUDGETS, LEVEL_COMPACT, LEVEL_CONTAINMENT, LEVEL_HALLS, LEVEL_MONEY,
@@ -36,6 +37,7 @@ use crate::ticketing::show::ShowSpace;
 use crate::ticketing::{box_office, waiting_room};
 use admission::Growth;
 pub use compact::{CompactBid, CompactBidReply};
+pub use kind::WithApps;
 pub use messages::{Answer, Command, Query, Reply};
 pub use preparation::Prepare;
 use preparation::Preparing;
@@ -204,31 +206,17 @@ fn reply_while_away(command: &Command, away: Away) -> Reply {
 #[derive(Debug)]
 pub struct UnitView {
     oldest: [Box<dyn SlotsView>; 3],
-    named: Vec<(&'static str, Box<dyn SlotsView>)>,
+    named: NamedViews,
 }
 
 impl SpaceView for UnitView {
     fn slots(&self) -> Vec<Slot> {
-        let named = self.named.iter().map(|(_, view)| view);
-        let mut slots: Vec<_> = self
-            .oldest
-            .iter()
-            .chain(named)
-            .flat_map(|view| view.slots())
-            .collect();
-        slots.sort_unstable();
-        slots.dedup();
-        slots
+        self.named.slots_with(&self.oldest)
     }
 
     fn encode_slot(&self, slot: Slot, out: &mut Vec<u8>) -> Result<(), CodecError> {
         let [auctions, box_office, rooms] = &self.oldest;
-        let mut named = Vec::new();
-        for (name, view) in self.named.iter().filter(|(_, view)| view.has(slot)) {
-            let mut part = Vec::new();
-            view.encode_slot(slot, &mut part)?;
-            named.push((name, ByteBuf::from(part)));
-        }
+        let named = self.named.parts(slot)?;
         let format = match (rooms.has(slot), named.is_empty()) {
             (_, false) => SLOT_FORMAT_DOMAINS,
             (true, true) => SLOT_FORMAT_ROOMS,
@@ -404,17 +392,7 @@ impl Space for Unit {
         if !context.is_memory_full() {
             self.domains.reserves.refill();
         }
-        // Each call looks at all unread messages, so it takes many whatever the limit.
-        let has_readable = self.domains.deliver_readable(context, TICK_DEADLINES_MAX);
-        if has_readable && context.feature_level() >= LEVEL_CONTAINMENT {
-            // They are the next deadlines now, and the caller must learn their entity first.
-            return;
-        }
-        for _ in 0..limit {
-            if !self.domains.fire_next(context) {
-                return;
-            }
-        }
+        self.domains.fire_due(context, limit);
     }
 
     fn query(&self, query: &Query) -> Answer {
@@ -508,10 +486,9 @@ impl Space for Unit {
     }
 
     fn view(&self) -> UnitView {
-        let named = self.domains.named().into_iter();
         UnitView {
             oldest: self.domains.oldest().map(|domain| domain.view()),
-            named: named.map(|(name, domain)| (name, domain.view())).collect(),
+            named: NamedViews::of(&self.domains.named()),
         }
     }
 
@@ -534,16 +511,7 @@ impl Space for Unit {
             self.domains.watch_slot(&mut self.large, slot);
             return codec::check_end(rest);
         }
-        let (parts, rest): (Vec<(String, ByteBuf)>, _) = codec::decode_prefix(rest)?;
-        codec::check_end(rest)?;
-        for (name, part) in parts {
-            let mut named = self.domains.named_mut().into_iter();
-            let Some((_, domain)) = named.find(|(known, _)| *known == name) else {
-                let unknown = format!("a part of an unknown domain, {name}");
-                return Err(CodecError::Decode(unknown));
-            };
-            codec::check_end(domain.restore_slot(slot, &part)?)?;
-        }
+        restore_parts(&mut self.domains.named_mut(), slot, rest)?;
         let Domains { ended, orders, .. } = &mut self.domains;
         for event_id in ended.returned_in(slot) {
             orders.note_returned(event_id);

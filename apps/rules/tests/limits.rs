@@ -1,18 +1,16 @@
 //! Limits that the scripts do not reach: a tick that fires only some due deadlines, the
 //! record of expired holds, damaged slots, and lists that are read in several parts.
 
-use grid_core::entry::LEVEL_FIRST;
-use grid_core::{ApplyContext, Part, PartitionId, Slot, Space as _, SpaceView as _, Timestamp};
-use processing_unit::auctions::auction::{
-    self, IncrementStep, ItemChoice, NewAuction, NewItem, Status,
-};
-use processing_unit::ticketing::box_office::{
+use app_rules::auctions::auction::{self, IncrementStep, ItemChoice, NewAuction, NewItem, Status};
+use app_rules::ticketing::box_office::{
     self, EXPIRED_HOLDS_KEPT, NewEvent, Row, RowSeats, Section,
 };
-use processing_unit::{
+use app_rules::{
     Answer, AuctionId, Change, Command, Currency, EventId, HoldId, ItemId, Query, Reply, Unit,
     UserId,
 };
+use grid_core::entry::LEVEL_FIRST;
+use grid_core::{ApplyContext, Part, PartitionId, Slot, Space as _, SpaceView as _, Timestamp};
 use uuid::Uuid;
 
 const HOLD_MS: u64 = 10;

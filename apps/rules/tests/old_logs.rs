@@ -5,14 +5,14 @@
 
 use std::fmt::Write as _;
 
-use grid_core::{
-    CommandRecord, Entry, IdempotencyKey, PartitionId, PartitionState, Slot, Timestamp, codec,
-};
-use processing_unit::auctions::auction::{
+use app_rules::auctions::auction::{
     Actor, Change as Told, Command as Auction, IncrementStep, ItemChoice, NewAuction, NewItem,
     SoftClose, WithdrawalPolicy,
 };
-use processing_unit::{AuctionId, BidId, Change, Command, Currency, ItemId, Unit, UserId};
+use app_rules::{AuctionId, BidId, Change, Command, Currency, ItemId, Unit, UserId};
+use grid_core::{
+    CommandRecord, Entry, IdempotencyKey, PartitionId, PartitionState, Slot, Timestamp, codec,
+};
 use sha2::{Digest, Sha256};
 use uuid::Uuid;
 

@@ -5,13 +5,13 @@
 
 use std::fmt::Write as _;
 
+use app_rules::auctions::auction::Actor;
+use app_rules::ticketing::box_office::{self, NewEvent, Row, RowSeats, Section};
+use app_rules::ticketing::waiting_room::{self, NewRoom, SecretChoice};
+use app_rules::{Command, Currency, EventId, HoldId, Reply, Unit, UserId};
 use grid_core::{
     CommandRecord, Entry, IdempotencyKey, Outcome, PartitionId, PartitionState, Timestamp, codec,
 };
-use processing_unit::auctions::auction::Actor;
-use processing_unit::ticketing::box_office::{self, NewEvent, Row, RowSeats, Section};
-use processing_unit::ticketing::waiting_room::{self, NewRoom, SecretChoice};
-use processing_unit::{Command, Currency, EventId, HoldId, Reply, Unit, UserId};
 use sha2::{Digest, Sha256};
 use uuid::Uuid;
 

@@ -9,6 +9,9 @@ mod model;
 
 use std::collections::BTreeSet;
 
+use app_rules::auctions::auction;
+use app_rules::ticketing::box_office;
+use app_rules::{Change, Command, Reply, Unit};
 use grid_core::snapshot::Restore;
 use grid_core::{
     Applied, CodecError, CommandRecord, Entry, IdempotencyKey, Outcome, PartitionId,
@@ -18,9 +21,6 @@ use histories::{
     ENTRIES_MAX, EntryDraft, Minted, auction_drafts, box_office_drafts, entries, user,
 };
 use model::Model;
-use processing_unit::auctions::auction;
-use processing_unit::ticketing::box_office;
-use processing_unit::{Change, Command, Reply, Unit};
 use proptest::prelude::*;
 use proptest::strategy::ValueTree as _;
 use proptest::test_runner::{
@@ -151,17 +151,17 @@ fn check_history(
 }
 
 /// Answers that lean on rebuilt indexes.
-fn all_answers(state: &PartitionState<Unit>) -> Vec<processing_unit::Answer> {
+fn all_answers(state: &PartitionState<Unit>) -> Vec<app_rules::Answer> {
     let mut queries = vec![
-        processing_unit::Query::Auction(auction::Query::Totals),
-        processing_unit::Query::Auction(auction::Query::Auctions {
+        app_rules::Query::Auction(auction::Query::Totals),
+        app_rules::Query::Auction(auction::Query::Auctions {
             status: None,
             category: None,
             text: None,
             after: None,
             limit: 100,
         }),
-        processing_unit::Query::BoxOffice(box_office::Query::Events {
+        app_rules::Query::BoxOffice(box_office::Query::Events {
             text: None,
             after: None,
             limit: 100,
@@ -170,16 +170,18 @@ fn all_answers(state: &PartitionState<Unit>) -> Vec<processing_unit::Answer> {
     for number in 0..5 {
         let buyer = user(number);
         let limit = 100;
-        queries.push(processing_unit::Query::Auction(auction::Query::BidsOf {
+        queries.push(app_rules::Query::Auction(auction::Query::BidsOf {
             bidder: buyer,
             limit,
         }));
-        queries.push(processing_unit::Query::BoxOffice(
-            box_office::Query::HoldsOf { buyer, limit },
-        ));
-        queries.push(processing_unit::Query::BoxOffice(
-            box_office::Query::TicketsOf { buyer, limit },
-        ));
+        queries.push(app_rules::Query::BoxOffice(box_office::Query::HoldsOf {
+            buyer,
+            limit,
+        }));
+        queries.push(app_rules::Query::BoxOffice(box_office::Query::TicketsOf {
+            buyer,
+            limit,
+        }));
     }
     queries
         .iter()

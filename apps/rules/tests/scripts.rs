@@ -10,12 +10,12 @@ mod script_language;
 use std::error::Error;
 use std::path::Path;
 
+use app_rules::{Reply, Unit};
 use grid_core::snapshot::Restore;
 use grid_core::{
     Applied, CommandRecord, Entry, IdempotencyKey, Outcome, PartitionId, PartitionState,
     Space as _, Timestamp, codec,
 };
-use processing_unit::{Reply, Unit};
 use script_language::{Names, Request, read_request};
 
 struct Runner {
@@ -37,7 +37,7 @@ impl Runner {
 
     fn apply(
         &mut self,
-        command: Option<&processing_unit::Command>,
+        command: Option<&app_rules::Command>,
     ) -> Result<Applied<Unit>, Box<dyn Error>> {
         let index = self.state.applied_index() + 1;
         let body = command.map(codec::encode).transpose()?;
@@ -74,10 +74,10 @@ impl Runner {
         }
         for change in &applied.batch.changes {
             let change = match change {
-                processing_unit::Change::Auction(change) => format!("{change:?}"),
-                processing_unit::Change::BoxOffice(change) => format!("{change:?}"),
-                processing_unit::Change::WaitingRoom(change) => format!("{change:?}"),
-                processing_unit::Change::Domain(change) => format!("{change:?}"),
+                app_rules::Change::Auction(change) => format!("{change:?}"),
+                app_rules::Change::BoxOffice(change) => format!("{change:?}"),
+                app_rules::Change::WaitingRoom(change) => format!("{change:?}"),
+                app_rules::Change::Domain(change) => format!("{change:?}"),
             };
             output.push_str(&format!("  * {}\n", self.names.shorten(&change)));
         }
@@ -113,12 +113,12 @@ impl goldenscript::Runner for Runner {
             }
             Request::Query(query) => {
                 let answer = match self.state.space().query(&query) {
-                    processing_unit::Answer::Auction(answer) => format!("{answer:?}"),
-                    processing_unit::Answer::BoxOffice(answer) => format!("{answer:?}"),
-                    processing_unit::Answer::WaitingRoom(answer) => format!("{answer:?}"),
-                    processing_unit::Answer::Domain(answer) => format!("{answer:?}"),
-                    processing_unit::Answer::Away(away) => format!("{away:?}"),
-                    answer @ processing_unit::Answer::Prepared => format!("{answer:?}"),
+                    app_rules::Answer::Auction(answer) => format!("{answer:?}"),
+                    app_rules::Answer::BoxOffice(answer) => format!("{answer:?}"),
+                    app_rules::Answer::WaitingRoom(answer) => format!("{answer:?}"),
+                    app_rules::Answer::Domain(answer) => format!("{answer:?}"),
+                    app_rules::Answer::Away(away) => format!("{away:?}"),
+                    answer @ app_rules::Answer::Prepared => format!("{answer:?}"),
                 };
                 Ok(format!(
                     "{} = {}\n",

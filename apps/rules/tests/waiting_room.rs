@@ -3,18 +3,18 @@
 //! After every step: who is admitted, how many are ahead of whom, and the counts are the model's; the invariants
 //! hold; a copy restored from a snapshot agrees. The lottery is worked out from what is published alone.
 
+use app_rules::auctions::auction::Actor;
+use app_rules::ticketing::box_office::{self, NewEvent, Row, RowSeats, Section};
+use app_rules::ticketing::waiting_room::{
+    self, ADMISSION_INTERVAL_MS, Answer, EntryStatus, Marker, NewRoom, OrderRow, Phase, PlaceView,
+    Query, Rejection, Reply, RoomView, SecretChoice, lottery,
+};
+use app_rules::{Change, Command, Currency, EventId, Unit, UserId};
 use grid_core::snapshot::Restore;
 use grid_core::{
     CodecError, CommandRecord, Entry, IdempotencyKey, Outcome, PartitionId, PartitionState,
     Space as _, Timestamp, codec,
 };
-use processing_unit::auctions::auction::Actor;
-use processing_unit::ticketing::box_office::{self, NewEvent, Row, RowSeats, Section};
-use processing_unit::ticketing::waiting_room::{
-    self, ADMISSION_INTERVAL_MS, Answer, EntryStatus, Marker, NewRoom, OrderRow, Phase, PlaceView,
-    Query, Rejection, Reply, RoomView, SecretChoice, lottery,
-};
-use processing_unit::{Change, Command, Currency, EventId, Unit, UserId};
 use proptest::prelude::*;
 use uuid::Uuid;
 
@@ -175,7 +175,7 @@ impl Driver {
     }
 
     /// Applies an entry and lets the model follow what the room says it did by itself.
-    fn apply(&mut self, command: Option<Command>) -> Option<processing_unit::Reply> {
+    fn apply(&mut self, command: Option<Command>) -> Option<app_rules::Reply> {
         let index = self.state.applied_index() + 1;
         let body = command.map(|command| codec::encode(&command).expect("plain"));
         let mut entry = Entry::tick(Timestamp::from_millis(self.now_ms), u128::from(index));
@@ -250,15 +250,15 @@ impl Driver {
 
     fn room(&mut self, command: waiting_room::Command) -> Result<Reply, Rejection> {
         match self.apply(Some(Command::WaitingRoom(command))) {
-            Some(processing_unit::Reply::WaitingRoom(reply)) => reply,
+            Some(app_rules::Reply::WaitingRoom(reply)) => reply,
             other => panic!("a reply of the room: {other:?}"),
         }
     }
 
     fn query(&self, query: Query) -> Answer {
-        let query = processing_unit::Query::WaitingRoom(query);
+        let query = app_rules::Query::WaitingRoom(query);
         match self.state.space().query(&query) {
-            processing_unit::Answer::WaitingRoom(answer) => answer,
+            app_rules::Answer::WaitingRoom(answer) => answer,
             other => panic!("an answer of the room: {other:?}"),
         }
     }
@@ -290,7 +290,7 @@ impl Driver {
             quantity: 1,
         };
         let reply = self.apply(Some(Command::BoxOffice(hold)));
-        let Some(processing_unit::Reply::BoxOffice(reply)) = reply else {
+        let Some(app_rules::Reply::BoxOffice(reply)) = reply else {
             panic!("a reply of the box office: {reply:?}");
         };
         // The entry may have ended passes; the model has followed.

@@ -1,11 +1,11 @@
 //! Auctions and sales with lots at their limits.
 
-use grid_core::Timestamp;
-use processing_unit::accounts::follow::Follow;
-use processing_unit::auctions::auction::{
+use app_rules::accounts::follow::Follow;
+use app_rules::auctions::auction::{
     self, IncrementStep, ItemChoice, NewAuction, NewItem, WithdrawalPolicy,
 };
-use processing_unit::{AuctionId, Command, Currency, ItemId, Moment};
+use app_rules::{AuctionId, Command, Currency, ItemId, Moment};
+use grid_core::Timestamp;
 use serde_json::{Value, json};
 use uuid::Uuid;
 

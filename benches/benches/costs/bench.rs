@@ -2,16 +2,16 @@
 
 use std::time::{Duration, Instant};
 
+use app_rules::auctions::auction::Actor;
+use app_rules::domains::{self, Issued};
+use app_rules::payments::payment::TaskResult;
+use app_rules::{Answer, Command, EventId, Named, Prepare, Query, Reply, Unit, UserId};
 use grid_core::relay::messages::{BATCH_BYTES_MAX, BATCH_MESSAGES_MAX, MessageBatch, Receipt};
 use grid_core::relay::outbox::JobUpdate;
 use grid_core::{
     CommandRecord, Delivery, Entry, IdempotencyKey, Outcome, PartitionId, PartitionState,
     SlotLayout, Space, Timestamp, codec,
 };
-use processing_unit::auctions::auction::Actor;
-use processing_unit::domains::{self, Issued};
-use processing_unit::payments::payment::TaskResult;
-use processing_unit::{Answer, Command, EventId, Named, Prepare, Query, Reply, Unit, UserId};
 use serde_json::{Value, json};
 use uuid::Uuid;
 
@@ -299,7 +299,7 @@ impl Bench {
 
     /// Archives an entity and brings it back, as the pump does.
     pub(crate) fn archive_and_return(&mut self, label: &str, entity: Uuid) {
-        use processing_unit::archive::ended::{self, Away, PIECE_BYTES_MAX};
+        use app_rules::archive::ended::{self, Away, PIECE_BYTES_MAX};
 
         let (leaving, returning) = (format!("archive {label}"), format!("bring back {label}"));
         self.measure(

@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
+use app_rules::ticketing::box_office::{self, NewEvent, Row, RowPlan, RowSeats, Section};
+use app_rules::ticketing::show::EditHall;
+use app_rules::{Command, Currency, EventId};
 use grid_core::Timestamp;
-use processing_unit::ticketing::box_office::{self, NewEvent, Row, RowPlan, RowSeats, Section};
-use processing_unit::ticketing::show::EditHall;
-use processing_unit::{Command, Currency, EventId};
 use serde_json::{Value, json};
 
 use crate::bench::Sender::{Buyer, Staff};

@@ -1,8 +1,8 @@
 //! Orders, waiting rooms and desks at their limits.
 
-use processing_unit::ticketing::box_office::{self, RowSeats};
-use processing_unit::ticketing::waiting_room::{self, NewRoom, SecretChoice};
-use processing_unit::{Command, Reply};
+use app_rules::ticketing::box_office::{self, RowSeats};
+use app_rules::ticketing::waiting_room::{self, NewRoom, SecretChoice};
+use app_rules::{Command, Reply};
 use serde_json::{Value, json};
 
 use crate::bench::Sender::{Buyer, Staff};
@@ -177,10 +177,7 @@ pub(crate) fn desk(bench: &mut Bench) {
             file(1, number, &"x".repeat(4_000)),
         );
     }
-    bench.report_size(
-        "a desk with 250,000 requests",
-        processing_unit::desk::DESK_ID,
-    );
+    bench.report_size("a desk with 250,000 requests", app_rules::desk::DESK_ID);
     bench.wait_until(
         "assign the requests of a desk with 250,000",
         bench.now_ms + 2_000,

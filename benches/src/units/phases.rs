@@ -305,7 +305,7 @@ async fn spin(
 
 #[cfg(test)]
 mod tests {
-    use processing_unit::units::{Address, module};
+    use app_rules::units::{Address, module};
 
     #[test]
     fn the_key_and_the_module_are_those_that_the_grid_expects() {

@@ -7,7 +7,7 @@
 //!
 //! `web/api/verify_order.py` does the same without any code of this project.
 
-use processing_unit::ticketing::waiting_room::lottery;
+use app_rules::ticketing::waiting_room::lottery;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 

@@ -30,7 +30,7 @@ fn short_of_memory(status: &NodeStatus) -> Option<Finding> {
             Severity::Warning,
             "its memory will soon be full",
         ),
-        MemoryLevel::Full if status.rules_followed < processing_unit::LEVEL_CONTAINMENT => (
+        MemoryLevel::Full if status.rules_followed < app_rules::LEVEL_CONTAINMENT => (
             "memory_full",
             Severity::Critical,
             "its memory is full, and nothing stops further growth before `grid upgrade finish`",

@@ -1,7 +1,7 @@
 //! Findings about cross-partition messages and outbox jobs.
 
+use app_rules::accounts::person::{BACKLOG_BYTES_MAX, USER_BACKLOG_MAX};
 use grid::PostStatus;
-use processing_unit::accounts::person::{BACKLOG_BYTES_MAX, USER_BACKLOG_MAX};
 
 use super::finding::{Finding, Severity};
 use super::observations::{Observations, PartitionBacklog, UndecodedMessages};

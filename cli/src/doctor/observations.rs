@@ -2,13 +2,13 @@
 
 use std::collections::BTreeMap;
 
+use app_rules::accounts::person::BacklogStatus;
+use app_rules::domains::UnreadMessages;
+use app_rules::units::{Progress, UnitStatus};
 use data_pump::database::AccessError;
 use grid::NodeStatus;
 use grid::health::GridHealth;
 use grid_core::PartitionId;
-use processing_unit::accounts::person::BacklogStatus;
-use processing_unit::domains::UnreadMessages;
-use processing_unit::units::{Progress, UnitStatus};
 use serde::Deserialize;
 
 use super::suspended::SuspendedWork;

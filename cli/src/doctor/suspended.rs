@@ -1,6 +1,6 @@
 //! The work that is suspended after a skip: its listing, and the finding about it.
 
-use processing_unit::suspension::{Item, ItemKind};
+use app_rules::suspension::{Item, ItemKind};
 use serde::{Deserialize, Serialize};
 
 use super::finding::{Finding, Severity};

@@ -1,6 +1,6 @@
 //! Findings about deployed units: failed tasks, blocked receivers, changes and migrations that make no progress, and size.
 
-use processing_unit::units::limits::UNIT_BYTES_MAX;
+use app_rules::units::limits::UNIT_BYTES_MAX;
 
 use super::finding::{Finding, Severity};
 use super::observations::{ListedUnit, Observations};
@@ -144,7 +144,7 @@ fn stuck_migration(unit: &ListedUnit, before: &ListedUnit) -> Option<Finding> {
 
 #[cfg(test)]
 mod tests {
-    use processing_unit::units::{Progress, UnitStatus};
+    use app_rules::units::{Progress, UnitStatus};
 
     use super::super::examine;
     use super::super::fixtures::{by_code, healthy};

@@ -1,10 +1,10 @@
 //! Turns the lots of a table into requests for single auctions.
 
-use jiff::{SignedDuration, Timestamp};
-use processing_unit::auctions::auction::{
+use app_rules::auctions::auction::{
     Estimate, IncrementStep, ItemChoice, NewAuction, NewItem, WithdrawalPolicy,
 };
-use processing_unit::{AuctionId, ItemId};
+use app_rules::{AuctionId, ItemId};
+use jiff::{SignedDuration, Timestamp};
 use serde_json::{Value, json};
 pub(crate) use sheets::catalogue::{Defaults, FIELDS, Lot, REPEATED, euro, read};
 use uuid::Uuid;
@@ -137,7 +137,7 @@ pub(crate) fn requests(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use processing_unit::Currency;
+    use app_rules::Currency;
 
     use crate::amount::DecimalSign;
     use crate::import::columns::Columns;

@@ -11,11 +11,11 @@ use std::collections::BTreeMap;
 use std::io::{Cursor, Read as _};
 use std::sync::LazyLock;
 
+use app_rules::Currency;
+use app_rules::payments::rates::Worth;
 use chardetng::{EncodingDetector, Iso2022JpDetection, Utf8Detection};
 use encoding_rs::Encoding;
 use jiff::civil::Date;
-use processing_unit::Currency;
-use processing_unit::payments::rates::Worth;
 use sheets::text::decode;
 
 use super::columns::{Columns, Field, Kind};

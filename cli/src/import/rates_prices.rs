@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use processing_unit::Currency;
-use processing_unit::payments::rates::Worth;
-use processing_unit::payments::wallet::RATE_SCALE;
+use app_rules::Currency;
+use app_rules::payments::rates::Worth;
+use app_rules::payments::wallet::RATE_SCALE;
 
 use super::Mistake;
 

@@ -2,11 +2,9 @@
 //!
 //! Limits on lengths and counts are checked by the grid when it receives the request.
 
+use app_rules::ticketing::show::{AboutEvent, EventBilling, PriceCode, PriceGroup, PricePhase};
 use jiff::{SignedDuration, Timestamp};
 use plans::{ImportOptions, Plan, Source};
-use processing_unit::ticketing::show::{
-    AboutEvent, EventBilling, PriceCode, PriceGroup, PricePhase,
-};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
@@ -218,7 +216,7 @@ fn is_remark(field: &Located<'_>) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use processing_unit::Currency;
+    use app_rules::Currency;
     use sheets::table::Format;
 
     use super::*;

@@ -13,10 +13,10 @@ use std::fs::{self, File};
 use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
+use app_rules::Unit;
 use grid::backup::{check_snapshot, scan_snapshot};
 use grid::elastic::Policy;
 use grid_core::PartitionId;
-use processing_unit::Unit;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 

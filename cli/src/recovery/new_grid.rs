@@ -6,12 +6,12 @@
 use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
+use app_rules::Unit;
 use grid::backup::{
     Planting, founding_holders, plant_policy, plant_snapshot, plant_state, remove_planted,
 };
 use grid::elastic::Policy;
 use grid_core::{PartitionId, PartitionState};
-use processing_unit::Unit;
 use uuid::Uuid;
 
 use crate::api::random_uuid;

@@ -9,11 +9,11 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
+use app_rules::Unit;
 use grid::backup::read_snapshot;
 use grid::elastic::Policy;
 use grid::salvage::{SalvageError, Survivor, empty_partition, write_snapshot};
 use grid_core::{Partition, PartitionId, Space};
-use processing_unit::Unit;
 use uuid::Uuid;
 
 use crate::failure::Failure;

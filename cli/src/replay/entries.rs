@@ -2,8 +2,8 @@
 
 use std::ops::ControlFlow;
 
+use app_rules::Change;
 use grid_core::{PartitionId, Timestamp};
-use processing_unit::Change;
 
 /// The change events of one log entry for the replayed entity.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -99,8 +99,8 @@ impl<'a> Entries<'a> {
 
 #[cfg(test)]
 mod tests {
-    use processing_unit::AuctionId;
-    use processing_unit::auctions::auction;
+    use app_rules::AuctionId;
+    use app_rules::auctions::auction;
     use uuid::Uuid;
 
     use super::*;

@@ -1,8 +1,8 @@
 //! Filters a sale's history down to one lot.
 
-use processing_unit::auctions::saleroom::Change as SaleChange;
-use processing_unit::domains::DomainChange;
-use processing_unit::{Change, Named};
+use app_rules::auctions::saleroom::Change as SaleChange;
+use app_rules::domains::DomainChange;
+use app_rules::{Change, Named};
 
 use super::Entry;
 

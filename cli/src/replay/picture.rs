@@ -11,7 +11,7 @@ mod film;
 
 use std::io::Write;
 
-use processing_unit::Change;
+use app_rules::Change;
 
 use super::lot::of_sale;
 use super::{Entry, Renderer};
@@ -46,8 +46,8 @@ impl<W: Write> Picture<W> {
 
 impl<W: Write> Renderer for Picture<W> {
     fn entry(&mut self, entry: &Entry, is_shown: bool) -> anyhow::Result<()> {
-        use processing_unit::auctions::auction::Change as A;
-        use processing_unit::ticketing::box_office::Change as B;
+        use app_rules::auctions::auction::Change as A;
+        use app_rules::ticketing::box_office::Change as B;
 
         for (_, change) in &entry.changes {
             match (change, &mut self.of) {
@@ -143,7 +143,7 @@ mod tests {
 
     #[test]
     fn picture_size_is_bounded_for_a_long_history() {
-        use processing_unit::auctions::auction::Change as A;
+        use app_rules::auctions::auction::Change as A;
 
         let mut history = sample::auction();
         let bid = history[2].clone();

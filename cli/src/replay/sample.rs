@@ -2,16 +2,14 @@
 
 use std::sync::Arc;
 
-use grid_core::{PartitionId, Timestamp};
-use processing_unit::auctions::auction::{
+use app_rules::auctions::auction::{
     self, IncrementStep, ItemChoice, NewAuction, Outcome, SoftClose, WithdrawalPolicy,
 };
-use processing_unit::ticketing::box_office::{
+use app_rules::ticketing::box_office::{
     self, NewEvent, ReleaseReason, Row, RowSeats, SeatUse, Section, SoldSeat, TicketEnd,
 };
-use processing_unit::{
-    AuctionId, BidId, Change, Currency, EventId, HoldId, ItemId, TicketId, UserId,
-};
+use app_rules::{AuctionId, BidId, Change, Currency, EventId, HoldId, ItemId, TicketId, UserId};
+use grid_core::{PartitionId, Timestamp};
 use uuid::Uuid;
 
 use super::Entry;
@@ -312,7 +310,7 @@ pub(super) fn edited_event() -> Vec<Entry> {
     let changes = vec![
         edited.into(),
         kept([4, 5], SeatUse::HeldBack).into(),
-        Change::Domain(processing_unit::Named(Box::new(domain_change))),
+        Change::Domain(app_rules::Named(Box::new(domain_change))),
         moved.into(),
         kept([0, 1], SeatUse::TakenOut).into(),
         held(7, &[45, 46]),

@@ -1,7 +1,7 @@
 //! Tracks the states of an event's seats during a replay, in a few bytes per seat.
 
+use app_rules::ticketing::box_office::{Change, NewEvent, SeatIndex, SeatUse};
 use grid_core::Timestamp;
-use processing_unit::ticketing::box_office::{Change, NewEvent, SeatIndex, SeatUse};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum SeatState {

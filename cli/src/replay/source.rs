@@ -375,8 +375,8 @@ impl Lines {
 
 #[cfg(test)]
 mod tests {
-    use processing_unit::auctions::auction;
-    use processing_unit::{AuctionId, Change};
+    use app_rules::auctions::auction;
+    use app_rules::{AuctionId, Change};
     use tokio::io::{AsyncReadExt, AsyncWriteExt};
     use tokio::net::TcpListener;
 

@@ -9,8 +9,8 @@ mod sale;
 
 use std::io::Write;
 
-use processing_unit::auctions::saleroom::{self, SaleStage};
-use processing_unit::{Change, Named};
+use app_rules::auctions::saleroom::{self, SaleStage};
+use app_rules::{Change, Named};
 
 use super::lot::of_sale;
 use super::{Entry, Renderer};
@@ -79,8 +79,8 @@ impl<W: Write> Text<W> {
     }
 
     fn line(&mut self, entry: &Entry, change: &Change) -> anyhow::Result<Option<String>> {
-        use processing_unit::auctions::auction::Change as A;
-        use processing_unit::ticketing::box_office::Change as B;
+        use app_rules::auctions::auction::Change as A;
+        use app_rules::ticketing::box_office::Change as B;
 
         if let Some(sale_change) = of_sale(change) {
             return self.sale_line(entry, sale_change);
@@ -139,10 +139,10 @@ impl<W: Write> Renderer for Text<W> {
 
 #[cfg(test)]
 mod tests {
+    use app_rules::auctions::auction;
+    use app_rules::domains::DomainChange;
+    use app_rules::{Currency, Moment, Money};
     use grid_core::Timestamp;
-    use processing_unit::auctions::auction;
-    use processing_unit::domains::DomainChange;
-    use processing_unit::{Currency, Moment, Money};
     use serde_json::json;
     use uuid::Uuid;
 

@@ -5,11 +5,11 @@
 
 use std::io::Write;
 
+use app_rules::domains::DomainChange;
+use app_rules::units::{self, Address, Audience, Event, Json, Row};
+use app_rules::{Change, Named};
 use data_pump::audit::canonical_json;
 use grid_core::Cursor;
-use processing_unit::domains::DomainChange;
-use processing_unit::units::{self, Address, Audience, Event, Json, Row};
-use processing_unit::{Change, Named};
 use serde_json::Value;
 
 use super::{Entry, Renderer};

@@ -2,8 +2,8 @@
 
 use std::io::Write;
 
+use app_rules::UserId;
 use gateway::EventReplay;
-use processing_unit::UserId;
 
 use super::{Entry, Renderer};
 

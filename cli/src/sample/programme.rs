@@ -1,9 +1,9 @@
 //! The demo's programme of shows. All people and places are fictional.
 
 use anyhow::{Context as _, anyhow};
+use app_rules::Currency;
 use jiff::{Span, Timestamp, Zoned};
 use plans::{ImportOptions, Source};
-use processing_unit::Currency;
 use serde_json::{Value, json};
 use sheets::columns::Columns;
 use sheets::table::Format;

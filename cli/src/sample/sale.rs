@@ -1,7 +1,7 @@
 //! Arranges the sample lots as sales, with sections, sellers, shipping and tax rules.
 
-use processing_unit::auctions::saleroom::{Closing, NewLot, TaxRule};
-use processing_unit::{Money, UserId};
+use app_rules::auctions::saleroom::{Closing, NewLot, TaxRule};
+use app_rules::{Money, UserId};
 use uuid::Uuid;
 
 use super::catalogue::{Sample, samples};

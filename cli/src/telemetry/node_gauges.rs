@@ -3,11 +3,11 @@
 use std::collections::BTreeSet;
 use std::sync::{Mutex, PoisonError};
 
+use app_rules::ticketing::box_office::SaleTotals;
+use app_rules::{Currency, Unit};
 use grid::{GridClient, META, ReplicaRole};
 use metrics::gauge;
 use outbox::{OutsideService, OutsideServices, Progress};
-use processing_unit::ticketing::box_office::SaleTotals;
-use processing_unit::{Currency, Unit};
 
 use super::stale::LocalReplicas;
 use super::{catalogue, unit_gauges};

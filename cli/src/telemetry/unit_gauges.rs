@@ -2,11 +2,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use app_rules::Unit;
+use app_rules::units::{Answer, Query, UnitStatus};
 use grid::GridClient;
 use grid_core::PartitionId;
 use metrics::gauge;
-use processing_unit::Unit;
-use processing_unit::units::{Answer, Query, UnitStatus};
 use uuid::Uuid;
 
 /// The names of the units in each partition that the node leads.

@@ -1,11 +1,11 @@
 //! Replays the archive to find a consistent [`Cut`], or to list the messages that a cut tears.
 
+use app_rules::domains::Notice;
+use app_rules::{Named, Unit};
 use async_recursion::async_recursion;
 use bytes::Bytes;
 use grid_core::relay::messages::{MessageQueues, SentMessage};
 use grid_core::{Delivery, Entry, PartitionId, PartitionState, SlotLayout, codec};
-use processing_unit::domains::Notice;
-use processing_unit::{Named, Unit};
 use serde::Serialize;
 use serde_json::value::{RawValue, to_raw_value};
 use tokio::sync::mpsc;

@@ -6,9 +6,9 @@
 
 use std::sync::Arc;
 
+use app_rules::Unit;
 use grid::GridClient;
 use grid_core::PartitionId;
-use processing_unit::Unit;
 use sqlx::PgConnection;
 use uuid::Uuid;
 

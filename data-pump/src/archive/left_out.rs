@@ -8,9 +8,9 @@ use std::io::BufReader;
 use std::path::PathBuf;
 use std::sync::Arc;
 
+use app_rules::Unit;
 use grid::backup::read_snapshot;
 use grid_core::{PartitionId, PartitionState};
-use processing_unit::Unit;
 use sqlx::PgConnection;
 use uuid::Uuid;
 

@@ -4,9 +4,9 @@
 //! database was reverted to an earlier state. The entries are then skipped, which leaves a gap in the archive, and the archiver
 //! stores a snapshot after the gap.
 
+use app_rules::Unit;
 use grid::{GridClient, LoggedEntry};
 use grid_core::{Entry, PartitionId, StateHash, Timestamp};
-use processing_unit::Unit;
 use sqlx::PgConnection;
 
 use super::block::{self, BLOCK_ENTRIES_MAX, BLOCK_ENTRY_BYTES, Range};

@@ -5,11 +5,11 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use app_rules::Unit;
 use async_recursion::async_recursion;
 use grid::LoggedEntry;
 use grid::backup::read_snapshot;
 use grid_core::{PartitionId, PartitionState, StateHash, Timestamp};
-use processing_unit::Unit;
 use serde::Serialize;
 use sqlx::{Connection, PgConnection};
 use uuid::Uuid;

@@ -6,10 +6,10 @@
 use std::any::Any;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
+use app_rules::Unit;
 use bytes::Bytes;
 use grid_core::relay::messages::MessageQueues;
 use grid_core::{Entry, Partition, PartitionId, PartitionState, Space, StateHash};
-use processing_unit::Unit;
 
 use super::reader::{ArchiveReader, ArchivedBlock};
 use super::target::Target;

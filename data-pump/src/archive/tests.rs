@@ -4,12 +4,12 @@
 mod cuts;
 mod sealed;
 
+use app_rules::Unit;
 use bytes::Bytes;
 use grid::LoggedEntry;
 use grid_core::snapshot::SnapshotSummary;
 use grid_core::{CommandRecord, Entry, IdempotencyKey, PartitionId, PartitionState, StateHash};
 use grid_core::{Timestamp, codec};
-use processing_unit::Unit;
 use sqlx::{Connection, PgConnection};
 use uuid::Uuid;
 
@@ -32,13 +32,12 @@ fn key(ticket_key: u8) -> ArchiveKey {
 
 /// A log with one entry per second, each releasing a hold that does not exist. Every seventh entry is blank.
 fn log(last: u64) -> Vec<LoggedEntry> {
-    let command = processing_unit::Command::BoxOffice(
-        processing_unit::ticketing::box_office::Command::Release {
-            event_id: processing_unit::EventId(Uuid::from_u128(5)),
-            hold_id: processing_unit::HoldId(Uuid::from_u128(6)),
-            buyer: processing_unit::UserId(Uuid::from_u128(7)),
-        },
-    );
+    let command =
+        app_rules::Command::BoxOffice(app_rules::ticketing::box_office::Command::Release {
+            event_id: app_rules::EventId(Uuid::from_u128(5)),
+            hold_id: app_rules::HoldId(Uuid::from_u128(6)),
+            buyer: app_rules::UserId(Uuid::from_u128(7)),
+        });
     let body = codec::encode(&command).expect("plain");
     (0..=last)
         .map(|index| {

@@ -5,10 +5,10 @@
 use std::sync::OnceLock;
 use std::time::Duration;
 
+use app_rules::Change;
 use async_recursion::async_recursion;
 use futures_util::TryStreamExt;
 use grid_core::{Cursor, PartitionId, Timestamp};
-use processing_unit::Change;
 use sqlx::{Connection, Executor, PgConnection};
 use tokio::sync::Mutex;
 use uuid::Uuid;

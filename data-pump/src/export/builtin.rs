@@ -3,11 +3,11 @@
 //! Every payload is built field by field, so a field that is added to a change event is never exported by accident. No payload
 //! has a user ID, an alias or paddle, a hold or ticket ID, a payment reference, a reserve price or a maximum bid.
 
-use processing_unit::auctions::auction::{self, NotSoldReason, Outcome};
-use processing_unit::auctions::saleroom;
-use processing_unit::domains::DomainChange;
-use processing_unit::ticketing::box_office::{self, NewEvent, ReleaseReason, SoldSeat, TicketEnd};
-use processing_unit::{Change, Moment};
+use app_rules::auctions::auction::{self, NotSoldReason, Outcome};
+use app_rules::auctions::saleroom;
+use app_rules::domains::DomainChange;
+use app_rules::ticketing::box_office::{self, NewEvent, ReleaseReason, SoldSeat, TicketEnd};
+use app_rules::{Change, Moment};
 use serde_json::{Value, json};
 use uuid::Uuid;
 

@@ -4,11 +4,11 @@
 
 use std::fmt;
 
+use app_rules::domains::DomainChange;
+use app_rules::units::{self, Audience};
+use app_rules::{Change, Moment};
 use bytes::Bytes;
 use grid_core::{Cursor, Timestamp};
-use processing_unit::domains::DomainChange;
-use processing_unit::units::{self, Audience};
-use processing_unit::{Change, Moment};
 use serde::Serialize;
 use uuid::Uuid;
 

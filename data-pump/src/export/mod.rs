@@ -28,9 +28,9 @@ mod status;
 use std::sync::Arc;
 use std::time::Duration;
 
+use app_rules::Unit;
 use grid::GridClient;
 use grid_config::ExportSettings;
-use processing_unit::Unit;
 use tokio::sync::watch;
 
 use crate::pump::thread::PumpThread;

@@ -6,10 +6,10 @@ use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
 
+use app_rules::Change;
 use async_recursion::async_recursion;
 use grid::{FeedError, FeedSlice};
 use grid_core::{Cursor, PartitionId};
-use processing_unit::Change;
 use tokio::sync::watch;
 use tokio::time::Instant;
 

@@ -1,6 +1,6 @@
 //! The setting `export.events`: which event types are exported.
 
-use processing_unit::units::check_name;
+use app_rules::units::check_name;
 
 use super::builtin::TYPES;
 use super::error::SetupError;

@@ -3,9 +3,9 @@
 use std::fmt;
 use std::time::{SystemTime, UNIX_EPOCH};
 
+use app_rules::Unit;
 use grid::GridClient;
 use grid_core::PartitionId;
-use processing_unit::Unit;
 use serde::{Deserialize, Serialize};
 
 use super::checkpoint::Checkpoint;

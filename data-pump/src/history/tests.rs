@@ -3,17 +3,15 @@
 use std::ops::ControlFlow;
 use std::sync::Arc;
 
-use grid_core::Timestamp;
-use processing_unit::auctions::auction::{
+use app_rules::auctions::auction::{
     self, Details, Estimate, IncrementStep, ItemChoice, NewAuction, NewItem, NotSoldReason,
     Outcome, SoftClose, WithdrawalPolicy,
 };
-use processing_unit::ticketing::box_office::{
+use app_rules::ticketing::box_office::{
     self, NewEvent, ReleaseReason, Row, RowSeats, Section, SoldSeat,
 };
-use processing_unit::{
-    AuctionId, BidId, Change, Currency, EventId, HoldId, ItemId, TicketId, UserId,
-};
+use app_rules::{AuctionId, BidId, Change, Currency, EventId, HoldId, ItemId, TicketId, UserId};
+use grid_core::Timestamp;
 use proptest::collection::vec;
 use proptest::option;
 use proptest::prelude::*;

@@ -3,8 +3,8 @@
 //! Planning a run of changes in several parts has the same effect as planning it whole. The writer relies on this to isolate a
 //! change that the database rejects.
 
+use app_rules::{Change, Named};
 use grid_core::ChangeBatch;
-use processing_unit::{Change, Named};
 use uuid::Uuid;
 
 pub(crate) use super::records::planner::plan_record;
@@ -71,7 +71,7 @@ pub(crate) fn entity(change: &Change) -> Uuid {
 pub(crate) fn kind_and_entity(change: &Change) -> (&'static str, Uuid) {
     match change {
         Change::Auction(change) => {
-            use processing_unit::auctions::auction::Change as C;
+            use app_rules::auctions::auction::Change as C;
             let kind = match change {
                 C::ItemCreated { item, .. } => return ("item_created", item.item_id.0),
                 C::AuctionCreated { .. } => "auction_created",
@@ -85,7 +85,7 @@ pub(crate) fn kind_and_entity(change: &Change) -> (&'static str, Uuid) {
             (kind, change.auction_id().map_or(Uuid::nil(), |id| id.0))
         }
         Change::BoxOffice(change) => {
-            use processing_unit::ticketing::box_office::Change as C;
+            use app_rules::ticketing::box_office::Change as C;
             let kind = match change {
                 C::EventCreated { .. } => "event_created",
                 C::SeatsHeld { .. } => "seats_held",
@@ -100,7 +100,7 @@ pub(crate) fn kind_and_entity(change: &Change) -> (&'static str, Uuid) {
             (kind, change.event_id().0)
         }
         Change::WaitingRoom(change) => {
-            use processing_unit::ticketing::waiting_room::Change as C;
+            use app_rules::ticketing::waiting_room::Change as C;
             let kind = match change {
                 C::RoomCreated { .. } => "room_created",
                 C::Joined { .. } => "room_joined",

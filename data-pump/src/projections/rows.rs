@@ -6,9 +6,9 @@
 
 use std::collections::BTreeMap;
 
-use processing_unit::auctions::auction::Estimate;
-use processing_unit::domains::RecordKey;
-use processing_unit::units;
+use app_rules::auctions::auction::Estimate;
+use app_rules::domains::RecordKey;
+use app_rules::units;
 use uuid::Uuid;
 
 /// A time, in milliseconds since the Unix epoch, within what the database can hold.

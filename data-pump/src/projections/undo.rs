@@ -6,9 +6,9 @@
 
 use std::collections::BTreeSet;
 
+use app_rules::domains::RecordKey;
+use app_rules::{Change, Unit};
 use grid_core::{SLOT_COUNT, Slot, Timestamp};
-use processing_unit::domains::RecordKey;
-use processing_unit::{Change, Unit};
 use sqlx::PgConnection;
 use uuid::Uuid;
 

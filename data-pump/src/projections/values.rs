@@ -2,8 +2,8 @@
 
 use std::borrow::Cow;
 
+use app_rules::Change;
 use grid_core::Timestamp;
-use processing_unit::Change;
 
 use super::rows::Millis;
 use crate::audit::canonical_json;

@@ -7,9 +7,9 @@
 use std::fmt;
 use std::str::FromStr;
 
+use app_rules::Change;
 use async_recursion::async_recursion;
 use grid_core::Timestamp;
-use processing_unit::Change;
 use serde::Serialize;
 use sqlx::{Connection, PgTransaction};
 use uuid::Uuid;

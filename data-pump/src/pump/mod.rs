@@ -48,10 +48,10 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize};
 use std::time::Duration;
 
+use app_rules::Unit;
 use async_recursion::async_recursion;
 use grid::GridClient;
 use grid_config::{ObjectiveSettings, PumpSettings};
-use processing_unit::Unit;
 use tokio::sync::{Mutex, Notify, watch};
 use tokio::task::{JoinHandle, JoinSet};
 use uuid::Uuid;

@@ -6,8 +6,8 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
+use app_rules::archive::inquiry::CopyId;
 use grid::NodeId;
-use processing_unit::archive::inquiry::CopyId;
 use tokio::sync::{Mutex, watch};
 
 use super::pack_copy_store::Store;

@@ -11,9 +11,9 @@ use std::os::unix::fs::{DirBuilderExt as _, FileExt as _};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
+use app_rules::archive::ended::{Away, Digest};
+use app_rules::archive::inquiry::CopyId;
 use grid_core::{PartitionId, codec};
-use processing_unit::archive::ended::{Away, Digest};
-use processing_unit::archive::inquiry::CopyId;
 use ring::digest::{Context, SHA256};
 
 use crate::audit::from_hex;

@@ -1,8 +1,8 @@
 //! Buffers the changes that a partition writer has read but not written, and splits them into transactions.
 
+use app_rules::Change;
 use grid::FeedSlice;
 use grid_core::{ChangeBatch, StateHash};
-use processing_unit::Change;
 
 use crate::projections::planner::{PlacedChange, placed};
 
@@ -116,9 +116,9 @@ impl<'a> Runs<'a> {
 mod tests {
     use std::sync::Arc;
 
+    use app_rules::AuctionId;
+    use app_rules::auctions::auction;
     use grid_core::Timestamp;
-    use processing_unit::AuctionId;
-    use processing_unit::auctions::auction;
     use uuid::Uuid;
 
     use super::*;

@@ -7,9 +7,9 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant, SystemTime};
 
+use app_rules::Unit;
 use grid::GridClient;
 use grid_core::PartitionId;
-use processing_unit::Unit;
 use tokio::task::JoinHandle;
 
 /// The minimum interval between reports.

@@ -6,8 +6,8 @@
 use std::future::Future;
 use std::pin::Pin;
 
+use app_rules::{Change, Unit};
 use grid::{Feed, FeedError, FeedSlice};
-use processing_unit::{Change, Unit};
 
 use super::pending::Pending;
 

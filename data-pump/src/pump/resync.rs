@@ -5,9 +5,9 @@
 //! changes. The partition's pump waits meanwhile, then continues from the same position. Readers see either the old rows or the
 //! new ones. If changes are missing, only a refill from the grid's memory helps (see `refill`).
 
+use app_rules::Change;
 use async_recursion::async_recursion;
 use grid_core::Timestamp;
-use processing_unit::Change;
 use serde::Serialize;
 use sqlx::{Connection, PgTransaction};
 use uuid::Uuid;

@@ -3,10 +3,10 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 
+use app_rules::Unit;
 use grid::GridClient;
 use grid_config::PumpSettings;
 use grid_core::StateHash;
-use processing_unit::Unit;
 use tokio::sync::{Mutex, Notify, watch};
 use uuid::Uuid;
 

@@ -12,8 +12,8 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use processing_unit::domains::DomainChange;
-use processing_unit::{Change, Named, units};
+use app_rules::domains::DomainChange;
+use app_rules::{Change, Named, units};
 
 use super::connections::WRITE_WAIT;
 use super::shared::Shared;

@@ -8,10 +8,10 @@
 
 use std::collections::BTreeMap;
 
+use app_rules::ticketing::box_office::{Change as BoxOfficeChange, SeatUse, SoldSeat};
+use app_rules::{Change, HoldId};
 use async_recursion::async_recursion;
 use futures_util::TryStreamExt;
-use processing_unit::ticketing::box_office::{Change as BoxOfficeChange, SeatUse, SoldSeat};
-use processing_unit::{Change, HoldId};
 use serde::Serialize;
 use uuid::Uuid;
 
@@ -273,8 +273,8 @@ impl Verifier {
 
 #[cfg(test)]
 mod tests {
-    use processing_unit::ticketing::box_office::{self, ReleaseReason};
-    use processing_unit::{EventId, TicketId, UserId};
+    use app_rules::ticketing::box_office::{self, ReleaseReason};
+    use app_rules::{EventId, TicketId, UserId};
 
     use super::*;
 

@@ -2,13 +2,13 @@
 
 use std::time::Instant;
 
+use app_rules::auctions::auction::{
+    self, Actor, IncrementStep, NewAuction, NewItem, WithdrawalPolicy,
+};
+use app_rules::{AuctionId, ItemId};
 use data_pump::audit::{Gap, VerifyOptions, verify};
 use data_pump::pump::{EntityKind, OperatorError, PartitionControl, PumpOperator, WriterStatus};
 use grid_core::Slot;
-use processing_unit::auctions::auction::{
-    self, Actor, IncrementStep, NewAuction, NewItem, WithdrawalPolicy,
-};
-use processing_unit::{AuctionId, ItemId};
 
 use super::*;
 

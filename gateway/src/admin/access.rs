@@ -3,11 +3,11 @@
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
+use app_rules::Unit;
 use axum::extract::Request;
 use axum::http::HeaderMap;
 use grid::GridClient;
 use parking_lot::Mutex;
-use processing_unit::Unit;
 use tokio::sync::Semaphore;
 
 use super::extension::ConsoleBackend;

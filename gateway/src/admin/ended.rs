@@ -3,14 +3,14 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use app_rules::archive::ended::{self, Kind};
+use app_rules::archive::inquiry::{ARCHIVED_AT_A_TIME_MAX, Finding, Inquiry};
+use app_rules::{Answer, LEVEL_ENDED, Moment, Named, Query, domains};
 use axum::extract::{Path, State};
 use axum::http::Uri;
 use axum::response::Response;
 use grid::Read;
 use grid_core::Timestamp;
-use processing_unit::archive::ended::{self, Kind};
-use processing_unit::archive::inquiry::{ARCHIVED_AT_A_TIME_MAX, Finding, Inquiry};
-use processing_unit::{Answer, LEVEL_ENDED, Moment, Named, Query, domains};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;

@@ -6,6 +6,9 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use app_rules::auctions::{auction, saleroom};
+use app_rules::ticketing::box_office;
+use app_rules::{AuctionId, Change, EventId, domains};
 use axum::body::Body;
 use axum::extract::{Path, State};
 use axum::http::{HeaderValue, Uri, header};
@@ -13,9 +16,6 @@ use axum::response::{IntoResponse, Response};
 use bytes::Bytes;
 use grid::{FeedError, Read};
 use grid_core::{Cursor, PartitionId};
-use processing_unit::auctions::{auction, saleroom};
-use processing_unit::ticketing::box_office;
-use processing_unit::{AuctionId, Change, EventId, domains};
 use tokio::sync::mpsc;
 use uuid::Uuid;
 

@@ -6,8 +6,8 @@
 //!
 //! Nothing is redacted. Change events contain user IDs, reserves and payment references, so the route requires the admin token.
 
+use app_rules::Change;
 use grid_core::PartitionId;
-use processing_unit::Change;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 

@@ -3,13 +3,13 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use app_rules::domains::{self, DomainQuery, UnreadMessages};
+use app_rules::{Answer, Named, Query};
 use axum::extract::{Path, State};
 use axum::response::Response;
 use futures_util::future::join_all;
 use grid::Read;
 use grid_core::PartitionId;
-use processing_unit::domains::{self, DomainQuery, UnreadMessages};
-use processing_unit::{Answer, Named, Query};
 use serde::Serialize;
 
 use crate::connection::http::{self, Problem, ok};

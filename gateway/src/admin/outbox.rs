@@ -3,15 +3,15 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use app_rules::accounts::person::BacklogStatus;
+use app_rules::domains::{self, DomainQuery, JobKind};
+use app_rules::{LEVEL_REPAIRS, Unit};
 use axum::extract::{Path, Query, State};
 use axum::response::Response;
 use futures_util::future::join_all;
 use grid::{GridClient, LeaderOrder};
 use grid_core::relay::outbox::JobUpdate;
 use grid_core::{PartitionId, Timestamp};
-use processing_unit::accounts::person::BacklogStatus;
-use processing_unit::domains::{self, DomainQuery, JobKind};
-use processing_unit::{LEVEL_REPAIRS, Unit};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use uuid::Uuid;
@@ -126,7 +126,7 @@ fn open_jobs(shared: &Shared, node: &GridClient<Unit>) -> Vec<OpenJob> {
                 opened_at: convert::time(job.at),
                 given_up: job.given_up.clone(),
                 is_held,
-                kind: JobKind::of(&job.body),
+                kind: app_rules::domains::job_kind(&job.body),
                 tries,
                 last_error: last_error.or_else(|| job.given_up.clone()),
                 next_try_at: next_at,

@@ -3,14 +3,14 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use app_rules::domains::JobKind;
+use app_rules::{LEVEL_ELASTIC, Unit};
 use axum::extract::{Query, State};
 use axum::response::Response;
 use futures_util::{StreamExt as _, TryStreamExt as _, stream};
 use grid::{GridClient, LeaderOrder};
 use grid_core::PartitionId;
 use grid_core::relay::outbox::JobUpdate;
-use processing_unit::domains::JobKind;
-use processing_unit::{LEVEL_ELASTIC, Unit};
 use serde::Deserialize;
 use serde_json::json;
 
@@ -45,7 +45,9 @@ fn failed_jobs(node: &GridClient<Unit>) -> FailedJobs {
         let open = node.jobs_after(partition, 0).into_iter();
         for job in open.flat_map(|open| open.errands) {
             if job.given_up.is_some() {
-                let batch = failed.entry(JobKind::of(&job.body)).or_default();
+                let batch = failed
+                    .entry(app_rules::domains::job_kind(&job.body))
+                    .or_default();
                 batch.extend((batch.len() < BATCH_MAX).then_some((partition, job.number)));
             }
         }

@@ -3,13 +3,13 @@
 
 use std::sync::Arc;
 
+use app_rules::auctions::auction;
+use app_rules::domains::{self, DomainQuery, Record};
+use app_rules::ticketing::box_office::{self, HoldState, SeatIndex};
+use app_rules::{Answer, AuctionId, EventId, ItemId, Named, Query};
 use axum::extract::{Path, State};
 use axum::response::Response;
 use grid::Read;
-use processing_unit::auctions::auction;
-use processing_unit::domains::{self, DomainQuery, Record};
-use processing_unit::ticketing::box_office::{self, HoldState, SeatIndex};
-use processing_unit::{Answer, AuctionId, EventId, ItemId, Named, Query};
 use serde::Serialize;
 use serde_json::value::{RawValue, to_raw_value};
 use uuid::Uuid;
@@ -212,7 +212,7 @@ pub(super) async fn records(
 ) -> Result<Response, Problem> {
     let RecordCursor(first, skip) = list.after.get()?.unwrap_or(RecordCursor(0, 0));
     let query = Query::Domain(Named(
-        match shared.grid.client.feature_level() >= processing_unit::LEVEL_BUDGETS {
+        match shared.grid.client.feature_level() >= app_rules::LEVEL_BUDGETS {
             true => DomainQuery::RecordPage { first, skip },
             false => DomainQuery::Records { first },
         },

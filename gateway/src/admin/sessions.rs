@@ -2,9 +2,9 @@
 
 use std::sync::Arc;
 
+use app_rules::UserId;
 use axum::extract::{Path, State};
 use axum::response::Response;
-use processing_unit::UserId;
 use serde::Serialize;
 use uuid::Uuid;
 

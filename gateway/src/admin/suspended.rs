@@ -3,14 +3,14 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use app_rules::suspension::{self, Command, Listing};
+use app_rules::{Answer, LEVEL_CONTAINMENT, Named, Query, domains};
 use axum::extract::{Path, State};
 use axum::http::Uri;
 use axum::response::Response;
 use futures_util::future::join_all;
 use grid::Read;
 use grid_core::PartitionId;
-use processing_unit::suspension::{self, Command, Listing};
-use processing_unit::{Answer, LEVEL_CONTAINMENT, Named, Query, domains};
 use serde::Serialize;
 
 use crate::calls::{self, Untagged};

@@ -1,14 +1,14 @@
 //! Lists of archived entities, and of a user's part in them. A single archived entity is read by its usual call.
 
-use axum::http::Method;
-use processing_unit::archive::ended::Kind;
-use processing_unit::archive::inquiry::{
+use app_rules::archive::ended::Kind;
+use app_rules::archive::inquiry::{
     Finding, Holding, Inquiry, Listed, Listing, SaleListing, SaleScope,
 };
-use processing_unit::auctions::saleroom::{OwnSales, SALES_LISTED_MAX, SaleHead};
-use processing_unit::desk::OwnRequestList;
-use processing_unit::ticketing::order::OwnOrders;
-use processing_unit::{LEVEL_LEAN, Named};
+use app_rules::auctions::saleroom::{OwnSales, SALES_LISTED_MAX, SaleHead};
+use app_rules::desk::OwnRequestList;
+use app_rules::ticketing::order::OwnOrders;
+use app_rules::{LEVEL_LEAN, Named};
+use axum::http::Method;
 use schemars::JsonSchema;
 use serde::Deserialize;
 

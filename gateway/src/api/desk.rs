@@ -2,15 +2,15 @@
 
 use std::collections::BTreeMap;
 
-use processing_unit::desk::{
+use app_rules::desk::{
     self, Assign, BePresent, CancelRequest, ChatPosition, DeskFigures, DeskNow, DeskQuery,
     DeskReceivers, DeskRequest, DeskSettings, DeskWebhooks, FiguresQuery, FileRequest, MarkRead,
     OwnRequest, OwnRequestList, Presence, RefundRequest, RequestLines, RequestNow, RequestQuery,
     RequestsQuery, SendAgain, SetDesk, SetReceivers, SetStatus, WebhookStatus, WebhooksQuery,
     WriteMessage, WriteNote,
 };
-use processing_unit::domains::{Answer, DomainQuery};
-use processing_unit::{LEVEL_ACCESS, UserId};
+use app_rules::domains::{Answer, DomainQuery};
+use app_rules::{LEVEL_ACCESS, UserId};
 
 use crate::api::accounts::store;
 use crate::api::ticketing::order_search::names;

@@ -1,10 +1,10 @@
 //! Managers' calls that apply to entities of several areas: budgets, and transfers to another host.
 
-use processing_unit::UserId;
-use processing_unit::accounts::person::StaffRole;
-use processing_unit::budget::{EntityBudget, SetBudget};
-use processing_unit::domains::Command;
-use processing_unit::host::{self, HostSet, HostedKind};
+use app_rules::UserId;
+use app_rules::accounts::person::StaffRole;
+use app_rules::budget::{EntityBudget, SetBudget};
+use app_rules::domains::Command;
+use app_rules::host::{self, HostSet, HostedKind};
 use schemars::JsonSchema;
 use serde::Deserialize;
 use uuid::Uuid;

@@ -2,14 +2,14 @@
 
 use std::marker::PhantomData;
 
+use app_rules::UserId;
+use app_rules::accounts::person;
+use app_rules::auctions::auction::Actor;
+use app_rules::domains::{self, Answer, Command, DomainQuery, Done};
+use app_rules::ticketing::order::OrderCommand;
 use axum::http::Method;
 use futures_util::FutureExt as _;
 use grid::Read;
-use processing_unit::UserId;
-use processing_unit::accounts::person;
-use processing_unit::auctions::auction::Actor;
-use processing_unit::domains::{self, Answer, Command, DomainQuery, Done};
-use processing_unit::ticketing::order::OrderCommand;
 use schemars::JsonSchema;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -187,8 +187,7 @@ fn submit<'a>(
         None => operation.json(&command),
     };
     let feature_level = context.grid().client.feature_level();
-    let command =
-        processing_unit::Command::of_domain(domains::Issued { by, command }, feature_level);
+    let command = app_rules::Command::of_domain(domains::Issued { by, command }, feature_level);
     Ok(operation.execute(command).map(move |replied| {
         let done = replied
             .map_err(|failure| failure.too_new(&format!("`{}`", context.name)))

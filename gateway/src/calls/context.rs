@@ -1,9 +1,9 @@
 //! The request context passed to a call's function, and the types that it may return.
 
+use app_rules::EventId;
 use futures_util::future::BoxFuture;
 use grid::Read;
 use grid_core::Cursor;
-use processing_unit::EventId;
 use schemars::JsonSchema;
 use serde::Serialize;
 use uuid::Uuid;

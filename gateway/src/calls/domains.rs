@@ -1,13 +1,13 @@
-//! Sends commands and queries to the domains behind `processing_unit::domains`, and converts their results for clients.
+//! Sends commands and queries to the domains behind `app_rules::domains`, and converts their results for clients.
 
+use app_rules::accounts::person;
+use app_rules::auctions::auction::Actor;
+use app_rules::auctions::saleroom;
+use app_rules::domains::{self, Answer, Command, DomainQuery, Done};
+use app_rules::ticketing::{order, show};
+use app_rules::{Named, Query, Reply, UserId, desk};
 use grid::Read;
 use grid_core::{Cursor, PartitionId};
-use processing_unit::accounts::person;
-use processing_unit::auctions::auction::Actor;
-use processing_unit::auctions::saleroom;
-use processing_unit::domains::{self, Answer, Command, DomainQuery, Done};
-use processing_unit::ticketing::{order, show};
-use processing_unit::{Named, Query, Reply, UserId, desk};
 use serde::Serialize;
 use serde_json::value::{RawValue, to_raw_value};
 use uuid::Uuid;
@@ -43,9 +43,7 @@ pub(crate) async fn answer_of(
 ) -> Result<(Answer, Cursor), Failure> {
     let query = Query::Domain(Named(query));
     match grid.query(partition, query, read).await? {
-        (processing_unit::Answer::Domain(Named(answer)), reflected) => {
-            Ok((answer, reflected.position))
-        }
+        (app_rules::Answer::Domain(Named(answer)), reflected) => Ok((answer, reflected.position)),
         _ => Err(Failure::unexpected("another domain's answer")),
     }
 }
@@ -58,7 +56,7 @@ pub(crate) async fn execute(
     command: Command,
 ) -> Result<Done, Failure> {
     let entity = command.entity(by.user);
-    let command = processing_unit::Command::Domain(Named(domains::Issued { by, command }));
+    let command = app_rules::Command::Domain(Named(domains::Issued { by, command }));
     let operation = Operation::create(grid, key, name, entity, "");
     outcome_of(operation.execute(command).await?)
 }
@@ -122,8 +120,8 @@ pub(crate) fn refused(rejection: domains::Rejection) -> Failure {
 
 #[cfg(test)]
 mod tests {
-    use processing_unit::payments::wallet;
-    use processing_unit::{Currency, Money};
+    use app_rules::payments::wallet;
+    use app_rules::{Currency, Money};
     use serde_json::json;
 
     use super::*;

@@ -3,7 +3,7 @@
 
 use std::fmt;
 
-use processing_unit::ticketing::show::Right;
+use app_rules::ticketing::show::Right;
 use serde::de::{Deserializer as _, IgnoredAny, MapAccess, Visitor};
 use uuid::Uuid;
 

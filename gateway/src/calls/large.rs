@@ -3,9 +3,9 @@
 
 use std::sync::Arc;
 
+use app_rules::EventId;
+use app_rules::auctions::saleroom::PaddlesQuery;
 use grid::Read;
-use processing_unit::EventId;
-use processing_unit::auctions::saleroom::PaddlesQuery;
 use tokio::runtime::Handle;
 use tokio::task::spawn_blocking;
 use tokio_util::sync::CancellationToken;

@@ -4,9 +4,9 @@
 //! converts the reply to wire types. The fingerprint hashes the request, not the IDs that the gateway mints. Those IDs derive from
 //! the key, so that a retry goes to the same partition.
 
+use app_rules::{Command, Reply, UserId};
 use grid::CommandClass;
 use grid_core::PartitionId;
-use processing_unit::{Command, Reply, UserId};
 use serde::Serialize;
 use uuid::Uuid;
 use xxhash_rust::xxh3::{xxh3_64, xxh3_128};

@@ -1,9 +1,9 @@
 //! Queries to one partition or to all of them, with the caller's rights.
 
+use app_rules::domains::{Answer, DomainQuery};
+use app_rules::{Named, Query};
 use grid::Read;
 use grid_core::PartitionId;
-use processing_unit::domains::{Answer, DomainQuery};
-use processing_unit::{Named, Query};
 use uuid::Uuid;
 
 use super::context::CallContext;
@@ -39,7 +39,7 @@ pub(crate) async fn query_all<T>(
 ) -> Result<Partial<Vec<T>>, Failure> {
     let query = Query::Domain(Named(query.with_caller(context.by.caller.actor())));
     let rows = |answer| match answer {
-        processing_unit::Answer::Domain(Named(answer)) => {
+        app_rules::Answer::Domain(Named(answer)) => {
             check_allowed(&answer)?;
             pick(answer).ok_or_else(scatter::not_a_list)
         }

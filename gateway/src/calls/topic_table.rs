@@ -1,14 +1,14 @@
 //! The topics besides auctions and events, one line for each kind. A topic's events are the change events whose audience names it.
 
+use app_rules::UserId;
+use app_rules::auctions::auction::Actor;
+use app_rules::auctions::{reputation, saleroom};
+use app_rules::desk;
+use app_rules::domains::{DomainQuery, UserOverview};
+use app_rules::payments::{rates, wallet};
+use app_rules::ticketing::{order, show};
 use grid::Read;
 use grid_core::Cursor;
-use processing_unit::UserId;
-use processing_unit::auctions::auction::Actor;
-use processing_unit::auctions::{reputation, saleroom};
-use processing_unit::desk;
-use processing_unit::domains::{DomainQuery, UserOverview};
-use processing_unit::payments::{rates, wallet};
-use processing_unit::ticketing::{order, show};
 use serde_json::value::RawValue;
 use uuid::Uuid;
 
@@ -54,7 +54,7 @@ pub(super) static TOPIC_KINDS: &[TopicKind] = &[
             ("own_request_changed", describe::<desk::OwnRequestChanged>),
             (
                 "news_came",
-                describe::<processing_unit::accounts::person::NotificationAdded>,
+                describe::<app_rules::accounts::person::NotificationAdded>,
             ),
             ("own_sale_changed", describe::<saleroom::OwnSaleChanged>),
             ("mark_changed", describe::<reputation::Mark>),
@@ -84,7 +84,7 @@ pub(super) static TOPIC_KINDS: &[TopicKind] = &[
         who: Who::Watcher,
         default_id: Uuid::nil(),
         snapshot_query: |event| {
-            let event_id = processing_unit::EventId(event);
+            let event_id = app_rules::EventId(event);
             order::RulesQuery { event_id }.into()
         },
         snapshot: describe::<Option<order::SaleRules>>,
@@ -95,7 +95,7 @@ pub(super) static TOPIC_KINDS: &[TopicKind] = &[
         who: Who::Watcher,
         default_id: Uuid::nil(),
         snapshot_query: |event| {
-            let event_id = processing_unit::EventId(event);
+            let event_id = app_rules::EventId(event);
             show::ShowQuery { event_id }.into()
         },
         snapshot: describe::<show::Show>,

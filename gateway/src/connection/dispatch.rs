@@ -3,9 +3,9 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use app_rules::units;
 use bytes::Bytes;
 use grid::CommandClass;
-use processing_unit::units;
 use serde::Serialize;
 use serde_json::json;
 

@@ -12,13 +12,13 @@
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
+use app_rules::auctions::auction;
+use app_rules::{AuctionId, Query};
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
 use grid::Read;
 use grid_core::PartitionId;
 use parking_lot::Mutex;
-use processing_unit::auctions::auction;
-use processing_unit::{AuctionId, Query};
 use uuid::Uuid;
 
 use crate::grid::Grid;

@@ -1,12 +1,12 @@
 //! The decoders of HTTP request bodies, each as a function from bytes to a result. Used by the fuzzer, and by the test that no
 //! decoder is missing.
 
-use processing_unit::accounts::person::ShowAccessCode;
-use processing_unit::auctions::auction::ItemChoice;
-use processing_unit::auctions::saleroom::{
+use app_rules::accounts::person::ShowAccessCode;
+use app_rules::auctions::auction::ItemChoice;
+use app_rules::auctions::saleroom::{
     EditLots, MarkSellersPaid, SaleTerms, SetConsignors, SetLots, SetSale,
 };
-use processing_unit::ticketing::show::EditEvent;
+use app_rules::ticketing::show::EditEvent;
 use schemars::JsonSchema;
 use serde::de::DeserializeOwned;
 use uuid::Uuid;

@@ -2,12 +2,12 @@
 
 use std::time::Instant;
 
+use app_rules::archive::ended::Away;
+use app_rules::archive::inquiry::{Finding, Inquiry};
+use app_rules::auctions::auction;
+use app_rules::{Answer, AuctionId, Query, Reply};
 use grid::{EncodedCommand, Read};
 use grid_core::IdempotencyKey;
-use processing_unit::archive::ended::Away;
-use processing_unit::archive::inquiry::{Finding, Inquiry};
-use processing_unit::auctions::auction;
-use processing_unit::{Answer, AuctionId, Query, Reply};
 use xxhash_rust::xxh3::xxh3_128;
 
 use super::Grid;

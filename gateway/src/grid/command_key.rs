@@ -7,8 +7,8 @@
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
+use app_rules::{LEVEL_2026, UserId};
 use grid_core::{IdempotencyKey, KeySecret};
-use processing_unit::{LEVEL_2026, UserId};
 use xxhash_rust::xxh3::xxh3_128;
 
 use crate::failure::Failure;

@@ -5,9 +5,9 @@
 
 use std::time::{Duration, Instant};
 
+use app_rules::ticketing::box_office::{Answer, NewEvent, Query};
+use app_rules::{EventId, LEVEL_HALLS};
 use grid::{GridError, Read};
-use processing_unit::ticketing::box_office::{Answer, NewEvent, Query};
-use processing_unit::{EventId, LEVEL_HALLS};
 
 use super::known_halls::{Document, Hall};
 use super::{Grid, no_event};

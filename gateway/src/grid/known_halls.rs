@@ -2,8 +2,8 @@
 
 use std::time::Instant;
 
+use app_rules::EventId;
 use bytes::Bytes;
-use processing_unit::EventId;
 use tokio::sync::Mutex;
 
 use crate::cache::Cache;

@@ -5,15 +5,15 @@
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
+use app_rules::auctions::auction::{self, Actor};
+use app_rules::auctions::saleroom;
+use app_rules::domains::{self, DomainQuery};
+use app_rules::ticketing::box_office;
+use app_rules::{Answer, AuctionId, EventId, ItemId, Named, Query, UserId};
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
 use grid::{Read, Rejection};
 use grid_core::PartitionId;
-use processing_unit::auctions::auction::{self, Actor};
-use processing_unit::auctions::saleroom;
-use processing_unit::domains::{self, DomainQuery};
-use processing_unit::ticketing::box_office;
-use processing_unit::{Answer, AuctionId, EventId, ItemId, Named, Query, UserId};
 use uuid::Uuid;
 
 use super::Grid;

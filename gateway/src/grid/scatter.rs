@@ -5,10 +5,10 @@
 
 use std::time::{Duration, Instant};
 
+use app_rules::{Answer, Query};
 use futures_util::future::try_join_all;
 use grid::Read;
 use grid_core::PartitionId;
-use processing_unit::{Answer, Query};
 
 use crate::failure::Failure;
 use crate::grid::Grid;

@@ -5,11 +5,11 @@
 
 use std::time::{Duration, Instant};
 
+use app_rules::auctions::auction::Actor;
+use app_rules::domains::{self, DomainQuery};
+use app_rules::ticketing::show::{self, ShowQuery};
+use app_rules::{Answer, EventId, LEVEL_TERMS, Named, Query};
 use grid::Read;
-use processing_unit::auctions::auction::Actor;
-use processing_unit::domains::{self, DomainQuery};
-use processing_unit::ticketing::show::{self, ShowQuery};
-use processing_unit::{Answer, EventId, LEVEL_TERMS, Named, Query};
 
 use super::{Grid, no_event};
 use crate::failure::Failure;

@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
+use app_rules::{Command, Unit};
 use grid_core::Space as _;
 use parking_lot::Mutex;
-use processing_unit::{Command, Unit};
 use uuid::Uuid;
 
 /// The entities counted between two readings. Once the table is full, further entities are ignored: a hot entity is among the

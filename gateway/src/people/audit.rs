@@ -10,8 +10,8 @@
 use std::net::IpAddr;
 use std::time::{Duration, Instant};
 
+use app_rules::UserId;
 use parking_lot::Mutex;
-use processing_unit::UserId;
 use uuid::Uuid;
 
 use super::caller::Caller;

@@ -223,7 +223,7 @@ fn is_below_me(row: &str, pattern: &str) -> bool {
 mod tests {
     use std::net::Ipv4Addr;
 
-    use processing_unit::UserId;
+    use app_rules::UserId;
     use uuid::Uuid;
 
     use super::*;

@@ -2,9 +2,9 @@
 
 use std::net::IpAddr;
 
+use app_rules::UserId;
+use app_rules::auctions::auction::Actor;
 use axum::http::HeaderMap;
-use processing_unit::UserId;
-use processing_unit::auctions::auction::Actor;
 use uuid::Uuid;
 
 use super::roles::{Role, Roles};

@@ -2,12 +2,12 @@
 
 use std::sync::Arc;
 
+use app_rules::accounts::person::{self, EndLinks, ShowAccessCode};
+use app_rules::domains::{Answer, Command, DomainQuery};
+use app_rules::{LEVEL_TICKETS, UserId};
 use axum::extract::State;
 use axum::response::Response;
 use grid::Read;
-use processing_unit::accounts::person::{self, EndLinks, ShowAccessCode};
-use processing_unit::domains::{Answer, Command, DomainQuery};
-use processing_unit::{LEVEL_TICKETS, UserId};
 use serde::Deserialize;
 
 use super::profile::{count_code, refused};

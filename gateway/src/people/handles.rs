@@ -1,9 +1,9 @@
 //! Parses email addresses, phone numbers and login names into handles: keyed hashes that are the same for all
 //! spellings of a name.
 
+use app_rules::UserId;
+use app_rules::accounts::person::{Identifier, read_address, without_invisible};
 use credentials::address::{canonical_mail, read_login, read_phone, read_phone_as_typed};
-use processing_unit::UserId;
-use processing_unit::accounts::person::{Identifier, read_address, without_invisible};
 use ring::hmac;
 use uuid::Uuid;
 

@@ -2,9 +2,9 @@
 
 use std::net::IpAddr;
 
+use app_rules::UserId;
 use axum::http::{HeaderMap, Uri, header};
 use grid_config::{GatewaySettings, Network};
-use processing_unit::UserId;
 use tokio::time::Instant;
 use uuid::Uuid;
 

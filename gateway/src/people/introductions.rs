@@ -4,7 +4,7 @@
 
 use std::collections::BTreeMap;
 
-use processing_unit::UserId;
+use app_rules::UserId;
 use serde_json::Value;
 
 use crate::cache::Cache;

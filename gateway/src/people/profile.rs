@@ -1,10 +1,10 @@
 //! Users' profiles, and the codes that verify their email addresses.
 
+use app_rules::accounts::mailbox::CountCode;
+use app_rules::accounts::person::{self, Person, SetPerson};
+use app_rules::domains::{Answer, Command, DomainQuery};
+use app_rules::{LEVEL_LEAN, LEVEL_TICKETS, UserId};
 use grid::Read;
-use processing_unit::accounts::mailbox::CountCode;
-use processing_unit::accounts::person::{self, Person, SetPerson};
-use processing_unit::domains::{Answer, Command, DomainQuery};
-use processing_unit::{LEVEL_LEAN, LEVEL_TICKETS, UserId};
 use uuid::Uuid;
 
 use super::caller::Caller;

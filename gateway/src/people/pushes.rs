@@ -1,9 +1,9 @@
 //! Browsers' subscriptions to push notifications.
 
+use app_rules::accounts::person::{self, Subscription};
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use credentials::push;
-use processing_unit::accounts::person::{self, Subscription};
 use schemars::JsonSchema;
 use serde::Deserialize;
 use uuid::Uuid;

@@ -6,9 +6,9 @@
 
 use std::sync::Arc;
 
+use app_rules::UserId;
 use grid::{GridError, Revocation, Revocations};
 use grid_config::IdentitySettings;
-use processing_unit::UserId;
 use tokio::sync::watch;
 use uuid::Uuid;
 

@@ -2,11 +2,11 @@
 
 use std::sync::Arc;
 
+use app_rules::UserId;
 use axum::Router;
 use axum::extract::State;
 use axum::response::Response;
 use axum::routing::{get, post};
-use processing_unit::UserId;
 use serde::Serialize;
 
 use super::guest_access;

@@ -2,10 +2,10 @@
 
 use std::time::{Duration, Instant};
 
+use app_rules::UserId;
+use app_rules::archive::inquiry::{Finding, Inquiry, NewPicture, PictureId, PictureSize};
 use bytes::Bytes;
 use pictures::Prepared;
-use processing_unit::UserId;
-use processing_unit::archive::inquiry::{Finding, Inquiry, NewPicture, PictureId, PictureSize};
 use tokio::sync::{Mutex, MutexGuard};
 
 use crate::cache::Cache;

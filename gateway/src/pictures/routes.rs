@@ -2,12 +2,12 @@
 
 use std::sync::Arc;
 
+use app_rules::archive::inquiry::PictureSize;
 use axum::Router;
 use axum::extract::{Path, Request, State};
 use axum::http::{HeaderName, Method, header};
 use axum::response::{IntoResponse, Response};
 use axum::routing::{get, post};
-use processing_unit::archive::inquiry::PictureSize;
 use serde_json::json;
 
 use crate::connection::http::{AuthenticatedCaller, Problem, created};

@@ -3,10 +3,10 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use app_rules::archive::inquiry::PictureId;
 use axum::body::{Body, HttpBody};
 use http_body_util::BodyExt;
 use pictures::{FILE_BYTES_MAX, Prepared, Unfit};
-use processing_unit::archive::inquiry::PictureId;
 use tokio::sync::Semaphore;
 use tokio::time::timeout;
 

@@ -5,7 +5,7 @@
 
 use std::borrow::Cow;
 
-use processing_unit::Money;
+use app_rules::Money;
 use schemars::{JsonSchema, Schema, SchemaGenerator};
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;

@@ -1,11 +1,9 @@
 //! The request bodies for auctions and ticketing.
 
-use processing_unit::auctions::auction::Details;
-use processing_unit::ticketing::box_office::Point;
-use processing_unit::ticketing::show::{
-    AboutEvent, EventBilling, PriceCode, PriceGroup, PricePhase,
-};
-use processing_unit::{Moment, Money};
+use app_rules::auctions::auction::Details;
+use app_rules::ticketing::box_office::Point;
+use app_rules::ticketing::show::{AboutEvent, EventBilling, PriceCode, PriceGroup, PricePhase};
+use app_rules::{Moment, Money};
 use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::value::RawValue;

@@ -8,7 +8,7 @@ pub(crate) const QUOTA_EXCEEDED: &str = "quota_exceeded";
 pub(crate) fn own_codes() -> Vec<&'static str> {
     [
         &[QUOTA_EXCEEDED][..],
-        &processing_unit::domains::REJECTION_CODES,
+        &app_rules::domains::REJECTION_CODES,
         &crate::api::units::CODES,
     ]
     .concat()

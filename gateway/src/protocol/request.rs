@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
-use processing_unit::desk;
-use processing_unit::units::{self, Address};
+use app_rules::desk;
+use app_rules::units::{self, Address};
 use serde::Deserialize;
 use serde_json::value::RawValue;
 use uuid::Uuid;

@@ -1,7 +1,7 @@
 //! The types sent to clients: replies, HTTP resources and event payloads.
 
-use processing_unit::auctions::auction::Details;
-use processing_unit::ticketing::show::ShowCard;
+use app_rules::auctions::auction::Details;
+use app_rules::ticketing::show::ShowCard;
 use schemars::JsonSchema;
 use serde::Serialize;
 use uuid::Uuid;

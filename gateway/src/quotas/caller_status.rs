@@ -4,13 +4,13 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use app_rules::auctions::reputation;
+use app_rules::auctions::saleroom::{self, SalesQuery};
+use app_rules::desk::{self, DESK_ID, DeskQuery};
+use app_rules::domains::{Answer, DomainQuery};
+use app_rules::ticketing::box_office;
+use app_rules::ticketing::show::{self, ShowsQuery};
 use grid::Read;
-use processing_unit::auctions::reputation;
-use processing_unit::auctions::saleroom::{self, SalesQuery};
-use processing_unit::desk::{self, DESK_ID, DeskQuery};
-use processing_unit::domains::{Answer, DomainQuery};
-use processing_unit::ticketing::box_office;
-use processing_unit::ticketing::show::{self, ShowsQuery};
 use uuid::Uuid;
 
 use super::status_cache::{CallerStatus, Lookup};
@@ -135,14 +135,14 @@ async fn runs_a_sale(context: CallContext<'_>) -> Option<bool> {
 
 async fn has_a_paid_ticket(context: CallContext<'_>) -> Option<bool> {
     let paid = |answer| match answer {
-        processing_unit::Answer::BoxOffice(box_office::Answer::TicketsOf(mut tickets)) => {
+        app_rules::Answer::BoxOffice(box_office::Answer::TicketsOf(mut tickets)) => {
             tickets.retain(|own| own.ticket.price > 0);
             Ok(tickets)
         }
         _ => Err(scatter::not_a_list()),
     };
     let (buyer, limit) = (context.by.user(), TICKETS_MAX);
-    let query = processing_unit::Query::BoxOffice(box_office::Query::TicketsOf { buyer, limit });
+    let query = app_rules::Query::BoxOffice(box_office::Query::TicketsOf { buyer, limit });
     has_any(scatter::concat_all(context.partitions(), &query, paid).await)
 }
 

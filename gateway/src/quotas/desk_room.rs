@@ -1,10 +1,10 @@
 //! Keeps the last part of a support desk free for paying customers and staff. Rates alone only delay the day on which
 //! strangers fill a desk, so this check reads how full the desk is, which holds across gateways and restarts.
 
+use app_rules::LEVEL_ACCESS;
+use app_rules::desk::{self, DESK_ID, REQUESTS_MAX, TEXT_BYTES_MAX};
+use app_rules::domains::Answer;
 use grid::Read;
-use processing_unit::LEVEL_ACCESS;
-use processing_unit::desk::{self, DESK_ID, REQUESTS_MAX, TEXT_BYTES_MAX};
-use processing_unit::domains::Answer;
 use uuid::Uuid;
 
 use super::{Class, exceeded};

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Instant;
 
-use processing_unit::UserId;
+use app_rules::UserId;
 use tokio::sync::OnceCell;
 use uuid::Uuid;
 

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use processing_unit::ticketing::box_office::{NewEvent, SeatIndex, SeatStates};
+use app_rules::ticketing::box_office::{NewEvent, SeatIndex, SeatStates};
 
 use super::layout::EventLayout;
 use crate::convert;

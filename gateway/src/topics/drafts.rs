@@ -5,12 +5,12 @@
 
 use std::time::{Duration, Instant};
 
+use app_rules::auctions::auction::Actor;
+use app_rules::ticketing::{order, show};
+use app_rules::{Change, EventId};
 use futures_util::future::join_all;
 use grid::{FilteredBatch, Read};
 use grid_core::{Cursor, PartitionId};
-use processing_unit::auctions::auction::Actor;
-use processing_unit::ticketing::{order, show};
-use processing_unit::{Change, EventId};
 use uuid::Uuid;
 
 use super::hub::Hub;

@@ -2,9 +2,9 @@
 
 use std::collections::VecDeque;
 
+use app_rules::UserId;
 use bytes::Bytes;
 use grid_core::Cursor;
-use processing_unit::UserId;
 
 /// The limit per event.
 const EXPIRED_HOLDS_MAX: usize = 1_024;

@@ -3,11 +3,11 @@
 
 use std::sync::Arc;
 
+use app_rules::auctions::auction;
+use app_rules::ticketing::box_office;
+use app_rules::ticketing::box_office::{NewEvent, ReleaseReason, SeatIndex, SeatStates};
+use app_rules::{AuctionId, BidId, Change, EventId, HoldId, UserId};
 use grid_core::{ChangeBatch, Cursor, PartitionId, StateHash, Timestamp};
-use processing_unit::auctions::auction;
-use processing_unit::ticketing::box_office;
-use processing_unit::ticketing::box_office::{NewEvent, ReleaseReason, SeatIndex, SeatStates};
-use processing_unit::{AuctionId, BidId, Change, EventId, HoldId, UserId};
 use serde_json::Value;
 use smallvec::smallvec;
 use uuid::Uuid;

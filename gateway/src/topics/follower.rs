@@ -6,9 +6,9 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use app_rules::Change;
 use grid::{FeedError, FilteredSlice};
 use grid_core::PartitionId;
-use processing_unit::Change;
 use tokio::time::Instant;
 
 use super::hub::Hub;

@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
-use processing_unit::Currency;
-use processing_unit::ticketing::box_office::{NewEvent, SeatIndex};
+use app_rules::Currency;
+use app_rules::ticketing::box_office::{NewEvent, SeatIndex};
 
 /// A section as clients see it: all parts with the same name.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -109,9 +109,9 @@ impl EventLayout {
 
 #[cfg(test)]
 pub(crate) mod tests {
+    use app_rules::EventId;
+    use app_rules::ticketing::box_office::{Row, RowSeats, Section};
     use grid_core::Timestamp;
-    use processing_unit::EventId;
-    use processing_unit::ticketing::box_office::{Row, RowSeats, Section};
     use uuid::Uuid;
 
     use super::*;

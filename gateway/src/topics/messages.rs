@@ -2,11 +2,11 @@
 
 use std::collections::BTreeSet;
 
+use app_rules::auctions::auction;
+use app_rules::ticketing::box_office::{self, ReleaseReason, SeatIndex};
+use app_rules::{Currency, UserId};
 use bytes::Bytes;
 use grid_core::Cursor;
-use processing_unit::auctions::auction;
-use processing_unit::ticketing::box_office::{self, ReleaseReason, SeatIndex};
-use processing_unit::{Currency, UserId};
 use uuid::Uuid;
 
 use super::board::{Board, Unseen};
@@ -93,9 +93,9 @@ pub(crate) fn unseen_message(
 
 #[cfg(test)]
 mod tests {
+    use app_rules::auctions::auction::{Change, NotSoldReason, Outcome};
+    use app_rules::{AuctionId, BidId};
     use grid_core::{PartitionId, Timestamp};
-    use processing_unit::auctions::auction::{Change, NotSoldReason, Outcome};
-    use processing_unit::{AuctionId, BidId};
 
     use super::*;
     use crate::topics::fixtures::{ANNA, ID};

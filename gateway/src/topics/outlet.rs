@@ -19,12 +19,12 @@ use std::io;
 use std::sync::Arc;
 use std::task::{Context, Poll, Waker, ready};
 
+use app_rules::auctions::auction::Actor;
 use bytes::{Buf, Bytes};
 use futures_util::task::AtomicWaker;
 use grid_core::Cursor;
 use metrics::Gauge;
 use parking_lot::Mutex;
-use processing_unit::auctions::auction::Actor;
 use tokio::net::TcpStream;
 
 use super::subscription::{Delivery, IfSlow, Subscriptions, Verdict};

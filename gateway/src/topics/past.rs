@@ -13,13 +13,13 @@
 use std::net::IpAddr;
 use std::time::{Duration, Instant};
 
+use app_rules::auctions::auction;
+use app_rules::domains::DomainQuery;
+use app_rules::ticketing::box_office;
+use app_rules::{AuctionId, Change, EventId, Named, Query};
 use bytes::Bytes;
 use grid::{FeedError, Reach, Read};
 use grid_core::{ChangeBatch, Cursor};
-use processing_unit::auctions::auction;
-use processing_unit::domains::DomainQuery;
-use processing_unit::ticketing::box_office;
-use processing_unit::{AuctionId, Change, EventId, Named, Query};
 
 use super::hub::Hub;
 use crate::failure::Failure;

@@ -3,10 +3,10 @@
 //! Invariant: a price has the latest value of every field that changed since the last unmergeable event. It therefore supersedes
 //! the previous price, and can replace it in any queue.
 
+use app_rules::Currency;
+use app_rules::auctions::auction::Change;
 use bytes::Bytes;
 use grid_core::{Cursor, Timestamp};
-use processing_unit::Currency;
-use processing_unit::auctions::auction::Change;
 
 use crate::convert;
 use crate::protocol::message;

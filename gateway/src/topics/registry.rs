@@ -14,10 +14,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use app_rules::{Change, Currency, UserId, units};
 use bytes::Bytes;
 use grid::{FeedKeys, FilteredBatch, KeyLease};
 use grid_core::{Cursor, PartitionId};
-use processing_unit::{Change, Currency, UserId, units};
 use uuid::Uuid;
 
 use super::outlet::{EndReason, Outlet};

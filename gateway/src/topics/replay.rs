@@ -8,12 +8,12 @@
 
 use std::collections::BTreeSet;
 
+use app_rules::auctions::auction;
+use app_rules::domains::{Audience, DomainChange};
+use app_rules::ticketing::box_office::{self, SeatIndex, SeatStates};
+use app_rules::{Change, Currency, Named, UserId};
 use bytes::Bytes;
 use grid_core::{Cursor, PartitionId, Timestamp};
-use processing_unit::auctions::auction;
-use processing_unit::domains::{Audience, DomainChange};
-use processing_unit::ticketing::box_office::{self, SeatIndex, SeatStates};
-use processing_unit::{Change, Currency, Named, UserId};
 
 use super::board::Board;
 use super::layout::EventLayout;
@@ -174,9 +174,9 @@ fn of_sale(change: &DomainChange, cursor: Cursor, at: Timestamp) -> Option<Bytes
 mod tests {
     use std::sync::Arc;
 
-    use processing_unit::auctions::auction::{NotSoldReason, Outcome, WithdrawalPolicy};
-    use processing_unit::ticketing::box_office::{ReleaseReason, RowSeats};
-    use processing_unit::{AuctionId, BidId, EventId, HoldId, ItemId};
+    use app_rules::auctions::auction::{NotSoldReason, Outcome, WithdrawalPolicy};
+    use app_rules::ticketing::box_office::{ReleaseReason, RowSeats};
+    use app_rules::{AuctionId, BidId, EventId, HoldId, ItemId};
     use smallvec::smallvec;
     use uuid::Uuid;
 

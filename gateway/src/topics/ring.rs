@@ -3,9 +3,9 @@
 use std::collections::VecDeque;
 use std::sync::Arc;
 
+use app_rules::UserId;
 use bytes::Bytes;
 use grid_core::Cursor;
-use processing_unit::UserId;
 
 use super::price::Price;
 use super::subscription::Delivery;

@@ -2,12 +2,10 @@
 
 use std::collections::BTreeMap;
 
+use app_rules::UserId;
+use app_rules::ticketing::box_office::{Change, NewEvent, ReleaseReason, SeatIndex, SeatStates};
 use bytes::Bytes;
 use grid_core::Cursor;
-use processing_unit::UserId;
-use processing_unit::ticketing::box_office::{
-    Change, NewEvent, ReleaseReason, SeatIndex, SeatStates,
-};
 
 use super::board::{Board, Unseen};
 use super::expired_holds::ExpiredHolds;

@@ -4,11 +4,11 @@ use std::any::Any;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use app_rules::auctions::saleroom::{self, LotEvent};
+use app_rules::domains::{Audience, DomainChange};
+use app_rules::ticketing::show;
+use app_rules::{Change, Currency, EventId, Named, units};
 use grid_core::Cursor;
-use processing_unit::auctions::saleroom::{self, LotEvent};
-use processing_unit::domains::{Audience, DomainChange};
-use processing_unit::ticketing::show;
-use processing_unit::{Change, Currency, EventId, Named, units};
 
 use super::messages::auction_message;
 use super::outlet::EndReason;
@@ -198,12 +198,12 @@ pub(super) fn ring_event(
 
 #[cfg(test)]
 mod tests {
-    use grid_core::PartitionId;
-    use processing_unit::UserId;
-    use processing_unit::desk::{
+    use app_rules::UserId;
+    use app_rules::desk::{
         self, DESK_ID, DeskRequest, DeskRole, DeskSet, DeskSettings, RequestChanged, RequestStatus,
         Staff, TOPIC,
     };
+    use grid_core::PartitionId;
     use uuid::Uuid;
 
     use super::*;

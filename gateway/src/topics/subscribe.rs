@@ -8,12 +8,12 @@ use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::sync::Arc;
 
+use app_rules::auctions::auction::AuctionView;
+use app_rules::ticketing::box_office::{self, Answer};
+use app_rules::{AuctionId, Change, Currency, EventId, UserId, units};
 use bytes::Bytes;
 use grid::Read;
 use grid_core::Cursor;
-use processing_unit::auctions::auction::AuctionView;
-use processing_unit::ticketing::box_office::{self, Answer};
-use processing_unit::{AuctionId, Change, Currency, EventId, UserId, units};
 use uuid::Uuid;
 
 use super::board::Board;

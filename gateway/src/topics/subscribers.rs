@@ -5,7 +5,7 @@ use std::ops::RangeInclusive;
 use std::sync::Arc;
 use std::time::Instant;
 
-use processing_unit::UserId;
+use app_rules::UserId;
 
 use super::outlet::Outlet;
 use crate::protocol::pace::Pace;

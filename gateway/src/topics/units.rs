@@ -3,12 +3,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
+use app_rules::domains::DomainChange;
+use app_rules::units::{self, Called, Event, Json, Kind, Roles};
+use app_rules::{Change, Named};
 use bytes::Bytes;
 use grid::Read;
 use grid_core::Cursor;
-use processing_unit::domains::DomainChange;
-use processing_unit::units::{self, Called, Event, Json, Kind, Roles};
-use processing_unit::{Change, Named};
 use serde::Serialize;
 use uuid::Uuid;
 

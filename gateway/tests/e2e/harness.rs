@@ -5,11 +5,11 @@ use std::collections::{BTreeMap, VecDeque};
 use std::net::TcpListener;
 use std::time::Duration;
 
+use app_rules::Unit;
 use futures_util::{SinkExt, StreamExt};
 use gateway::{AdminToken, Gateway, GatewayOptions, Home, Mode, SUBPROTOCOL, TlsOptions};
 use grid::{GridNode, NodeOptions};
 use grid_config::{ClusterSettings, GatewaySettings, NodeSettings};
-use processing_unit::Unit;
 use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
 use tokio::net::TcpStream;

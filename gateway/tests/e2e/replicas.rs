@@ -2,10 +2,10 @@
 
 use std::time::{Duration, Instant};
 
+use app_rules::Unit;
 use gateway::{Gateway, GatewayOptions, Home, Mode};
 use grid::{ConnectOptions, GridConnection};
 use grid_config::{GatewaySettings, NodeSettings};
-use processing_unit::Unit;
 use reqwest::{Method, StatusCode};
 use serde_json::json;
 

@@ -31,6 +31,7 @@ use crate::snapshot::{PartitionView, Restore, RestoreError};
 use crate::space::{EntitySize, FeedKey, Part, Preparation, SlowAnswer, Space, SpaceView};
 use crate::state_hash::StateHash;
 use crate::time::Timestamp;
+use crate::wire_codec::Prefix;
 
 /// A type-erased value of one of a space's types. A caller that knows the type downcasts it.
 pub type AnyValue = Box<dyn Any + Send + Sync>;
@@ -56,6 +57,21 @@ pub trait SpaceKind: fmt::Debug + Send + Sync + 'static {
     fn describe_command(&self, body: &[u8]) -> Option<(String, Uuid)> {
         let _ = body;
         None
+    }
+
+    /// Whether the value has this space's query type. A client of a compatible space gets its queries converted.
+    fn is_own_query(&self, query: &dyn Any) -> bool {
+        let _ = query;
+        true
+    }
+
+    /// Decodes a list of change batches from the start of `bytes`.
+    ///
+    /// # Errors
+    /// The bytes are not batches of this space.
+    fn decode_batches<'a>(&self, bytes: &'a [u8]) -> Prefix<'a, Vec<Arc<dyn Batch>>> {
+        let _ = bytes;
+        Err(CodecError::Decode("this space has only typed feeds".into()))
     }
 
     /// Creates the empty state that precedes the first entry.
@@ -101,6 +117,16 @@ pub const fn kind_of<S: Space>() -> &'static dyn SpaceKind {
     &KindOf::<S>(PhantomData)
 }
 
+/// See [`SpaceKind::decode_batches`].
+///
+/// # Errors
+/// The bytes are not batches of `S`.
+pub fn decode_batches<S: Space>(bytes: &[u8]) -> Prefix<'_, Vec<Arc<dyn Batch>>> {
+    let (batches, rest) = S::wire_codec().decode_batches(bytes)?;
+    let erased = batches.into_iter().map(|batch| Arc::new(batch) as _);
+    Ok((erased.collect(), rest))
+}
+
 struct KindOf<S>(PhantomData<fn() -> S>);
 
 impl<S> fmt::Debug for KindOf<S> {
@@ -121,6 +147,14 @@ impl<S: Space> SpaceKind for KindOf<S> {
     fn describe_command(&self, body: &[u8]) -> Option<(String, Uuid)> {
         let command = codec::decode(body).ok()?;
         Some((S::name_of(&command), S::entity_of(&command)))
+    }
+
+    fn is_own_query(&self, query: &dyn Any) -> bool {
+        query.is::<S::Query>()
+    }
+
+    fn decode_batches<'a>(&self, bytes: &'a [u8]) -> Prefix<'a, Vec<Arc<dyn Batch>>> {
+        decode_batches::<S>(bytes)
     }
 
     fn begin(&self, partition: PartitionId) -> Box<dyn Partition> {
@@ -407,6 +441,11 @@ pub trait Batch: Any + Send + Sync {
     /// The entry's time.
     fn at(&self) -> Timestamp;
 
+    /// The running state hash after the entry.
+    fn hash(&self) -> StateHash {
+        StateHash::default()
+    }
+
     /// The number of change events.
     fn count(&self) -> usize;
 
@@ -424,6 +463,10 @@ impl<C: Serialize + Send + Sync + 'static> Batch for ChangeBatch<C> {
 
     fn at(&self) -> Timestamp {
         self.at
+    }
+
+    fn hash(&self) -> StateHash {
+        self.hash
     }
 
     fn count(&self) -> usize {

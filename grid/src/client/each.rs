@@ -26,7 +26,8 @@ enum Answers {
 
 impl<S: Space, H: AsRef<Router>> SpaceClient<S, H> {
     /// Runs a linearizable query on every partition, and returns the answers by partition number. This is one attempt: the
-    /// answer is `None` where the leader is unknown, has changed, or is slow. Use [`Self::query`] for those partitions.
+    /// answer is `None` where the leader is unknown, has changed, is slow, or is local and runs another space than `S`.
+    /// Use [`Self::query`] for those partitions.
     pub async fn query_each(&self, query: &S::Query, deadline: Instant) -> Vec<Option<S::Answer>> {
         let router = self.as_ref();
         let mut all: Vec<Option<S::Answer>> = router.layout().iter().map(|_| None).collect();

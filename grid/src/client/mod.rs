@@ -112,6 +112,15 @@ impl<S, H> SpaceClient<S, H> {
     }
 }
 
+impl<S, H: Clone> SpaceClient<S, H> {
+    /// A client of the same grid with the types of another space. The grid's own space must encode the messages that are used in
+    /// the same way. Only `next_erased` reads a feed of another space.
+    #[must_use]
+    pub fn for_space<T>(&self) -> SpaceClient<T, H> {
+        SpaceClient::of(self.handle.clone())
+    }
+}
+
 impl<S, H: Clone> Clone for SpaceClient<S, H> {
     fn clone(&self) -> Self {
         Self::of(self.handle.clone())

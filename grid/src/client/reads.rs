@@ -7,8 +7,8 @@ use std::time::{Duration, Instant};
 // Used to box exported futures, so that other crates do not compile them again.
 use async_recursion::async_recursion;
 use bytes::Bytes;
-use grid_core::erased::AnyValue;
-use grid_core::{CodecError, Cursor, PartitionId, Space, StateHash, codec};
+use grid_core::erased::{AnyValue, Partition};
+use grid_core::{CodecError, Cursor, PartitionId, PartitionState, Space, StateHash, codec};
 
 use super::{ATTEMPT_TIMEOUT, GridClient, NodeClient, Router, SpaceClient};
 use crate::error::GridError;
@@ -94,6 +94,8 @@ impl<S: Space> ErasedQuery for TypedQuery<'_, S> {
 enum ErasedAnswer {
     /// From a local replica: a value of the space's answer type.
     Here(ReplicaAnswer<AnyValue>),
+    /// From a local replica of another space than the client's: the encoded answer.
+    Converted(ReplicaAnswer<Vec<u8>>),
     /// From another node: the encoded answer, its log index and, if requested, its age.
     There { bytes: Bytes, has_age: bool },
 }
@@ -105,6 +107,10 @@ impl ErasedAnswer {
             Self::Here(fresh) => {
                 let answer = fresh.answer.downcast::<S::Answer>().ok()?;
                 (*answer, fresh.index, fresh.age_ms)
+            }
+            Self::Converted(fresh) => {
+                let (answer, _) = S::wire_codec().decode_answer(&fresh.answer).ok()?;
+                (answer, fresh.index, fresh.age_ms)
             }
             Self::There { bytes, has_age } => {
                 let (answer, rest) = S::wire_codec().decode_answer(&bytes).ok()?;
@@ -275,8 +281,21 @@ impl Router {
     ) -> Result<ErasedAnswer, QueryReply> {
         let member = self.replica(partition);
         let member = member.ok_or(QueryReply::UnknownPartition)?;
-        let fresh = member.answer(query.value(), read.into(), deadline).await?;
-        Ok(ErasedAnswer::Here(fresh))
+        let kind = self.node().ok_or(QueryReply::UnknownPartition)?.kind;
+        if kind.is_own_query(query.value()) {
+            let fresh = member.answer(query.value(), read.into(), deadline).await?;
+            return Ok(ErasedAnswer::Here(fresh));
+        }
+        let converted = query.encode().and_then(|bytes| kind.decode_query(&bytes));
+        // A remote replica that cannot decode a query counts as unavailable too.
+        let converted = converted.map_err(|_| QueryReply::NotYet)?;
+        let fresh = member.answer(&*converted, read.into(), deadline).await?;
+        let answer = kind.encode_answer(&*fresh.answer);
+        Ok(ErasedAnswer::Converted(ReplicaAnswer {
+            answer: answer.map_err(|_| QueryReply::TooLarge)?,
+            index: fresh.index,
+            age_ms: fresh.age_ms,
+        }))
     }
 
     async fn query_remote(
@@ -386,11 +405,10 @@ impl<S: Space> GridClient<S> {
         partition: PartitionId,
         inspect: impl FnOnce(&S) -> T,
     ) -> Option<T> {
-        let member = self.replica(partition)?;
-        let is_led = member.leadership.borrow().is_local;
-        is_led
-            .then(|| member.replica.read_as(|state| inspect(state.space())))
-            .flatten()
+        self.inspect_led(partition, |state| {
+            let state: &PartitionState<S> = (state as &dyn Any).downcast_ref()?;
+            Some(inspect(state.space()))
+        })?
     }
 
     /// Calls `inspect` with the state of the local replica, if there is one. For the simulation only.
@@ -398,13 +416,24 @@ impl<S: Space> GridClient<S> {
     pub fn inspect<T>(
         &self,
         partition: PartitionId,
-        inspect: impl FnOnce(&grid_core::PartitionState<S>) -> T,
+        inspect: impl FnOnce(&PartitionState<S>) -> T,
     ) -> Option<T> {
         self.replica(partition)?.replica.read_as(inspect)
     }
 }
 
 impl NodeClient {
+    /// Like [`GridClient::look_at_led`], with the type-erased state.
+    pub fn inspect_led<T>(
+        &self,
+        partition: PartitionId,
+        inspect: impl FnOnce(&dyn Partition) -> T,
+    ) -> Option<T> {
+        let member = self.replica(partition)?;
+        let is_led = member.leadership.borrow().is_local;
+        is_led.then(|| member.replica.read_loaded(inspect))?
+    }
+
     /// Reads the entries from `first` to `last` of the local log, from disk if they are no longer in memory. This node must have
     /// applied them. Stops early at `bytes_max`, but returns at least one entry.
     ///

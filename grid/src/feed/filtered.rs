@@ -12,12 +12,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use bytes::Bytes;
+use grid_core::erased::{self, Batch, SpaceKind};
 use grid_core::{ChangeBatch, Cursor, Space, codec};
 use parking_lot::Mutex;
 use tokio::sync::{Notify, watch};
 use uuid::Uuid;
 
-use super::{Feed, FeedError, Origin, Slice};
+use super::{DecodeBatches, Feed, FeedError, Origin, Slice, typed};
 use crate::service::wire::{FilteredHead, KeyUpdate};
 
 /// The most keys that a node tracks for one reader of one partition. A reader with more gets the events of all keys.
@@ -183,6 +184,16 @@ pub struct FilteredSlice<C> {
     pub serial: u64,
 }
 
+/// A [`FilteredSlice`] for a reader that cannot name the space's types.
+pub struct ErasedFilteredSlice {
+    /// Each batch with the sequence numbers of its events. A complete batch has none, and counts from 0.
+    pub batches: Vec<(Arc<dyn Batch>, Vec<u32>)>,
+    /// See [`FilteredSlice::upto_index`].
+    pub upto_index: u64,
+    /// See [`FilteredSlice::serial`].
+    pub serial: u64,
+}
+
 /// A reader of the followed change events of one partition.
 pub struct FilteredFeed<S: Space> {
     pub(crate) feed: Feed<S>,
@@ -231,6 +242,30 @@ impl<S: Space> FilteredFeed<S> {
     /// # Errors
     /// See [`FeedError`].
     pub async fn next(&mut self) -> Result<FilteredSlice<S::Change>, FeedError> {
+        let slice = self.read(&erased::decode_batches::<S>).await?;
+        let batches = slice.batches.into_iter();
+        let batches = batches.map(|(batch, numbers)| {
+            typed::<S>(batch).map(|batch| FilteredBatch { batch, numbers })
+        });
+        Ok(FilteredSlice {
+            batches: batches.collect::<Result<_, _>>()?,
+            upto_index: slice.upto_index,
+            serial: slice.serial,
+        })
+    }
+
+    /// Like [`Self::next`], in a grid that runs the space `kind`, which need not be `S`.
+    ///
+    /// # Errors
+    /// See [`FeedError`].
+    pub async fn next_erased(
+        &mut self,
+        kind: &dyn SpaceKind,
+    ) -> Result<ErasedFilteredSlice, FeedError> {
+        self.read(&|bytes| kind.decode_batches(bytes)).await
+    }
+
+    async fn read(&mut self, decode: DecodeBatches<'_>) -> Result<ErasedFilteredSlice, FeedError> {
         loop {
             self.send_update().await?;
             // An unfiltered feed has every key as soon as it knows its position.
@@ -242,16 +277,21 @@ impl<S: Space> FilteredFeed<S> {
                 () = self.keys.changed.notified() => continue,
             };
             let (batches, upto_index) = match slice {
-                Some(Slice::There(message)) if self.is_filtered => return self.decode(&message),
+                Some(Slice::There(message)) if self.is_filtered => {
+                    return self.decode(&message, decode);
+                }
                 Some(slice) => {
-                    let slice = self.feed.accept(slice)?;
+                    let slice = self.feed.reader.accept(slice, decode)?;
                     (slice.batches, slice.upto_index)
                 }
                 None => (Vec::new(), self.cursor().index),
             };
             self.is_unconfirmed = false;
-            return Ok(FilteredSlice {
-                batches: batches.into_iter().map(FilteredBatch::from).collect(),
+            return Ok(ErasedFilteredSlice {
+                batches: batches
+                    .into_iter()
+                    .map(|batch| (batch, Vec::new()))
+                    .collect(),
                 upto_index,
                 serial: self.serial.unwrap_or(0),
             });
@@ -293,18 +333,19 @@ impl<S: Space> FilteredFeed<S> {
         *self = Self::new(feed, Arc::clone(&self.keys), false);
     }
 
-    fn decode(&mut self, message: &[u8]) -> Result<FilteredSlice<S::Change>, FeedError> {
+    fn decode(
+        &mut self,
+        message: &[u8],
+        decode: DecodeBatches,
+    ) -> Result<ErasedFilteredSlice, FeedError> {
         let malformed = |_| FeedError::Stopped;
         let (head, rest) =
             codec::decode_prefix::<Result<FilteredHead, FeedError>>(message).map_err(malformed)?;
         let head = head?;
-        let (batches, _) = S::wire_codec().decode_batches(rest).map_err(malformed)?;
+        let (batches, _) = decode(rest).map_err(malformed)?;
         self.feed.reader.passed(head.upto_index);
-        let numbered = batches.into_iter().map(Arc::new).zip(head.numbers);
-        Ok(FilteredSlice {
-            batches: numbered
-                .map(|(batch, numbers)| FilteredBatch { batch, numbers })
-                .collect(),
+        Ok(ErasedFilteredSlice {
+            batches: batches.into_iter().zip(head.numbers).collect(),
             upto_index: head.upto_index,
             serial: head.serial,
         })

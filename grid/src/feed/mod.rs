@@ -20,7 +20,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
-use grid_core::erased::Batch;
+use grid_core::erased::{self, Batch, SpaceKind};
 use grid_core::wire_codec::Prefix;
 use grid_core::{ChangeBatch, Cursor, PartitionId, Space, codec};
 use tokio::sync::watch;
@@ -43,6 +43,22 @@ pub struct FeedSlice<C> {
     pub batches: Vec<Arc<ChangeBatch<C>>>,
     /// Every entry up to this index is covered.
     pub upto_index: u64,
+}
+
+/// A [`FeedSlice`] for a reader that cannot name the space's types.
+#[derive(Clone)]
+pub struct ErasedSlice {
+    /// See [`FeedSlice::batches`].
+    pub batches: Vec<Arc<dyn Batch>>,
+    /// Every entry up to this index is covered.
+    pub upto_index: u64,
+}
+
+type DecodeBatches<'a> = &'a (dyn Fn(&[u8]) -> Prefix<'_, Vec<Arc<dyn Batch>>> + Sync);
+
+fn typed<S: Space>(batch: Arc<dyn Batch>) -> Result<Arc<ChangeBatch<S::Change>>, FeedError> {
+    let batch: Arc<dyn Any + Send + Sync> = batch;
+    batch.downcast().map_err(|_| FeedError::Stopped)
 }
 
 /// The reason why a feed cannot continue.
@@ -72,10 +88,10 @@ impl FeedError {
 ///
 /// # Errors
 /// The peer's error, or [`FeedError::Stopped`] for a malformed message.
-pub(crate) fn decode_slice<C>(
+pub(crate) fn decode_slice<B>(
     message: &[u8],
-    decode_batches: impl FnOnce(&[u8]) -> Prefix<'_, Vec<ChangeBatch<C>>>,
-) -> Result<(Vec<ChangeBatch<C>>, u64), FeedError> {
+    decode_batches: impl FnOnce(&[u8]) -> Prefix<'_, Vec<B>>,
+) -> Result<(Vec<B>, u64), FeedError> {
     let malformed = |_| FeedError::Stopped;
     let (status, rest) =
         codec::decode_prefix::<Result<(), FeedError>>(message).map_err(malformed)?;
@@ -87,7 +103,7 @@ pub(crate) fn decode_slice<C>(
     Ok((batches, codec::decode(rest).map_err(malformed)?))
 }
 
-/// A type-erased [`FeedSlice`].
+/// A slice as it arrives from a replica.
 pub(crate) enum Slice {
     /// From the local replica.
     Here {
@@ -182,38 +198,22 @@ impl<S: Space> Feed<S> {
     /// See [`FeedError`].
     pub async fn next(&mut self) -> Result<FeedSlice<S::Change>, FeedError> {
         let slice = self.reader.next().await?;
-        self.accept(slice)
+        let slice = self.reader.accept(slice, &erased::decode_batches::<S>)?;
+        let batches = slice.batches.into_iter().map(typed::<S>);
+        Ok(FeedSlice {
+            batches: batches.collect::<Result<_, _>>()?,
+            upto_index: slice.upto_index,
+        })
     }
 
-    /// Gives a slice its types, and advances the cursor past it.
-    fn accept(&mut self, slice: Slice) -> Result<FeedSlice<S::Change>, FeedError> {
-        let slice = match slice {
-            Slice::Here {
-                batches,
-                upto_index,
-            } => {
-                let batches = batches.into_iter().map(|batch| {
-                    let batch: Arc<dyn Any + Send + Sync> = batch;
-                    batch.downcast::<ChangeBatch<S::Change>>()
-                });
-                FeedSlice {
-                    batches: batches
-                        .collect::<Result<_, _>>()
-                        .map_err(|_| FeedError::Stopped)?,
-                    upto_index,
-                }
-            }
-            Slice::There(message) => {
-                let (batches, upto_index) =
-                    decode_slice(&message, |bytes| S::wire_codec().decode_batches(bytes))?;
-                FeedSlice {
-                    batches: batches.into_iter().map(Arc::new).collect(),
-                    upto_index,
-                }
-            }
-        };
-        self.reader.passed(slice.upto_index);
-        Ok(slice)
+    /// Like [`Self::next`], in a grid that runs the space `kind`, which need not be `S`.
+    ///
+    /// # Errors
+    /// See [`FeedError`].
+    pub async fn next_erased(&mut self, kind: &dyn SpaceKind) -> Result<ErasedSlice, FeedError> {
+        let slice = self.reader.next().await?;
+        self.reader
+            .accept(slice, &|bytes| kind.decode_batches(bytes))
     }
 }
 
@@ -273,6 +273,22 @@ impl Reader {
     /// The position up to which change events have been read.
     pub(crate) fn cursor(&self) -> Cursor {
         self.cursor
+    }
+
+    /// Decodes a slice, and advances the cursor past it.
+    fn accept(&mut self, slice: Slice, decode: DecodeBatches) -> Result<ErasedSlice, FeedError> {
+        let (batches, upto_index) = match slice {
+            Slice::Here {
+                batches,
+                upto_index,
+            } => (batches, upto_index),
+            Slice::There(message) => decode_slice(&message, decode)?,
+        };
+        self.passed(upto_index);
+        Ok(ErasedSlice {
+            batches,
+            upto_index,
+        })
     }
 
     /// Advances the cursor past the entry at `upto_index`.

@@ -21,7 +21,7 @@ use std::time::Instant;
 
 // Used to box exported futures, so that other crates do not compile them again.
 use async_recursion::async_recursion;
-use grid_core::Space;
+use grid_core::{Space, SpaceKind};
 
 use crate::client::{GridClient, NodeClient, SpaceClient};
 use crate::error::{StartError, await_reason};
@@ -58,7 +58,18 @@ impl<S: Space> GridNode<S> {
     /// # Errors
     /// See [`StartError`].
     pub async fn start(options: NodeOptions) -> Result<Self, StartError> {
-        let components = start::start(S::kind(), options).await?;
+        Self::start_as(S::kind(), options).await
+    }
+
+    /// Like [`Self::start`], for partitions of the space `kind`; see [`SpaceClient::for_space`].
+    ///
+    /// # Errors
+    /// See [`StartError`].
+    pub async fn start_as(
+        kind: &'static dyn SpaceKind,
+        options: NodeOptions,
+    ) -> Result<Self, StartError> {
+        let components = start::start(kind, options).await?;
         Ok(Self {
             node: RunningNode { components },
             space: PhantomData,

@@ -12,6 +12,7 @@ use std::any::Any;
 use std::io::{self, BufWriter, Read, Write};
 use std::path::{Path, PathBuf};
 
+use grid_core::erased::Partition;
 use grid_core::snapshot::{SnapshotSummary, is_end, summary};
 use grid_core::{PartitionId, PartitionState, Space, SpaceKind};
 use parking_lot::Mutex;
@@ -81,10 +82,14 @@ pub fn check_snapshot<S: Space>(
     grid_id: u128,
     partition: PartitionId,
 ) -> Result<CheckedSnapshot, BackupError> {
-    check(S::kind(), path, grid_id, partition)
+    check_snapshot_as(S::kind(), path, grid_id, partition)
 }
 
-fn check(
+/// [`check_snapshot`] for a type-erased space.
+///
+/// # Errors
+/// See [`BackupError`].
+pub fn check_snapshot_as(
     kind: &dyn SpaceKind,
     path: &Path,
     grid_id: u128,
@@ -152,11 +157,25 @@ pub fn read_snapshot<S: Space>(
     grid_id: u128,
     partition: PartitionId,
 ) -> Result<PartitionState<S>, BackupError> {
+    let state = read_snapshot_as(S::kind(), &mut input, name, grid_id, partition)?;
     let name = Path::new(name);
-    let (state, _) = snapshot::restore_from(S::kind(), &mut input, name, grid_id, partition)?;
     let state = (state as Box<dyn Any>).downcast::<PartitionState<S>>();
     let state = state.map_err(|_| snapshot::damaged(name, "the state is of another space"))?;
     Ok(*state)
+}
+
+/// [`read_snapshot`] for a type-erased space.
+///
+/// # Errors
+/// See [`BackupError`].
+pub fn read_snapshot_as(
+    kind: &dyn SpaceKind,
+    input: &mut dyn Read,
+    name: &str,
+    grid_id: u128,
+    partition: PartitionId,
+) -> Result<Box<dyn Partition>, BackupError> {
+    Ok(snapshot::restore_from(kind, input, Path::new(name), grid_id, partition)?.0)
 }
 
 /// The source grid and the destination of a snapshot that is planted for a restore.
@@ -202,9 +221,21 @@ pub fn plant_state<S: Space>(
     node_dir: &Path,
     planting: Planting<'_>,
 ) -> Result<PathBuf, BackupError> {
+    plant_partition(state, node_dir, planting)
+}
+
+/// [`plant_state`] for a type-erased state.
+///
+/// # Errors
+/// See [`BackupError`].
+pub fn plant_partition(
+    state: &dyn Partition,
+    node_dir: &Path,
+    planting: Planting<'_>,
+) -> Result<PathBuf, BackupError> {
     let view = state.view();
     plant(node_dir, planting, state.applied_index(), |out| {
-        snapshot::write_sections(&view, out)
+        snapshot::write_sections(&*view, out)
     })
 }
 

@@ -3,13 +3,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use app_rules::domains::{self, Done};
+use app_rules::ids::Actor;
+use app_rules::ticketing::box_office;
+use app_rules::ticketing::order::{self, OrderCommand, RefundDetail, RefundStage};
+use app_rules::{Command, EventId, Named, Query, Reply, UserId, suspension};
 use grid::{CommandRequest, Executed, GridError, Read};
 use grid_core::{Cursor, IdempotencyKey, PartitionId, Slot, SlotLayout};
-use processing_unit::domains::{self, Done};
-use processing_unit::ids::Actor;
-use processing_unit::ticketing::box_office;
-use processing_unit::ticketing::order::{self, OrderCommand, RefundDetail, RefundStage};
-use processing_unit::{Command, EventId, Named, Query, Reply, UserId, suspension};
 use uuid::Uuid;
 
 use crate::cluster::Cluster;

@@ -6,10 +6,10 @@ use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
 
+use app_rules::Unit;
 use grid::elastic::ScaleStatus;
 use grid::simulation::{self, CrashLoss, DiskFaults};
 use grid::{ClusterMap, GridClient, ReplicaRole};
-use processing_unit::Unit;
 
 use crate::node::{self, Shared, Stopped, host_name};
 use crate::plan::Plan;

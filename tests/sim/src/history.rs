@@ -4,14 +4,14 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use app_rules::ticketing::box_office::{self, TicketEnd};
+use app_rules::units::{self, UnitStatus};
+use app_rules::{Change, Reply, Unit};
 use grid_core::directives::{Directives, Step};
 use grid_core::{
     ChangeBatch, Entry, IdempotencyKey, Outcome, PartitionId, PartitionState, Space as _,
     StateHash, Timestamp,
 };
-use processing_unit::ticketing::box_office::{self, TicketEnd};
-use processing_unit::units::{self, UnitStatus};
-use processing_unit::{Change, Reply, Unit};
 
 /// A log entry with the results of applying it.
 #[derive(Clone, Debug)]

@@ -3,10 +3,10 @@
 
 use std::collections::BTreeMap;
 
+use app_rules::auctions::auction::{self, Outcome};
+use app_rules::ticketing::box_office::{self, ReleaseReason, SeatUse};
+use app_rules::{AuctionId, Change, EventId, HoldId, UserId};
 use grid_core::{ChangeBatch, Timestamp};
-use processing_unit::auctions::auction::{self, Outcome};
-use processing_unit::ticketing::box_office::{self, ReleaseReason, SeatUse};
-use processing_unit::{AuctionId, Change, EventId, HoldId, UserId};
 
 /// A seat's state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -5,16 +5,16 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::rc::Rc;
 use std::time::Duration;
 
+use app_rules::Unit;
+use app_rules::accounts::person::MailOutcome;
+use app_rules::desk::webhook::WebhookOutcome;
+use app_rules::domains::{Task, read_task, write_result};
 use grid::elastic::ScaleStatus;
 use grid::simulation::{Listener, enter};
 use grid::{FeedError, FeedSlice, GridClient, GridNode, MemberChange, NodeOptions, StartError};
 use grid_config::{ClusterSettings, NodeSettings};
 use grid_core::relay::outbox::JobUpdate;
 use grid_core::{Cursor, PartitionId};
-use processing_unit::Unit;
-use processing_unit::accounts::person::MailOutcome;
-use processing_unit::desk::webhook::WebhookOutcome;
-use processing_unit::domains::{Task, read_task, write_result};
 use tokio::time::Instant;
 
 use crate::plan::Plan;

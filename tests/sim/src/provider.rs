@@ -3,8 +3,8 @@
 
 use std::collections::BTreeMap;
 
-use processing_unit::Money;
-use processing_unit::payments::payment::{
+use app_rules::Money;
+use app_rules::payments::payment::{
     DisputeState, Disputed, Gone, SentBack, SentBackState, Task, TaskResult,
 };
 use uuid::Uuid;

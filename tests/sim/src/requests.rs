@@ -2,10 +2,10 @@
 //!
 //! The network between a client and a node is not simulated: a request reaches its node at once, or is lost when the node crashes.
 
+use app_rules::{Answer, Change, Command, Query, Reply};
 use grid::elastic::{LeaderPreferences, ScalingSettings};
 use grid::{Answered, CommandRequest, Executed, FeedSlice, GridError, MemberAction, Read, Remedy};
 use grid_core::PartitionId;
-use processing_unit::{Answer, Change, Command, Query, Reply};
 
 /// A request ID, which matches a result to its request.
 pub(crate) type Ticket = u64;

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use processing_unit::ticketing::box_office::SECTIONS_MAX;
-use processing_unit::{Currency, fold};
+use app_rules::ticketing::box_office::SECTIONS_MAX;
+use app_rules::{Currency, fold};
 use sheets::{Mistake, amount, unless};
 
 use crate::options::ImportOptions;

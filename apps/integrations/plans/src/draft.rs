@@ -2,8 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use processing_unit::Currency;
-use processing_unit::ticketing::box_office::{HYPHEN, LABEL_BYTES_MAX, SEATS_MAX, SECTIONS_MAX};
+use app_rules::Currency;
+use app_rules::ticketing::box_office::{HYPHEN, LABEL_BYTES_MAX, SEATS_MAX, SECTIONS_MAX};
 use sheets::plain_text::one_line;
 
 use crate::categories::{Categories, Marks};

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use processing_unit::ticketing::box_office::NAME_BYTES_MAX;
+use app_rules::ticketing::box_office::NAME_BYTES_MAX;
 
 use crate::draft::{Draft, Kind, Landmark, Row};
 use crate::geometry::{Spot, bounds, median, middle, ring};

@@ -3,7 +3,7 @@
 use std::f64::consts::TAU;
 use std::ops::{Add, Mul, Sub};
 
-use processing_unit::ticketing::box_office::{CORNERS_MAX, Point};
+use app_rules::ticketing::box_office::{CORNERS_MAX, Point};
 use serde::Deserialize;
 
 /// The corners of the polygon that approximates an ellipse.

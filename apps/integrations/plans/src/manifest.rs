@@ -10,7 +10,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use processing_unit::ticketing::box_office::SEATS_MAX;
+use app_rules::ticketing::box_office::SEATS_MAX;
 use sheets::amount::{self, Habit, Reading};
 use sheets::columns::{self, Columns, Field};
 use sheets::plain_text::whole;

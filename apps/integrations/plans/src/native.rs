@@ -4,9 +4,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use processing_unit::Currency;
-use processing_unit::ticketing::box_office::{CORNERS_MAX, LABEL_BYTES_MAX, Point};
-use processing_unit::ticketing::show;
+use app_rules::Currency;
+use app_rules::ticketing::box_office::{CORNERS_MAX, LABEL_BYTES_MAX, Point};
+use app_rules::ticketing::show;
 use sheets::located::{Document, Fields, Located};
 use sheets::{Mistake, amount};
 

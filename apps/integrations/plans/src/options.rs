@@ -1,6 +1,6 @@
 //! The options of an import.
 
-use processing_unit::Currency;
+use app_rules::Currency;
 use sheets::amount::DecimalSign;
 
 /// Supplements or overrides a plan. Categories match by name: exactly if possible, otherwise regardless of case and accents.

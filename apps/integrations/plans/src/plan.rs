@@ -1,7 +1,7 @@
 //! The result of an import: a hall in the API's format, and notes for the organiser.
 
-use processing_unit::Currency;
-use processing_unit::ticketing::box_office::Point;
+use app_rules::Currency;
+use app_rules::ticketing::box_office::Point;
 use schemars::JsonSchema;
 use serde::Serialize;
 

@@ -1,6 +1,6 @@
 //! Expands the ranges and lists in the cells of a table: `1-12`, `1, 3, 5`, `W1–W4`, `A to F`.
 
-use processing_unit::ticketing::box_office::LABEL_BYTES_MAX;
+use app_rules::ticketing::box_office::LABEL_BYTES_MAX;
 use unicode_normalization::UnicodeNormalization;
 
 /// The largest difference between the numbers of adjacent seats: 2 where odd and even numbers have a side each.

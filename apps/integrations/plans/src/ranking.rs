@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use processing_unit::fold;
+use app_rules::fold;
 
 use crate::draft::{Draft, Landmark, Row, Section};
 use crate::geometry::{Spot, distance_to, middle};

@@ -2,7 +2,7 @@
 
 use std::sync::LazyLock;
 
-use processing_unit::fold;
+use app_rules::fold;
 
 /// Phrases of one meaning. A word that ends with `*` matches any ending.
 pub(crate) struct Phrases(Vec<Vec<String>>);

@@ -3,8 +3,8 @@
 //! Some texts are ambiguous: `35,200` can be thirty-five dinars or thirty-five thousand. The file's other amounts decide; if they do
 //! not, the text is rejected. An amount is never misread as another.
 
-use processing_unit::Currency;
-use processing_unit::money::AmountError;
+use app_rules::Currency;
+use app_rules::money::AmountError;
 use unicode_normalization::UnicodeNormalization;
 
 /// The first of ten digits, in each script that pages show amounts in, and in full width.

@@ -8,14 +8,10 @@
 //! Commands that finish an entity, deadlines and cross-partition messages are not checked. Their growth is bounded by the
 //! entity's content: one refund and one check-in for a ticket, one invoice line for a lot.
 
-pub(crate) mod messages;
-
 mod reserves;
 mod space;
-mod watch_list;
 
-pub use messages::*;
+pub use processing_unit::budget::*;
 pub use reserves::RESERVE_BYTES;
 pub(crate) use reserves::{Reserve, Reserves};
 pub use space::BudgetSpace;
-pub(crate) use watch_list::WatchList;

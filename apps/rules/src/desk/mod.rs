@@ -42,7 +42,6 @@ mod settings;
 mod space;
 mod staff;
 mod state;
-pub mod webhook;
 mod webhook_delivery;
 mod work;
 
@@ -54,6 +53,7 @@ pub use excerpt::DeskExcerpt;
 pub use figures::REQUESTS_COUNTED_MAX;
 pub use lifecycle::REQUESTS_MAX;
 pub use messages::*;
+pub use processing_unit::webhook;
 pub use request_list::REQUESTS_LISTED_MAX;
 pub use retention::{TEXT_BYTES_MAX, TEXT_BYTES_OF_PERSON_MAX, TEXTS_KEPT_MS, TEXTS_OF_PERSON_MAX};
 pub use space::DeskSpace;

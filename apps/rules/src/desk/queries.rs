@@ -7,6 +7,7 @@ use uuid::Uuid;
 use super::receivers::WebhookStatus;
 use super::request::{ChatSide, DeskRequest, OwnRequest, RequestStatus};
 use super::settings::{DESK_ID, DeskRole, DeskSettings};
+use crate::common::requests::ClientMessage;
 use crate::domain::message;
 use crate::ids::{Actor, UserId};
 use crate::moment::Moment;
@@ -77,7 +78,7 @@ impl message::Query for Query {
 
 macro_rules! staff_queries {
     ($($Request:ident => $Name:ident),*) => {
-        $(impl message::ClientMessage for $Request {
+        $(impl ClientMessage for $Request {
             type Wrapper = Query;
 
             fn wrapped(self) -> Query {

@@ -205,6 +205,19 @@ impl DeskSpace {
         self.due.extend(after.map(|(at, _)| (at, desk_id)));
         done
     }
+
+    pub(crate) fn records(&self, slot: Slot, page: &mut RecordPage<Record>) {
+        for desk in self
+            .slots
+            .get(slot)
+            .into_iter()
+            .flat_map(|slot| slot.desks.values())
+        {
+            for stored in desk.requests.iter() {
+                page.add(|| Record::Request(stored.request.clone()));
+            }
+        }
+    }
 }
 
 impl Domain for DeskSpace {
@@ -233,19 +246,6 @@ impl Domain for DeskSpace {
 
     fn large_entities(&self, slot: Slot) -> Vec<Uuid> {
         ids_in(self.slots.get(slot).map(|slot| &slot.desks), |id| *id)
-    }
-
-    fn records(&self, slot: Slot, page: &mut RecordPage) {
-        for desk in self
-            .slots
-            .get(slot)
-            .into_iter()
-            .flat_map(|slot| slot.desks.values())
-        {
-            for stored in desk.requests.iter() {
-                page.add(|| Record::Request(stored.request.clone()));
-            }
-        }
     }
 
     fn check_invariants(&self) -> Result<(), String> {

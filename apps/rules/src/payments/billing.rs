@@ -5,7 +5,7 @@ use std::fmt;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::common::named::text_for_people;
+use crate::common::named::text_in_json;
 
 /// A percentage from 0 to 100, in hundredths. Its text form is `19` or `7.7`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -34,7 +34,7 @@ impl fmt::Display for Percent {
     }
 }
 
-text_for_people!(Percent(u16), Percent::read, "a percentage from 0 to 100, such as \"7.7\"", {
+text_in_json!(Percent(u16), Percent::read, "a percentage from 0 to 100, such as \"7.7\"", {
     "type": "string",
     "description": "A percentage from 0 to 100, with at most two decimals.",
     "pattern": "^[0-9]{1,3}(\\.[0-9]{1,2})?$",

@@ -121,6 +121,12 @@ impl RatesSpace {
         });
         Ok(rates)
     }
+
+    pub(crate) fn records(&self, slot: Slot, page: &mut RecordPage<Record>) {
+        if let Some(rates) = self.rates().filter(|_| Slot::of(RATES_ID) == slot) {
+            page.add(|| Record::Rates(rates.clone()));
+        }
+    }
 }
 
 impl Domain for RatesSpace {
@@ -136,12 +142,6 @@ impl Domain for RatesSpace {
         match entity {
             RATES_ID => self.rates().map_or(0, weigh),
             _ => 0,
-        }
-    }
-
-    fn records(&self, slot: Slot, page: &mut RecordPage) {
-        if let Some(rates) = self.rates().filter(|_| Slot::of(RATES_ID) == slot) {
-            page.add(|| Record::Rates(rates.clone()));
         }
     }
 }

@@ -1,11 +1,11 @@
 //! Decides which commands run while memory is full, or while their entity has suspended work.
 
-use grid_core::Timestamp;
+use grid_core::{Slot, Timestamp};
 use uuid::Uuid;
 
 use super::messages::Command;
 use crate::accounts::{gift, handle, person};
-use crate::archive::ended;
+use crate::archive::{ended, pack_id};
 use crate::auctions::{auction, saleroom};
 use crate::budget::Reserve;
 use crate::common::named::Named;
@@ -107,7 +107,7 @@ pub(super) fn suspension_rejection(
             }
             Saleroom(saleroom::Command::AnswerOffer(_)) => domains.saleroom.is_overdue(entity, now),
             Ended(ended::Command::Leave(_) | ended::Command::Prepare { .. })
-                if domains.suspensions.blocks_archiving(entity) =>
+                if blocks_archiving(domains, entity) =>
             {
                 return Some(ended::Rejection::Suspended.into());
             }
@@ -116,4 +116,10 @@ pub(super) fn suspension_rejection(
         _ => false,
     };
     is_overdue.then(|| suspension::Rejection::EntitySuspended {}.into())
+}
+
+/// Whether the owner of this pack has suspended work.
+fn blocks_archiving(domains: &Domains, pack: Uuid) -> bool {
+    let mut entities = domains.suspensions.entities_in(Slot::of(pack));
+    entities.any(|entity| entity == pack || pack_id::part_in(pack, entity).is_some())
 }

@@ -1,11 +1,11 @@
 //! Ownership and conflicts of interest, at the feature level that has these rules and at the one before.
 
-use processing_unit::auctions::auction;
-use processing_unit::domains::Command;
-use processing_unit::host::{HostedKind, SetHost};
-use processing_unit::ids::Actor;
-use processing_unit::ticketing::order::CancelEvent;
-use processing_unit::{LEVEL_ACCESS, Reply, budget};
+use app_rules::auctions::auction;
+use app_rules::domains::Command;
+use app_rules::host::{HostedKind, SetHost};
+use app_rules::ids::Actor;
+use app_rules::ticketing::order::CancelEvent;
+use app_rules::{LEVEL_ACCESS, Reply, budget};
 use serde_json::{Value, json};
 
 use crate::archive::{offer, run, vase};
@@ -136,7 +136,7 @@ fn a_manager_who_has_bid_cannot_close_a_single_auction() {
             let reply = run(
                 &mut grid,
                 auction_id.0,
-                processing_unit::Command::Auction(command),
+                app_rules::Command::Auction(command),
             );
             matches!(reply, Reply::Auction(Ok(_)))
         };

@@ -1,20 +1,20 @@
 //! Archiving and restoring events and auctions: answers stay the same, and no message for them is lost.
 
-use grid_core::{Slot, Space as _, Timestamp, codec};
-use processing_unit::accounts::person::{MailKind, SetPerson};
-use processing_unit::archive::ended::{self, Away, Digest, Kind, Rejection};
-use processing_unit::archive::inquiry::Listed;
-use processing_unit::auctions::auction::{self, ItemChoice, NewAuction, NewItem, WithdrawalPolicy};
-use processing_unit::domains::{self, Done};
-use processing_unit::payments::payment::TaskResult;
-use processing_unit::ticketing::box_office;
-use processing_unit::ticketing::box_office::Row;
-use processing_unit::ticketing::order::{self, Order, OrdersQuery, RefundStage, ReturnTickets};
-use processing_unit::ticketing::show::EditHall;
-use processing_unit::{
+use app_rules::accounts::person::{MailKind, SetPerson};
+use app_rules::archive::ended::{self, Away, Digest, Kind, Rejection};
+use app_rules::archive::inquiry::Listed;
+use app_rules::auctions::auction::{self, ItemChoice, NewAuction, NewItem, WithdrawalPolicy};
+use app_rules::domains::{self, Done};
+use app_rules::payments::payment::TaskResult;
+use app_rules::ticketing::box_office;
+use app_rules::ticketing::box_office::Row;
+use app_rules::ticketing::order::{self, Order, OrdersQuery, RefundStage, ReturnTickets};
+use app_rules::ticketing::show::EditHall;
+use app_rules::{
     Answer, AuctionId, Command, ItemId, LEVEL_ENDED, Moment, Named, PackSummary, Query, Reply,
     Unit, Unpacked, UserId,
 };
+use grid_core::{Slot, Space as _, Timestamp, codec};
 use serde_json::json;
 use uuid::Uuid;
 

@@ -1,17 +1,17 @@
 //! Byte budgets of entities, work budgets of commands, and answers that are paged by bytes.
 
+use app_rules::accounts::follow::Follow;
+use app_rules::accounts::gift::{self, GiftState, Given, GivenTicket, Take};
+use app_rules::auctions::auction::Actor;
+use app_rules::auctions::auction::{self, ItemChoice};
+use app_rules::budget::{self, BUDGET_BYTES_DEFAULT, BUDGET_BYTES_MAX, SetBudget};
+use app_rules::domains::{self, Answer, DomainQuery, Rejection};
+use app_rules::payments::payment::TaskResult;
+use app_rules::ticketing::box_office::{self, HALL_BYTES_MAX, Row, RowSeats};
+use app_rules::ticketing::order::{self, CancelEvent, CounterOrder, TransferTicket};
+use app_rules::ticketing::show::{self, EditHall, QueryKind};
+use app_rules::{Command, LEVEL_HALLS, Moment, Named, Query, Reply};
 use grid_core::{Slot, Space as _, codec};
-use processing_unit::accounts::follow::Follow;
-use processing_unit::accounts::gift::{self, GiftState, Given, GivenTicket, Take};
-use processing_unit::auctions::auction::Actor;
-use processing_unit::auctions::auction::{self, ItemChoice};
-use processing_unit::budget::{self, BUDGET_BYTES_DEFAULT, BUDGET_BYTES_MAX, SetBudget};
-use processing_unit::domains::{self, Answer, DomainQuery, Rejection};
-use processing_unit::payments::payment::TaskResult;
-use processing_unit::ticketing::box_office::{self, HALL_BYTES_MAX, Row, RowSeats};
-use processing_unit::ticketing::order::{self, CancelEvent, CounterOrder, TransferTicket};
-use processing_unit::ticketing::show::{self, EditHall, QueryKind};
-use processing_unit::{Command, LEVEL_HALLS, Moment, Named, Query, Reply};
 use serde_json::{Value, json};
 use uuid::Uuid;
 
@@ -83,10 +83,7 @@ fn a_full_event_rejects_additions_and_is_still_paid_refunded_checked_in_cancelle
         .expect("cancelled");
     theatre.wait(1_000);
     while let Some((_, refund)) = tasks(&mut theatre.0).pop() {
-        theatre.provider(
-            processing_unit::HoldId(refund.payment_id()),
-            &TaskResult::Paid,
-        );
+        theatre.provider(app_rules::HoldId(refund.payment_id()), &TaskResult::Paid);
     }
     let (bytes, budget_bytes) = size_of(&mut theatre.0, EVENT.0);
     assert!(bytes > budget_bytes, "finishing uses reserved room");
@@ -286,7 +283,7 @@ fn corrections_fill_a_sale_whose_answers_come_in_pages_and_whose_invoice_is_stil
             skip,
         })));
         assert!(codec::encode(&answer).expect("plain").len() < 4 << 20);
-        let processing_unit::Answer::Domain(Named(Answer::RecordPage {
+        let app_rules::Answer::Domain(Named(Answer::RecordPage {
             records: page,
             next: after,
         })) = answer
@@ -348,7 +345,7 @@ fn the_search_for_best_seats_ends_within_its_budget_and_older_levels_search_on()
         name: number.to_string(),
         ..lone.clone()
     });
-    let mut theatre = unchecked(processing_unit::LEVEL_BUDGETS, rows.collect());
+    let mut theatre = unchecked(app_rules::LEVEL_BUDGETS, rows.collect());
     assert_eq!(
         theatre
             .gets(json!({"quantity": 8, "apart": true}))
@@ -367,10 +364,10 @@ fn the_search_for_best_seats_ends_within_its_budget_and_older_levels_search_on()
             json!({"aisles_after": (0..199_999).collect::<Vec<_>>()}),
         )]
     };
-    let single = unchecked(processing_unit::LEVEL_BUDGETS, endless()).gets(json!({"quantity": 1}));
+    let single = unchecked(app_rules::LEVEL_BUDGETS, endless()).gets(json!({"quantity": 1}));
     assert!(single.starts_with("Field-1-999"), "{single}");
     let seat_request = json!({"quantity": 3, "apart": true});
-    let rejection = unchecked(processing_unit::LEVEL_BUDGETS, endless()).gets(seat_request.clone());
+    let rejection = unchecked(app_rules::LEVEL_BUDGETS, endless()).gets(seat_request.clone());
     assert!(
         rejection.contains("name a section, or choose seats"),
         "{rejection}"
@@ -390,7 +387,7 @@ fn the_last_seat_of_the_largest_hall_is_found() {
         .map(|place| (place.to_string(), json!("held_back")))
         .collect();
     let rows = vec![row("1", 200_000, json!({"uses": held_back}))];
-    let mut theatre = unchecked(processing_unit::LEVEL_BUDGETS, rows);
+    let mut theatre = unchecked(app_rules::LEVEL_BUDGETS, rows);
     assert_eq!(theatre.gets(json!({"quantity": 1})), "Field-1-200000");
 }
 
@@ -432,7 +429,7 @@ fn dry_runs_are_queries_with_the_answers_and_rejections_of_the_commands() {
         let answer = slow.map_or_else(|| space.query(&query), |slow| slow());
         assert_eq!(
             answer,
-            processing_unit::Answer::Domain(Named(Answer::Show(expected)))
+            app_rules::Answer::Domain(Named(Answer::Show(expected)))
         );
     }
 
@@ -462,7 +459,7 @@ fn below_the_level_of_budgets_an_event_grows_and_afterwards_it_opens_and_is_meas
     let mut grid = selling_under(LEVEL_HALLS, 10);
     let (before, _) = size_of(&mut grid, EVENT.0);
     buy(&mut grid, user(1), &[1]);
-    grid.rules = processing_unit::LEVEL_BUDGETS;
+    grid.rules = app_rules::LEVEL_BUDGETS;
     set_budget(&mut grid, EVENT.0, Some(before)).expect("in range");
     assert!(size_of(&mut grid, EVENT.0).0 > before);
     assert!(is_hold_rejected_as_full(&mut grid));

@@ -1,10 +1,10 @@
 //! While memory is full, growth is rejected, and commands that settle earlier work go on.
 
-use processing_unit::accounts::person::{ForgetPerson, SetPerson};
-use processing_unit::budget::{RESERVE_BYTES, Rejection};
-use processing_unit::ticketing::box_office;
-use processing_unit::ticketing::order::{Checkout, Stage};
-use processing_unit::{Command, Reply, domains};
+use app_rules::accounts::person::{ForgetPerson, SetPerson};
+use app_rules::budget::{RESERVE_BYTES, Rejection};
+use app_rules::ticketing::box_office;
+use app_rules::ticketing::order::{Checkout, Stage};
+use app_rules::{Command, Reply, domains};
 use serde_json::json;
 
 use crate::accounts::logins::{SESSION, enter, wait};

@@ -3,9 +3,9 @@
 
 use std::collections::BTreeMap;
 
+use app_rules::Unit;
+use app_rules::payments::wallet::{self, Account, Movement, Posted};
 use grid_core::{Delivery, PartitionId, PartitionState};
-use processing_unit::Unit;
-use processing_unit::payments::wallet::{self, Account, Movement, Posted};
 use proptest::prelude::*;
 use uuid::Uuid;
 

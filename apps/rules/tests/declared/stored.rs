@@ -5,32 +5,32 @@
 
 use std::fmt::Write as _;
 
-use grid_core::relay::outbox::JobUpdate;
-use grid_core::{Delivery, PartitionId, Slot, Space as _, Timestamp, codec};
-use processing_unit::accounts::mailbox;
-use processing_unit::accounts::person::{
+use app_rules::accounts::mailbox;
+use app_rules::accounts::person::{
     self, ConfirmMail, EndLinks, ForgetPerson, GiveConsent, MailKind, MailOutcome, Mute,
     PersonQuery, SetPerson, ShowAccessCode, Subject,
 };
-use processing_unit::auctions::auction::Actor;
-use processing_unit::domains::{Command, DomainQuery, Done, Task, read_task, write_result};
-use processing_unit::payments::payment::{
+use app_rules::auctions::auction::Actor;
+use app_rules::domains::{Command, DomainQuery, Done, Task, read_task, write_result};
+use app_rules::payments::payment::{
     self, DisputeState, Disputed, Gone, SentBack, SentBackState, TaskResult,
 };
-use processing_unit::payments::rates::{RATES_ID, SetRates, Worth};
-use processing_unit::payments::wallet::{
+use app_rules::payments::rates::{RATES_ID, SetRates, Worth};
+use app_rules::payments::wallet::{
     self, EndPayment, Exchange, Quote, Rate, TopUp, Transfer, Withdraw,
 };
-use processing_unit::ticketing::order::{
+use app_rules::ticketing::order::{
     self, CancelEvent, CheckIn, Checkout, LeaveSeats, MoveEvent, OrdersQuery, RefreshOrder,
     RetryRefunds, ReturnStep, ReturnTickets, RulesQuery, SetPayments, SetReturns, SetTimeZone,
     SettleRefund, TransferTicket, UndoCheckIn,
 };
-use processing_unit::ticketing::passes;
-use processing_unit::{
+use app_rules::ticketing::passes;
+use app_rules::{
     Currency, HoldId, LEVEL_DOMAINS, LEVEL_MONEY, LEVEL_ORDERS, LEVEL_TICKETS, Named, TicketId,
     UserId,
 };
+use grid_core::relay::outbox::JobUpdate;
+use grid_core::{Delivery, PartitionId, Slot, Space as _, Timestamp, codec};
 use sha2::Digest as _;
 use uuid::Uuid;
 
@@ -486,7 +486,7 @@ impl Life {
         for question in questions {
             let by = Actor::new(host(), true);
             for partition in self.grid.layout.iter() {
-                let query = processing_unit::Query::Domain(Named(question.clone().with_caller(by)));
+                let query = app_rules::Query::Domain(Named(question.clone().with_caller(by)));
                 let answer = self.grid.state(partition).space().query(&query);
                 self.grid.note(&codec::encode(&query).expect("plain"));
                 self.grid.note(&codec::encode(&answer).expect("plain"));

@@ -1,21 +1,21 @@
 //! Skipped commands, deadlines, messages and job results, and an operator's resume or discard.
 
-use grid_core::directives::Step;
-use grid_core::{IdempotencyKey, Space as _, Timestamp};
-use processing_unit::accounts::follow::Follow;
-use processing_unit::accounts::gift::{Given, Take};
-use processing_unit::accounts::handle;
-use processing_unit::archive::ended;
-use processing_unit::auctions::auction::{self, Actor, ItemChoice};
-use processing_unit::domains::{self, Answer, Done, Issued, Notice};
-use processing_unit::payments::payment::TaskResult;
-use processing_unit::payments::wallet;
-use processing_unit::suspension::{self, Item, ItemKind, QUEUED_MAX, Rejection};
-use processing_unit::ticketing::order::{CancelEvent, Stage};
-use processing_unit::ticketing::waiting_room::{self, NewRoom, SecretChoice};
-use processing_unit::{
+use app_rules::accounts::follow::Follow;
+use app_rules::accounts::gift::{Given, Take};
+use app_rules::accounts::handle;
+use app_rules::archive::ended;
+use app_rules::auctions::auction::{self, Actor, ItemChoice};
+use app_rules::domains::{self, Answer, Done, Issued, Notice};
+use app_rules::payments::payment::TaskResult;
+use app_rules::payments::wallet;
+use app_rules::suspension::{self, Item, ItemKind, QUEUED_MAX, Rejection};
+use app_rules::ticketing::order::{CancelEvent, Stage};
+use app_rules::ticketing::waiting_room::{self, NewRoom, SecretChoice};
+use app_rules::{
     AuctionId, Change, Command, HoldId, LEVEL_ORDERS, Named, Reply, Unit, UserId, desk,
 };
+use grid_core::directives::Step;
+use grid_core::{IdempotencyKey, Space as _, Timestamp};
 use serde_json::json;
 use uuid::Uuid;
 

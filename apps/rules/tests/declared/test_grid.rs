@@ -1,5 +1,10 @@
 //! A fixture of several partitions that are driven entry by entry, with a simulated relay between them.
 
+use app_rules::auctions::auction::Actor;
+use app_rules::domains::{self, Command, Done, Notice, Rejection, Task, read_task};
+use app_rules::payments::payment::TaskResult;
+use app_rules::payments::wallet::{self, Account, Answer, Books, Query, TopUp, Transfer};
+use app_rules::{Change, Currency, Money, Named, Reply, Unit, UserId};
 use grid_core::directives::Directives;
 use grid_core::relay::messages::{MessageBatch, Receipt, SentMessage};
 use grid_core::relay::outbox::{JobUpdate, OutboxJob};
@@ -8,11 +13,6 @@ use grid_core::{
     CommandRecord, Delivery, Entry, IdempotencyKey, Outcome, PartitionId, PartitionState,
     SlotLayout, Space as _, Timestamp, codec,
 };
-use processing_unit::auctions::auction::Actor;
-use processing_unit::domains::{self, Command, Done, Notice, Rejection, Task, read_task};
-use processing_unit::payments::payment::TaskResult;
-use processing_unit::payments::wallet::{self, Account, Answer, Books, Query, TopUp, Transfer};
-use processing_unit::{Change, Currency, Money, Named, Reply, Unit, UserId};
 use sha2::{Digest as _, Sha256};
 use uuid::Uuid;
 
@@ -86,7 +86,7 @@ impl TestGrid {
     pub(crate) fn apply(
         &mut self,
         partition: PartitionId,
-        command: Option<processing_unit::Command>,
+        command: Option<app_rules::Command>,
         deliveries: Vec<Delivery>,
     ) -> (Option<Reply>, Vec<Change>) {
         self.now += 1;
@@ -144,7 +144,7 @@ impl TestGrid {
         domain_command: Command,
     ) -> Result<Done, Rejection> {
         let partition = self.layout.partition_of(domain_command.entity(by.user));
-        let command = processing_unit::Command::of_domain(
+        let command = app_rules::Command::of_domain(
             domains::Issued {
                 by,
                 command: domain_command,
@@ -171,9 +171,9 @@ impl TestGrid {
     ) -> domains::Answer {
         let partition = self.layout.partition_of(domain_query.entity(by.user));
         let domain_query = domain_query.with_caller(by);
-        let query = processing_unit::Query::Domain(Named(domain_query));
+        let query = app_rules::Query::Domain(Named(domain_query));
         match self.state(partition).space().query(&query) {
-            processing_unit::Answer::Domain(Named(answer)) => answer,
+            app_rules::Answer::Domain(Named(answer)) => answer,
             other => panic!("{other:?}"),
         }
     }

@@ -5,14 +5,14 @@
 
 use std::sync::Arc;
 
+use app_rules::auctions::auction::Actor;
+use app_rules::units::{self, Action, Address, Call, Called, ChangeRequest, Role};
+use app_rules::{Command, LEVEL_UNITS, Named, Reply, Unit, domains};
 use grid_core::relay::messages::{MessageBatch, Receipt};
 use grid_core::{
     CommandRecord, Delivery, Entry, IdempotencyKey, Outcome, PartitionId, PartitionState,
     SlotLayout, Space as _, Timestamp, codec,
 };
-use processing_unit::auctions::auction::Actor;
-use processing_unit::units::{self, Action, Address, Call, Called, ChangeRequest, Role};
-use processing_unit::{Command, LEVEL_UNITS, Named, Reply, Unit, domains};
 use serde_json::{Value, json};
 use test_support::modules::{PARKING_1, PARKING_2};
 use uuid::Uuid;

@@ -1,9 +1,9 @@
 //! Cross-partition messages that cannot be decoded are stored, reported, and processed as soon as possible.
 
-use processing_unit::domains::{Answer, DomainQuery, Notice, UnreadMessages};
-use processing_unit::payments::wallet;
-use processing_unit::ticketing::order::WalletNotice;
-use processing_unit::{HoldId, LEVEL_MONEY, LEVEL_ORDERS, Moment, Named, Query, UserId};
+use app_rules::domains::{Answer, DomainQuery, Notice, UnreadMessages};
+use app_rules::payments::wallet;
+use app_rules::ticketing::order::WalletNotice;
+use app_rules::{HoldId, LEVEL_MONEY, LEVEL_ORDERS, Moment, Named, Query, UserId};
 use uuid::Uuid;
 
 use crate::payments::seat_payments::{Event, answer_after};
@@ -13,7 +13,7 @@ fn unread(grid: &mut TestGrid, of: UserId) -> Vec<UnreadMessages> {
     let partition = grid.layout.partition_of(of.0);
     let query = Query::Domain(Named(DomainQuery::Unread));
     match grid_core::Space::query(grid.state(partition).space(), &query) {
-        processing_unit::Answer::Domain(Named(Answer::Unread(messages))) => messages,
+        app_rules::Answer::Domain(Named(Answer::Unread(messages))) => messages,
         other => panic!("{other:?}"),
     }
 }

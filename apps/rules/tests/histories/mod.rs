@@ -2,14 +2,10 @@
 
 use std::collections::BTreeMap;
 
+use app_rules::auctions::auction::{self, Actor, IncrementStep, ItemChoice, NewItem, SoftClose};
+use app_rules::ticketing::box_office::{self, NewEvent, Row, RowSeats, Section};
+use app_rules::{AuctionId, BidId, Change, Command, Currency, EventId, HoldId, ItemId, UserId};
 use grid_core::{Slot, Timestamp};
-use processing_unit::auctions::auction::{
-    self, Actor, IncrementStep, ItemChoice, NewItem, SoftClose,
-};
-use processing_unit::ticketing::box_office::{self, NewEvent, Row, RowSeats, Section};
-use processing_unit::{
-    AuctionId, BidId, Change, Command, Currency, EventId, HoldId, ItemId, UserId,
-};
 use proptest::collection::vec;
 use proptest::prelude::*;
 use uuid::Uuid;

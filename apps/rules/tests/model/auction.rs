@@ -1,12 +1,12 @@
 //! The auction rules over plain lists.
 
-use grid_core::{Slot, Timestamp};
-use processing_unit::auctions::auction::{
+use app_rules::auctions::auction::{
     Actor, Change, Command, DURATION_MS_MAX, NewAuction, NewItem, NotSoldReason, Outcome,
     Rejection, Reply, Status, WithdrawalPolicy,
 };
-use processing_unit::money::AMOUNT_MINOR_MAX;
-use processing_unit::{AuctionId, BidId, ItemId, UserId};
+use app_rules::money::AMOUNT_MINOR_MAX;
+use app_rules::{AuctionId, BidId, ItemId, UserId};
+use grid_core::{Slot, Timestamp};
 
 use super::Context;
 
@@ -36,7 +36,7 @@ struct Bid {
 }
 
 fn emit(context: &mut Context<'_>, change: Change) {
-    context.emit(processing_unit::Change::Auction(change));
+    context.emit(app_rules::Change::Auction(change));
 }
 
 impl Auction {

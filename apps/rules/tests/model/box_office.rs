@@ -1,11 +1,11 @@
 //! The box-office rules over plain lists: one entry a seat, one a hold.
 
-use grid_core::Timestamp;
-use processing_unit::ticketing::box_office::{
+use app_rules::ticketing::box_office::{
     Change, Command, NewEvent, PAYMENT_REFERENCE_BYTES_MAX, Rejection, ReleaseReason, Reply,
     SEATS_PER_REQUEST_MAX, SaleView, SoldSeat, TicketView,
 };
-use processing_unit::{EventId, HoldId, TicketId, UserId};
+use app_rules::{EventId, HoldId, TicketId, UserId};
+use grid_core::Timestamp;
 
 use super::Context;
 
@@ -45,7 +45,7 @@ struct Hold {
 }
 
 fn emit(context: &mut Context<'_>, change: Change) {
-    context.emit(processing_unit::Change::BoxOffice(change));
+    context.emit(app_rules::Change::BoxOffice(change));
 }
 
 fn invalid() -> Rejection {
@@ -95,8 +95,7 @@ impl Event {
         if quantity == 0 || quantity > SEATS_PER_REQUEST_MAX {
             return Err(invalid());
         }
-        let off_sale_at =
-            self.terms.starts_at + processing_unit::ticketing::box_office::LATECOMERS_MS;
+        let off_sale_at = self.terms.starts_at + app_rules::ticketing::box_office::LATECOMERS_MS;
         if off_sale_at <= now {
             return Err(Rejection::OffSale { off_sale_at });
         }

@@ -6,9 +6,9 @@
 mod auction;
 mod box_office;
 
+use app_rules::{Change, Command, Reply};
 use grid_core::entry::LEVEL_FIRST;
 use grid_core::{ApplyContext, PartitionId, Timestamp};
-use processing_unit::{Change, Command, Reply};
 
 pub(crate) type Context<'a> = ApplyContext<'a, Change>;
 

@@ -1,7 +1,7 @@
 //! Generates small sales and their commands. It looks at the model, so that amounts and times fall on and beside the edges.
 
-use processing_unit::Currency;
-use processing_unit::auctions::saleroom::{LotAct, LotState};
+use app_rules::Currency;
+use app_rules::auctions::saleroom::{LotAct, LotState};
 
 use crate::naive::Sale;
 use crate::story::{Act, BEGIN_MS, HOUR_MS, Offer, Terms, WEEK_MS};

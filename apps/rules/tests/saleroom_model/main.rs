@@ -10,9 +10,9 @@ mod story;
 
 use std::fmt::Debug;
 
+use app_rules::auctions::saleroom::{Answer, Change, Done, LotNow, Rejection, SaleStage};
+use app_rules::{Named, domains};
 use grid_core::Space as _;
-use processing_unit::auctions::saleroom::{Answer, Change, Done, LotNow, Rejection, SaleStage};
-use processing_unit::{Named, domains};
 
 use cases::{Case, Cases, PlantedBug};
 use dice::Dice;
@@ -67,7 +67,7 @@ fn check_reply(came: &Effects, verdict: &Verdict) -> Result<(), String> {
 fn steps_of(came: &Effects, last_step: &mut Option<u64>) -> Result<Vec<Step>, String> {
     let mut steps = Vec::new();
     for change in &came.changes {
-        if let processing_unit::Change::Domain(Named(domain_change)) = change
+        if let app_rules::Change::Domain(Named(domain_change)) = change
             && let domains::DomainChange::Saleroom(Change::Step(step)) = &**domain_change
         {
             if let Some(last) = last_step.replace(step.now.step) {

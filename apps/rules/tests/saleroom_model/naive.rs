@@ -2,9 +2,9 @@
 
 mod timing;
 
+use app_rules::Moment;
+use app_rules::auctions::saleroom::{LotEvent, LotNow, LotState, PriceReason, Rejection};
 use grid_core::Timestamp;
-use processing_unit::Moment;
-use processing_unit::auctions::saleroom::{LotEvent, LotNow, LotState, PriceReason, Rejection};
 
 use crate::cases::{Case, Cases, PlantedBug};
 use crate::story::{Act, BEGIN_MS, HOUR_MS, ModelReply, Offer, Step, Terms};

@@ -1,13 +1,13 @@
 //! The unit, given the acts of a sequence as commands.
 
-use grid_core::{ApplyContext, PartitionId, Space as _, Timestamp};
-use processing_unit::auctions::auction::Actor;
-use processing_unit::auctions::saleroom::{
+use app_rules::auctions::auction::Actor;
+use app_rules::auctions::saleroom::{
     Answer, BidOnLot, BidStep, CancelSale, CatalogueQuery, Closing, Command, Create, Done, Enrol,
     LotQuery, NewLot, PaddlesQuery, Party, PublishSale, Query, QueryKind, RegisterToBid, Rejection,
     RunLot, SaleAccountQuery, SaleTerms, SetLimit, SetLots, WithdrawLotBid,
 };
-use processing_unit::{Change, Moment, Named, Unit, UserId, domains};
+use app_rules::{Change, Moment, Named, Unit, UserId, domains};
+use grid_core::{ApplyContext, PartitionId, Space as _, Timestamp};
 use serde_json::json;
 use uuid::Uuid;
 
@@ -161,7 +161,7 @@ impl<'a> Real<'a> {
             by: actor(who),
             command: domains::Command::Saleroom(command),
         };
-        let command = processing_unit::Command::of_domain(issued, context.feature_level());
+        let command = app_rules::Command::of_domain(issued, context.feature_level());
         let reply = match self.unit.apply(context, command).into_domain() {
             Some(Ok(domains::Done::Saleroom(done))) => Ok(done),
             Some(Err(domains::Rejection::Saleroom(rejection))) => Err(rejection),
@@ -237,11 +237,8 @@ impl<'a> Real<'a> {
     fn query_as_staff(&self, wanted: QueryKind) -> Answer {
         let by = actor(HOST);
         let query = domains::DomainQuery::Saleroom(Query { by, wanted });
-        match self
-            .unit
-            .query(&processing_unit::Query::Domain(Named(query)))
-        {
-            processing_unit::Answer::Domain(Named(domains::Answer::Saleroom(answer))) => answer,
+        match self.unit.query(&app_rules::Query::Domain(Named(query))) {
+            app_rules::Answer::Domain(Named(domains::Answer::Saleroom(answer))) => answer,
             other => panic!("{other:?}"),
         }
     }

@@ -1,7 +1,7 @@
 //! The parts of a sequence, in minor units and milliseconds. The model and the unit get the same input.
 
-use processing_unit::auctions::saleroom::{LotAct, LotEvent, LotNow};
-use processing_unit::{Currency, Money};
+use app_rules::auctions::saleroom::{LotAct, LotEvent, LotNow};
+use app_rules::{Currency, Money};
 
 /// When a sale is published.
 pub(crate) const BEGIN_MS: u64 = 1_000_000;

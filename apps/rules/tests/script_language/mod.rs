@@ -9,13 +9,13 @@ mod rooms;
 use std::collections::BTreeMap;
 use std::error::Error;
 
-use goldenscript::ArgumentConsumer;
-use grid_core::{Slot, Timestamp};
-use processing_unit::auctions::auction::{
+use app_rules::auctions::auction::{
     self, Actor, IncrementStep, ItemChoice, NewItem, SoftClose, Status,
 };
-use processing_unit::ticketing::box_office::{self, NewEvent, Row, RowSeats, Section};
-use processing_unit::{Command, Currency, Query};
+use app_rules::ticketing::box_office::{self, NewEvent, Row, RowSeats, Section};
+use app_rules::{Command, Currency, Query};
+use goldenscript::ArgumentConsumer;
+use grid_core::{Slot, Timestamp};
 use uuid::Uuid;
 
 /// What a line of a script asks for.

@@ -2,8 +2,8 @@
 
 use std::error::Error;
 
-use processing_unit::ticketing::waiting_room::lottery::{Secret, commitment};
-use processing_unit::ticketing::waiting_room::{Command, NewRoom, Query, SecretChoice};
+use app_rules::ticketing::waiting_room::lottery::{Secret, commitment};
+use app_rules::ticketing::waiting_room::{Command, NewRoom, Query, SecretChoice};
 
 use super::{Arguments, Names, read_actor};
 use grid_core::Timestamp;

@@ -1,10 +1,10 @@
 //! `grid auction`: creates, lists and controls single auctions.
 
 use anyhow::Context as _;
+use app_rules::Currency;
+use app_rules::archive::ended::Kind;
 use clap::{Args, Subcommand};
 use jiff::{SignedDuration, Timestamp};
-use processing_unit::Currency;
-use processing_unit::archive::ended::Kind;
 use serde::Deserialize;
 use serde_json::{Value, json};
 

@@ -1,6 +1,6 @@
 //! The gateway requests with which the import and the demo create a sale with lots.
 
-use processing_unit::auctions::saleroom::{LOTS_AT_A_TIME_MAX, NewLot};
+use app_rules::auctions::saleroom::{LOTS_AT_A_TIME_MAX, NewLot};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};

@@ -1,7 +1,7 @@
 //! `grid partition suspended`, `resume` and `discard`: the work that remains after a skip.
 
+use app_rules::suspension::{Done, ItemKind};
 use clap::Subcommand;
-use processing_unit::suspension::{Done, ItemKind};
 use serde_json::json;
 use uuid::Uuid;
 

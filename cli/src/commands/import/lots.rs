@@ -3,10 +3,10 @@
 use std::path::PathBuf;
 
 use anyhow::Context as _;
+use app_rules::Currency;
 use clap::Args;
 use futures_util::{StreamExt, TryStreamExt, stream};
 use jiff::{SignedDuration, Timestamp};
-use processing_unit::Currency;
 use serde_json::{Value, json};
 use uuid::Uuid;
 

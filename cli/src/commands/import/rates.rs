@@ -2,13 +2,13 @@
 
 use std::path::PathBuf;
 
+use app_rules::Currency;
+use app_rules::payments::rates::{AHEAD_MS_MAX, Rates, SetRates, Worth};
+use app_rules::payments::wallet::RATE_SCALE;
 use clap::Args;
 use jiff::civil::Date;
 use jiff::tz::TimeZone;
 use jiff::{SignedDuration, Timestamp};
-use processing_unit::Currency;
-use processing_unit::payments::rates::{AHEAD_MS_MAX, Rates, SetRates, Worth};
-use processing_unit::payments::wallet::RATE_SCALE;
 
 use super::{TableArgs, refuse, unless_unreachable};
 use crate::amount;
@@ -185,7 +185,7 @@ fn text(new_rates: &SetRates, notes: &[String]) -> String {
 
 #[cfg(test)]
 mod tests {
-    use processing_unit::Moment;
+    use app_rules::Moment;
 
     use super::*;
 

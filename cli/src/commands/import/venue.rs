@@ -2,10 +2,10 @@
 
 use std::path::PathBuf;
 
+use app_rules::Currency;
 use clap::Args;
 use jiff::Timestamp;
 use plans::{ImportOptions, Plan, Source};
-use processing_unit::Currency;
 use serde::Deserialize;
 use serde_json::{Value, json};
 

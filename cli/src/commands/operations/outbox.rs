@@ -3,10 +3,10 @@
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
+use app_rules::domains::JobKind;
 use clap::Subcommand;
 use cli_shared::view::ClusterView;
 use outbox::webhooks::Secrets;
-use processing_unit::domains::JobKind;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use uuid::Uuid;

@@ -9,12 +9,12 @@ use std::num::NonZeroUsize;
 use std::path::PathBuf;
 use std::time::Duration;
 
+use app_rules::Unit;
 use clap::Args;
 use data_pump::pump::ServedReporter;
 use gateway::{Gateway, GatewayOptions, Home, Mode};
 use grid::{ConnectError, ConnectOptions, GridConnection, RoutingClient};
 use grid_config::{IdentityMode, Settings, is_gateway_url};
-use processing_unit::Unit;
 use serde_json::json;
 use uuid::Uuid;
 

@@ -4,13 +4,13 @@ use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 use anyhow::Context as _;
+use app_rules::Unit;
 use data_pump::archive::ArchiveKey;
 use data_pump::audit::AuditKey;
 use gateway::{Gateway, GatewayOptions, Home, Mode};
 use grid::{GridClient, GridNode, NodeOptions, NodeRecord, StartError};
 use grid_config::{IdentityMode, IdentitySettings, PumpSettings, Settings};
 use outbox::Providers;
-use processing_unit::Unit;
 use tokio::sync::{mpsc, oneshot};
 use tokio_util::task::AbortOnDropHandle;
 

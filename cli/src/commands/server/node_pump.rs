@@ -3,6 +3,7 @@
 use std::path::PathBuf;
 use std::sync::{Arc, OnceLock};
 
+use app_rules::Unit;
 use data_pump::archive::ArchiveKey;
 use data_pump::audit::AuditKey;
 use data_pump::export::Exporter;
@@ -10,7 +11,6 @@ use data_pump::pump::{Pump, PumpOptions, Purchase, ServedRequests, WriterStatus}
 use gateway::Gateway;
 use grid::GridClient;
 use grid_config::{ExportSettings, ObjectiveSettings, PumpSettings};
-use processing_unit::Unit;
 use uuid::Uuid;
 
 use super::pump_checkpoints;

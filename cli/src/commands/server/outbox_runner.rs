@@ -3,12 +3,12 @@
 use std::sync::Arc;
 
 use anyhow::Context as _;
+use app_rules::Unit;
 use gateway::{Gateway, IntroducesEvents, JobProgress, JobProgressSource};
 use grid::GridClient;
 use grid_config::Settings;
 use outbox::webhooks::{Secrets, WebhookSender};
 use outbox::{Mailer, Outside, OutsideServices, Phones, Progress, Providers, Pushes, SavedPasses};
-use processing_unit::Unit;
 use tokio_util::sync::{CancellationToken, DropGuard};
 
 use crate::data_dir::SECRET_BYTES;

@@ -5,10 +5,10 @@ use std::pin::Pin;
 use std::sync::Arc;
 
 use anyhow::Context as _;
+use app_rules::Money;
 use gateway::{Concerned, Gateway, ProviderQueries, TakesPayments};
 use grid_config::PaymentSettings;
 use outbox::Providers;
-use processing_unit::Money;
 use serde_json::Value;
 
 /// Adapts the providers to the gateway's query trait.

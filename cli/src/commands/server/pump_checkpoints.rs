@@ -4,10 +4,10 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use app_rules::Unit;
 use data_pump::verify::{DatabaseError, Verifier};
 use grid::GridClient;
 use grid_core::PartitionId;
-use processing_unit::Unit;
 use uuid::Uuid;
 
 /// The timeout for reading the checkpoints. A node must be able to start without the database.

@@ -5,9 +5,9 @@
 
 use std::time::{Duration, Instant};
 
+use app_rules::Unit;
 use gateway::{Gateway, IdentityPublicKey};
 use grid::{GridClient, KeyId, KeyOrder, KeyVerdict, RoutingClient};
-use processing_unit::Unit;
 
 use crate::data_dir::SECRET_BYTES;
 use crate::failure::Failure;

@@ -7,12 +7,12 @@ use std::ops::ControlFlow;
 use std::path::{Path, PathBuf};
 use std::str::FromStr;
 
+use app_rules::UserId;
+use app_rules::units::Address;
 use clap::{Args, ValueEnum};
 use gateway::NoBeginning;
 use grid_core::Timestamp;
 use indicatif::ProgressBar;
-use processing_unit::UserId;
-use processing_unit::units::Address;
 use serde_json::json;
 use uuid::Uuid;
 

@@ -1,10 +1,10 @@
 //! `grid event|auction|sale|desk archive`: evict ended entities from the nodes' memory.
 
+use app_rules::archive::ended::Kind;
+use app_rules::archive::inquiry::ARCHIVED_AT_A_TIME_MAX;
+use app_rules::archive::pack_id;
 use clap::{Args, Subcommand};
 use jiff::{Span, SpanRelativeTo, Unit};
-use processing_unit::archive::ended::Kind;
-use processing_unit::archive::inquiry::ARCHIVED_AT_A_TIME_MAX;
-use processing_unit::archive::pack_id;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use uuid::Uuid;

@@ -2,8 +2,8 @@
 
 use std::path::PathBuf;
 
+use app_rules::archive::ended::Kind;
 use clap::Subcommand;
-use processing_unit::archive::ended::Kind;
 use serde::Deserialize;
 use serde_json::Value;
 

@@ -1,8 +1,8 @@
 //! `grid call UNIT/TYPE/ID NAME`: calls a deployed unit, or lists an entity's handlers.
 
+use app_rules::units::manifest::{EntityManifest, Manifest};
+use app_rules::units::{Address, Json, Kind};
 use data_pump::audit::indented_json;
-use processing_unit::units::manifest::{EntityManifest, Manifest};
-use processing_unit::units::{Address, Json, Kind};
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 use serde_json::{Value, json};

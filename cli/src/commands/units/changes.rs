@@ -5,8 +5,8 @@ use std::io::Read as _;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant, SystemTime};
 
-use processing_unit::units::limits::FILE_BYTES_MAX;
-use processing_unit::units::{Description, Progress};
+use app_rules::units::limits::FILE_BYTES_MAX;
+use app_rules::units::{Description, Progress};
 use serde::Deserialize;
 use serde_json::json;
 

@@ -1,8 +1,8 @@
 //! `grid unit entities`, `show`, `repair` and `delete`.
 
+use app_rules::Moment;
+use app_rules::units::{Address, EntityDetails, EntitySummary, Page};
 use clap::Args;
-use processing_unit::Moment;
-use processing_unit::units::{Address, EntityDetails, EntitySummary, Page};
 use serde_json::{Value, json};
 
 use super::changes::confirm;

@@ -1,8 +1,8 @@
 //! `grid unit list` and `grid unit describe`.
 
-use processing_unit::Moment;
-use processing_unit::units::manifest::{ItemManifest, Manifest};
-use processing_unit::units::{
+use app_rules::Moment;
+use app_rules::units::manifest::{ItemManifest, Manifest};
+use app_rules::units::{
     Audience, Description, Kind, Progress, UnitStatus, VersionInfo, webhook_receiver,
 };
 use serde::{Deserialize, Serialize};

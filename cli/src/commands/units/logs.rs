@@ -3,9 +3,9 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use app_rules::Moment;
+use app_rules::units::LogLine;
 use clap::Args;
-use processing_unit::Moment;
-use processing_unit::units::LogLine;
 use serde::Deserialize;
 
 use super::Named;

@@ -9,8 +9,8 @@ mod tasks;
 
 use std::path::PathBuf;
 
+use app_rules::units::{Address, check_name};
 use clap::{Args, Subcommand};
-use processing_unit::units::{Address, check_name};
 
 use crate::context::Context;
 

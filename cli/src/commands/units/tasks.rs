@@ -1,9 +1,9 @@
 //! `grid unit failed`, `retry` and `discard`: the timers, messages and webhooks that have failed.
 
+use app_rules::Moment;
+use app_rules::units::limits::PAGE_ITEMS_MAX;
+use app_rules::units::{Address, FailedTask, Page, TaskId, check_name};
 use clap::Args;
-use processing_unit::Moment;
-use processing_unit::units::limits::PAGE_ITEMS_MAX;
-use processing_unit::units::{Address, FailedTask, Page, TaskId, check_name};
 use serde_json::{Value, json};
 
 use super::changes::confirm;

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use anyhow::Context as _;
-use processing_unit::{LEVEL_DOMAINS, LEVEL_HALLS, LEVEL_ORDERS, LEVEL_SALEROOM};
+use app_rules::{LEVEL_DOMAINS, LEVEL_HALLS, LEVEL_ORDERS, LEVEL_SALEROOM};
 use serde::Deserialize;
 use serde_json::{Value, json};
 

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use anyhow::{Context as _, bail};
+use app_rules::auctions::saleroom::NewLot;
 use jiff::{SignedDuration, Timestamp};
-use processing_unit::auctions::saleroom::NewLot;
 use serde_json::{Value, json};
 use uuid::Uuid;
 

@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
+use app_rules::UserId;
+use app_rules::auctions::auction::{Change, NewAuction, NotSoldReason, Outcome};
 use grid_core::Timestamp;
-use processing_unit::UserId;
-use processing_unit::auctions::auction::{Change, NewAuction, NotSoldReason, Outcome};
 
 use super::downsample::Sampled;
 use super::film::Film;

@@ -2,8 +2,8 @@
 
 use std::fmt::Write as _;
 
+use app_rules::ticketing::box_office::{Change, NewEvent, RowKind, Section};
 use grid_core::Timestamp;
-use processing_unit::ticketing::box_office::{Change, NewEvent, RowKind, Section};
 
 use super::downsample::Sampled;
 use super::film::Film;

@@ -2,10 +2,10 @@
 
 use std::fmt::Write as _;
 
+use app_rules::auctions::auction::{Change, NewAuction, NotSoldReason, Outcome};
+use app_rules::auctions::saleroom::Invoice;
+use app_rules::{Currency, UserId};
 use grid_core::Timestamp;
-use processing_unit::auctions::auction::{Change, NewAuction, NotSoldReason, Outcome};
-use processing_unit::auctions::saleroom::Invoice;
-use processing_unit::{Currency, UserId};
 
 use super::invoices::Invoices;
 use crate::common::time_format;

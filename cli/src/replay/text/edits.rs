@@ -1,7 +1,7 @@
 //! Describes an event edit by comparing old and new terms, because its change events carry only the new state.
 
-use processing_unit::ticketing::box_office::{NewEvent, SeatIndex};
-use processing_unit::ticketing::show::ShowTerms;
+use app_rules::ticketing::box_office::{NewEvent, SeatIndex};
+use app_rules::ticketing::show::ShowTerms;
 
 use super::auction::count;
 use crate::common::time_format;

@@ -2,14 +2,14 @@
 
 use std::fmt::Write as _;
 
-use grid_core::Timestamp;
-use processing_unit::domains::DomainChange;
-use processing_unit::ticketing::box_office::{
+use app_rules::domains::DomainChange;
+use app_rules::ticketing::box_office::{
     Change, NewEvent, ReleaseReason, SeatIndex, SeatUse, SoldSeat, TicketEnd,
 };
-use processing_unit::ticketing::order;
-use processing_unit::ticketing::show::{self, PaidBy, ShowTerms};
-use processing_unit::{HoldId, UserId};
+use app_rules::ticketing::order;
+use app_rules::ticketing::show::{self, PaidBy, ShowTerms};
+use app_rules::{HoldId, UserId};
+use grid_core::Timestamp;
 
 use super::edits;
 use crate::common::time_format;

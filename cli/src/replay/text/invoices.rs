@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
-use processing_unit::auctions::saleroom::{CreditReason, Invoice, InvoiceState, PaidWith};
+use app_rules::auctions::saleroom::{CreditReason, Invoice, InvoiceState, PaidWith};
 
 use crate::common::time_format;
 

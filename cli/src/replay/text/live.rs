@@ -2,10 +2,10 @@
 
 use std::fmt::Write as _;
 
-use grid_core::Timestamp;
-use processing_unit::auctions::saleroom::{
+use app_rules::auctions::saleroom::{
     ClerkActed, ClerkAction, LiveBidOutcome, LiveBidRecorded, Recording, RingChanged,
 };
+use grid_core::Timestamp;
 
 use crate::common::time_format;
 

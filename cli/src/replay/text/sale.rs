@@ -3,13 +3,13 @@
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
-use grid_core::Timestamp;
-use processing_unit::UserId;
-use processing_unit::auctions::saleroom::{
+use app_rules::UserId;
+use app_rules::auctions::saleroom::{
     Change, Closing, Correction, CorrectionKind, DepositState, LotEvent, LotListed, LotNow,
     LotState, LotStep, Paddle, PriceReason, PromoterDraw, SaleSet, SaleStage, Settlement,
     Statement,
 };
+use grid_core::Timestamp;
 
 use super::invoices::Invoices;
 use super::live;

@@ -6,8 +6,8 @@
 
 use std::collections::BTreeMap;
 
+use app_rules::Change;
 use futures_util::TryStreamExt;
-use processing_unit::Change;
 use sqlx::PgConnection;
 use uuid::Uuid;
 

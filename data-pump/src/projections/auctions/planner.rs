@@ -1,6 +1,6 @@
 //! Plans the rows of items, auctions and bids.
 
-use processing_unit::auctions::auction::{self, NewAuction};
+use app_rules::auctions::auction::{self, NewAuction};
 use uuid::Uuid;
 
 use crate::projections::rows::{

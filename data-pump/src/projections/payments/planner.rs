@@ -1,7 +1,7 @@
 //! Plans the rows of `postings`.
 
-use processing_unit::domains::DomainChange;
-use processing_unit::payments::wallet::{self, Posted};
+use app_rules::domains::DomainChange;
+use app_rules::payments::wallet::{self, Posted};
 
 use crate::projections::rows::{PostingRow, RowSets};
 use crate::projections::values::{PlacedChange, digits, int, json, millis, text, version};

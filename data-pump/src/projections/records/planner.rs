@@ -1,7 +1,7 @@
 //! Plans the rows of `records`, and changes of host.
 
-use processing_unit::domains::{DomainChange, Record};
-use processing_unit::host::{HostChanged, HostedKind};
+use app_rules::domains::{DomainChange, Record};
+use app_rules::host::{HostChanged, HostedKind};
 
 use crate::projections::rows::{HostUpdate, HostedTable, RecordRow, RowSets};
 use crate::projections::values::{PlacedChange, json, version};

@@ -1,6 +1,6 @@
 //! Snapshot tests of the planner's output for every kind of change.
 
-use processing_unit::Change;
+use app_rules::Change;
 
 use crate::projections::planner::{PlacedChange, placed, plan};
 use crate::pump::tests::fixtures::{

@@ -1,8 +1,8 @@
 //! The views of waiting rooms against a real database.
 
+use app_rules::ticketing::waiting_room::{Change as Room, PassEnd};
+use app_rules::{Change, EventId, UserId};
 use grid_core::Timestamp;
-use processing_unit::ticketing::waiting_room::{Change as Room, PassEnd};
-use processing_unit::{Change, EventId, UserId};
 
 use crate::pump::tests::fixtures::{START_MS, TestDatabase, entry, id, number, open, write};
 

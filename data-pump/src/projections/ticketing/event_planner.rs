@@ -1,7 +1,7 @@
 //! Plans the rows of events and their seats when an event is created, moved or edited.
 
+use app_rules::ticketing::box_office::{HallSeat, NewEvent, SeatIndex};
 use grid_core::Timestamp;
-use processing_unit::ticketing::box_office::{HallSeat, NewEvent, SeatIndex};
 use uuid::Uuid;
 
 use crate::projections::rows::{EventEdit, EventRow, EventUpdate, RowSets, SeatRow};

@@ -2,8 +2,8 @@
 
 use std::collections::btree_map::Entry;
 
-use processing_unit::ticketing::box_office;
-use processing_unit::ticketing::box_office::{ReleaseReason, SeatUse, SoldSeat, TicketEnd};
+use app_rules::ticketing::box_office;
+use app_rules::ticketing::box_office::{ReleaseReason, SeatUse, SoldSeat, TicketEnd};
 use uuid::Uuid;
 
 use super::event_planner::{edit_event, move_event, plan_event};

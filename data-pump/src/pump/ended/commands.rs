@@ -2,10 +2,10 @@
 
 use std::time::{Duration, Instant};
 
+use app_rules::archive::ended;
+use app_rules::auctions::auction::Actor;
+use app_rules::{Command, Named, Reply, UserId, domains};
 use grid_core::IdempotencyKey;
-use processing_unit::archive::ended;
-use processing_unit::auctions::auction::Actor;
-use processing_unit::{Command, Named, Reply, UserId, domains};
 use uuid::Uuid;
 
 use super::error::PackError;

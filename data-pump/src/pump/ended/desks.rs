@@ -3,11 +3,11 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use app_rules::archive::inquiry::{Finding, Listed};
+use app_rules::desk::{self, DeskExcerpt, StaffQuery};
+use app_rules::domains::{self, DomainQuery};
+use app_rules::{Answer, Named, Query, UserId};
 use grid::Read;
-use processing_unit::archive::inquiry::{Finding, Listed};
-use processing_unit::desk::{self, DeskExcerpt, StaffQuery};
-use processing_unit::domains::{self, DomainQuery};
-use processing_unit::{Answer, Named, Query, UserId};
 use uuid::Uuid;
 
 use super::super::shared::Shared;

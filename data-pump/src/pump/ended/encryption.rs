@@ -1,9 +1,9 @@
 //! Compresses and encrypts the contents of the pack tables. Each value is bound to its row, and decrypts in no other.
 
-use processing_unit::archive::ended::{Away, Digest};
-use processing_unit::archive::inquiry::Listed;
-use processing_unit::auctions::saleroom::SaleStage;
-use processing_unit::{PackSummary, Unpacked, UserId};
+use app_rules::archive::ended::{Away, Digest};
+use app_rules::archive::inquiry::Listed;
+use app_rules::auctions::saleroom::SaleStage;
+use app_rules::{PackSummary, Unpacked, UserId};
 use uuid::Uuid;
 use zstd::bulk::Compressor;
 

@@ -1,7 +1,7 @@
 //! Errors of storing, reading and reloading packs.
 
+use app_rules::archive::ended;
 use grid::GridError;
-use processing_unit::archive::ended;
 use uuid::Uuid;
 
 use crate::pump::error::WriterFailure;

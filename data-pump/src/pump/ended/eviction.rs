@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use app_rules::archive::ended::{self, Kind};
+use app_rules::{LEVEL_ENDED, Moment};
 use futures_util::future::join_all;
 use grid_core::{Cursor, PartitionId, Timestamp};
-use processing_unit::archive::ended::{self, Kind};
-use processing_unit::{LEVEL_ENDED, Moment};
 use uuid::Uuid;
 
 use super::super::partition_writer::wall_clock_ms;

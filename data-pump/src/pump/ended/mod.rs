@@ -1,4 +1,4 @@
-//! Stores ended entities in the database instead of the grid's memory (see `processing_unit::archive::ended`). A pack
+//! Stores ended entities in the database instead of the grid's memory (see `app_rules::archive::ended`). A pack
 //! is the serialised state of one such entity.
 //!
 //! ```text
@@ -30,7 +30,7 @@ mod tables;
 use std::sync::Arc;
 use std::time::Duration;
 
-use processing_unit::archive::inquiry::{Finding, Inquiry};
+use app_rules::archive::inquiry::{Finding, Inquiry};
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 

@@ -2,10 +2,10 @@
 
 use std::time::Instant;
 
+use app_rules::archive::ended::{self, Rejection};
+use app_rules::{Answer, LEVEL_BUDGETS, Moment, Named, Query, domains};
 use grid::Read;
 use grid_core::{Cursor, PartitionId, Timestamp};
-use processing_unit::archive::ended::{self, Rejection};
-use processing_unit::{Answer, LEVEL_BUDGETS, Moment, Named, Query, domains};
 use uuid::Uuid;
 
 use super::super::partition_writer::wall_clock_ms;

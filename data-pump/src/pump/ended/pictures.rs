@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use processing_unit::archive::inquiry::{Finding, NewPicture, PictureId, PictureSize};
+use app_rules::archive::inquiry::{Finding, NewPicture, PictureId, PictureSize};
 use uuid::Uuid;
 
 use super::super::shared::Shared;

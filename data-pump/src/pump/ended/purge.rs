@@ -6,7 +6,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use processing_unit::archive::ended::{Answer, Query};
+use app_rules::archive::ended::{Answer, Query};
 use uuid::Uuid;
 
 use super::super::shared::Shared;

@@ -4,13 +4,11 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use app_rules::archive::ended::{Away, Kind};
+use app_rules::archive::inquiry::{Finding, Holding, Listed, Listing, SaleListing, SaleScope};
+use app_rules::auctions::saleroom::{self, FindLots, FoundLots, LookFrom, QueryKind, Search};
+use app_rules::{Answer, Named, Query, Unit, Unpacked, UserId, domains};
 use grid_core::{Space as _, Timestamp};
-use processing_unit::archive::ended::{Away, Kind};
-use processing_unit::archive::inquiry::{
-    Finding, Holding, Listed, Listing, SaleListing, SaleScope,
-};
-use processing_unit::auctions::saleroom::{self, FindLots, FoundLots, LookFrom, QueryKind, Search};
-use processing_unit::{Answer, Named, Query, Unit, Unpacked, UserId, domains};
 
 use super::super::partition_writer::wall_clock_ms;
 use super::super::shared::Shared;
@@ -256,7 +254,7 @@ fn truncate<T>(items: &mut Vec<T>, room: &mut usize) {
 /// The same filter as for the entities in memory.
 fn matches_filter(listing: &Listing, listed: &Listed) -> bool {
     let normal = match listed {
-        Listed::Event(..) => processing_unit::fold,
+        Listed::Event(..) => app_rules::fold,
         _ => str::to_lowercase,
     };
     let wanted = normal(listing.text.as_deref().unwrap_or_default());

@@ -4,10 +4,10 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use app_rules::Unit;
+use app_rules::archive::ended::{Away, Command, Digest, Done, PIECE_BYTES_MAX, Query};
+use app_rules::archive::inquiry::Listed;
 use grid_core::Timestamp;
-use processing_unit::Unit;
-use processing_unit::archive::ended::{Away, Command, Digest, Done, PIECE_BYTES_MAX, Query};
-use processing_unit::archive::inquiry::Listed;
 
 use super::super::partition_writer::wall_clock_ms;
 use super::super::shared::Shared;

@@ -3,12 +3,12 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use app_rules::UserId;
+use app_rules::archive::ended::{Away, Digest, Kind};
+use app_rules::archive::inquiry::{Listed, Listing, SaleListing, SaleScope};
+use app_rules::archive::pack_id;
+use app_rules::auctions::auction::Status;
 use grid_core::{Cursor, Timestamp};
-use processing_unit::UserId;
-use processing_unit::archive::ended::{Away, Digest, Kind};
-use processing_unit::archive::inquiry::{Listed, Listing, SaleListing, SaleScope};
-use processing_unit::archive::pack_id;
-use processing_unit::auctions::auction::Status;
 use sqlx::{Connection, PgConnection, PgTransaction};
 use uuid::Uuid;
 
@@ -350,7 +350,7 @@ pub(super) async fn listed(
     let storable = |text: &str| text.replace('\0', "\u{fffd}");
     let text = listing.text.as_deref().unwrap_or_default();
     let text = match listing.kind {
-        Kind::Event => processing_unit::fold(text),
+        Kind::Event => app_rules::fold(text),
         _ => storable(text),
     };
     let query = query

@@ -24,10 +24,10 @@ use std::io::BufReader;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use app_rules::Unit;
 use grid::backup::read_snapshot;
 use grid::{FeedError, Leadership};
 use grid_core::{Cursor, PartitionId, PartitionState};
-use processing_unit::Unit;
 use tokio::sync::watch;
 
 use super::connections::WRITE_WAIT;

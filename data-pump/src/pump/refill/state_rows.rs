@@ -7,12 +7,10 @@
 
 use std::sync::Arc;
 
+use app_rules::auctions::auction::{self, AuctionView, Status};
+use app_rules::ticketing::box_office::{self, EventView, HoldRow, HoldState, SeatIndex, SeatUse};
+use app_rules::{Answer, AuctionId, Change, EventId, ItemId, Query, Unit};
 use grid_core::{PartitionState, Slot, Space, Timestamp};
-use processing_unit::auctions::auction::{self, AuctionView, Status};
-use processing_unit::ticketing::box_office::{
-    self, EventView, HoldRow, HoldState, SeatIndex, SeatUse,
-};
-use processing_unit::{Answer, AuctionId, Change, EventId, ItemId, Query, Unit};
 use uuid::Uuid;
 
 use crate::projections::planner::{PlacedChange, plan_record, project};

@@ -1,18 +1,14 @@
 //! An event is edited during its on-sale, by the real processing unit. Its rows must match the state however the log is split into
 //! transactions, and whether they come from the log, from `changes` or from memory.
 
+use app_rules::domains::{self, Done};
+use app_rules::ticketing::box_office::{self, NewEvent, Row, RowKind, RowPlan, SeatUse, Section};
+use app_rules::ticketing::order::{self, Order};
+use app_rules::ticketing::show;
+use app_rules::{Answer, Command, Currency, EventId, HoldId, Named, Query, Reply, Unit, UserId};
 use grid_core::{
     CommandRecord, IdempotencyKey, Outcome, PartitionId, PartitionState, Space as _, Timestamp,
     codec,
-};
-use processing_unit::domains::{self, Done};
-use processing_unit::ticketing::box_office::{
-    self, NewEvent, Row, RowKind, RowPlan, SeatUse, Section,
-};
-use processing_unit::ticketing::order::{self, Order};
-use processing_unit::ticketing::show;
-use processing_unit::{
-    Answer, Command, Currency, EventId, HoldId, Named, Query, Reply, Unit, UserId,
 };
 use serde_json::{Value, json};
 use sqlx::{AssertSqlSafe, Connection, Executor, PgConnection};

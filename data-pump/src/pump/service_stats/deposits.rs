@@ -8,10 +8,10 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
+use app_rules::Unit;
 use async_recursion::async_recursion;
 use grid::{Deposit, RoutingClient};
 use grid_config::ObjectiveSettings;
-use processing_unit::Unit;
 use serde::{Deserialize, Serialize};
 use tokio::sync::{mpsc, watch};
 use tokio::task::JoinHandle;

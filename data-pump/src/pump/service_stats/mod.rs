@@ -16,9 +16,9 @@ pub(crate) mod hours;
 use std::sync::Arc;
 use std::time::Duration;
 
+use app_rules::Unit;
 use grid::RoutingClient;
 use grid_config::{ObjectiveSettings, Percent};
-use processing_unit::Unit;
 use sqlx::{Connection, PgConnection};
 use tokio::sync::watch;
 use uuid::Uuid;

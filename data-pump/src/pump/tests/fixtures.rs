@@ -2,14 +2,12 @@
 
 use std::sync::Arc;
 
-use grid_core::{ChangeBatch, StateHash, Timestamp};
-use processing_unit::auctions::auction::{self, NewAuction, NewItem, Outcome, WithdrawalPolicy};
-use processing_unit::ticketing::box_office::{
+use app_rules::auctions::auction::{self, NewAuction, NewItem, Outcome, WithdrawalPolicy};
+use app_rules::ticketing::box_office::{
     self, NewEvent, ReleaseReason, Row, RowSeats, Section, SoldSeat,
 };
-use processing_unit::{
-    AuctionId, BidId, Change, Currency, EventId, HoldId, ItemId, TicketId, UserId,
-};
+use app_rules::{AuctionId, BidId, Change, Currency, EventId, HoldId, ItemId, TicketId, UserId};
+use grid_core::{ChangeBatch, StateHash, Timestamp};
 use sqlx::{Connection, PgConnection};
 use uuid::Uuid;
 

@@ -1,7 +1,7 @@
 //! Deleting the records of deployed units: in batches, and in retries of dead letters.
 
-use processing_unit::Change;
-use processing_unit::units::{self, Address, Deployment, Json, Row};
+use app_rules::Change;
+use app_rules::units::{self, Address, Deployment, Json, Row};
 use serde_json::{Value, json};
 use sqlx::{Executor, PgConnection};
 

@@ -3,8 +3,8 @@
 //! Each sale has 30 lots: the first six belong to seller 11, the others to seller 12. A user's paddle number equals their user
 //! ID.
 
-use processing_unit::domains::DomainChange;
-use processing_unit::{Change, Named};
+use app_rules::domains::DomainChange;
+use app_rules::{Change, Named};
 use serde_json::{Value, json};
 use sqlx::{Connection, Executor};
 

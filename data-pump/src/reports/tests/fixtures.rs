@@ -5,21 +5,21 @@
 
 use std::sync::Arc;
 
-use grid_config::ObjectiveSettings;
-use grid_core::{ChangeBatch, StateHash, Timestamp};
-use processing_unit::auctions::auction::{
+use app_rules::auctions::auction::{
     self, Estimate, ItemChoice, NewAuction, NewItem, NotSoldReason, Outcome, WithdrawalPolicy,
 };
-use processing_unit::desk::{self, DeskRequest, RequestChanged, RequestStatus};
-use processing_unit::domains::DomainChange;
-use processing_unit::payments::wallet::{self, Account, Balance, Movement, Posted};
-use processing_unit::ticketing::box_office::{
+use app_rules::desk::{self, DeskRequest, RequestChanged, RequestStatus};
+use app_rules::domains::DomainChange;
+use app_rules::payments::wallet::{self, Account, Balance, Movement, Posted};
+use app_rules::ticketing::box_office::{
     self, NewEvent, ReleaseReason, Row, RowSeats, Section, SoldSeat,
 };
-use processing_unit::ticketing::waiting_room;
-use processing_unit::{
+use app_rules::ticketing::waiting_room;
+use app_rules::{
     AuctionId, BidId, Change, Currency, EventId, HoldId, ItemId, Money, Named, TicketId, UserId,
 };
+use grid_config::ObjectiveSettings;
+use grid_core::{ChangeBatch, StateHash, Timestamp};
 use sqlx::PgConnection;
 
 use crate::pump::service_stats::hours::ServedRequests;

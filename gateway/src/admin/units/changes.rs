@@ -4,17 +4,15 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use app_rules::units::compatibility::{deployment_breaks, rollback_breaks};
+use app_rules::units::limits::{FILE_BYTES_MAX, MODULES_MAX};
+use app_rules::units::manifest::Manifest;
+use app_rules::units::{self, Action, ChangeRequest, Command, Kind, Release, Reply, VersionInfo};
+use app_rules::{LEVEL_UNITS, Named, domains};
 use axum::extract::{Path, State};
 use axum::http::Uri;
 use axum::response::Response;
 use futures_util::future::try_join_all;
-use processing_unit::units::compatibility::{deployment_breaks, rollback_breaks};
-use processing_unit::units::limits::{FILE_BYTES_MAX, MODULES_MAX};
-use processing_unit::units::manifest::Manifest;
-use processing_unit::units::{
-    self, Action, ChangeRequest, Command, Kind, Release, Reply, VersionInfo,
-};
-use processing_unit::{LEVEL_UNITS, Named, domains};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
@@ -109,10 +107,10 @@ pub(super) async fn execute(
         command: command.into(),
     };
     match operation
-        .execute(processing_unit::Command::Domain(Named(issued)))
+        .execute(app_rules::Command::Domain(Named(issued)))
         .await?
     {
-        processing_unit::Reply::Domain(Named(Ok(domains::Done::Units(reply)))) => Ok(reply),
+        app_rules::Reply::Domain(Named(Ok(domains::Done::Units(reply)))) => Ok(reply),
         _ => Err(Failure::unexpected("a unit's reply was expected")),
     }
 }

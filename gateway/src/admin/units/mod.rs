@@ -8,14 +8,14 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use app_rules::LEVEL_UNITS;
+use app_rules::units::{self, Answer, Description, LogLine, Progress, Query, UnitStatus};
 use axum::Router;
 use axum::extract::{Path, State};
 use axum::response::Response;
 use axum::routing::{get, post};
 use futures_util::future::join_all;
 use grid::Read;
-use processing_unit::LEVEL_UNITS;
-use processing_unit::units::{self, Answer, Description, LogLine, Progress, Query, UnitStatus};
 use serde::Serialize;
 use uuid::Uuid;
 

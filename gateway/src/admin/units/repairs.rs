@@ -4,18 +4,18 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use app_rules::units::compatibility::check_value;
+use app_rules::units::limits::{
+    KEY_BYTES_MAX, PAGE_ITEMS_MAX, PAYLOAD_BYTES_MAX, TASK_BYTES_MAX, VALUE_BYTES_MAX,
+};
+use app_rules::units::manifest::EntityManifest;
+use app_rules::units::{
+    Address, Answer, Command, Edit, Json, Kind, Query, Reply, Resolution, TaskId,
+};
 use axum::extract::{Path, State};
 use axum::response::Response;
 use futures_util::future::try_join_all;
 use grid::Read;
-use processing_unit::units::compatibility::check_value;
-use processing_unit::units::limits::{
-    KEY_BYTES_MAX, PAGE_ITEMS_MAX, PAYLOAD_BYTES_MAX, TASK_BYTES_MAX, VALUE_BYTES_MAX,
-};
-use processing_unit::units::manifest::EntityManifest;
-use processing_unit::units::{
-    Address, Answer, Command, Edit, Json, Kind, Query, Reply, Resolution, TaskId,
-};
 use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::json;

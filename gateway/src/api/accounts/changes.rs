@@ -1,11 +1,9 @@
 //! Changes to an account's credentials. A unique name (email address, phone number or login name) is first
 //! claimed in its handle.
 
-use processing_unit::UserId;
-use processing_unit::accounts::handle::Act;
-use processing_unit::accounts::person::{
-    Account, AccountChange, AccountCommand, Identifier, Rejection,
-};
+use app_rules::UserId;
+use app_rules::accounts::handle::Act;
+use app_rules::accounts::person::{Account, AccountChange, AccountCommand, Identifier, Rejection};
 use schemars::JsonSchema;
 use serde::Deserialize;
 

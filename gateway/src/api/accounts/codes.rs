@@ -1,8 +1,8 @@
 //! One-time codes and links that prove control of an email address or a phone number.
 
-use processing_unit::accounts::handle::{Act, Code, LOGIN_CODE_MS, Shown};
-use processing_unit::accounts::person::{self, SetPerson};
-use processing_unit::{UserId, fold_code};
+use app_rules::accounts::handle::{Act, Code, LOGIN_CODE_MS, Shown};
+use app_rules::accounts::person::{self, SetPerson};
+use app_rules::{UserId, fold_code};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;

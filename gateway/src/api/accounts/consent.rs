@@ -1,6 +1,6 @@
 //! Consent to the processing of personal data: at registration, and to a newer version of the terms.
 
-use processing_unit::accounts::person::{AccountCommand, Person, Rejection};
+use app_rules::accounts::person::{AccountCommand, Person, Rejection};
 use schemars::JsonSchema;
 use serde::Deserialize;
 

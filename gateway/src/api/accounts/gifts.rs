@@ -1,12 +1,12 @@
 //! Gifts of tickets and money, offered by email, link or QR code. Any user with a gift's link may accept it.
 
-use grid::Read;
-use processing_unit::accounts::gift::{
+use app_rules::accounts::gift::{
     self, Gift, GiftState, Given, GivenTicket, Offer, Take, WithdrawGift,
 };
-use processing_unit::accounts::person::Person;
-use processing_unit::domains::{self, Answer, Command, DomainQuery, Done};
-use processing_unit::{EventId, Money, TicketId, UserId};
+use app_rules::accounts::person::Person;
+use app_rules::domains::{self, Answer, Command, DomainQuery, Done};
+use app_rules::{EventId, Money, TicketId, UserId};
+use grid::Read;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;

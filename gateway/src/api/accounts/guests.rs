@@ -10,9 +10,9 @@
 //! Joining gives the account access to the guest's purchases, and gives the guest nothing. The guest's token, links and wallet stay
 //! as they are, because the guest may be in the middle of a checkout.
 
-use processing_unit::accounts::handle::Act;
-use processing_unit::accounts::person::{AccountCommand, MOVED_IN_MAX};
-use processing_unit::{LEVEL_TERMS, UserId};
+use app_rules::accounts::handle::Act;
+use app_rules::accounts::person::{AccountCommand, MOVED_IN_MAX};
+use app_rules::{LEVEL_TERMS, UserId};
 use uuid::Uuid;
 
 use super::store;

@@ -1,11 +1,9 @@
 //! Login. Logging in with an email address that has no account registers one.
 
-use processing_unit::UserId;
-use processing_unit::accounts::handle::{self, Act, Shown};
-use processing_unit::accounts::person::{
-    Account, AccountCommand, Enter, Proof, Rejection, Session,
-};
-use processing_unit::domains;
+use app_rules::UserId;
+use app_rules::accounts::handle::{self, Act, Shown};
+use app_rules::accounts::person::{Account, AccountCommand, Enter, Proof, Rejection, Session};
+use app_rules::domains;
 use schemars::JsonSchema;
 use serde::Deserialize;
 use uuid::Uuid;

@@ -1,9 +1,9 @@
 //! Finds the accounts with the role manager, and keeps the last of them from giving it up.
 
+use app_rules::UserId;
+use app_rules::accounts::handle::STAFF_ID;
+use app_rules::accounts::person::{Account, Rejection, StaffRole};
 use futures_util::{StreamExt, TryStreamExt, stream};
-use processing_unit::UserId;
-use processing_unit::accounts::handle::STAFF_ID;
-use processing_unit::accounts::person::{Account, Rejection, StaffRole};
 
 use super::store;
 use crate::calls::CallContext;

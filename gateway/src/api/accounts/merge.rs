@@ -2,10 +2,10 @@
 //! keeps that user ID, with all its purchases. An existing account lists the ID in `moved_in`, and its sessions may act
 //! as that ID.
 
+use app_rules::UserId;
+use app_rules::domains::{Answer, Command, DomainQuery, UserOverview};
+use app_rules::payments::wallet::Transfer;
 use grid::Read;
-use processing_unit::UserId;
-use processing_unit::domains::{Answer, Command, DomainQuery, UserOverview};
-use processing_unit::payments::wallet::Transfer;
 use uuid::Uuid;
 
 use super::store;

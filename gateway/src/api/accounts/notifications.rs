@@ -1,9 +1,9 @@
 //! Calls for notifications: following, listing, marking as read, and push subscriptions.
 
-use processing_unit::UserId;
-use processing_unit::accounts::follow::{Follow, Followed};
-use processing_unit::accounts::person::{self, OwnNotifications, PersonSaved, ReadNotifications};
-use processing_unit::domains::DomainQuery;
+use app_rules::UserId;
+use app_rules::accounts::follow::{Follow, Followed};
+use app_rules::accounts::person::{self, OwnNotifications, PersonSaved, ReadNotifications};
+use app_rules::domains::DomainQuery;
 
 use crate::calls::builders::{
     DomainResult, OwnQuery, as_caller, command, command_with, fingerprint_of, own_query,

@@ -1,11 +1,11 @@
 //! Passkeys: challenges that any gateway of the grid can verify, and the browsers' responses.
 
+use app_rules::UserId;
+use app_rules::accounts::person::{Passkey, Proof, Rejection};
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use credentials::passkey::{self, Ceremony};
 use grid_core::Timestamp;
-use processing_unit::UserId;
-use processing_unit::accounts::person::{Passkey, Proof, Rejection};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;

@@ -1,9 +1,9 @@
 //! Validation, hashing and verification of passwords.
 
+use app_rules::UserId;
+use app_rules::accounts::handle::Act;
+use app_rules::accounts::person::Rejection;
 use credentials::password;
-use processing_unit::UserId;
-use processing_unit::accounts::handle::Act;
-use processing_unit::accounts::person::Rejection;
 use uuid::Uuid;
 
 use super::store;

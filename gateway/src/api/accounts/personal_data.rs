@@ -1,13 +1,13 @@
 //! The part of a data access request that only the grid's state can answer. `grid person export` adds the profile, the account,
 //! the database's rows and the documents that they refer to.
 
+use app_rules::accounts::gift::Gift;
+use app_rules::accounts::person::{self, Notification};
+use app_rules::auctions::reputation::Reputation;
+use app_rules::desk::{self, DESK_ID, DeskQuery};
+use app_rules::domains::{Answer, DomainQuery, UserOverview};
+use app_rules::{LEVEL_DESK, LEVEL_PEOPLE, LEVEL_SALEROOM, UserId};
 use grid::Read;
-use processing_unit::accounts::gift::Gift;
-use processing_unit::accounts::person::{self, Notification};
-use processing_unit::auctions::reputation::Reputation;
-use processing_unit::desk::{self, DESK_ID, DeskQuery};
-use processing_unit::domains::{Answer, DomainQuery, UserOverview};
-use processing_unit::{LEVEL_DESK, LEVEL_PEOPLE, LEVEL_SALEROOM, UserId};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;

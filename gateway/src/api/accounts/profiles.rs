@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use processing_unit::accounts::person::{
+use app_rules::accounts::person::{
     self, ConfirmMail, ForgetPerson, GiveConsent, Person, PersonQuery, PersonSaved, Subject,
 };
 use schemars::JsonSchema;

@@ -2,11 +2,11 @@
 //!
 //! Enrolment stores nothing until its code is confirmed: the client holds the encrypted secret in between.
 
-use credentials::{recovery, totp};
-use processing_unit::UserId;
-use processing_unit::accounts::person::{
+use app_rules::UserId;
+use app_rules::accounts::person::{
     Account, AccountChange, AccountCommand, FactorAttempt, RECOVERY_CODES, Rejection, Totp,
 };
+use credentials::{recovery, totp};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use processing_unit::accounts::person::{Account, AccountCommand, Rejection, StaffRole};
-use processing_unit::{LEVEL_PEOPLE, Moment, UserId};
+use app_rules::accounts::person::{Account, AccountCommand, Rejection, StaffRole};
+use app_rules::{LEVEL_PEOPLE, Moment, UserId};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;

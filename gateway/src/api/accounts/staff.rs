@@ -2,10 +2,10 @@
 
 use std::collections::BTreeSet;
 
+use app_rules::UserId;
+use app_rules::accounts::handle::{Act, STAFF_ID};
+use app_rules::accounts::person::{AccountCommand, Rejection, StaffRole};
 use futures_util::{StreamExt, TryStreamExt, stream};
-use processing_unit::UserId;
-use processing_unit::accounts::handle::{Act, STAFF_ID};
-use processing_unit::accounts::person::{AccountCommand, Rejection, StaffRole};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 

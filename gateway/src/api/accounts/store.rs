@@ -1,10 +1,10 @@
 //! Reads and writes handles and accounts in the grid.
 
+use app_rules::accounts::handle::{self, Act, NAMING_ID};
+use app_rules::accounts::person::{self, Account, AccountCommand};
+use app_rules::domains::{self, Answer, Command, DomainQuery, Done};
+use app_rules::{LEVEL_ACCESS, LEVEL_PEOPLE, UserId};
 use grid::Read;
-use processing_unit::accounts::handle::{self, Act, NAMING_ID};
-use processing_unit::accounts::person::{self, Account, AccountCommand};
-use processing_unit::domains::{self, Answer, Command, DomainQuery, Done};
-use processing_unit::{LEVEL_ACCESS, LEVEL_PEOPLE, UserId};
 use uuid::Uuid;
 
 use crate::calls::{self, CallContext};

@@ -1,14 +1,12 @@
 //! Registers bidders, and keeps an erasure from shedding their debts and marks.
 
+use app_rules::accounts::person::{self, SetPerson};
+use app_rules::auctions::reputation::{CarryMarks, Mark, MarkKind, Reputation, ReputationCounts};
+use app_rules::auctions::saleroom::{self, Answer, Enrol, Paddle, QueryKind, RegisterToBid};
+use app_rules::domains::{self, Command, DomainQuery};
+use app_rules::payments::wallet;
+use app_rules::{LEVEL_CONSIGNMENT, UserId};
 use grid::Read;
-use processing_unit::accounts::person::{self, SetPerson};
-use processing_unit::auctions::reputation::{
-    CarryMarks, Mark, MarkKind, Reputation, ReputationCounts,
-};
-use processing_unit::auctions::saleroom::{self, Answer, Enrol, Paddle, QueryKind, RegisterToBid};
-use processing_unit::domains::{self, Command, DomainQuery};
-use processing_unit::payments::wallet;
-use processing_unit::{LEVEL_CONSIGNMENT, UserId};
 use uuid::Uuid;
 
 use crate::api::accounts::store;

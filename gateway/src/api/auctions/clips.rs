@@ -1,11 +1,11 @@
 //! Decides which parts of a ring's recording are public: the times in which a lot was called. The camera and the microphone
 //! also run before the sale and in its breaks.
 
-use grid_core::Timestamp;
-use processing_unit::Moment;
-use processing_unit::auctions::saleroom::{
+use app_rules::Moment;
+use app_rules::auctions::saleroom::{
     Answer, CatalogueQuery, Channel, LivePhase, LotEvent, LotQuery, PastStep, ROWS_MAX,
 };
+use grid_core::Timestamp;
 use schemars::JsonSchema;
 use serde::Deserialize;
 use uuid::Uuid;

@@ -1,10 +1,10 @@
 //! Commands for items, auctions and bids.
 
+use app_rules::auctions::auction::{self, ItemChoice};
+use app_rules::{AuctionId, BidId, Command, Currency, ItemId, Reply};
 use axum::http::Method;
 use futures_util::FutureExt as _;
 use grid_core::Slot;
-use processing_unit::auctions::auction::{self, ItemChoice};
-use processing_unit::{AuctionId, BidId, Command, Currency, ItemId, Reply};
 use schemars::JsonSchema;
 use serde::Serialize;
 use uuid::Uuid;

@@ -1,7 +1,7 @@
 //! Converts an auction's change events to the events that subscribers receive.
 
-use processing_unit::auctions::auction::{Change, Outcome};
-use processing_unit::{Currency, UserId};
+use app_rules::auctions::auction::{Change, Outcome};
+use app_rules::{Currency, UserId};
 
 use super::views::outcome;
 use crate::convert::{alias, money, time};

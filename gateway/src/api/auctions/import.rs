@@ -2,13 +2,13 @@
 
 use std::collections::BTreeMap;
 
+use app_rules::Currency;
+use app_rules::auctions::saleroom::{
+    Answer, CatalogueQuery, ConsignorEdit, LotEdit, PICTURES_MAX, ROWS_MAX,
+};
 use axum::http::Method;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use processing_unit::Currency;
-use processing_unit::auctions::saleroom::{
-    Answer, CatalogueQuery, ConsignorEdit, LotEdit, PICTURES_MAX, ROWS_MAX,
-};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use sheets::amount::DecimalSign;

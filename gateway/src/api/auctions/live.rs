@@ -1,13 +1,13 @@
 //! Calls for live lots: the clerk's actions and notices, online bids, and the registration of floor bidders.
 
-use grid::Read;
-use processing_unit::LEVEL_LIVE;
-use processing_unit::auctions::auction::Actor;
-use processing_unit::auctions::saleroom::{
+use app_rules::LEVEL_LIVE;
+use app_rules::auctions::auction::Actor;
+use app_rules::auctions::saleroom::{
     Announce, Answer, BidLive, LiveBidResult, Paddle, ReceivedBid, RegisterFloorBidder,
     RingNotices, RingStatus, Rings, RingsQuery, RunRing, SetStream,
 };
-use processing_unit::domains::{self, Command, DomainQuery};
+use app_rules::domains::{self, Command, DomainQuery};
+use grid::Read;
 
 use crate::calls::builders::{
     DomainResult, as_caller, command, command_with, fingerprint_of, query_with,

@@ -1,14 +1,14 @@
 //! The template variables of emails about sales with lots.
 
-use grid::Read;
-use processing_unit::UserId;
-use processing_unit::accounts::person::{Mail, MailKind};
-use processing_unit::auctions::auction::Actor;
-use processing_unit::auctions::saleroom::{
+use app_rules::UserId;
+use app_rules::accounts::person::{Mail, MailKind};
+use app_rules::auctions::auction::Actor;
+use app_rules::auctions::saleroom::{
     self, Answer, InvoiceQuery, LotQuery, LotState, OwnSaleQuery, QueryKind, SaleAccount,
     SaleAccountQuery, SoldLot, Statement, StatementLine, StatementQuery,
 };
-use processing_unit::domains;
+use app_rules::domains;
+use grid::Read;
 use serde_json::{Value, json};
 use uuid::Uuid;
 

@@ -2,16 +2,16 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use futures_util::{StreamExt as _, TryStreamExt as _, stream};
-use processing_unit::auctions::saleroom::{
+use app_rules::auctions::saleroom::{
     self, Answer, ChangeBuyer, ConsignorNumbers, ConsignorsQuery, CorrectionsQuery, EditLots,
     EnterWrittenBid, InvoicePaddle, InvoicePage, InvoiceQuery, InvoiceStatus, IssueStatements,
     LotBidTaken, LotNow, LotsEdited, MarkSellersPaid, OfferLot, Paddle, PostponeSale, QueryKind,
     RecordPayment, SaleConsignors, SaleCorrections, SaleHead, SellLot, SetConsignors, SetDueDate,
     SetExemption, StatementPage, StatementQuery, StatementsIssued, UseDeposit,
 };
-use processing_unit::domains::{self, DomainQuery};
-use processing_unit::{LEVEL_CONSIGNMENT, UserId};
+use app_rules::domains::{self, DomainQuery};
+use app_rules::{LEVEL_CONSIGNMENT, UserId};
+use futures_util::{StreamExt as _, TryStreamExt as _, stream};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;

@@ -2,11 +2,11 @@
 
 use std::cmp::Reverse;
 
+use app_rules::auctions::auction::{self, Answer, Query};
+use app_rules::{Answer as UnitAnswer, Query as UnitQuery};
+use app_rules::{AuctionId, ItemId};
 use axum::http::Method;
 use grid::Read;
-use processing_unit::auctions::auction::{self, Answer, Query};
-use processing_unit::{Answer as UnitAnswer, Query as UnitQuery};
-use processing_unit::{AuctionId, ItemId};
 use schemars::JsonSchema;
 use serde::Deserialize;
 use uuid::Uuid;

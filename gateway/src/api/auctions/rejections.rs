@@ -1,7 +1,7 @@
 //! Maps an auction's rejections to the protocol's error codes.
 
-use processing_unit::Currency;
-use processing_unit::auctions::auction;
+use app_rules::Currency;
+use app_rules::auctions::auction;
 
 use crate::convert::status;
 use crate::failure::{Detail, Failure};
@@ -51,7 +51,7 @@ pub(crate) fn auction_rejection(
 
 #[cfg(test)]
 mod tests {
-    use processing_unit::AuctionId;
+    use app_rules::AuctionId;
     use uuid::Uuid;
 
     use super::*;

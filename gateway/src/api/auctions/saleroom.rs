@@ -1,15 +1,13 @@
 //! Calls for sales with lots and for reputations.
 
-use futures_util::TryFutureExt;
-use grid_core::PartitionId;
-use processing_unit::archive::ended::Kind;
-use processing_unit::archive::inquiry::{Finding, Inquiry, Listed, Listing};
-use processing_unit::auctions::auction::Status;
-use processing_unit::auctions::reputation::{
+use app_rules::archive::ended::Kind;
+use app_rules::archive::inquiry::{Finding, Inquiry, Listed, Listing};
+use app_rules::auctions::auction::Status;
+use app_rules::auctions::reputation::{
     self, DecideObjection, MARKS_LISTED_MAX, Mark, ObjectToMark, Reputation,
 };
-use processing_unit::auctions::saleroom;
-use processing_unit::auctions::saleroom::{
+use app_rules::auctions::saleroom;
+use app_rules::auctions::saleroom::{
     Answer, AnswerSecondOffer, BidOnLot, CancelSale, Catalogue, CatalogueQuery, CorrectInvoice,
     Create, CreditInvoice, DrawsQuery, FindLots, FoundLots, InvoiceAuction, InvoiceStatus,
     InvoicesQuery, LookFrom, LotBidTaken, LotCost, LotCostQuery, LotNow, LotPage, LotQuery,
@@ -18,8 +16,10 @@ use processing_unit::auctions::saleroom::{
     SaleHead, SaleInvoices, SaleList, SalePaddles, SaleTerms, SalesQuery, Search, SetLimit,
     SetLots, SetSale, WatchLot, WithdrawLotBid,
 };
-use processing_unit::domains::{self, Command, DomainQuery};
-use processing_unit::{Named, UserId};
+use app_rules::domains::{self, Command, DomainQuery};
+use app_rules::{Named, UserId};
+use futures_util::TryFutureExt;
+use grid_core::PartitionId;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 

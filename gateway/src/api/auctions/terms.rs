@@ -1,7 +1,7 @@
 //! Inwards: bodies become the domain's terms, amounts exact or refused.
 
-use processing_unit::auctions::auction::{self, ItemChoice};
-use processing_unit::{AuctionId, ItemId};
+use app_rules::auctions::auction::{self, ItemChoice};
+use app_rules::{AuctionId, ItemId};
 use uuid::Uuid;
 
 use crate::convert::{currency_from, raw_minor, seconds_to_ms, time_from};

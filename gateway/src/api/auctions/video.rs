@@ -1,14 +1,14 @@
 //! Calls for the video of live sales. Video never passes through a gateway: clients get the media server's addresses with a
 //! signed key, and the media server has that key checked here.
 
+use app_rules::auctions::auction::Actor;
+use app_rules::auctions::saleroom::{
+    Answer, CatalogueQuery, RINGS_MAX, Recording, RingsQuery, SaleStage,
+};
+use app_rules::{Moment, UserId};
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use grid_core::Timestamp;
-use processing_unit::auctions::auction::Actor;
-use processing_unit::auctions::saleroom::{
-    Answer, CatalogueQuery, RINGS_MAX, Recording, RingsQuery, SaleStage,
-};
-use processing_unit::{Moment, UserId};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use tickets::TicketSigner;

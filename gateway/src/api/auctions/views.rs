@@ -1,8 +1,8 @@
 //! Converts the grid's responses to API resources and replies. Only the host sees the reserve price, and a
 //! bidder's user ID is replaced by their alias.
 
-use processing_unit::auctions::auction::{self, NotSoldReason, Outcome};
-use processing_unit::{Currency, UserId};
+use app_rules::auctions::auction::{self, NotSoldReason, Outcome};
+use app_rules::{Currency, UserId};
 
 use crate::convert::{alias, money, status, time};
 use crate::protocol::view;

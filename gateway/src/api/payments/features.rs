@@ -1,8 +1,8 @@
 //! Wallet features that the operator can turn off. The gateway rejects their commands, and pages hide them.
 
-use processing_unit::accounts::gift;
-use processing_unit::domains::Command;
-use processing_unit::payments::wallet;
+use app_rules::accounts::gift;
+use app_rules::domains::Command;
+use app_rules::payments::wallet;
 
 use crate::failure::Failure;
 use crate::protocol::code::ErrorCode;

@@ -4,7 +4,7 @@ use std::fmt;
 use std::pin::Pin;
 use std::sync::Arc;
 
-use processing_unit::Money;
+use app_rules::Money;
 use serde_json::Value;
 use uuid::Uuid;
 

@@ -1,12 +1,12 @@
 //! Calls for wallets and exchange rates.
 
-use grid::Read;
-use processing_unit::domains::{Answer, Command, DomainQuery};
-use processing_unit::payments::rates::{self, Rates, SetRates};
-use processing_unit::payments::wallet::{
+use app_rules::domains::{Answer, Command, DomainQuery};
+use app_rules::payments::rates::{self, Rates, SetRates};
+use app_rules::payments::wallet::{
     self, EndPayment, Exchange, Moved, Payment, Quoted, TopUp, Transfer, Wallets, Withdraw,
 };
-use processing_unit::{LEVEL_MONEY, Money, UserId};
+use app_rules::{LEVEL_MONEY, Money, UserId};
+use grid::Read;
 use schemars::JsonSchema;
 use serde::Deserialize;
 
@@ -68,9 +68,9 @@ struct Quote {
     /// The amount to exchange.
     sell: Money,
     /// The code of the target currency.
-    #[serde(with = "processing_unit::money::code")]
+    #[serde(with = "app_rules::money::code")]
     #[schemars(with = "String")]
-    buy: processing_unit::Currency,
+    buy: app_rules::Currency,
 }
 
 /// Adds the current rate, which a client cannot supply.

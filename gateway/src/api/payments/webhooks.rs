@@ -7,6 +7,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use app_rules::UserId;
+use app_rules::payments::provider_events::{self, EventOutcome};
 use axum::Router;
 use axum::extract::{Path, State};
 use axum::http::HeaderMap;
@@ -14,8 +16,6 @@ use axum::response::Response;
 use axum::routing::post;
 use futures_util::StreamExt;
 use hex::FromHex;
-use processing_unit::UserId;
-use processing_unit::payments::provider_events::{self, EventOutcome};
 use ring::hmac;
 use serde_json::{Value, json};
 use uuid::Uuid;

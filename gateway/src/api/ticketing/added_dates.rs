@@ -1,17 +1,17 @@
 //! Adds a date to a show: copies an event, with deadlines that follow the new start.
 
-use grid::Read;
-use processing_unit::domains::{self, Command};
-use processing_unit::ids::Actor;
-use processing_unit::ticketing::box_office::{self, NewEvent};
-use processing_unit::ticketing::order::{
+use app_rules::domains::{self, Command};
+use app_rules::ids::Actor;
+use app_rules::ticketing::box_office::{self, NewEvent};
+use app_rules::ticketing::order::{
     self, RulesQuery, SaleRules, SetPayments, SetReturns, SetTimeZone,
 };
-use processing_unit::ticketing::show::{
+use app_rules::ticketing::show::{
     AboutEvent, Answer, CopyCodes, EditEvent, EventOffice, Opening, PriceCode, Right, SaleStep,
     SharedCodeUse, Show, ShowQuery, ShowTerms,
 };
-use processing_unit::{EventId, LEVEL_TERMS, Moment};
+use app_rules::{EventId, LEVEL_TERMS, Moment};
+use grid::Read;
 use schemars::JsonSchema;
 use serde::Deserialize;
 

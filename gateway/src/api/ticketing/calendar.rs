@@ -2,12 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use app_rules::Moment;
+use app_rules::ticketing::show::DateShift;
 use grid_core::Timestamp;
 use jiff::civil::{DateTime, Time};
 use jiff::tz::TimeZone;
 use jiff::{Span, Zoned};
-use processing_unit::Moment;
-use processing_unit::ticketing::show::DateShift;
 
 /// When an event starts, and the time zone of its venue.
 #[derive(Clone, Copy, Debug)]

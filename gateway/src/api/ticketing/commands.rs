@@ -2,16 +2,16 @@
 
 use std::collections::BTreeSet;
 
-use axum::http::Method;
-use futures_util::FutureExt as _;
-use grid::Read;
-use processing_unit::ticketing::box_office::{self, SEATS_PER_REQUEST_MAX, SeatRequest};
-use processing_unit::ticketing::order::SetTimeZone;
-use processing_unit::ticketing::show::{EditEvent, Opening};
-use processing_unit::{
+use app_rules::ticketing::box_office::{self, SEATS_PER_REQUEST_MAX, SeatRequest};
+use app_rules::ticketing::order::SetTimeZone;
+use app_rules::ticketing::show::{EditEvent, Opening};
+use app_rules::{
     Command, Currency, EventId, HoldId, LEVEL_2026, LEVEL_HALLS, LEVEL_REPAIRS, LEVEL_TICKETS,
     Moment, Money, Reply,
 };
+use axum::http::Method;
+use futures_util::FutureExt as _;
+use grid::Read;
 use schemars::JsonSchema;
 use serde::Serialize;
 use uuid::Uuid;

@@ -1,9 +1,9 @@
 //! Dry runs, which are queries and so stay out of the log.
 
-use processing_unit::domains::Answer;
-use processing_unit::ticketing::order::{self, CounterOrder, CounterSale};
-use processing_unit::ticketing::show::{self, EditHall, HallEffect, QueryKind};
-use processing_unit::{LEVEL_BUDGETS, Moment};
+use app_rules::domains::Answer;
+use app_rules::ticketing::order::{self, CounterOrder, CounterSale};
+use app_rules::ticketing::show::{self, EditHall, HallEffect, QueryKind};
+use app_rules::{LEVEL_BUDGETS, Moment};
 
 use crate::calls::builders::DomainResult;
 use crate::calls::context::CallContext;

@@ -3,13 +3,13 @@
 use std::collections::BTreeMap;
 use std::time::Instant;
 
+use app_rules::domains::{self, DomainQuery};
+use app_rules::ticketing::order::EventAbout;
+use app_rules::ticketing::{box_office, order};
+use app_rules::{Answer, EventId, LEVEL_TICKETS, Named, Query};
 use futures_util::future::join_all;
 use grid::Read;
 use grid_core::PartitionId;
-use processing_unit::domains::{self, DomainQuery};
-use processing_unit::ticketing::order::EventAbout;
-use processing_unit::ticketing::{box_office, order};
-use processing_unit::{Answer, EventId, LEVEL_TICKETS, Named, Query};
 
 use super::views;
 use crate::protocol::view::EventView;

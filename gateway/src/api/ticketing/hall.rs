@@ -3,8 +3,8 @@
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
-use processing_unit::Currency;
-use processing_unit::ticketing::box_office::{
+use app_rules::Currency;
+use app_rules::ticketing::box_office::{
     HYPHEN, NewEvent, Point, Row, RowKind, RowPlan, RowSeats, SEATS_MAX, SECTIONS_MAX, SeatUse,
     Section,
 };

@@ -1,8 +1,8 @@
 //! Issues ticket invoices. The grid stores each reply for retries, on a quiet partition for a long time, so its reply has no
 //! recipients. This handler adds them.
 
-use processing_unit::domains::{self, Command};
-use processing_unit::ticketing::show::{Answer, InvoiceOrder, TicketInvoice, TicketInvoiceQuery};
+use app_rules::domains::{self, Command};
+use app_rules::ticketing::show::{Answer, InvoiceOrder, TicketInvoice, TicketInvoiceQuery};
 
 use crate::calls::builders::{execute, fingerprint_of};
 use crate::calls::context::CallContext;

@@ -1,7 +1,7 @@
 //! Has the replicas prepare the creation or edit of a large hall, so that the command does not stall its partition.
 
+use app_rules::{Command, EventId, LEVEL_ACCESS, Prepare, Query};
 use grid::Read;
-use processing_unit::{Command, EventId, LEVEL_ACCESS, Prepare, Query};
 
 use crate::calls::operation::Operation;
 use crate::failure::Failure;

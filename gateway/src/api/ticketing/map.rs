@@ -3,12 +3,12 @@
 
 use std::sync::Arc;
 
+use app_rules::EventId;
+use app_rules::auctions::auction::Actor;
+use app_rules::ticketing::box_office::NewEvent;
 use axum::extract::{Extension, Path, State};
 use axum::http::{HeaderMap, HeaderValue, Uri, header};
 use axum::response::{IntoResponse, Response};
-use processing_unit::EventId;
-use processing_unit::auctions::auction::Actor;
-use processing_unit::ticketing::box_office::NewEvent;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 

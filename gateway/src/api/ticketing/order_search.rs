@@ -2,11 +2,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use app_rules::accounts::person::{self, BuyerName};
+use app_rules::ticketing::order::Order;
+use app_rules::ticketing::show::{self, Answer, QueryKind};
+use app_rules::{EventId, HoldId, LEVEL_ACCESS, UserId, domains, fold};
 use grid_core::PartitionId;
-use processing_unit::accounts::person::{self, BuyerName};
-use processing_unit::ticketing::order::Order;
-use processing_unit::ticketing::show::{self, Answer, QueryKind};
-use processing_unit::{EventId, HoldId, LEVEL_ACCESS, UserId, domains, fold};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 

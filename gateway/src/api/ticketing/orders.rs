@@ -2,16 +2,16 @@
 
 use std::collections::BTreeSet;
 
-use grid::Read;
-use processing_unit::domains::{self, Answer, Command, DomainQuery};
-use processing_unit::ticketing::order::{
+use app_rules::domains::{self, Answer, Command, DomainQuery};
+use app_rules::ticketing::order::{
     self, Admission, CancelEvent, CheckIn, Checkout, EventOrders, LeaveSeats, MoveEvent, Order,
     OrdersQuery, OwnOrders, RefreshOrder, RefundOrder, Reschedule, RetryRefunds, ReturnTerms,
     ReturnTermsQuery, ReturnTickets, RulesQuery, SaleRules, SeatsLeft, SetPayments, SetReturns,
     SetTimeZone, SettleRefund, TicketTransferred, TicketsReturned, TransferTicket, UndoCheckIn,
 };
-use processing_unit::ticketing::show::{self, HoldPricesQuery, Right};
-use processing_unit::{LEVEL_TERMS, LEVEL_TICKETS, TicketId, UserId};
+use app_rules::ticketing::show::{self, HoldPricesQuery, Right};
+use app_rules::{LEVEL_TERMS, LEVEL_TICKETS, TicketId, UserId};
+use grid::Read;
 use tickets::{NotRead, TicketSigner, read_scanned};
 
 use super::ownership::{no_right, office};

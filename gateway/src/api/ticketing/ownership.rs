@@ -3,12 +3,12 @@
 //! A domain checks the caller against the entity that a command is about. An ID in the command that refers to an entity of another
 //! partition is checked here, before the command is sent.
 
-use processing_unit::domains::{self, Command};
-use processing_unit::ticketing::show::{
+use app_rules::domains::{self, Command};
+use app_rules::ticketing::show::{
     self, AboutEvent, Answer, ArtistQuery, EditEvent, EventOffice, OfficeQuery, Right, Show,
     ShowLine, ShowsQuery,
 };
-use processing_unit::{EventId, UserId};
+use app_rules::{EventId, UserId};
 use uuid::Uuid;
 
 use crate::calls::builders::{DomainResult, as_caller, fingerprint_of};

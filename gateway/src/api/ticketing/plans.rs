@@ -1,11 +1,11 @@
 //! Reads the seating plan that an organiser sends. It stores nothing, and returns the hall for review.
 
+use app_rules::domains;
+use app_rules::ticketing::show::{self, Right, ShowsQuery};
 use axum::http::Method;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use plans::{ImportOptions, Plan, Source};
-use processing_unit::domains;
-use processing_unit::ticketing::show::{self, Right, ShowsQuery};
 use schemars::JsonSchema;
 use serde::Deserialize;
 use sheets::columns::Columns;

@@ -2,13 +2,13 @@
 
 use std::time::Duration;
 
+use app_rules::ticketing::box_office::{self, Answer, Query};
+use app_rules::{Answer as UnitAnswer, Query as UnitQuery};
+use app_rules::{EventId, UserId};
 use axum::http::Method;
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
 use grid::Read;
-use processing_unit::ticketing::box_office::{self, Answer, Query};
-use processing_unit::{Answer as UnitAnswer, Query as UnitQuery};
-use processing_unit::{EventId, UserId};
 use schemars::JsonSchema;
 use serde::Deserialize;
 use uuid::Uuid;

@@ -1,6 +1,6 @@
 //! Maps the box office's rejections to the protocol's error codes.
 
-use processing_unit::ticketing::box_office;
+use app_rules::ticketing::box_office;
 use serde_json::{Value, json};
 
 use crate::convert::time;

@@ -1,13 +1,13 @@
 //! Prepares a move of an event by its venue's calendar, and enforces `gateway.on_sale_lead_days_min`.
 
-use grid_core::Timestamp;
-use jiff::tz::TimeZone;
-use processing_unit::domains::Answer;
-use processing_unit::ticketing::order::MoveEvent;
-use processing_unit::ticketing::show::{
+use app_rules::domains::Answer;
+use app_rules::ticketing::order::MoveEvent;
+use app_rules::ticketing::show::{
     self, DateShift, EditEvent, Opening, QueryKind, SaleStep, Schedule,
 };
-use processing_unit::{EventId, LEVEL_REPAIRS, LEVEL_TERMS, Moment};
+use app_rules::{EventId, LEVEL_REPAIRS, LEVEL_TERMS, Moment};
+use grid_core::Timestamp;
+use jiff::tz::TimeZone;
 
 use super::calendar::{self, Start};
 use crate::calls::context::CallContext;

@@ -3,10 +3,10 @@
 //!
 //! A request first goes to its event as usual, so codes cost nothing extra until one runs out there.
 
-use processing_unit::EventId;
-use processing_unit::domains::{Answer, Done};
-use processing_unit::ids::Actor;
-use processing_unit::ticketing::show::{self, CodeSeats, QueryKind, TransferCodeSeats};
+use app_rules::EventId;
+use app_rules::domains::{Answer, Done};
+use app_rules::ids::Actor;
+use app_rules::ticketing::show::{self, CodeSeats, QueryKind, TransferCodeSeats};
 
 use crate::calls::context::CallContext;
 use crate::calls::domains::execute;

@@ -2,21 +2,21 @@
 
 use std::collections::BTreeSet;
 
-use grid::Read;
-use processing_unit::accounts::person::BuyerName;
-use processing_unit::domains::{self, Command};
-use processing_unit::ticketing::box_office::{self, SeatRequest, seat_count};
-use processing_unit::ticketing::order::{
+use app_rules::accounts::person::BuyerName;
+use app_rules::domains::{self, Command};
+use app_rules::ticketing::box_office::{self, SeatRequest, seat_count};
+use app_rules::ticketing::order::{
     self, ChoosePrices, CounterOrder, CounterSale, HoldPrices, MoveTicket, Order, SendTickets,
     TicketTransferred,
 };
-use processing_unit::ticketing::show::{
+use app_rules::ticketing::show::{
     AboutArtist, Answer, Artist, ArtistQuery, ArtistsQuery, Displaced, EditHall, EventFigures,
     EventFiguresQuery, EventOffice, HallEdit, HallEffect, HoldPricesQuery, KeepArtist, LINES_MAX,
     OfficeQuery, PaidBy, Right, SeatChange, SeatGroup, Show, ShowLine, ShowQuery, ShowsQuery,
     TicketInvoice, TicketInvoiceQuery,
 };
-use processing_unit::{EventId, Named, UserId, fold};
+use app_rules::{EventId, Named, UserId, fold};
+use grid::Read;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
@@ -347,7 +347,7 @@ async fn prepare_if_large(context: CallContext<'_>, wanted: &EditHall) -> Result
     if !large_halls::is_large(grid, seats_now + seats_sent) {
         return Ok(());
     }
-    let announced = processing_unit::Command::Domain(Named(domains::Issued {
+    let announced = app_rules::Command::Domain(Named(domains::Issued {
         by: caller.actor(),
         command: wanted.clone().into(),
     }));

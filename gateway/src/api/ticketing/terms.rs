@@ -1,8 +1,8 @@
 //! Converts request bodies to domain types: a new event with its first edit, and a choice of seats.
 
-use processing_unit::EventId;
-use processing_unit::ticketing::box_office::{self, SeatRequest};
-use processing_unit::ticketing::show::{EditEvent, Opening, SaleStep};
+use app_rules::EventId;
+use app_rules::ticketing::box_office::{self, SeatRequest};
+use app_rules::ticketing::show::{EditEvent, Opening, SaleStep};
 use uuid::Uuid;
 
 use super::hall;

@@ -2,7 +2,7 @@
 
 use std::sync::LazyLock;
 
-use processing_unit::{Currency, Money};
+use app_rules::{Currency, Money};
 
 use crate::shared::Shared;
 

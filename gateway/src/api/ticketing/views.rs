@@ -1,7 +1,7 @@
 //! Converts events, holds and tickets to their wire types.
 
-use processing_unit::ticketing::box_office::{self, SeatIndex, SeatUse};
-use processing_unit::{Currency, EventId};
+use app_rules::ticketing::box_office::{self, SeatIndex, SeatUse};
+use app_rules::{Currency, EventId};
 use tickets::TicketSigner;
 
 use crate::convert::{money, time};

@@ -1,7 +1,7 @@
 //! Finds a venue's time zone by name or by city.
 
+use app_rules::fold;
 use jiff::tz::TimeZone;
-use processing_unit::fold;
 
 use crate::failure::Failure;
 

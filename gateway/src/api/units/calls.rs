@@ -3,11 +3,11 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use app_rules::units::limits::PAYLOAD_BYTES_MAX;
+use app_rules::units::{self, Address, Called, Json, Kind, Outcome, Reply, Roles};
+use app_rules::{Command, Named, UserId, domains};
 use axum::http::Method;
 use grid::Read;
-use processing_unit::units::limits::PAYLOAD_BYTES_MAX;
-use processing_unit::units::{self, Address, Called, Json, Kind, Outcome, Reply, Roles};
-use processing_unit::{Command, Named, UserId, domains};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -345,7 +345,7 @@ async fn command(context: CallContext<'_>, (): (), sent: UnitCall) -> Result<Out
         command,
     }));
     let executing = operation.id(call.to.key).text(&call.name).execute(command);
-    let processing_unit::Reply::Domain(Named(Ok(domains::Done::Units(Reply::Called(called))))) =
+    let app_rules::Reply::Domain(Named(Ok(domains::Done::Units(Reply::Called(called))))) =
         executing.await?
     else {
         return Err(Failure::unexpected("a unit's reply was expected"));

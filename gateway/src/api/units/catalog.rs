@@ -5,14 +5,14 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use app_rules::units::limits::UNITS_MAX;
+use app_rules::units::manifest::{ItemManifest, Manifest};
+use app_rules::units::{self, Address, Called, Interface, Json, Kind, Query, VersionInfo};
+use app_rules::{LEVEL_UNITS, domains};
 use grid::Read;
 use grid_core::{Cursor, PartitionId, SlotLayout};
 use metrics::Counter;
 use parking_lot::{Mutex, RwLock};
-use processing_unit::units::limits::UNITS_MAX;
-use processing_unit::units::manifest::{ItemManifest, Manifest};
-use processing_unit::units::{self, Address, Called, Interface, Json, Kind, Query, VersionInfo};
-use processing_unit::{LEVEL_UNITS, domains};
 use uuid::Uuid;
 
 use super::outcomes::{OUTCOMES, outcome_index};

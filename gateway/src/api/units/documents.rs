@@ -9,8 +9,8 @@ mod socket;
 #[cfg(test)]
 mod tests;
 
-use processing_unit::units::manifest::{EntityManifest, ItemManifest, Manifest};
-use processing_unit::units::{Kind, Role};
+use app_rules::units::manifest::{EntityManifest, ItemManifest, Manifest};
+use app_rules::units::{Kind, Role};
 use serde_json::{Value, json};
 
 pub(crate) use http::openapi;

@@ -1,6 +1,6 @@
 //! Converts the outcome of a unit's handler into a response or an error.
 
-use processing_unit::units::{Address, Called, Json, Outcome, Role, Roles};
+use app_rules::units::{Address, Called, Json, Outcome, Role, Roles};
 use serde_json::json;
 
 use crate::failure::{Detail, Failure};

@@ -4,6 +4,8 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use app_rules::LEVEL_UNITS;
+use app_rules::units::{self, Address, Json, Kind, Query};
 use axum::Router;
 use axum::extract::rejection::PathRejection;
 use axum::extract::{Path, State};
@@ -12,8 +14,6 @@ use axum::response::Response;
 use axum::routing::get;
 use grid::Read;
 use grid_core::PartitionId;
-use processing_unit::LEVEL_UNITS;
-use processing_unit::units::{self, Address, Json, Kind, Query};
 use serde::Serialize;
 use serde_json::value::{RawValue, to_raw_value};
 use serde_json::{Value, json};

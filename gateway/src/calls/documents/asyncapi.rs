@@ -1,6 +1,6 @@
 //! The messages of calls and topics in `asyncapi.json`.
 
-use processing_unit::units;
+use app_rules::units;
 use serde_json::{Map, Value, json};
 
 use super::schemas::{ApiSchemas, Event, MARK, Topic, forget_declared};

@@ -2,13 +2,13 @@
 
 use std::sync::Arc;
 
+use app_rules::units::limits::PAYLOAD_BYTES_MAX;
 use axum::Router;
 use axum::extract::{FromRequest, FromRequestParts, MatchedPath, RawPathParams, Request, State};
 use axum::http::{Method, Uri, request};
 use axum::response::Response;
 use axum::routing::{MethodFilter, on};
 use grid::Read;
-use processing_unit::units::limits::PAYLOAD_BYTES_MAX;
 use uuid::Uuid;
 
 use super::answer::answered;

@@ -1,12 +1,10 @@
 //! The cards of events and artists. An event also gets a schema.org `Event` with the fields that Google's event search reads.
 
+use app_rules::domains::{self, DomainQuery};
+use app_rules::ticketing::order::{self, SaleRules};
+use app_rules::ticketing::show::{Answer, ArtistQuery, QueryKind, Show, ShowQuery, ShowsQuery};
+use app_rules::{EventId, Moment};
 use jiff::tz::TimeZone;
-use processing_unit::domains::{self, DomainQuery};
-use processing_unit::ticketing::order::{self, SaleRules};
-use processing_unit::ticketing::show::{
-    Answer, ArtistQuery, QueryKind, Show, ShowQuery, ShowsQuery,
-};
-use processing_unit::{EventId, Moment};
 use serde_json::{Value, json};
 use uuid::Uuid;
 

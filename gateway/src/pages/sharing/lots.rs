@@ -1,10 +1,10 @@
 //! The cards of sales, their lots and single auctions. They omit prices, because messengers and search engines cache cards for
 //! days.
 
+use app_rules::AuctionId;
+use app_rules::auctions::auction;
+use app_rules::auctions::saleroom::{Answer, LotQuery, QueryKind};
 use grid::Read;
-use processing_unit::AuctionId;
-use processing_unit::auctions::auction;
-use processing_unit::auctions::saleroom::{Answer, LotQuery, QueryKind};
 use uuid::Uuid;
 
 use super::card::{Card, summary};

@@ -1,12 +1,12 @@
 //! Anonymous queries for cards. Any replica may answer, and a failure counts as no result.
 
+use app_rules::auctions::auction::Actor;
+use app_rules::auctions::saleroom;
+use app_rules::domains::{Answer, DomainQuery};
+use app_rules::ticketing::show;
+use app_rules::{LEVEL_HALLS, Named, Query};
 use grid::Read;
 use grid_core::PartitionId;
-use processing_unit::auctions::auction::Actor;
-use processing_unit::auctions::saleroom;
-use processing_unit::domains::{Answer, DomainQuery};
-use processing_unit::ticketing::show;
-use processing_unit::{LEVEL_HALLS, Named, Query};
 
 use crate::grid::Grid;
 
@@ -18,7 +18,7 @@ pub(super) async fn public_query(
     let query = Query::Domain(Named(query));
     let response = grid.query_once(partition, query, Read::Stale, grid.deadline());
     match response.await.ok()?.0 {
-        processing_unit::Answer::Domain(Named(answer)) => Some(answer),
+        app_rules::Answer::Domain(Named(answer)) => Some(answer),
         _ => None,
     }
 }

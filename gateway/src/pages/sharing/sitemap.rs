@@ -3,10 +3,10 @@
 use std::collections::BTreeSet;
 use std::fmt::Write;
 
+use app_rules::auctions::saleroom::{self, SalesQuery};
+use app_rules::ticketing::show::{self, ShowsQuery};
 use futures_util::future::join_all;
 use grid_core::PartitionId;
-use processing_unit::auctions::saleroom::{self, SalesQuery};
-use processing_unit::ticketing::show::{self, ShowsQuery};
 
 use super::queries::{query_sales, query_shows};
 use super::subject::Subject;

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use processing_unit::UserId;
+use app_rules::UserId;
 use serde::Deserialize;
 use serde_json::Value;
 use uuid::Uuid;

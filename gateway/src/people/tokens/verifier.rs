@@ -7,10 +7,10 @@
 use std::net::{IpAddr, Ipv4Addr};
 use std::time::Duration;
 
+use app_rules::UserId;
 use grid_config::{DefaultRole, IdentitySettings, LoginToken, TokenAlgorithm};
 use jsonwebtoken::errors::ErrorKind;
 use jsonwebtoken::{Algorithm, DecodingKey, Validation, decode, decode_header};
-use processing_unit::UserId;
 
 use super::claims::{ACCESS_TYPES, Claims, ID_TYPES};
 pub use super::jwks::KeysError;

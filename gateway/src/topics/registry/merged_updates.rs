@@ -102,9 +102,9 @@ impl Stream {
 mod tests {
     use std::sync::Arc;
 
+    use app_rules::auctions::auction::{self, NotSoldReason, Outcome};
+    use app_rules::{AuctionId, Change, Currency, UserId};
     use grid_core::{PartitionId, Timestamp};
-    use processing_unit::auctions::auction::{self, NotSoldReason, Outcome};
-    use processing_unit::{AuctionId, Change, Currency, UserId};
     use serde_json::{Value, json};
 
     use super::*;

@@ -2,10 +2,10 @@
 
 use std::sync::Arc;
 
+use app_rules::UserId;
+use app_rules::ticketing::box_office;
 use bytes::Bytes;
 use grid_core::Cursor;
-use processing_unit::UserId;
-use processing_unit::ticketing::box_office;
 use uuid::Uuid;
 
 use super::{Dispatch, Registry};

@@ -2,10 +2,10 @@
 
 use std::time::{Duration, Instant};
 
+use app_rules::accounts::person::{self, Addressee, Mail, MailKind};
+use app_rules::domains::{self, DomainQuery};
+use app_rules::{Answer, Named, Query, UserId};
 use grid::Read;
-use processing_unit::accounts::person::{self, Addressee, Mail, MailKind};
-use processing_unit::domains::{self, DomainQuery};
-use processing_unit::{Answer, Named, Query, UserId};
 use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
 use uuid::Uuid;

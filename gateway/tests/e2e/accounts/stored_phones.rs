@@ -2,13 +2,13 @@
 
 use std::time::{Duration, Instant};
 
+use app_rules::accounts::handle::{self, Act, NAMING_ID};
+use app_rules::accounts::person::{self, AccountChange, AccountCommand, Identifier};
+use app_rules::auctions::auction::Actor;
+use app_rules::domains::{self, Issued};
+use app_rules::{Command, Named, Reply, UserId};
 use grid::CommandRequest;
 use grid_core::{IdempotencyKey, SlotLayout};
-use processing_unit::accounts::handle::{self, Act, NAMING_ID};
-use processing_unit::accounts::person::{self, AccountChange, AccountCommand, Identifier};
-use processing_unit::auctions::auction::Actor;
-use processing_unit::domains::{self, Issued};
-use processing_unit::{Command, Named, Reply, UserId};
 use ring::hmac;
 use serde_json::json;
 use uuid::Uuid;

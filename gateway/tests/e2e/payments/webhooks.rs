@@ -3,8 +3,8 @@
 use std::pin::Pin;
 use std::sync::Arc;
 
+use app_rules::Money;
 use gateway::{Concerned, ProviderQueries, TakesPayments};
-use processing_unit::Money;
 use reqwest::StatusCode;
 use serde_json::{Value, json};
 

@@ -1,7 +1,7 @@
 //! A wallet pass is updated through Apple's protocol when its concert is rescheduled.
 
+use app_rules::EventId;
 use grid_config::ApplePassSettings;
-use processing_unit::EventId;
 use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
 use uuid::Uuid;

@@ -2,8 +2,8 @@
 
 use std::time::{Duration, SystemTime};
 
+use app_rules::{Moment, Money};
 use grid_core::Timestamp;
-use processing_unit::{Moment, Money};
 use serde_json::{Value, json};
 use uuid::Uuid;
 

@@ -4,9 +4,9 @@ use std::cell::{Cell, RefCell};
 use std::collections::BTreeSet;
 use std::time::{Duration, SystemTime};
 
+use app_rules::Moment;
 use futures_util::{StreamExt as _, stream};
 use grid_core::Timestamp;
-use processing_unit::Moment;
 use reqwest::Method;
 use serde_json::{Value, json};
 use uuid::Uuid;

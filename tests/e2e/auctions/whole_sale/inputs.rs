@@ -6,12 +6,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
+use app_rules::domains::{Notice, Task, read_task};
+use app_rules::payments::payment::{self, TaskResult};
+use app_rules::{Command, Named, Unit};
 use data_pump::archive::{ArchiveKey, ArchiveReader};
 use grid_core::relay::outbox::{JobUpdate, OutboxJob};
 use grid_core::{Delivery, Entry, PartitionState, SlotLayout, codec};
-use processing_unit::domains::{Notice, Task, read_task};
-use processing_unit::payments::payment::{self, TaskResult};
-use processing_unit::{Command, Named, Unit};
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 use uuid::Uuid;

@@ -1,8 +1,8 @@
 //! The halls of a run's events, and the host's edits to them during the on-sale.
 
-use processing_unit::ticketing::box_office::{Row, RowKind, RowPlan, RowSeats, SeatUse, Section};
-use processing_unit::ticketing::show::{Displaced, EditHall, HallEdit, SeatChange};
-use processing_unit::{Currency, EventId, Money};
+use app_rules::ticketing::box_office::{Row, RowKind, RowPlan, RowSeats, SeatUse, Section};
+use app_rules::ticketing::show::{Displaced, EditHall, HallEdit, SeatChange};
+use app_rules::{Currency, EventId, Money};
 
 use crate::random::Random;
 

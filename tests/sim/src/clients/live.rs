@@ -1,13 +1,11 @@
 //! A live sale with two rings. Every client is both a clerk and an online bidder, so actions and bids race for the same step.
 
+use app_rules::auctions::auction::Actor;
+use app_rules::auctions::saleroom::{self, LivePhase, LotNow, LotState, RingStatus, RingsQuery};
+use app_rules::domains::{self, DomainQuery};
+use app_rules::{Answer, Command, Moment, Named, Query, UserId};
 use grid::simulation::WALL_EPOCH_MS;
 use grid_core::{Space as _, Timestamp};
-use processing_unit::auctions::auction::Actor;
-use processing_unit::auctions::saleroom::{
-    self, LivePhase, LotNow, LotState, RingStatus, RingsQuery,
-};
-use processing_unit::domains::{self, DomainQuery};
-use processing_unit::{Answer, Command, Moment, Named, Query, UserId};
 use serde_json::{Value, json};
 use uuid::Uuid;
 

@@ -2,18 +2,18 @@
 
 use std::collections::BTreeMap;
 
+use app_rules::accounts::handle::{self, Act, Code, Shown};
+use app_rules::accounts::person::{AccountCommand, Enter, Identifier, Proof, Session};
+use app_rules::archive::ended::{self, Away, Digest};
+use app_rules::archive::pack_id;
+use app_rules::auctions::auction::{self, Actor};
+use app_rules::auctions::saleroom::{self, LiveBidOutcome, LotState};
+use app_rules::budget::{self, SetBudget};
+use app_rules::desk::{CancelRequest, DESK_ID, FileRequest};
+use app_rules::domains::{self, Domains, Done, Rejection};
+use app_rules::{Answer, AuctionId, Command, ItemId, Moment, Named, Query, Reply, UserId};
 use grid::simulation::WALL_EPOCH_MS;
 use grid_core::{Slot, SlotLayout, Space as _, Timestamp};
-use processing_unit::accounts::handle::{self, Act, Code, Shown};
-use processing_unit::accounts::person::{AccountCommand, Enter, Identifier, Proof, Session};
-use processing_unit::archive::ended::{self, Away, Digest};
-use processing_unit::archive::pack_id;
-use processing_unit::auctions::auction::{self, Actor};
-use processing_unit::auctions::saleroom::{self, LiveBidOutcome, LotState};
-use processing_unit::budget::{self, SetBudget};
-use processing_unit::desk::{CancelRequest, DESK_ID, FileRequest};
-use processing_unit::domains::{self, Domains, Done, Rejection};
-use processing_unit::{Answer, AuctionId, Command, ItemId, Moment, Named, Query, Reply, UserId};
 use serde_json::{Value, json};
 use uuid::Uuid;
 
@@ -372,7 +372,7 @@ pub(super) fn saleroom_command(sale_id: Uuid, (user, name, mut fields): Draft) -
             json!({"sent": fields, "received_at": Moment(Timestamp::from_millis(WALL_EPOCH_MS))});
     }
     if name == "Enrol" {
-        fields = json!({"sent": fields, "reputation": processing_unit::auctions::reputation::ReputationCounts::default()});
+        fields = json!({"sent": fields, "reputation": app_rules::auctions::reputation::ReputationCounts::default()});
     }
     let command = serde_json::from_value(json!({"Saleroom": {name: fields}}));
     issued(user, command.expect("a draft has its command's fields"))

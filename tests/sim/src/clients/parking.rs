@@ -4,13 +4,13 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use grid_core::SlotLayout;
-use processing_unit::auctions::auction::Actor;
-use processing_unit::domains::{self, Done};
-use processing_unit::units::{
+use app_rules::auctions::auction::Actor;
+use app_rules::domains::{self, Done};
+use app_rules::units::{
     self, Action, Address, Call, ChangeRequest, Description, Outcome, Release, Role,
 };
-use processing_unit::{Command, Named, Reply, UserId};
+use app_rules::{Command, Named, Reply, UserId};
+use grid_core::SlotLayout;
 use serde_json::{Value, json};
 use test_support::modules::{PARKING_1, PARKING_2};
 use uuid::Uuid;

@@ -1,21 +1,21 @@
 //! The events and auctions of a run, and the clients' commands and queries about them.
 
-use grid::simulation::WALL_EPOCH_MS;
-use grid_core::{PartitionId, Slot, SlotLayout, Timestamp};
-use processing_unit::accounts::person::SetPerson;
-use processing_unit::auctions::auction::{
+use app_rules::accounts::person::SetPerson;
+use app_rules::auctions::auction::{
     self, Actor, IncrementStep, ItemChoice, NewAuction, NewItem, SoftClose,
 };
-use processing_unit::payments::wallet::{TopUp, Transfer};
-use processing_unit::ticketing::box_office::{self, NewEvent};
-use processing_unit::ticketing::order::{
+use app_rules::payments::wallet::{TopUp, Transfer};
+use app_rules::ticketing::box_office::{self, NewEvent};
+use app_rules::ticketing::order::{
     Checkout, LeaveSeats, OrderCommand, RefreshOrder, RetryRefunds, ReturnTickets, SetPayments,
     SettleRefund,
 };
-use processing_unit::ticketing::show;
-use processing_unit::{
+use app_rules::ticketing::show;
+use app_rules::{
     AuctionId, Command, Currency, EventId, HoldId, ItemId, Money, Query, UserId, domains,
 };
+use grid::simulation::WALL_EPOCH_MS;
+use grid_core::{PartitionId, Slot, SlotLayout, Timestamp};
 use uuid::Uuid;
 
 use super::halls;
@@ -47,10 +47,7 @@ pub(super) struct OwedRefund {
 }
 
 pub(super) fn issued(by: Actor, command: domains::Command) -> Command {
-    Command::of_domain(
-        domains::Issued { by, command },
-        processing_unit::LEVEL_COMPACT,
-    )
+    Command::of_domain(domains::Issued { by, command }, app_rules::LEVEL_COMPACT)
 }
 
 /// Tops up the user's wallet, transfers money to another user, or sets the email address.

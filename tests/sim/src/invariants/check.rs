@@ -1,8 +1,8 @@
 //! The trait that each invariant implements, with its input and its error.
 
+use app_rules::{Answer, Query, Reply};
 use grid::{Answered, ClusterMap, Executed, GridError, NodeStatus, Read};
 use grid_core::{IdempotencyKey, PartitionId, StateHash};
-use processing_unit::{Answer, Query, Reply};
 
 use crate::history::{Committed, History};
 use crate::requests::FeedBatch;

@@ -3,11 +3,11 @@
 
 use std::collections::BTreeMap;
 
+use app_rules::auctions::auction;
+use app_rules::ticketing::box_office;
+use app_rules::{Answer, Query};
 use grid::Read;
 use grid_core::PartitionId;
-use processing_unit::auctions::auction;
-use processing_unit::ticketing::box_office;
-use processing_unit::{Answer, Query};
 
 use super::check::{Invariant, RunEvent};
 use crate::history::{History, Log};

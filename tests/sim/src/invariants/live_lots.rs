@@ -9,12 +9,10 @@
 
 use std::collections::BTreeMap;
 
+use app_rules::auctions::saleroom::{self, ClerkAction, LiveBidOutcome, LotNow, LotState, RunRing};
+use app_rules::domains::{self, DomainChange, Done};
+use app_rules::{Change, Command, Named};
 use grid_core::{Entry, Outcome, codec};
-use processing_unit::auctions::saleroom::{
-    self, ClerkAction, LiveBidOutcome, LotNow, LotState, RunRing,
-};
-use processing_unit::domains::{self, DomainChange, Done};
-use processing_unit::{Change, Command, Named};
 use uuid::Uuid;
 
 use super::check::{Invariant, RunEvent};

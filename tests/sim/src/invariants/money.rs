@@ -1,9 +1,9 @@
 //! Invariant `money`: money is conserved. After every entry of any partition, the amount that has left one wallet and not reached
 //! another equals the amount in undelivered messages. At the end of the run that amount is zero.
 
+use app_rules::domains::Notice;
+use app_rules::payments::wallet::{self, Account, Books};
 use grid_core::{PartitionId, SlotLayout};
-use processing_unit::domains::Notice;
-use processing_unit::payments::wallet::{self, Account, Books};
 
 use super::check::{Invariant, RunEvent};
 use crate::history::History;

@@ -9,10 +9,10 @@ use std::cell::Cell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
+use app_rules::domains::DomainChange;
+use app_rules::units::{self, Row};
+use app_rules::{Change, Command, Named};
 use grid_core::{Entry, Outcome, PartitionId, codec};
-use processing_unit::domains::DomainChange;
-use processing_unit::units::{self, Row};
-use processing_unit::{Change, Command, Named};
 use serde_json::Value;
 
 use super::check::{Invariant, RunEvent};

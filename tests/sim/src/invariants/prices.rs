@@ -3,9 +3,9 @@
 
 use std::collections::BTreeMap;
 
+use app_rules::ticketing::box_office::{self, ReleaseReason, SeatIndex, SoldSeat, TicketEnd};
+use app_rules::{Change, EventId, HoldId, Reply, UserId};
 use grid_core::Outcome;
-use processing_unit::ticketing::box_office::{self, ReleaseReason, SeatIndex, SoldSeat, TicketEnd};
-use processing_unit::{Change, EventId, HoldId, Reply, UserId};
 
 use super::check::{Invariant, RunEvent};
 use crate::history::{Committed, History};

@@ -4,9 +4,9 @@
 use std::cell::RefCell;
 use std::rc::Rc;
 
+use app_rules::payments::payment::DisputeState;
+use app_rules::ticketing::order::{Order, Refund, RefundDetail, RefundStage, Stage};
 use grid_core::{SLOT_COUNT, Slot, SlotLayout};
-use processing_unit::payments::payment::DisputeState;
-use processing_unit::ticketing::order::{Order, Refund, RefundDetail, RefundStage, Stage};
 
 use super::check::{Invariant, RunEvent};
 use crate::history::History;

@@ -18,6 +18,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::{Duration, Instant};
 
+use app_rules::UserId;
+use app_rules::accounts::person::{Addressee, Mail, MailKind, MailOutcome, Subscription};
 use futures_util::future::BoxFuture;
 use grid_config::MailSettings;
 use lettre::address::Envelope;
@@ -26,8 +28,6 @@ use lettre::message::{Attachment, Mailbox, MultiPart, SinglePart};
 use lettre::transport::smtp::PoolConfig;
 use lettre::transport::smtp::authentication::Credentials;
 use lettre::{Address, AsyncSmtpTransport, AsyncTransport, Message, Tokio1Executor};
-use processing_unit::UserId;
-use processing_unit::accounts::person::{Addressee, Mail, MailKind, MailOutcome, Subscription};
 use serde_json::Value;
 use uuid::Uuid;
 

@@ -8,12 +8,12 @@ mod tests;
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
+use app_rules::accounts::person::{MailOutcome, Subscription};
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use credentials::push::{self, PushKey};
 use hyper::{Request, Response, StatusCode};
 use parking_lot::Mutex;
-use processing_unit::accounts::person::{MailOutcome, Subscription};
 use serde::Serialize;
 
 use crate::net::service::{Service, retry_after};

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
+use app_rules::accounts::person::MailKind;
 use jiff::Zoned;
-use processing_unit::accounts::person::MailKind;
 use serde::Deserialize;
 use serde_json::Value;
 

@@ -1,8 +1,8 @@
 //! The plain provider protocol, which the sandbox and compatible providers implement. `docs/guides/payments.md` specifies it.
 
+use app_rules::payments::payment::{DisputeState, Disputed, Gone, SentBack, SentBackState};
+use app_rules::{Currency, Money};
 use axum::http::StatusCode;
-use processing_unit::payments::payment::{DisputeState, Disputed, Gone, SentBack, SentBackState};
-use processing_unit::{Currency, Money};
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 

@@ -5,11 +5,11 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use app_rules::domains::write_result;
+use app_rules::payments::payment::{Item, SentBackState, TaskResult};
+use app_rules::{Currency, Money};
 use grid_config::PaymentSettings;
 use grid_core::Timestamp;
-use processing_unit::domains::write_result;
-use processing_unit::payments::payment::{Item, SentBackState, TaskResult};
-use processing_unit::{Currency, Money};
 use serde::Serialize;
 use serde_json::Value;
 use uuid::Uuid;

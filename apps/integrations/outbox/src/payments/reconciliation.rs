@@ -6,11 +6,11 @@
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
+use app_rules::Unit;
+use app_rules::payments::provider_events::{self, EventOutcome};
+use app_rules::payments::rates::RATES_ID;
 use grid::{CommandRequest, GridClient};
 use grid_core::IdempotencyKey;
-use processing_unit::Unit;
-use processing_unit::payments::provider_events::{self, EventOutcome};
-use processing_unit::payments::rates::RATES_ID;
 use uuid::Uuid;
 
 use crate::net::budget::Urgency;

@@ -2,9 +2,9 @@
 
 use std::time::{Duration, Instant};
 
+use app_rules::payments::payment::{Gone, SentBack, SentBackState, Task, TaskResult};
+use app_rules::{Money, UserId};
 use grid_core::Timestamp;
-use processing_unit::payments::payment::{Gone, SentBack, SentBackState, Task, TaskResult};
-use processing_unit::{Money, UserId};
 use uuid::Uuid;
 
 use crate::net::budget::Urgency;
@@ -472,7 +472,7 @@ impl Providers {
 
 #[cfg(test)]
 mod tests {
-    use processing_unit::Currency;
+    use app_rules::Currency;
 
     use super::*;
 

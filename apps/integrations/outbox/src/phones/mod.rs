@@ -8,8 +8,8 @@ mod google;
 
 use std::sync::Arc;
 
+use app_rules::EventId;
 use futures_util::future::BoxFuture;
-use processing_unit::EventId;
 use tickets::{ApplePush, GoogleClass};
 use uuid::Uuid;
 

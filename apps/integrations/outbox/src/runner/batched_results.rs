@@ -5,11 +5,11 @@
 
 use std::time::{Duration, Instant};
 
+use app_rules::Unit;
 use futures_util::future::join_all;
 use grid::GridClient;
 use grid_core::PartitionId;
 use grid_core::relay::outbox::JobUpdate;
-use processing_unit::Unit;
 use tokio::sync::mpsc;
 
 /// The pause after a batch. The first result after a quiet time is committed at once.

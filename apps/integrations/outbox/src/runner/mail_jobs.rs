@@ -2,13 +2,13 @@
 
 use std::time::{Duration, Instant};
 
+use app_rules::accounts::person::{self, Addressee, Mail, MailOutcome, Push};
+use app_rules::archive::inquiry::{Finding, Inquiry};
+use app_rules::auctions::auction::Actor;
+use app_rules::auctions::saleroom::{self, QueryKind};
+use app_rules::domains::{self, DomainQuery};
+use app_rules::{Answer, Named, Query, Unit, UserId};
 use grid::{GridClient, Read};
-use processing_unit::accounts::person::{self, Addressee, Mail, MailOutcome, Push};
-use processing_unit::archive::inquiry::{Finding, Inquiry};
-use processing_unit::auctions::auction::Actor;
-use processing_unit::auctions::saleroom::{self, QueryKind};
-use processing_unit::domains::{self, DomainQuery};
-use processing_unit::{Answer, Named, Query, Unit, UserId};
 use uuid::Uuid;
 
 use crate::mail::Mailer;

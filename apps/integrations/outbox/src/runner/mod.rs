@@ -12,17 +12,17 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use app_rules::accounts::person::{self, MailKind, MailOutcome};
+use app_rules::desk::webhook::Webhook;
+use app_rules::domains::{self, Task, read_task};
+use app_rules::payments::payment::{self, TaskResult};
+use app_rules::units::UnitWebhook;
+use app_rules::{LEVEL_MONEY, Unit, UserId};
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
 use grid::{GridClient, OpenJobs};
 use grid_core::relay::outbox::{JobUpdate, OutboxJob};
 use grid_core::{PartitionId, Timestamp};
-use processing_unit::accounts::person::{self, MailKind, MailOutcome};
-use processing_unit::desk::webhook::Webhook;
-use processing_unit::domains::{self, Task, read_task};
-use processing_unit::payments::payment::{self, TaskResult};
-use processing_unit::units::UnitWebhook;
-use processing_unit::{LEVEL_MONEY, Unit, UserId};
 use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
 

@@ -6,8 +6,8 @@
 
 use std::time::{Duration, Instant};
 
+use app_rules::Unit;
 use grid::GridClient;
-use processing_unit::Unit;
 
 /// How long other nodes may take to report their partitions.
 const STATUS_WAIT: Duration = Duration::from_secs(1);

@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use app_rules::domains::JobKind;
 use grid_core::PartitionId;
 use parking_lot::Mutex;
-use processing_unit::domains::JobKind;
 
 use crate::runner::schedule::{JobAttempts, Schedule};
 

@@ -4,11 +4,11 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use app_rules::accounts::person::Priority;
+use app_rules::domains::{JobKind, Task, read_task};
+use app_rules::payments::payment;
 use grid_core::relay::outbox::OutboxJob;
 use parking_lot::Mutex;
-use processing_unit::accounts::person::Priority;
-use processing_unit::domains::{JobKind, Task, read_task};
-use processing_unit::payments::payment;
 use tokio::task::JoinSet;
 
 use super::progress::Progress;
@@ -170,7 +170,7 @@ impl Queues {
             },
             Some(Task::Passes(_)) | None => &mut self.refunds,
         };
-        let kind = JobKind::of(&job.body);
+        let kind = app_rules::domains::job_kind(&job.body);
         let profile = JobProfile {
             kind,
             priority,
@@ -238,10 +238,10 @@ impl Queues {
 
 #[cfg(test)]
 mod tests {
+    use app_rules::Moment;
+    use app_rules::desk::webhook::Webhook;
+    use app_rules::domains;
     use grid_core::{PartitionId, Timestamp};
-    use processing_unit::Moment;
-    use processing_unit::desk::webhook::Webhook;
-    use processing_unit::domains;
     use uuid::Uuid;
 
     use super::*;

@@ -4,9 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use app_rules::accounts::person::Priority;
+use app_rules::domains::JobKind;
 use grid_core::PartitionId;
-use processing_unit::accounts::person::Priority;
-use processing_unit::domains::JobKind;
 use uuid::Uuid;
 
 /// The pause after the first failure; each one after it is twice as long, up to ...

@@ -3,11 +3,11 @@
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 
+use app_rules::Unit;
+use app_rules::desk::webhook::{Webhook, WebhookOutcome};
+use app_rules::units::{UnitWebhook, webhook_receiver};
 use grid::GridClient;
 use grid_core::{PartitionId, Timestamp};
-use processing_unit::Unit;
-use processing_unit::desk::webhook::{Webhook, WebhookOutcome};
-use processing_unit::units::{UnitWebhook, webhook_receiver};
 use uuid::Uuid;
 
 use crate::payments::providers::JobAttempt;

@@ -6,8 +6,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
+use app_rules::payments::payment::SentBackState;
 use parking_lot::Mutex;
-use processing_unit::payments::payment::SentBackState;
 use ring::digest;
 use serde::{Deserialize, Serialize};
 

@@ -9,9 +9,9 @@ use std::io::{self, BufRead, BufReader, Write};
 use std::path::Path;
 use std::time::Duration;
 
+use app_rules::Currency;
+use app_rules::payments::payment::{DisputeState, SentBackState};
 use jiff::Timestamp;
-use processing_unit::Currency;
-use processing_unit::payments::payment::{DisputeState, SentBackState};
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 

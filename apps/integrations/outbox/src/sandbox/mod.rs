@@ -26,13 +26,13 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
+use app_rules::payments::payment::DisputeState;
 use axum::extract::{Form, Path as UrlPath, Query, State as AppState};
 use axum::http::{HeaderMap, StatusCode, header};
 use axum::response::{Html, IntoResponse, Redirect, Response};
 use axum::routing::{get, post};
 use axum::{Json, Router};
 use parking_lot::Mutex;
-use processing_unit::payments::payment::DisputeState;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use tokio::net::TcpListener;

@@ -1,8 +1,8 @@
 //! The sandbox's pages: the payment page, the list of payments, and their common frame.
 
+use app_rules::payments::payment::DisputeState;
 use axum::http::{HeaderValue, header};
 use axum::response::{Html, IntoResponse, Response};
-use processing_unit::payments::payment::DisputeState;
 use serde::Serialize;
 
 use super::book::StoredPayment;

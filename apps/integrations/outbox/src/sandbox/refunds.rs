@@ -6,11 +6,11 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use app_rules::payments::payment::{DisputeState, SentBackState};
 use axum::Json;
 use axum::extract::{Path as UrlPath, Query, State as AppState};
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
-use processing_unit::payments::payment::{DisputeState, SentBackState};
 use serde::Deserialize;
 use uuid::Uuid;
 

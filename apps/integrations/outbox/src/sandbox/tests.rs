@@ -1,9 +1,9 @@
 //! The sandbox, tested through its HTTP interface.
 
+use app_rules::payments::payment::{Task, TaskResult};
+use app_rules::{Currency, Money};
 use grid_config::PaymentSettings;
 use grid_core::Timestamp;
-use processing_unit::payments::payment::{Task, TaskResult};
-use processing_unit::{Currency, Money};
 use serde_json::Value;
 use uuid::Uuid;
 

@@ -6,7 +6,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use processing_unit::payments::payment::{DisputeState, SentBackState};
+use app_rules::payments::payment::{DisputeState, SentBackState};
 use ring::hmac;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};

@@ -22,6 +22,7 @@ mod tests;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use app_rules::desk::webhook::{Webhook, WebhookOutcome};
 use axum::body::Bytes;
 use axum::http::{Request, StatusCode, Uri, header, response};
 use grid_config::WebhookSettings;
@@ -30,7 +31,6 @@ use http_body_util::{BodyExt, Full};
 use http_client::{cause, tls};
 use hyper::client::conn::http1;
 use hyper_util::rt::TokioIo;
-use processing_unit::desk::webhook::{Webhook, WebhookOutcome};
 use rustls::RootCertStore;
 use rustls::pki_types::ServerName;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite};

@@ -3,10 +3,10 @@
 use std::net::SocketAddr;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
+use app_rules::Moment;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use parking_lot::Mutex;
-use processing_unit::Moment;
 use ring::hmac;
 use rustls::ServerConfig;
 use rustls::pki_types::PrivateKeyDer;

@@ -6,8 +6,8 @@ mod rejections;
 mod tables;
 mod words;
 
+use app_rules::Currency;
 use plans::{ImportOptions, Source};
-use processing_unit::Currency;
 use serde_json::{Value, json};
 use sheets::Mistake;
 use sheets::columns::Columns;

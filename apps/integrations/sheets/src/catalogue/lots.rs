@@ -4,11 +4,11 @@
 
 use std::collections::BTreeMap;
 
+use app_rules::Currency;
+use app_rules::auctions::auction::Estimate;
+use app_rules::auctions::saleroom::label_key;
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
-use processing_unit::Currency;
-use processing_unit::auctions::auction::Estimate;
-use processing_unit::auctions::saleroom::label_key;
 
 use crate::amount::{self, DecimalSign, Habit, NotAnAmount, Reading};
 use crate::columns::Field;

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use processing_unit::auctions::saleroom::label_key;
+use app_rules::auctions::saleroom::label_key;
 use unicode_normalization::UnicodeNormalization;
 
 /// The endings of picture files. Formats that the grid rejects are among them, so that the user learns the reason.

@@ -5,14 +5,14 @@
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
-use jiff::Timestamp;
-use processing_unit::accounts::person::read_address;
-use processing_unit::auctions::saleroom::{
+use app_rules::accounts::person::read_address;
+use app_rules::auctions::saleroom::{
     BankAccount, Closing, ConsignorDetails, ConsignorEdit, FinePercent, LOTS_MAX, LotEdit,
     LotField, NewLot, PremiumTier, RINGS_MAX, TaxRate, TaxRule, check_consignor, check_lot,
     label_key,
 };
-use processing_unit::{Moment, Money, UserId, fold, fold_code};
+use app_rules::{Moment, Money, UserId, fold, fold_code};
+use jiff::Timestamp;
 use uuid::Uuid;
 
 use super::lots::{self, Lot, is_nothing, missing_column};

@@ -4,7 +4,8 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
-use crate::domain::message::{self, ChangeKind, commands, rejections};
+use crate::common::requests::commands;
+use crate::domain::message::{self, ChangeKind, rejections};
 use crate::feature_level::LEVEL_PEOPLE;
 use crate::ids::{EventId, TicketId, UserId};
 use crate::moment::Moment;

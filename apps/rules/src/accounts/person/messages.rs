@@ -10,7 +10,9 @@ pub use super::account::*;
 pub use super::mails::*;
 pub use super::totp::*;
 use crate::common::named::is_default;
-use crate::domain::message::{self, ChangeKind, commands, rejections};
+use crate::common::requests::ClientMessage;
+use crate::common::requests::commands;
+use crate::domain::message::{self, ChangeKind, rejections};
 use crate::feature_level::{LEVEL_ORDERS, LEVEL_PEOPLE, LEVEL_TICKETS};
 use crate::ids::{Actor, EventId, HoldId, UserId};
 use crate::moment::Moment;
@@ -604,7 +606,7 @@ pub enum Answer {
     Names(Vec<BuyerName>),
 }
 
-impl message::ClientMessage for PersonQuery {
+impl ClientMessage for PersonQuery {
     type Wrapper = Query;
 
     fn wrapped(self) -> Query {

@@ -508,6 +508,12 @@ impl EndedSpace {
         }
         Ok(())
     }
+
+    pub(crate) fn records(&self, slot: Slot, page: &mut RecordPage<Record>) {
+        for remains in self.tombstones.in_slot(slot) {
+            page.add(|| Record::Archived(remains.record()));
+        }
+    }
 }
 
 impl Domain for EndedSpace {
@@ -539,12 +545,6 @@ impl Domain for EndedSpace {
             .get(slot)
             .and_then(|slot| slot.0.unfinished.get(&entity));
         unfinished.map_or(0, |unfinished| weigh(&unfinished.waiting))
-    }
-
-    fn records(&self, slot: Slot, page: &mut RecordPage) {
-        for remains in self.tombstones.in_slot(slot) {
-            page.add(|| Record::Archived(remains.record()));
-        }
     }
 
     fn check_invariants(&self) -> Result<(), String> {

@@ -5,7 +5,8 @@ use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use crate::common::named::is_default;
-use crate::domain::message::{self, ChangeKind, commands, rejections};
+use crate::common::requests::commands;
+use crate::domain::message::{self, ChangeKind, rejections};
 use crate::feature_level::{LEVEL_CONSIGNMENT, LEVEL_REPAIRS, LEVEL_SALEROOM};
 use crate::ids::UserId;
 use crate::moment::Moment;

@@ -297,6 +297,12 @@ impl SaleroomSpace {
             sales: sales.collect(),
         }
     }
+
+    pub(crate) fn records(&self, slot: Slot, page: &mut RecordPage<Record>) {
+        for (_, sale) in self.slots.get(slot).into_iter().flatten() {
+            sale.0.records(page);
+        }
+    }
 }
 
 impl Sale {
@@ -444,7 +450,7 @@ impl Sale {
         }
     }
 
-    fn records(&self, page: &mut RecordPage) {
+    fn records(&self, page: &mut RecordPage<Record>) {
         page.add(|| Record::SaleSet(self.as_set()));
         for (number, lot) in (1..).zip(&self.lots) {
             page.add(|| Record::LotListed(self.as_listed(number)));
@@ -501,12 +507,6 @@ impl Domain for SaleroomSpace {
 
     fn large_entities(&self, slot: Slot) -> Vec<Uuid> {
         ids_in(self.slots.get(slot), |id| *id)
-    }
-
-    fn records(&self, slot: Slot, page: &mut RecordPage) {
-        for (_, sale) in self.slots.get(slot).into_iter().flatten() {
-            sale.0.records(page);
-        }
     }
 
     fn check_invariants(&self) -> Result<(), String> {

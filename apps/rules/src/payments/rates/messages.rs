@@ -7,7 +7,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
-use crate::common::named::{is_default, text_for_people};
+use crate::common::named::{is_default, text_in_json};
 use crate::domain::message::{self, ChangeKind, RecordKey, rejections};
 use crate::feature_level::{LEVEL_DOMAINS, LEVEL_MONEY};
 use crate::ids::UserId;
@@ -60,7 +60,7 @@ impl fmt::Display for Worth {
     }
 }
 
-text_for_people! {
+text_in_json! {
     Worth(u64),
     Self::read,
     "a decimal number as text, such as \"1.0843\"",

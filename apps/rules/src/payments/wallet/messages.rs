@@ -6,7 +6,8 @@ use uuid::Uuid;
 
 use super::books::Account;
 use super::exchange::Rate;
-use crate::domain::message::{self, ChangeKind, RecordKey, commands, rejections};
+use crate::common::requests::commands;
+use crate::domain::message::{self, ChangeKind, RecordKey, rejections};
 use crate::feature_level::{LEVEL_DOMAINS, LEVEL_MONEY, LEVEL_SALEROOM};
 use crate::ids::{HoldId, UserId};
 use crate::moment::Moment;

@@ -310,6 +310,19 @@ impl WalletSpace {
         }
         books
     }
+
+    pub(crate) fn records(&self, slot: Slot, page: &mut RecordPage<Record>) {
+        for (user, person) in self
+            .slots
+            .get(slot)
+            .into_iter()
+            .flat_map(|slot| &slot.people)
+        {
+            for (currency, wallet) in &person.0.wallets {
+                page.add(|| Record::Wallet(Holding(*user, wallet.balance(*currency))));
+            }
+        }
+    }
 }
 
 impl Domain for WalletSpace {
@@ -326,19 +339,6 @@ impl Domain for WalletSpace {
             self.slots.get(slot).map(|slot| &slot.people),
             &UserId(entity),
         )
-    }
-
-    fn records(&self, slot: Slot, page: &mut RecordPage) {
-        for (user, person) in self
-            .slots
-            .get(slot)
-            .into_iter()
-            .flat_map(|slot| &slot.people)
-        {
-            for (currency, wallet) in &person.0.wallets {
-                page.add(|| Record::Wallet(Holding(*user, wallet.balance(*currency))));
-            }
-        }
     }
 
     fn check_invariants(&self) -> Result<(), String> {

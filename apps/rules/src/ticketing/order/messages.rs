@@ -9,7 +9,8 @@ pub use super::model::*;
 pub use super::queries::*;
 pub use super::rejections::*;
 use crate::common::named::is_default;
-use crate::domain::message::{self, commands};
+use crate::common::requests::commands;
+use crate::domain::message;
 use crate::feature_level::{
     LEVEL_HALLS, LEVEL_MONEY, LEVEL_ORDERS, LEVEL_REPAIRS, LEVEL_TERMS, LEVEL_TICKETS,
 };

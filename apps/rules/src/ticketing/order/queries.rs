@@ -7,6 +7,7 @@ use uuid::Uuid;
 use super::messages::{CounterOrder, CounterSale, Rejection};
 use super::model::{Order, SaleRules};
 use crate::common::named::is_default;
+use crate::common::requests::ClientMessage;
 use crate::domain::message;
 use crate::ids::{Actor, EventId, HoldId, TicketId, UserId};
 use crate::moment::Moment;
@@ -253,7 +254,7 @@ impl message::Query for Query {
     }
 }
 
-impl message::ClientMessage for RulesQuery {
+impl ClientMessage for RulesQuery {
     type Wrapper = Query;
 
     fn wrapped(self) -> Query {
@@ -262,7 +263,7 @@ impl message::ClientMessage for RulesQuery {
     }
 }
 
-impl message::ClientMessage for OrdersQuery {
+impl ClientMessage for OrdersQuery {
     type Wrapper = Query;
 
     fn wrapped(self) -> Query {

@@ -441,6 +441,22 @@ impl OrderSpace {
             false => Err("the rounds through buyers differ from a recount".to_owned()),
         }
     }
+
+    pub(crate) fn records(&self, slot: Slot, page: &mut RecordPage<Record>) {
+        let events = self.slots.get(slot).into_iter();
+        for (event_id, event) in events.flat_map(|slot| slot.events.iter()) {
+            for Named(order) in event.orders.iter() {
+                page.add(|| Record::Order(Order::clone(order)));
+            }
+            let versions = (0..).zip(event.rules.0.past_terms.iter());
+            for (version, terms) in versions.filter(|(_, terms)| !terms.lacks_record) {
+                page.add(|| Record::OrderTerms(terms.record(*event_id, version)));
+            }
+        }
+        for rules in self.rules_in_slot(slot) {
+            page.add(|| Record::SaleRules(rules));
+        }
+    }
 }
 
 impl Domain for OrderSpace {
@@ -474,22 +490,6 @@ impl Domain for OrderSpace {
             .get(&EventId(entity))
             .map_or(0, |index| index.bytes);
         of_event + copies.map(|Named(order)| weigh(order)).sum::<u64>()
-    }
-
-    fn records(&self, slot: Slot, page: &mut RecordPage) {
-        let events = self.slots.get(slot).into_iter();
-        for (event_id, event) in events.flat_map(|slot| slot.events.iter()) {
-            for Named(order) in event.orders.iter() {
-                page.add(|| Record::Order(Order::clone(order)));
-            }
-            let versions = (0..).zip(event.rules.0.past_terms.iter());
-            for (version, terms) in versions.filter(|(_, terms)| !terms.lacks_record) {
-                page.add(|| Record::OrderTerms(terms.record(*event_id, version)));
-            }
-        }
-        for rules in self.rules_in_slot(slot) {
-            page.add(|| Record::SaleRules(rules));
-        }
     }
 }
 

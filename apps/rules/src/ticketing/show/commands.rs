@@ -10,7 +10,8 @@ use super::model::{
 };
 use super::shared_codes::{CopyCodes, TransferCodeSeats};
 use crate::common::named::is_default;
-use crate::domain::message::{self, commands};
+use crate::common::requests::commands;
+use crate::domain::message;
 use crate::feature_level::{LEVEL_HALLS, LEVEL_REPAIRS, LEVEL_TERMS};
 use crate::ids::{EventId, HoldId, UserId};
 use crate::moment::Moment;

@@ -8,7 +8,8 @@ use uuid::Uuid;
 
 use super::commands::EditHall;
 use crate::common::named::is_default;
-use crate::domain::message::{self, queries};
+use crate::common::requests::queries;
+use crate::domain::message;
 use crate::ids::{Actor, EventId, HoldId, UserId};
 use crate::moment::Moment;
 

@@ -349,6 +349,12 @@ impl ShowSpace {
             .map(|(_, artist)| artist.clone())
             .collect()
     }
+
+    pub(crate) fn records(&self, slot: Slot, page: &mut RecordPage<Record>) {
+        for artist in self.entities.in_slot(slot).filter_map(StoredEntity::artist) {
+            page.add(|| Record::Artist(artist.clone()));
+        }
+    }
 }
 
 impl Domain for ShowSpace {
@@ -362,11 +368,5 @@ impl Domain for ShowSpace {
 
     fn bytes_of(&self, slot: Slot, entity: Uuid) -> u64 {
         self.entities.bytes_of(slot, entity)
-    }
-
-    fn records(&self, slot: Slot, page: &mut RecordPage) {
-        for artist in self.entities.in_slot(slot).filter_map(StoredEntity::artist) {
-            page.add(|| Record::Artist(artist.clone()));
-        }
     }
 }

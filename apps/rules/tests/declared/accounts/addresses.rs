@@ -1,15 +1,15 @@
 //! Unconfirmed email addresses, revoked links, and limits on the emails to one recipient.
 
-use grid_core::Delivery;
-use grid_core::relay::outbox::JobUpdate;
-use processing_unit::accounts::mailbox::{CODES_A_DAY_MAX, CODES_AN_HOUR_MAX, CountCode};
-use processing_unit::accounts::person::{
+use app_rules::accounts::mailbox::{CODES_A_DAY_MAX, CODES_AN_HOUR_MAX, CountCode};
+use app_rules::accounts::person::{
     self, CODES_MAX, EndLinks, ForgetPerson, MailKind, MailOutcome, ShowAccessCode,
     UNPROVEN_MAILS_MAX,
 };
-use processing_unit::auctions::auction::Actor;
-use processing_unit::domains::{Answer, Command, DomainQuery, Done, Rejection, write_result};
-use processing_unit::{LEVEL_MONEY, UserId};
+use app_rules::auctions::auction::Actor;
+use app_rules::domains::{Answer, Command, DomainQuery, Done, Rejection, write_result};
+use app_rules::{LEVEL_MONEY, UserId};
+use grid_core::Delivery;
+use grid_core::relay::outbox::JobUpdate;
 use uuid::Uuid;
 
 use crate::accounts::profiles::{MAIL, addressee, confirm, kinds, mails, set, shown};
@@ -84,9 +84,9 @@ fn mails_to_an_unconfirmed_address_are_limited_and_the_rest_wait_for_its_confirm
     let mut grid = selling(4);
     let ann = user(1);
     set(&mut grid, ann, MAIL).expect("an address");
-    let returns = processing_unit::ticketing::order::SetReturns {
+    let returns = app_rules::ticketing::order::SetReturns {
         event_id: crate::ticketing::orders::EVENT,
-        steps: vec![processing_unit::ticketing::order::ReturnStep {
+        steps: vec![app_rules::ticketing::order::ReturnStep {
             hours_before: 0,
             percent: 100,
         }],
@@ -98,7 +98,7 @@ fn mails_to_an_unconfirmed_address_are_limited_and_the_rest_wait_for_its_confirm
         return_tickets(&mut grid, ann, &order).expect("all of it");
         grid.provide_for(
             crate::ticketing::orders::EVENT.0,
-            &processing_unit::payments::payment::TaskResult::Paid,
+            &app_rules::payments::payment::TaskResult::Paid,
         );
         grid.settle();
     }

@@ -1,14 +1,14 @@
 //! Notifications that wait for room in the outbox.
 
+use app_rules::accounts::person::MailKind::{self, EventCancelled, MoneyBack, TicketsReady};
+use app_rules::accounts::person::{
+    self, BACKLOG_BYTES_MAX, BacklogStatus, ForgetPerson, Mail, MailOutcome, USER_BACKLOG_MAX,
+};
+use app_rules::domains::{DomainChange, Notice, Task, read_task, write_result};
+use app_rules::{Change, LEVEL_REPAIRS, Named, UserId};
 use grid_core::relay::messages::{MessageBatch, SentMessage};
 use grid_core::relay::outbox::{JOBS_OPEN_MAX, JobUpdate};
 use grid_core::{Delivery, PartitionId, PartitionMessage, Timestamp};
-use processing_unit::accounts::person::MailKind::{self, EventCancelled, MoneyBack, TicketsReady};
-use processing_unit::accounts::person::{
-    self, BACKLOG_BYTES_MAX, BacklogStatus, ForgetPerson, Mail, MailOutcome, USER_BACKLOG_MAX,
-};
-use processing_unit::domains::{DomainChange, Notice, Task, read_task, write_result};
-use processing_unit::{Change, LEVEL_REPAIRS, Named, UserId};
 
 use crate::accounts::profiles::{introduce, kinds};
 use crate::test_grid::{TestGrid, restored, user};

@@ -1,12 +1,12 @@
 //! Gifts: an unaccepted gift returns to its sender, and no gift is given twice.
 
-use processing_unit::UserId;
-use processing_unit::accounts::gift::{
+use app_rules::UserId;
+use app_rules::accounts::gift::{
     self, GIFT_MS, GIFTS_OPEN_MAX, Gift, GiftState, Given, GivenTicket, Offer, Take, WithdrawGift,
 };
-use processing_unit::accounts::person::{ForgetPerson, MailKind};
-use processing_unit::domains::{Answer, Done, Rejection};
-use processing_unit::ticketing::order::TransferTicket;
+use app_rules::accounts::person::{ForgetPerson, MailKind};
+use app_rules::domains::{Answer, Done, Rejection};
+use app_rules::ticketing::order::TransferTicket;
 use proptest::prelude::*;
 
 use crate::accounts::logins::{SESSION, enter, wait};

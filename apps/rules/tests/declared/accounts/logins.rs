@@ -1,15 +1,15 @@
 //! The expiry of codes, passwords and sessions, and their survival of a leader change.
 
-use grid_core::{Space as _, Timestamp};
-use processing_unit::accounts::handle::{
+use app_rules::accounts::handle::{
     self, Act, Code, GUESTS_MAX, LOGIN_CODE_MS, PASSWORD_PAUSE_MS_MAX, Shown,
 };
-use processing_unit::accounts::person::{
+use app_rules::accounts::person::{
     self, Account, AccountChange, AccountCommand, Enter, FRESH_LOGIN_MS, Identifier, MailKind,
     Proof, SESSION_IDLE_MS, SESSION_MS_MAX, SESSIONS_MAX, STAFF_SESSION_MS_MAX, Session, StaffRole,
 };
-use processing_unit::domains::{Answer, Command, DomainQuery, Done, Rejection};
-use processing_unit::{LEVEL_ENDED, Unit, UserId};
+use app_rules::domains::{Answer, Command, DomainQuery, Done, Rejection};
+use app_rules::{LEVEL_ENDED, Unit, UserId};
+use grid_core::{Space as _, Timestamp};
 use uuid::Uuid;
 
 use crate::accounts::profiles::{MAIL, mails};
@@ -215,16 +215,16 @@ fn a_change_needs_a_fresh_login_and_its_mails_outlast_the_leader() {
 
 #[test]
 fn account_commands_are_unknown_below_their_feature_level() {
-    let by = processing_unit::auctions::auction::Actor::new(user(1), false);
+    let by = app_rules::auctions::auction::Actor::new(user(1), false);
     let muted = |subject| person::SetPerson {
         muted: Some([subject].into()),
         ..person::SetPerson::default()
     };
     let is_known = |command| {
-        let issued = processing_unit::domains::Issued { by, command };
+        let issued = app_rules::domains::Issued { by, command };
         Unit::is_known(
             LEVEL_ENDED,
-            &processing_unit::Command::Domain(processing_unit::Named(issued)),
+            &app_rules::Command::Domain(app_rules::Named(issued)),
         )
     };
     assert!(is_known(muted(person::Subject::Events).into()));

@@ -1,19 +1,19 @@
 //! Notifications about lots, holds and orders: each is sent once, at a limited rate.
 
-use grid_core::relay::outbox::JobUpdate;
-use grid_core::{Delivery, Timestamp};
-use processing_unit::accounts::follow::{Follow, HOLD_ENDING_MS, LOT_SOON_MS, OUTBID_PAUSE_MS};
-use processing_unit::accounts::person::MailKind::{
+use app_rules::accounts::follow::{Follow, HOLD_ENDING_MS, LOT_SOON_MS, OUTBID_PAUSE_MS};
+use app_rules::accounts::person::MailKind::{
     self, HoldEnding, Lost, LotSoon, Outbid, TicketsReady, Won,
 };
-use processing_unit::accounts::person::{
+use app_rules::accounts::person::{
     self, AccountCommand, MailOutcome, SetPerson, SetPush, Subject, Subscription,
 };
-use processing_unit::auctions::auction::{
+use app_rules::auctions::auction::{
     self, Actor, IncrementStep, ItemChoice, NewAuction, NewItem, WithdrawalPolicy,
 };
-use processing_unit::domains::{Answer, Task, read_task, write_result};
-use processing_unit::{AuctionId, Command, ItemId, Reply, UserId};
+use app_rules::domains::{Answer, Task, read_task, write_result};
+use app_rules::{AuctionId, Command, ItemId, Reply, UserId};
+use grid_core::relay::outbox::JobUpdate;
+use grid_core::{Delivery, Timestamp};
 use uuid::Uuid;
 
 use crate::accounts::logins::{SESSION, enter, order, wait};

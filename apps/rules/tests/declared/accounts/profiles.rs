@@ -2,19 +2,19 @@
 
 use std::collections::BTreeSet;
 
-use grid_core::relay::outbox::JobUpdate;
-use grid_core::{Delivery, Timestamp, codec};
-use processing_unit::accounts::person::{
+use app_rules::accounts::person::{
     self, Addressee, CODE_TRIES, CODES_MAX, ConfirmMail, ForgetPerson, GiveConsent, Mail, MailKind,
     MailOutcome, Mute, Person, PersonQuery, SetPerson, Subject,
 };
-use processing_unit::auctions::auction::Actor;
-use processing_unit::domains::{
+use app_rules::auctions::auction::Actor;
+use app_rules::domains::{
     Answer, Command, DomainChange, DomainQuery, Done, Rejection, Task, read_task, write_result,
 };
-use processing_unit::payments::payment::TaskResult;
-use processing_unit::ticketing::order::{MoveEvent, TransferTicket};
-use processing_unit::{Change, Named, UserId};
+use app_rules::payments::payment::TaskResult;
+use app_rules::ticketing::order::{MoveEvent, TransferTicket};
+use app_rules::{Change, Named, UserId};
+use grid_core::relay::outbox::JobUpdate;
+use grid_core::{Delivery, Timestamp, codec};
 
 use crate::test_grid::{TestGrid, restored, user};
 use crate::ticketing::orders::{EVENT, buy, host, return_tickets, selling};
@@ -216,8 +216,8 @@ fn an_erased_users_name_and_address_are_in_neither_state_nor_changes() {
         ForgetPerson { user: None }.into(),
     ];
     for order in orders {
-        let command = processing_unit::domains::Issued { by, command: order };
-        let command = processing_unit::Command::Domain(Named(command));
+        let command = app_rules::domains::Issued { by, command: order };
+        let command = app_rules::Command::Domain(Named(command));
         changes.extend(grid.apply(partition, Some(command), vec![]).1);
         restored(grid.state(partition));
     }

@@ -1,14 +1,14 @@
 //! The replicated rules of authenticator apps, recovery codes and consent.
 
-use grid_core::{Space as _, Timestamp};
-use processing_unit::accounts::handle::{self, Act, Shown};
-use processing_unit::accounts::person::{
+use app_rules::accounts::handle::{self, Act, Shown};
+use app_rules::accounts::person::{
     self, AccountChange, AccountCommand, Consent, Enter, FRESH_LOGIN_MS, FactorAttempt,
     ForgetPerson, PersonQuery, TOTP_PAUSE_MS_MAX, TOTP_TRIES_FREE, Totp,
 };
-use processing_unit::auctions::auction::Actor;
-use processing_unit::domains::{Answer, Command, Issued, Rejection};
-use processing_unit::{LEVEL_ACCESS, Moment, Named, Unit};
+use app_rules::auctions::auction::Actor;
+use app_rules::domains::{Answer, Command, Issued, Rejection};
+use app_rules::{LEVEL_ACCESS, Moment, Named, Unit};
+use grid_core::{Space as _, Timestamp};
 use uuid::Uuid;
 
 use crate::accounts::logins::{SESSION, account, enter, login, order, wait};
@@ -171,7 +171,7 @@ fn consent_has_the_version_and_the_time_of_its_entry() {
 fn second_factors_and_consent_need_their_feature_level() {
     let is_known = |rules, command: &Command| {
         let (by, command) = (Actor::new(user(1), false), command.clone());
-        let issued = processing_unit::Command::Domain(Named(Issued { by, command }));
+        let issued = app_rules::Command::Domain(Named(Issued { by, command }));
         Unit::is_known(rules, &issued)
     };
     let check_code = handle::Command {

@@ -1,11 +1,11 @@
 //! Archiving sales with lots: only settled sales leave memory, and late input still reaches them.
 
+use app_rules::archive::ended::{self, Rejection};
+use app_rules::archive::pack_id;
+use app_rules::auctions::auction::{self, Actor};
+use app_rules::payments::payment::TaskResult;
+use app_rules::{Answer, Command, LEVEL_LEAN, Named, Query, Reply, Unit, Unpacked, domains};
 use grid_core::Space as _;
-use processing_unit::archive::ended::{self, Rejection};
-use processing_unit::archive::pack_id;
-use processing_unit::auctions::auction::{self, Actor};
-use processing_unit::payments::payment::TaskResult;
-use processing_unit::{Answer, Command, LEVEL_LEAN, Named, Query, Reply, Unit, Unpacked, domains};
 use serde_json::{Value, json};
 
 use super::room::{DAY_MS, HOST, MANAGER, Room, SALE, SELLER, billing};

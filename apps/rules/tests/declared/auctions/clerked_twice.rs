@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use processing_unit::payments::wallet::Account;
+use app_rules::payments::wallet::Account;
 use serde_json::{Value, json};
 
 use super::live::live_sale;

@@ -1,10 +1,10 @@
 //! Feature level 24: the compact form of a bid on a lot, and merged outbid notifications.
 
+use app_rules::accounts::person::MailKind::Outbid;
+use app_rules::auctions::saleroom::{BidOnLot, LotState, PriceReason};
+use app_rules::ids::Actor;
+use app_rules::{Command, LEVEL_COMPACT, Named, Reply, Unit, domains};
 use grid_core::{Space as _, codec};
-use processing_unit::accounts::person::MailKind::Outbid;
-use processing_unit::auctions::saleroom::{BidOnLot, LotState, PriceReason};
-use processing_unit::ids::Actor;
-use processing_unit::{Command, LEVEL_COMPACT, Named, Reply, Unit, domains};
 use serde_json::json;
 
 use super::room::{HOST, HOUR_MS, Room, SALE};

@@ -1,9 +1,9 @@
 //! Corrections to a published sale, and their effects on bids.
 
+use app_rules::accounts::person::MailKind;
+use app_rules::auctions::auction::Actor;
+use app_rules::{LEVEL_CONSIGNMENT, Moment, UserId};
 use grid_core::Timestamp;
-use processing_unit::accounts::person::MailKind;
-use processing_unit::auctions::auction::Actor;
-use processing_unit::{LEVEL_CONSIGNMENT, Moment, UserId};
 use serde_json::{Value, json};
 
 use super::room::{DAY_MS, HOST, HOUR_MS, MANAGER, Room, SALE, SELLER, billing, inner};

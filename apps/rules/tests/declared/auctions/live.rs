@@ -1,8 +1,8 @@
 //! Live lots: the clerk's actions, the four channels of bids, and the races between them.
 
-use processing_unit::LEVEL_LIVE;
-use processing_unit::accounts::person::MailKind;
-use processing_unit::domains::Command;
+use app_rules::LEVEL_LIVE;
+use app_rules::accounts::person::MailKind;
+use app_rules::domains::Command;
 use serde_json::{Value, json};
 
 use super::room::{DAY_MS, HOST, HOUR_MS, MANAGER, Room, SALE, SELLER, billing};

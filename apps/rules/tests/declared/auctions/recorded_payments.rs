@@ -1,10 +1,10 @@
 //! Payments by bank transfer, due dates, and deposits that count towards invoices.
 
+use app_rules::Moment;
+use app_rules::accounts::person::MailKind;
+use app_rules::payments::payment::TaskResult;
+use app_rules::payments::wallet::Account;
 use grid_core::Timestamp;
-use processing_unit::Moment;
-use processing_unit::accounts::person::MailKind;
-use processing_unit::payments::payment::TaskResult;
-use processing_unit::payments::wallet::Account;
 use serde_json::{Value, json};
 
 use super::room::{DAY_MS, HOST, MANAGER, Room, SELLER, billing};

@@ -1,9 +1,9 @@
 //! The desk's commands: written bids, chosen paddle numbers, early invoices, and changed results.
 
-use processing_unit::accounts::person::MailKind::{
+use app_rules::accounts::person::MailKind::{
     BidEntered, InvoiceCredited, InvoiceIssued, LotAwarded, LotResultChanged, LotRevoked,
 };
-use processing_unit::payments::wallet::Account;
+use app_rules::payments::wallet::Account;
 use serde_json::{Value, json};
 
 use super::live::live_sale;

@@ -1,8 +1,8 @@
 //! Counter-entries for the staff's bookings on invoices.
 
-use processing_unit::accounts::person::MailKind;
-use processing_unit::payments::payment::TaskResult;
-use processing_unit::payments::wallet::Account;
+use app_rules::accounts::person::MailKind;
+use app_rules::payments::payment::TaskResult;
+use app_rules::payments::wallet::Account;
 use serde_json::{Value, json};
 
 use super::recorded_payments::{refund, weeks_pass, won};

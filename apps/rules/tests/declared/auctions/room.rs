@@ -1,12 +1,12 @@
 //! A fixture with one sale and a simulated payment provider. It takes commands and queries as JSON.
 
+use app_rules::accounts::person::MailKind;
+use app_rules::auctions::auction::Actor;
+use app_rules::domains::{Task, read_task};
+use app_rules::payments::payment::{self, TaskResult};
+use app_rules::payments::wallet::Account;
+use app_rules::{Moment, UserId};
 use grid_core::PartitionId;
-use processing_unit::accounts::person::MailKind;
-use processing_unit::auctions::auction::Actor;
-use processing_unit::domains::{Task, read_task};
-use processing_unit::payments::payment::{self, TaskResult};
-use processing_unit::payments::wallet::Account;
-use processing_unit::{Moment, UserId};
 use serde_json::{Value, json};
 use uuid::Uuid;
 
@@ -132,7 +132,7 @@ impl Room {
     }
 
     pub(super) fn reputation(&mut self, who: u128) -> Value {
-        let request = processing_unit::auctions::reputation::Query::Of { user: user(who) };
+        let request = app_rules::auctions::reputation::Query::Of { user: user(who) };
         inner(&self.grid.query(user(who), request.into()))
     }
 

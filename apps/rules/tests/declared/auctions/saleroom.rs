@@ -1,11 +1,11 @@
 //! Deposits, invoices and payments of sales with lots, under any responses of providers and wallets, in any order.
 
+use app_rules::accounts::person::ForgetPerson;
+use app_rules::domains;
+use app_rules::payments::payment::{self, DisputeState, Disputed, Gone, TaskResult};
+use app_rules::payments::wallet::Account;
+use app_rules::{Moment, UserId};
 use grid_core::{PartitionId, codec};
-use processing_unit::accounts::person::ForgetPerson;
-use processing_unit::domains;
-use processing_unit::payments::payment::{self, DisputeState, Disputed, Gone, TaskResult};
-use processing_unit::payments::wallet::Account;
-use processing_unit::{Moment, UserId};
 use serde_json::{Value, json};
 
 use super::room::{DAY_MS, HOST, HOUR_MS, MANAGER, Room, SELLER, billing, inner};
@@ -213,7 +213,7 @@ fn a_defaulting_buyer_loses_lot_and_deposit_and_may_object_to_the_mark() {
     room.grid.order(user(1), object.clone()).expect("objected");
     assert!(room.grid.order(user(1), object).is_err());
     wait(&mut room.grid, 29 * DAY_MS);
-    let waiting = processing_unit::auctions::reputation::Query::Objections {};
+    let waiting = app_rules::auctions::reputation::Query::Objections {};
     assert_eq!(
         inner(&room.grid.query(user(1), waiting.into()))["counts"]["unpaid"],
         1

@@ -1,11 +1,11 @@
 //! Consignors' accounts, statements and payouts, and debts that must not be shed.
 
-use processing_unit::UserId;
-use processing_unit::accounts::person::MailKind;
-use processing_unit::archive::ended;
-use processing_unit::auctions::reputation::CarryMarks;
-use processing_unit::auctions::saleroom::{Query, QueryKind};
-use processing_unit::payments::wallet::Account;
+use app_rules::UserId;
+use app_rules::accounts::person::MailKind;
+use app_rules::archive::ended;
+use app_rules::auctions::reputation::CarryMarks;
+use app_rules::auctions::saleroom::{Query, QueryKind};
+use app_rules::payments::wallet::Account;
 use serde_json::{Value, json};
 
 use super::room::{DAY_MS, HOST, MANAGER, Room, SALE, SELLER, inner};

@@ -1,6 +1,6 @@
 //! The rules that keep a clerk's mistake from costing a bidder money.
 
-use processing_unit::accounts::person::MailKind::{
+use app_rules::accounts::person::MailKind::{
     BidCancelled, LeadingAgain, LotAwarded, LotRevoked, Outbid,
 };
 use serde_json::{Value, json};

@@ -1,8 +1,8 @@
 //! The stored form of sales. The hashes and names here must never change, because logs and snapshots outlive a build.
 
+use app_rules::domains::Command;
+use app_rules::{LEVEL_COMPACT, LEVEL_REPAIRS, Named};
 use grid_core::codec;
-use processing_unit::domains::Command;
-use processing_unit::{LEVEL_COMPACT, LEVEL_REPAIRS, Named};
 use serde_json::{Value, json};
 use sha2::{Digest as _, Sha256};
 

@@ -1,7 +1,7 @@
 //! Premium, commission and tax, with terms as auction houses publish them.
 
-use processing_unit::LEVEL_CONSIGNMENT;
-use processing_unit::payments::wallet::Account;
+use app_rules::LEVEL_CONSIGNMENT;
+use app_rules::payments::wallet::Account;
 use serde_json::{Value, json};
 
 use super::room::{HOST, Room, SELLER, billing};

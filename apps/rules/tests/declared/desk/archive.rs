@@ -2,17 +2,17 @@
 
 use std::collections::BTreeMap;
 
-use processing_unit::accounts::person::ForgetPerson;
-use processing_unit::archive::ended::Away;
-use processing_unit::archive::inquiry::Listed;
-use processing_unit::archive::pack_id;
-use processing_unit::auctions::auction::Actor;
-use processing_unit::desk::{
+use app_rules::accounts::person::ForgetPerson;
+use app_rules::archive::ended::Away;
+use app_rules::archive::inquiry::Listed;
+use app_rules::archive::pack_id;
+use app_rules::auctions::auction::Actor;
+use app_rules::desk::{
     self, BLOCK_REQUESTS, DESK_ID, DeskExcerpt, FiguresQuery, RequestQuery, RequestStatus,
     RequestsQuery, StaffQuery, TEXTS_KEPT_MS,
 };
-use processing_unit::payments::payment::TaskResult;
-use processing_unit::{Answer, Moment, Named, Query, Unpacked, UserId, domains};
+use app_rules::payments::payment::TaskResult;
+use app_rules::{Answer, Moment, Named, Query, Unpacked, UserId, domains};
 use uuid::Uuid;
 
 use super::refunds_and_webhooks::refund_of;

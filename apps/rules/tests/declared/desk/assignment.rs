@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use processing_unit::UserId;
-use processing_unit::desk::{
+use app_rules::UserId;
+use app_rules::desk::{
     Assign, BePresent, DESK_ID, FileRequest, REASSIGN_BATCH_SIZE, RequestStatus, SetDesk,
 };
 use proptest::prelude::*;
@@ -214,7 +214,7 @@ proptest! {
     fn requests_are_assigned_as_in_the_model(steps in steps()) {
         let staff: Vec<UserId> = (FIRST_OF_STAFF..PEOPLE).map(user).collect();
         let mut grid = staffed(&staff);
-        let weights = [(processing_unit::desk::AboutKind::Payment, 3)];
+        let weights = [(app_rules::desk::AboutKind::Payment, 3)];
         let set = SetDesk { weights: Some(weights.into()), ..SetDesk::default() };
         grid.order_as(manager(), set.into()).expect("a manager");
         let mut model = Model::default();
@@ -228,14 +228,14 @@ proptest! {
             match step {
                 Step::File(who, weighs) => {
                     model.tick(now);
-                    let about = weighs.then_some(processing_unit::desk::About {
-                        kind: processing_unit::desk::AboutKind::Payment,
+                    let about = weighs.then_some(app_rules::desk::About {
+                        kind: app_rules::desk::AboutKind::Payment,
                         id: Uuid::nil(),
                         event_id: None,
                     });
                     let order = FileRequest { about, ..new_request(&text) };
                     let filed = at_desk(&mut grid, user(who), order);
-                    let Ok(processing_unit::desk::Done::Own(own)) = filed else {
+                    let Ok(app_rules::desk::Done::Own(own)) = filed else {
                         panic!("{filed:?}");
                     };
                     ids.push(own.request_id);

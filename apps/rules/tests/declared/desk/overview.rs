@@ -1,10 +1,10 @@
 //! A desk lead's views: the list of all requests, and the statistics.
 
-use processing_unit::UserId;
-use processing_unit::desk::{
+use app_rules::UserId;
+use app_rules::desk::{
     Answer, BePresent, DeskFigures, FiguresQuery, RequestLines, RequestStatus, RequestsQuery, Times,
 };
-use processing_unit::domains::{self, DomainQuery};
+use app_rules::domains::{self, DomainQuery};
 
 use crate::desk::requests::{
     MINUTE_MS, at_desk, come, current_request, file, rounds, set_status, shown, staffed, write,

@@ -1,13 +1,13 @@
 //! A desk's effects on other parts: refunds by events, and outgoing webhooks.
 
-use processing_unit::desk::webhook::{Webhook, WebhookOutcome};
-use processing_unit::desk::{
+use app_rules::desk::webhook::{Webhook, WebhookOutcome};
+use app_rules::desk::{
     self, DESK_ID, DeskWebhooks, Receiver, ReceiverNow, RefundRequest, Rejection, RequestStatus,
     SendAgain, SetReceivers, WEBHOOKS_KEPT_MAX, WebhookStage, WebhooksQuery, WriteMessage,
 };
-use processing_unit::domains::{Answer, Done, Task, read_task};
-use processing_unit::payments::payment::{Gone, SentBack, SentBackState, TaskResult};
-use processing_unit::ticketing::order::{Order, RefundDetail, RefundStage, RetryRefunds};
+use app_rules::domains::{Answer, Done, Task, read_task};
+use app_rules::payments::payment::{Gone, SentBack, SentBackState, TaskResult};
+use app_rules::ticketing::order::{Order, RefundDetail, RefundStage, RetryRefunds};
 use uuid::Uuid;
 
 use crate::desk::requests::{
@@ -18,7 +18,7 @@ use crate::test_grid::{TestGrid, restored, user};
 use crate::ticketing::orders::{EVENT, PRICE, buy, host, selling};
 
 /// A grid with an event on sale and an agent at its desk.
-fn selling_and_answering(eve: processing_unit::UserId) -> TestGrid {
+fn selling_and_answering(eve: app_rules::UserId) -> TestGrid {
     let mut grid = selling(4);
     set_staff(&mut grid, &[eve]);
     come(&mut grid, eve);
@@ -87,7 +87,7 @@ fn a_request_is_solved_once_its_money_is_on_its_way() {
         money: refund.money,
         state: SentBackState::Failed,
     };
-    let refresh = processing_unit::ticketing::order::RefreshOrder {
+    let refresh = app_rules::ticketing::order::RefreshOrder {
         event_id: EVENT,
         order_id: order.order_id,
     };

@@ -1,17 +1,17 @@
 //! The lifecycle of support requests.
 
-use grid_core::relay::outbox::JobUpdate;
-use grid_core::{Delivery, PartitionId, Slot, Space as _, codec};
-use processing_unit::accounts::person::ForgetPerson;
-use processing_unit::auctions::auction::Actor;
-use processing_unit::desk::{
+use app_rules::accounts::person::ForgetPerson;
+use app_rules::auctions::auction::Actor;
+use app_rules::desk::{
     self, About, AboutKind, Answer, Assign, BePresent, CancelRequest, ChatPosition, ChatSide,
     DESK_ID, DeskNow, DeskQuery, DeskRequest, DeskRole, FileRequest, MESSAGES_MAX, MarkRead,
     OwnRequest, REQUESTS_OPEN_MAX, Rejection, RequestNow, RequestQuery, RequestStatus, SetDesk,
     SetStatus, Staff, TEXTS_KEPT_MS, WriteMessage, WriteNote,
 };
-use processing_unit::domains::{self, Command, DomainQuery, Done, Record};
-use processing_unit::{Change, LEVEL_TERMS, LEVEL_TICKETS, Named, Unit, UserId};
+use app_rules::domains::{self, Command, DomainQuery, Done, Record};
+use app_rules::{Change, LEVEL_TERMS, LEVEL_TICKETS, Named, Unit, UserId};
+use grid_core::relay::outbox::JobUpdate;
+use grid_core::{Delivery, PartitionId, Slot, Space as _, codec};
 use uuid::Uuid;
 
 use crate::test_grid::{TestGrid, restored, user};
@@ -352,8 +352,7 @@ fn texts_stay_at_the_desk_and_are_erased_with_their_client() {
     let mut all_changes = Vec::new();
     for (user, order) in orders {
         let by = by(user);
-        let command =
-            processing_unit::Command::Domain(Named(domains::Issued { by, command: order }));
+        let command = app_rules::Command::Domain(Named(domains::Issued { by, command: order }));
         let (reply, changes) = grid.apply(partition, Some(command), vec![]);
         let reply = codec::encode(&reply).expect("plain");
         assert!(!has_marzipan(&reply), "replies are remembered");
@@ -664,7 +663,7 @@ fn desks_do_not_exist_below_their_feature_level() {
     let ann = user(1);
     let by = manager();
     let order = new_request("Hello?").into();
-    let command = processing_unit::Command::Domain(Named(domains::Issued { by, command: order }));
+    let command = app_rules::Command::Domain(Named(domains::Issued { by, command: order }));
     assert!(!Unit::is_known(grid.rules, &command));
     let forget = ForgetPerson { user: None };
     grid.order(ann, forget.into()).expect("herself");

@@ -1,8 +1,8 @@
 //! The table of exchange rates, and invalid dates.
 
-use processing_unit::LEVEL_ORDERS;
-use processing_unit::domains::{Command, Done, Rejection};
-use processing_unit::payments::rates::{self, SetRates, Worth};
+use app_rules::LEVEL_ORDERS;
+use app_rules::domains::{Command, Done, Rejection};
+use app_rules::payments::rates::{self, SetRates, Worth};
 
 use crate::test_grid::{TestGrid, euro, user};
 

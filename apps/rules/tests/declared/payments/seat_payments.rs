@@ -2,12 +2,12 @@
 
 use std::collections::BTreeMap;
 
+use app_rules::domains::Notice;
+use app_rules::payments::wallet::{self, Account};
+use app_rules::ticketing::order::WalletNotice;
+use app_rules::{HoldId, Money, UserId};
 use grid_core::relay::messages::{Mark, MessageBatch, SentMessage};
 use grid_core::{Delivery, PartitionId, PartitionMessage, Timestamp};
-use processing_unit::domains::Notice;
-use processing_unit::payments::wallet::{self, Account};
-use processing_unit::ticketing::order::WalletNotice;
-use processing_unit::{HoldId, Money, UserId};
 use proptest::prelude::*;
 use uuid::Uuid;
 
@@ -200,7 +200,7 @@ proptest! {
 #[test]
 fn a_full_wallet_rejects_a_refund() {
     let (mut grid, mut event) = (TestGrid::new(), Event::new());
-    grid.pay_in(user(1), processing_unit::money::AMOUNT_MINOR_MAX);
+    grid.pay_in(user(1), app_rules::money::AMOUNT_MINOR_MAX);
     let (order_id, refund_id) = (order(1), Uuid::from_u128(9));
     let notice = wallet::Notice::PayBack {
         order_id,

@@ -1,12 +1,12 @@
 //! Top-ups that are abandoned, late, or pending at a bank.
 
-use processing_unit::domains::{Rejection, Task};
-use processing_unit::payments::payment::{self, TaskResult};
-use processing_unit::payments::wallet::{
+use app_rules::domains::{Rejection, Task};
+use app_rules::payments::payment::{self, TaskResult};
+use app_rules::payments::wallet::{
     self, EndPayment, PAYING_IN_MS, PAYMENTS_KEPT_MAX, PAYMENTS_OPEN_MAX, Payment, PaymentDetail,
     PaymentStage, QUOTES_MAX, Quote, Rate, TopUp,
 };
-use processing_unit::{Currency, LEVEL_ORDERS, LEVEL_TERMS, UserId};
+use app_rules::{Currency, LEVEL_ORDERS, LEVEL_TERMS, UserId};
 use uuid::Uuid;
 
 use crate::test_grid::{TestGrid, money, restored, user};

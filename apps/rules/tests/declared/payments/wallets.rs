@@ -2,19 +2,19 @@
 
 use std::collections::BTreeMap;
 
+use app_rules::auctions::auction::Actor;
+use app_rules::domains::{self, Command, Done, Rejection, Task};
+use app_rules::payments::payment::TaskResult;
+use app_rules::payments::rates::{SetRates, Worth};
+use app_rules::payments::wallet::{
+    self, Account, Exchange, PaymentStage, Quote, TopUp, Transfer, Withdraw,
+};
+use app_rules::{Currency, LEVEL_DOMAINS, Named, Unit, UserId};
 use grid_core::relay::outbox::JobUpdate;
 use grid_core::{
     CommandRecord, Delivery, Entry, IdempotencyKey, Outcome, PartitionId, PartitionState, Slot,
     Timestamp, codec,
 };
-use processing_unit::auctions::auction::Actor;
-use processing_unit::domains::{self, Command, Done, Rejection, Task};
-use processing_unit::payments::payment::TaskResult;
-use processing_unit::payments::rates::{SetRates, Worth};
-use processing_unit::payments::wallet::{
-    self, Account, Exchange, PaymentStage, Quote, TopUp, Transfer, Withdraw,
-};
-use processing_unit::{Currency, LEVEL_DOMAINS, Named, Unit, UserId};
 use proptest::prelude::*;
 use uuid::Uuid;
 
@@ -124,7 +124,7 @@ fn only_managers_transfer_from_another_users_wallet() {
     );
     let by = Actor::new(ben, true);
     let partition = grid.layout.partition_of(order.entity(ben));
-    let command = processing_unit::Command::Domain(Named(domains::Issued { by, command: order }));
+    let command = app_rules::Command::Domain(Named(domains::Issued { by, command: order }));
     grid.apply(partition, Some(command), vec![]);
     assert_eq!(grid.available(ann, "EUR"), 495);
 }
@@ -133,7 +133,7 @@ fn only_managers_transfer_from_another_users_wallet() {
 fn a_transfer_to_a_full_wallet_is_returned() {
     let mut grid = TestGrid::new();
     let (rich, ann) = (user(1), user(2));
-    let most = processing_unit::money::AMOUNT_MINOR_MAX;
+    let most = app_rules::money::AMOUNT_MINOR_MAX;
     grid.pay_in(rich, most);
     grid.pay_in(ann, 100);
     grid.transfer(ann, rich, 60).expect("sent");
@@ -241,7 +241,7 @@ fn each_domain_alone_in_a_slot_is_restored() {
     grid.order(ann, Command::Rates(rates)).expect("set");
     let slots = [
         Slot::of(ann.0),
-        Slot::of(processing_unit::payments::rates::RATES_ID),
+        Slot::of(app_rules::payments::rates::RATES_ID),
     ];
     for slot in slots {
         let state = grid.state(grid.layout.owner(slot));
@@ -256,7 +256,7 @@ fn wallet_commands_are_malformed_below_their_feature_level() {
     let mut state: PartitionState<Unit> = PartitionState::new(PartitionId(0));
     let by = Actor::new(user(1), false);
     let order = Command::Wallet(wallet::Command::Withdraw(Withdraw { money: money(1) }));
-    let command = processing_unit::Command::Domain(Named(domains::Issued { by, command: order }));
+    let command = app_rules::Command::Domain(Named(domains::Issued { by, command: order }));
     let body = codec::encode(&command).expect("plain");
     for (index, rules) in [(1, LEVEL_DOMAINS - 1), (2, LEVEL_DOMAINS)] {
         let mut entry = Entry::tick(Timestamp::from_millis(index), 0);
@@ -294,6 +294,6 @@ fn a_top_up_enqueues_a_job_with_its_amount() {
         panic!("another domain's task");
     };
     assert!(
-        matches!(task, processing_unit::payments::payment::Task::Open { money: amount, .. } if amount == money(250))
+        matches!(task, app_rules::payments::payment::Task::Open { money: amount, .. } if amount == money(250))
     );
 }

@@ -1,13 +1,13 @@
 //! Deadlines that follow an event's date, on-sales that are opened and closed by hand, and drafts.
 
-use grid_core::Timestamp;
-use processing_unit::domains;
-use processing_unit::ticketing::box_office::{self, LATECOMERS_MS, NewEvent};
-use processing_unit::ticketing::order::{MoveEvent, Reschedule};
-use processing_unit::ticketing::show::{
+use app_rules::domains;
+use app_rules::ticketing::box_office::{self, LATECOMERS_MS, NewEvent};
+use app_rules::ticketing::order::{MoveEvent, Reschedule};
+use app_rules::ticketing::show::{
     self, DateShift, EditEvent, OfficeQuery, QueryKind, Schedule, ShowQuery, ShowsQuery,
 };
-use processing_unit::{LEVEL_REPAIRS, LEVEL_TERMS, LEVEL_UNITS, Moment};
+use app_rules::{LEVEL_REPAIRS, LEVEL_TERMS, LEVEL_UNITS, Moment};
+use grid_core::Timestamp;
 use serde_json::{Value, json};
 
 use crate::test_grid::{TestGrid, user};
@@ -263,10 +263,10 @@ fn listed(hall: &mut Theatre) -> [usize; 3] {
             mine,
             ..ShowsQuery::default()
         });
-        let query = query.with_caller(processing_unit::ids::Actor::new(host(), false));
-        let query = processing_unit::Query::Domain(processing_unit::Named(query));
+        let query = query.with_caller(app_rules::ids::Actor::new(host(), false));
+        let query = app_rules::Query::Domain(app_rules::Named(query));
         match hall.0.state(partition).space().query(&query) {
-            processing_unit::Answer::Domain(processing_unit::Named(domains::Answer::Show(
+            app_rules::Answer::Domain(app_rules::Named(domains::Answer::Show(
                 show::Answer::Shows(lines),
             ))) => lines.len(),
             other => panic!("{other:?}"),

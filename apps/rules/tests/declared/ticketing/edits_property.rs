@@ -5,14 +5,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use grid_core::Slot;
-use processing_unit::accounts::person::{Mail, MailKind};
-use processing_unit::ticketing::order::{
+use app_rules::accounts::person::{Mail, MailKind};
+use app_rules::ticketing::order::{
     CancelEvent, Checkout, CounterOrder, MoveTicket, Order, OrderTicket, RefundOrder,
     ReturnTickets, TransferTicket,
 };
-use processing_unit::ticketing::show::InvoiceOrder;
-use processing_unit::{HoldId, UserId};
+use app_rules::ticketing::show::InvoiceOrder;
+use app_rules::{HoldId, UserId};
+use grid_core::Slot;
 use proptest::prelude::*;
 use serde_json::{Value, json};
 

@@ -2,11 +2,11 @@
 
 use std::collections::BTreeMap;
 
-use processing_unit::accounts::person::MailKind;
-use processing_unit::payments::payment::TaskResult;
-use processing_unit::ticketing::box_office::{self, HYPHEN, Rejection};
-use processing_unit::ticketing::order::{CheckIn, LeaveSeats, ReturnTickets, Stage};
-use processing_unit::{HoldId, LEVEL_SALEROOM};
+use app_rules::accounts::person::MailKind;
+use app_rules::payments::payment::TaskResult;
+use app_rules::ticketing::box_office::{self, HYPHEN, Rejection};
+use app_rules::ticketing::order::{CheckIn, LeaveSeats, ReturnTickets, Stage};
+use app_rules::{HoldId, LEVEL_SALEROOM};
 use proptest::prelude::*;
 use serde_json::{Value, json};
 
@@ -213,7 +213,7 @@ fn taking_out_a_row_reseats_or_refunds_and_notifies_every_holder() {
     hall.begin_paying(cat, cats);
     hall.hold(dan, json!({"seats": ["A-1-6", "B-1-1"]}))
         .expect("free");
-    let scan = |ticket: &processing_unit::ticketing::order::OrderTicket| json!({"ticket_id": ticket.ticket_id, "seat": ticket.seat});
+    let scan = |ticket: &app_rules::ticketing::order::OrderTicket| json!({"ticket_id": ticket.ticket_id, "seat": ticket.seat});
     hall.order::<CheckIn>(host(), scan(&anns.tickets[0]))
         .expect("in");
 
@@ -361,7 +361,7 @@ proptest! {
                 3 | 4 => {
                     let Some((buyer, hold_id, total)) = held.pop() else { continue };
                     hall.wait(100);
-                    if hall.query::<processing_unit::ticketing::show::HoldPricesQuery>(buyer, json!({"hold_id": hold_id}))["total"].is_object() {
+                    if hall.query::<app_rules::ticketing::show::HoldPricesQuery>(buyer, json!({"hold_id": hold_id}))["total"].is_object() {
                         prop_assert_eq!(hall.pay(buyer, hold_id).total.minor, total);
                         paid.insert(hold_id, total);
                     }
@@ -376,7 +376,7 @@ proptest! {
             let worth: i64 = order.tickets.iter().map(|ticket| ticket.price.minor).sum();
             prop_assert_eq!(worth + order.gone_back(), total);
         }
-        let figures = hall.query::<processing_unit::ticketing::show::EventFiguresQuery>(host(), json!({}));
+        let figures = hall.query::<app_rules::ticketing::show::EventFiguresQuery>(host(), json!({}));
         prop_assert_eq!(&figures["settlement"]["by_shops"], &euros(0), "the box office and the orders agree");
     }
 }

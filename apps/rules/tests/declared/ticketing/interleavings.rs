@@ -2,14 +2,14 @@
 
 use std::collections::BTreeMap;
 
-use grid_core::Slot;
-use processing_unit::auctions::auction::Actor;
-use processing_unit::payments::payment::{Gone, Task, TaskResult};
-use processing_unit::ticketing::order::{
+use app_rules::auctions::auction::Actor;
+use app_rules::payments::payment::{Gone, Task, TaskResult};
+use app_rules::ticketing::order::{
     Checkout, LeaveSeats, Order, RefreshOrder, RefundStage, RetryRefunds, ReturnTickets,
     TransferTicket,
 };
-use processing_unit::{HoldId, UserId};
+use app_rules::{HoldId, UserId};
+use grid_core::Slot;
 use proptest::prelude::*;
 use uuid::Uuid;
 

@@ -1,15 +1,13 @@
 //! Limits that a buyer cannot shed: a code's seats, a presale's access, and the seats per buyer.
 
+use app_rules::domains::{self, Done};
+use app_rules::ids::Actor;
+use app_rules::payments::payment::TaskResult;
+use app_rules::ticketing::box_office::{self, NewEvent, Rejection};
+use app_rules::ticketing::order::{ChoosePrices, MoveTicket, ReturnTickets, Stage, TransferTicket};
+use app_rules::ticketing::show::{self, CodeSeats, CopyCodes, EditEvent, TransferCodeSeats};
+use app_rules::{EventId, LEVEL_TERMS, LEVEL_UNITS, Moment, UserId};
 use grid_core::Timestamp;
-use processing_unit::domains::{self, Done};
-use processing_unit::ids::Actor;
-use processing_unit::payments::payment::TaskResult;
-use processing_unit::ticketing::box_office::{self, NewEvent, Rejection};
-use processing_unit::ticketing::order::{
-    ChoosePrices, MoveTicket, ReturnTickets, Stage, TransferTicket,
-};
-use processing_unit::ticketing::show::{self, CodeSeats, CopyCodes, EditEvent, TransferCodeSeats};
-use processing_unit::{EventId, LEVEL_TERMS, LEVEL_UNITS, Moment, UserId};
 use serde_json::{Value, json};
 use uuid::Uuid;
 
@@ -183,15 +181,12 @@ impl TwoDates {
     }
 
     fn sell(&mut self, event_id: EventId, command: box_office::Command) -> Result<(), Rejection> {
-        let (grid, command) = (
-            &mut self.hall.0,
-            processing_unit::Command::BoxOffice(command),
-        );
+        let (grid, command) = (&mut self.hall.0, app_rules::Command::BoxOffice(command));
         match grid
             .apply(grid.layout.partition_of(event_id.0), Some(command), vec![])
             .0
         {
-            Some(processing_unit::Reply::BoxOffice(reply)) => reply.map(drop),
+            Some(app_rules::Reply::BoxOffice(reply)) => reply.map(drop),
             other => panic!("{other:?}"),
         }
     }

@@ -2,19 +2,15 @@
 
 use std::collections::BTreeMap;
 
-use grid_core::{Slot, Space as _, Timestamp};
-use processing_unit::domains::{
-    Answer, DomainChange, DomainQuery, Done, Rejection, Task, read_task,
-};
-use processing_unit::payments::payment::{self, TaskResult};
-use processing_unit::ticketing::box_office::{self, NewEvent, Row, RowSeats, Section};
-use processing_unit::ticketing::order::{
+use app_rules::domains::{Answer, DomainChange, DomainQuery, Done, Rejection, Task, read_task};
+use app_rules::payments::payment::{self, TaskResult};
+use app_rules::ticketing::box_office::{self, NewEvent, Row, RowSeats, Section};
+use app_rules::ticketing::order::{
     self, ANSWER_MS, CancelEvent, CheckIn, Checkout, MoveEvent, Order, OrdersQuery, PAYING_MS,
     RefundStage, RetryRefunds, ReturnStep, ReturnTickets, SetReturns, Stage, TransferTicket,
 };
-use processing_unit::{
-    Change, EventId, HoldId, LEVEL_MONEY, LEVEL_ORDERS, Named, Reply, Unit, UserId,
-};
+use app_rules::{Change, EventId, HoldId, LEVEL_MONEY, LEVEL_ORDERS, Named, Reply, Unit, UserId};
+use grid_core::{Slot, Space as _, Timestamp};
 use uuid::Uuid;
 
 use crate::test_grid::{TestGrid, euro, user};
@@ -69,7 +65,7 @@ fn sell(
     command: box_office::Command,
 ) -> Result<box_office::Reply, box_office::Rejection> {
     let partition = grid.layout.partition_of(EVENT.0);
-    let command = processing_unit::Command::BoxOffice(command);
+    let command = app_rules::Command::BoxOffice(command);
     match grid.apply(partition, Some(command), vec![]).0 {
         Some(Reply::BoxOffice(reply)) => reply,
         other => panic!("{other:?}"),

@@ -1,6 +1,6 @@
 //! Best available fills rows.
 
-use processing_unit::LEVEL_TERMS;
+use app_rules::LEVEL_TERMS;
 use serde_json::json;
 
 use crate::test_grid::{TestGrid, user};

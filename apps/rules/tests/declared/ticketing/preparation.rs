@@ -1,10 +1,10 @@
 //! A hall command has the same outcome whether or not it was prepared, and whatever happened in between.
 
+use app_rules::auctions::auction::Actor;
+use app_rules::domains::{self, Issued};
+use app_rules::ticketing::box_office::{self, NewEvent};
+use app_rules::{Answer, Change, Command, EventId, Named, Prepare, Query, Reply};
 use grid_core::{Space as _, codec};
-use processing_unit::auctions::auction::Actor;
-use processing_unit::domains::{self, Issued};
-use processing_unit::ticketing::box_office::{self, NewEvent};
-use processing_unit::{Answer, Change, Command, EventId, Named, Prepare, Query, Reply};
 use serde_json::{Value, json};
 
 use crate::test_grid::{TestGrid, restored, user};

@@ -1,16 +1,16 @@
 //! An order's money during and after payment: late payments, changed seats, slow banks, chargebacks and failed refunds.
 
-use grid_core::Timestamp;
-use processing_unit::domains::{Command as Ordered, Done};
-use processing_unit::payments::payment::{
+use app_rules::domains::{Command as Ordered, Done};
+use app_rules::payments::payment::{
     DisputeState, Disputed, Gone, SentBack, SentBackState, Task, TaskResult,
 };
-use processing_unit::ticketing::order::{
+use app_rules::ticketing::order::{
     self, ANSWER_MS, CancelEvent, CheckIn, Checkout, LeaveSeats, Order, PAYING_MS, RefreshOrder,
     RefundDetail, RefundStage, RetryRefunds, ReturnTickets, SetPayments, SettleRefund, Stage,
     TransferTicket,
 };
-use processing_unit::{HoldId, LEVEL_ACCESS, LEVEL_MONEY, LEVEL_ORDERS, UserId};
+use app_rules::{HoldId, LEVEL_ACCESS, LEVEL_MONEY, LEVEL_ORDERS, UserId};
+use grid_core::Timestamp;
 
 use crate::test_grid::{TestGrid, money, user};
 use crate::ticketing::orders::{
@@ -655,9 +655,9 @@ fn a_cancelled_event_closes_the_pages_that_are_open() {
 #[test]
 fn half_of_an_odd_price_is_rounded_up() {
     let share = |text: &str, code: &str| {
-        let currency = processing_unit::Currency::from_code(code).expect("known");
+        let currency = app_rules::Currency::from_code(code).expect("known");
         let minor = currency.parse_amount(text).expect("an amount");
-        let half = processing_unit::Money { minor, currency }.share(50);
+        let half = app_rules::Money { minor, currency }.share(50);
         half.to_string()
     };
     assert_eq!(share("5.250", "KWD"), "2.630 KWD");

@@ -1,8 +1,8 @@
 //! Ticket invoices lose their recipients when the retention period ends: in memory, in the archive, and after an upgrade.
 
-use processing_unit::ticketing::order::Order;
-use processing_unit::ticketing::show::{EditEvent, InvoiceOrder, TicketInvoiceQuery};
-use processing_unit::{LEVEL_REPAIRS, Moment};
+use app_rules::ticketing::order::Order;
+use app_rules::ticketing::show::{EditEvent, InvoiceOrder, TicketInvoiceQuery};
+use app_rules::{LEVEL_REPAIRS, Moment};
 use serde_json::{Value, json};
 
 use crate::archive::{archive, bring_back, pack, to_reload};

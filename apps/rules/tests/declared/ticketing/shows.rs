@@ -1,19 +1,19 @@
 //! Event management: edits, prices, the end of the on-sale, staff, figures and invoices.
 
-use grid_core::Timestamp;
-use processing_unit::accounts::person::MailKind;
-use processing_unit::ids::Actor;
-use processing_unit::payments::payment::TaskResult;
-use processing_unit::ticketing::box_office::{self, LATECOMERS_MS, Rejection};
-use processing_unit::ticketing::order::{
+use app_rules::accounts::person::MailKind;
+use app_rules::ids::Actor;
+use app_rules::payments::payment::TaskResult;
+use app_rules::ticketing::box_office::{self, LATECOMERS_MS, Rejection};
+use app_rules::ticketing::order::{
     CancelEvent, CheckIn, ChoosePrices, CounterOrder, LeaveSeats, MoveEvent, MoveTicket,
     ReturnTickets, SendTickets, Stage,
 };
-use processing_unit::ticketing::show::{
+use app_rules::ticketing::show::{
     EditEvent, EditHall, EventFiguresQuery, InvoiceOrder, OfficeQuery, OperatorShare, Percent,
     ShowQuery, TicketInvoiceQuery,
 };
-use processing_unit::{LEVEL_HALLS, LEVEL_SALEROOM, Moment};
+use app_rules::{LEVEL_HALLS, LEVEL_SALEROOM, Moment};
+use grid_core::Timestamp;
 use serde_json::{Value, json};
 
 use crate::test_grid::{TestGrid, money, user};

@@ -1,22 +1,20 @@
 //! An order keeps its terms through edits and upgrades; holders are notified and can use their rights; invoices are corrected.
 
-use grid_core::{Slot, Timestamp};
-use processing_unit::accounts::gift::{self, GiftState, Given, GivenTicket, Take};
-use processing_unit::accounts::person::MailKind;
-use processing_unit::auctions::auction::Actor;
-use processing_unit::domains::{Answer, Record};
-use processing_unit::payments::payment::{
+use app_rules::accounts::gift::{self, GiftState, Given, GivenTicket, Take};
+use app_rules::accounts::person::MailKind;
+use app_rules::auctions::auction::Actor;
+use app_rules::domains::{Answer, Record};
+use app_rules::payments::payment::{
     DisputeState, Disputed, Gone, SentBack, SentBackState, TaskResult,
 };
-use processing_unit::ticketing::order::{
+use app_rules::ticketing::order::{
     self, CancelEvent, CheckIn, MoveEvent, MoveTicket, Order, OrderTicket, PARTIAL_REFUNDS_MAX,
     PAST_TERMS_MAX, RefreshOrder, RefundOrder, ReturnTerms, ReturnTermsQuery, ReturnTickets,
     SetReturns, TransferTicket,
 };
-use processing_unit::ticketing::show::{
-    EditEvent, EventFiguresQuery, InvoiceOrder, TicketInvoiceQuery,
-};
-use processing_unit::{LEVEL_TERMS, Moment, TicketId, UserId};
+use app_rules::ticketing::show::{EditEvent, EventFiguresQuery, InvoiceOrder, TicketInvoiceQuery};
+use app_rules::{LEVEL_TERMS, Moment, TicketId, UserId};
+use grid_core::{Slot, Timestamp};
 use serde_json::{Value, json};
 
 use crate::accounts::gifts::offer;

@@ -1,13 +1,13 @@
 //! A fixture with one event in a hall that the test chooses. It takes commands and queries as JSON.
 
+use app_rules::accounts::person::MailKind;
+use app_rules::domains::{Command, DomainQuery};
+use app_rules::payments::payment::TaskResult;
+use app_rules::ticketing::box_office::{self, NewEvent, Row, RowPlan, Section};
+use app_rules::ticketing::order::{self, Order};
+use app_rules::ticketing::show;
+use app_rules::{Answer, HoldId, Query, Reply, UserId};
 use grid_core::Timestamp;
-use processing_unit::accounts::person::MailKind;
-use processing_unit::domains::{Command, DomainQuery};
-use processing_unit::payments::payment::TaskResult;
-use processing_unit::ticketing::box_office::{self, NewEvent, Row, RowPlan, Section};
-use processing_unit::ticketing::order::{self, Order};
-use processing_unit::ticketing::show;
-use processing_unit::{Answer, HoldId, Query, Reply, UserId};
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
@@ -107,7 +107,7 @@ impl Theatre {
             .0
             .apply(
                 partition,
-                Some(processing_unit::Command::BoxOffice(command)),
+                Some(app_rules::Command::BoxOffice(command)),
                 vec![],
             )
             .0

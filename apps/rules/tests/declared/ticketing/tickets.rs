@@ -1,13 +1,13 @@
 //! The visibility of a ticket that is transferred several times, and undoing check-ins.
 
-use grid_core::Timestamp;
-use processing_unit::auctions::auction::Actor;
-use processing_unit::domains::{Answer, Command, DomainQuery, Done, Rejection};
-use processing_unit::ticketing::order::{
+use app_rules::auctions::auction::Actor;
+use app_rules::domains::{Answer, Command, DomainQuery, Done, Rejection};
+use app_rules::ticketing::order::{
     self, Admission, CheckIn, MoveEvent, OrdersQuery, SetTimeZone, TransferTicket, UndoCheckIn,
 };
-use processing_unit::ticketing::passes::{self, SavedPass};
-use processing_unit::{TicketId, UserId};
+use app_rules::ticketing::passes::{self, SavedPass};
+use app_rules::{TicketId, UserId};
+use grid_core::Timestamp;
 use uuid::Uuid;
 
 use crate::test_grid::{TestGrid, restored, user};
@@ -192,11 +192,10 @@ fn devices_are_listed_by_event_until_their_passes_are_dropped() {
         let mut devices = Vec::new();
         for state in &grid.partitions {
             let domain_query = passes::Query::OfEvent { event_id, first: 0 };
-            let query = processing_unit::Query::Domain(processing_unit::Named(
-                DomainQuery::Passes(domain_query),
-            ));
+            let query =
+                app_rules::Query::Domain(app_rules::Named(DomainQuery::Passes(domain_query)));
             let answer = grid_core::Space::query(state.space(), &query);
-            let processing_unit::Answer::Domain(processing_unit::Named(Answer::Passes(
+            let app_rules::Answer::Domain(app_rules::Named(Answer::Passes(
                 passes::Answer::Devices {
                     devices: found,
                     next,
@@ -212,7 +211,7 @@ fn devices_are_listed_by_event_until_their_passes_are_dropped() {
         devices
     };
     assert_eq!(devices(&grid, EVENT), [device, other]);
-    let elsewhere = processing_unit::EventId(Uuid::from_u128(5));
+    let elsewhere = app_rules::EventId(Uuid::from_u128(5));
     assert_eq!(devices(&grid, elsewhere), Vec::<Uuid>::new());
     let drop = |grid: &mut TestGrid, device, ticket_id| {
         let order = passes::Command::Drop { device, ticket_id };

@@ -1,6 +1,6 @@
 //! The model's rules for adding, holding, withdrawing and ending lots.
 
-use processing_unit::auctions::saleroom::{LotAct, LotEvent, LotState, Rejection};
+use app_rules::auctions::saleroom::{LotAct, LotEvent, LotState, Rejection};
 
 use super::{Lot, Sale, Verdict};
 use crate::cases::{Case, PlantedBug};

@@ -6,9 +6,9 @@ use std::io;
 use std::path::Path;
 
 use anyhow::Context as _;
+use app_rules::Moment;
+use app_rules::auctions::saleroom::Recording;
 use grid_core::Timestamp;
-use processing_unit::Moment;
-use processing_unit::auctions::saleroom::Recording;
 
 use super::selection::{Selection, Span};
 use crate::video::hash_file;

@@ -6,13 +6,13 @@
 use std::collections::BTreeSet;
 use std::ops::ControlFlow;
 
-use data_pump::history::{HistoryError, StoredHistory};
-use data_pump::pump::ChangePlace;
-use grid_core::Timestamp;
-use processing_unit::auctions::saleroom::{
+use app_rules::auctions::saleroom::{
     Change, CorrectionKind, LivePhase, LotEvent, LotState, LotStep, NewLot, PaddleKind, Recording,
     label_key,
 };
+use data_pump::history::{HistoryError, StoredHistory};
+use data_pump::pump::ChangePlace;
+use grid_core::Timestamp;
 use uuid::Uuid;
 
 use crate::failure::Failure;

@@ -6,8 +6,8 @@
 use std::fmt::Write as _;
 
 use anyhow::Context as _;
+use app_rules::Moment;
 use data_pump::audit::{Proof, ProofChange};
-use processing_unit::Moment;
 use serde_json::Value;
 
 const FORMAT: &str = "spacegrid-dispute-1";

@@ -1,6 +1,6 @@
 //! Sends a file's edits to a sale, or previews them.
 
-use processing_unit::auctions::saleroom::{ConsignorEdit, LotChange, LotEdit, LotsEdited};
+use app_rules::auctions::saleroom::{ConsignorEdit, LotChange, LotEdit, LotsEdited};
 use serde_json::{Value, json};
 use uuid::Uuid;
 

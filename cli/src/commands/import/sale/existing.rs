@@ -2,11 +2,11 @@
 
 use std::collections::BTreeMap;
 
-use futures_util::{StreamExt, TryStreamExt, stream};
-use processing_unit::Currency;
-use processing_unit::auctions::saleroom::{
+use app_rules::Currency;
+use app_rules::auctions::saleroom::{
     LotLine, NewLot, ROWS_MAX, SaleHead, SaleList, SaleStage, SaleTerms, label_key,
 };
+use futures_util::{StreamExt, TryStreamExt, stream};
 use serde::Deserialize;
 use serde_json::{Value, json};
 use uuid::Uuid;

@@ -17,10 +17,10 @@ mod whole_lots;
 use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
+use app_rules::Currency;
+use app_rules::auctions::saleroom::SaleTerms;
 use clap::{ArgGroup, Args};
 use jiff::SignedDuration;
-use processing_unit::Currency;
-use processing_unit::auctions::saleroom::SaleTerms;
 use serde::Deserialize as _;
 use serde_json::{Value, json};
 use sheets::catalogue::sale::{SaleEdits, edits, money_columns};

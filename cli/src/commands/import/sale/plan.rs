@@ -2,8 +2,8 @@
 
 use std::path::Path;
 
-use processing_unit::Moment;
-use processing_unit::auctions::saleroom::{
+use app_rules::Moment;
+use app_rules::auctions::saleroom::{
     ConsignorEdit, LotChange, LotEdit, LotState, NewLot, SaleTerms,
 };
 use serde_json::{Value, json};

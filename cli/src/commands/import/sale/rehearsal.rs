@@ -1,12 +1,12 @@
 //! Applies an import's commands to a processing unit in this process, so that the grid's own rules find every rejection before
 //! the grid is changed.
 
-use grid_core::{ApplyContext, PartitionId, Space as _, Timestamp};
-use processing_unit::auctions::auction::Actor;
-use processing_unit::auctions::saleroom::{
+use app_rules::auctions::auction::Actor;
+use app_rules::auctions::saleroom::{
     Command, Create, NewLot, PublishSale, SaleTerms, SetLots, SetSale,
 };
-use processing_unit::{LEVEL_CONSIGNMENT, Money, Unit, UserId, domains};
+use app_rules::{LEVEL_CONSIGNMENT, Money, Unit, UserId, domains};
+use grid_core::{ApplyContext, PartitionId, Space as _, Timestamp};
 use uuid::Uuid;
 
 const SALE: Uuid = Uuid::from_u128(1);
@@ -26,9 +26,9 @@ pub(super) fn needs_upgrade(what: &str) -> String {
     )
 }
 
-fn unit_command(command: Command, feature_level: u16) -> processing_unit::Command {
+fn unit_command(command: Command, feature_level: u16) -> app_rules::Command {
     let (by, command) = (Actor::new(HOST, true), domains::Command::Saleroom(command));
-    processing_unit::Command::of_domain(domains::Issued { by, command }, feature_level)
+    app_rules::Command::of_domain(domains::Issued { by, command }, feature_level)
 }
 
 /// Checks that a grid without `edit_lots` takes a lot.

@@ -1,7 +1,7 @@
 //! Prints the result of an import into a sale, or of its dry run.
 
-use processing_unit::Money;
-use processing_unit::auctions::saleroom::LotEdit;
+use app_rules::Money;
+use app_rules::auctions::saleroom::LotEdit;
 use serde_json::{Value, json};
 use uuid::Uuid;
 

@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
+use app_rules::auctions::saleroom::{LotEdit, NewLot, PICTURES_MAX};
 use futures_util::{StreamExt, TryStreamExt, stream};
 use pictures::{FILE_BYTES_MAX, Unfit};
-use processing_unit::auctions::saleroom::{LotEdit, NewLot, PICTURES_MAX};
 use serde::Serialize;
 use sheets::catalogue::pictures::{files_in, is_address};
 

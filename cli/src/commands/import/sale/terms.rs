@@ -1,9 +1,9 @@
 //! The terms of a sale, from the command line.
 
+use app_rules::auctions::saleroom::{FinePercent, PremiumTier, TaxRate, TaxRule};
+use app_rules::{Currency, Money};
 use clap::Args;
 use jiff::SignedDuration;
-use processing_unit::auctions::saleroom::{FinePercent, PremiumTier, TaxRate, TaxRule};
-use processing_unit::{Currency, Money};
 use serde_json::{Value, json};
 use sheets::catalogue::sale::{moment, percent, tax_rate, tax_rule};
 

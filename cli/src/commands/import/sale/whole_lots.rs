@@ -1,7 +1,7 @@
 //! Turns edits into whole lots for `set_lots`, which is all that a grid has until its upgrade is finished.
 
-use processing_unit::Moment;
-use processing_unit::auctions::saleroom::{
+use app_rules::Moment;
+use app_rules::auctions::saleroom::{
     LotChange, LotEdit, LotField, LotLine, LotState, NewLot, SaleStage, check_lot,
 };
 use sheets::catalogue::sale::new_lot;

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
+use app_rules::auctions::saleroom::{ClerkAction, LivePhase, LotNow, RingStatus, Rings};
 use jiff::Timestamp;
-use processing_unit::auctions::saleroom::{ClerkAction, LivePhase, LotNow, RingStatus, Rings};
 use serde_json::{Value, json};
 use uuid::Uuid;
 

@@ -19,8 +19,8 @@ mod replication;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use app_rules::archive::inquiry::{CopyId, CopyRequest, Finding, Inquiry};
 use grid::NodeId;
-use processing_unit::archive::inquiry::{CopyId, CopyRequest, Finding, Inquiry};
 
 use super::error::PackError;
 use crate::pump::partition_writer::wall_clock_ms;

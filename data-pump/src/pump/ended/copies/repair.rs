@@ -5,11 +5,11 @@ use std::ops::Range;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use app_rules::LEVEL_LEAN;
+use app_rules::archive::ended::{Answer, Away, Query};
+use app_rules::archive::inquiry::{CopyId, CopyRequest, Finding};
 use futures_util::StreamExt as _;
 use futures_util::stream::FuturesUnordered;
-use processing_unit::LEVEL_LEAN;
-use processing_unit::archive::ended::{Answer, Away, Query};
-use processing_unit::archive::inquiry::{CopyId, CopyRequest, Finding};
 
 use super::super::encryption::{self, Part};
 use super::super::error::PackError;

@@ -4,13 +4,13 @@ use std::collections::BTreeMap;
 use std::io;
 use std::time::{Duration, Instant};
 
+use app_rules::LEVEL_CONTAINMENT;
+use app_rules::archive::inquiry::{CopyId, CopyRequest, Finding};
 use futures_util::StreamExt as _;
 use futures_util::future::join_all;
 use futures_util::stream::FuturesUnordered;
 use grid::NodeId;
 use grid_core::PartitionId;
-use processing_unit::LEVEL_CONTAINMENT;
-use processing_unit::archive::inquiry::{CopyId, CopyRequest, Finding};
 
 use super::super::tables::PackRow;
 use super::{BACKED_UP_AFTER, age, request};

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Instant;
 
-use processing_unit::Change;
+use app_rules::Change;
 
 use super::{Entry, GRID, write};
 use crate::pump::connections::Connections;

@@ -1,8 +1,8 @@
 //! Changes after tickets are sold: tickets end, and the event is moved.
 
+use app_rules::Change;
+use app_rules::ticketing::box_office::{self, TicketEnd};
 use grid_core::Timestamp;
-use processing_unit::Change;
-use processing_unit::ticketing::box_office::{self, TicketEnd};
 
 use crate::pump::tests::fixtures::{
     START_MS, TestDatabase, entry, event_created, id, number, open, seats_held, seats_sold, write,
@@ -40,7 +40,7 @@ async fn ended_tickets_and_a_moved_event_are_written_in_their_batch_or_a_later_o
     let early = seats_sold(5, 21, &[0], "pay-1");
     let brief = seats_sold(5, 22, &[1], "pay-2");
     let moved = Change::BoxOffice(box_office::Change::EventMoved {
-        event_id: processing_unit::EventId(id(5)),
+        event_id: app_rules::EventId(id(5)),
         starts_at: Timestamp::from_millis(START_MS + 7),
         venue: "Elsewhere".into(),
     });

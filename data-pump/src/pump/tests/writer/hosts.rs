@@ -1,7 +1,7 @@
 //! Events, auctions and items that are transferred to another host.
 
-use processing_unit::host::{HostChanged, HostedKind};
-use processing_unit::{Change, ItemId, UserId};
+use app_rules::host::{HostChanged, HostedKind};
+use app_rules::{Change, ItemId, UserId};
 
 use crate::pump::tests::fixtures::{
     TestDatabase, auction_created, auction_started, entry, event_created, id, item_created, number,

@@ -1,14 +1,14 @@
 //! One partition of the real processing unit, with a clock, a payment provider and the seeded random numbers.
 
+use app_rules::domains::{Task, read_task, write_result};
+use app_rules::payments::payment::{self, TaskResult};
+use app_rules::{Command, Currency, Moment, Money, Named, Reply, Unit};
 use grid_core::relay::messages::{MessageBatch, Receipt};
 use grid_core::relay::outbox::JobUpdate;
 use grid_core::{
     CommandRecord, Delivery, IdempotencyKey, Outcome, PartitionId, PartitionState, SlotLayout,
     Space as _, Timestamp, codec,
 };
-use processing_unit::domains::{Task, read_task, write_result};
-use processing_unit::payments::payment::{self, TaskResult};
-use processing_unit::{Command, Currency, Moment, Money, Named, Reply, Unit};
 use serde_json::{Value, json};
 use uuid::Uuid;
 

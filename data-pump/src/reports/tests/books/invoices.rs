@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use processing_unit::payments::payment::TaskResult;
+use app_rules::payments::payment::TaskResult;
 use serde_json::{Value, json};
 use uuid::Uuid;
 

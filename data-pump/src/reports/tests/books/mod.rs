@@ -16,7 +16,7 @@ mod wallets;
 
 use std::collections::BTreeSet;
 
-use processing_unit::Moment;
+use app_rules::Moment;
 use serde_json::Value;
 use sqlx::{AssertSqlSafe, Connection, Executor, PgConnection};
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use processing_unit::payments::payment::{Gone, SentBack, SentBackState, TaskResult};
+use app_rules::payments::payment::{Gone, SentBack, SentBackState, TaskResult};
 use serde_json::{Value, json};
 use uuid::Uuid;
 

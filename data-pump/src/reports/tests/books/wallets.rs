@@ -1,6 +1,6 @@
 //! Top-ups, transfers and withdrawals, and the reports that follow from the test's ledger.
 
-use processing_unit::payments::payment::TaskResult;
+use app_rules::payments::payment::TaskResult;
 use serde_json::json;
 
 use super::driver::{CUSTOMERS, Driver, Posting, SELLER, customer, euros};

@@ -3,6 +3,11 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use app_rules::auctions::auction::Actor;
+use app_rules::domains::{self, Answer, DomainQuery};
+use app_rules::ticketing::order::{Order, OrderTicket};
+use app_rules::ticketing::show::{self, OfficeQuery, QueryKind, Right};
+use app_rules::{EventId, HoldId, TicketId};
 use axum::Router;
 use axum::extract::rejection::QueryRejection;
 use axum::extract::{Path, Query, State};
@@ -10,11 +15,6 @@ use axum::http::{HeaderMap, header};
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
 use grid::Read;
-use processing_unit::auctions::auction::Actor;
-use processing_unit::domains::{self, Answer, DomainQuery};
-use processing_unit::ticketing::order::{Order, OrderTicket};
-use processing_unit::ticketing::show::{self, OfficeQuery, QueryKind, Right};
-use processing_unit::{EventId, HoldId, TicketId};
 use serde::Deserialize;
 use tickets::PAGE;
 

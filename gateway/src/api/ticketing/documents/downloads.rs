@@ -2,12 +2,12 @@
 
 use std::sync::Arc;
 
+use app_rules::EventId;
 use axum::Router;
 use axum::extract::{Path, State};
 use axum::http::{HeaderMap, header};
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
-use processing_unit::EventId;
 use tickets::{FORMATS, GOOGLE, TicketFormat};
 
 use super::files::{self, KnownEvent, Reader};

@@ -2,14 +2,14 @@
 
 use std::sync::Arc;
 
+use app_rules::accounts::person;
+use app_rules::domains::{Answer, DomainQuery};
+use app_rules::ticketing::box_office::{HYPHEN, RowKind};
+use app_rules::ticketing::{box_office, order};
+use app_rules::{EventId, LEVEL_HALLS, TicketId};
 use axum::http::{HeaderMap, header};
 use grid::Read;
 use jiff::tz::TimeZone;
-use processing_unit::accounts::person;
-use processing_unit::domains::{Answer, DomainQuery};
-use processing_unit::ticketing::box_office::{HYPHEN, RowKind};
-use processing_unit::ticketing::{box_office, order};
-use processing_unit::{EventId, LEVEL_HALLS, TicketId};
 use tickets::{
     Issuer, Language, Place, PrintedEvent, PrintedTicket, TicketFormat, TicketSigner, Unwritable,
 };

@@ -4,8 +4,8 @@ use std::fmt;
 use std::sync::OnceLock;
 use std::time::Duration;
 
+use app_rules::EventId;
 use futures_util::future::BoxFuture;
-use processing_unit::EventId;
 use tickets::{GoogleClass, Issuer, PrintedTicket};
 
 use crate::cache::Cache;

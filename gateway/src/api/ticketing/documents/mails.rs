@@ -4,6 +4,10 @@
 
 use std::sync::Arc;
 
+use app_rules::accounts::person::{self, AccountPart, Mail, MailKind, Mute, Subject};
+use app_rules::domains::{self, Command};
+use app_rules::ticketing::{box_office, order};
+use app_rules::{LEVEL_TERMS, Moment, Named, UserId};
 use axum::Router;
 use axum::extract::{Query as QueryString, State};
 use axum::response::Response;
@@ -11,10 +15,6 @@ use axum::routing::post;
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use grid::Read;
-use processing_unit::accounts::person::{self, AccountPart, Mail, MailKind, Mute, Subject};
-use processing_unit::domains::{self, Command};
-use processing_unit::ticketing::{box_office, order};
-use processing_unit::{LEVEL_TERMS, Moment, Named, UserId};
 use serde::Deserialize;
 use serde_json::{Value, json};
 use tickets::{CALENDAR, Issuer, Language, PAGE, PrintedTicket, TicketSigner};
@@ -322,7 +322,7 @@ async fn stop(
         subject,
         is_of_push,
     }));
-    let command = processing_unit::Command::Domain(Named(domains::Issued { by, command: order }));
+    let command = app_rules::Command::Domain(Named(domains::Issued { by, command: order }));
     let key = shared.grid.command_key(user, None)?;
     Operation::create(&shared.grid, key, "stop_mail", stop.user, "")
         .execute(command)

@@ -10,15 +10,15 @@
 
 use std::sync::Arc;
 
+use app_rules::domains::{Answer, Command, DomainQuery, Done};
+use app_rules::ticketing::passes::{self, PUSH_BYTES_MAX, PassesSaved, SavedPass};
+use app_rules::{EventId, LEVEL_TICKETS, Named, Query, TicketId, UserId};
 use axum::Router;
 use axum::extract::{Path, Query as QueryString, State};
 use axum::http::{HeaderMap, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use axum::routing::{get, post};
 use grid::Read;
-use processing_unit::domains::{Answer, Command, DomainQuery, Done};
-use processing_unit::ticketing::passes::{self, PUSH_BYTES_MAX, PassesSaved, SavedPass};
-use processing_unit::{EventId, LEVEL_TICKETS, Named, Query, TicketId, UserId};
 use serde::Deserialize;
 use serde_json::json;
 use tickets::{APPLE, ApplePush, GoogleClass, Issuer, Serial};
@@ -100,7 +100,7 @@ async fn devices(grid: &Grid, event_id: EventId) -> Result<Vec<(Uuid, String)>, 
             };
             let query = Query::Domain(Named(DomainQuery::Passes(query)));
             let response = grid.query(partition, query, Read::Linearizable).await?;
-            let processing_unit::Answer::Domain(Named(Answer::Passes(passes::Answer::Devices {
+            let app_rules::Answer::Domain(Named(Answer::Passes(passes::Answer::Devices {
                 devices,
                 next,
             }))) = response.0

@@ -1,11 +1,11 @@
 //! Buyers' and hosts' commands for waiting rooms.
 
-use axum::http::Method;
-use grid::Read;
-use processing_unit::ticketing::waiting_room::{
+use app_rules::ticketing::waiting_room::{
     self, ENTRIES_MAX, NewRoom, Rejection, Reply, SecretChoice,
 };
-use processing_unit::{Command, EventId, Reply as UnitReply};
+use app_rules::{Command, EventId, Reply as UnitReply};
+use axum::http::Method;
+use grid::Read;
 use schemars::JsonSchema;
 use serde::Serialize;
 use uuid::Uuid;

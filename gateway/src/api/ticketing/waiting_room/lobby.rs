@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use app_rules::ticketing::waiting_room::{EntryStatus, Marker, Phase, PlaceView, RoomView};
+use app_rules::{EventId, UserId};
 use parking_lot::Mutex;
-use processing_unit::ticketing::waiting_room::{EntryStatus, Marker, Phase, PlaceView, RoomView};
-use processing_unit::{EventId, UserId};
 use tickets::TicketSigner;
 
 use super::mailbox::Mailbox;
@@ -309,8 +309,8 @@ impl Waiter {
 
 #[cfg(test)]
 mod tests {
+    use app_rules::ticketing::waiting_room::Counts;
     use grid_core::Timestamp;
-    use processing_unit::ticketing::waiting_room::Counts;
     use serde_json::Value;
     use uuid::Uuid;
 

@@ -1,8 +1,8 @@
 //! Queries the event's partition for the state of a waiting room.
 
+use app_rules::ticketing::waiting_room::{Answer, Marker, Query};
+use app_rules::{Answer as UnitAnswer, EventId, Query as UnitQuery};
 use grid::Read;
-use processing_unit::ticketing::waiting_room::{Answer, Marker, Query};
-use processing_unit::{Answer as UnitAnswer, EventId, Query as UnitQuery};
 use uuid::Uuid;
 
 use crate::failure::Failure;

@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 use std::task::Waker;
 
+use app_rules::EventId;
 use bytes::Bytes;
 use futures_util::task::AtomicWaker;
 use parking_lot::Mutex;
-use processing_unit::EventId;
 
 /// A connection's mailbox; the lobby writes, the connection's task reads.
 #[derive(Debug, Default)]

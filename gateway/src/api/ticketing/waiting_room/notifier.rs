@@ -2,9 +2,9 @@
 
 use std::time::{Duration, Instant};
 
+use app_rules::EventId;
+use app_rules::ticketing::waiting_room::{Answer, Query, ROWS_MAX};
 use grid::Read;
-use processing_unit::EventId;
-use processing_unit::ticketing::waiting_room::{Answer, Query, ROWS_MAX};
 use tickets::TicketSigner;
 
 use super::lobby::Lobby;

@@ -1,10 +1,10 @@
 //! Clients' queries for waiting rooms.
 
+use app_rules::ticketing::waiting_room::{Answer, Query};
+use app_rules::{Answer as UnitAnswer, EventId, Query as UnitQuery};
 use axum::http::Method;
 use grid::Read;
 use grid_core::Cursor;
-use processing_unit::ticketing::waiting_room::{Answer, Query};
-use processing_unit::{Answer as UnitAnswer, EventId, Query as UnitQuery};
 use uuid::Uuid;
 
 use super::lookup::{marker_of, no_room, query_room};

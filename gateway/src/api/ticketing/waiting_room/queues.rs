@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::task::Waker;
 
+use app_rules::EventId;
 use bytes::Bytes;
-use processing_unit::EventId;
 use uuid::Uuid;
 
 use super::lobby::{Lobby, WaiterKey};

@@ -1,7 +1,7 @@
 //! Outwards: places, passes and rooms as clients get them.
 
-use processing_unit::ticketing::waiting_room::{EntryStatus, OrderRow, Phase, PlaceView, RoomView};
-use processing_unit::{EventId, UserId};
+use app_rules::ticketing::waiting_room::{EntryStatus, OrderRow, Phase, PlaceView, RoomView};
+use app_rules::{EventId, UserId};
 use tickets::TicketSigner;
 
 use super::pass;

@@ -1,8 +1,8 @@
 //! The OpenAPI document: a path for each command and query, and the unit's webhooks.
 
-use processing_unit::units::Kind;
-use processing_unit::units::limits::ID_BYTES_MAX;
-use processing_unit::units::manifest::{EntityManifest, ItemManifest, Manifest};
+use app_rules::units::Kind;
+use app_rules::units::limits::ID_BYTES_MAX;
+use app_rules::units::manifest::{EntityManifest, ItemManifest, Manifest};
 use serde_json::{Map, Value, json};
 
 use super::schemas::{Schemas, reference};

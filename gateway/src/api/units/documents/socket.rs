@@ -3,8 +3,8 @@
 //! A WebSocket message must match exactly one message of the document. A reply or a snapshot does not name its handler, so each
 //! is a single message, and `x-reply-data` has the output of each call.
 
-use processing_unit::units::manifest::{EntityManifest, ItemManifest, Manifest};
-use processing_unit::units::{Audience, Kind, TOPIC};
+use app_rules::units::manifest::{EntityManifest, ItemManifest, Manifest};
+use app_rules::units::{Audience, Kind, TOPIC};
 use serde_json::{Map, Value, json};
 
 use super::schemas::Schemas;

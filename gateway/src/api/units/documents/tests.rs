@@ -1,7 +1,7 @@
 //! Checks the documents of the stored modules and of unusual manifests, by validating example messages against them.
 
-use processing_unit::units::manifest::Manifest;
-use processing_unit::units::{Address, Json, Webhook, module};
+use app_rules::units::manifest::Manifest;
+use app_rules::units::{Address, Json, Webhook, module};
 use serde_json::{Value, json};
 use test_support::modules::{COUNTER, PARKING_2};
 

@@ -1,6 +1,6 @@
 //! Converts amounts to and from Stripe's units, by <https://docs.stripe.com/currencies>.
 
-use processing_unit::{Currency, Money};
+use app_rules::{Currency, Money};
 
 /// The least that can be charged, in the smallest unit; of currencies that are not here Stripe names none.
 const LEAST: [(&str, i64); 23] = [

@@ -12,7 +12,7 @@
 mod amounts;
 mod refunds;
 
-use processing_unit::{Currency, Money};
+use app_rules::{Currency, Money};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;

@@ -1,6 +1,6 @@
 //! Refunds and disputes at Stripe, including those that the grid did not order.
 
-use processing_unit::payments::payment::{DisputeState, Disputed, Gone, SentBack, SentBackState};
+use app_rules::payments::payment::{DisputeState, Disputed, Gone, SentBack, SentBackState};
 use serde::Deserialize;
 use serde_json::Value;
 use uuid::Uuid;

@@ -10,6 +10,8 @@ use std::collections::VecDeque;
 use std::fmt::Debug;
 use std::sync::Arc;
 
+use app_rules::payments::payment::{Task, TaskResult};
+use app_rules::{Currency, Money};
 use axum::Router;
 use axum::body::Bytes;
 use axum::extract::State;
@@ -17,8 +19,6 @@ use axum::http::{HeaderMap, Method, StatusCode, Uri};
 use grid_config::{PaymentSettings, ReceiptSettings, StripeSettings, YooKassaSettings};
 use grid_core::Timestamp;
 use parking_lot::Mutex;
-use processing_unit::payments::payment::{Task, TaskResult};
-use processing_unit::{Currency, Money};
 use serde_json::{Value, json};
 use uuid::Uuid;
 

@@ -1,6 +1,6 @@
 //! A provider with the plain protocol.
 
-use processing_unit::payments::payment::{DisputeState, SentBackState};
+use app_rules::payments::payment::{DisputeState, SentBackState};
 
 use super::*;
 

@@ -1,6 +1,6 @@
 //! Stripe.
 
-use processing_unit::payments::payment::{DisputeState, Disputed, Gone, SentBack, SentBackState};
+use app_rules::payments::payment::{DisputeState, Disputed, Gone, SentBack, SentBackState};
 
 use super::*;
 use crate::payments::providers::{PaymentStatus, Provider};

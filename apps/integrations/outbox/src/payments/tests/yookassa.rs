@@ -1,7 +1,7 @@
 //! YooKassa.
 
-use processing_unit::UserId;
-use processing_unit::payments::payment::Item;
+use app_rules::UserId;
+use app_rules::payments::payment::Item;
 
 use super::*;
 

@@ -11,11 +11,11 @@
 
 mod receipts;
 
+use app_rules::payments::payment::{Item, SentBack, SentBackState};
+use app_rules::{Currency, Money};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use grid_config::{ReceiptSettings, YooKassaSettings};
-use processing_unit::payments::payment::{Item, SentBack, SentBackState};
-use processing_unit::{Currency, Money};
 use ring::digest;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};

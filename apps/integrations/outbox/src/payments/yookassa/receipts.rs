@@ -4,9 +4,9 @@
 
 use std::collections::BTreeMap;
 
+use app_rules::Money;
+use app_rules::payments::payment::Item;
 use grid_config::ReceiptSettings;
-use processing_unit::Money;
-use processing_unit::payments::payment::Item;
 use serde_json::{Value, json};
 
 use super::Amount;
@@ -105,7 +105,7 @@ pub(super) fn second(
 
 #[cfg(test)]
 mod tests {
-    use processing_unit::Currency;
+    use app_rules::Currency;
 
     use super::*;
 

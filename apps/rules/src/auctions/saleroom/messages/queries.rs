@@ -17,7 +17,8 @@ use super::views::{
     Settlement,
 };
 use crate::common::named::is_default;
-use crate::domain::message::{self, queries};
+use crate::common::requests::queries;
+use crate::domain::message;
 use crate::ids::{Actor, UserId};
 use crate::moment::Moment;
 use crate::money::Money;

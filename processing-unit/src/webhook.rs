@@ -1,4 +1,4 @@
-//! The outbox job of an outgoing webhook, shared by the desk and the job runner.
+//! The outbox job of an outgoing webhook.
 
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
@@ -17,9 +17,9 @@ pub struct Webhook {
     pub number: u64,
     /// The type of the change, such as `request.solved`.
     pub kind: String,
-    /// When.
+    /// The time of the change.
     pub at: Moment,
-    /// JSON, the same at every try, without names, addresses or texts of people.
+    /// JSON, identical in every attempt, without personal data.
     pub body: String,
 }
 
@@ -32,12 +32,12 @@ impl message::Task for Webhook {
 /// The result of a webhook's delivery.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum WebhookOutcome {
-    /// The other side has it.
+    /// The receiver accepted the webhook.
     Taken {
         /// The HTTP status of the response.
         status: u16,
     },
-    /// The other side does not take it, and is not tried any more.
+    /// The delivery failed permanently.
     Refused {
         /// The HTTP status, if there was a response.
         status: Option<u16>,

@@ -16,21 +16,19 @@ use crate::common::weight::weigh;
 use crate::domain::Domain;
 
 /// The entity in whose slot something lies, and which one of its own it is.
-pub(crate) type Key = (Uuid, Uuid);
+pub type Key = (Uuid, Uuid);
 
 /// A value of [`Timed`], which may have a deadline.
-pub(crate) trait Due:
-    Clone + Debug + Serialize + DeserializeOwned + Send + Sync + 'static
-{
+pub trait Due: Clone + Debug + Serialize + DeserializeOwned + Send + Sync + 'static {
     /// When it next needs a turn.
     fn due(&self) -> Option<Timestamp>;
 }
 
 /// Invariant: `due` has the deadline of everything in `slots`, and `bytes` the logical size of each entity in them.
 #[derive(Debug)]
-pub(crate) struct Timed<T> {
+pub struct Timed<T> {
     slots: SlotMap<Entities<Key, Named<T>>>,
-    pub(crate) due: Deadlines<Key>,
+    pub due: Deadlines<Key>,
     bytes: ShardedMap<Uuid, u64>,
 }
 
@@ -49,33 +47,33 @@ fn all_of(entity: Uuid) -> RangeInclusive<Key> {
 }
 
 impl<T: Due> Timed<T> {
-    pub(crate) fn get(&self, key: Key) -> Option<&T> {
+    pub fn get(&self, key: Key) -> Option<&T> {
         let slot = self.slots.get(Slot::of(key.0))?;
         slot.get(&key).map(|stored| &stored.0)
     }
 
     /// All of an entity.
-    pub(crate) fn of(&self, entity: Uuid) -> impl DoubleEndedIterator<Item = (Key, &T)> {
+    pub fn of(&self, entity: Uuid) -> impl DoubleEndedIterator<Item = (Key, &T)> {
         let slot = self.slots.get(Slot::of(entity)).into_iter();
         let all = slot.flat_map(move |slot| slot.range(all_of(entity)));
         all.map(|(key, stored)| (*key, &stored.0))
     }
 
     /// At most `limit` keys of an entity, from `first` on.
-    pub(crate) fn keys_from(&self, first: Key, limit: usize) -> Vec<Key> {
+    pub fn keys_from(&self, first: Key, limit: usize) -> Vec<Key> {
         let slot = self.slots.get(Slot::of(first.0)).into_iter();
         let all = slot.flat_map(|slot| slot.range(first..=(first.0, Uuid::max())));
         all.map(|(key, _)| *key).take(limit).collect()
     }
 
     /// All of a slot.
-    pub(crate) fn in_slot(&self, slot: Slot) -> impl Iterator<Item = &T> {
+    pub fn in_slot(&self, slot: Slot) -> impl Iterator<Item = &T> {
         let all = self.slots.get(slot).into_iter().flatten();
         all.map(|(_, stored)| &stored.0)
     }
 
     /// All of the partition.
-    pub(crate) fn all(&self) -> impl Iterator<Item = &T> {
+    pub fn all(&self) -> impl Iterator<Item = &T> {
         self.slots
             .iter()
             .flat_map(|(_, slot)| slot.values())
@@ -83,7 +81,7 @@ impl<T: Due> Timed<T> {
     }
 
     /// Inserts or replaces a value.
-    pub(crate) fn put(&mut self, key: Key, value: T) {
+    pub fn put(&mut self, key: Key, value: T) {
         self.unindex(key);
         self.due.extend(value.due().map(|at| (at, key)));
         *self.bytes.get_or_insert_with(key.0, || 0) += weigh(&(key, &value));
@@ -91,7 +89,7 @@ impl<T: Due> Timed<T> {
         slot.insert(key, Arc::new(Named(value)));
     }
 
-    pub(crate) fn remove(&mut self, key: Key) {
+    pub fn remove(&mut self, key: Key) {
         if self.unindex(key) {
             remove_and_free(self.slots.get_mut(Slot::of(key.0)), &key);
         }
@@ -116,7 +114,7 @@ impl<T: Due> Timed<T> {
     }
 
     /// The value with the earliest deadline. The caller must put it back with a later deadline, or remove it.
-    pub(crate) fn first_due(&self) -> Option<(Key, T)> {
+    pub fn first_due(&self) -> Option<(Key, T)> {
         let (_, key) = self.due.first()?;
         Some((*key, self.get(*key)?.clone()))
     }
@@ -144,6 +142,7 @@ impl<T: Due> Domain for Timed<T> {
 }
 
 /// Makes a space a domain whose state is the [`Timed`] in one field.
+#[macro_export]
 macro_rules! timed_domain {
     ($Space:ident.$field:ident) => {
         $crate::common::deadlines::scheduled_by!($Space.$field.due);
@@ -168,4 +167,4 @@ macro_rules! timed_domain {
     };
 }
 
-pub(crate) use timed_domain;
+pub use timed_domain;

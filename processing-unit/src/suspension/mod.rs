@@ -4,9 +4,8 @@
 //! messages of the same sender queue behind it. After a resume, each stored item is delivered as a deadline of its entity, so it
 //! can be skipped again.
 
-pub(crate) mod messages;
+pub mod messages;
 mod space;
 
 pub use messages::*;
-pub use space::SuspensionSpace;
-pub(crate) use space::Work;
+pub use space::{SuspensionSpace, Work, WorkDetails};

@@ -1,14 +1,15 @@
 //! Declares the messages of deployed units to the table of domains.
 
 use deployed::{Address, Audience, NoticeBody};
-pub(crate) use deployed::{Answer, Change, Command, Deployment, Notice, Query, Reply, Row};
+pub use deployed::{Answer, Change, Command, Deployment, Notice, Query, Reply, Row};
+use grid_core::FeedKey;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
-use crate::desk::webhook::Webhook;
 use crate::domain::message::{self, ChangeKind, JobKind, RecordKey};
 use crate::feature_level::{LEVEL_CONTAINMENT, LEVEL_UNITS};
 use crate::ids::UserId;
+use crate::webhook::Webhook;
 
 /// The kind of topic that carries the events of one entity of a unit.
 pub const TOPIC: &str = "unit";
@@ -70,6 +71,16 @@ impl message::Notice for Notice {
 }
 
 impl message::ChangeEvent for Change {
+    fn feed_key(&self) -> FeedKey {
+        match self {
+            // A deployment may change the roles that can watch any entity of its unit.
+            Self::Activated(_) => FeedKey::Every,
+            // A write may end a subscriber's right to watch its entity.
+            Self::Stored(row) => FeedKey::One(row.of.key),
+            _ => self.kind().audience.feed_key(),
+        }
+    }
+
     fn kind(&self) -> ChangeKind {
         match self {
             Self::Stored(row) => ChangeKind::logged("unit_stored", row.of.key),

@@ -16,7 +16,7 @@ use crate::common::named::Named;
 use crate::common::weight::weigh;
 
 /// A domain's state in one slot. Its entities are shared with views until they are written.
-pub(crate) trait SlotState: Clone + Default + Debug + Send + Sync + 'static {
+pub trait SlotState: Clone + Default + Debug + Send + Sync + 'static {
     /// Appends the encoding.
     ///
     /// # Errors
@@ -36,7 +36,7 @@ pub(crate) trait SlotState: Clone + Default + Debug + Send + Sync + 'static {
 }
 
 /// A domain's entities of one kind in a slot, by their ids.
-pub(crate) type Entities<K, V> = BTreeMap<K, Arc<V>>;
+pub type Entities<K, V> = BTreeMap<K, Arc<V>>;
 
 impl<K, V> SlotState for Entities<K, V>
 where
@@ -68,7 +68,7 @@ where
 }
 
 /// A type-erased view of a domain's slots.
-pub(crate) trait SlotsView: Debug + Send + Sync {
+pub trait SlotsView: Debug + Send + Sync {
     /// The slots in which the domain has state, ascending.
     fn slots(&self) -> Vec<Slot>;
 
@@ -104,7 +104,7 @@ impl<T: SlotState> SlotsView for SlotMap<T> {
 ///
 /// # Errors
 /// When the bytes are not such a state.
-pub(crate) fn restore_slot<'a, T: SlotState>(
+pub fn restore_slot<'a, T: SlotState>(
     slots: &mut SlotMap<T>,
     slot: Slot,
     bytes: &'a [u8],
@@ -115,15 +115,12 @@ pub(crate) fn restore_slot<'a, T: SlotState>(
 }
 
 /// The logical size of an entity that is small enough to be weighed whole; 0 if there is none.
-pub(crate) fn bytes_in<K: Ord, V: Serialize>(
-    entities: Option<&Entities<K, Named<V>>>,
-    id: &K,
-) -> u64 {
+pub fn bytes_in<K: Ord, V: Serialize>(entities: Option<&Entities<K, Named<V>>>, id: &K) -> u64 {
     let entity = entities.and_then(|entities| entities.get(id));
     entity.map_or(0, |entity| weigh(&entity.0))
 }
 
-pub(crate) fn ids_in<K, V>(entities: Option<&Entities<K, V>>, id_of: fn(&K) -> Uuid) -> Vec<Uuid> {
+pub fn ids_in<K, V>(entities: Option<&Entities<K, V>>, id_of: fn(&K) -> Uuid) -> Vec<Uuid> {
     entities
         .into_iter()
         .flat_map(BTreeMap::keys)
@@ -132,7 +129,7 @@ pub(crate) fn ids_in<K, V>(entities: Option<&Entities<K, V>>, id_of: fn(&K) -> U
 }
 
 /// Removes an entry, and frees the map's last node with its last entry. `BTreeMap::remove` keeps that node.
-pub(crate) fn remove_and_free<K: Ord, V>(map: &mut BTreeMap<K, V>, key: &K) -> Option<V> {
+pub fn remove_and_free<K: Ord, V>(map: &mut BTreeMap<K, V>, key: &K) -> Option<V> {
     let removed = map.remove(key);
     if map.is_empty() {
         *map = BTreeMap::new();
@@ -141,11 +138,7 @@ pub(crate) fn remove_and_free<K: Ord, V>(map: &mut BTreeMap<K, V>, key: &K) -> O
 }
 
 /// Forgets an entity. A slot that is left empty is as one that never had any, also in a snapshot.
-pub(crate) fn take_entity<K: Clone + Ord, V>(
-    slots: &mut SlotMap<Entities<K, V>>,
-    slot: Slot,
-    id: &K,
-) {
+pub fn take_entity<K: Clone + Ord, V>(slots: &mut SlotMap<Entities<K, V>>, slot: Slot, id: &K) {
     let entities = slots.get_mut(slot);
     entities.remove(id);
     if entities.is_empty() {
@@ -157,7 +150,7 @@ pub(crate) fn take_entity<K: Clone + Ord, V>(
 ///
 /// # Errors
 /// When a value cannot be encoded, a bug of the types.
-pub(crate) fn encode_entities<K: Serialize, V: Serialize>(
+pub fn encode_entities<K: Serialize, V: Serialize>(
     entities: &Entities<K, V>,
     out: &mut Vec<u8>,
 ) -> Result<(), CodecError> {
@@ -171,7 +164,7 @@ pub(crate) fn encode_entities<K: Serialize, V: Serialize>(
 ///
 /// # Errors
 /// The bytes do not hold `count` entities.
-pub(crate) fn decode_entities<K, V>(
+pub fn decode_entities<K, V>(
     count: u64,
     bytes: &[u8],
 ) -> Result<(Entities<K, V>, &[u8]), CodecError>

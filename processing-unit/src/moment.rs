@@ -4,7 +4,7 @@ use std::fmt;
 
 use grid_core::Timestamp;
 
-use crate::common::named::text_for_people;
+use crate::common::named::text_in_json;
 
 const DAY_MS: u64 = 86_400_000;
 /// The end of the year 9999, where this way of writing ends.
@@ -26,12 +26,12 @@ impl Moment {
     }
 
     /// When a day begins, such as `2026-12-18`, in UTC; `None` where there is no such day.
-    pub(crate) fn of_day(text: &str) -> Option<Self> {
+    pub fn of_day(text: &str) -> Option<Self> {
         read(&format!("{text}T00:00:00Z"))
     }
 
     /// The end of the calendar year, in UTC, that is `years` after this moment's. Legal retention periods end with a year.
-    pub(crate) fn end_of_year(self, years: u32) -> Self {
+    pub fn end_of_year(self, years: u32) -> Self {
         let (year, ..) = date(self.0.as_millis() / DAY_MS);
         let first_day = days((year + u64::from(years) + 1, 1, 1));
         Self::from_millis(first_day.map_or(u64::MAX, |day| day.saturating_mul(DAY_MS)))
@@ -134,7 +134,7 @@ fn offset_ms(text: &str) -> Option<u64> {
     Some((number(hours, 23)? * 60 + number(minutes, 59)?) * 60_000)
 }
 
-text_for_people! {
+text_in_json! {
     Moment(Timestamp),
     read,
     "a time such as 2026-12-20T21:10:45Z",

@@ -1,6 +1,6 @@
 //! The domain that carries all deployed units. The crate `deployed-units` has the logic, and this module re-exports it.
 
-pub(crate) mod messages;
+pub mod messages;
 mod space;
 
 pub use deployed::*;

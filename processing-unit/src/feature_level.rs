@@ -58,4 +58,4 @@ pub const LEVEL_CONTAINMENT: u16 = 25;
 pub const LEVEL_REPAIRS: u16 = 26;
 
 /// The newest level that this build knows.
-pub(crate) const LEVEL_NEWEST: u16 = LEVEL_REPAIRS;
+pub const LEVEL_NEWEST: u16 = LEVEL_REPAIRS;

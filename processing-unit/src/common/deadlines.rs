@@ -5,10 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use grid_core::Timestamp;
 use uuid::Uuid;
 
-use crate::ids::{AuctionId, EventId};
-
 /// Identifies an object that has a deadline.
-pub(crate) trait DeadlineKey: Copy + Ord {
+pub trait DeadlineKey: Copy + Ord {
     /// The entity that owns the object.
     fn entity(self) -> Uuid;
 }
@@ -25,21 +23,9 @@ impl DeadlineKey for (Uuid, Uuid) {
     }
 }
 
-impl DeadlineKey for AuctionId {
-    fn entity(self) -> Uuid {
-        self.0
-    }
-}
-
-impl DeadlineKey for EventId {
-    fn entity(self) -> Uuid {
-        self.0
-    }
-}
-
 /// An ordered set of deadlines. Those of a suspended entity can still be inserted and removed, but never come first.
 #[derive(Debug)]
-pub(crate) struct Deadlines<K> {
+pub struct Deadlines<K> {
     active: BTreeSet<(Timestamp, K)>,
     suspended: BTreeMap<Uuid, BTreeSet<(Timestamp, K)>>,
 }
@@ -59,38 +45,38 @@ impl<K: DeadlineKey> Deadlines<K> {
         suspended.unwrap_or(&mut self.active)
     }
 
-    pub(crate) fn insert(&mut self, deadline: (Timestamp, K)) {
+    pub fn insert(&mut self, deadline: (Timestamp, K)) {
         self.set_of(deadline.1).insert(deadline);
     }
 
-    pub(crate) fn extend(&mut self, deadlines: impl IntoIterator<Item = (Timestamp, K)>) {
+    pub fn extend(&mut self, deadlines: impl IntoIterator<Item = (Timestamp, K)>) {
         for deadline in deadlines {
             self.insert(deadline);
         }
     }
 
-    pub(crate) fn remove(&mut self, deadline: &(Timestamp, K)) {
+    pub fn remove(&mut self, deadline: &(Timestamp, K)) {
         self.set_of(deadline.1).remove(deadline);
     }
 
-    pub(crate) fn first(&self) -> Option<&(Timestamp, K)> {
+    pub fn first(&self) -> Option<&(Timestamp, K)> {
         self.active.first()
     }
 
-    pub(crate) fn pop_first(&mut self) -> Option<(Timestamp, K)> {
+    pub fn pop_first(&mut self) -> Option<(Timestamp, K)> {
         self.active.pop_first()
     }
 
-    pub(crate) fn next_deadline(&self) -> Option<Timestamp> {
+    pub fn next_deadline(&self) -> Option<Timestamp> {
         self.first().map(|(at, _)| *at)
     }
 
-    pub(crate) fn next_deadline_entity(&self) -> Option<Uuid> {
+    pub fn next_deadline_entity(&self) -> Option<Uuid> {
         self.first().map(|(_, key)| key.entity())
     }
 
     /// Suspending scans the whole index.
-    pub(crate) fn set_suspended(&mut self, entity: Uuid, is_suspended: bool) {
+    pub fn set_suspended(&mut self, entity: Uuid, is_suspended: bool) {
         if is_suspended {
             let own = self
                 .active
@@ -101,17 +87,17 @@ impl<K: DeadlineKey> Deadlines<K> {
         }
     }
 
-    pub(crate) fn is_suspended(&self, entity: Uuid) -> bool {
+    pub fn is_suspended(&self, entity: Uuid) -> bool {
         self.suspended.contains_key(&entity)
     }
 
     /// Suspended deadlines count too.
-    pub(crate) fn is_empty(&self) -> bool {
+    pub fn is_empty(&self) -> bool {
         self.active.is_empty() && self.suspended.values().all(BTreeSet::is_empty)
     }
 
     /// Whether a deadline of the entity would have fired by now, if it were not suspended.
-    pub(crate) fn is_overdue(&self, entity: Uuid, now: Timestamp) -> bool {
+    pub fn is_overdue(&self, entity: Uuid, now: Timestamp) -> bool {
         let first = self.suspended.get(&entity).and_then(BTreeSet::first);
         first.is_some_and(|(at, _)| *at <= now)
     }
@@ -132,23 +118,27 @@ impl<K: DeadlineKey> PartialEq for Deadlines<K> {
     }
 }
 
-/// Gives a space the methods that `Domains` needs to schedule it, from the index in one of its fields.
+/// Gives a space the methods that the dispatcher needs to schedule it, from the index in one of its fields.
+#[macro_export]
 macro_rules! scheduled_by {
     ($Space:ident $(.$field:ident)+) => {
-        impl $Space {
-            pub(crate) fn next_deadline(&self) -> Option<grid_core::Timestamp> {
+        $crate::scheduled_by!(pub(crate) $Space $(.$field)+);
+    };
+    ($visibility:vis $Space:ident $(<$Parameter:ident>)? $(.$field:ident)+) => {
+        impl $(<$Parameter>)? $Space $(<$Parameter>)? {
+            $visibility fn next_deadline(&self) -> Option<grid_core::Timestamp> {
                 self$(.$field)+.next_deadline()
             }
 
-            pub(crate) fn next_deadline_entity(&self) -> Option<uuid::Uuid> {
+            $visibility fn next_deadline_entity(&self) -> Option<uuid::Uuid> {
                 self$(.$field)+.next_deadline_entity()
             }
 
-            pub(crate) fn set_suspended(&mut self, entity: uuid::Uuid, is_suspended: bool) {
+            $visibility fn set_suspended(&mut self, entity: uuid::Uuid, is_suspended: bool) {
                 self$(.$field)+.set_suspended(entity, is_suspended);
             }
         }
     };
 }
 
-pub(crate) use scheduled_by;
+pub use scheduled_by;

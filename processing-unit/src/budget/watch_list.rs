@@ -14,10 +14,10 @@ const WATCHED_MAX: usize = 1_024;
 
 /// Entities with the share of their budget that they had used when they were last seen.
 #[derive(Debug, Default)]
-pub(crate) struct WatchList(BTreeMap<Uuid, u64>);
+pub struct WatchList(BTreeMap<Uuid, u64>);
 
 impl WatchList {
-    pub(crate) fn note(&mut self, entity: Uuid, bytes: u64, budget_bytes: u64) {
+    pub fn note(&mut self, entity: Uuid, bytes: u64, budget_bytes: u64) {
         if bytes == 0 || bytes < budget_bytes / WATCHED_FROM_DIVISOR {
             return;
         }
@@ -30,7 +30,7 @@ impl WatchList {
     }
 
     /// The `limit` fullest entities, each with its bytes and its budget as `measure` gives them now.
-    pub(crate) fn fullest(
+    pub fn fullest(
         &self,
         limit: usize,
         measure: impl Fn(Uuid) -> (u64, u64),

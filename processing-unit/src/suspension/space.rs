@@ -1,7 +1,9 @@
 //! Stores suspended work in its entity's slot, in the order of arrival.
 
+use std::marker::PhantomData;
+
 use grid_core::relay::outbox::OutboxJob;
-use grid_core::{CodecError, PartitionMessage, Slot, Timestamp};
+use grid_core::{ApplyContext, CodecError, PartitionMessage, Slot, Timestamp};
 use serde::{Deserialize, Serialize};
 use serde_bytes::ByteBuf;
 use uuid::Uuid;
@@ -10,20 +12,16 @@ use super::messages::{
     Change, Command, Done, Item, ItemKind, LISTED_MAX, Listing, QUEUED_BYTES_MAX, QUEUED_MAX,
     Query, Rejection,
 };
-use crate::archive::pack_id;
 use crate::common::deadlines::scheduled_by;
-use crate::common::named::{from_bytes, variant_path};
+use crate::common::named::variant_path;
 use crate::common::slots::SlotsView;
 use crate::common::timed::{Due, Timed};
 use crate::domain::Domain;
 use crate::ids::{Actor, UserId};
-use crate::messages::{Context, Notice, Task, read_task};
 use crate::moment::Moment;
-use crate::money::Money;
-use crate::payments::wallet;
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub(crate) enum Work {
+pub enum Work {
     Deadlines(Uuid),
     Message(PartitionMessage),
     JobResult(OutboxJob, Option<ByteBuf>),
@@ -64,7 +62,7 @@ impl Due for StoredItem {
 }
 
 impl StoredItem {
-    fn new(context: Context, work: Work) -> Self {
+    fn new(context: &mut ApplyContext<impl From<Change>>, work: Work) -> Self {
         Self {
             id: context.mint_id(),
             since: context.now(),
@@ -94,58 +92,31 @@ impl StoredItem {
         }
     }
 
-    fn details(&self) -> Item {
+    fn details<D: WorkDetails>(&self) -> Item {
         let mut item = self.summary();
-        match &self.work {
-            Work::Deadlines(_) => {}
-            Work::Message(message) => item.money = money_in(message),
-            Work::JobResult(job, _) => item.payment_id = payment_of(job),
-        }
+        D::add_to(&mut item, &self.work);
         item
     }
 }
 
-fn money_in(message: &PartitionMessage) -> Option<Money> {
-    use wallet::Notice::{Credit, PayBack, Release, Reserve, Returned, Take};
-    use wallet::SaleMoney::{Book, Collect, HoldDeposit, Pay, Recover};
-
-    match from_bytes(&message.body).ok()? {
-        Notice::Wallet(
-            Credit { money, .. }
-            | Returned { money, .. }
-            | Reserve { money, .. }
-            | Take { money, .. }
-            | Release { money, .. }
-            | PayBack { money, .. },
-        )
-        | Notice::SaleMoney(
-            HoldDeposit { money }
-            | Collect { money, .. }
-            | Pay { money, .. }
-            | Recover { money, .. }
-            | Book { money, .. },
-        ) => Some(money),
-        _ => None,
-    }
+/// Decodes an application's messages and jobs, to show operators the money that they move.
+pub trait WorkDetails {
+    fn add_to(_: &mut Item, _: &Work) {}
 }
 
-fn payment_of(job: &OutboxJob) -> Option<Uuid> {
-    match read_task(&job.body)? {
-        Task::Wallet(task) | Task::Order(task) | Task::Saleroom(task) => Some(task.payment_id()),
-        _ => None,
-    }
-}
+impl WorkDetails for () {}
 
 /// All suspended work of a partition.
 #[derive(Debug, Default)]
-pub struct SuspensionSpace {
+pub struct SuspensionSpace<D = ()> {
     /// Keyed by entity and sequence number.
     items: Timed<StoredItem>,
+    details: PhantomData<D>,
 }
 
-scheduled_by!(SuspensionSpace.items.due);
+scheduled_by!(pub SuspensionSpace<D>.items.due);
 
-impl SuspensionSpace {
+impl<D: WorkDetails> SuspensionSpace<D> {
     fn push(&mut self, item: StoredItem) {
         let entity = item.work.entity();
         let last = self.items.of(entity).next_back();
@@ -154,14 +125,14 @@ impl SuspensionSpace {
     }
 
     /// Stores skipped work. For deadlines, the caller then updates the domains' indexes.
-    pub(crate) fn suspend(&mut self, context: Context, work: Work) {
+    pub fn suspend(&mut self, context: &mut ApplyContext<impl From<Change>>, work: Work) {
         let item = StoredItem::new(context, work);
         context.emit(Change::Suspended(Box::new(item.summary())));
         self.push(item);
     }
 
     /// Stores work for delivery as its entity's next deadline.
-    pub(crate) fn schedule(&mut self, context: Context, work: Work) {
+    pub fn schedule(&mut self, context: &mut ApplyContext<impl From<Change>>, work: Work) {
         self.push(StoredItem {
             is_queued: true,
             is_released: true,
@@ -171,9 +142,9 @@ impl SuspensionSpace {
 
     /// Queues a message behind a stored one of the same sender, so that a release never overtakes its reservation. Returns
     /// `false` if the message must be delivered now.
-    pub(crate) fn queue_if_blocked(
+    pub fn queue_if_blocked(
         &mut self,
-        context: Context,
+        context: &mut ApplyContext<impl From<Change>>,
         message: &PartitionMessage,
     ) -> bool {
         let bytes = self.items.bytes_of(Slot::of(message.to), message.to);
@@ -192,33 +163,29 @@ impl SuspensionSpace {
         true
     }
 
-    pub(crate) fn take_due(&mut self) -> Option<Work> {
+    pub fn take_due(&mut self) -> Option<Work> {
         let (key, item) = self.items.first_due()?;
         self.items.remove(key);
         Some(item.work)
     }
 
     /// The entities of a slot whose deadlines are suspended.
-    pub(crate) fn suspended_in(&self, slot: Slot) -> Vec<Uuid> {
+    pub fn suspended_in(&self, slot: Slot) -> Vec<Uuid> {
         let work = self.items.in_slot(slot).map(|item| &item.work);
         work.filter(|work| matches!(work, Work::Deadlines(_)))
             .map(Work::entity)
             .collect()
     }
 
-    /// Whether the owner of this pack has stored work.
-    pub(crate) fn blocks_archiving(&self, pack: Uuid) -> bool {
-        let mut entities = self
-            .items
-            .in_slot(Slot::of(pack))
-            .map(|item| item.work.entity());
-        entities.any(|entity| entity == pack || pack_id::part_in(pack, entity).is_some())
+    /// The entity of each stored item in a slot.
+    pub fn entities_in(&self, slot: Slot) -> impl Iterator<Item = Uuid> {
+        self.items.in_slot(slot).map(|item| item.work.entity())
     }
 
     /// Applies a command. The caller then updates the domains' indexes.
-    pub(crate) fn apply(
+    pub fn apply(
         &mut self,
-        context: Context,
+        context: &mut ApplyContext<impl From<Change>>,
         by: Actor,
         command: Command,
     ) -> Result<Done, Rejection> {
@@ -229,7 +196,12 @@ impl SuspensionSpace {
         }
     }
 
-    fn resume(&mut self, context: Context, by: UserId, entity: Uuid) -> Done {
+    fn resume(
+        &mut self,
+        context: &mut ApplyContext<impl From<Change>>,
+        by: UserId,
+        entity: Uuid,
+    ) -> Done {
         let stored = self.items.of(entity).map(|(key, item)| (key, item.clone()));
         let stored: Vec<_> = stored.collect();
         let items = stored.len() as u64;
@@ -248,7 +220,7 @@ impl SuspensionSpace {
 
     fn discard(
         &mut self,
-        context: Context,
+        context: &mut ApplyContext<impl From<Change>>,
         by: UserId,
         entity: Uuid,
         id: Uuid,
@@ -259,7 +231,7 @@ impl SuspensionSpace {
         if matches!(stored.work, Work::Deadlines(_)) {
             return Err(Rejection::NotDiscardable {});
         }
-        let item = Box::new(stored.details());
+        let item = Box::new(stored.details::<D>());
         context.emit(Change::Discarded { item, by });
         self.items.remove(key);
         Ok(Done { entity, items: 1 })
@@ -278,7 +250,7 @@ impl SuspensionSpace {
             items: items
                 .into_iter()
                 .take(LISTED_MAX)
-                .map(StoredItem::details)
+                .map(StoredItem::details::<D>)
                 .collect(),
         }
     }
@@ -292,7 +264,7 @@ impl SuspensionSpace {
     }
 }
 
-impl Domain for SuspensionSpace {
+impl<D> Domain for SuspensionSpace<D> {
     fn view(&self) -> Box<dyn SlotsView> {
         self.items.view()
     }

@@ -3,23 +3,25 @@
 use std::sync::Arc;
 
 use deployed::{
-    Answer, Change, Command, Entry, Notice, Program, Query, Release, Reply, Units, View,
-    WebhookResult,
+    Answer, Change, Command, Deployment, Entry, Notice, Program, Query, Release, Reply, Row, Units,
+    View, WebhookResult,
 };
 use grid_core::relay::outbox::OutboxJob;
-use grid_core::{CodecError, PartitionMessage, Slot, SlowAnswer, Timestamp};
+use grid_core::{ApplyContext, CodecError, PartitionMessage, Slot, SlowAnswer, Timestamp};
+use serde::Serialize;
 use uuid::Uuid;
 
 use super::messages::UnitWebhook;
 use crate::budget;
 use crate::common::slots::SlotsView;
-use crate::desk::webhook::{Webhook, WebhookOutcome};
 use crate::domain::Domain;
 use crate::domain::records::RecordPage;
 use crate::feature_level::LEVEL_CONTAINMENT;
 use crate::ids::Actor;
-use crate::messages::{Context, JobClass, Record, Rejection, Task, enqueue_job, write};
+use crate::jobs::{JobClass, body_of};
+use crate::messages::{self, Task};
 use crate::moment::Moment;
+use crate::webhook::{Webhook, WebhookOutcome};
 
 /// A step of the entry's work budget takes about as long as this much fuel.
 const FUEL_PER_STEP: u64 = 2;
@@ -28,9 +30,9 @@ const FUEL_PER_STEP: u64 = 2;
 #[derive(Debug, Default)]
 pub struct UnitsSpace(Units);
 
-struct CurrentEntry<'a, 'b>(Context<'a, 'b>);
+struct CurrentEntry<'a, 'b, C>(&'a mut ApplyContext<'b, C>);
 
-impl Entry for CurrentEntry<'_, '_> {
+impl<C: From<Change>> Entry for CurrentEntry<'_, '_, C> {
     fn now(&self) -> Timestamp {
         self.0.now()
     }
@@ -60,7 +62,8 @@ impl Entry for CurrentEntry<'_, '_> {
     }
 
     fn send(&mut self, from: Uuid, to: Uuid, notice: Notice) {
-        write(self.0, (from, to), notice);
+        self.0
+            .request(from, to, body_of(&messages::Notice::Units(notice)));
     }
 
     fn may_enqueue(&self) -> bool {
@@ -84,7 +87,7 @@ impl Entry for CurrentEntry<'_, '_> {
             name: sent.name,
             webhook,
         };
-        enqueue_job(self.0, key, &Task::UnitWebhook(job));
+        self.0.open_job(key, body_of(&Task::UnitWebhook(job)));
     }
 
     fn warm_up(&mut self, program: Arc<Program>) {
@@ -94,19 +97,24 @@ impl Entry for CurrentEntry<'_, '_> {
 
 impl UnitsSpace {
     /// A unit's rejections are part of its reply, which also carries the cost of the call.
-    pub(crate) fn apply(
+    pub fn apply(
         &mut self,
-        context: Context,
+        context: &mut ApplyContext<impl From<Change>>,
         _: Actor,
         command: Command,
-    ) -> Result<Reply, Rejection> {
+    ) -> Result<Reply, budget::Rejection> {
         match self.0.apply(&mut CurrentEntry(context), command) {
-            reply if reply.is_memory_full() => Err(budget::Rejection::MemoryFull {}.into()),
+            reply if reply.is_memory_full() => Err(budget::Rejection::MemoryFull {}),
             reply => Ok(reply),
         }
     }
 
-    pub(crate) fn deliver(&mut self, context: Context, message: &PartitionMessage, notice: Notice) {
+    pub fn deliver(
+        &mut self,
+        context: &mut ApplyContext<impl From<Change>>,
+        message: &PartitionMessage,
+        notice: Notice,
+    ) {
         self.0.deliver(
             &mut CurrentEntry(context),
             (message.from, message.to),
@@ -114,9 +122,9 @@ impl UnitsSpace {
         );
     }
 
-    pub(crate) fn finish_webhook(
+    pub fn finish_webhook(
         &mut self,
-        context: Context,
+        context: &mut ApplyContext<impl From<Change>>,
         _: &OutboxJob,
         job: &UnitWebhook,
         outcome: Option<&WebhookOutcome>,
@@ -155,11 +163,11 @@ impl UnitsSpace {
         self.0.set_suspended(entity, is_suspended);
     }
 
-    pub(crate) const fn next_deadline(&self) -> Option<Timestamp> {
+    pub const fn next_deadline(&self) -> Option<Timestamp> {
         self.0.next_deadline()
     }
 
-    pub(crate) fn fire_next(&mut self, context: Context) {
+    pub fn fire_next(&mut self, context: &mut ApplyContext<impl From<Change>>) {
         self.0.fire_next(&mut CurrentEntry(context));
     }
 
@@ -169,8 +177,21 @@ impl UnitsSpace {
         self.0.query(query)
     }
 
-    pub(crate) fn slow_answer(&self, query: &Query) -> Option<SlowAnswer<Answer>> {
+    pub fn slow_answer(&self, query: &Query) -> Option<SlowAnswer<Answer>> {
         self.0.slow_answer(query)
+    }
+
+    pub fn records<R: Serialize + From<Deployment> + From<Row>>(
+        &self,
+        slot: Slot,
+        page: &mut RecordPage<R>,
+    ) {
+        for deployment in self.0.deployments(slot) {
+            page.add(|| R::from(deployment.clone()));
+        }
+        for row in self.0.rows(slot) {
+            page.add(|| R::from(row()));
+        }
     }
 }
 
@@ -200,15 +221,6 @@ impl Domain for UnitsSpace {
     /// Units have byte limits of their own.
     fn bytes_of(&self, _: Slot, _: Uuid) -> u64 {
         0
-    }
-
-    fn records(&self, slot: Slot, page: &mut RecordPage) {
-        for deployment in self.0.deployments(slot) {
-            page.add(|| Record::Deployment(deployment.clone()));
-        }
-        for row in self.0.rows(slot) {
-            page.add(|| Record::UnitRow(row()));
-        }
     }
 
     fn check_invariants(&self) -> Result<(), String> {

@@ -1,5 +1,6 @@
 //! The traits and macros with which a domain declares its commands, queries, changes, cross-partition messages, jobs and records.
 
+use grid_core::FeedKey;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
@@ -16,66 +17,9 @@ pub trait Command {
     /// Whether it makes its entity grow, so that an entity at its [byte budget](crate::budget) rejects it. A command that
     /// pays, refunds, checks in, cancels or archives does not count as adding, and so must not grow the entity without bound.
     ///
-    /// It also decides whether the command is rejected while memory is full; `unit/admission.rs` has the exceptions.
+    /// It also decides whether the command is rejected while memory is full, unless the space makes an exception.
     fn adds(&self) -> bool;
 }
-
-/// A client's request struct that is one variant of a domain's command or query.
-pub trait ClientMessage {
-    /// The domain's command or query type.
-    type Wrapper;
-
-    /// Wraps the request in its variant.
-    fn wrapped(self) -> Self::Wrapper;
-}
-
-/// Declares a domain's command enum, with one variant per request struct. The variant names are stored.
-macro_rules! commands {
-    ($(#[$doc:meta])* $Commands:ident {
-        $($(#[$about:meta])* $Name:ident $(($Request:ty))? $({$($nothing:tt)*})?,)*
-    }) => {
-        $(#[$doc])*
-        #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-        #[expect(missing_docs, reason = "each variant is documented by its type")]
-        pub enum $Commands {
-            $($(#[$about])* $Name $(($Request))? $({$($nothing)*})?,)*
-        }
-
-        $($(impl $crate::domain::message::ClientMessage for $Request {
-            type Wrapper = $Commands;
-
-            fn wrapped(self) -> $Commands {
-                $Commands::$Name(self)
-            }
-        })?)*
-    };
-}
-
-pub(crate) use commands;
-
-/// Declares a domain's `QueryKind`: one variant per request struct of clients, and after the `;` the queries that only gateways
-/// send. The domain must have a `Query` that converts from it.
-macro_rules! queries {
-    ($($Name:ident($Request:ty),)* ; $($(#[$doc:meta])* $Other:ident { $($field:tt)* },)*) => {
-        /// The kind of a query, with its parameters.
-        #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-        #[expect(missing_docs, reason = "each variant is documented by its type")]
-        pub enum QueryKind {
-            $($Name($Request),)*
-            $($(#[$doc])* $Other { $($field)* },)*
-        }
-
-        $(impl $crate::domain::message::ClientMessage for $Request {
-            type Wrapper = Query;
-
-            fn wrapped(self) -> Query {
-                QueryKind::$Name(self).into()
-            }
-        })*
-    };
-}
-
-pub(crate) use queries;
 
 /// The reason why a request was rejected.
 pub trait Rejection {
@@ -84,6 +28,7 @@ pub trait Rejection {
 }
 
 /// Declares a domain's `Rejection`. Each variant has an error code, either the domain's own or a `shared` one.
+#[macro_export]
 macro_rules! rejections {
     ($($(#[$about:meta])* $Name:ident $(($Held:ty))? $({$($field:tt)*})?
         => $(shared $shared:literal)? $($own:literal)?,)*) => {
@@ -95,7 +40,7 @@ macro_rules! rejections {
 
         impl Rejection {
             /// The error codes that are specific to this domain.
-            pub(crate) const CODES: &'static [&'static str] = &[$($($own,)?)*];
+            pub const CODES: &'static [&'static str] = &[$($($own,)?)*];
         }
 
         impl $crate::domain::message::Rejection for Rejection {
@@ -108,10 +53,41 @@ macro_rules! rejections {
     };
 }
 
-pub(crate) use rejections;
+pub use rejections;
+
+/// Declares enums with one variant per message type of a domain. Each enum dereferences to the trait that its variants share.
+#[macro_export]
+macro_rules! domain_enums {
+    ($($(#[$about:meta])* $Enum:ident: $Trait:path {
+        $($(#[$of_part:meta])* $Name:ident($Part:ty),)*
+    })*) => {$(
+        $(#[$about])*
+        #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+        #[expect(missing_docs, reason = "each variant is documented by its type")]
+        pub enum $Enum {
+            $($(#[$of_part])* $Name($Part),)*
+        }
+
+        $(impl From<$Part> for $Enum {
+            fn from(part: $Part) -> Self {
+                Self::$Name(part)
+            }
+        })*
+
+        impl std::ops::Deref for $Enum {
+            type Target = dyn $Trait;
+
+            fn deref(&self) -> &Self::Target {
+                match self {
+                    $(Self::$Name(part) => part,)*
+                }
+            }
+        }
+    )*};
+}
 
 /// A read request.
-pub(crate) trait Query {
+pub trait Query {
     /// The entity whose slot answers the query when `by` sends it.
     fn entity(&self, by: UserId) -> Uuid;
 
@@ -126,7 +102,7 @@ pub trait Notice {
 }
 
 /// The body of an outbox job.
-pub(crate) trait Task {
+pub trait Task {
     /// The kind under which operators see the job.
     fn kind(&self) -> JobKind;
 }
@@ -135,6 +111,11 @@ pub(crate) trait Task {
 pub trait ChangeEvent {
     /// The change's name, entity and audience.
     fn kind(&self) -> ChangeKind;
+
+    /// The key under which gateways follow the change.
+    fn feed_key(&self) -> FeedKey {
+        self.kind().audience.feed_key()
+    }
 
     /// The entity's new staff, if this change may have altered it.
     fn staff(&self) -> Option<Vec<UserId>> {
@@ -184,7 +165,7 @@ pub struct ChangeKind {
 
 impl ChangeKind {
     /// A change that is sent to no subscriber.
-    pub(crate) const fn logged(name: &'static str, entity: Uuid) -> Self {
+    pub const fn logged(name: &'static str, entity: Uuid) -> Self {
         let audience = Audience::Log;
         Self {
             name,
@@ -194,7 +175,7 @@ impl ChangeKind {
     }
 
     /// A change for all subscribers of the entity's topic.
-    pub(crate) const fn public(name: &'static str, (topic, entity): (&'static str, Uuid)) -> Self {
+    pub const fn public(name: &'static str, (topic, entity): (&'static str, Uuid)) -> Self {
         let audience = Audience::Everybody { topic, entity };
         Self {
             name,
@@ -204,7 +185,7 @@ impl ChangeKind {
     }
 
     /// A change for the entity's staff on a topic, except for the member `but`.
-    pub(crate) const fn for_staff(
+    pub const fn for_staff(
         name: &'static str,
         (topic, entity): (&'static str, Uuid),
         but: Option<UserId>,
@@ -218,7 +199,7 @@ impl ChangeKind {
     }
 
     /// A change for one user.
-    pub(crate) const fn personal(name: &'static str, user: UserId) -> Self {
+    pub const fn personal(name: &'static str, user: UserId) -> Self {
         let audience = Audience::Person(user);
         Self {
             name,
@@ -253,6 +234,16 @@ pub enum Audience {
     Person(UserId),
 }
 
+impl Audience {
+    pub const fn feed_key(self) -> FeedKey {
+        match self {
+            Self::Log => FeedKey::None,
+            Self::Person(user) => FeedKey::One(user.0),
+            Self::Staff { entity, .. } | Self::Everybody { entity, .. } => FeedKey::One(entity),
+        }
+    }
+}
+
 /// The primary key of a record.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct RecordKey {
@@ -265,7 +256,7 @@ pub struct RecordKey {
 }
 
 impl RecordKey {
-    pub(crate) fn new(kind: &'static str, entity: Uuid, part: &impl ToString) -> Self {
+    pub fn new(kind: &'static str, entity: Uuid, part: &impl ToString) -> Self {
         let part = part.to_string();
         Self { kind, entity, part }
     }

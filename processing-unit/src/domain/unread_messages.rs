@@ -8,16 +8,19 @@
 //! readable within moments or is reported to the operator by `grid doctor`.
 
 use std::collections::BTreeMap;
+use std::ops::Deref;
 use std::sync::Arc;
 
 use grid_core::{CodecError, PartitionMessage, Slot, SlotMap, Timestamp, codec};
+use schemars::JsonSchema;
+use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use crate::common::named::{Named, from_bytes};
 use crate::common::slots::{SlotState, SlotsView, restore_slot};
 use crate::domain::Domain;
-use crate::messages::{Notice, UnreadMessages};
+use crate::domain::message::Notice;
 use crate::moment::Moment;
 
 /// The interval between attempts to decode the messages, in ms. Its tick brings a new feature level to an idle partition.
@@ -25,13 +28,24 @@ const RETRY_INTERVAL_MS: u64 = 3_600_000;
 /// The most senders that an answer names.
 const SENDERS_LISTED_MAX: usize = 100;
 
-/// Decodes a message. Fails if it needs a feature level above `level`.
-pub(super) fn read(level: u16, message: &PartitionMessage) -> Result<Notice, CodecError> {
-    let notice: Notice = from_bytes(&message.body)?;
-    match notice.since() <= level {
-        true => Ok(notice),
-        false => Err(CodecError::Decode("of newer rules".to_owned())),
-    }
+/// Decodes a message; `None` if that fails, or if it needs a feature level above `level`.
+pub fn read<N: DeserializeOwned + Deref<Target = dyn Notice>>(
+    level: u16,
+    message: &PartitionMessage,
+) -> Option<N> {
+    let notice: N = from_bytes(&message.body).ok()?;
+    (notice.since() <= level).then_some(notice)
+}
+
+/// One sender's cross-partition messages that cannot be decoded yet.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct UnreadMessages {
+    /// The ID of the sending entity.
+    pub from: Uuid,
+    /// When the oldest message arrived.
+    pub since: Moment,
+    /// The number of messages.
+    pub letters: u64,
 }
 
 /// A message with its time of arrival.
@@ -43,11 +57,11 @@ struct StoredMessage {
 
 /// The messages to one slot's entities, in order of arrival.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct UnreadSlot(Vec<Arc<Named<StoredMessage>>>);
+struct UnreadSlot(Vec<Arc<Named<StoredMessage>>>);
 
 /// A partition's undecodable messages.
 #[derive(Debug, Default)]
-pub(crate) struct Unread {
+pub struct Unread {
     slots: SlotMap<UnreadSlot>,
     count: usize,
     /// A feature level at which none of the messages can be decoded.
@@ -57,7 +71,7 @@ pub(crate) struct Unread {
 
 impl Unread {
     /// Stores a message that cannot be decoded.
-    pub(super) fn store(&mut self, now: Timestamp, message: &PartitionMessage) {
+    pub fn store(&mut self, now: Timestamp, message: &PartitionMessage) {
         if self.count == 0 {
             self.retry_at = now + RETRY_INTERVAL_MS;
         }
@@ -71,7 +85,7 @@ impl Unread {
     }
 
     /// Removes and returns up to `limit` messages that can be decoded at this feature level.
-    pub(super) fn take(
+    pub(super) fn take<N: DeserializeOwned + Deref<Target = dyn Notice>>(
         &mut self,
         level: u16,
         now: Timestamp,
@@ -90,7 +104,7 @@ impl Unread {
         for slot in SlotsView::slots(&self.slots) {
             self.slots.get_mut(slot).0.retain(|stored| {
                 let message = &stored.0.letter;
-                let is_read = taken.len() < limit && read(level, message).is_ok();
+                let is_read = taken.len() < limit && read::<N>(level, message).is_some();
                 if is_read {
                     taken.push(message.clone());
                 }
@@ -106,12 +120,12 @@ impl Unread {
         taken
     }
 
-    pub(super) fn next_deadline(&self) -> Option<Timestamp> {
+    pub fn next_deadline(&self) -> Option<Timestamp> {
         (self.count > 0).then_some(self.retry_at)
     }
 
     /// One summary per sender, longest waiting first.
-    pub(super) fn by_sender(&self) -> Vec<UnreadMessages> {
+    pub fn by_sender(&self) -> Vec<UnreadMessages> {
         let mut senders: BTreeMap<Uuid, UnreadMessages> = BTreeMap::new();
         let all = self.slots.iter().flat_map(|(_, slot)| &slot.0);
         for Named(stored) in all.map(|stored| &**stored) {

@@ -1,18 +1,18 @@
-//! The interface of a domain: a set of entities stored by slot, with the rules that change them. [`table`] lists all domains except
-//! auctions, the box office and waiting rooms, and explains how to add one.
+//! The interface of a domain: a set of entities stored by slot, with the rules that change them.
 
-pub(crate) mod message;
-pub(crate) mod records;
-pub(crate) mod table;
+pub mod message;
+pub mod parts;
+pub mod records;
+pub mod set;
+pub mod unread_messages;
 
 use grid_core::{CodecError, Slot};
 use uuid::Uuid;
 
 use crate::common::slots::SlotsView;
-use records::RecordPage;
 
-/// The operations that every domain supports: snapshots, sizes, records and invariants.
-pub(crate) trait Domain {
+/// The operations that every domain supports: snapshots, sizes and invariants.
+pub trait Domain {
     /// Takes a snapshot view of all slots, at the cost of one pointer per slot.
     fn view(&self) -> Box<dyn SlotsView>;
 
@@ -32,9 +32,6 @@ pub(crate) trait Domain {
     fn large_entities(&self, _: Slot) -> Vec<Uuid> {
         Vec::new()
     }
-
-    /// Adds a slot's current records, as SQL stores them, to the page. The order is deterministic.
-    fn records(&self, _: Slot, _: &mut RecordPage) {}
 
     /// Checks the invariants that do not depend on other domains.
     ///

@@ -13,7 +13,7 @@ use serde::ser::{self, Serializer};
 
 const WORD_BYTES: u64 = 4;
 
-pub(crate) fn weigh<T: Serialize + ?Sized>(value: &T) -> u64 {
+pub fn weigh<T: Serialize + ?Sized>(value: &T) -> u64 {
     let mut scale = Scale(0);
     // The scale never fails. A value that fails by itself cannot be stored either, and keeps its weight so far.
     let _ = value.serialize(&mut scale);
@@ -21,7 +21,7 @@ pub(crate) fn weigh<T: Serialize + ?Sized>(value: &T) -> u64 {
 }
 
 /// The weight of `count` elements of a fixed weight.
-pub(crate) const fn times(count: usize, bytes_each: u64) -> u64 {
+pub const fn times(count: usize, bytes_each: u64) -> u64 {
     count as u64 * bytes_each
 }
 

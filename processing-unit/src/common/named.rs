@@ -1,7 +1,7 @@
 //! Values that are stored by field name, inside containers that are stored by field position.
 //!
-//! The three oldest domains are stored by position in the log, in snapshots and between nodes, so their types can gain
-//! no field. Newer types are MessagePack with names: a field that is `None` is left out, and an unknown one is rejected.
+//! The log, snapshots and messages between nodes store types by position, so such types can gain
+//! no field. A [`Named`] value is MessagePack with names: a field that is `None` is left out, and an unknown one is rejected.
 
 use grid_core::CodecError;
 use grid_core::codec::Appending;
@@ -17,7 +17,7 @@ const USUAL_BYTES: usize = 384;
 /// The same for messages and outbox jobs, which stay in memory.
 const MESSAGE_BYTES: usize = 128;
 
-/// See the module. In JSON it is the value alone.
+/// A value that is stored with its field names. In JSON it is the value alone.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Named<T>(pub T);
 
@@ -42,8 +42,9 @@ impl<'de, T: DeserializeOwned> Deserialize<'de> for Named<T> {
     }
 }
 
-/// Has a value be text where people read it, and a number where it is stored. `$read` makes one of text, if it can.
-macro_rules! text_for_people {
+/// Serialises a value as text in JSON, and as a number in storage. `$read` parses the text.
+#[macro_export]
+macro_rules! text_in_json {
     ($Value:ident($Stored:ty), $read:expr, $expected:literal, $schema:tt) => {
         impl serde::Serialize for $Value {
             fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
@@ -81,18 +82,18 @@ macro_rules! text_for_people {
     };
 }
 
-pub(crate) use text_for_people;
+pub use text_in_json;
 
 /// Whether a field can be left out.
-pub(crate) fn is_default<T: Default + PartialEq>(value: &T) -> bool {
+pub fn is_default<T: Default + PartialEq>(value: &T) -> bool {
     *value == T::default()
 }
 
-/// The bytes of a value.
+/// Encodes a value as MessagePack.
 ///
 /// # Errors
 /// When it cannot be encoded, a bug of its type.
-pub(crate) fn to_bytes<T: Serialize>(value: &T) -> Result<Vec<u8>, CodecError> {
+pub fn to_bytes<T: Serialize>(value: &T) -> Result<Vec<u8>, CodecError> {
     let mut bytes = Vec::with_capacity(MESSAGE_BYTES);
     let written = write_named(&mut Appending(&mut bytes), value);
     written.map_err(|error| CodecError::Encode(error.to_string()))?;
@@ -103,12 +104,12 @@ pub(crate) fn to_bytes<T: Serialize>(value: &T) -> Result<Vec<u8>, CodecError> {
 ///
 /// # Errors
 /// [`CodecError::Decode`].
-pub(crate) fn from_bytes<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, CodecError> {
+pub fn from_bytes<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, CodecError> {
     msgpack::decode(bytes).map_err(|error| CodecError::Decode(error.to_string()))
 }
 
 /// The enum variants that wrap an encoded value, such as `Wallet.Credit`. It reads no field, so it reveals no data.
-pub(crate) fn variant_path(mut bytes: &[u8]) -> String {
+pub fn variant_path(mut bytes: &[u8]) -> String {
     const MAP_OF_ONE: u8 = 0x81;
     const SHORT_STRING: u8 = 0xa0;
 

@@ -1,7 +1,7 @@
 //! The table of domains: each domain's commands, queries, messages, jobs, records and deadlines, with their handlers.
 
 // To add a domain:
-// 1. Write `name/messages.rs`: its message types, with the traits of `domain/message.rs`. This file imports no space.
+// 1. Write `name/messages.rs`: its message types, with the traits of `domain::message`. This file imports no space.
 // 2. Write `name/space.rs`: its state, an `impl Domain`, and the handlers that the table names.
 // 3. Add an entry here, and import the messages in `messages.rs` and the space in `domains.rs`. Omit the lines that the domain does
 //    not need. The entry's first word is the domain's field in `Domains` and the name of its part of a slot. The word after `=` is
@@ -11,7 +11,7 @@
 // `message` handler the cross-partition message and its decoded body; a `job` handler the outbox job, its task and its result.
 // Names in parentheses add arguments: `deliver(people)` also gets `&mut people`.
 // Deadlines that are due at the same time fire in the order of this table. A domain with deadlines indexes them with
-// `common/deadlines.rs`, so that they can be suspended.
+// `common::deadlines`, so that they can be suspended.
 
 macro_rules! domains {
     ($make:ident) => {
@@ -132,7 +132,7 @@ macro_rules! domains {
                 command host::SetHost => set(auctions, sales, saleroom, shows) -> host::HostSet | host::Rejection,
                 change host::HostChanged,
             }
-            suspensions: SuspensionSpace = Suspension {
+            suspensions: SuspensionSpace<PaymentDetails> = Suspension {
                 command suspension::Command => apply() -> suspension::Done | suspension::Rejection,
                 query suspension::Query => query() -> suspension::Listing,
                 change suspension::Change,

@@ -1,0 +1,54 @@
+//! Gives the platform access to the parts of the applications' unit that it knows.
+
+use std::any::Any;
+
+use grid_core::erased::{Batch, Partition};
+use grid_core::{PartitionState, Space as _, SpaceKind};
+use processing_unit::{AnyChange, UnitKind, change_at};
+
+use super::Unit;
+use crate::common::named::Named;
+use crate::domain::message::{ChangeEvent, JobKind};
+use crate::messages::{Change, DomainChange, job_kind};
+use crate::units::{self, UnitsSpace};
+
+/// The [`UnitKind`] of a grid with the applications.
+#[derive(Debug)]
+pub struct WithApps;
+
+impl UnitKind for WithApps {
+    fn space(&self) -> &'static dyn SpaceKind {
+        Unit::kind()
+    }
+
+    fn change<'a>(&self, batch: &'a dyn Batch, index: usize) -> &'a dyn AnyChange {
+        change_at::<Change>(batch, index)
+    }
+
+    fn units<'a>(&self, state: &'a dyn Partition) -> Option<&'a UnitsSpace> {
+        let state: &PartitionState<Unit> = (state as &dyn Any).downcast_ref()?;
+        Some(&state.space().domains.units)
+    }
+
+    fn job_kind(&self, body: &[u8]) -> JobKind {
+        job_kind(body)
+    }
+}
+
+impl AnyChange for Change {
+    fn of_domain(&self) -> Option<&dyn ChangeEvent> {
+        match self {
+            Self::Domain(Named(change)) => Some(&***change),
+            _ => None,
+        }
+    }
+
+    fn of_units(&self) -> Option<&units::Change> {
+        match self {
+            Self::Domain(Named(change)) if let DomainChange::Units(change) = &**change => {
+                Some(change)
+            }
+            _ => None,
+        }
+    }
+}

@@ -1,0 +1,72 @@
+//! One page of a partition's records, bounded in count and in bytes.
+
+use grid_core::Slot;
+use grid_core::key::SLOT_COUNT;
+use serde::Serialize;
+
+use crate::common::weight::weigh;
+
+/// A page ends with the slot that brings it to this many records.
+const RECORDS_LISTED_MIN: usize = 1_000;
+/// The response to a `RecordPage` query also ends within a slot, at this logical size in bytes.
+pub const RECORD_PAGE_BYTES_MAX: u64 = 1 << 20;
+
+/// Collects records after skipping some, until it is full. A record is built only if it belongs on the page.
+#[derive(Debug)]
+pub struct RecordPage<Record> {
+    pub records: Vec<Record>,
+    /// How many records of the current slot were skipped or taken.
+    passed: u64,
+    /// Whether a record was left out for lack of room.
+    is_cut: bool,
+    skip: u64,
+    bytes_left: u64,
+}
+
+impl<Record: Serialize> RecordPage<Record> {
+    /// The page takes records until their weight reaches `bytes_max`, so it always takes the first.
+    pub const fn new(skip: u64, bytes_max: u64) -> Self {
+        Self {
+            records: Vec::new(),
+            passed: 0,
+            is_cut: false,
+            skip,
+            bytes_left: bytes_max,
+        }
+    }
+
+    /// Fills the page, starting at slot `first`. Returns its records, and the slot and skip count of the next page.
+    pub fn fill(
+        mut self,
+        first: u16,
+        add_slot: impl Fn(Slot, &mut Self),
+    ) -> (Vec<Record>, Option<(u16, u64)>) {
+        for slot in (first..SLOT_COUNT).filter_map(Slot::new) {
+            add_slot(slot, &mut self);
+            if self.is_cut {
+                return (self.records, Some((slot.number(), self.passed)));
+            }
+            if self.records.len() >= RECORDS_LISTED_MIN {
+                return (self.records, Some((slot.number() + 1, 0)));
+            }
+            (self.skip, self.passed) = (0, 0);
+        }
+        (self.records, None)
+    }
+
+    pub fn add(&mut self, record: impl FnOnce() -> Record) {
+        if self.bytes_left == 0 {
+            self.is_cut = true;
+            return;
+        }
+        self.passed += 1;
+        if self.passed > self.skip {
+            self.push(record());
+        }
+    }
+
+    fn push(&mut self, record: Record) {
+        self.bytes_left = self.bytes_left.saturating_sub(weigh(&record));
+        self.records.push(record);
+    }
+}
