@@ -34,7 +34,7 @@ use std::process::ExitCode;
 use clap::{Parser, Subcommand};
 // Modules shared with `grid`, re-imported so that paths such as `crate::api` resolve.
 use cli_shared::{
-    api, beside, context, data_dir, database_query, draw, failure, output, rolling, seat_map,
+    api, context, data_dir, database_query, draw, failure, output, programs, rolling, seat_map,
     sequence, svg, value_axis, view, writers,
 };
 use tracing_subscriber::EnvFilter;
@@ -71,7 +71,7 @@ fn main() -> ExitCode {
     let Cli { global, subcommand } = Cli::parse();
     let output = Output { json: global.json };
     let (TopCommand::Own(command) | TopCommand::Load(command)) = subcommand;
-    failure::conclude(output, run(global, command))
+    failure::report_outcome(output, run(global, command))
 }
 
 fn run(global: GlobalArgs, command: LoadCommand) -> anyhow::Result<()> {
@@ -89,7 +89,7 @@ fn run(global: GlobalArgs, command: LoadCommand) -> anyhow::Result<()> {
         .worker_threads(command.threads())
         .enable_all()
         .build()?;
-    let outcome = runtime.block_on(commands::run(&Context::of_a_grid(global), command));
+    let outcome = runtime.block_on(commands::run(&Context::for_existing_grid(global), command));
     // A blocking task, such as a read of standard input, must not delay the exit.
     runtime.shutdown_background();
     outcome

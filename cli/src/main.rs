@@ -37,8 +37,8 @@ use clap::{CommandFactory, FromArgMatches};
 use nix::sys::stat::{Mode, umask};
 // Modules shared with the load generator, imported here so that paths such as `crate::api` resolve.
 use cli_shared::{
-    admin_token, api, beside, context, data_dir, database_query, draw, failure, membership, output,
-    private_file, rolling, seat_map, sequence, writers,
+    admin_token, api, context, data_dir, database_query, draw, failure, membership, output,
+    private_file, programs, rolling, seat_map, sequence, writers,
 };
 use sheets::amount;
 
@@ -49,7 +49,7 @@ use output::Output;
 fn main() -> ExitCode {
     if commands::tools::load::is_help_request() {
         let output = Output { json: false };
-        return failure::conclude(output, commands::tools::load::hand_over());
+        return failure::report_outcome(output, commands::tools::load::hand_over());
     }
     let arguments = security::secret_argument::arguments();
     let cli = Cli::from_arg_matches(&help::with_groups(Cli::command()).get_matches_from(arguments))
@@ -57,7 +57,7 @@ fn main() -> ExitCode {
     let output = Output {
         json: cli.global.json,
     };
-    failure::conclude(output, run(cli))
+    failure::report_outcome(output, run(cli))
 }
 
 fn run(cli: Cli) -> anyhow::Result<()> {
@@ -74,7 +74,7 @@ fn run(cli: Cli) -> anyhow::Result<()> {
     process::planted_panic::plant_if_configured();
     let runtime = process::runtime::build(cli.command.worker_threads())?;
     let context = match cli.command.is_about_a_grid() {
-        true => Context::of_a_grid(cli.global),
+        true => Context::for_existing_grid(cli.global),
         false => Context::new(cli.global),
     };
     let context = context.with_signers(security::keys::signer);

@@ -11,7 +11,7 @@ use crate::api::Api;
 use crate::context::Context;
 use crate::harness::usage::Usage;
 use crate::output::grouped;
-use crate::rolling::process;
+use crate::rolling::process_id;
 use crate::view::ClusterView;
 
 /// The measurement goes on for this long after the last login, to include the grid's follow-up work.
@@ -34,7 +34,7 @@ async fn used(context: &Context, api: &Api) -> anyhow::Result<(Duration, u64)> {
     let (nodes, cluster) = (context.grid_file()?.nodes, ClusterView::fetch(api).await?);
     let times = nodes
         .iter()
-        .map(|node| Some(Usage::read(process(&context.data_dir, node.id)?)?.cpu));
+        .map(|node| Some(Usage::read(process_id(&context.data_dir, node.id)?)?.cpu));
     let time = times
         .sum::<Option<_>>()
         .context("the nodes do not run on this machine")?;

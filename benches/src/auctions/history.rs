@@ -6,8 +6,8 @@ use tokio::process::Command;
 use uuid::Uuid;
 
 use crate::auctions::lots::LotNow;
-use crate::beside::GRID;
 use crate::context::Context;
+use crate::programs::GRID;
 
 /// A `lot_step` as watchers get it.
 #[derive(Clone, Debug, Deserialize)]

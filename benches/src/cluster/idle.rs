@@ -14,7 +14,7 @@ use crate::failure::Failure;
 use crate::harness::machine::Machine;
 use crate::harness::usage::Usage;
 use crate::output::{Output, grouped, table};
-use crate::rolling::{WHOLE_WAIT, await_whole, process};
+use crate::rolling::{HEALTHY_WAIT, await_healthy, process_id};
 use crate::view::{ClusterView, NodeId};
 
 /// The target for a node's CPU usage, in percent of one core.
@@ -58,7 +58,7 @@ pub(crate) async fn run(
     partitions: u32,
     duration: Duration,
 ) -> anyhow::Result<IdleReport> {
-    await_whole(api, WHOLE_WAIT).await?;
+    await_healthy(api, HEALTHY_WAIT).await?;
     let applied = ClusterView::fetch(api).await?.applied();
     tokio::time::sleep(SETTLE).await;
     let before = readings(data_dir, nodes)?;
@@ -105,7 +105,7 @@ struct Reading {
 
 fn readings(data_dir: &DataDir, nodes: &[NodeId]) -> Result<Vec<Reading>, Failure> {
     let read = |node: NodeId| {
-        let pid = process(data_dir, node)?;
+        let pid = process_id(data_dir, node)?;
         let usage = Usage::read(pid)?;
         Some(Reading { node, pid, usage })
     };

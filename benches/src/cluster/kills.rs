@@ -13,7 +13,7 @@ use crate::cluster::scenario::{
 use crate::harness::fault::{OBSERVATION_TIME, busiest, kill_node};
 use crate::harness::recorder::Recorder;
 use crate::output::table;
-use crate::rolling::{BACK_WAIT, await_back, await_whole, millis};
+use crate::rolling::{RESTART_WAIT, await_healthy, await_restarted, millis};
 use crate::view::NodeId;
 
 /// The target for the gap, in ms.
@@ -70,7 +70,7 @@ pub(crate) async fn script(
     let mut records = Vec::new();
     let mut calm = Vec::new();
     for number in 1..=kills {
-        await_whole(env.api, BACK_WAIT).await?;
+        await_healthy(env.api, RESTART_WAIT).await?;
         tokio::time::sleep(env.calm).await;
         let (partition, node) =
             busiest(env.api, (Instant::now() + OBSERVATION_TIME).into()).await?;
@@ -79,7 +79,7 @@ pub(crate) async fn script(
         let entry = entry.ok_or_else(|| not_supervised(&[node]))?;
         let (killed_at, at_s) = (Instant::now(), start.elapsed().as_secs_f64());
         let pid = kill_node(env.data_dir, node)?;
-        await_back(env.data_dir, env.api, entry, pid).await?;
+        await_restarted(env.data_dir, env.api, entry, pid).await?;
         let whole_in_ms = millis(killed_at.elapsed());
         tokio::time::sleep(SETTLE).await;
         let window = recorder.take_window()?;

@@ -27,7 +27,7 @@ use crate::failure::Failure;
 use crate::harness::pace::StopSignal;
 use crate::harness::recorder::Recorder;
 use crate::output::{grouped, table};
-use crate::rolling::{BACK_WAIT, await_whole, millis, process};
+use crate::rolling::{RESTART_WAIT, await_healthy, millis, process_id};
 use crate::seat_map::SeatMap;
 use crate::ticketing::onsale::EventOnSale;
 use crate::ticketing::venue::create;
@@ -234,7 +234,7 @@ pub(crate) async fn script(
     let phases = vec![Phase::close(recorder, "filling the log")?];
     tokio::time::sleep(env.calm).await;
 
-    await_whole(env.api, BACK_WAIT).await?;
+    await_healthy(env.api, RESTART_WAIT).await?;
     let status = status_of(env.api, entry.id).await?;
     let replicas = || status.replicas.iter();
     let holding = StoredData {
@@ -273,16 +273,16 @@ pub(crate) async fn script(
 }
 
 async fn restart(env: ScriptEnv<'_>, entry: &NodeEntry, way: StopMode) -> anyhow::Result<Restart> {
-    await_whole(env.api, BACK_WAIT).await?;
+    await_healthy(env.api, RESTART_WAIT).await?;
     let node = entry.id;
-    let old = process(env.data_dir, node)
+    let old = process_id(env.data_dir, node)
         .with_context(|| format!("node {node} does not run on this machine"))?;
     let signalled = Instant::now();
     kill(Pid::from_raw(old), way.signal()).context("the node cannot be signalled")?;
-    let deadline = signalled + BACK_WAIT;
+    let deadline = signalled + RESTART_WAIT;
     let late = || Failure::NodeStopped(format!("node {node} does not come back"));
     let pid = loop {
-        match process(env.data_dir, node).filter(|pid| *pid != old) {
+        match process_id(env.data_dir, node).filter(|pid| *pid != old) {
             Some(pid) => break pid,
             None if Instant::now() > deadline => return Err(late().into()),
             None => tokio::time::sleep(POLL_PAUSE).await,
@@ -298,7 +298,7 @@ async fn restart(env: ScriptEnv<'_>, entry: &NodeEntry, way: StopMode) -> anyhow
         tokio::time::sleep(POLL_PAUSE).await;
     }
     let ready_ms = millis(began.elapsed());
-    await_whole(env.api, BACK_WAIT).await?;
+    await_healthy(env.api, RESTART_WAIT).await?;
     let caught_up_ms = millis(began.elapsed());
     let status = status_of(env.api, node).await?;
     Ok(Restart {

@@ -13,11 +13,11 @@ use tokio::io::{AsyncBufReadExt, BufReader};
 use tokio::process::Command;
 
 use crate::api::Api;
-use crate::beside::GRID;
 use crate::cluster::scenario::{Goal, Phase, ScenarioResult, ScriptEnv, phases_text};
 use crate::failure::Failure;
 use crate::harness::recorder::Recorder;
-use crate::rolling::{BACK_WAIT, WHOLE_WAIT, await_whole};
+use crate::programs::GRID;
+use crate::rolling::{HEALTHY_WAIT, RESTART_WAIT, await_healthy};
 use crate::view::NodeId;
 
 /// The target for the p99 latency of every phase, in ms.
@@ -81,7 +81,7 @@ pub(crate) async fn script(
     recorder: &Recorder,
     _start: Instant,
 ) -> anyhow::Result<ScaleReport> {
-    await_whole(env.api, WHOLE_WAIT).await?;
+    await_healthy(env.api, HEALTHY_WAIT).await?;
     let before = members(env.api).await?;
     let mut present = before.nodes.iter().filter(|node| node.state == "active");
     let removed = match plan.remove {
@@ -102,7 +102,7 @@ pub(crate) async fn script(
         },
     )
     .await?;
-    await_whole(env.api, BACK_WAIT).await?;
+    await_healthy(env.api, RESTART_WAIT).await?;
     phases.push(Phase::close(recorder, format!("node {node} joins"))?);
     tokio::time::sleep(env.calm).await;
     phases.push(Phase::close(recorder, "between")?);
@@ -159,7 +159,7 @@ async fn join(env: ScriptEnv<'_>, plan: &ScalePlan) -> anyhow::Result<Ready> {
         .context("cannot start a node")?;
     let output = process.stdout.take().context("the node has no output")?;
     let mut lines = BufReader::new(output).lines();
-    let line = tokio::time::timeout(BACK_WAIT, lines.next_line()).await;
+    let line = tokio::time::timeout(RESTART_WAIT, lines.next_line()).await;
     let ready = line.ok().and_then(Result::ok).flatten();
     ready
         .and_then(|line| serde_json::from_str(&line).ok())

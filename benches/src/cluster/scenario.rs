@@ -29,7 +29,7 @@ use crate::harness::recorder::{Figures, Recorder, Window};
 use crate::harness::report::Stopwatch;
 use crate::output::{Output, grouped, table};
 use crate::pump::await_events_written;
-use crate::rolling::process;
+use crate::rolling::process_id;
 use crate::seat_map::SeatMap;
 use crate::ticketing::ledger::AcknowledgedWrites;
 use crate::ticketing::onsale::{EventOnSale, PaymentMode, RunningSales, SalePace};
@@ -64,8 +64,8 @@ impl ScriptEnv<'_> {
         let cluster = ClusterView::fetch(self.api).await?;
         let own = grid.nodes.iter();
         // A node that joined later may run unsupervised in its own terminal.
-        let own =
-            own.filter(|node| node.joined.is_none() || process(self.data_dir, node.id).is_some());
+        let own = own
+            .filter(|node| node.joined.is_none() || process_id(self.data_dir, node.id).is_some());
         let known: Vec<NodeId> = own.map(|node| node.id).collect();
         let others = cluster.nodes.iter().map(|node| node.node_id);
         let others: Vec<NodeId> = others.filter(|node| !known.contains(node)).collect();

@@ -21,7 +21,7 @@ use crate::cluster::scenario::{Goal, ScenarioResult, ScriptEnv};
 use crate::harness::recorder::{Recorder, Window};
 use crate::harness::report::median;
 use crate::output::{grouped, table};
-use crate::rolling::{WHOLE_WAIT, await_whole, millis};
+use crate::rolling::{HEALTHY_WAIT, await_healthy, millis};
 use crate::view::{ClusterView, NodeId, NodeView};
 
 /// A snapshot may raise the p99 by this much, in ms.
@@ -194,7 +194,7 @@ pub(crate) async fn script(
     recorder: &Recorder,
     _start: Instant,
 ) -> anyhow::Result<SnapshotReport> {
-    await_whole(env.api, WHOLE_WAIT).await?;
+    await_healthy(env.api, HEALTHY_WAIT).await?;
     tokio::time::sleep(plan.warm_up).await;
     let target = target(env, plan).await?;
     tokio::time::sleep(env.calm).await;

@@ -47,6 +47,6 @@ pub(super) async fn run(context: &Context, args: &ElasticArgs) -> anyhow::Result
     std::fs::write(&args.chart, chart::draw(&report.story)).with_context(unwritable)?;
     context
         .output
-        .say(&format!("The chart is in {}.", args.chart.display()))?;
+        .print(&format!("The chart is in {}.", args.chart.display()))?;
     finish(context, &api, &args.check, report).await
 }

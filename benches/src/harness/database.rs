@@ -6,11 +6,11 @@ use anyhow::Context as _;
 use serde::de::DeserializeOwned;
 use tokio::process::Command;
 
-use crate::beside::GRID;
 use crate::context::{Context, DATABASE_URL_VARIABLE};
 use crate::database_query::{COMMAND, DatabaseQuery};
 use crate::failure::{ErrorReport, Failure};
 use crate::harness::worker::Worker;
+use crate::programs::GRID;
 
 /// No limit: queries have their own timeouts, and reading a whole log can take very long.
 const RESPONSE_TIMEOUT: Duration = Duration::MAX;

@@ -14,7 +14,7 @@ use uuid::Uuid;
 use crate::api::Api;
 use crate::data_dir::DataDir;
 use crate::failure::Failure;
-use crate::rolling::{await_back, process};
+use crate::rolling::{await_restarted, process_id};
 use crate::view::{ClusterView, NodeId};
 
 /// How long the partitions are observed to find the busiest.
@@ -121,12 +121,12 @@ pub(crate) async fn kill_and_await_recovery(
         .nodes;
     let entry = nodes.iter().find(|entry| entry.id == node);
     let entry = entry.with_context(|| format!("node {node} does not run on this machine"))?;
-    await_back(data_dir, api, entry, pid).await.map(drop)
+    await_restarted(data_dir, api, entry, pid).await.map(drop)
 }
 
 /// Sends SIGKILL to a local node, and returns its process ID.
 pub(crate) fn kill_node(data_dir: &DataDir, node: NodeId) -> anyhow::Result<i32> {
-    let pid = process(data_dir, node).ok_or_else(|| {
+    let pid = process_id(data_dir, node).ok_or_else(|| {
         Failure::Unreachable(format!(
             "node {node} leads the busiest partition, and no process of it is known: only nodes that \
              `grid up` runs on this machine, in {}, can be killed",

@@ -30,7 +30,7 @@ use crate::harness::recorder::{Recorder, Window};
 use crate::harness::report::median;
 use crate::harness::usage::Usage;
 use crate::output::{grouped, table};
-use crate::rolling::{millis, process};
+use crate::rolling::{millis, process_id};
 use crate::view::{ClusterView, NodeId};
 
 /// The target catch-up rate, in change events per second.
@@ -96,7 +96,7 @@ impl<'a> Meter<'a> {
 
     fn sample(&mut self) {
         for (node, latest) in &mut self.latest {
-            let usage = process(self.env.data_dir, *node).and_then(Usage::read);
+            let usage = process_id(self.env.data_dir, *node).and_then(Usage::read);
             let Some(mib) = usage.map(|usage| usage.resident_kib >> 10) else {
                 continue;
             };

@@ -20,7 +20,7 @@ use crate::harness::database::Database;
 use crate::harness::fault::kill_node;
 use crate::harness::recorder::Recorder;
 use crate::output::table;
-use crate::rolling::{BACK_WAIT, await_back, await_whole, millis};
+use crate::rolling::{RESTART_WAIT, await_healthy, await_restarted, millis};
 use crate::sequence::Sequence;
 use crate::view::{ClusterView, Fence, NodeId};
 use crate::writers::Writers;
@@ -111,7 +111,7 @@ pub(crate) async fn script(
     let bar = env.output.bar(plan.kills.into(), "kills");
     let mut kills = Vec::new();
     for _ in 0..plan.kills {
-        await_whole(env.api, BACK_WAIT).await?;
+        await_healthy(env.api, RESTART_WAIT).await?;
         await_running(env.api, RUN_WAIT).await?;
         let calm_ms = u64::try_from(env.calm.as_millis())?.max(1);
         tokio::time::sleep(Duration::from_millis(sequence.below(calm_ms))).await;
@@ -132,7 +132,7 @@ pub(crate) async fn script(
             KillTarget::DatabaseThenNode,
             KillTarget::NodeThenDatabase,
         ]);
-        let behind_entries = Writers::look(env.api).await?.behind_entries;
+        let behind_entries = Writers::fetch(env.api).await?.behind_entries;
         let between = Duration::from_millis(sequence.below(200));
         kills.push(Kill {
             behind_entries,
@@ -146,7 +146,7 @@ pub(crate) async fn script(
     Ok(PumpFaults {
         database_kills: kills.iter().filter(includes_database).count(),
         kills,
-        fence: Writers::look(env.api).await?.fence,
+        fence: Writers::fetch(env.api).await?.fence,
         phase: Phase::close(recorder, "all kills")?,
     })
 }
@@ -174,7 +174,7 @@ async fn kill_and_recover(
             pid
         }
     };
-    await_back(env.data_dir, env.api, entry, pid).await?;
+    await_restarted(env.data_dir, env.api, entry, pid).await?;
     let whole_in_ms = millis(killed_at.elapsed());
     await_running(env.api, RUN_WAIT).await?;
     Ok(Kill {

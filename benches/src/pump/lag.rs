@@ -73,7 +73,7 @@ async fn watch(env: ScriptEnv<'_>, phase_time: Duration) -> anyhow::Result<Vec<W
     ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Skip);
     while Instant::now() < until {
         ticks.tick().await;
-        samples.push(Writers::look(env.api).await?);
+        samples.push(Writers::fetch(env.api).await?);
     }
     Ok(samples)
 }

@@ -51,7 +51,7 @@ async fn await_writers(
     let deadline = Instant::now() + timeout;
     let mut samples = 0;
     loop {
-        let writers = Writers::look(api).await?;
+        let writers = Writers::fetch(api).await?;
         samples = if condition(&writers) { samples + 1 } else { 0 };
         if samples >= polls_needed {
             return Ok(());

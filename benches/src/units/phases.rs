@@ -20,7 +20,7 @@ use crate::harness::plan::{Plan, START_PAUSE};
 use crate::harness::recorder::{Figures, Kind, Recorder};
 use crate::harness::session::{Outcome, Target};
 use crate::harness::usage::Usage;
-use crate::rolling::process;
+use crate::rolling::process_id;
 use crate::seat_map::SeatMap;
 use crate::ticketing::closed_loop;
 use crate::ticketing::onsale::{self, EventOnSale};
@@ -59,7 +59,7 @@ impl<'a> Phases<'a> {
         let pids: Option<_> = grid
             .nodes
             .iter()
-            .map(|node| process(&context.data_dir, node.id))
+            .map(|node| process_id(&context.data_dir, node.id))
             .collect();
         let phases = Self {
             layout: SlotLayout::new(grid.partitions).context("the grid has no partitions")?,

@@ -83,7 +83,7 @@ struct Request<'a> {
 #[derive(Debug)]
 pub enum RequestError {
     /// The request timed out.
-    Silent(String),
+    TimedOut(String),
     /// The connection failed, or the peer is not a gateway.
     Refused(String),
     /// The gateway returned an error response.
@@ -100,7 +100,7 @@ impl RequestError {
     #[must_use]
     pub fn is_retryable(&self) -> bool {
         match self {
-            Self::Silent(_) | Self::Refused(_) => true,
+            Self::TimedOut(_) | Self::Refused(_) => true,
             Self::Denied { status, .. } => matches!(status, 429 | 503),
         }
     }
@@ -113,7 +113,7 @@ impl From<RequestError> for Failure {
                 code: problem.code,
                 message: problem.detail,
             },
-            RequestError::Silent(why) | RequestError::Refused(why) => Self::Unreachable(why),
+            RequestError::TimedOut(why) | RequestError::Refused(why) => Self::Unreachable(why),
         }
     }
 }
@@ -539,7 +539,7 @@ impl From<RequestError> for Attempt {
     fn from(error: RequestError) -> Self {
         let is_retryable = error.is_retryable();
         match error {
-            RequestError::Silent(why) | RequestError::Refused(why) => Self::Away(why),
+            RequestError::TimedOut(why) | RequestError::Refused(why) => Self::Away(why),
             RequestError::Denied { problem, .. } if is_retryable => Self::Later(problem),
             RequestError::Denied { problem, .. } => Self::Refused(problem),
         }
@@ -552,13 +552,13 @@ async fn read_response(
     gateway: &str,
     path: &str,
 ) -> Result<Vec<u8>, RequestError> {
-    let away = |error: reqwest::Error| match error.is_timeout() {
-        true => RequestError::Silent("the request timed out".to_owned()),
-        false => RequestError::Refused(root_cause(&error)),
+    let unreachable = |error: reqwest::Error| match error.is_timeout() {
+        true => RequestError::TimedOut("the request timed out".to_owned()),
+        false => RequestError::Refused(http_client::cause(&error)),
     };
-    let response = sent.map_err(away)?;
+    let response = sent.map_err(unreachable)?;
     let status = response.status();
-    let text = response.bytes().await.map_err(away)?.to_vec();
+    let text = response.bytes().await.map_err(unreachable)?.to_vec();
     if status.is_success() {
         return Ok(text);
     }
@@ -571,15 +571,6 @@ async fn read_response(
         status: status.as_u16(),
         problem,
     })
-}
-
-/// The message of the innermost error; the outer ones only repeat the URL.
-fn root_cause(error: &dyn std::error::Error) -> String {
-    let mut cause = error;
-    while let Some(source) = cause.source() {
-        cause = source;
-    }
-    cause.to_string()
 }
 
 /// Percent-encodes a path segment.

@@ -96,7 +96,7 @@ impl Context {
 
     /// Like [`Self::new`], for commands that use an existing grid: falls back to the system service's data directory.
     #[must_use]
-    pub fn of_a_grid(mut global: GlobalArgs) -> Self {
+    pub fn for_existing_grid(mut global: GlobalArgs) -> Self {
         // With `--url`, the gateways may belong to a different grid than the service's.
         if global.data_dir.is_none() && global.url.is_empty() {
             global.data_dir = Some(known_data_dir(

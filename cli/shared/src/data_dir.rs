@@ -25,7 +25,7 @@ use uuid::Uuid;
 
 use crate::admin_token::AdminToken;
 use crate::failure::Failure;
-use crate::membership::{self, ListenAddresses, reached_at};
+use crate::membership::{self, ListenAddresses, connect_address};
 use crate::private_file;
 
 /// The version of the directory layout that this build writes.
@@ -50,7 +50,7 @@ pub struct GridFile {
     pub founded: Option<usize>,
     /// The standalone gateways.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub gateways: Vec<GatewayPlace>,
+    pub gateways: Vec<GatewayPort>,
     /// The database URL of the current or last run.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub database_url: Option<String>,
@@ -59,7 +59,7 @@ pub struct GridFile {
     pub no_database: bool,
     /// The mock external services of the current or last run.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub sandbox: Option<SandboxPlace>,
+    pub sandbox: Option<SandboxUrls>,
     /// Options of `grid up` that persist until they are overridden.
     #[serde(default, rename = "told")]
     pub saved_options: SavedOptions,
@@ -67,7 +67,7 @@ pub struct GridFile {
 
 /// The addresses of the mock services that `grid up --demo` runs.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct SandboxPlace {
+pub struct SandboxUrls {
     /// The mock payment provider.
     pub payments: String,
     /// The mock mail server.
@@ -108,14 +108,14 @@ pub struct NodeEntry {
 
 /// A standalone gateway in `grid.json`.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct GatewayPlace {
+pub struct GatewayPort {
     /// The gateway ID, starting at 1.
     pub id: u64,
     /// The port that the gateway listens on.
     pub port: u16,
 }
 
-impl GatewayPlace {
+impl GatewayPort {
     /// The gateway's base URL on the loopback interface.
     #[must_use]
     pub fn url(&self) -> String {
@@ -139,7 +139,7 @@ impl NodeEntry {
     #[must_use]
     pub fn gateway_url(&self) -> String {
         match self.joined {
-            Some(listens) => format!("http://{}", reached_at(listens.gateway)),
+            Some(listens) => format!("http://{}", connect_address(listens.gateway)),
             None => format!("http://127.0.0.1:{}", self.gateway_port),
         }
     }
@@ -148,7 +148,7 @@ impl NodeEntry {
     #[must_use]
     pub fn raft_address(&self) -> String {
         match self.joined {
-            Some(listens) => reached_at(listens.raft).to_string(),
+            Some(listens) => connect_address(listens.raft).to_string(),
             None => format!("127.0.0.1:{}", self.raft_port),
         }
     }

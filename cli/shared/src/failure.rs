@@ -147,7 +147,7 @@ pub fn error_report(error: &anyhow::Error) -> ErrorReport {
 
 /// Prints the error, unless it is already reported, and returns the program's exit code.
 #[must_use]
-pub fn conclude(output: Output, outcome: anyhow::Result<()>) -> ExitCode {
+pub fn report_outcome(output: Output, outcome: anyhow::Result<()>) -> ExitCode {
     let Err(error) = outcome else {
         return ExitCode::SUCCESS;
     };

@@ -12,7 +12,6 @@
 
 pub mod admin_token;
 pub mod api;
-pub mod beside;
 pub mod context;
 pub mod data_dir;
 pub mod database_query;
@@ -21,6 +20,7 @@ pub mod failure;
 pub mod membership;
 pub mod output;
 pub mod private_file;
+pub mod programs;
 pub mod quick_build;
 pub mod rolling;
 pub mod seat_map;

@@ -41,7 +41,7 @@ struct JoinedNode {
 
 /// The local address for connecting to a listener: a wildcard address becomes the loopback address.
 #[must_use]
-pub fn reached_at(listens: SocketAddr) -> SocketAddr {
+pub fn connect_address(listens: SocketAddr) -> SocketAddr {
     match listens.ip().is_unspecified() {
         true => SocketAddr::new(IpAddr::V4(Ipv4Addr::LOCALHOST), listens.port()),
         false => listens,
@@ -52,15 +52,15 @@ pub fn reached_at(listens: SocketAddr) -> SocketAddr {
 ///
 /// # Errors
 /// If the marker file cannot be written.
-pub fn note_removed(node_dir: &Path, grid_id: Uuid) -> anyhow::Result<()> {
+pub fn mark_removed(node_dir: &Path, grid_id: Uuid) -> anyhow::Result<()> {
     private_file::replace(&node_dir.join(REMOVED_FILE), grid_id.to_string().as_bytes())
 }
 
-/// Undoes [`note_removed`].
+/// Undoes [`mark_removed`].
 ///
 /// # Errors
 /// If the marker file exists and cannot be deleted.
-pub fn note_member(node_dir: &Path) -> std::io::Result<()> {
+pub fn mark_member(node_dir: &Path) -> std::io::Result<()> {
     match fs::remove_file(node_dir.join(REMOVED_FILE)) {
         Err(error) if error.kind() == std::io::ErrorKind::NotFound => Ok(()),
         removed => removed,
@@ -150,7 +150,7 @@ mod tests {
         join(5, grid_id, "10.0.0.5:7705");
         join(6, Uuid::from_u128(8), "127.0.0.1:7706");
         fs::create_dir_all(data_dir.node(2)).expect("made");
-        note_removed(&data_dir.node(2), grid_id).expect("noted");
+        mark_removed(&data_dir.node(2), grid_id).expect("noted");
         let found = || data_dir.read().expect("readable").expect("there");
         let ids = |grid: &GridFile| grid.nodes.iter().map(|node| node.id).collect::<Vec<_>>();
         assert_eq!(ids(&found()), [1, 3, 4, 5]);
@@ -158,7 +158,7 @@ mod tests {
         assert_eq!(urls[2..], ["http://127.0.0.1:7704", "http://10.0.0.5:7705"]);
         // A node that is removed after it was saved in `grid.json`.
         data_dir.write(&found()).expect("written");
-        note_removed(&data_dir.node(4), grid_id).expect("noted");
+        mark_removed(&data_dir.node(4), grid_id).expect("noted");
         assert_eq!(ids(&found()), [1, 3, 5]);
         assert_eq!(found().founded, Some(3));
     }

@@ -57,7 +57,7 @@ impl Output {
     ///
     /// # Errors
     /// As [`Self::result`].
-    pub fn say(self, text: &str) -> anyhow::Result<()> {
+    pub fn print(self, text: &str) -> anyhow::Result<()> {
         if self.json {
             Ok(())
         } else {

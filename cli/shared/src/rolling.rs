@@ -21,11 +21,11 @@ use crate::failure::Failure;
 use crate::view::{ClusterView, NodeId, ReplicaView, Role};
 
 /// How long to wait for the grid to become healthy before stopping a node.
-pub const WHOLE_WAIT: Duration = Duration::from_secs(60);
+pub const HEALTHY_WAIT: Duration = Duration::from_secs(60);
 /// How long a node may take to exit after SIGTERM.
 const EXIT_WAIT: Duration = Duration::from_secs(30);
 /// How long a node may take to restart, including reading its log.
-pub const BACK_WAIT: Duration = Duration::from_secs(120);
+pub const RESTART_WAIT: Duration = Duration::from_secs(120);
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(2);
 /// A replica that lags by more entries could not take over immediately.
@@ -46,7 +46,7 @@ pub struct Restarted {
 
 /// The reasons why stopping a node is unsafe now; empty if the grid is healthy.
 #[must_use]
-pub fn gaps(cluster: &ClusterView) -> Vec<String> {
+pub fn health_problems(cluster: &ClusterView) -> Vec<String> {
     let silent = cluster.nodes.iter().filter(|node| node.status.is_none());
     let mut gaps: Vec<String> = silent
         .map(|node| format!("node {} does not answer", node.node_id))
@@ -88,13 +88,13 @@ pub fn millis(duration: Duration) -> u64 {
 /// # Errors
 /// If the grid does not become healthy in time, or the node does not run on this machine, exit or restart.
 pub async fn restart(data_dir: &DataDir, api: &Api, node: &NodeEntry) -> anyhow::Result<Restarted> {
-    await_whole(api, WHOLE_WAIT).await.with_context(|| {
+    await_healthy(api, HEALTHY_WAIT).await.with_context(|| {
         format!(
             "node {} is not restarted, because the grid could lose a partition",
             node.id
         )
     })?;
-    let old = process(data_dir, node.id).ok_or_else(|| {
+    let old = process_id(data_dir, node.id).ok_or_else(|| {
         Failure::Unreachable(format!(
             "node {} does not run on this machine; start the grid with `grid up`",
             node.id
@@ -103,12 +103,12 @@ pub async fn restart(data_dir: &DataDir, api: &Api, node: &NodeEntry) -> anyhow:
     let signalled = Instant::now();
     kill(Pid::from_raw(old), Signal::SIGTERM).context("the node cannot be signalled")?;
     wait_for(EXIT_WAIT, "its process does not exit", async || {
-        (process(data_dir, node.id) != Some(old)).then_some(())
+        (process_id(data_dir, node.id) != Some(old)).then_some(())
     })
     .await
     .with_context(|| format!("node {}", node.id))?;
     let ended = Instant::now();
-    let pid = await_back(data_dir, api, node, old).await?;
+    let pid = await_restarted(data_dir, api, node, old).await?;
     Ok(Restarted {
         node: node.id,
         pid,
@@ -122,14 +122,14 @@ pub async fn restart(data_dir: &DataDir, api: &Api, node: &NodeEntry) -> anyhow:
 ///
 /// # Errors
 /// [`Failure::NodeStopped`] if a step times out.
-pub async fn await_back(
+pub async fn await_restarted(
     data_dir: &DataDir,
     api: &Api,
     node: &NodeEntry,
     old: i32,
 ) -> anyhow::Result<i32> {
-    let pid = wait_for(BACK_WAIT, "`grid up` does not restart it", async || {
-        process(data_dir, node.id).filter(|pid| *pid != old)
+    let pid = wait_for(RESTART_WAIT, "`grid up` does not restart it", async || {
+        process_id(data_dir, node.id).filter(|pid| *pid != old)
     })
     .await
     .with_context(|| format!("node {}", node.id))?;
@@ -137,13 +137,17 @@ pub async fn await_back(
         .timeout(REQUEST_TIMEOUT)
         .build()?;
     let ready = format!("{}/ready", node.gateway_url());
-    wait_for(BACK_WAIT, "its gateway does not become ready", async || {
-        let response = http.get(&ready).send().await.ok()?;
-        response.status().is_success().then_some(())
-    })
+    wait_for(
+        RESTART_WAIT,
+        "its gateway does not become ready",
+        async || {
+            let response = http.get(&ready).send().await.ok()?;
+            response.status().is_success().then_some(())
+        },
+    )
     .await
     .with_context(|| format!("node {}", node.id))?;
-    await_whole(api, BACK_WAIT).await.with_context(|| {
+    await_healthy(api, RESTART_WAIT).await.with_context(|| {
         format!(
             "node {} is back, but the grid has not fully recovered",
             node.id
@@ -156,10 +160,10 @@ pub async fn await_back(
 ///
 /// # Errors
 /// [`Failure::Refused`] on timeout, listing the remaining problems.
-pub async fn await_whole(api: &Api, timeout: Duration) -> anyhow::Result<()> {
+pub async fn await_healthy(api: &Api, timeout: Duration) -> anyhow::Result<()> {
     let deadline = Instant::now() + timeout;
     loop {
-        let gaps = gaps(&ClusterView::fetch(api).await?);
+        let gaps = health_problems(&ClusterView::fetch(api).await?);
         if gaps.is_empty() {
             return Ok(());
         }
@@ -193,7 +197,7 @@ async fn wait_for<T>(
 
 /// The process ID of a running node. The process's command line is checked, because the ID in `node.pid` may have been reused.
 #[must_use]
-pub fn process(data_dir: &DataDir, node: NodeId) -> Option<i32> {
+pub fn process_id(data_dir: &DataDir, node: NodeId) -> Option<i32> {
     let path = data_dir.node(node).join("node.pid");
     let pid: i32 = std::fs::read_to_string(path).ok()?.trim().parse().ok()?;
     let (arguments, separator) = if cfg!(target_os = "linux") {

@@ -10,7 +10,7 @@ use crate::view::{ClusterView, Fence, WriterView};
 /// Lag up to this is normal and causes no warning.
 const NORMAL_LAG_MS_MAX: u64 = 1_000;
 /// The status timeout for commands that need the lag only for a warning.
-const GLANCE_WAIT: Duration = Duration::from_secs(2);
+const STATUS_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The aggregate status of all partition writers.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
@@ -53,13 +53,13 @@ impl Writers {
     ///
     /// # Errors
     /// As [`Api::get`].
-    pub async fn look(api: &Api) -> anyhow::Result<Self> {
+    pub async fn fetch(api: &Api) -> anyhow::Result<Self> {
         Ok(Self::of(&ClusterView::fetch(api).await?))
     }
 
-    /// Best-effort variant of [`Self::look`]: `None` if the grid does not answer promptly or has no database.
-    pub async fn glance(api: &Api) -> Option<Self> {
-        let fetched = tokio::time::timeout(GLANCE_WAIT, ClusterView::fetch(api)).await;
+    /// Best-effort variant of [`Self::fetch`]: `None` if the grid does not answer promptly or has no database.
+    pub async fn try_fetch(api: &Api) -> Option<Self> {
+        let fetched = tokio::time::timeout(STATUS_TIMEOUT, ClusterView::fetch(api)).await;
         let cluster = fetched.ok()?.ok()?;
         let is_wanted = cluster.pumps().any(|pump| pump.wanted);
         is_wanted.then(|| Self::of(&cluster))

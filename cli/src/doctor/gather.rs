@@ -219,7 +219,7 @@ async fn probe(api: &Api, url: String) -> GatewayProbe {
             probes.clock_ahead_ms = ahead.map(|ahead| (ahead, round_trip));
             probes.node = Some(node);
         }
-        Err(RequestError::Silent(why)) => probes.answer = GatewayAnswer::Silent(why),
+        Err(RequestError::TimedOut(why)) => probes.answer = GatewayAnswer::Silent(why),
         Err(RequestError::Refused(why)) => probes.answer = GatewayAnswer::Refused(why),
         Err(RequestError::Denied { problem, .. }) => probes.denied = Some(problem),
     }

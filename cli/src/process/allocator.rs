@@ -21,7 +21,7 @@ pub(crate) fn prepare() {
     let given = std::env::var(OPTIONS_VARIABLE).unwrap_or_default();
     if has_rlimit
         && !given.contains("retain:")
-        && let Ok(program) = crate::beside::own_file()
+        && let Ok(program) = crate::programs::current_exe()
     {
         let mut again = Command::new(program);
         let error = again

@@ -175,7 +175,7 @@ mod tests {
 
     use super::*;
     use crate::doctor::fixtures::{healthy, node};
-    use crate::rolling::gaps;
+    use crate::rolling::health_problems;
 
     /// The load generator and `grid restart` parse only part of the status, and must judge it by the balancer's rule.
     #[test]
@@ -191,7 +191,7 @@ mod tests {
             let shared: ClusterView =
                 serde_json::from_value(json!({ "nodes": nodes })).expect("readable");
             assert_eq!(shared.pumps().count(), 3);
-            assert_eq!(gaps(&shared), view.obstacles);
+            assert_eq!(health_problems(&shared), view.obstacles);
             view.obstacles.len()
         };
         assert_eq!(gap_count(|_| ()), 0);

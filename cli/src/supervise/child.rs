@@ -91,7 +91,7 @@ impl NodeProcess {
         let retire = CancellationToken::new();
         let stop = retire.child_token();
         let supervisor = Supervisor {
-            program: crate::beside::own_file()?,
+            program: crate::programs::current_exe()?,
             spec: spec.clone(),
             log: NodeLog::in_directory(&spec.directory, spec.kind),
             state: sender,

@@ -145,12 +145,7 @@ fn ready_over_tls(
 ) -> std::io::Result<String> {
     let mut roots = rustls::RootCertStore::empty();
     roots.add(trusted).expect("a certificate");
-    let provider = Arc::new(rustls::crypto::ring::default_provider());
-    let config = rustls::ClientConfig::builder_with_provider(provider)
-        .with_safe_default_protocol_versions()
-        .expect("known")
-        .with_root_certificates(roots)
-        .with_no_client_auth();
+    let config = http_client::tls::trusting(roots).with_no_client_auth();
     let name = "localhost".try_into().expect("a name");
     let mut session = rustls::ClientConnection::new(Arc::new(config), name).expect("configured");
     let mut stream = TcpStream::connect(address)?;

@@ -29,7 +29,7 @@ use crate::context::Context;
 use crate::harness::fault::{kill_and_await_recovery, leader_of};
 use crate::output::{Output, grouped};
 use crate::payments::top_up;
-use crate::rolling::{BACK_WAIT, await_whole};
+use crate::rolling::{RESTART_WAIT, await_healthy};
 use crate::sequence::Sequence;
 use accounts::Expected;
 use bidders::{DEPOSIT_MINOR, Floor, Method, Paid, SimulatedBidder, WALLET_MINOR};
@@ -196,7 +196,7 @@ pub(crate) async fn run(context: &Context, plan: ClosingPlan) -> anyhow::Result<
     )
     .await?;
 
-    await_whole(api, BACK_WAIT).await?;
+    await_healthy(api, RESTART_WAIT).await?;
     sell_uncontested(&mut sale, &mut people).await?;
     let floor = Floor::new();
     let bidding = try_join_all(people.iter_mut().map(|person| person.bid(&floor)));

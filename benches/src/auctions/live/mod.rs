@@ -29,7 +29,7 @@ use crate::auctions::watch::audience::{Audience, SendTimes};
 use crate::context::Context;
 use crate::harness::fault::{kill_and_await_recovery, leader_of};
 use crate::harness::machine::Machine;
-use crate::rolling::{BACK_WAIT, await_whole};
+use crate::rolling::{RESTART_WAIT, await_healthy};
 use model::{Action, GRACE_MS, Lead, judge};
 use report::{Delays, LiveReport};
 use ring::{CLERK_ACTIONS, HAMMER_WAIT, Ring};
@@ -212,7 +212,7 @@ impl<'a> LiveSale<'a> {
 /// Runs the sale, and checks it.
 pub(crate) async fn run(context: &Context, plan: LivePlan) -> anyhow::Result<LiveReport> {
     let api = &context.api()?;
-    await_whole(api, BACK_WAIT).await?;
+    await_healthy(api, RESTART_WAIT).await?;
     let mut live = Box::pin(LiveSale::open(context, api, plan.watchers)).await?;
     let delays = Box::pin(live.measure(plan)).await?;
     let kills = live.kill_leaders(plan.kills).await?;

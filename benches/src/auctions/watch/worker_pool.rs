@@ -14,7 +14,7 @@ const RESPONSE_TIMEOUT: Duration = Duration::from_secs(300);
 
 /// Starts this program with other arguments. The process ends when its handle is dropped.
 pub(super) fn start(arguments: &[String]) -> anyhow::Result<Worker> {
-    let program = crate::beside::own_file()?;
+    let program = crate::programs::current_exe()?;
     let mut command = Command::new(program);
     Worker::start(command.args(arguments).kill_on_drop(true), RESPONSE_TIMEOUT)
 }

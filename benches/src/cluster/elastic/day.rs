@@ -151,7 +151,7 @@ impl<'a> Observer<'a> {
         let samples = std::mem::take(&mut self.samples);
         self.day.phases.push(Phase { name, samples });
         let (seconds, nodes) = (self.start.elapsed().as_secs(), self.size.nodes);
-        self.output.say(&format!(
+        self.output.print(&format!(
             "{seconds:>4} s: end of the {name}, with {nodes} nodes"
         ))
     }

@@ -2,7 +2,7 @@
 
 use crate::data_dir::DataDir;
 use crate::harness::usage::Usage;
-use crate::rolling::process;
+use crate::rolling::process_id;
 use crate::view::NodeId;
 
 /// The node processes whose memory is sampled.
@@ -26,7 +26,7 @@ impl Memory {
     /// Updates each node's peak memory, in MiB, with its current usage.
     pub(super) fn update_peaks(&self, peaks: &mut Vec<(NodeId, u64)>) {
         for node in &self.nodes {
-            let usage = process(&self.data_dir, *node).and_then(Usage::read);
+            let usage = process_id(&self.data_dir, *node).and_then(Usage::read);
             let Some(mib) = usage.map(|usage| usage.resident_kib >> 10) else {
                 continue;
             };

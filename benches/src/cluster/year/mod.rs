@@ -16,12 +16,12 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use crate::api::Api;
-use crate::beside::GRID;
 use crate::context::Context;
 use crate::harness::usage::Usage;
 use crate::output::{grouped, table};
 use crate::payments::top_up;
-use crate::rolling::process;
+use crate::programs::GRID;
+use crate::rolling::process_id;
 use crate::view::{ClusterView, NodeId};
 use business::{Business, poll, run_all};
 use ledger::ReadBack;
@@ -124,7 +124,7 @@ async fn settled_usage(
         tokio::time::sleep(PURGE_WAIT).await;
         bar.finish_and_clear();
     }
-    let usage = |node: &NodeId| Usage::read(process(&context.data_dir, *node)?);
+    let usage = |node: &NodeId| Usage::read(process_id(&context.data_dir, *node)?);
     let all: Option<_> = plan.nodes.iter().map(usage).collect();
     all.context("the nodes do not run on this machine")
 }

@@ -59,7 +59,7 @@ pub(crate) struct EditsPlan {
 
 impl EditsPlan {
     fn start_workers(&self, event_id: Uuid) -> anyhow::Result<Vec<Worker>> {
-        let program = crate::beside::own_file()?;
+        let program = crate::programs::current_exe()?;
         let processes = self.buyers.div_ceil(VISITORS_PER_PROCESS_MAX);
         let start = |first| {
             let mut command = Command::new(&program);

@@ -20,7 +20,7 @@ use crate::commands::server::gateway::public_url;
 use crate::commands::server::node::{self, JoinChannels, NodeArgs};
 use crate::commands::server::process::{ControlInputs, INSTRUCTIONS_MAX};
 use crate::context::Context;
-use crate::data_dir::{DataDir, NodeEntry, SandboxPlace};
+use crate::data_dir::{DataDir, NodeEntry, SandboxUrls};
 use crate::membership::is_running;
 use crate::output::Output;
 use crate::rolling;
@@ -210,7 +210,7 @@ async fn report_already_running(
 ) -> anyhow::Result<()> {
     let mut requests = ControlInputs::listen(false)?;
     let gateway = format!("http://{}", file.gateway_listen);
-    let pid = rolling::process(&context.data_dir, node_id);
+    let pid = rolling::process_id(&context.data_dir, node_id);
     let document = json!({"ready": true, "node_id": node_id, "gateway": gateway, "pid": pid});
     context.output.result(&document, || {
         format!(
@@ -247,7 +247,7 @@ fn node_args(
     (node_id, node_dir): (NodeId, PathBuf),
     file: JoinFile,
     certs: Option<PathBuf>,
-    sandbox: Option<SandboxPlace>,
+    sandbox: Option<SandboxUrls>,
 ) -> NodeArgs {
     let options = file.options;
     let directory = &context.data_dir;

@@ -347,7 +347,7 @@ async fn submit(
     let changed: MembershipChange = api.post(&path, &body, None).await?;
     if !should_prompt && !changed.warnings.is_empty() {
         // Print the warnings before waiting, while the change can still be reverted.
-        output.say(changed.warnings_text().trim_end())?;
+        output.print(changed.warnings_text().trim_end())?;
     }
     let waits = !args.dry_run && !args.no_wait;
     if waits {
@@ -439,7 +439,7 @@ fn note_removal(context: &Context, node: NodeId, members: &Members) {
     };
     if found.is_some_and(|found| found.state == "removed")
         && directory.exists()
-        && let Err(error) = membership::note_removed(&directory, grid_id)
+        && let Err(error) = membership::mark_removed(&directory, grid_id)
     {
         tracing::warn!("`grid up` will start this node again: {error:#}");
     }

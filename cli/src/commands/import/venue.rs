@@ -132,10 +132,10 @@ fn categories(plan: &Plan) -> String {
 pub(crate) async fn import_venue(context: &Context, args: &VenueArgs) -> anyhow::Result<()> {
     let (plan, terms) = args.read()?;
     if args.dry_run {
-        context.output.say(&categories(&plan))?;
+        context.output.print(&categories(&plan))?;
     }
     for note in &plan.notes {
-        context.output.say(note)?;
+        context.output.print(note)?;
     }
     let file_name = args.file.file_stem().unwrap_or_default().to_string_lossy();
     let body = terms.body(&plan, &file_name);

@@ -73,7 +73,7 @@ pub(crate) async fn run(
     {
         if let Some(instance) = instance.filter(Instance::is_new) {
             outcome = instance.rejoin().await;
-        } else if let Err(error) = membership::note_removed(&node_dir, grid_id) {
+        } else if let Err(error) = membership::mark_removed(&node_dir, grid_id) {
             tracing::warn!("`grid up` will start this node again: {error:#}");
         }
     }

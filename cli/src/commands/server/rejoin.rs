@@ -81,7 +81,7 @@ impl Instance {
         discard(&self.node_dir)
             .with_context(|| format!("cannot empty {}", self.node_dir.display()))?;
         // The metrics recorder and the audit log can be installed only once in a process.
-        let mut again = Command::new(crate::beside::own_file()?);
+        let mut again = Command::new(crate::programs::current_exe()?);
         let error = again.args(std::env::args_os().skip(1)).exec();
         Err(error).context("cannot restart the node")
     }

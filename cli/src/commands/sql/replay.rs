@@ -207,7 +207,7 @@ pub(crate) async fn run(context: &Context, args: ReplayArgs) -> anyhow::Result<(
         match format {
             Format::Svg => return Err(Failure::Usage(format!("--until: {note}")).into()),
             Format::Text if args.out.is_none() && !context.output.json => {
-                context.output.say(&note)?
+                context.output.print(&note)?
             }
             Format::Text | Format::Json => tracing::warn!("{note}"),
         }

@@ -148,7 +148,7 @@ pub(crate) async fn run(context: &Context, args: ReportArgs) -> anyhow::Result<(
 /// The database's lag behind the running grid; `None` if no grid is known or answers.
 async fn freshness(context: &Context, url: &str) -> Option<Writers> {
     let api = context.api().ok()?;
-    let writers = Writers::glance(&api).await?;
+    let writers = Writers::try_fetch(&api).await?;
     // Right after the first start the tables are still being made.
     let deadline = Instant::now() + TABLES_WAIT;
     let mut waited = false;
@@ -157,7 +157,7 @@ async fn freshness(context: &Context, url: &str) -> Option<Writers> {
         tokio::time::sleep(TABLES_PAUSE).await;
     }
     match waited {
-        true => Writers::glance(&api).await,
+        true => Writers::try_fetch(&api).await,
         false => Some(writers),
     }
 }

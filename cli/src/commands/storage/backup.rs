@@ -141,7 +141,7 @@ async fn salvage(context: &Context, args: SalvageArgs) -> anyhow::Result<()> {
     };
     let draft = tokio::task::spawn_blocking(move || Draft::make(options)).await??;
     let output = context.output;
-    output.say(&draft.losses.to_string())?;
+    output.print(&draft.losses.to_string())?;
     let empty = draft.losses.empty_partitions().join(", ");
     let (code, remedy) = if !empty.is_empty() && !args.allow_empty_partitions {
         let remedy = format!(

@@ -12,7 +12,7 @@ use std::process::{Command, Stdio};
 use anyhow::Context as _;
 use clap::Args;
 
-use crate::beside::{GRID_LOAD, own_file};
+use crate::programs::{GRID_LOAD, current_exe};
 
 const FEATURES: [(&str, bool); 3] = [
     ("jemalloc", cfg!(feature = "jemalloc")),
@@ -38,7 +38,7 @@ pub(crate) fn hand_over() -> anyhow::Result<()> {
     let program = match GRID_LOAD.find() {
         Ok(program) => program,
         Err(missing) => {
-            let own = own_file()?;
+            let own = current_exe()?;
             if !Checkout::of(&own).map_or(Ok(false), |checkout| checkout.build())? {
                 return Err(missing);
             }

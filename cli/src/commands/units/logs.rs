@@ -66,7 +66,7 @@ pub(super) async fn run(context: &Context, args: LogsArgs) -> anyhow::Result<()>
         false => text(&recent),
     })?;
     if !logs.unreachable.is_empty() {
-        context.output.say(&format!(
+        context.output.print(&format!(
             "the partitions {:?} did not answer",
             logs.unreachable
         ))?;

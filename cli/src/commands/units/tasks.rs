@@ -218,7 +218,7 @@ pub(super) async fn discard(
     let (api, unit) = (context.api()?, &selection.scope.unit);
     let (effect, tasks) = match select(&api, selection).await {
         Ok(tasks) => {
-            context.output.say(&listing(unit, &tasks))?;
+            context.output.print(&listing(unit, &tasks))?;
             (
                 format!("drops {} failed tasks of `{unit}`", tasks.len()),
                 Some(tasks),

@@ -18,7 +18,7 @@ use crate::commands::cluster::join_file::{JoinFile, JoinOptions};
 use crate::commands::cluster::members;
 use crate::commands::scale::SCALE_PATH;
 use crate::commands::server::rejoin;
-use crate::data_dir::{GatewayPlace, NodeEntry};
+use crate::data_dir::{GatewayPort, NodeEntry};
 use crate::membership;
 use crate::security::keys::Keys as _;
 use crate::supervise::{NodeProcess, free_ports};
@@ -105,7 +105,7 @@ impl<'a> LocalDriver<'a> {
             process.retire().await;
             self.stopped.insert(node);
             // The status is outdated by now.
-            return membership::note_removed(
+            return membership::mark_removed(
                 &self.launcher.context.data_dir.node(node),
                 self.launcher.grid.grid_id,
             );
@@ -143,7 +143,7 @@ impl<'a> LocalDriver<'a> {
         };
         file.write(&directory)?;
         if is_member {
-            membership::note_member(&directory)?;
+            membership::mark_member(&directory)?;
         } else if membership::was_removed(&directory, grid.grid_id) {
             rejoin::discard(&directory)?;
         }
@@ -157,7 +157,7 @@ impl<'a> LocalDriver<'a> {
                 .start_node(&entry, &file.members, self.tls_address()?.as_ref(), None)?;
         self.nodes.insert(node, (process, Instant::now()));
         self.stopped.remove(&node);
-        self.say(&format!(
+        self.print(&format!(
             "autoscaler: node {node} starts, with its gateway at {}",
             entry.gateway_url()
         ))
@@ -188,7 +188,7 @@ impl<'a> LocalDriver<'a> {
         let initial = self.launcher.grid.gateways.len();
         let added = (target as usize).saturating_sub(initial).min(self.limits.1);
         while self.gateways.len() < added {
-            let place = GatewayPlace {
+            let place = GatewayPort {
                 id: (initial + self.gateways.len() + 1) as u64,
                 port: free_port()?,
             };
@@ -200,7 +200,7 @@ impl<'a> LocalDriver<'a> {
                 self.launcher
                     .start_gateway(&place, self.tls_address()?.as_ref())?,
             );
-            self.say(&format!(
+            self.print(&format!(
                 "autoscaler: gateway {} starts at {}",
                 place.id,
                 place.url()
@@ -209,7 +209,7 @@ impl<'a> LocalDriver<'a> {
         if self.gateways.len() > added
             && let Some(process) = self.gateways.pop()
         {
-            self.say(&format!("autoscaler: {} stops", process.name()))?;
+            self.print(&format!("autoscaler: {} stops", process.name()))?;
             process.retire().await;
         }
         Ok(())
@@ -221,8 +221,8 @@ impl<'a> LocalDriver<'a> {
             .transpose()
     }
 
-    fn say(&self, text: &str) -> anyhow::Result<()> {
-        self.launcher.context.output.say(text)
+    fn print(&self, text: &str) -> anyhow::Result<()> {
+        self.launcher.context.output.print(text)
     }
 }
 

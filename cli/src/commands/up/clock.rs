@@ -16,7 +16,7 @@ pub(super) async fn prompt_for_confirmation(
         tracing::warn!("{clock}");
         return Ok(());
     }
-    context.output.say(&format!("ATTENTION: {clock}\n"))?;
+    context.output.print(&format!("ATTENTION: {clock}\n"))?;
     if !std::io::stdin().is_terminal() || !std::io::stdout().is_terminal() {
         return Ok(());
     }
@@ -28,7 +28,7 @@ pub(super) async fn prompt_for_confirmation(
         if let Err(error) = confirmed {
             // Not fatal: the operator can still run the command that the warning names.
             let text = format!("the clock could not be confirmed: {error:#}");
-            context.output.say(&text)?;
+            context.output.print(&text)?;
         }
     }
     Ok(())

@@ -46,7 +46,7 @@ use video::Video;
 
 use crate::api::random_uuid;
 use crate::context::Context;
-use crate::data_dir::{GatewayPlace, GridFile, NodeEntry, SandboxPlace};
+use crate::data_dir::{GatewayPort, GridFile, NodeEntry, SandboxUrls};
 use crate::failure::Failure;
 use crate::membership::is_running;
 use crate::process::container;
@@ -164,7 +164,7 @@ pub(crate) async fn run(mut context: Context, mut args: UpArgs) -> anyhow::Resul
         true => Some(start_sandbox(&context).await?),
         false => None,
     };
-    whole.sandbox = sandbox.as_ref().map(|sandbox| SandboxPlace {
+    whole.sandbox = sandbox.as_ref().map(|sandbox| SandboxUrls {
         payments: sandbox.url.clone(),
         mail: sandbox.mail_url.clone(),
     });
@@ -252,7 +252,7 @@ async fn supervise(
             Ok(())
         }
     };
-    context.output.say("stopping ...")?;
+    context.output.print("stopping ...")?;
     let (added_nodes, added_gateways) = driver.map(LocalDriver::into_processes).unwrap_or_default();
     join_all(
         gateways
@@ -392,7 +392,7 @@ fn place_gateways(grid: &mut GridFile, args: &UpArgs) -> anyhow::Result<()> {
     let missing = count - grid.gateways.len();
     for port in free_ports(missing)? {
         let id = grid.gateways.len() as u64 + 1;
-        grid.gateways.push(GatewayPlace { id, port });
+        grid.gateways.push(GatewayPort { id, port });
     }
     if args.port != 0 {
         let nodes = grid.founded.unwrap_or(grid.nodes.len());

@@ -13,7 +13,7 @@ use super::video::Video;
 use crate::admin_token;
 use crate::commands::cluster::join_file::JoinFile;
 use crate::context::Context;
-use crate::data_dir::{GatewayPlace, GridFile, NodeEntry};
+use crate::data_dir::{GatewayPort, GridFile, NodeEntry};
 use crate::failure::Failure;
 use crate::security::keys::Keys as _;
 use crate::supervise::{Instruction, LocalNodes, NodeProcess, NodeSpec};
@@ -189,7 +189,7 @@ impl Launcher<'_> {
     /// Starts a standalone gateway, with only the keys and options that it needs.
     pub(super) fn start_gateway(
         &self,
-        gateway: &GatewayPlace,
+        gateway: &GatewayPort,
         tls: Option<&SocketAddr>,
     ) -> anyhow::Result<NodeProcess> {
         let data_dir = &self.context.data_dir;

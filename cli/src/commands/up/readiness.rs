@@ -13,7 +13,7 @@ use serde::Deserialize;
 
 use super::clock;
 use crate::context::Context;
-use crate::data_dir::{GatewayPlace, GridFile, NodeEntry};
+use crate::data_dir::{GatewayPort, GridFile, NodeEntry};
 use crate::failure::Failure;
 use crate::supervise::NodeProcess;
 
@@ -124,7 +124,7 @@ pub(super) async fn await_ready(
         answer: ProbeResult::None,
     };
     let of_nodes = grid.nodes.iter().map(NodeEntry::gateway_url).zip(nodes);
-    let of_gateways = grid.gateways.iter().map(GatewayPlace::url).zip(gateways);
+    let of_gateways = grid.gateways.iter().map(GatewayPort::url).zip(gateways);
     let mut waiting: Vec<AwaitedProcess<'_>> = of_nodes
         .map(|node| awaited(node, true))
         .chain(of_gateways.map(|gateway| awaited(gateway, false)))
@@ -203,7 +203,7 @@ pub(super) async fn await_return(
         for one in back {
             context
                 .output
-                .say(&format!("{} is running again", one.name))?;
+                .print(&format!("{} is running again", one.name))?;
         }
         absent = still;
     }

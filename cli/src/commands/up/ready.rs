@@ -12,7 +12,7 @@ use super::readiness::AbsentProcess;
 use super::video::Video;
 use crate::admin_token;
 use crate::context::Context;
-use crate::data_dir::{GatewayPlace, GridFile, NodeEntry};
+use crate::data_dir::{GatewayPort, GridFile, NodeEntry};
 use crate::output::Output;
 use crate::security::secret_argument::without_password;
 use crate::supervise::NodeProcess;
@@ -239,7 +239,7 @@ impl Ready<'_> {
 
 /// How to make `grid` mean this program, unless it does already.
 fn path_advice() -> Option<String> {
-    let own = crate::beside::own_file().ok()?;
+    let own = crate::programs::current_exe().ok()?;
     let path = std::env::var_os("PATH").unwrap_or_default();
     let found =
         std::env::split_paths(&path).find_map(|folder| folder.join("grid").canonicalize().ok());
@@ -250,7 +250,7 @@ fn path_advice() -> Option<String> {
 }
 
 /// One line for each standalone gateway, with its plain and TLS addresses.
-fn standalone_gateway_lines(gateways: &[GatewayPlace], tls: &[SocketAddr]) -> String {
+fn standalone_gateway_lines(gateways: &[GatewayPort], tls: &[SocketAddr]) -> String {
     let mut text = String::new();
     for (place, gateway) in gateways.iter().enumerate() {
         let (id, port, url) = (gateway.id, gateway.port, gateway.url());
@@ -272,7 +272,7 @@ mod tests {
 
     #[test]
     fn separate_gateways_are_listed_with_their_tls_addresses() {
-        let gateways = [1, 2].map(|id| GatewayPlace {
+        let gateways = [1, 2].map(|id| GatewayPort {
             id,
             port: 7702 + id as u16,
         });

@@ -21,7 +21,7 @@ pub const GRID_LOAD: Program = Program("grid-load");
 ///
 /// # Errors
 /// If the operating system does not report it.
-pub fn own_file() -> anyhow::Result<PathBuf> {
+pub fn current_exe() -> anyhow::Result<PathBuf> {
     let own = std::env::current_exe().context("cannot find this program's file")?;
     // Linux marks the path of a replaced file.
     let replaced = own
@@ -36,7 +36,7 @@ impl Program {
     /// # Errors
     /// [`Failure::Usage`] if it is missing; the message explains how to build it.
     pub fn find(self) -> anyhow::Result<PathBuf> {
-        let path = own_file()?.with_file_name(self.0);
+        let path = current_exe()?.with_file_name(self.0);
         if path.is_file() {
             return Ok(path);
         }
