@@ -33,9 +33,10 @@ use std::process::ExitCode;
 
 use clap::{Parser, Subcommand};
 // Modules shared with `grid`, re-imported so that paths such as `crate::api` resolve.
+use app_checks::{database_query, draw, seat_map};
 use cli_shared::{
-    api, context, data_dir, database_query, draw, failure, output, programs, rolling, seat_map,
-    sequence, svg, value_axis, view, writers,
+    api, context, data_dir, failure, output, programs, rolling, sequence, svg, value_axis, view,
+    writers,
 };
 use tracing_subscriber::EnvFilter;
 

@@ -7,7 +7,8 @@ mod accounts;
 mod auctions;
 mod cluster;
 mod desk;
-#[path = "../../cli/src/supervise/free_ports.rs"]
+#[path = "../../cli/platform/src/supervise/free_ports.rs"]
+#[expect(unreachable_pub, reason = "the file belongs to a library")]
 mod free_ports;
 mod operations;
 mod pages;

@@ -1,4 +1,4 @@
-/** The documents that the console reads. `cli/src/monitor/` writes them. */
+/** The documents that the console reads. `cli/platform/src/monitor/` writes them. */
 export type Health = "healthy" | "degraded" | "read-only" | "unavailable";
 export interface Move { partition: number; from: number | null; to: number | null; reason: string }
 export interface GridNode { id: number; zone: string; state: string; version: string | null; health: Health; reasons: string[]; gateway: string }

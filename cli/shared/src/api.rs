@@ -46,7 +46,7 @@ impl Money {
     /// # Errors
     /// If the currency is unknown or the amount is malformed.
     pub fn minor(&self) -> anyhow::Result<i64> {
-        app_rules::Currency::from_code(&self.currency)
+        processing_unit::Currency::from_code(&self.currency)
             .and_then(|currency| currency.parse_amount(&self.amount).ok())
             .ok_or_else(|| anyhow::anyhow!("the gateway sent no amount: {self}"))
     }

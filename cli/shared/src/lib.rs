@@ -7,15 +7,12 @@
 //!
 //! **Invariant:** a program that only talks to gateways builds without the grid, its consensus code or a database driver.
 //!
-//! This crate does not read SQL; the load generator queries the database through [`database_query`]. It models only the parts
-//! of a node's status that both programs use.
+//! This crate does not read SQL. It models only the parts of a node's status that both programs use.
 
 pub mod admin_token;
 pub mod api;
 pub mod context;
 pub mod data_dir;
-pub mod database_query;
-pub mod draw;
 pub mod failure;
 pub mod membership;
 pub mod output;
@@ -23,7 +20,6 @@ pub mod private_file;
 pub mod programs;
 pub mod quick_build;
 pub mod rolling;
-pub mod seat_map;
 pub mod sequence;
 pub mod svg;
 pub mod token;

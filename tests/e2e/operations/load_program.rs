@@ -135,7 +135,7 @@ fn in_a_checkout_the_load_generator_is_built_on_first_use() {
     };
     let calls = format!(
         "build --locked --package grid-cli --package benches --bin grid-load --profile release \
-         --target-dir target --no-default-features --features=jemalloc{embedded}\n"
+         --target-dir target --no-default-features --features=apps --features=jemalloc{embedded}\n"
     );
     assert_eq!(checkout.calls(), calls);
 

@@ -1,0 +1,279 @@
+//! `grid auction`: creates, lists and controls single auctions.
+
+use anyhow::Context as _;
+use app_rules::Currency;
+use app_rules::archive::ended::Kind;
+use clap::{Args, Subcommand};
+use cli_shared::api::{Money, escape};
+use cli_shared::context::Context;
+use cli_shared::failure::Failure;
+use cli_shared::output::table;
+use jiff::{SignedDuration, Timestamp};
+use serde::Deserialize;
+use serde_json::{Value, json};
+use sheets::amount;
+
+use crate::archive::{ArchiveArgs, archive};
+
+/// `grid auction …`
+#[derive(Debug, Subcommand)]
+pub(crate) enum AuctionCommand {
+    /// Create an auction for a new item
+    Create(CreateArgs),
+    /// List auctions
+    List {
+        /// Filter by status: scheduled, open, ended or cancelled
+        #[arg(long)]
+        status: Option<String>,
+        /// Filter by category
+        #[arg(long)]
+        category: Option<String>,
+        /// Filter by text in the title
+        #[arg(long, short)]
+        query: Option<String>,
+    },
+    /// Show an auction with its latest bids
+    Show {
+        /// Auction ID
+        auction_id: String,
+    },
+    /// Open a scheduled auction now
+    Start {
+        /// Auction ID
+        auction_id: String,
+    },
+    /// End an open auction now
+    Close {
+        /// Auction ID
+        auction_id: String,
+    },
+    /// Cancel an auction
+    Cancel {
+        /// Auction ID
+        auction_id: String,
+    },
+    /// Archive ended auctions: evict them from the nodes' memory and serve them from the database
+    Archive(ArchiveArgs),
+}
+
+/// `grid auction create`
+#[derive(Debug, Args)]
+pub(crate) struct CreateArgs {
+    /// Title of the item
+    title: String,
+    /// Starting price, such as 100.00
+    #[arg(long, value_name = "AMOUNT")]
+    starting_price: String,
+    /// Reserve price; the item is not sold for less
+    #[arg(long, value_name = "AMOUNT")]
+    reserve: Option<String>,
+    /// Estimated price range, such as 150.00-200.00
+    #[arg(long, value_name = "LOW-HIGH")]
+    estimate: Option<String>,
+    /// Minimum bid increment
+    #[arg(long, value_name = "AMOUNT")]
+    increment: Option<String>,
+    /// Currency code
+    #[arg(long, default_value = "EUR", value_parser = amount::named_currency)]
+    currency: Currency,
+    /// Category of the item
+    #[arg(long, default_value = "")]
+    category: String,
+    /// Description of the item
+    #[arg(long, default_value = "")]
+    description: String,
+    /// Start time in RFC 3339 format [default: now]
+    #[arg(long, value_name = "TIME")]
+    start: Option<Timestamp>,
+    /// Duration of the auction, such as 10m or 2h
+    #[arg(long, default_value = "10m")]
+    duration: SignedDuration,
+    /// Soft close: a bid within this many seconds of the end extends the auction by that many seconds
+    #[arg(long, value_name = "SECONDS")]
+    soft_close: Option<u64>,
+    /// Idempotency key, which makes the command safe to retry
+    #[arg(long)]
+    key: Option<String>,
+}
+
+#[derive(Debug, Deserialize)]
+struct Auction {
+    auction_id: String,
+    title: String,
+    category: String,
+    status: String,
+    starting_price: Money,
+    current_price: Option<Money>,
+    minimum_next: Money,
+    estimate: Option<Estimate>,
+    bids: u64,
+    leader: Option<String>,
+    end_time: String,
+    outcome: Option<Value>,
+}
+
+#[derive(Debug, Deserialize)]
+struct Estimate {
+    low: Money,
+    high: Money,
+}
+
+#[derive(Debug, Deserialize)]
+struct Bid {
+    number: u64,
+    user_id: String,
+    amount: Money,
+    at: String,
+    withdrawn: bool,
+}
+
+pub(crate) async fn run(context: &Context, command: AuctionCommand) -> anyhow::Result<()> {
+    match command {
+        AuctionCommand::Create(args) => create(context, args).await,
+        AuctionCommand::List {
+            status,
+            category,
+            query,
+        } => {
+            list(
+                context,
+                &[("status", status), ("category", category), ("q", query)],
+            )
+            .await
+        }
+        AuctionCommand::Show { auction_id } => show(context, &auction_id).await,
+        AuctionCommand::Start { auction_id } => step(context, &auction_id, "start").await,
+        AuctionCommand::Close { auction_id } => step(context, &auction_id, "close").await,
+        AuctionCommand::Cancel { auction_id } => step(context, &auction_id, "cancel").await,
+        AuctionCommand::Archive(args) => archive(context, Kind::Auction, args).await,
+    }
+}
+
+async fn create(context: &Context, args: CreateArgs) -> anyhow::Result<()> {
+    let start = args.start.unwrap_or_else(Timestamp::now);
+    let end = start
+        .checked_add(args.duration)
+        .map_err(|error| Failure::Usage(format!("--duration: {error}")))?;
+    let currency = args.currency;
+    let amount = |option: &str, text: &str| match amount::typed(text, currency) {
+        Ok(minor) => Ok(currency.format_amount(minor)),
+        Err(error) => Err(Failure::Usage(format!("{option} {text}: {error}"))),
+    };
+    let mut body = json!({
+        "item": {"name": args.title, "description": args.description, "category": args.category},
+        "title": args.title, "category": args.category, "currency": currency.code(),
+        "starting_price": amount("--starting-price", &args.starting_price)?,
+        "start_time": start.to_string(), "end_time": end.to_string(),
+    });
+    if let Some(reserve) = args.reserve {
+        body["reserve_price"] = json!(amount("--reserve", &reserve)?);
+    }
+    if let Some(estimate) = args.estimate {
+        let (low, high) = estimate.split_once('-').unwrap_or((&estimate, &estimate));
+        let [low, high] = [amount("--estimate", low)?, amount("--estimate", high)?];
+        body["estimate"] = json!({"low": low, "high": high});
+    }
+    if let Some(increment) = args.increment {
+        body["increment"] = json!(amount("--increment", &increment)?);
+    }
+    if let Some(seconds) = args.soft_close {
+        body["soft_close"] = json!({"window_s": seconds, "extend_s": seconds});
+    }
+    let created: Value = context
+        .api()?
+        .post("/v1/auctions", &body, args.key.as_deref())
+        .await?;
+    context.output.result(&created, || {
+        format!("created auction {}", text_of(&created["auction_id"]))
+    })
+}
+
+async fn list(context: &Context, filters: &[(&str, Option<String>)]) -> anyhow::Result<()> {
+    let mut path = "/v1/auctions?".to_owned();
+    for (name, value) in filters {
+        if let Some(value) = value {
+            path.push_str(&format!("{name}={}&", escape(value)));
+        }
+    }
+    let values: Vec<Value> = context
+        .api()?
+        .list(path.trim_end_matches(['?', '&']))
+        .await?;
+    let auctions: Vec<Auction> = serde_json::from_value(Value::Array(values.clone()))?;
+    context.output.result(&json!({ "auctions": values }), || {
+        let mut rows = table([
+            "auction", "title", "category", "status", "price", "bids", "ends",
+        ]);
+        for auction in &auctions {
+            let price = auction
+                .current_price
+                .as_ref()
+                .unwrap_or(&auction.starting_price);
+            rows.add_row([
+                auction.auction_id.clone(),
+                auction.title.clone(),
+                auction.category.clone(),
+                auction.status.clone(),
+                price.to_string(),
+                auction.bids.to_string(),
+                auction.end_time.clone(),
+            ]);
+        }
+        rows.to_string()
+    })
+}
+
+async fn show(context: &Context, auction_id: &str) -> anyhow::Result<()> {
+    let api = context.api()?;
+    let path = format!("/v1/auctions/{}", escape(auction_id));
+    let mut value: Value = api.get(&path).await?;
+    let auction: Auction = serde_json::from_value(value.clone())?;
+    let page: Value = api.get(&format!("{path}/bids?limit=10")).await?;
+    let bids: Vec<Bid> =
+        serde_json::from_value(page["items"].clone()).context("the gateway sent no bids")?;
+    value["latest_bids"] = page["items"].clone();
+    context.output.result(&value, || {
+        let mut rows = table(["bid", "bidder", "amount", "at", ""]);
+        for bid in &bids {
+            rows.add_row([
+                bid.number.to_string(),
+                bid.user_id.clone(),
+                bid.amount.to_string(),
+                bid.at.clone(),
+                if bid.withdrawn {
+                    "withdrawn".to_owned()
+                } else {
+                    String::new()
+                },
+            ]);
+        }
+        let mut text = format!("{}: {}", auction.title, auction.status);
+        if let Some(price) = &auction.current_price {
+            let leader = auction.leader.as_deref().unwrap_or("nobody");
+            text.push_str(&format!(", {price} by {leader}"));
+        }
+        text.push_str(&format!(
+            ", next at least {}, ends {}\n",
+            auction.minimum_next, auction.end_time
+        ));
+        if let Some(Estimate { low, high }) = &auction.estimate {
+            text.push_str(&format!("estimate: {low} to {high}\n"));
+        }
+        if let Some(outcome) = &auction.outcome {
+            text.push_str(&format!("outcome: {outcome}\n"));
+        }
+        format!("{text}\n{rows}")
+    })
+}
+
+async fn step(context: &Context, auction_id: &str, step: &str) -> anyhow::Result<()> {
+    let path = format!("/v1/auctions/{}/{step}", escape(auction_id));
+    let done: Value = context.api()?.post(&path, &json!({}), None).await?;
+    context.output.result(&done, || {
+        format!("auction {auction_id} is {}", text_of(&done["status"]))
+    })
+}
+
+fn text_of(value: &Value) -> &str {
+    value.as_str().unwrap_or_default()
+}

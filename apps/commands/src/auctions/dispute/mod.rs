@@ -1,0 +1,168 @@
+//! `grid audit dispute`: exports the evidence for one lot into a folder, which `docs/audit/verify_dispute.py` verifies offline.
+//!
+//! ```text
+//!   the sale's history ─► [`selection`] ─┬─► proofs/ ─► [`timeline`] ─► timeline.txt
+//!                                        └─► [`clip`] ─► video/
+//! ```
+
+mod clip;
+mod selection;
+mod timeline;
+
+use std::fmt::Write as _;
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use anyhow::Context as _;
+use clap::{ArgGroup, Args};
+use cli_platform::commands::sql::database::DatabaseArgs;
+use cli_platform::common::cause::Cause;
+use cli_shared::context::Context;
+use cli_shared::failure::Failure;
+use data_pump::audit::{Proof, Prover, Subject};
+use serde_json::json;
+use uuid::Uuid;
+
+use crate::video::{hash_file, recordings_folder};
+use clip::Clip;
+use selection::Selection;
+
+const README: &str = include_str!("readme.txt");
+const VERIFY_DISPUTE: &str = include_str!("../../../../../docs/audit/verify_dispute.py");
+const VERIFY_PROOF: &str = include_str!("../../../../../docs/audit/verify_proof.py");
+const CHECKSUMS: &str = "SHA256SUMS";
+
+/// `grid audit dispute`
+#[derive(Debug, Args)]
+#[command(group(ArgGroup::new("which").required(true).args(["lot", "label"])))]
+pub(crate) struct DisputeArgs {
+    /// ID of the sale
+    #[arg(value_name = "SALE")]
+    sale_id: Uuid,
+    /// The lot, by the number that the catalogue prints, such as 12a
+    #[arg(long, value_name = "LABEL")]
+    label: Option<String>,
+    /// The lot, by its number in the API and in SQL; lots are numbered in the order they were added
+    #[arg(long, value_name = "N")]
+    lot: Option<u32>,
+    /// Also prove this paddle's registration, which reveals its user ID, limit and deposit status; may be repeated
+    #[arg(long, value_name = "N")]
+    paddle: Vec<u32>,
+    /// The folder to create
+    #[arg(long, value_name = "DIR")]
+    out: PathBuf,
+    /// The media server's recordings [default: SPACEGRID_VIDEO__RECORDINGS, or video/recordings in the data directory]
+    #[arg(long, value_name = "DIR")]
+    recordings: Option<PathBuf>,
+    #[command(flatten)]
+    database: DatabaseArgs,
+}
+
+impl DisputeArgs {
+    fn recordings(&self, context: &Context) -> Result<PathBuf, Failure> {
+        match &self.recordings {
+            Some(folder) if folder.is_dir() => Ok(folder.clone()),
+            Some(folder) => Err(Failure::Usage(format!(
+                "--recordings {}: there is no such folder",
+                folder.display()
+            ))),
+            None => grid_config::load(None)
+                .map(|settings| recordings_folder(&settings.video, &context.data_dir))
+                .map_err(|error| Failure::Usage(error.to_string())),
+        }
+    }
+}
+
+pub(crate) async fn run(context: &Context, args: &DisputeArgs) -> anyhow::Result<()> {
+    let (url, recordings) = (args.database.url(context)?, args.recordings(context)?);
+    let lot = match &args.label {
+        Some(label) => selection::lot_labelled(&url, args.sale_id, label).await?,
+        None => args.lot.context("name the lot with --label or --lot")?,
+    };
+    let selection = Selection::read(&url, (args.sale_id, lot), &args.paddle).await?;
+    let proofs = prove_all(context, &url, &selection).await?;
+    fs::create_dir(&args.out).map_err(|error| {
+        let out = args.out.display();
+        Failure::Usage(format!("--out {out}: {error}; name a new folder"))
+    })?;
+    let written = write(&args.out, &selection, &proofs, &recordings);
+    let (clip, fingerprint) = written.inspect_err(|_| {
+        // The first error is the one to report. Without its checksums, a leftover folder fails verification.
+        let _ = fs::remove_dir_all(&args.out);
+    })?;
+    if clip.lacks_files {
+        let folder = recordings.display();
+        tracing::warn!("segments are missing from {folder}; --recordings names another folder");
+    }
+    let document = json!({
+        "out": args.out, "sale_id": args.sale_id, "lot": lot, "label": selection.about.label,
+        "proofs": proofs.len(), "segments": clip.files.len(), "video_notes": clip.notes, "fingerprint": fingerprint,
+    });
+    context.output.result(&document, || {
+        format!(
+            "{out} has {}: {} proofs and {} video segments.\n{}\nIts fingerprint is {fingerprint}.\nRead README.txt before \
+             you share the folder. Verify it with: python3 {out}/verify_dispute.py {out} PUBLIC_KEY",
+            selection.subject(),
+            proofs.len(),
+            clip.files.len(),
+            clip.notes.join("\n"),
+            out = args.out.display(),
+        )
+    })
+}
+
+async fn prove_all(
+    context: &Context,
+    url: &str,
+    selection: &Selection,
+) -> anyhow::Result<Vec<Proof>> {
+    let bar = context.output.bar(selection.places.len() as u64, "proving");
+    let mut prover = Prover::connect(url).await.map_err(Cause::failure)?;
+    let mut proofs = Vec::new();
+    for place in &selection.places {
+        let proof = prover.prove(Subject::Change(*place)).await;
+        proofs.push(proof.map_err(Cause::failure)?);
+        bar.inc(1);
+    }
+    bar.finish_and_clear();
+    prover.close().await.map_err(Cause::failure)?;
+    Ok(proofs)
+}
+
+/// Fills the folder. Returns its clip, and its fingerprint: the hash of the list of checksums.
+fn write(
+    out: &Path,
+    selection: &Selection,
+    proofs: &[Proof],
+    recordings: &Path,
+) -> anyhow::Result<(Clip, String)> {
+    let clip = Clip::copy(selection, recordings, out)?;
+    let readme = README
+        .replace("{video}", &clip.notes.join("\n"))
+        .replace("{subject}", &selection.subject());
+    let mut texts = vec![
+        ("README.txt".to_owned(), readme),
+        ("timeline.txt".to_owned(), timeline::text(proofs)?),
+        ("verify_dispute.py".to_owned(), VERIFY_DISPUTE.to_owned()),
+        ("verify_proof.py".to_owned(), VERIFY_PROOF.to_owned()),
+    ];
+    for proof in proofs {
+        let proven = &proof.fact;
+        let name = format!(
+            "proofs/{}-{}-{}.json",
+            proven.partition, proven.log_index, proven.seq
+        );
+        texts.push((name, serde_json::to_string_pretty(proof)? + "\n"));
+    }
+    let unwritable = || format!("cannot write into {}", out.display());
+    fs::create_dir(out.join("proofs")).with_context(unwritable)?;
+    for (name, text) in &texts {
+        fs::write(out.join(name), text).with_context(unwritable)?;
+    }
+    let mut checksums = String::new();
+    for name in texts.iter().map(|(name, _)| name).chain(&clip.files) {
+        writeln!(checksums, "{}  {name}", hash_file(&out.join(name))?.0)?;
+    }
+    fs::write(out.join(CHECKSUMS), checksums).with_context(unwritable)?;
+    Ok((clip, hash_file(&out.join(CHECKSUMS))?.0))
+}

@@ -1,0 +1,161 @@
+//! The comparable fields of an auction, its bids and its bidders.
+
+use cli_shared::api::{Api, Money};
+use data_pump::verify::{DatabaseError, Verifier, WrittenAuction};
+use jiff::Timestamp;
+use serde::Deserialize;
+use serde_json::Value;
+use uuid::Uuid;
+
+use super::{Fields, NONE, named, time};
+use crate::comparison::BidView;
+use crate::replay::alias_of;
+
+#[derive(Debug, Deserialize)]
+struct AuctionView {
+    item_id: Uuid,
+    host_id: Uuid,
+    title: String,
+    category: String,
+    currency: String,
+    status: String,
+    starting_price: Money,
+    current_price: Option<Money>,
+    minimum_next: Money,
+    estimate: Option<EstimateView>,
+    details: Option<Value>,
+    bids: i32,
+    start_time: String,
+    end_time: String,
+    extensions: i32,
+    outcome: Option<OutcomeView>,
+}
+
+#[derive(Debug, Deserialize)]
+struct EstimateView {
+    low: Money,
+    high: Money,
+}
+
+#[derive(Debug, Deserialize)]
+struct OutcomeView {
+    sold: bool,
+    reason: Option<String>,
+    amount: Option<Money>,
+    bid_id: Option<Uuid>,
+}
+
+#[derive(Debug, Deserialize)]
+struct Bidder {
+    bid_id: Uuid,
+    bidder_id: Uuid,
+}
+
+impl AuctionView {
+    /// Converts to the expected SQL row. Columns that this response lacks are left empty and are not compared.
+    fn into_row(self) -> anyhow::Result<WrittenAuction> {
+        let minor = |money: Option<&Money>| money.map(Money::minor).transpose();
+        let (estimate, outcome) = (self.estimate.as_ref(), self.outcome.as_ref());
+        Ok(WrittenAuction {
+            item_id: self.item_id,
+            host: self.host_id,
+            title: self.title,
+            category: self.category,
+            currency: self.currency,
+            status: self.status,
+            starting_price: self.starting_price.minor()?,
+            current_price: minor(self.current_price.as_ref())?,
+            minimum_next: self.minimum_next.minor()?,
+            estimate_low: minor(estimate.map(|estimate| &estimate.low))?,
+            estimate_high: minor(estimate.map(|estimate| &estimate.high))?,
+            details: self.details,
+            standing: self.bids,
+            start_ms: self.start_time.parse::<Timestamp>()?.as_millisecond(),
+            end_ms: self.end_time.parse::<Timestamp>()?.as_millisecond(),
+            extensions: self.extensions,
+            outcome: outcome.map(|outcome| match outcome.sold {
+                true => "sold".to_owned(),
+                false => outcome.reason.clone().unwrap_or_default(),
+            }),
+            winning_bid: outcome.and_then(|outcome| outcome.bid_id),
+            winning_amount: minor(outcome.and_then(|outcome| outcome.amount.as_ref()))?,
+            ..WrittenAuction::default()
+        })
+    }
+}
+
+fn or_none(value: Option<impl ToString>) -> String {
+    value.map_or(NONE.to_owned(), |value| value.to_string())
+}
+
+/// The auction's own fields, without its bids.
+fn terms(row: WrittenAuction) -> Fields {
+    let estimate = row.estimate_low.zip(row.estimate_high);
+    let estimate = estimate.map(|(low, high)| format!("{low} to {high}"));
+    named([
+        ("the item", row.item_id.to_string()),
+        ("the host", row.host.to_string()),
+        ("the title", row.title),
+        ("the category", row.category),
+        ("the currency", row.currency),
+        ("the status", row.status),
+        ("the starting price", row.starting_price.to_string()),
+        ("the highest bid", or_none(row.current_price)),
+        ("the least next bid", row.minimum_next.to_string()),
+        ("the estimate", or_none(estimate)),
+        ("the details", or_none(row.details)),
+        ("the number of standing bids", row.standing.to_string()),
+        ("the start", time(row.start_ms)),
+        ("the end", time(row.end_ms)),
+        ("the number of extensions", row.extensions.to_string()),
+        ("the outcome", or_none(row.outcome)),
+        ("the winning bid", or_none(row.winning_bid)),
+        ("the winning amount", or_none(row.winning_amount)),
+    ])
+}
+
+/// The bidder is a separate field, because it comes from a separate request.
+fn bidder(fields: &mut Fields, bid_id: Uuid, bidder: Uuid) {
+    fields.insert(format!("the bidder of {bid_id}"), bidder.to_string());
+}
+
+fn bid(fields: &mut Fields, bid_id: Uuid, of: &str, amount: i64, at: &str, withdrawn: bool) {
+    let withdrawn = if withdrawn { ", withdrawn" } else { "" };
+    fields.insert(
+        format!("bid {bid_id}"),
+        format!("{amount} by {of} at {at}{withdrawn}"),
+    );
+}
+
+pub(super) async fn in_grid(api: &Api, auction_id: Uuid) -> anyhow::Result<Fields> {
+    let path = format!("/v1/auctions/{auction_id}");
+    let view: AuctionView = api.get(&path).await?;
+    let mut fields = terms(view.into_row()?);
+    let bids: Vec<BidView> = api.list(&format!("{path}/bids")).await?;
+    for placed in bids {
+        let amount = placed.amount.minor()?;
+        let (of, at) = (&placed.user_id, &placed.at);
+        bid(&mut fields, placed.bid_id, of, amount, at, placed.withdrawn);
+    }
+    let bidders: Vec<Bidder> = api.list(&format!("/admin{path}/bidders")).await?;
+    for placed in bidders {
+        bidder(&mut fields, placed.bid_id, placed.bidder_id);
+    }
+    Ok(fields)
+}
+
+pub(super) async fn in_sql(
+    verifier: &mut Verifier,
+    auction_id: Uuid,
+) -> Result<Fields, DatabaseError> {
+    let Some(written) = verifier.auction(auction_id).await? else {
+        return Ok(Fields::new());
+    };
+    let mut fields = terms(written);
+    for row in verifier.bids(auction_id).await? {
+        let (of, at) = (alias_of(row.alias.cast_unsigned()), time(row.at_ms));
+        bid(&mut fields, row.bid_id, &of, row.amount, &at, row.withdrawn);
+        bidder(&mut fields, row.bid_id, row.bidder);
+    }
+    Ok(fields)
+}

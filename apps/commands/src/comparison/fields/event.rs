@@ -1,0 +1,214 @@
+//! The comparable fields of an event, its seats, holds and tickets.
+
+use std::collections::BTreeMap;
+
+use app_checks::seat_map::SeatMap;
+use cli_shared::api::Api;
+use data_pump::verify::{DatabaseError, Verifier, WrittenEvent, WrittenSeat, as_written};
+use serde::Deserialize;
+use uuid::Uuid;
+
+use super::hall::own_prices;
+use super::{Fields, named, time};
+use crate::comparison::tickets;
+
+#[derive(Debug, Deserialize)]
+struct Event {
+    host_id: Uuid,
+    name: String,
+    artist: String,
+    venue: String,
+    starts_at: String,
+    on_sale_at: String,
+    currency: String,
+    max_seats_per_buyer: i64,
+    hold_seconds: i64,
+    seats: i64,
+    show: Option<Show>,
+}
+
+/// An event created by an older build lacks this until it is edited.
+#[derive(Clone, Copy, Debug, Default, Deserialize)]
+struct Show {
+    #[serde(default)]
+    hall_version: u32,
+    #[serde(default)]
+    not_for_sale: usize,
+}
+
+impl From<WrittenEvent> for Event {
+    fn from(written: WrittenEvent) -> Self {
+        Self {
+            host_id: written.host,
+            name: written.name,
+            artist: written.artist,
+            venue: written.venue,
+            starts_at: time(written.starts_ms),
+            on_sale_at: time(written.on_sale_ms),
+            currency: written.currency,
+            max_seats_per_buyer: written.max_seats_per_buyer,
+            hold_seconds: written.hold_ms / 1_000,
+            seats: written.seats.into(),
+            show: None,
+        }
+    }
+}
+
+impl Event {
+    fn into_fields(self, not_for_sale: usize) -> Fields {
+        named([
+            ("the host", self.host_id.to_string()),
+            ("the name", self.name),
+            ("the artist", self.artist),
+            ("the venue", self.venue),
+            ("the start", self.starts_at),
+            ("the start of the sale", self.on_sale_at),
+            ("the currency", self.currency),
+            (
+                "the most seats of a buyer",
+                self.max_seats_per_buyer.to_string(),
+            ),
+            ("the seconds of a hold", self.hold_seconds.to_string()),
+            ("the number of seats", self.seats.to_string()),
+            ("the number of seats not for sale", not_for_sale.to_string()),
+        ])
+    }
+}
+
+/// A hold or purchase, with its buyer.
+#[derive(Debug, Deserialize)]
+struct Holder {
+    hold_id: Uuid,
+    buyer_id: Uuid,
+    seats: Vec<usize>,
+    expires_at: Option<String>,
+    payment_reference: Option<String>,
+}
+
+/// `index` is the seat's position as clients see it, section by section, although seats added later have higher internal indexes.
+fn seat(fields: &mut Fields, index: usize, state: &str, label: &str, price: i64) {
+    fields.insert(
+        format!("seat {index:06}"),
+        format!("{} for {price}, {state}", as_written(label)),
+    );
+}
+
+/// The holder is a separate field, because it is read separately from the seat's state: during sales, the two may be inconsistent.
+fn holder_of_seat(fields: &mut Fields, index: usize, hold_id: Uuid, buyer: Uuid) {
+    fields.insert(
+        format!("the holder of seat {index:06}"),
+        format!("{buyer} with hold {hold_id}"),
+    );
+}
+
+fn hold(
+    fields: &mut Fields,
+    (hold_id, buyer): (Uuid, Uuid),
+    seats: usize,
+    expires_at: Option<&str>,
+    payment_reference: Option<&str>,
+) {
+    let end = match (expires_at, payment_reference) {
+        (Some(expires_at), _) => format!("until {expires_at}"),
+        (None, reference) => format!("paid with {:?}", as_written(reference.unwrap_or_default())),
+    };
+    fields.insert(
+        format!("hold {hold_id}"),
+        format!("{seats} seats of {buyer}, {end}"),
+    );
+}
+
+fn ticket(fields: &mut Fields, seat: u32, ticket_id: Uuid, buyer: Uuid, price: i64) {
+    fields.insert(
+        format!("ticket of seat {seat:06}"),
+        format!("{ticket_id} of {buyer} for {price}"),
+    );
+}
+
+pub(super) async fn in_grid(api: &Api, event_id: Uuid) -> anyhow::Result<Fields> {
+    let event: Event = api.get(&format!("/v1/events/{event_id}")).await?;
+    let own = match event.show {
+        Some(show) => own_prices(api, (event_id, show.hall_version), &event.currency).await?,
+        None => BTreeMap::new(),
+    };
+    let not_for_sale = event.show.unwrap_or_default().not_for_sale;
+    let mut fields = event.into_fields(not_for_sale);
+    let map = SeatMap::read(api, event_id).await?;
+    let seats = map.states.iter().zip(&map.labels).zip(&map.prices);
+    for (index, ((state, label), price)) in seats.enumerate() {
+        let state = match state {
+            b'a' => "available",
+            b'h' => "held",
+            _ => "sold",
+        };
+        seat(
+            &mut fields,
+            index,
+            state,
+            label,
+            *own.get(label).unwrap_or(price),
+        );
+    }
+    let holders = format!("/admin/v1/events/{event_id}/holders");
+    for holder in api.list::<Holder>(&holders).await? {
+        for seat in &holder.seats {
+            holder_of_seat(&mut fields, *seat, holder.hold_id, holder.buyer_id);
+        }
+        hold(
+            &mut fields,
+            (holder.hold_id, holder.buyer_id),
+            holder.seats.len(),
+            holder.expires_at.as_deref(),
+            holder.payment_reference.as_deref(),
+        );
+    }
+    for sold in tickets(api, event_id).await? {
+        let price = sold.price.minor()?;
+        let (seat, buyer) = (sold.seat_index, sold.buyer_id);
+        ticket(&mut fields, seat, sold.ticket_id, buyer, price);
+    }
+    Ok(fields)
+}
+
+fn by_section(seats: &[WrittenSeat]) -> Vec<&WrittenSeat> {
+    let mut firsts = BTreeMap::new();
+    for (index, row) in seats.iter().enumerate() {
+        firsts.entry(&row.section).or_insert(index);
+    }
+    let mut seats: Vec<_> = seats.iter().collect();
+    seats.sort_by_cached_key(|row| firsts.get(&row.section).copied());
+    seats
+}
+
+pub(super) async fn in_sql(
+    verifier: &mut Verifier,
+    event_id: Uuid,
+) -> Result<Fields, DatabaseError> {
+    let written = verifier.event(event_id).await?;
+    let seats = verifier.seats(event_id).await?;
+    let not_for_sale = seats.iter().filter(|row| row.kept.is_some()).count();
+    let fields = written.map(|written| Event::from(written).into_fields(not_for_sale));
+    let mut fields = fields.unwrap_or_default();
+    for (place, row) in by_section(&seats).into_iter().enumerate() {
+        seat(&mut fields, place, &row.state, &row.label, row.price);
+    }
+    for (index, row) in seats.iter().enumerate() {
+        if let Some((hold_id, buyer)) = row.hold_id.zip(row.buyer) {
+            holder_of_seat(&mut fields, index, hold_id, buyer);
+        }
+    }
+    for row in verifier.holds(event_id).await? {
+        hold(
+            &mut fields,
+            (row.hold_id, row.buyer),
+            usize::try_from(row.seats).unwrap_or_default(),
+            row.expires_ms.map(time).as_deref(),
+            row.payment_reference.as_deref(),
+        );
+    }
+    for sold in verifier.tickets(event_id).await? {
+        let seat = u32::try_from(sold.seat_index).unwrap_or(u32::MAX);
+        ticket(&mut fields, seat, sold.ticket_id, sold.buyer, sold.price);
+    }
+    Ok(fields)
+}

@@ -1,0 +1,87 @@
+//! Checks that wallets and the operator's accounts sum to zero. It uses SQL, whose wallets were already compared with the grid's.
+
+use std::time::Instant;
+
+use cli_platform::comparison::{EXAMPLES_MAX, RETRY_PAUSE, Totals, Verification, database};
+use data_pump::verify::{DatabaseError, Verifier, WrittenMoney};
+use serde::Serialize;
+
+/// The result of the balance check.
+#[derive(Debug, Serialize)]
+struct Sums {
+    /// `None` if the sums are off, but the tables were backfilled from memory and lack earlier postings.
+    adds_up: Option<bool>,
+    currencies: Vec<WrittenMoney>,
+}
+
+pub(crate) async fn verify(run: &mut Verification<'_>) -> anyhow::Result<Totals> {
+    let added = add_up(&mut run.verifier, run.deadline).await;
+    let (sums, wrong) = added.map_err(|error| database(&error))?;
+    run.differences.extend(wrong);
+    Ok(Totals {
+        document: serde_json::value::to_raw_value(&sums)?,
+        text: format!("money: {sums}\n"),
+    })
+}
+
+/// Returns the sums and any discrepancies. Unbalanced sales are rechecked until the deadline, because their money may be in
+/// transit.
+async fn add_up(
+    verifier: &mut Verifier,
+    deadline: Instant,
+) -> Result<(Sums, Vec<String>), DatabaseError> {
+    let has_gap = verifier.has_gap().await?;
+    let sales = loop {
+        let sales = verifier.sales_off(EXAMPLES_MAX as i64).await?;
+        if sales.is_empty() || has_gap || Instant::now() > deadline {
+            break sales;
+        }
+        verifier.pause().await;
+        tokio::time::sleep(RETRY_PAUSE).await;
+    };
+    let currencies = verifier.money().await?;
+    let wrong = currencies
+        .iter()
+        .filter(|of| !of.is_zero || of.wallets_off > 0);
+    let wrong = wrong.map(|of| {
+        format!(
+            "money in {} adds up to {}, and {} wallets do not match their postings: see `grid report trial_balance`",
+            of.currency, of.sum, of.wallets_off
+        )
+    });
+    let sales = sales.iter().map(|sale| {
+        format!(
+            "the books of sale {0} are off by {1}: see `grid report sale_books --sale {0}`",
+            sale.sale_id, sale.off
+        )
+    });
+    let mut wrong: Vec<String> = wrong.chain(sales).collect();
+    let adds_up = Some(wrong.is_empty()).filter(|is_right| *is_right || !has_gap);
+    if adds_up.is_none() {
+        wrong.clear();
+    }
+    Ok((
+        Sums {
+            adds_up,
+            currencies,
+        },
+        wrong,
+    ))
+}
+
+impl std::fmt::Display for Sums {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str(match self.adds_up {
+            Some(true) => "adds up to zero",
+            Some(false) => "does NOT add up",
+            None => "cannot be added up: the tables were filled from memory, and lack the postings from before",
+        })?;
+        self.currencies.iter().try_for_each(|of| {
+            write!(
+                f,
+                "\n  {}: {} in wallets, {} in the operator's accounts",
+                of.currency, of.wallets, of.house
+            )
+        })
+    }
+}

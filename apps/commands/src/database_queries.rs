@@ -1,0 +1,223 @@
+//! `grid database-queries`: answers each of the load generator's queries with one line of JSON.
+
+use std::time::{Duration, Instant};
+
+use anyhow::Context as _;
+use app_checks::database_query::{
+    ComparisonResult, DatabaseQuery, Places, WrittenOrder, WrittenSale,
+};
+use cli_platform::commands::sql::database;
+use cli_platform::common::cause::Cause;
+use cli_platform::comparison::{await_written, database as unreadable};
+use cli_shared::api::Api;
+use cli_shared::context::Context;
+use cli_shared::failure::{ErrorReport, Failure, error_report};
+use cli_shared::output::Output;
+use data_pump::bare_rate;
+use data_pump::database::{Hidden, PrivateServer};
+use data_pump::pump::{EntityKind, PumpOperator};
+use data_pump::verify::{DatabaseError, Verifier};
+use serde::Serialize;
+use serde_json::{Value, json};
+use tokio::io::{AsyncBufReadExt, BufReader};
+use uuid::Uuid;
+
+use crate::comparison::compare;
+
+/// Answers queries, and keeps its connections between them.
+struct QueryHandler<'a> {
+    context: &'a Context,
+    api: Api,
+    verifier: Option<Verifier>,
+    hidden: Option<Hidden>,
+}
+
+/// Answers queries until standard input closes.
+pub(crate) async fn run(context: &Context) -> anyhow::Result<()> {
+    let mut handler = QueryHandler {
+        context,
+        api: context.api()?,
+        verifier: None,
+        hidden: None,
+    };
+    let answers = Output { json: true };
+    let mut lines = BufReader::new(tokio::io::stdin()).lines();
+    while let Some(line) = lines.next_line().await? {
+        let query = serde_json::from_str(&line).context("the database query cannot be parsed")?;
+        let answer = tokio::select! {
+            answer = handler.answer(query) => answer,
+            // The client waits for each answer before its next query, so this can only mean that it has exited.
+            _ = lines.next_line() => break,
+        };
+        let answer: Result<Value, ErrorReport> = answer.map_err(|error| error_report(&error));
+        answers.result(&answer, String::new)?;
+    }
+    Ok(())
+}
+
+fn places(rows: impl IntoIterator<Item = (i32, i64)>) -> Places {
+    rows.into_iter().collect()
+}
+
+fn count(number: i64) -> u64 {
+    u64::try_from(number).unwrap_or_default()
+}
+
+/// Converts a database error to the command's failure.
+fn read<T>(result: Result<T, DatabaseError>) -> Result<T, Failure> {
+    result.map_err(|error| unreadable(&error))
+}
+
+impl QueryHandler<'_> {
+    async fn answer(&mut self, query: DatabaseQuery) -> anyhow::Result<Value> {
+        match query {
+            DatabaseQuery::AwaitWritten { patience } => {
+                let output = self.context.output;
+                let (api, verifier) = self.verifier().await?;
+                await_written(output, api, verifier, Instant::now() + patience).await?;
+                Ok(Value::Null)
+            }
+            DatabaseQuery::Sale { event_id, patience } => {
+                done(self.sale(event_id, patience).await?)
+            }
+            DatabaseQuery::Orders { event_id } => {
+                let (_, verifier) = self.verifier().await?;
+                let rows = read(verifier.orders(event_id).await)?;
+                let orders = rows.into_iter().map(|row| WrittenOrder {
+                    order_id: row.order_id,
+                    stage: row.stage,
+                    total: row.total,
+                    refunded: row.refunded,
+                    good_tickets: row.good_tickets,
+                });
+                done(orders.collect::<Vec<_>>())
+            }
+            DatabaseQuery::HeldSeats { event_id, patience } => {
+                let sale = (EntityKind::Event, event_id);
+                let differences = self.compare(sale, patience).await?;
+                let (_, verifier) = self.verifier().await?;
+                let count = count(read(verifier.seat_counts(event_id).await)?.held);
+                done(ComparisonResult { differences, count })
+            }
+            DatabaseQuery::Bids {
+                auction_id,
+                patience,
+            } => {
+                let auction = (EntityKind::Auction, auction_id);
+                let differences = self.compare(auction, patience).await?;
+                let (_, verifier) = self.verifier().await?;
+                let written = read(verifier.auction(auction_id).await)?;
+                let count = written.map_or(0, |auction| count(auction.bids));
+                done(ComparisonResult { differences, count })
+            }
+            DatabaseQuery::PausePumps => {
+                let mut operator = self.operator().await?;
+                let pausing = operator.pause(None, "grid load", "measured without the pump");
+                pausing.await.map_err(Cause::failure)?;
+                operator.close().await;
+                Ok(Value::Null)
+            }
+            DatabaseQuery::ResumePumps => {
+                let mut operator = self.operator().await?;
+                operator.resume(None).await.map_err(Cause::failure)?;
+                operator.close().await;
+                Ok(Value::Null)
+            }
+            DatabaseQuery::ServerProcess => done(self.server()?.and_then(|server| server.pid())),
+            DatabaseQuery::HideServer => done(self.hide().await?),
+            DatabaseQuery::ShowServer => {
+                self.hidden = None;
+                Ok(Value::Null)
+            }
+            DatabaseQuery::Checkpoints => {
+                let (_, verifier) = self.verifier().await?;
+                let rows = read(verifier.checkpoints().await)?.into_iter();
+                done(places(rows.map(|row| (row.partition, row.applied_index))))
+            }
+            DatabaseQuery::LastChanges => {
+                let (_, verifier) = self.verifier().await?;
+                done(places(read(verifier.last_changes().await)?))
+            }
+            DatabaseQuery::ChangesAfter(from) => {
+                let (_, verifier) = self.verifier().await?;
+                let from: Vec<(i32, i64)> = from.into_iter().collect();
+                done(read(verifier.changes_after(&from).await)?)
+            }
+            DatabaseQuery::BareRate {
+                connections,
+                duration,
+            } => {
+                let rate = bare_rate::measure(&self.url()?, connections, duration).await;
+                done(read(rate)?)
+            }
+        }
+    }
+
+    fn url(&self) -> anyhow::Result<String> {
+        let url = self.context.database_url(None)?;
+        Ok(url.ok_or_else(database::unknown)?)
+    }
+
+    /// Returns the API client and the database verifier, which connects on first use.
+    async fn verifier(&mut self) -> anyhow::Result<(&Api, &mut Verifier)> {
+        let verifier = match self.verifier.take() {
+            Some(verifier) => verifier,
+            None => read(Verifier::connect_when_there(&self.url()?).await)?,
+        };
+        Ok((&self.api, self.verifier.insert(verifier)))
+    }
+
+    async fn operator(&self) -> anyhow::Result<PumpOperator> {
+        let operator = PumpOperator::connect(&self.url()?).await;
+        Ok(operator.map_err(Cause::failure)?)
+    }
+
+    async fn compare(
+        &mut self,
+        entity: (EntityKind, Uuid),
+        patience: Duration,
+    ) -> anyhow::Result<Vec<String>> {
+        let (api, verifier) = self.verifier().await?;
+        compare(api, verifier, entity, Instant::now() + patience).await
+    }
+
+    async fn sale(&mut self, event_id: Uuid, patience: Duration) -> anyhow::Result<WrittenSale> {
+        let sale = (EntityKind::Event, event_id);
+        let differences = self.compare(sale, patience).await?;
+        let (_, verifier) = self.verifier().await?;
+        let sold_twice = count(read(verifier.seats_sold_twice(event_id).await)?);
+        let tickets = read(verifier.tickets(event_id).await)?;
+        let totals = read(verifier.sale_totals(event_id).await)?;
+        Ok(WrittenSale {
+            differences,
+            tickets: tickets.iter().map(|ticket| ticket.ticket_id).collect(),
+            sold_twice,
+            holds: totals.holds,
+            contradictions: totals.examples,
+            other_seats: totals.other_rows,
+            torn_entries: count(read(verifier.torn_entries().await)?),
+        })
+    }
+
+    /// The database that `grid up` runs here, if it does.
+    fn server(&self) -> Result<Option<PrivateServer>, Failure> {
+        PrivateServer::of(self.context.data_dir.path())
+            .map_err(|error| Failure::Database(error.to_string()))
+    }
+
+    async fn hide(&mut self) -> anyhow::Result<Places> {
+        let mut operator = self.operator().await?;
+        let server = self.server()?.ok_or_else(database::unknown)?;
+        let hidden = server.hide();
+        self.hidden = Some(hidden.map_err(|error| Failure::Database(error.to_string()))?);
+        operator.end_pump_sessions().await.map_err(Cause::failure)?;
+        let rows = operator.partitions().await.map_err(Cause::failure)?;
+        operator.close().await;
+        let rows = rows.iter();
+        Ok(places(rows.map(|row| (row.partition, row.applied_index))))
+    }
+}
+
+fn done(answer: impl Serialize) -> anyhow::Result<Value> {
+    Ok(json!(answer))
+}

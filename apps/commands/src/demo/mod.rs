@@ -1,0 +1,316 @@
+//! The sample sales and auctions of `grid up --demo`.
+
+pub(crate) mod sales;
+mod shows;
+
+use std::collections::BTreeMap;
+
+use anyhow::Context as _;
+use app_rules::{LEVEL_DOMAINS, LEVEL_HALLS, LEVEL_ORDERS, LEVEL_SALEROOM};
+use cli_platform::commands::cluster::members;
+use cli_shared::api::Api;
+use cli_shared::data_dir::DataDir;
+use cli_shared::failure::Failure;
+use serde::Deserialize;
+use serde_json::{Value, json};
+
+use crate::sample::{self, programme};
+use sales::Sale;
+use shows::Show;
+
+/// The demo's auctions: minutes until the end, title, category and starting price.
+pub(crate) const AUCTIONS: &[(i64, &str, &str, &str)] = &[
+    (5, "Concert grand piano, 1978", "music", "4000.00"),
+    (10, "Signed tour poster", "memorabilia", "40.00"),
+    (15, "Mechanical wristwatch, steel", "watches", "650.00"),
+];
+
+/// Bid increments: the price from which each applies, and the increment.
+const BID_STEPS: [(&str, &str); 5] = [
+    ("0.00", "2.00"),
+    ("100.00", "10.00"),
+    ("500.00", "25.00"),
+    ("2000.00", "100.00"),
+    ("10000.00", "500.00"),
+];
+
+/// Fictitious exchange rates per euro. They are dated far in the past, so that any real rates replace them.
+const RATES: [(&str, &str); 5] = [
+    ("CHF", "0.94"),
+    ("GBP", "0.87"),
+    ("JPY", "170"),
+    ("PLN", "4.25"),
+    ("USD", "1.1"),
+];
+const RATES_DATE: &str = "2025-01-02";
+
+/// Refund tiers: the minimum hours before the event starts, and the percentage of the ticket price that is refunded.
+const RETURNS: [(u32, u8); 3] = [(240, 100), (120, 50), (72, 30)];
+
+/// The demo's environment and options.
+#[derive(Debug)]
+pub(crate) struct Stage {
+    /// The location of the demo's mailbox, which captures emails instead of delivering them.
+    pub(crate) mails: String,
+    /// Whether the sandbox handles payments, so that no real provider would be charged.
+    pub(crate) sandbox_pays: bool,
+    /// How many shows, and lots of each sale, get pictures.
+    pub(crate) pictured: usize,
+    /// Whether the demo has a live sale, and an arena with a drawn plan.
+    pub(crate) is_showcase: bool,
+}
+
+/// The entities that the demo created.
+#[derive(Debug)]
+pub(crate) struct Demo {
+    pub(crate) event_id: String,
+    seats: u64,
+    /// The first is the arena's.
+    pub(crate) shows: Vec<Show>,
+    pub(crate) auctions: Vec<(String, &'static str)>,
+    /// `None` below feature level 14, as is `charity`.
+    sale: Option<Sale>,
+    charity: Option<Sale>,
+    pub(crate) live: Option<Sale>,
+    pub(crate) stage: Stage,
+    /// Whether the gateways require tokens.
+    pub(crate) wants_token: bool,
+}
+
+#[derive(Deserialize)]
+struct Login {
+    mode: String,
+}
+
+#[derive(Deserialize)]
+struct CreatedEvent {
+    event_id: String,
+    seats: u64,
+}
+
+#[derive(Deserialize)]
+struct CreatedAuction {
+    auction_id: String,
+}
+
+/// Sets the sample exchange rates, unless the grid already has rates.
+async fn set_rates(api: &Api) -> anyhow::Result<()> {
+    let Err(error) = api.get::<Value>("/v1/rates").await else {
+        return Ok(());
+    };
+    if !matches!(error.downcast_ref(), Some(Failure::Refused { code, .. }) if code == "not_found") {
+        return Err(error);
+    }
+    let rates = json!({"base": "EUR", "date": RATES_DATE, "rates": BTreeMap::from(RATES)});
+    let _: Value = api.post("/v1/rates", &rates, None).await?;
+    Ok(())
+}
+
+async fn create_events(
+    api: &Api,
+    data_dir: &DataDir,
+    is_showcase: bool,
+    level: u16,
+) -> anyhow::Result<(CreatedEvent, Vec<Show>)> {
+    let now = jiff::Zoned::now();
+    let mut venue: Value = serde_json::from_str(&sample::venue()?)?;
+    let mut concert = programme::concert(&now)?;
+    if is_showcase {
+        let mut hall = sample::arena_plan();
+        venue["sections"] = hall["sections"].take();
+        concert.event["about"]["landmarks"] = hall["landmarks"].take();
+    }
+    venue["on_sale_at"] = json!(now.timestamp());
+    let (days, time) = programme::CONCERT;
+    venue["starts_at"] = json!(programme::evening(&now, days, time)?);
+    let event: CreatedEvent = api
+        .post("/v1/events", &venue, None)
+        .await
+        .context("the demo's sale")?;
+    data_dir.remember_event(&event.event_id);
+    let returns = json!({"event_id": event.event_id, "steps": RETURNS.map(|(hours_before, percent)| {
+        json!({"hours_before": hours_before, "percent": percent})
+    })});
+    let returns = api.post::<Value>("/v1/sales/returns", &returns, None);
+    optional_part("return policy", level >= LEVEL_ORDERS, returns).await?;
+    let shows = shows::create(api, &now, (concert, &event.event_id));
+    let shows = optional_part("shows", level >= LEVEL_HALLS, shows).await;
+    // The grid's settings may reject a show, for example for its date. The rest of the demo still works.
+    let shows = shows.inspect_err(|error| tracing::warn!("{error:#}"));
+    Ok((event, shows.ok().flatten().unwrap_or_default()))
+}
+
+/// Creates a part of the demo if the grid's feature level has it, so that `--demo` also starts on the data of an older release.
+async fn optional_part<T>(
+    name: &str,
+    is_supported: bool,
+    create: impl Future<Output = anyhow::Result<T>>,
+) -> anyhow::Result<Option<T>> {
+    if !is_supported {
+        tracing::warn!("the demo lacks its {name} until you run `grid upgrade finish`");
+        return Ok(None);
+    }
+    let part = create.await.with_context(|| format!("the demo's {name}"))?;
+    Ok(Some(part))
+}
+
+/// Creates one of [`AUCTIONS`], starting now.
+pub(crate) async fn create_auction(
+    api: &Api,
+    (minutes, title, category, price): &(i64, &str, &str, &str),
+    is_showcase: bool,
+) -> anyhow::Result<String> {
+    let now = jiff::Timestamp::now();
+    let steps = BID_STEPS.map(|(from, increment)| json!({"from": from, "increment": increment}));
+    let mut body = json!({
+        "item": {"name": title, "category": category},
+        "title": title, "category": category, "currency": "EUR", "starting_price": price,
+        "increments": steps,
+        "start_time": now.to_string(),
+        "end_time": (now + jiff::SignedDuration::from_mins(*minutes)).to_string(),
+        "soft_close": {"window_s": 60, "extend_s": 60},
+    });
+    if is_showcase {
+        body["item"]["description"] =
+            json!("Simulated bidders take part in this auction. They stop shortly before its end.");
+    }
+    let created: CreatedAuction = api
+        .post("/v1/auctions", &body, None)
+        .await
+        .context("a demo auction")?;
+    Ok(created.auction_id)
+}
+
+async fn create_auctions(
+    api: &Api,
+    is_showcase: bool,
+) -> anyhow::Result<Vec<(String, &'static str)>> {
+    let mut auctions = Vec::new();
+    for auction in AUCTIONS {
+        auctions.push((create_auction(api, auction, is_showcase).await?, auction.1));
+    }
+    Ok(auctions)
+}
+
+/// Creates the sales, the auctions and the exchange rates.
+pub(crate) async fn create(api: &Api, data_dir: &DataDir, stage: Stage) -> anyhow::Result<Demo> {
+    let login: Login = api.get("/v1/login").await?;
+    let level = members::read(api).await?.0.rules;
+    let has_lots = level >= LEVEL_SALEROOM;
+    let charity = Sale::for_charity(api, stage.sandbox_pays);
+    let ((event, shows), auctions, sale, charity, _) = tokio::try_join!(
+        Box::pin(create_events(api, data_dir, stage.is_showcase, level)),
+        create_auctions(api, stage.is_showcase),
+        optional_part("lots", has_lots, Box::pin(Sale::of_auction_house(api))),
+        optional_part("silent lots", has_lots, Box::pin(charity)),
+        optional_part("exchange rates", level >= LEVEL_DOMAINS, set_rates(api)),
+    )?;
+    let live = match stage.is_showcase {
+        true => Some(Sale::live(api).await.context("the showcase's live sale")?),
+        false => None,
+    };
+    Ok(Demo {
+        live,
+        event_id: event.event_id,
+        seats: event.seats,
+        shows,
+        auctions,
+        sale,
+        charity,
+        stage,
+        wants_token: login.mode == "token",
+    })
+}
+
+impl Demo {
+    /// Adds pictures and the promoter's budget after the grid is ready. Failures are only logged.
+    pub(crate) async fn complete(&self, api: &Api) {
+        tokio::join!(self.fund(api), self.illustrate(api));
+    }
+
+    pub(crate) async fn fund(&self, api: &Api) {
+        if self.stage.sandbox_pays
+            && let Some(charity) = &self.charity
+            && let Err(error) = charity.fund(api).await
+        {
+            tracing::warn!("the demo's promoter has no money: {error:#}");
+        }
+    }
+
+    pub(crate) async fn illustrate(&self, api: &Api) {
+        for show in self.shows.iter().take(self.stage.pictured) {
+            if let Err(error) = show.illustrate(api).await {
+                tracing::warn!("a show of the demo stays without its poster: {error:#}");
+            }
+        }
+        for sale in self.charity.iter().chain(&self.sale) {
+            if let Err(error) = sale.illustrate(api, self.stage.pictured).await {
+                return tracing::warn!("lots of the demo stay without pictures: {error:#}");
+            }
+        }
+    }
+
+    /// The demo's part of the `--json` output.
+    pub(crate) fn document(&self) -> Value {
+        let auctions: Vec<&str> = self.auctions.iter().map(|(id, _)| id.as_str()).collect();
+        let shows = self.shows.iter().skip(1);
+        let shows = shows.map(|show| json!({"name": show.name, "event_ids": show.event_ids}));
+        json!({
+            "shows": shows.collect::<Vec<_>>(),
+            "event_id": self.event_id,
+            "seats": self.seats,
+            "auctions": auctions,
+            "sale_id": self.sale.as_ref().map(|sale| sale.id),
+            "charity_sale_id": self.charity.as_ref().map(|sale| sale.id),
+            "live_sale_id": self.live.as_ref().map(|sale| sale.id),
+            "mails": self.stage.mails,
+        })
+    }
+
+    /// Lists the demo's entities, with instructions for trying them.
+    pub(crate) fn text(&self, gateway: &str) -> String {
+        let event = &self.event_id;
+        let mut text = format!("A sale of {} seats: {event}\n", self.seats);
+        for show in self.shows.iter().skip(1) {
+            let ids = show.event_ids.join(" ");
+            text.push_str(&format!("A show: {ids}  {}\n", show.name));
+        }
+        for (id, title) in &self.auctions {
+            text.push_str(&format!("An auction: {id}  {title}\n"));
+        }
+        for Sale { id, title, samples } in self.sale.iter().chain(&self.charity) {
+            text.push_str(&format!(
+                "A sale of {} lots: {id}  {title}\n",
+                samples.len()
+            ));
+        }
+        if let Some(Sale { id, .. }) = &self.live {
+            text.push_str(&format!(
+                "\nStart at {gateway}/, which links the console and each role's view.\nA live sale is starting:\n\
+                 \x20 bid             {gateway}/live/{id}\n\
+                 \x20 take over       {gateway}/clerk/{id}?manager\n\
+                 \x20 the big screen  {gateway}/screen/{id}\n\n"
+            ));
+        }
+        text.push_str(&format!("Sent emails: {}\n", self.stage.mails));
+        let auction = self.auctions.first().map_or("", |(id, _)| id.as_str());
+        // The role `cashier` lets the buyer confirm their own payment.
+        let buyer = match self.wants_token {
+            true => {
+                "-H \"Authorization: Bearer $(grid token issue --user 11111111-1111-4111-8111-111111111111 \
+                 --roles bidder,cashier)\""
+            }
+            false => "-H 'X-User-Id: 11111111-1111-4111-8111-111111111111'",
+        };
+        text.push_str(&format!(
+            "\nHold two seats, then buy them with the hold_id of the answer:\n\
+             \x20 curl {buyer} {gateway}/v1/events/{event}/holds -d '{{\"quantity\":2,\"best_available\":true}}'\n\
+             \x20 curl {buyer} {gateway}/v1/events/{event}/holds/HOLD_ID/confirm -d '{{\"payment_reference\":\"demo\"}}'\n\
+             Bid:\n\
+             \x20 curl {buyer} {gateway}/v1/auctions/{auction}/bids -d '{{\"amount\":\"4100.00\"}}'\n\
+             Show the sales:\n\
+             \x20 grid report sales_by_section\n"
+        ));
+        text
+    }
+}

@@ -1,0 +1,86 @@
+//! The shows of `grid up --demo`: their artists, dates and posters.
+
+use anyhow::Context as _;
+use cli_shared::api::Api;
+use futures_util::future::try_join_all;
+use jiff::Zoned;
+use serde_json::{Value, json};
+
+use super::sales::upload_picture;
+use crate::sample;
+use crate::sample::programme::{self, Bill, Motif};
+
+#[derive(Debug)]
+pub(crate) struct Show {
+    motif: Motif,
+    /// The artist as the API returned it.
+    artist: Value,
+    pub(crate) name: String,
+    /// One event for each date.
+    pub(crate) event_ids: Vec<String>,
+}
+
+fn id_of(event: &Value) -> anyhow::Result<String> {
+    Ok(event["event_id"]
+        .as_str()
+        .context("the created event has no ID")?
+        .to_owned())
+}
+
+/// Creates the shows. The first is the arena's concert, whose event is already on sale.
+pub(crate) async fn create(
+    api: &Api,
+    now: &Zoned,
+    (concert, concert_id): (Bill, &str),
+) -> anyhow::Result<Vec<Show>> {
+    let concert = (concert, Some(concert_id));
+    let others = programme::bills(now)?.into_iter().map(|bill| (bill, None));
+    let bills = [concert].into_iter().chain(others);
+    try_join_all(bills.map(|(bill, event_id)| Show::create(api, bill, event_id))).await
+}
+
+impl Show {
+    async fn create(api: &Api, bill: Bill, event_id: Option<&str>) -> anyhow::Result<Self> {
+        let mut event = bill.event;
+        let about = json!({"about": bill.artist});
+        let artist: Value = api.post("/v1/artists/set", &about, None).await?;
+        event["about"]["artist_id"] = artist["artist_id"].clone();
+        let path = match event_id {
+            Some(event_id) => {
+                event["event_id"] = json!(event_id);
+                "/v1/shows/edit"
+            }
+            None => "/v1/events",
+        };
+        let first = id_of(&api.post(path, &event, None).await?)?;
+        let mut event_ids = vec![first.clone()];
+        for starts_at in bill.dates {
+            let date = json!({"event_id": first, "starts_at": starts_at});
+            event_ids.push(id_of(&api.post("/v1/shows/add-date", &date, None).await?)?);
+        }
+        Ok(Self {
+            motif: bill.motif,
+            artist,
+            name: event["name"].as_str().unwrap_or_default().to_owned(),
+            event_ids,
+        })
+    }
+
+    /// Uploads the show's poster, and sets it on its events and its artist. Edits that users made in the meantime are kept.
+    pub(crate) async fn illustrate(&self, api: &Api) -> anyhow::Result<()> {
+        let picture = upload_picture(api, sample::pictures::poster(self.motif)).await?;
+        for event_id in &self.event_ids {
+            let mut show: Value = api
+                .get(&format!("/v1/shows/one?event_id={event_id}"))
+                .await?;
+            let mut edit = json!({"event_id": event_id, "version": show["version"], "about": show["about"].take()});
+            edit["about"]["pictures"] = json!([picture]);
+            let _: Value = api.post("/v1/shows/edit", &edit, None).await?;
+        }
+        let Self { artist, .. } = self;
+        let mut edit = json!({"artist_id": artist["artist_id"], "version": artist["version"], "about": artist["about"]});
+        edit["about"]["picture"] = json!(picture);
+        let _: Value = api.post("/v1/artists/set", &edit, None).await?;
+        Ok(())
+    }
+}

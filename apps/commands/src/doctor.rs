@@ -1,0 +1,118 @@
+//! Findings about who may confirm the payment of tickets, and about the backlog of notifications.
+
+use app_rules::accounts::person::{BACKLOG_BYTES_MAX, BacklogStatus, USER_BACKLOG_MAX};
+use cli_platform::doctor::{Finding, Severity, node_list};
+use cli_platform::status::cluster::{self, AttachedGateway};
+use grid::NodeStatus;
+use grid_core::PartitionId;
+use serde::Deserialize;
+use serde_json::Value;
+
+/// How long dropped notifications are reported.
+const DROPPED_REPORTED_MS: u64 = 86_400_000;
+
+/// An item of the response of `GET /admin/v1/outbox/backlog`.
+#[derive(Clone, Debug, Deserialize)]
+struct PartitionBacklog {
+    partition: PartitionId,
+    backlog: BacklogStatus,
+}
+
+pub(crate) fn check(statuses: &[&NodeStatus], backlogs: &Value) -> Vec<Finding> {
+    let gateways = statuses
+        .iter()
+        .filter_map(|status| Some((status.node_id, cluster::gateway(status)?)));
+    let mut findings = Vec::from_iter(buyers_confirm(gateways));
+    let now_ms = statuses.iter().map(|status| status.clock_ms).max();
+    for backlog in Vec::<PartitionBacklog>::deserialize(backlogs).unwrap_or_default() {
+        findings.extend(waiting_notifications(&backlog));
+        findings.extend(dropped_notifications(&backlog, now_ms.unwrap_or_default()));
+    }
+    findings
+}
+
+fn buyers_confirm(gateways: impl Iterator<Item = (u64, AttachedGateway)>) -> Option<Finding> {
+    let affected = gateways.filter(|(_, gateway)| gateway.takes_buyers_word);
+    let nodes: Vec<u64> = affected.map(|(id, _)| id).collect();
+    (!nodes.is_empty()).then(|| Finding {
+        code: "buyers_confirm_payments",
+        severity: Severity::Notice,
+        subject: node_list(&nodes),
+        cause: "gateway.identity.buyers_may_confirm is on: any buyer can get tickets without proof of payment"
+            .to_owned(),
+        evidence: Vec::new(),
+        action: "let the shop's server confirm holds, with a token of the role cashier, and turn the setting off \
+                 (docs/operating/identity.md)"
+            .to_owned(),
+    })
+}
+
+fn waiting_notifications(observed: &PartitionBacklog) -> Option<Finding> {
+    let backlog = observed.backlog;
+    let percent = backlog.bytes * 100 / BACKLOG_BYTES_MAX;
+    (backlog.waiting > 0).then(|| Finding {
+        code: "notifications_wait",
+        severity: match percent {
+            ..80 => Severity::Warning,
+            _ => Severity::Critical,
+        },
+        subject: format!("partition {}", observed.partition),
+        cause: format!(
+            "{} emails and pushes wait for room in the outbox. Their backlog is {percent} % full, and drops further ones at 100 %",
+            backlog.waiting
+        ),
+        evidence: Vec::new(),
+        action: "they are sent as the outbox empties. If it does not, `grid outbox list` shows why; `grid outbox retry --all` \
+                 retries failed jobs"
+            .to_owned(),
+    })
+}
+
+fn dropped_notifications(observed: &PartitionBacklog, now_ms: u64) -> Option<Finding> {
+    let dropped = observed.backlog.dropped?;
+    let age_ms = now_ms.saturating_sub(dropped.last_at.0.as_millis());
+    (age_ms < DROPPED_REPORTED_MS).then(|| Finding {
+        code: "notifications_dropped",
+        severity: Severity::Warning,
+        subject: format!("partition {}", observed.partition),
+        cause: format!(
+            "{} emails and pushes were dropped, the latest at {}: the backlog was full, or had {USER_BACKLOG_MAX} for one user",
+            dropped.count, dropped.last_at
+        ),
+        evidence: Vec::new(),
+        action: "find their recipients in SQL: the rows of `changes` of the kind `mailed` with the outcome `dropped`".to_owned(),
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn gateways_that_let_buyers_confirm_their_own_payment_are_reported() {
+        let gateways = [(1, false), (3, true)].map(|(id, is_on)| {
+            let gateway = json!({"url": "http://127.0.0.1:7700", "takes_buyers_word": is_on});
+            (id, serde_json::from_value(gateway).expect("a gateway"))
+        });
+        let found = buyers_confirm(gateways.into_iter()).expect("a finding");
+        assert_eq!(
+            (found.code, found.severity, found.subject.as_str()),
+            ("buyers_confirm_payments", Severity::Notice, "node 3")
+        );
+    }
+
+    #[test]
+    fn a_notification_backlog_is_reported_and_drops_are_reported_for_a_day() {
+        let dropped = json!({"count": 2, "last_at": "1970-01-01T00:00:00Z"});
+        let response = json!([{"partition": 1, "backlog": {"waiting": 9, "bytes": 60_000_000, "dropped": dropped}}]);
+        let found = check(&[], &response);
+        let codes: Vec<_> = found.iter().map(|finding| finding.code).collect();
+        assert_eq!(codes, ["notifications_wait", "notifications_dropped"]);
+        assert_eq!(found[0].severity, Severity::Critical);
+        assert!(found[1].cause.starts_with("2 emails"));
+        let backlog = PartitionBacklog::deserialize(&response[0]).expect("a backlog");
+        assert!(dropped_notifications(&backlog, DROPPED_REPORTED_MS).is_none());
+    }
+}

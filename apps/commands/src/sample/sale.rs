@@ -1,0 +1,148 @@
+//! Arranges the sample lots as sales, with sections, sellers, shipping and tax rules.
+
+use app_rules::auctions::saleroom::{Closing, NewLot, TaxRule};
+use app_rules::{Money, UserId};
+use uuid::Uuid;
+
+use super::catalogue::{Sample, samples};
+use crate::parsers::lots::{COLUMNS, euro};
+
+/// The sections in sale order, each with its categories and its shipping cost per lot, in euros.
+const SECTIONS: [(&str, &[&str], Option<u64>); 6] = [
+    (
+        "Paintings, prints and photographs",
+        &["paintings", "prints", "photographs"],
+        Some(45),
+    ),
+    ("Jewellery and watches", &["jewellery", "watches"], Some(15)),
+    ("Silver and ceramics", &["silver", "ceramics"], Some(25)),
+    ("Furniture and instruments", &["furniture", "music"], None),
+    ("Books and memorabilia", &["books", "memorabilia"], Some(9)),
+    ("Wine", &["wine"], Some(30)),
+];
+/// The consignors; `None` is the auction house itself.
+const SELLERS: [Option<u128>; 4] = [
+    None,
+    Some(0xaaaa_aaaa_aaaa_4aaa_8aaa_aaaa_aaaa_aaaa),
+    Some(0xbbbb_bbbb_bbbb_4bbb_8bbb_bbbb_bbbb_bbbb),
+    Some(0xcccc_cccc_cccc_4ccc_8ccc_cccc_cccc_cccc),
+];
+const CONDITIONS: [&str; 5] = [
+    "Very good, with light wear that goes with its age.",
+    "Good. Small scratches, seen from near.",
+    "Restored with care some decades ago.",
+    "Fair: signs of use throughout.",
+    "Excellent. No damage was found.",
+];
+/// The objects donated to the charity.
+const GIFTS: [&str; 8] = [
+    "match shirt",
+    "six bottles",
+    "archtop guitar",
+    "Seven herons",
+    "vase",
+    "poster",
+    "botanical plates",
+    "pearl necklace",
+];
+/// The starting bid for a donated lot, in euros.
+const GIFT_START: u64 = 10;
+/// The live sale has one in this many lots.
+const LIVE_EVERY: usize = 32;
+
+fn numbered(lots: impl Iterator<Item = Sample>) -> Vec<Sample> {
+    let lots = lots.zip(1..);
+    lots.map(|(lot, number)| Sample { number, ..lot }).collect()
+}
+
+/// All lots, section by section.
+pub(crate) fn sale() -> Vec<Sample> {
+    let mut lots = samples();
+    lots.sort_by_key(Sample::section);
+    numbered(lots.into_iter())
+}
+
+/// A few donated lots for a silent auction.
+pub(crate) fn charity() -> Vec<Sample> {
+    let lots = samples();
+    let gift = |thing: &&str| lots.iter().find(|lot| lot.thing == *thing);
+    numbered(GIFTS.iter().filter_map(gift).map(|lot| Sample {
+        start: GIFT_START,
+        reserve: None,
+        is_gift: true,
+        ..*lot
+    }))
+}
+
+/// A selection from all sections, as live lots.
+pub(crate) fn live() -> Vec<Sample> {
+    numbered(sale().into_iter().step_by(LIVE_EVERY).map(|lot| Sample {
+        reserve: None,
+        is_live: true,
+        ..lot
+    }))
+}
+
+impl Sample {
+    fn section(&self) -> Option<usize> {
+        let mut sections = SECTIONS.iter();
+        sections.position(|(_, categories, _)| categories.contains(&self.category))
+    }
+
+    /// Builds the lot, without pictures.
+    pub(crate) fn lot(&self) -> NewLot {
+        let euros = |whole: u64| Money {
+            minor: whole.cast_signed() * 100,
+            currency: euro(),
+        };
+        let one_of = |count: usize| self.seed as usize % count;
+        let section = self.section().map(|place| SECTIONS[place]);
+        let seller = SELLERS[one_of(SELLERS.len())].filter(|_| !self.is_gift);
+        NewLot {
+            description: Some(self.description()),
+            condition: Some(CONDITIONS[one_of(CONDITIONS.len())].to_owned()),
+            category: Some(self.category.to_owned()),
+            section: section
+                .filter(|_| !self.is_gift)
+                .map(|(name, ..)| name.to_owned()),
+            estimate_low: Some(euros(self.low)),
+            estimate_high: Some(euros(self.high)),
+            reserve: self.reserve.map(euros),
+            seller: seller.map(|id| UserId(Uuid::from_u128(id))),
+            closing: if self.is_gift {
+                Closing::Silent
+            } else if self.is_live {
+                Closing::Live
+            } else {
+                Closing::Timed
+            },
+            shipping: section.and_then(|(.., shipping)| shipping).map(euros),
+            tax_rule: (seller.is_some() && one_of(3) == 0).then_some(TaxRule::Margin),
+            ..NewLot::new(self.number.to_string(), self.title(), euros(self.start))
+        }
+    }
+}
+
+/// Lots of [`sale`] in CSV.
+pub(crate) fn table(lots: &[Sample]) -> anyhow::Result<String> {
+    let mut writer = csv::Writer::from_writer(Vec::new());
+    let more = ["section", "condition", "seller", "shipping", "tax_rule"];
+    writer.write_record(COLUMNS.iter().chain(&more))?;
+    for sample in lots {
+        let lot = sample.lot();
+        let more = [
+            lot.section,
+            lot.condition,
+            lot.seller.map(|seller| seller.0.to_string()),
+            lot.shipping.map(|money| euro().format_amount(money.minor)),
+            lot.tax_rule.map(|_| "margin".to_owned()),
+        ];
+        writer.write_record(
+            sample
+                .cells()
+                .into_iter()
+                .chain(more.map(Option::unwrap_or_default)),
+        )?;
+    }
+    Ok(String::from_utf8(writer.into_inner()?)?)
+}

@@ -1,0 +1,130 @@
+//! The showcase's simulated buyers and bidders, and the auctions that replace those that have ended.
+
+use std::time::Duration;
+
+use cli_shared::api::Money;
+use futures_util::future::join_all;
+use jiff::{SignedDuration, Timestamp};
+use serde::Deserialize;
+use serde_json::{Value, json};
+use tokio::time::sleep;
+use uuid::Uuid;
+
+use super::world::{World, simulated_user};
+use crate::demo::sales::Sale;
+use crate::demo::{AUCTIONS, Demo, create_auction};
+
+const PURCHASE_PAUSE: Duration = Duration::from_secs(2);
+const BID_PAUSE: Duration = Duration::from_secs(9);
+/// Simulated bidders stop this long before the end, so that a visitor can win and the soft close lets the auction end.
+const LAST_BID: SignedDuration = SignedDuration::from_secs(90);
+const BIDDERS_PER_AUCTION: usize = 3;
+/// A little less than the 500 lots of the catalogue take.
+const CATALOGUE_PAUSE: Duration = Duration::from_hours(4);
+
+#[derive(Deserialize)]
+struct Auction {
+    status: String,
+    end_time: Timestamp,
+    minimum_next: Option<Money>,
+}
+
+/// A failure is expected while a scenario runs, and the next turn tries again.
+fn ignore(outcome: anyhow::Result<()>) {
+    if let Err(error) = outcome {
+        tracing::debug!("a simulated user's request failed: {error:#}");
+    }
+}
+
+/// A new simulated user, under a name that says so.
+pub(super) async fn named_user(world: &World, role: &str) -> anyhow::Result<Uuid> {
+    let user = simulated_user()?;
+    let name = json!({"name": format!("Simulated {role} {:04x}", user.as_u128() as u16)});
+    world
+        .client(user)
+        .post::<Value>("/v1/person/set", &name, None)
+        .await?;
+    Ok(user)
+}
+
+async fn purchase(world: &World) -> anyhow::Result<()> {
+    world.keep_seats_on_sale().await?;
+    world
+        .buy(&world.arena(), named_user(world, "buyer").await?)
+        .await
+}
+
+/// One of the demo's auctions, and its successors.
+struct AuctionSlot {
+    id: String,
+    place: usize,
+    bidders: Vec<Uuid>,
+}
+
+impl AuctionSlot {
+    async fn turn(&mut self, world: &World) -> anyhow::Result<()> {
+        let auction: Auction = world.api.get(&format!("/v1/auctions/{}", self.id)).await?;
+        if !matches!(auction.status.as_str(), "open" | "scheduled") {
+            self.id = create_auction(&world.api, &AUCTIONS[self.place], true).await?;
+            return Ok(());
+        }
+        let is_early = Timestamp::now() + LAST_BID < auction.end_time;
+        let Some(minimum) = auction
+            .minimum_next
+            .filter(|_| is_early && world.can_simulate)
+        else {
+            return Ok(());
+        };
+        while self.bidders.len() < BIDDERS_PER_AUCTION {
+            self.bidders.push(named_user(world, "bidder").await?);
+        }
+        self.bidders.rotate_left(1);
+        let (path, bid) = (
+            format!("/v1/auctions/{}/bids", self.id),
+            json!({"amount": minimum.amount}),
+        );
+        world
+            .client(self.bidders[0])
+            .post::<Value>(&path, &bid, None)
+            .await
+            .map(drop)
+    }
+
+    async fn run(mut self, world: &World) {
+        sleep(BID_PAUSE * self.place as u32 / AUCTIONS.len() as u32).await;
+        loop {
+            ignore(self.turn(world).await);
+            sleep(BID_PAUSE).await;
+        }
+    }
+}
+
+pub(super) async fn run(world: &World, demo: &Demo) {
+    let buying = async {
+        if world.can_simulate {
+            loop {
+                ignore(purchase(world).await);
+                sleep(PURCHASE_PAUSE).await;
+            }
+        }
+    };
+    let slots = demo.auctions.iter().enumerate();
+    let slots = slots.map(|(place, (id, _))| {
+        AuctionSlot {
+            id: id.clone(),
+            place,
+            bidders: Vec::new(),
+        }
+        .run(world)
+    });
+    let cataloguing = async {
+        loop {
+            sleep(CATALOGUE_PAUSE).await;
+            match Sale::of_auction_house(&world.api).await {
+                Ok(sale) => ignore(sale.illustrate(&world.api, demo.stage.pictured).await),
+                Err(error) => tracing::warn!("the showcase has no new catalogue: {error:#}"),
+            }
+        }
+    };
+    tokio::join!(buying, join_all(slots), cataloguing);
+}

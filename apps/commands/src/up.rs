@@ -1,0 +1,163 @@
+//! The applications' part of `grid up`: the sandbox, the media server, the demo and the showcase.
+
+use std::cell::OnceCell;
+use std::convert::Infallible;
+
+use anyhow::Context as _;
+use clap::{ArgGroup, Args, FromArgMatches};
+use cli_platform::application::Task;
+use cli_platform::commands::up::database::DatabaseState;
+use cli_platform::commands::up::extension::{Controls, Extension, Startup, Summary};
+use cli_shared::context::Context;
+use cli_shared::data_dir::SandboxUrls;
+use cli_shared::quick_build;
+use futures_util::future::LocalBoxFuture;
+use outbox::sandbox::Sandbox;
+
+use crate::demo::{self, Demo};
+use crate::showcase::{self, Showcase};
+use crate::video::local::Video;
+
+// A doc comment would replace the description of `grid up`.
+#[derive(Debug, Args)]
+#[group(skip)]
+#[command(group = ArgGroup::new("samples").multiple(true))]
+pub(crate) struct UpArgs {
+    /// Create sample events, sales with lots and a few auctions, and print how to try them
+    #[arg(long, group = "samples")]
+    demo: bool,
+    /// The demo, plus simulated buyers and bidders, a live sale with video, the autoscaler, and buttons in the console that
+    /// start a rush, kill a leader and stop the database
+    #[arg(long, group = "samples")]
+    showcase: bool,
+    /// Requests per second of the showcase's rush. The autoscaler is set so that this rate needs more than three nodes. The
+    /// quick build has a lower default [default: 2000]
+    #[arg(long, value_name = "RATE", default_value_t = showcase::RUSH_PER_S, hide_default_value = true, requires = "showcase", value_parser = clap::value_parser!(u32).range(20..=20_000))]
+    showcase_rush: u32,
+    /// Start MediaMTX on free loopback ports, for the video of live sales
+    #[arg(long)]
+    video: bool,
+    /// Number of demo shows, and of lots in each sale, that get pictures
+    #[arg(long, value_name = "LOTS", default_value_t = 500, requires = "samples")]
+    demo_pictures: usize,
+}
+
+struct Services {
+    /// Present for the demo and the showcase.
+    sandbox: Option<Sandbox>,
+    sandbox_pays: bool,
+    demo_pictures: usize,
+    video: Video,
+    showcase: Option<Showcase>,
+    demo: OnceCell<Demo>,
+}
+
+pub(crate) async fn start(startup: Startup<'_>) -> anyhow::Result<Box<dyn Extension>> {
+    let (context, settings) = (startup.context, startup.settings);
+    let args = UpArgs::from_arg_matches(startup.matches)?;
+    let size = (args.showcase_rush, startup.nodes);
+    Ok(Box::new(Services {
+        sandbox: match args.demo || args.showcase {
+            true => Some(start_sandbox(context).await?),
+            false => None,
+        },
+        sandbox_pays: settings.payments.stripe.is_none() && settings.payments.yookassa.is_none(),
+        demo_pictures: args.demo_pictures,
+        video: Video::prepare(context, &settings.video, args.video || args.showcase)?,
+        showcase: match args.showcase {
+            true => Some(Showcase::listen(size, startup.database).await?),
+            false => None,
+        },
+        demo: OnceCell::new(),
+    }))
+}
+
+/// Starts the demo's payment provider. A provider in the environment or the configuration takes precedence.
+async fn start_sandbox(context: &Context) -> anyhow::Result<Sandbox> {
+    let book = context.data_dir.path().join("sandbox-payments.jsonl");
+    let started = outbox::sandbox::start(&book).await;
+    started.with_context(|| {
+        format!(
+            "the sandbox for payments cannot start with {}",
+            book.display()
+        )
+    })
+}
+
+impl Extension for Services {
+    fn controls(&self) -> Controls {
+        let of_showcase = self.showcase.as_ref().map(Showcase::controls);
+        Controls {
+            sandbox: self.sandbox.as_ref().map(|sandbox| SandboxUrls {
+                payments: sandbox.url.clone(),
+                mail: sandbox.mail_url.clone(),
+            }),
+            environment: self.video.environment(),
+            ..of_showcase.unwrap_or_default()
+        }
+    }
+
+    fn run_services<'a>(&'a self, context: &'a Context) -> LocalBoxFuture<'a, Infallible> {
+        Box::pin(self.video.run(context))
+    }
+
+    fn before_ready<'a>(
+        &'a self,
+        context: &'a Context,
+        database: &'a DatabaseState,
+    ) -> Task<'a, ()> {
+        Box::pin(async move {
+            let Some(sandbox) = &self.sandbox else {
+                return Ok(());
+            };
+            let stage = demo::Stage {
+                mails: format!("{}/mail", sandbox.url),
+                sandbox_pays: self.sandbox_pays,
+                pictured: match database {
+                    DatabaseState::Running { .. } | DatabaseState::Starting => self.demo_pictures,
+                    DatabaseState::None | DatabaseState::Failed(_) => 0,
+                },
+                is_showcase: self.showcase.is_some(),
+            };
+            let demo = Box::pin(demo::create(&context.api()?, &context.data_dir, stage)).await?;
+            self.demo.get_or_init(|| demo);
+            Ok(())
+        })
+    }
+
+    fn summary(&self, gateway: &str) -> Summary {
+        let demo = self.demo.get();
+        let next_steps = match demo {
+            Some(demo) => demo.text(gateway),
+            None => format!(
+                "Try these next, in another terminal:\n\
+                 \x20 grid sample venue | grid import venue /dev/stdin    a sale of 20,000 seats\n\
+                 \x20 grid sample lots | grid import lots /dev/stdin      500 auctions\n\
+                 \x20 grid load onsale --rate {} --duration 10s\n\
+                 \x20 grid status\n",
+                if quick_build::IS_QUICK { 100 } else { 1_000 }
+            ),
+        };
+        Summary {
+            fields: vec![
+                ("video", self.video.document()),
+                ("demo", demo.map(Demo::document).into()),
+            ],
+            services: self.video.text(),
+            next_steps,
+        }
+    }
+
+    fn after_ready<'a>(&'a self, context: &'a Context) -> Task<'a, ()> {
+        Box::pin(async move {
+            if let Some(demo) = self.demo.get() {
+                let api = context.api()?;
+                match &self.showcase {
+                    Some(showcase) => Box::pin(showcase.run(context, api, demo)).await?,
+                    None => Box::pin(demo.complete(&api)).await,
+                }
+            }
+            Ok(())
+        })
+    }
+}

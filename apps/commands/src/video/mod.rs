@@ -1,0 +1,215 @@
+//! Runs MediaMTX for the live sales of a grid.
+//!
+//! ```text
+//!   clerk ─WHIP, RTMP─► MediaMTX ─WHEP, HLS, clips─► viewers
+//!                        │    └─► recordings ─► [`recordings`] hashes them ─► a gateway ─► the audit trail
+//!                        ├─► [`access`] checks each key and clip ────────────► a gateway
+//!                        └─► [`streams`] counts viewers, and stops a stream after its sale
+//! ```
+//!
+//! The grid does not depend on any of this: if the media server fails, only the video stops.
+
+mod access;
+pub(crate) mod command;
+mod configuration;
+pub(crate) mod local;
+mod process;
+mod recordings;
+mod streams;
+mod version;
+
+use std::convert::Infallible;
+use std::net::{Ipv4Addr, SocketAddr};
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use anyhow::Context as _;
+use cli_platform::supervise::free_ports;
+use cli_shared::api::Api;
+use cli_shared::data_dir::DataDir;
+use cli_shared::failure::Failure;
+use grid_config::VideoSettings;
+use uuid::Uuid;
+
+use configuration::Configuration;
+use recordings::Recordings;
+pub(crate) use recordings::hash_file;
+use streams::Streams;
+use version::Version;
+
+const PROGRAM: &str = "mediamtx";
+/// The pause between two checks of the streams, the free space and the finished recordings.
+const CHECK_PAUSE: Duration = Duration::from_secs(1);
+
+/// The folder of the recordings, which has a subfolder for each ring.
+pub(crate) fn recordings_folder(settings: &VideoSettings, data_dir: &DataDir) -> PathBuf {
+    let usual = || data_dir.path().join("video/recordings");
+    settings.recordings.clone().unwrap_or_else(usual)
+}
+
+/// The sale and the ring of a stream's name, `SALE_RING`. Each ring has only one valid spelling.
+fn ring_of(path: &str) -> Option<(Uuid, u32)> {
+    let (sale_id, ring) = path.split_once('_')?;
+    let (sale_id, ring) = (sale_id.parse().ok()?, ring.parse().ok()?);
+    (path == format!("{sale_id}_{ring}")).then_some((sale_id, ring))
+}
+
+fn find_program(named: Option<&Path>) -> Result<PathBuf, Failure> {
+    let folders = std::env::var_os("PATH").unwrap_or_default();
+    let found = match named {
+        Some(named) => Some(named.to_owned()).filter(|path| path.is_file()),
+        None => std::env::split_paths(&folders)
+            .map(|folder| folder.join(PROGRAM))
+            .find(|path| path.is_file()),
+    };
+    found.and_then(|path| std::path::absolute(path).ok()).ok_or_else(|| {
+        let place = named.map_or("on the PATH".to_owned(), |path| format!("at {}", path.display()));
+        Failure::Usage(format!(
+            "MediaMTX is not {place}. Install it as docs/operating/video.md describes, or set video.program"
+        ))
+    })
+}
+
+/// A media server that is ready to run.
+#[derive(Debug)]
+pub(crate) struct MediaServer {
+    program: PathBuf,
+    version: Version,
+    folder: PathBuf,
+    /// Holds the configuration, which must stay writable when a separate disk for the recordings is full.
+    state_folder: PathBuf,
+    settings: VideoSettings,
+}
+
+impl MediaServer {
+    /// # Errors
+    /// If MediaMTX is not installed, or the folder of the recordings cannot be created.
+    pub(crate) fn new(settings: VideoSettings, data_dir: &DataDir) -> anyhow::Result<Self> {
+        let program = find_program(settings.program.as_deref())?;
+        let folder = std::path::absolute(recordings_folder(&settings, data_dir))?;
+        let state_folder = std::path::absolute(data_dir.path().join("video"))?;
+        for folder in [&folder, &state_folder] {
+            std::fs::create_dir_all(folder)
+                .with_context(|| format!("cannot create {}", folder.display()))?;
+        }
+        Ok(Self {
+            version: Version::of(&program),
+            program,
+            folder,
+            state_folder,
+            settings,
+        })
+    }
+
+    pub(crate) const fn settings(&self) -> &VideoSettings {
+        &self.settings
+    }
+
+    pub(crate) const fn version(&self) -> Version {
+        self.version
+    }
+
+    /// `None` if the installed version is a tested one.
+    pub(crate) fn version_warning(&self) -> Option<String> {
+        self.version.warning(&self.settings)
+    }
+
+    /// The file with the process ID of MediaMTX.
+    pub(crate) fn pid_file(&self) -> PathBuf {
+        self.state_folder.join("mediamtx.pid")
+    }
+
+    /// Runs MediaMTX, and restarts it when it fails. Dropping the future stops it.
+    ///
+    /// # Errors
+    /// If it cannot be set up.
+    pub(crate) async fn run(&self, api: Api) -> anyhow::Result<Infallible> {
+        let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await?;
+        let control = SocketAddr::from((Ipv4Addr::LOCALHOST, self.control_port()?));
+        let streams = Streams::new(control, self.settings.webrtc_viewers_max)?;
+        let addresses = (listener.local_addr()?, control);
+        let configuration = Configuration::new(&self.settings, &self.state_folder, addresses)?;
+        let is_recording = self.has_space(true);
+        configuration.write(is_recording)?;
+        tokio::select! {
+            error = access::serve(listener, &api, &streams) => Err(error),
+            never = streams.keep_polling() => Ok(never),
+            never = streams.keep_stopping_ended(&api) => Ok(never),
+            never = process::keep_running(self, configuration.file()) => Ok(never),
+            never = self.guard_disk(&configuration, is_recording) => Ok(never),
+            never = Recordings::new(&self.folder).keep_logging(&api) => Ok(never),
+        }
+    }
+
+    /// A free port for MediaMTX's control API. Its other ports are still free too, so they are excluded.
+    fn control_port(&self) -> anyhow::Result<u16> {
+        let settings = &self.settings;
+        let taken = [
+            settings.webrtc_port,
+            settings.media_port,
+            settings.hls_port,
+            settings.playback_port,
+            settings.rtmp_port,
+        ];
+        let mut free = free_ports(taken.len() + 1)?.into_iter();
+        free.find(|port| !taken.contains(port))
+            .context("there is no free port")
+    }
+
+    /// Recording resumes only with a margin, so that it does not stop and start every second.
+    fn has_space(&self, is_recording: bool) -> bool {
+        let least = self.settings.free_bytes_min;
+        let least = if is_recording {
+            least
+        } else {
+            least.saturating_add(least / 4)
+        };
+        let disk = rustix::fs::statvfs(&self.folder);
+        let has_space = disk.is_ok_and(|disk| disk.f_bavail.saturating_mul(disk.f_frsize) >= least);
+        let folder = self.folder.display();
+        match (is_recording, has_space) {
+            (true, false) => {
+                tracing::error!(%folder, "recording is paused, because the disk has less free space than video.free_bytes_min");
+            }
+            (false, true) => tracing::warn!(%folder, "recording continues"),
+            _ => {}
+        }
+        has_space
+    }
+
+    /// The grid's log may be on the same disk, so recordings must never fill it.
+    async fn guard_disk(
+        &self,
+        configuration: &Configuration,
+        mut is_recording: bool,
+    ) -> Infallible {
+        loop {
+            tokio::time::sleep(CHECK_PAUSE).await;
+            if self.has_space(is_recording) != is_recording {
+                match configuration.write(!is_recording) {
+                    Ok(()) => is_recording = !is_recording,
+                    Err(error) => tracing::error!("{error:#}"),
+                }
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_ring_has_one_name() {
+        let sale_id = Uuid::from_u128(0xab);
+        assert_eq!(ring_of(&format!("{sale_id}_2")), Some((sale_id, 2)));
+        for other in [
+            format!("{sale_id}_02"),
+            format!("{sale_id:X}_2"),
+            format!("{sale_id}_2/.."),
+            sale_id.to_string(),
+        ] {
+            assert_eq!(ring_of(&other), None, "{other}");
+        }
+    }
+}

@@ -1,0 +1,115 @@
+//! The seam between the platform's commands and the applications.
+
+use std::fmt::Debug;
+
+use app_rules::Unit;
+use clap::ArgMatches;
+use cli_shared::api::Api;
+use cli_shared::context::Context;
+use cli_shared::failure::Failure;
+use futures_util::future::{LocalBoxFuture, err, ok};
+use grid::{GridClient, NodeStatus};
+use serde_json::Value;
+use uuid::Uuid;
+
+use crate::commands::sql::replay::ReplayArgs;
+use crate::commands::up::extension::{Extension, Startup};
+use crate::comparison::{ComparedCounts, Entities, Totals, Verification};
+use crate::doctor::Finding;
+
+pub type Task<'a, T> = LocalBoxFuture<'a, anyhow::Result<T>>;
+
+/// The parts that the binary was built with.
+#[derive(Clone, Copy, Debug)]
+pub struct Build {
+    pub apps: &'static dyn Application,
+    /// Only the binary embeds pages, so that editing one recompiles nothing else.
+    pub web_files: &'static [(&'static str, &'static str)],
+    /// The binary's cargo features, and whether each is on.
+    pub features: &'static [(&'static str, bool)],
+}
+
+/// The applications' additions to the platform's commands. The defaults add nothing.
+pub trait Application: Debug + Send + Sync {
+    fn extend_command_line(&self, grid: clap::Command) -> clap::Command {
+        grid
+    }
+
+    /// `None` for a command of the platform.
+    fn parse(&self, _matches: &ArgMatches) -> Option<Box<dyn AppCommand>> {
+        None
+    }
+
+    /// Starts the services that `grid up` runs beside the nodes.
+    fn extend_up<'a>(&self, _startup: Startup<'a>) -> Task<'a, Box<dyn Extension>> {
+        Box::pin(ok(Box::new(NoApps) as _))
+    }
+
+    /// Returns a function that updates a node's gauges on each scrape.
+    fn gauges(&self, _client: GridClient<Unit>) -> Box<dyn Fn() + Send + Sync> {
+        Box::new(|| ())
+    }
+
+    /// The admin route whose response [`Self::diagnose`] needs.
+    fn doctor_route(&self) -> Option<&'static str> {
+        None
+    }
+
+    /// `response` is null if no gateway answered.
+    fn diagnose(&self, _statuses: &[&NodeStatus], _response: &Value) -> Vec<Finding> {
+        Vec::new()
+    }
+
+    /// For `grid verify`: compares the entities that have tables of their own.
+    fn verify_entities<'a>(
+        &self,
+        _run: &'a mut Verification<'_>,
+    ) -> Task<'a, Option<ComparedCounts>> {
+        Box::pin(ok(None))
+    }
+
+    /// For `grid verify`: checks sums over the tables, after their rows were compared.
+    fn verify_totals<'a>(&self, _run: &'a mut Verification<'_>) -> Task<'a, Option<Totals>> {
+        Box::pin(ok(None))
+    }
+
+    /// For `grid pump resync`: lists the entities that have tables of their own.
+    fn entities<'a>(&self, _api: &'a Api, only: Option<Uuid>) -> Task<'a, Entities> {
+        match only {
+            Some(_) => Box::pin(err(needs_apps("--entity").into())),
+            None => Box::pin(ok(Entities::default())),
+        }
+    }
+
+    /// Runs `grid replay` for an entity that belongs to no deployed unit.
+    fn replay<'a>(&self, _context: &'a Context, _args: &'a ReplayArgs) -> Task<'a, ()> {
+        Box::pin(err(
+            needs_apps("a replay by UUID instead of UNIT/TYPE/ID").into()
+        ))
+    }
+}
+
+/// A parsed subcommand of the applications.
+pub trait AppCommand: Debug {
+    /// Whether the command runs a server, which logs at level `info`.
+    fn serves(&self) -> bool;
+
+    /// Whether the command runs database queries that have no timeout.
+    fn reads_database_at_length(&self) -> bool;
+
+    fn run(self: Box<Self>, context: &Context) -> Task<'_, ()>;
+}
+
+/// The platform alone.
+#[derive(Debug)]
+pub struct NoApps;
+
+impl Application for NoApps {}
+
+impl Extension for NoApps {}
+
+pub(crate) fn needs_apps(subject: &str) -> Failure {
+    Failure::Usage(format!(
+        "this grid has no applications (--no-apps), and {subject} needs them"
+    ))
+}

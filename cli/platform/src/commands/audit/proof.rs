@@ -1,0 +1,74 @@
+//! `grid audit proof`: creates a proof of one change event.
+
+use std::path::PathBuf;
+
+use anyhow::Context as _;
+use clap::{ArgGroup, Args};
+use cli_shared::context::Context;
+use cli_shared::failure::Failure;
+use data_pump::audit::{Subject, prove};
+use data_pump::pump::ChangePlace;
+use serde_json::json;
+use uuid::Uuid;
+
+use super::time;
+use crate::commands::sql::database::DatabaseArgs;
+use crate::common::cause::Cause;
+
+/// `grid audit proof`
+#[derive(Debug, Args)]
+#[command(group(ArgGroup::new("what").required(true).args(["bid", "ticket", "change"])))]
+pub(crate) struct ProofArgs {
+    /// Prove this bid
+    #[arg(long, value_name = "UUID")]
+    bid: Option<Uuid>,
+    /// Prove the sale of this ticket
+    #[arg(long, value_name = "UUID")]
+    ticket: Option<Uuid>,
+    /// Prove the change at this position: PARTITION:INDEX:SEQ
+    #[arg(long, value_name = "POSITION")]
+    change: Option<ChangePlace>,
+    /// Output file for the proof
+    #[arg(long, value_name = "FILE")]
+    out: PathBuf,
+    #[command(flatten)]
+    database: DatabaseArgs,
+}
+
+pub(super) async fn run(context: &Context, args: &ProofArgs) -> anyhow::Result<()> {
+    let subject = match (args.bid, args.ticket, args.change) {
+        (Some(bid), _, _) => Subject::Bid(bid),
+        (None, Some(ticket), _) => Subject::Ticket(ticket),
+        (None, None, Some(change)) => Subject::Change(change),
+        (None, None, None) => {
+            return Err(Failure::Usage("name a bid, a ticket or a change".to_owned()).into());
+        }
+    };
+    let url = args.database.url(context)?;
+    let proof = prove(&url, subject).await.map_err(Cause::failure)?;
+    let mut text = serde_json::to_string_pretty(&proof)?;
+    text.push('\n');
+    std::fs::write(&args.out, text)
+        .with_context(|| format!("cannot write {}", args.out.display()))?;
+    let proven = &proof.fact;
+    let place = format!("{}:{}:{}", proven.partition, proven.log_index, proven.seq);
+    let document = json!({
+        "out": args.out,
+        "place": place,
+        "kind": proven.kind,
+        "entity": proven.entity,
+        "root": proof.root.number,
+        "signed_at_ms": proof.root.signed_at_ms,
+    });
+    context.output.result(&document, || {
+        format!(
+            "{} proves the {} of {} at {place}, under root {} of {}.\nCheck it with `grid audit check {0} --key \
+             KEY`, or with docs/audit/verify_proof.py",
+            args.out.display(),
+            proven.kind,
+            proven.entity,
+            proof.root.number,
+            time(proof.root.signed_at_ms)
+        )
+    })
+}

@@ -1,0 +1,242 @@
+//! `grid verify`: checks that the replicas agree, that the database matches the grid, and that money is conserved.
+
+use std::time::{Duration, Instant};
+
+use clap::Args;
+use cli_shared::api::Api;
+use cli_shared::context::Context;
+use cli_shared::failure::Failure;
+use cli_shared::output::table;
+use data_pump::verify::Verifier;
+use serde::{Deserialize, Serialize};
+
+use crate::application::{Application, Build};
+use crate::comparison::records::compare_records;
+use crate::comparison::{
+    ComparedCounts, RETRY_PAUSE, Totals, Verification, await_written, database, describe_scope,
+    untimed,
+};
+use crate::status::cluster::ClusterStatus;
+
+const LOST_PACKS_MAX: i64 = 100;
+/// How long the nodes get to write lost packs again from their copies.
+const PACK_REPAIR_WAIT: Duration = Duration::from_secs(4);
+
+/// `grid verify`
+#[derive(Debug, Args)]
+pub(crate) struct VerifyArgs {
+    /// Maximum time to wait for the replicas and the database to catch up, in seconds
+    #[arg(
+        long = "patience",
+        visible_alias = "timeout",
+        value_name = "SECONDS",
+        default_value_t = 60
+    )]
+    timeout: u64,
+    /// Database URL [default: DATABASE_URL, or the running grid's database]
+    #[arg(long, value_name = "URL", conflicts_with = "no_database")]
+    database_url: Option<String>,
+    /// Compare only the replicas
+    #[arg(long)]
+    no_database: bool,
+}
+
+#[derive(Debug, Deserialize, Serialize)]
+struct Digests {
+    partition: u32,
+    agree: bool,
+    replicas: Vec<Digest>,
+}
+
+#[derive(Debug, Deserialize, Serialize)]
+struct Digest {
+    node_id: u64,
+    applied_index: Option<u64>,
+    digest: Option<String>,
+}
+
+impl Digests {
+    /// Whether every replica answered with the same applied index.
+    fn is_at_same_index(&self) -> bool {
+        let first = self
+            .replicas
+            .first()
+            .and_then(|replica| replica.applied_index);
+        first.is_some()
+            && self
+                .replicas
+                .iter()
+                .all(|replica| replica.applied_index == first)
+    }
+
+    fn verdict(&self) -> &'static str {
+        match (self.agree, self.is_at_same_index()) {
+            (false, _) => "DIFFER",
+            (true, true) => "equal",
+            (true, false) => "at different indexes",
+        }
+    }
+}
+
+/// The scope and the result of the comparison.
+#[derive(Debug, Serialize)]
+struct Verdict {
+    ok: bool,
+    replicas: Vec<Digests>,
+    database: &'static str,
+    #[serde(flatten)]
+    compared: Option<ComparedCounts>,
+    /// `None` without a database, because the operator's accounts are read from it.
+    money: Option<Totals>,
+    differences: Vec<String>,
+}
+
+pub(crate) async fn run(build: Build, context: &Context, args: VerifyArgs) -> anyhow::Result<()> {
+    let api = context.api()?;
+    let mut deadline = Instant::now() + Duration::from_secs(args.timeout);
+    let replicas = compare_replicas(context, &api, &mut deadline).await?;
+    let mut differences: Vec<String> = replicas
+        .iter()
+        .filter(|digests| digests.verdict() != "equal")
+        .map(|digests| {
+            format!(
+                "partition {}: the replicas are {}",
+                digests.partition,
+                digests.verdict()
+            )
+        })
+        .collect();
+    let url = match args.no_database {
+        true => None,
+        false => context.database_url(args.database_url.as_deref())?,
+    };
+    let (mut compared, mut money) = (Some(ComparedCounts::default()), None);
+    let database = match &url {
+        None => "not compared",
+        Some(url) => {
+            (compared, money) =
+                compare_database(build.apps, context, &api, url, deadline, &mut differences)
+                    .await?;
+            "compared"
+        }
+    };
+    let verdict = Verdict {
+        ok: differences.is_empty(),
+        replicas,
+        database,
+        compared,
+        money,
+        differences,
+    };
+    context.output.result(&verdict, || text(&verdict))?;
+    Failure::reported_unless(verdict.ok)
+}
+
+async fn compare_replicas(
+    context: &Context,
+    api: &Api,
+    deadline: &mut Instant,
+) -> anyhow::Result<Vec<Digests>> {
+    let partitions = ClusterStatus::fetch(api).await?.partitions();
+    let bar = context.output.bar(partitions.len() as u64, "partitions");
+    let mut all = Vec::with_capacity(partitions.len());
+    for partition in partitions {
+        let path = format!("/admin/v1/digests/{partition}");
+        let mut digests: Digests = untimed(deadline, api.get(&path)).await?;
+        while digests.agree && !digests.is_at_same_index() && Instant::now() < *deadline {
+            tokio::time::sleep(RETRY_PAUSE).await;
+            digests = api.get(&path).await?;
+        }
+        all.push(digests);
+        bar.inc(1);
+    }
+    bar.finish_and_clear();
+    Ok(all)
+}
+
+/// Compares the entities in the grid and the database. Returns their counts, and the money totals.
+async fn compare_database(
+    apps: &dyn Application,
+    context: &Context,
+    api: &Api,
+    url: &str,
+    deadline: Instant,
+    differences: &mut Vec<String>,
+) -> anyhow::Result<(Option<ComparedCounts>, Option<Totals>)> {
+    let mut verifier = Verifier::connect(url)
+        .await
+        .map_err(|error| database(&error))?;
+    await_written(context.output, api, &mut verifier, deadline).await?;
+    let mut run = Verification {
+        output: context.output,
+        api,
+        verifier,
+        deadline,
+        differences,
+    };
+    let compared = apps.verify_entities(&mut run).await?;
+    let records = compare_records(run.output, api, &mut run.verifier, &mut run.deadline).await?;
+    run.differences.extend(records);
+    let sums = apps.verify_totals(&mut run).await?;
+    let (mut verifier, deadline) = (run.verifier, run.deadline);
+    for dead_letter in verifier
+        .dead_letters(100)
+        .await
+        .map_err(|error| database(&error))?
+    {
+        differences.push(format!(
+            "a change is dead-lettered: {dead_letter}, {} ({})",
+            dead_letter.reason, dead_letter.error
+        ));
+    }
+    let repaired_by = deadline.min(Instant::now() + PACK_REPAIR_WAIT);
+    let mut lost = verifier.lost_packs(LOST_PACKS_MAX).await;
+    while lost.as_ref().is_ok_and(|lost| !lost.is_empty()) && Instant::now() < repaired_by {
+        verifier.pause().await;
+        tokio::time::sleep(RETRY_PAUSE).await;
+        lost = verifier.lost_packs(LOST_PACKS_MAX).await;
+    }
+    for entity in lost.map_err(|error| database(&error))? {
+        differences.push(format!(
+            "{entity} is archived, and its pack is lost: restore the tables `packs` and `pack_holdings` from a backup"
+        ));
+    }
+    verifier.pause().await;
+    Ok((compared, sums))
+}
+
+fn text(verdict: &Verdict) -> String {
+    let mut rows = table(["partition", "replicas", "index", "digest", "verdict"]);
+    for digests in &verdict.replicas {
+        let first = digests.replicas.first();
+        let index = first.and_then(|replica| replica.applied_index);
+        let digest = first
+            .and_then(|replica| replica.digest.clone())
+            .unwrap_or_default();
+        rows.add_row([
+            digests.partition.to_string(),
+            digests
+                .replicas
+                .iter()
+                .filter(|replica| replica.digest.is_some())
+                .count()
+                .to_string(),
+            index.map(|index| index.to_string()).unwrap_or_default(),
+            digest.chars().take(16).collect(),
+            digests.verdict().to_owned(),
+        ]);
+    }
+    let mut text = format!("{rows}\n\n");
+    text.push_str(&match verdict.database {
+        "compared" => format!("database: compared {}\n", describe_scope(verdict.compared)),
+        other => format!("database: {other}\n"),
+    });
+    if let Some(sums) = &verdict.money {
+        text.push_str(&sums.text);
+    }
+    for difference in &verdict.differences {
+        text.push_str(&format!("DIFFERENCE {difference}\n"));
+    }
+    text.push_str(if verdict.ok { "all equal" } else { "NOT equal" });
+    text
+}

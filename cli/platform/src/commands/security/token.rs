@@ -1,0 +1,101 @@
+//! `grid token`: issues tokens signed with the grid's identity key, for operators without an identity provider, for scripts, and
+//! for experiments.
+
+use std::path::PathBuf;
+
+use clap::builder::PossibleValuesParser;
+use clap::{Args, Subcommand};
+use cli_shared::context::Context;
+use cli_shared::failure::Failure;
+use gateway::TokenOrder;
+
+use crate::security::keys::{Keys as _, identity_key_of, now_s};
+
+const ROLES: [&str; 6] = ["bidder", "host", "manager", "admin", "cashier", "steward"];
+/// The longest token lifetime. By default, gateways accept lifetimes of up to a day.
+const LIFE_S_MAX: u64 = 30 * 24 * 3_600;
+
+/// `grid token`
+#[derive(Debug, Subcommand)]
+pub(crate) enum TokenCommand {
+    /// Sign a token for the user given by --user
+    Issue(IssueArgs),
+}
+
+/// `grid token issue`
+#[derive(Debug, Args)]
+pub(crate) struct IssueArgs {
+    /// Comma-separated roles of the user
+    #[arg(long, value_name = "ROLES", value_delimiter = ',', default_value = "bidder", value_parser = PossibleValuesParser::new(ROLES))]
+    roles: Vec<String>,
+    /// Lifetime of the token, such as 90s, 30m or 12h
+    #[arg(long, value_name = "TIME", default_value = "1h", value_parser = life_s)]
+    ttl: u64,
+    /// File with the secret key that signs tokens issued by the grid [default: the key in the data directory]
+    #[arg(long, value_name = "FILE")]
+    identity_key: Option<PathBuf>,
+}
+
+fn life_s(text: &str) -> Result<u64, String> {
+    let wrong = || "a lifetime is a number with s, m or h, such as 30m; at most 720h".to_owned();
+    let (number, unit_s) = match text.char_indices().next_back() {
+        Some((place, 's')) => (&text[..place], 1),
+        Some((place, 'm')) => (&text[..place], 60),
+        Some((place, 'h')) => (&text[..place], 3_600),
+        _ => return Err(wrong()),
+    };
+    let number: u64 = number.parse().map_err(|_| wrong())?;
+    number
+        .checked_mul(unit_s)
+        .filter(|life_s| (1..=LIFE_S_MAX).contains(life_s))
+        .ok_or_else(wrong)
+}
+
+pub(crate) fn run(context: &Context, command: TokenCommand) -> anyhow::Result<()> {
+    let TokenCommand::Issue(args) = command;
+    let user = context
+        .named_user
+        .ok_or_else(|| Failure::Usage("name the token's user with --user".to_owned()))?;
+    let key = match &args.identity_key {
+        Some(path) => identity_key_of(path)?,
+        None => context.data_dir.known_identity_key()?.ok_or_else(|| {
+            let path = context.data_dir.identity_key_path();
+            Failure::Usage(format!(
+                "there is no {}; name the grid's key with --identity-key, or its directory with \
+                 --data-dir",
+                path.display()
+            ))
+        })?,
+    };
+    let issued_at_s = now_s();
+    let token = key.issue(&TokenOrder {
+        user,
+        roles: &args.roles,
+        issued_at_s,
+        life_s: args.ttl,
+    })?;
+    let document = serde_json::json!({
+        "token": token,
+        "user_id": user,
+        "roles": args.roles,
+        "expires_at_s": issued_at_s + args.ttl,
+    });
+    context.output.result(&document, || token.clone())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn lifetimes_are_parsed_with_their_unit() {
+        assert_eq!(life_s("90s"), Ok(90));
+        assert_eq!(life_s("30m"), Ok(1_800));
+        assert_eq!(life_s("12h"), Ok(43_200));
+        let wrong = ["", "h", "0s", "-1h", "1d", "1.5h", "721h", "1é"];
+        for text in wrong {
+            assert!(life_s(text).is_err(), "{text}");
+        }
+        assert!(life_s("99999999999999999999h").is_err());
+    }
+}

@@ -1,0 +1,323 @@
+//! `grid gateway`: a standalone gateway, which serves clients and holds no replicas.
+//!
+//! Its only state is its audit log, so any number can run, and losing one costs its clients only a reconnect. Its only secret is
+//! the ticket key, with which it issues ticket codes. It verifies the grid's tokens with their public key. It has no admin token,
+//! audit key or database access: nodes write its request statistics to the database.
+
+use std::net::SocketAddr;
+use std::num::NonZeroUsize;
+use std::path::PathBuf;
+use std::time::Duration;
+
+use app_rules::Unit;
+use clap::Args;
+use cli_shared::api::random_uuid;
+use cli_shared::context::Context;
+use cli_shared::data_dir::SECRET_BYTES;
+use cli_shared::failure::Failure;
+use data_pump::pump::ServedReporter;
+use gateway::{Gateway, GatewayOptions, Home, Mode};
+use grid::{ConnectError, ConnectOptions, GridConnection, RoutingClient};
+use grid_config::{IdentityMode, Settings, is_gateway_url};
+use serde_json::json;
+use uuid::Uuid;
+
+use super::gateway_tls;
+use super::node_pump::{PURCHASES, purchases, served};
+use super::outbox_runner::enable_wallet_registration;
+use super::payment_providers::{for_gateway, take_payments};
+use super::process::{ControlInputs, StopReason, listen, lock, share_secret};
+use super::shared_keys::{SharedKeys, refuse_foreign};
+use crate::application::Build;
+use crate::commands::security::certs::gateway_number;
+use crate::monitor;
+use crate::process::container;
+use crate::process::open_files;
+use crate::security::audit_log;
+use crate::security::certs::Certificates;
+use crate::security::keys::{Keys as _, identity_public_key_of, ticket_key_of};
+use crate::telemetry::{ProcessGauges, Telemetry};
+
+/// How long to wait for the nodes, which `grid up` starts at the same time.
+const NODES_WAIT: Duration = Duration::from_secs(30);
+/// The polling interval while waiting for every partition to be reachable.
+const READY_PAUSE: Duration = Duration::from_millis(20);
+/// The limit for a graceful shutdown; shorter than the time after which `grid up` kills the process.
+const STOP_TIMEOUT: Duration = Duration::from_secs(12);
+
+/// `grid gateway`
+#[derive(Debug, Args)]
+pub(crate) struct GatewayArgs {
+    /// Peer addresses of nodes (their --raft-listen), such as 10.0.0.1:7801,10.0.0.2:7801; one reachable node is enough
+    #[arg(long, value_name = "ADDRESS", value_delimiter = ',', required = true)]
+    nodes: Vec<String>,
+    /// Listen address for clients; must be a loopback address unless clients authenticate with tokens. Port 0 picks a free
+    /// port
+    #[arg(long, value_name = "ADDRESS", default_value = "127.0.0.1:7760")]
+    listen: SocketAddr,
+    /// Listen address for TLS clients; overrides the configuration
+    #[arg(long, value_name = "ADDRESS")]
+    tls_listen: Option<SocketAddr>,
+    /// URL that clients use, if it differs from the listen address; overrides the configuration
+    #[arg(long, value_name = "URL", value_parser = public_url)]
+    public_url: Option<String>,
+    /// Connect only to the grid with this ID [default: any grid that responds]
+    #[arg(long, value_name = "UUID")]
+    grid_id: Option<Uuid>,
+    /// Directory for the gateway's audit log [default: gateway in the data directory]
+    #[arg(long, value_name = "DIR")]
+    gateway_dir: Option<PathBuf>,
+    /// File with the secret key for ticket codes, in hexadecimal; must be the same on all gateways
+    /// [default: the key in the data directory]
+    #[arg(long, value_name = "FILE")]
+    ticket_key: Option<PathBuf>,
+    /// File with the public key that verifies tokens issued by the grid. Without one, mode `token` accepts only an identity
+    /// provider's tokens [default: identity.pub in the data directory, if it exists]
+    #[arg(long, value_name = "FILE")]
+    identity_public_key: Option<PathBuf>,
+    /// Directory with ca.crt and this gateway's certificate and key (see `grid certs create-gateway`), for mutual TLS with
+    /// the nodes
+    #[arg(long, value_name = "DIR")]
+    certs: Option<PathBuf>,
+    /// Name of the certificate to use from that directory
+    #[arg(long, value_name = "NAME", default_value = "gateway-1", value_parser = gateway_number, requires = "certs")]
+    name: u64,
+    /// Allow unencrypted connections to nodes on other machines
+    #[arg(long, conflicts_with = "certs")]
+    allow_plaintext: bool,
+    /// Configuration file
+    #[arg(long, value_name = "FILE")]
+    config: Option<PathBuf>,
+    /// URL of the payment provider, which the nodes call; overrides the configuration
+    #[arg(long, value_name = "URL", value_parser = public_url)]
+    payments: Option<String>,
+    /// Number of worker threads [default: one per core]
+    #[arg(long, value_name = "N")]
+    pub(crate) threads: Option<NonZeroUsize>,
+    /// Stop when standard input closes; used by `grid up`
+    #[arg(long)]
+    supervised: bool,
+    /// Write logs as JSON
+    #[arg(long)]
+    pub(crate) log_json: bool,
+}
+
+/// Parses a gateway's public URL, and removes trailing slashes.
+pub(crate) fn public_url(text: &str) -> Result<String, String> {
+    match is_gateway_url(text) {
+        true => Ok(text.trim_end_matches('/').to_owned()),
+        false => Err("a gateway's address begins with http:// or https://".to_owned()),
+    }
+}
+
+/// Runs until a stop is requested or the gateway fails.
+pub(crate) async fn run(build: Build, context: &Context, args: GatewayArgs) -> anyhow::Result<()> {
+    let mut requests = ControlInputs::listen(args.supervised)?;
+    let outcome = run_until_end(build, context, args, &mut requests).await;
+    requests.report_exit(&outcome);
+    outcome
+}
+
+async fn run_until_end(
+    build: Build,
+    context: &Context,
+    args: GatewayArgs,
+    requests: &mut ControlInputs,
+) -> anyhow::Result<()> {
+    let mut settings = settings(&args)?;
+    let data_dir = &context.data_dir;
+    let ticket_key = ticket_key_of(
+        &args
+            .ticket_key
+            .clone()
+            .unwrap_or_else(|| data_dir.ticket_key_path()),
+    )?;
+    share_secret(&mut settings, &ticket_key);
+    let (mode, keys) = mode(context, &args, &settings, &ticket_key)?;
+    let directory = args
+        .gateway_dir
+        .clone()
+        .unwrap_or_else(|| data_dir.path().join("gateway"));
+    let _lock = lock(&directory, "gateway").await?;
+    audit_log::open(&directory)
+        .map_err(|error| anyhow::anyhow!("the audit log cannot be written: {error}"))?;
+    container::warn(&settings.gateway.identity);
+    let telemetry = Telemetry::start(&settings.tracing, &format!("gateway-{}", random_uuid()?))?;
+
+    let starting = async {
+        let connection = connect(&args, &settings).await?;
+        let gateway = Gateway::start(GatewayOptions {
+            web_files: gateway::WebFiles::embedded(build.web_files),
+            listener: listen(args.listen).await?,
+            tls: gateway_tls::options(&settings.gateway.tls, args.tls_listen).await?,
+            home: Home::Alone {
+                client: connection.client(),
+            },
+            settings: open_files::reserve_file_descriptors(settings.gateway.clone()),
+            ticket_key,
+            mode,
+        })?;
+        let of_process = ProcessGauges::new(&settings, directory.join(PURCHASES));
+        telemetry.serve(&gateway, of_process, None);
+        take_payments(
+            &gateway,
+            &settings.payments,
+            for_gateway(&settings.payments),
+        )?;
+        enable_wallet_registration(&gateway);
+        let objectives = settings.gateway.objectives.clone();
+        let client = connection.client();
+        let mut reporter = ServedReporter::start(client, objectives, served(&gateway));
+        let client = connection.client();
+        reporter.keep_purchases(client, directory.join(PURCHASES), purchases(&gateway));
+        while !gateway.is_ready() {
+            tokio::time::sleep(READY_PAUSE).await;
+        }
+        refuse_foreign(&connection.client(), &keys).await?;
+        anyhow::Ok((connection, gateway, reporter))
+    };
+    let (connection, gateway, reporter) = tokio::select! {
+        started = starting => started?,
+        // No client has been served yet, so there is nothing to drain.
+        _ = requests.next_stop() => return Ok(()),
+    };
+    let url = match &settings.gateway.public_url {
+        Some(url) => url.trim_end_matches('/').to_owned(),
+        None => format!("http://{}", gateway.address()),
+    };
+    connection.announce(&url);
+    let _pulses = monitor::keep_sending(&connection.client(), &gateway, None);
+    requests.note_start();
+    print_ready(context, &connection.client(), &url)?;
+    tracing::info!(url, "the gateway has started");
+
+    let end = tokio::select! {
+        end = requests.next_stop() => end,
+        reason = connection.failed() => StopReason::Failed(reason),
+    };
+    match &end {
+        StopReason::Planned(by) | StopReason::Ordered(by) => {
+            tracing::info!(by, "the gateway stops")
+        }
+        StopReason::Leaving => {}
+        StopReason::Failed(reason) => tracing::error!(reason, "the gateway stops"),
+    }
+    // Stop advertising this gateway. Its connected clients are redirected to other gateways.
+    connection.announce("");
+    gateway.announce_stop();
+    let stopping = async {
+        // Drain gradually only if other gateways keep running, not when the whole grid stops.
+        if matches!(end, StopReason::Planned(_)) {
+            gateway.send_away().await;
+        }
+        gateway.shutdown().await;
+        reporter.shutdown().await;
+        connection.shutdown().await;
+    };
+    tokio::select! {
+        () = stopping => {}
+        by = requests.next_signal() => tracing::warn!(by, "the gateway was stopped by force"),
+        () = tokio::time::sleep(STOP_TIMEOUT) => tracing::warn!("the gateway did not stop in time"),
+    }
+    match end {
+        StopReason::Failed(reason) => {
+            let text = format!("the gateway stopped: {reason}");
+            Err(Failure::NodeStopped(text).into())
+        }
+        StopReason::Planned(_) | StopReason::Ordered(_) | StopReason::Leaving => Ok(()),
+    }
+}
+
+/// The configuration with the command line's overrides.
+fn settings(args: &GatewayArgs) -> Result<Settings, Failure> {
+    let mut settings = grid_config::load(args.config.as_deref())
+        .map_err(|error| Failure::Usage(error.to_string()))?;
+    if let Some(directory) = &args.certs {
+        let certificates = Certificates::new(directory.clone());
+        let (certificate, key) = certificates.gateway(args.name);
+        settings.node.tls_ca_file = Some(certificates.ca());
+        settings.node.tls_certificate_file = Some(certificate);
+        settings.node.tls_key_file = Some(key);
+    }
+    settings.node.tls_allow_plaintext |= args.allow_plaintext;
+    if let Some(url) = &args.public_url {
+        settings.gateway.public_url = Some(url.clone());
+    }
+    if let Some(url) = &args.payments {
+        settings.payments.provider_url = Some(url.clone());
+    }
+    Ok(settings)
+}
+
+/// How the gateway authenticates clients, and the keys that it must share with the nodes.
+fn mode(
+    context: &Context,
+    args: &GatewayArgs,
+    settings: &Settings,
+    ticket_key: &[u8; SECRET_BYTES],
+) -> anyhow::Result<(Mode, SharedKeys)> {
+    if settings.gateway.identity.mode == IdentityMode::Trusted {
+        return Ok((Mode::Trusted, SharedKeys::of_gateway(ticket_key, None)));
+    }
+    let known = context.data_dir.identity_public_key_path();
+    let path = args
+        .identity_public_key
+        .clone()
+        .or_else(|| known.exists().then_some(known));
+    let own_key = path.as_deref().map(identity_public_key_of).transpose()?;
+    let keys = SharedKeys::of_gateway(ticket_key, own_key.as_ref());
+    Ok((Mode::Token { own_key }, keys))
+}
+
+async fn connect(args: &GatewayArgs, settings: &Settings) -> anyhow::Result<GridConnection<Unit>> {
+    let options = ConnectOptions {
+        nodes: args.nodes.clone(),
+        grid_id: args.grid_id.map(|id| id.as_u128()),
+        settings: settings.node.clone(),
+    };
+    let connected = GridConnection::open(options, NODES_WAIT).await;
+    connected.map_err(|error| match error {
+        ConnectError::Options(text) => Failure::Usage(text).into(),
+        ConnectError::Refused { .. } | ConnectError::Unreachable(_) => {
+            Failure::Unreachable(error.to_string()).into()
+        }
+        ConnectError::Build(_) => Failure::NodeStopped(error.to_string()).into(),
+        error @ ConnectError::Io { .. } => error.into(),
+    })
+}
+
+fn print_ready(context: &Context, client: &RoutingClient<Unit>, url: &str) -> anyhow::Result<()> {
+    let rest = url.strip_prefix("http").unwrap_or_default();
+    let websocket = format!("ws{rest}/v1/ws");
+    let grid_id = Uuid::from_u128(client.grid_id());
+    let document = json!({
+        "ready": true,
+        "gateway": url,
+        "websocket": websocket,
+        "grid_id": grid_id,
+        "partitions": client.layout().partitions(),
+        "pid": std::process::id(),
+    });
+    context.output.result(&document, || {
+        format!(
+            "The gateway is ready, for grid {grid_id}.\n\n  {url}   {websocket}\n\n\
+             Ctrl-C stops it; its clients go to other gateways."
+        )
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_public_address_is_a_url() {
+        assert_eq!(
+            public_url("https://a.example/"),
+            Ok("https://a.example".to_owned())
+        );
+        for wrong in ["a.example", "http://", "ws://a", "http://a b"] {
+            assert!(public_url(wrong).is_err(), "{wrong}");
+        }
+    }
+}

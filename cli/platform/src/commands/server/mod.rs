@@ -1,0 +1,14 @@
+//! The long-running processes, `grid node` and `grid gateway`, and the code that assembles their parts.
+
+pub(crate) mod gateway;
+pub(crate) mod gateway_tls;
+pub(crate) mod node;
+pub(crate) mod node_args;
+mod node_database;
+pub(crate) mod node_pump;
+pub(crate) mod outbox_runner;
+pub(crate) mod payment_providers;
+pub(crate) mod process;
+pub(crate) mod pump_checkpoints;
+pub(crate) mod rejoin;
+pub(crate) mod shared_keys;

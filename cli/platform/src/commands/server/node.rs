@@ -1,0 +1,510 @@
+//! Runs one node with its gateway and its pump, for `grid up`, `grid node join`, or by itself.
+
+use std::collections::BTreeMap;
+use std::time::{Duration, Instant};
+
+use anyhow::Context as _;
+use app_rules::Unit;
+use cli_shared::admin_token::AdminToken;
+use cli_shared::context::Context;
+use cli_shared::data_dir::SECRET_BYTES;
+use cli_shared::failure::Failure;
+use cli_shared::membership;
+use data_pump::archive::ArchiveKey;
+use data_pump::audit::AuditKey;
+use gateway::{Gateway, GatewayOptions, Home, Mode};
+use grid::{GridClient, GridNode, NodeOptions, NodeRecord, StartError};
+use grid_config::{IdentityMode, IdentitySettings, PumpSettings, Settings};
+use outbox::Providers;
+use tokio::sync::{mpsc, oneshot};
+use tokio_util::task::AbortOnDropHandle;
+
+use super::gateway_tls;
+pub(crate) use super::node_args::NodeArgs;
+use super::node_database;
+use super::node_pump::{NodePump, PURCHASES, attach_pump, purchases, served, start_exporter};
+use super::outbox_runner::OutboxRunner;
+use super::payment_providers::take_payments;
+use super::process::{ControlInputs, StopReason, listen, lock, share_secret};
+use super::pump_checkpoints;
+use super::rejoin::{self, Instance};
+use super::shared_keys::{SharedKeys, foreign_key};
+use crate::application::{Application, Build};
+use crate::monitor::{self, MonitorOptions};
+use crate::process::container;
+use crate::process::open_files;
+use crate::security::audit_log;
+use crate::security::certs::Certificates;
+use crate::security::keys::{admin_token_of_node, identity_key_of, ticket_key_of};
+use crate::status::cluster::{ATTACHED_GATEWAY, ATTACHED_SETUP, AttachedGateway};
+use crate::status::ignored_settings::{Circumstances, IgnoredSettings};
+use crate::status::placement::Placement;
+use crate::status::setup::Setup;
+use crate::supervise::{DatabaseAddress, Instruction};
+use crate::telemetry::{ProcessGauges, Telemetry};
+
+/// The time limit for leadership transfers at shutdown. The remaining partitions need an election.
+const HANDOVER_TIMEOUT: Duration = Duration::from_secs(8);
+/// How long to wait for the grid to confirm the removal of a drained node.
+const REMOVAL_TIMEOUT: Duration = Duration::from_secs(5);
+/// The limit for a graceful shutdown; shorter than the time after which `grid up` kills the process.
+const STOP_TIMEOUT: Duration = Duration::from_secs(16);
+
+/// The channels between `grid node join` and the node that it runs.
+#[derive(Debug)]
+pub(crate) struct JoinChannels {
+    /// Replaces the instructions that `grid up` would send. The node stops if this channel closes.
+    pub(crate) instructions: mpsc::Receiver<Instruction>,
+    /// Receives the node's client once the node has started.
+    pub(crate) started: oneshot::Sender<GridClient<Unit>>,
+}
+
+/// Runs until a stop is requested or the node fails.
+pub(crate) async fn run(
+    build: Build,
+    context: &Context,
+    args: NodeArgs,
+    watcher: Option<JoinChannels>,
+) -> anyhow::Result<()> {
+    let mut requests = ControlInputs::listen(args.supervised)?;
+    let (node_dir, grid_id) = (args.node_dir.clone(), args.grid_id);
+    let instance = args.instance();
+    let mut outcome = run_until_end(build, context, args, watcher, &mut requests).await;
+    if let Err(error) = &outcome
+        && let Some(Failure::NodeRemoved(_)) = error.downcast_ref()
+    {
+        if let Some(instance) = instance.filter(Instance::is_new) {
+            outcome = instance.rejoin().await;
+        } else if let Err(error) = membership::mark_removed(&node_dir, grid_id) {
+            tracing::warn!("`grid up` will start this node again: {error:#}");
+        }
+    }
+    requests.report_exit(&outcome);
+    outcome
+}
+
+async fn run_until_end(
+    build: Build,
+    context: &Context,
+    args: NodeArgs,
+    watcher: Option<JoinChannels>,
+    requests: &mut ControlInputs,
+) -> anyhow::Result<()> {
+    let started = watcher.map(|watcher| {
+        requests.instructions = Some(watcher.instructions);
+        watcher.started
+    });
+    let (mut settings, ignored) = settings(&args)?;
+    grid::align_timers(Duration::from_millis(
+        settings.cluster.heartbeat_interval_ms,
+    ));
+    let ticket_key = ticket_key_of(&args.ticket_key)?;
+    share_secret(&mut settings, &ticket_key);
+    let pump_keys = (
+        ArchiveKey::of(&ticket_key),
+        audit_key(&args, &settings.pump)?,
+    );
+    let database_url = node_database::address(&args, started.is_some())?;
+    let (mode, keys) = mode(&args, &settings, &ticket_key)?;
+    let setup = Setup::new(&settings, &ticket_key);
+    let _lock = lock(&args.node_dir, "node").await?;
+    audit_log::open(&args.node_dir).context("the audit log cannot be written")?;
+    container::warn(&settings.gateway.identity);
+    let telemetry = Telemetry::start(&settings.tracing, &format!("node-{}", args.node_id))?;
+    let admin_token = admin_token(context, &args, &settings, started.is_some())?;
+    let own_token = AdminToken::parse(&admin_token.reveal())?;
+    // Before the gateway starts, because its first response must already name the payment providers.
+    let providers = Providers::new(&settings.payments).map_err(|error| {
+        Failure::Usage(format!("the payment providers cannot be set up: {error}"))
+    })?;
+    let starting = async {
+        let node = start_node(&args, &settings).await?;
+        if let Some(url) = &database_url {
+            pump_checkpoints::report_to_replicas(&node.client(), args.grid_id, url).await;
+        }
+        let gateway = Gateway::start(GatewayOptions {
+            web_files: gateway::WebFiles::embedded(build.web_files),
+            listener: listen(args.gateway_listen).await?,
+            tls: gateway_tls::options(&settings.gateway.tls, args.gateway_tls_listen).await?,
+            home: Home::Node {
+                client: node.client(),
+                admin_token,
+            },
+            settings: open_files::reserve_file_descriptors(settings.gateway.clone()),
+            ticket_key,
+            mode,
+        })?;
+        // Not ready until the grid has verified this node's keys.
+        gateway.hold_back(true);
+        take_payments(&gateway, &settings.payments, Some(providers.clone()))?;
+        anyhow::Ok((node, gateway))
+    };
+    let (node, gateway) = tokio::select! {
+        ready = starting => ready?,
+        // Nothing has been acknowledged yet, and the log is crash-safe.
+        _ = requests.next_stop() => return Ok(()),
+    };
+    node.serves_clients();
+    requests.note_start();
+    tracing::info!(node = args.node_id, gateway = %gateway.address(), "the node has started");
+    attach(&node.client(), &gateway, &settings.gateway.identity);
+    ignored.report(&node.client());
+    let _recording = record_instance(&args, &node.client());
+    let mut pump = prepare_pump(&args, &settings, (node.client(), &gateway), pump_keys);
+    attach_pump(&node.client(), !args.no_database, Vec::new);
+    attach_setup(&node.client(), setup);
+    if let Some(url) = &database_url {
+        pump.start(DatabaseAddress {
+            url: url.clone(),
+            single_connection: false,
+            is_private: false,
+        });
+    }
+    let keyed = (&settings, &ticket_key);
+    let outbox_runner = OutboxRunner::start(keyed, &gateway, providers, node.client())?;
+    let of_process = ProcessGauges::new(&settings, args.node_dir.join(PURCHASES));
+    telemetry.serve(&gateway, of_process, Some(outbox_runner.gauges(build.apps)));
+    let monitor = start_monitor(build.apps, &args, &gateway, &pump, own_token)?;
+    if let Some(started) = started {
+        // The receiver may be gone; the node's own signals end it.
+        let _ = started.send(node.client());
+    }
+    let foreign_key = foreign_key(node.client(), &gateway, keys);
+    let end = serve(&node, &mut pump, requests, foreign_key).await;
+    drop((outbox_runner, monitor));
+    let was_removed = node.was_removed();
+    let stopping = stop(&end, node, gateway, pump);
+    let forced_by = tokio::select! {
+        () = stopping => None,
+        signal = requests.next_signal() => Some(signal),
+        () = tokio::time::sleep(STOP_TIMEOUT) => Some("the time limit"),
+    };
+    if let Some(by) = forced_by {
+        let text = format!(
+            "node {} was stopped by force, by {by}; nothing that was acknowledged is lost",
+            args.node_id
+        );
+        return Err(Failure::NodeStopped(text).into());
+    }
+    outcome(end, was_removed, args.node_id)
+}
+
+fn admin_token(
+    context: &Context,
+    args: &NodeArgs,
+    settings: &Settings,
+    has_joined: bool,
+) -> anyhow::Result<gateway::AdminToken> {
+    admin_token_of_node(
+        context.admin_token_file(),
+        settings.gateway.admin_token_file.as_deref(),
+        // A node of `grid node join` uses the data directory's token, so that the whole grid has one.
+        match has_joined && context.data_dir.admin_token_path().exists() {
+            true => context.data_dir.path(),
+            false => &args.node_dir,
+        },
+    )
+}
+
+fn start_monitor(
+    apps: &'static dyn Application,
+    args: &NodeArgs,
+    gateway: &Gateway,
+    pump: &NodePump,
+    admin_token: AdminToken,
+) -> anyhow::Result<AbortOnDropHandle<()>> {
+    // `grid up` passes no flag for it, so that it can still start an older build after a rollback.
+    let data_dir = args.node_dir.parent().filter(|_| args.supervised);
+    let options = MonitorOptions {
+        apps,
+        admin_token,
+        objectives: pump.objectives.clone(),
+        database: pump.database.clone(),
+        backup_dir: args
+            .backup_dir
+            .clone()
+            .or(data_dir.map(|dir| dir.join("backups"))),
+        key_dir: args
+            .ticket_key
+            .parent()
+            .unwrap_or(&args.node_dir)
+            .to_owned(),
+        showcase_url: args.showcase_url.clone(),
+    };
+    monitor::start(grid::NodeClient::clone(&pump.client), gateway, options)
+}
+
+/// Records `--instance-id` in the background, until the handle is dropped.
+fn record_instance(args: &NodeArgs, client: &GridClient<Unit>) -> Option<AbortOnDropHandle<()>> {
+    let recording = args
+        .instance()?
+        .record_when_confirmed(grid::NodeClient::clone(client));
+    Some(AbortOnDropHandle::new(tokio::spawn(recording)))
+}
+
+/// Adds the node's setup and its view of the cluster map to its status.
+fn attach_setup(client: &GridClient<Unit>, setup: Setup) {
+    client.attach(ATTACHED_SETUP, move || {
+        serde_json::to_value(setup.present()).unwrap_or_default()
+    });
+    Placement::attach(client);
+}
+
+/// Prepares the pump, which starts once its database is known.
+fn prepare_pump(
+    args: &NodeArgs,
+    settings: &Settings,
+    (client, gateway): (GridClient<Unit>, &Gateway),
+    (archive_key, audit_key): (ArchiveKey, Option<AuditKey>),
+) -> NodePump {
+    NodePump {
+        exporter: start_exporter(&client, &settings.export, !args.no_database),
+        client,
+        grid_id: args.grid_id,
+        settings: settings.pump.clone(),
+        archive_key,
+        audit_key,
+        objectives: settings.gateway.objectives.clone(),
+        served: Some(served(gateway)),
+        purchases: (!args.no_database).then(|| purchases(gateway)),
+        directory: args.node_dir.clone(),
+        running: None,
+        database: std::sync::Arc::default(),
+    }
+}
+
+/// Maps the stop reason to the command's result.
+fn outcome(end: StopReason, was_removed: bool, node_id: u64) -> anyhow::Result<()> {
+    match end {
+        StopReason::Planned(_) | StopReason::Ordered(_) => Ok(()),
+        StopReason::Leaving => {
+            let reason = format!("node {} was removed from the grid", node_id);
+            Err(Failure::NodeRemoved(reason).into())
+        }
+        StopReason::Failed(reason) if was_removed => Err(Failure::NodeRemoved(reason).into()),
+        StopReason::Failed(reason) => {
+            let text = format!("node {} stopped: {reason}", node_id);
+            Err(Failure::NodeStopped(text).into())
+        }
+    }
+}
+
+/// The configuration with the command line's overrides, and the settings that cannot take effect.
+fn settings(args: &NodeArgs) -> Result<(Settings, IgnoredSettings), Failure> {
+    let configured = grid_config::load(args.config.as_deref())
+        .map_err(|error| Failure::Usage(error.to_string()))?;
+    data_pump::export::check(&configured.export)
+        .map_err(|error| Failure::Usage(error.to_string()))?;
+    let mut settings = configured.clone();
+    // The partition count of an existing grid is fixed. The node reports a damaged directory when it starts.
+    let record = NodeRecord::read(&args.node_dir).ok().flatten();
+    let record = record.filter(|record| record.grid_id == args.grid_id.as_u128());
+    if let Some(partitions) = record
+        .map(|record| record.map.partitions)
+        .or(args.partitions)
+    {
+        settings.cluster.partitions = partitions;
+    }
+    settings.node.data_dir.clone_from(&args.node_dir);
+    if let Some(zone) = &args.zone {
+        settings.node.zone.clone_from(zone);
+    }
+    if let Some(url) = &args.public_url {
+        settings.gateway.public_url = Some(url.clone());
+    }
+    if let Some(url) = &args.payments {
+        settings.payments.provider_url = Some(url.clone());
+    }
+    if let Some(url) = &args.mail {
+        settings.mail.server_url = Some(url.clone());
+    }
+    if settings.mail.server_url.is_none() {
+        // Otherwise the pages would offer login codes that cannot be sent.
+        settings.gateway.identity.accounts.get_or_insert(false);
+    }
+    if let Some(url) = &args.demo_pages {
+        // A browser's login is valid for one origin only, so all links must use the same port.
+        let url = settings.gateway.public_url.as_ref().unwrap_or(url);
+        settings.mail.pages_url.get_or_insert_with(|| url.clone());
+        let phones = &mut settings.gateway.identity.phone_mail;
+        phones.get_or_insert_with(|| "{phone}@phone.invalid".to_owned());
+    }
+    settings
+        .gateway
+        .house
+        .showcase_url
+        .clone_from(&args.showcase_url);
+    apply_tls_options(args, &mut settings);
+    let ignored = IgnoredSettings::new(Circumstances {
+        file: args.config.as_deref(),
+        configured: &configured,
+        effective: &settings,
+        partitions_flag: args.partitions,
+        has_database: !args.no_database,
+    });
+    Ok((settings, ignored))
+}
+
+/// How the gateway authenticates clients, and the keys that all nodes must share.
+fn mode(
+    args: &NodeArgs,
+    settings: &Settings,
+    ticket_key: &[u8; SECRET_BYTES],
+) -> anyhow::Result<(Mode, SharedKeys)> {
+    let own_key = args.identity_key.as_deref().map(identity_key_of);
+    let own_key = match (own_key, settings.gateway.identity.mode) {
+        (Some(Err(error)), IdentityMode::Token) => return Err(error),
+        (own_key, _) => own_key.and_then(Result::ok).map(|key| key.public()),
+    };
+    let keys = SharedKeys::of_node(ticket_key, own_key.as_ref(), args.new_keys);
+    let mode = match settings.gateway.identity.mode {
+        IdentityMode::Trusted => Mode::Trusted,
+        IdentityMode::Token => Mode::Token { own_key },
+    };
+    Ok((mode, keys))
+}
+
+/// Hands leaderships over if other nodes keep running, disconnects clients, and shuts down.
+async fn stop(end: &StopReason, node: GridNode<Unit>, gateway: Gateway, pump: NodePump) {
+    gateway.announce_stop();
+    match end {
+        StopReason::Planned(by) => {
+            tracing::info!(by, "the node stops; its leaderships are handed over");
+            let handover = node.hand_over(Instant::now() + HANDOVER_TIMEOUT).await;
+            tracing::info!(
+                handed_over = handover.handed_over,
+                left = handover.left,
+                "the handover has ended"
+            );
+            gateway.send_away().await;
+        }
+        StopReason::Ordered(by) => tracing::info!(by, "the node stops"),
+        StopReason::Leaving => {
+            tracing::info!("the node has no replicas left, and disconnects its clients");
+            gateway.send_away().await;
+        }
+        StopReason::Failed(reason) => tracing::error!(reason, "the node stops"),
+    }
+    gateway.shutdown().await;
+    if let (StopReason::Planned(_) | StopReason::Leaving, Some(pump)) = (end, &pump.running) {
+        pump.hand_over().await;
+    }
+    if matches!(end, StopReason::Leaving) {
+        node.clients_are_gone();
+        if tokio::time::timeout(REMOVAL_TIMEOUT, node.failed())
+            .await
+            .is_err()
+        {
+            tracing::warn!("timed out waiting for the grid to confirm this node's removal");
+        }
+    }
+    let drained = match pump.running {
+        Some(pump) => Some(pump.drain().await),
+        None => None,
+    };
+    node.shutdown().await;
+    if let Some(drained) = drained {
+        drained.mark().await;
+    }
+}
+
+/// The key for the audit trail, from the command line or the configuration.
+fn audit_key(args: &NodeArgs, settings: &PumpSettings) -> anyhow::Result<Option<AuditKey>> {
+    let Some(path) = args.audit_key.as_ref().or(settings.audit_key_file.as_ref()) else {
+        return Ok(None);
+    };
+    let unusable = |why: &dyn std::fmt::Display| {
+        let path = path.display();
+        Failure::Usage(format!("{path} holds no audit key: {why}"))
+    };
+    let text = std::fs::read_to_string(path).map_err(|error| unusable(&error))?;
+    let key = AuditKey::parse(&text).map_err(|error| unusable(&error))?;
+    Ok(Some(key))
+}
+
+/// Applies the TLS options for connections between nodes.
+fn apply_tls_options(args: &NodeArgs, settings: &mut Settings) {
+    if let Some(directory) = &args.certs {
+        let certificates = Certificates::new(directory.clone());
+        let (certificate, key) = certificates.node(args.node_id);
+        settings.node.tls_ca_file = Some(certificates.ca());
+        settings.node.tls_certificate_file = Some(certificate);
+        settings.node.tls_key_file = Some(key);
+    }
+    settings.node.tls_allow_plaintext |= args.allow_plaintext;
+}
+
+async fn start_node(args: &NodeArgs, settings: &Settings) -> anyhow::Result<GridNode<Unit>> {
+    let started = GridNode::start(NodeOptions {
+        grid_id: args.grid_id.as_u128(),
+        node_id: args.node_id,
+        members: args.members.iter().cloned().collect::<BTreeMap<_, _>>(),
+        seeds: [args.seed.clone(), rejoin::seeds(&args.node_dir)].concat(),
+        peer_address: args.peer_address.clone(),
+        gateway_address: gateway_address(args, settings),
+        listener: listen(args.raft_listen).await?,
+        cluster: settings.cluster.clone(),
+        settings: settings.node.clone(),
+        keep_for_pump: !args.no_database,
+    })
+    .await;
+    started.map_err(|error| match error {
+        StartError::Removed { .. } => Failure::NodeRemoved(error.to_string()).into(),
+        error => {
+            let text = format!("node {} did not start: {error}", args.node_id);
+            Failure::NodeStopped(text).into()
+        }
+    })
+}
+
+/// The URL that is advertised to clients for the node's gateway.
+fn gateway_address(args: &NodeArgs, settings: &Settings) -> String {
+    match &settings.gateway.public_url {
+        Some(url) => url.trim_end_matches('/').to_owned(),
+        None => format!("http://{}", args.gateway_listen),
+    }
+}
+
+/// Handles instructions until the node has to stop, and returns the reason.
+async fn serve(
+    node: &GridNode<Unit>,
+    pump: &mut NodePump,
+    requests: &mut ControlInputs,
+    foreign_key: impl Future<Output = String>,
+) -> StopReason {
+    tokio::pin!(foreign_key);
+    if let Some(database) = requests.database.take() {
+        pump.begin(database).await;
+    }
+    loop {
+        tokio::select! {
+            reason = node.failed() => return StopReason::Failed(reason),
+            () = node.leaving() => return StopReason::Leaving,
+            reason = &mut foreign_key => {
+                // A wrong key is reported as a startup failure.
+                requests.forget_start();
+                return StopReason::Failed(reason);
+            }
+            end = requests.next_stop_or_database() => match end {
+                Some(end) => return end,
+                None => if let Some(database) = requests.database.take() {
+                    pump.begin(database).await;
+                },
+            },
+        }
+    }
+}
+
+/// Adds the gateway's addresses to the node's status.
+fn attach(client: &GridClient<Unit>, gateway: &Gateway, identity: &IdentitySettings) {
+    let url = format!("http://{}", gateway.address());
+    let tls_url = gateway.tls_address().map(|at| format!("https://{at}"));
+    let attached = AttachedGateway {
+        url,
+        tls_url,
+        takes_buyers_word: identity.mode == IdentityMode::Token && identity.buyers_may_confirm,
+    };
+    client.attach(ATTACHED_GATEWAY, move || {
+        serde_json::to_value(&attached).unwrap_or_default()
+    });
+}

@@ -1,0 +1,170 @@
+//! Checks the keys that all processes of a grid must share. A process with a different key fails to start.
+//!
+//! A ticket key that was lost and regenerated would sign tickets that fail at check-in, and reject the tickets already sold. The
+//! grid stores only the keys' IDs, which reveal nothing about the keys.
+
+use std::time::{Duration, Instant};
+
+use app_rules::Unit;
+use cli_shared::data_dir::SECRET_BYTES;
+use cli_shared::failure::Failure;
+use gateway::{Gateway, IdentityPublicKey};
+use grid::{GridClient, KeyId, KeyOrder, KeyVerdict, RoutingClient};
+
+/// The timeout of one key check.
+const VERDICT_WAIT: Duration = Duration::from_secs(5);
+const VERDICT_PAUSE: Duration = Duration::from_secs(1);
+/// The retry interval while the grid's feature level is too old to store key IDs.
+const UPGRADE_PAUSE: Duration = Duration::from_secs(60);
+
+#[derive(Clone, Copy, Debug)]
+struct SharedKey {
+    /// The name under which the grid stores the key's ID.
+    name: &'static str,
+    id: KeyId,
+    /// Advice for the operator on a mismatch.
+    remedy: &'static str,
+}
+
+#[derive(Clone, Debug)]
+pub(crate) struct SharedKeys {
+    keys: Vec<SharedKey>,
+    order: KeyOrder,
+}
+
+pub(crate) fn ticket_key_id(key: &[u8; SECRET_BYTES]) -> KeyId {
+    id("spacegrid 2026-12 id of a ticket key", key)
+}
+
+pub(crate) fn identity_key_id(key: &IdentityPublicKey) -> KeyId {
+    let public = key.to_string();
+    id("spacegrid 2026-12 id of an identity key", public.as_bytes())
+}
+
+fn id(context: &str, key: &[u8]) -> KeyId {
+    let hash = blake3::derive_key(context, key);
+    let mut id = KeyId::default();
+    id.copy_from_slice(&hash[..size_of::<KeyId>()]);
+    id
+}
+
+fn of(ticket_key: &[u8; SECRET_BYTES], identity_key: Option<&IdentityPublicKey>) -> Vec<SharedKey> {
+    let tickets = SharedKey {
+        name: "ticket",
+        id: ticket_key_id(ticket_key),
+        remedy: "copy ticket.key from a machine that has the right one, or from a backup",
+    };
+    let identity = identity_key.map(|key| SharedKey {
+        name: "identity",
+        id: identity_key_id(key),
+        remedy: "copy identity.key (for a gateway identity.pub) from a machine that has the right one",
+    });
+    [tickets].into_iter().chain(identity).collect()
+}
+
+impl SharedKeys {
+    /// A node's keys. With `new`, they replace the keys that the grid has recorded.
+    pub(crate) fn of_node(
+        ticket_key: &[u8; SECRET_BYTES],
+        identity_key: Option<&IdentityPublicKey>,
+        new: bool,
+    ) -> Self {
+        Self {
+            keys: of(ticket_key, identity_key),
+            order: match new {
+                true => KeyOrder::Replace,
+                false => KeyOrder::Introduce,
+            },
+        }
+    }
+
+    /// A standalone gateway's keys, which are only compared and never recorded.
+    pub(crate) fn of_gateway(
+        ticket_key: &[u8; SECRET_BYTES],
+        identity_key: Option<&IdentityPublicKey>,
+    ) -> Self {
+        Self {
+            keys: of(ticket_key, identity_key),
+            order: KeyOrder::Compare,
+        }
+    }
+}
+
+impl SharedKey {
+    fn mismatch_message(&self) -> String {
+        format!(
+            "its {} key differs from the grid's: {}. If the grid's key is permanently lost, start a node with \
+             --new-keys",
+            self.name, self.remedy
+        )
+    }
+}
+
+/// Returns an error message if one of the node's keys differs from the grid's, and never returns otherwise. `gateway` is not
+/// ready until the grid has answered.
+pub(crate) async fn foreign_key(
+    client: GridClient<Unit>,
+    gateway: &Gateway,
+    keys: SharedKeys,
+) -> String {
+    for key in &keys.keys {
+        loop {
+            let deadline = Instant::now() + VERDICT_WAIT;
+            let judged = client.judge_key(key.name, key.id, keys.order, deadline);
+            match judged.await {
+                Ok(KeyVerdict::Known) => break,
+                Ok(KeyVerdict::Other) => return key.mismatch_message(),
+                Ok(KeyVerdict::Unknown) => {
+                    gateway.hold_back(false);
+                    tokio::time::sleep(UPGRADE_PAUSE).await;
+                }
+                Err(_) => tokio::time::sleep(VERDICT_PAUSE).await,
+            }
+        }
+    }
+    gateway.hold_back(false);
+    std::future::pending().await
+}
+
+/// Refuses a gateway whose keys are not the grid's.
+///
+/// # Errors
+/// [`Failure::Usage`], with the remedy.
+pub(crate) async fn refuse_foreign(
+    client: &RoutingClient<Unit>,
+    keys: &SharedKeys,
+) -> Result<(), Failure> {
+    for key in &keys.keys {
+        let deadline = Instant::now() + VERDICT_WAIT;
+        let judged = client.judge_key(key.name, key.id, keys.order, deadline);
+        // Nodes of older builds do not answer, so errors are ignored.
+        if let Ok(KeyVerdict::Other) = judged.await {
+            return Err(Failure::Usage(format!(
+                "the gateway does not start: {}",
+                key.mismatch_message()
+            )));
+        }
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use gateway::IdentityKey;
+
+    use super::*;
+
+    #[test]
+    fn key_ids_are_distinct_and_stable() {
+        let id = |byte: u8| ticket_key_id(&[byte; SECRET_BYTES]);
+        assert_ne!(id(1), id(2));
+        let known = hex::encode(id(1));
+        assert_eq!(
+            known, "2b1480f3871e53da2fa0db600c83e9a5",
+            "existing grids have stored this ID"
+        );
+        let identity = |byte: u8| identity_key_id(&IdentityKey::from_seed(&[byte; 32]).public());
+        assert_ne!(identity(1), identity(2));
+        assert_ne!(identity(1), id(1));
+    }
+}

@@ -1,0 +1,209 @@
+//! `grid backup`: creates, salvages, verifies and restores backups.
+
+use std::path::PathBuf;
+
+use clap::{Args, Subcommand};
+use cli_shared::context::Context;
+use cli_shared::failure::Failure;
+use cli_shared::output::{grouped, table};
+
+use crate::common::confirm;
+use crate::recovery::backup;
+use crate::recovery::restore_keys::{self, RestoreKeys};
+use crate::recovery::salvage::{self, Draft, Losses};
+
+/// `grid backup …`
+#[derive(Debug, Subcommand)]
+pub(crate) enum BackupCommand {
+    /// Copy the current state of every partition into a new directory
+    Create(DirectoryArgs),
+    /// Build a backup from the directories of stopped nodes, after most nodes are permanently lost
+    Salvage(SalvageArgs),
+    /// Verify a backup: checksums, structure, and the invariants of events and auctions
+    Verify(DirectoryArgs),
+    /// Restore a backup as a new grid, into an empty data directory (--data-dir)
+    Restore(RestoreArgs),
+}
+
+/// The location of a backup.
+#[derive(Debug, Args)]
+pub(crate) struct DirectoryArgs {
+    /// Backup directory
+    directory: PathBuf,
+}
+
+/// `grid backup salvage`
+#[derive(Debug, Args)]
+pub(crate) struct SalvageArgs {
+    /// Backup directory to create; it temporarily needs space for a copy of the nodes' logs
+    directory: PathBuf,
+    /// Directory of a surviving node, which is not modified; repeat for each survivor
+    #[arg(long, value_name = "DIR", required = true)]
+    node_dir: Vec<PathBuf>,
+    /// Earlier backup of the same grid, for partitions that no survivor has
+    #[arg(long, value_name = "DIR")]
+    fallback: Option<PathBuf>,
+    /// Directory with the grid's ticket.key, identity.key and audit.key [default: the data directory]
+    #[arg(long, value_name = "DIR")]
+    keys: Option<PathBuf>,
+    /// Skip the confirmation. Without this flag, the command shows the possible data loss and prompts on a terminal
+    #[arg(long)]
+    accept_data_loss: bool,
+    /// Replace each partition that has no surviving copy with an empty one
+    #[arg(long)]
+    allow_empty_partitions: bool,
+}
+
+/// `grid backup restore`
+#[derive(Debug, Args)]
+pub(crate) struct RestoreArgs {
+    /// Backup directory
+    directory: PathBuf,
+    /// Number of nodes in the new grid
+    #[arg(long, value_name = "N", default_value_t = 3,
+        value_parser = clap::value_parser!(u32).range(1..=16))]
+    nodes: u32,
+    /// Configuration file of the new grid, which sets its replica count
+    #[arg(long, value_name = "FILE")]
+    config: Option<PathBuf>,
+}
+
+pub(crate) async fn run(mut context: Context, command: BackupCommand) -> anyhow::Result<()> {
+    match command {
+        BackupCommand::Create(args) => {
+            let manifest = backup::create(
+                &context.api()?,
+                context.output,
+                context.data_dir.path(),
+                &args.directory,
+                backup::Check::State,
+            )
+            .await?;
+            let place = args.directory.display().to_string();
+            context.output.result(&manifest, || {
+                format!("{}\n\nthe backup is in {place}", manifest_text(&manifest))
+            })
+        }
+        BackupCommand::Salvage(args) => salvage(&context, args).await,
+        BackupCommand::Verify(args) => {
+            let (directory, output) = (args.directory, context.output);
+            let checking = tokio::task::spawn_blocking(move || backup::verify(&directory, output));
+            let manifest = checking.await??;
+            context.output.result(&manifest, || {
+                let losses = losses_text(manifest.salvage.as_ref());
+                format!(
+                    "{losses}{}\n\nthe backup is sound",
+                    manifest_text(&manifest)
+                )
+            })
+        }
+        BackupCommand::Restore(args) => {
+            let options = backup::BackupRestoreOptions {
+                directory: args.directory,
+                nodes: args.nodes,
+                config: args.config,
+            };
+            let restored = backup::restore(&mut context, &options)?;
+            context.output.result(&restored, || {
+                format!(
+                    "{}grid {} with {} nodes and {} partitions was made in {}; start it with \
+                     `grid --data-dir {} up`\n{}\n\n{}",
+                    losses_text(restored.salvage.as_ref()),
+                    restored.grid_id,
+                    restored.nodes,
+                    restored.partitions,
+                    restored.data_dir.display(),
+                    restored.data_dir.display(),
+                    policy_text(&restored),
+                    restored.notice
+                )
+            })
+        }
+    }
+}
+
+async fn salvage(context: &Context, args: SalvageArgs) -> anyhow::Result<()> {
+    let keys = match args.keys {
+        None => restore_keys::read_all(context.data_dir.path())?,
+        directory => RestoreKeys {
+            directory,
+            ticket_key: None,
+        }
+        .read()?,
+    };
+    let place = args.directory.display().to_string();
+    let options = salvage::SalvageOptions {
+        directory: args.directory,
+        node_dirs: args.node_dir,
+        fallback: args.fallback,
+        keys,
+        output: context.output,
+    };
+    let draft = tokio::task::spawn_blocking(move || Draft::make(options)).await??;
+    let output = context.output;
+    output.print(&draft.losses.to_string())?;
+    let empty = draft.losses.empty_partitions().join(", ");
+    let (code, remedy) = if !empty.is_empty() && !args.allow_empty_partitions {
+        let remedy = format!(
+            "no copy is left of these partitions: {empty}. Add more survivors with --node-dir, an earlier backup with \
+             --fallback, or give up their data with --allow-empty-partitions"
+        );
+        ("partitions_missing", remedy)
+    } else if args.accept_data_loss
+        || (confirm::is_interactive(output) && confirm::prompt("Make the backup?").await?)
+    {
+        let manifest = draft.finish()?;
+        return output.result(&manifest, || {
+            format!("the backup is in {place}; next: `grid --data-dir NEW backup restore {place}`")
+        });
+    } else {
+        ("data_loss", "--accept-data-loss makes it".to_owned())
+    };
+    // With --json the report has not been printed.
+    let report = losses_text(output.json.then_some(&draft.losses));
+    let (code, message) = (
+        code.to_owned(),
+        format!("{report}no backup was made; {remedy}"),
+    );
+    Err(Failure::Refused { code, message }.into())
+}
+
+fn policy_text(restored: &backup::RestoredBackup) -> String {
+    let Some(policy) = &restored.policy else {
+        return "The backup has no placement or scaling settings, so the defaults apply".to_owned();
+    };
+    let mut text = format!(
+        "Placement and scaling settings are restored. Autoscaler: {}. Dedicated sales: {}",
+        if policy.scaling.enabled { "on" } else { "off" },
+        policy.active().count()
+    );
+    if !policy.leaders.zones.is_empty() {
+        text.push_str("\nThe preferred leader zones apply once the new nodes have their zones");
+    }
+    for node in &restored.dropped_never_lead {
+        text.push_str(&format!("\n--never-lead {node} is dropped: the new grid lacks that node, or needs it as a leader"));
+    }
+    text
+}
+
+fn losses_text(losses: Option<&Losses>) -> String {
+    losses.map_or_else(String::new, |losses| {
+        format!("Salvaged from surviving nodes:\n{losses}\n")
+    })
+}
+
+fn manifest_text(manifest: &backup::Manifest) -> String {
+    let mut rows = table(["partition", "index", "bytes", "state hash"]);
+    for file in &manifest.files {
+        rows.add_row([
+            file.partition.to_string(),
+            grouped(file.index),
+            grouped(file.bytes),
+            file.state_hash.chars().take(16).collect(),
+        ]);
+    }
+    format!(
+        "grid {}, {} partitions, made {} by version {}\n{rows}",
+        manifest.grid_id, manifest.partitions, manifest.created_at, manifest.version
+    )
+}

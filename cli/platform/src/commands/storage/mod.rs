@@ -1,0 +1,5 @@
+//! Commands for snapshots, backups and restores.
+
+pub(crate) mod backup;
+pub(crate) mod restore;
+pub(crate) mod snapshot;

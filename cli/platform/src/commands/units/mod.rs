@@ -1,0 +1,142 @@
+//! `grid unit`: creates, deploys and inspects processing units.
+
+mod changes;
+mod entities;
+mod listings;
+mod logs;
+mod new;
+mod tasks;
+
+use std::path::PathBuf;
+
+use clap::{Args, Subcommand};
+use cli_shared::context::Context;
+use processing_unit::units::{Address, check_name};
+
+/// `grid unit`
+#[derive(Debug, Subcommand)]
+pub(crate) enum UnitCommand {
+    /// Create a Rust project for a unit, with a counter to start from and a copy of the SDK
+    New {
+        /// Name of the unit, and of the new folder
+        #[arg(value_parser = name)]
+        name: String,
+    },
+    /// Deploy a unit, or a new version of one, without a restart
+    Deploy(DeployArgs),
+    /// List the deployed units with their figures
+    List,
+    /// Show a unit's handlers, SQL views, webhooks and versions
+    Describe(Named),
+    /// Show a unit's log lines and failures
+    Logs(logs::LogsArgs),
+    /// Return to the version before the active one. A migration needs its reverse migration
+    Rollback {
+        #[command(flatten)]
+        unit: Named,
+        /// Roll back even if the earlier version may lose stored data, or be unable to read it
+        #[arg(long)]
+        force: bool,
+    },
+    /// Delete a unit with all its entities, timers and messages. Its history stays in the database
+    Remove(Destructive),
+    /// List a unit's entities
+    Entities {
+        #[command(flatten)]
+        unit: Named,
+        /// Continue after the page that printed this cursor
+        #[arg(long, value_name = "CURSOR")]
+        after: Option<String>,
+    },
+    /// Show an entity's stored state, rows and timers
+    Show {
+        /// The entity, as UNIT/TYPE/ID
+        #[arg(value_parser = Address::parse)]
+        entity: Address,
+    },
+    /// Replace an entity's state or one of its rows, without running a handler
+    Repair(entities::RepairArgs),
+    /// Delete an entity with its timers, or one of its rows
+    Delete(entities::DeleteArgs),
+    /// List failed timers, messages and webhooks with their inputs and errors
+    Failed {
+        /// A unit, or one entity as UNIT/TYPE/ID
+        #[arg(value_name = "NAME", value_parser = tasks::Scope::parse)]
+        scope: tasks::Scope,
+        /// Continue after the page that printed this cursor
+        #[arg(long, value_name = "CURSOR")]
+        after: Option<String>,
+    },
+    /// Run failed timers, messages and webhooks again; for a whole unit, also its failed migrations
+    Retry(tasks::RetryArgs),
+    /// Show failed timers, messages and webhooks, then drop them. The database keeps their content
+    Discard {
+        #[command(flatten)]
+        selection: tasks::Selection,
+        /// Do not ask for confirmation
+        #[arg(long)]
+        yes: bool,
+    },
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct Named {
+    /// Name of the unit
+    #[arg(value_parser = name)]
+    name: String,
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct Destructive {
+    #[command(flatten)]
+    unit: Named,
+    /// Do not ask for confirmation
+    #[arg(long)]
+    yes: bool,
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct DeployArgs {
+    /// The .wasm file, or a project folder with a release build [default: the current folder]
+    path: Option<PathBuf>,
+    /// Where a declared webhook goes; an empty URL turns it off. Later versions keep the URL
+    #[arg(long, value_name = "NAME=URL", value_parser = webhook)]
+    webhook: Vec<String>,
+    /// Deploy even if the version would break existing callers or state
+    #[arg(long)]
+    force: bool,
+}
+
+fn name(text: &str) -> Result<String, String> {
+    check_name(text).map(|()| text.to_owned())
+}
+
+fn webhook(text: &str) -> Result<String, String> {
+    let (hook, _) = text.split_once('=').ok_or("write it as NAME=URL")?;
+    check_name(hook).map(|()| text.to_owned())
+}
+
+pub(crate) async fn run(context: &Context, command: UnitCommand) -> anyhow::Result<()> {
+    match command {
+        UnitCommand::New { name } => new::run(context.output, &name),
+        UnitCommand::Deploy(args) => changes::deploy(context, args).await,
+        UnitCommand::List => listings::list(context).await,
+        UnitCommand::Describe(unit) => listings::describe(context, &unit.name).await,
+        UnitCommand::Logs(args) => logs::run(context, args).await,
+        UnitCommand::Rollback { unit, force } => {
+            changes::roll_back(context, &unit.name, force).await
+        }
+        UnitCommand::Remove(args) => changes::remove(context, args).await,
+        UnitCommand::Entities { unit, after } => {
+            entities::list(context, &unit.name, after.as_deref()).await
+        }
+        UnitCommand::Show { entity } => entities::show(context, &entity).await,
+        UnitCommand::Repair(args) => entities::repair(context, args).await,
+        UnitCommand::Delete(args) => entities::delete(context, args).await,
+        UnitCommand::Failed { scope, after } => {
+            tasks::list(context, &scope, after.as_deref()).await
+        }
+        UnitCommand::Retry(args) => tasks::retry(context, args).await,
+        UnitCommand::Discard { selection, yes } => tasks::discard(context, &selection, yes).await,
+    }
+}

@@ -1,0 +1,21 @@
+//! Prompts the operator for confirmation before a risky step.
+
+use std::io::{IsTerminal, Write};
+
+use cli_shared::output::{Output, plain};
+
+/// Whether an operator can see a question and answer it.
+pub(crate) fn is_interactive(output: Output) -> bool {
+    !output.json && std::io::stdin().is_terminal() && std::io::stderr().is_terminal()
+}
+
+/// Asks a yes-or-no question on standard error. Anything but yes is no.
+pub(crate) async fn prompt(text: &str) -> anyhow::Result<bool> {
+    write!(std::io::stderr(), "{} [y/N] ", plain(text))?;
+    let reading = tokio::task::spawn_blocking(|| {
+        let mut answer = String::new();
+        std::io::stdin().read_line(&mut answer).map(|_| answer)
+    });
+    let answer = reading.await??.trim().to_lowercase();
+    Ok(matches!(answer.as_str(), "y" | "yes"))
+}

@@ -1,0 +1,234 @@
+//! Compares the records of the declared domains, such as wallet balances, between the grid and SQL.
+//!
+//! The two sides list records in different orders, and neither fits into memory. Each record's hash is therefore summed into a bucket
+//! that its key selects. Only the records of a few unequal buckets are then loaded, to name the differences.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher, Hash};
+use std::time::Instant;
+
+use cli_shared::api::Api;
+use cli_shared::output::Output;
+use data_pump::verify::{UNIT_RECORD_KINDS, Verifier, WrittenRecord, stored_json};
+use serde::Deserialize;
+use serde_json::value::RawValue;
+use uuid::Uuid;
+
+use super::{EXAMPLES_MAX, Fields, RETRY_PAUSE, database, untimed};
+use crate::status::cluster::ClusterStatus;
+
+/// The longest part of a record that a message quotes. A unit's value can have 64 KiB.
+const QUOTED_BYTES_MAX: usize = 1_000;
+const BUCKETS: usize = 1 << 16;
+
+/// A record's kind, entity and part.
+type Key = (String, Uuid, String);
+/// Canonical JSON. Texts are compared, because parsing would round the numbers of deployed units.
+type Records = BTreeMap<Key, String>;
+type Visitor<'a> = &'a mut (dyn FnMut(Key, String) + Send);
+
+/// Visits a partition's records in the grid. Returns the IDs of its support requests, for [`scan_sql`].
+async fn scan_grid(api: &Api, partition: u32, visit: Visitor<'_>) -> anyhow::Result<Vec<Uuid>> {
+    #[derive(Deserialize)]
+    struct Listed {
+        kind: String,
+        entity: Uuid,
+        part: String,
+        data: Box<RawValue>,
+    }
+    let mut pages = api.pages(&format!("/admin/v1/partitions/{partition}/records"));
+    let mut requests = Vec::new();
+    while let Some(page) = pages.fetch::<Listed>().await? {
+        for row in page {
+            if row.kind == "request" {
+                requests.push(row.part.parse()?);
+            }
+            visit_canonical(visit, (row.kind, row.entity, row.part), row.data.get());
+        }
+    }
+    Ok(requests)
+}
+
+async fn scan_sql(
+    verifier: &mut Verifier,
+    partition: u32,
+    requests: Vec<Uuid>,
+    visit: Visitor<'_>,
+) -> anyhow::Result<()> {
+    let mut visit_row =
+        |row: WrittenRecord| visit_canonical(visit, (row.kind, row.entity, row.part), &row.data);
+    let scanned = verifier
+        .scan_records(partition, requests, &mut visit_row)
+        .await;
+    Ok(scanned.map_err(|error| database(&error))?)
+}
+
+fn visit_canonical(visit: Visitor<'_>, key: Key, json: &str) {
+    // Cleared rules keep an empty row in SQL, but have no record in the grid.
+    if json != "{}" {
+        visit(key, stored_json(json));
+    }
+}
+
+/// A partition's records of deployed units in the grid, each as one field.
+pub(crate) async fn units_in_grid(api: &Api, partition: u32) -> anyhow::Result<Fields> {
+    let mut fields = Fields::new();
+    scan_grid(api, partition, &mut |key, json| {
+        fields.extend(unit_field(key, json))
+    })
+    .await?;
+    Ok(fields)
+}
+
+/// Like [`units_in_grid`], in SQL.
+pub(crate) async fn units_in_sql(
+    verifier: &mut Verifier,
+    partition: u32,
+) -> anyhow::Result<Fields> {
+    let mut fields = Fields::new();
+    scan_sql(verifier, partition, Vec::new(), &mut |key, json| {
+        fields.extend(unit_field(key, json))
+    })
+    .await?;
+    Ok(fields)
+}
+
+fn unit_field((kind, entity, part): Key, json: String) -> Option<(String, String)> {
+    UNIT_RECORD_KINDS
+        .contains(&kind.as_str())
+        .then(|| (format!("{kind} {entity} {part}"), json))
+}
+
+/// Shortens a record's JSON for a message.
+pub(crate) fn abridged(json: &str) -> String {
+    match json.split_at(json.floor_char_boundary(QUOTED_BYTES_MAX)) {
+        (whole, "") => whole.to_owned(),
+        (start, _) => format!("{start}…"),
+    }
+}
+
+/// Compares the records of all partitions, retrying until they match or the deadline passes. Returns the differences.
+pub(crate) async fn compare_records(
+    output: Output,
+    api: &Api,
+    verifier: &mut Verifier,
+    deadline: &mut Instant,
+) -> anyhow::Result<Vec<String>> {
+    let partitions = ClusterStatus::fetch(api).await?.partitions();
+    let bar = output.bar(partitions.len() as u64, "records, by partition");
+    let mut all = Vec::new();
+    for partition in partitions {
+        let mut unequal = untimed(deadline, unequal_buckets(api, verifier, partition)).await?;
+        while !unequal.is_empty() && Instant::now() < *deadline {
+            verifier.pause().await;
+            tokio::time::sleep(RETRY_PAUSE).await;
+            // A bucket needs to match only once, so that writes to other records do not keep the comparison from ending.
+            unequal = &unequal & &unequal_buckets(api, verifier, partition).await?;
+        }
+        if !unequal.is_empty() {
+            all.extend(describe(api, verifier, partition, &unequal).await?);
+        }
+        bar.inc(1);
+    }
+    bar.finish_and_clear();
+    Ok(all)
+}
+
+fn hash(value: impl Hash) -> u64 {
+    BuildHasherDefault::<DefaultHasher>::default().hash_one(value)
+}
+
+fn bucket_of(key: &Key) -> usize {
+    hash(key) as usize % BUCKETS
+}
+
+async fn unequal_buckets(
+    api: &Api,
+    verifier: &mut Verifier,
+    partition: u32,
+) -> anyhow::Result<BTreeSet<usize>> {
+    let (mut grid, mut sql) = (vec![0; BUCKETS], vec![0; BUCKETS]);
+    let add = |sums: &mut [u64], key: Key, json: String| {
+        let sum = &mut sums[bucket_of(&key)];
+        *sum = sum.wrapping_add(hash((key, json)));
+    };
+    let requests = scan_grid(api, partition, &mut |key, json| add(&mut grid, key, json)).await?;
+    scan_sql(verifier, partition, requests, &mut |key, json| {
+        add(&mut sql, key, json)
+    })
+    .await?;
+    Ok((0..BUCKETS)
+        .filter(|bucket| grid[*bucket] != sql[*bucket])
+        .collect())
+}
+
+/// Names the differences in the first few of the unequal buckets.
+async fn describe(
+    api: &Api,
+    verifier: &mut Verifier,
+    partition: u32,
+    unequal: &BTreeSet<usize>,
+) -> anyhow::Result<Vec<String>> {
+    let loaded: Vec<usize> = unequal.iter().copied().take(EXAMPLES_MAX).collect();
+    let select = |key: Key, json: String| loaded.contains(&bucket_of(&key)).then_some((key, json));
+    let (mut grid, mut sql) = (Records::new(), Records::new());
+    let requests = scan_grid(api, partition, &mut |key, json| {
+        grid.extend(select(key, json))
+    })
+    .await?;
+    scan_sql(verifier, partition, requests, &mut |key, json| {
+        sql.extend(select(key, json))
+    })
+    .await?;
+    Ok(differences(&grid, &sql, unequal.len() - loaded.len()))
+}
+
+/// Each of the `other_buckets` has at least one more difference.
+fn differences(grid: &Records, sql: &Records, other_buckets: usize) -> Vec<String> {
+    let mut different: BTreeSet<_> = grid.keys().chain(sql.keys()).collect();
+    different.retain(|key| grid.get(*key) != sql.get(*key));
+    let quote = |json: Option<&String>| json.map_or("missing".to_owned(), |json| abridged(json));
+    let examples = different.iter().take(EXAMPLES_MAX).map(|key| {
+        let (kind, entity, part) = key;
+        let (grid, sql) = (quote(grid.get(*key)), quote(sql.get(*key)));
+        format!("{kind} {entity} {part}: {grid} in the grid, {sql} in SQL")
+    });
+    let mut examples: Vec<String> = examples.collect();
+    let more = different.len() - examples.len() + other_buckets;
+    if more > 0 {
+        examples.push(format!("at least {more} more records differ"));
+    }
+    examples
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn missing_and_differing_records_are_named() {
+        let key = |part: &str| ("wallet".to_owned(), Uuid::nil(), part.to_owned());
+        let grid = Records::from([(key("EUR"), "1".to_owned()), (key("USD"), "2".to_owned())]);
+        let sql = Records::from([(key("EUR"), "1".to_owned()), (key("JPY"), "3".to_owned())]);
+        let examples = differences(&grid, &sql, 0);
+        assert_eq!(examples.len(), 2);
+        assert!(
+            examples[0].ends_with("JPY: missing in the grid, 3 in SQL"),
+            "{examples:?}"
+        );
+        assert_eq!(differences(&grid, &grid, 0), [] as [String; 0]);
+        assert_eq!(
+            differences(&grid, &grid, 3),
+            ["at least 3 more records differ"]
+        );
+    }
+
+    #[test]
+    fn a_cleared_return_policy_counts_as_no_record() {
+        let mut visited = Vec::new();
+        for json in ["{}", r#"{"a": 1}"#] {
+            visit_canonical(&mut |_, json| visited.push(json), Key::default(), json);
+        }
+        assert_eq!(visited, [r#"{"a":1}"#]);
+    }
+}

@@ -1,0 +1,72 @@
+//! Maps each parsed subcommand to its implementation in [`crate::commands`].
+
+use clap::ArgMatches;
+use cli_shared::context::Context;
+
+use crate::application::Build;
+use crate::cli::{Command, definition};
+use crate::commands::{
+    audit, cluster, export, operations, pump, scale, security, server, sql, storage, tools, units,
+    up,
+};
+
+/// Runs a command. A command whose database queries have no timeout is aborted if the database stops responding.
+pub(crate) async fn run(
+    build: Build,
+    context: Context,
+    command: Command,
+    matches: &ArgMatches,
+) -> anyhow::Result<()> {
+    let database_url = context.resolved_database_url();
+    let reads_at_length = command.reads_database_at_length();
+    tokio::select! {
+        done = Box::pin(dispatch(build, context, command, matches)) => done,
+        error = sql::database::await_unresponsive(&database_url), if reads_at_length => Err(error.into()),
+    }
+}
+
+async fn dispatch(
+    build: Build,
+    context: Context,
+    command: Command,
+    matches: &ArgMatches,
+) -> anyhow::Result<()> {
+    match command {
+        Command::Up(args) => up::run(build, context, args, matches).await,
+        Command::Node(command) => cluster::members::run(build, context, *command).await,
+        Command::Gateway(args) => server::gateway::run(build, &context, *args).await,
+        Command::Restart(args) => cluster::restart::run(&context, args).await,
+        Command::Clock(command) => cluster::clock::run(&context, command).await,
+        Command::Upgrade(command) => cluster::upgrade::run(&context, command).await,
+        Command::Status(args) => operations::status::run(&context, args).await,
+        Command::Doctor(args) => operations::doctor::run(build, &context, args).await,
+        Command::Leaders(args) => cluster::leaders::run(&context, args).await,
+        Command::Placement(command) => cluster::placement::run(&context, command).await,
+        Command::Scale(command) => scale::run(&context, command).await,
+        Command::Entities(args) => operations::entities::run(&context, args).await,
+        Command::Partition(command) => cluster::partition::run(&context, command).await,
+        Command::Pump(command) => pump::run(build, &context, command).await,
+        Command::Export(command) => export::run(&context, command).await,
+        Command::Audit(command) => audit::run(&context, command).await,
+        Command::Snapshot(command) => storage::snapshot::run(&context, command).await,
+        Command::Backup(command) => storage::backup::run(context, command).await,
+        Command::Restore(args) => storage::restore::run(context, args).await,
+        Command::Certs(command) => security::certs::run(&context, command),
+        Command::Token(command) => security::token::run(&context, command),
+        Command::Unit(command) => units::run(&context, command).await,
+        Command::Call(args) => tools::call::run(&context, args).await,
+        Command::Outbox(command) | Command::Errands(command) => {
+            operations::outbox::run(&context, command).await
+        }
+        Command::Report(args) => sql::report::run(&context, args).await,
+        Command::Replay(args) => match args.unit_entity() {
+            Some(entity) => sql::replay::of_unit(&context, &args, entity).await,
+            None => build.apps.replay(&context, &args).await,
+        },
+        Command::Load(_) => tools::load::hand_over(build.features),
+        Command::Verify(args) => operations::verify::run(build, &context, args).await,
+        Command::Completions(args) => tools::completions::run(definition(build.apps), args),
+        Command::Manual(args) => tools::manual::run(definition(build.apps), &args),
+        Command::App(command) => command.run(&context).await,
+    }
+}

@@ -1,0 +1,309 @@
+//! Collects observations: each node's status from its own gateway, the cluster status from one gateway, and the database's state.
+//!
+//! Querying each node directly distinguishes a dead node from one that its peers cannot reach.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
+
+use cli_shared::api::{Api, Problem, RequestError};
+use cli_shared::context::Context;
+use cli_shared::failure::Failure;
+use data_pump::database::AccessError;
+use data_pump::verify::{DatabaseError, Verifier};
+use grid::{NodeReport, NodeStatus, health};
+use serde::Deserialize;
+use serde::de::DeserializeOwned;
+
+use super::observations::{
+    DatabaseObservation, GatewayAnswer, NodeObservation, Observations, UnitListing,
+};
+use super::suspended;
+use crate::application::Application;
+use crate::status::cluster::{self, ClusterStatus};
+use crate::supervise::start_failure_in;
+
+/// The timeout of a gateway request. A gateway answers for its own node locally, and waits up to two seconds for the others.
+const GATEWAY_WAIT: Duration = Duration::from_secs(4);
+const DATABASE_WAIT: Duration = Duration::from_secs(5);
+/// The pause between two listings of the units. A change or a migration without progress in this time is reported.
+const PROGRESS_WAIT: Duration = Duration::from_secs(2);
+/// The most dead-lettered changes that are counted.
+const DEAD_LETTERS_MAX: u32 = 1_000;
+const EXAMPLES_MAX: usize = 3;
+
+#[derive(Debug, Deserialize)]
+struct OwnNode {
+    node_id: u64,
+    status: NodeStatus,
+}
+
+/// One gateway's answer.
+struct GatewayProbe {
+    url: String,
+    answer: GatewayAnswer,
+    node: Option<OwnNode>,
+    clock_ahead_ms: Option<(i64, u64)>,
+    /// Set if the gateway responded but denied access.
+    denied: Option<Problem>,
+}
+
+/// The nodes of the cluster map, removed ones too.
+#[derive(Debug, Deserialize)]
+struct Members {
+    nodes: Vec<MemberState>,
+}
+
+#[derive(Debug, Deserialize)]
+struct MemberState {
+    node_id: u64,
+    state: String,
+}
+
+impl Members {
+    fn removed(self) -> BTreeSet<u64> {
+        let nodes = self.nodes.into_iter();
+        let removed = nodes.filter(|node| node.state == "removed");
+        removed.map(|node| node.node_id).collect()
+    }
+}
+
+pub(crate) async fn gather(
+    apps: &dyn Application,
+    context: &Context,
+) -> anyhow::Result<Observations> {
+    let api = context.api()?;
+    let urls = context.gateways()?;
+    let (mut probes, database) = tokio::join!(
+        probe_all(&api, urls),
+        probe_database(context.database_url(None)?)
+    );
+    if let Some(denied) = probes.iter_mut().find_map(|probes| probes.denied.take()) {
+        return Err(Failure::Refused {
+            code: denied.code,
+            message: denied.detail,
+        }
+        .into());
+    }
+    let cluster = fetch_from_any(&api, &probes, "/admin/v1/status").await;
+    let removed = fetch_from_any::<Members>(&api, &probes, "/admin/v1/members").await;
+    let removed = removed.map_or_else(BTreeSet::new, Members::removed);
+    // Gateways of older builds lack these routes.
+    let (unread, of_apps, suspended, (earlier_units, units)) = tokio::join!(
+        fetch_from_any(&api, &probes, "/admin/v1/letters/unread"),
+        async { fetch_from_any(&api, &probes, apps.doctor_route()?).await },
+        fetch_from_any(&api, &probes, suspended::STALE_PATH),
+        list_units(&api, &probes)
+    );
+    // Also probe the gateways that were not named but appear in the cluster status.
+    let more = known_gateways(cluster.as_ref(), &probes);
+    probes.extend(probe_all(&api, more).await);
+
+    let mut nodes: BTreeMap<u64, NodeObservation> = BTreeMap::new();
+    for report in cluster.iter().flat_map(|cluster| &cluster.nodes) {
+        let observed = NodeObservation {
+            gateway_url: report.status.as_ref().and_then(cluster::gateway_url),
+            gateway: GatewayAnswer::Unknown,
+            status: report.status.clone(),
+            start_failure: None,
+            joined_here: false,
+            clock_ahead_ms: None,
+        };
+        nodes.insert(report.node_id, observed);
+    }
+    let by_file = gateways_of_file(context)?;
+    for probes in probes {
+        let id = match &probes.node {
+            Some(node) => Some(node.node_id),
+            None => by_file
+                .get(&probes.url)
+                .copied()
+                .or_else(|| node_with_gateway(&nodes, &probes.url)),
+        };
+        let Some(id) = id else { continue };
+        let observed = nodes.entry(id).or_insert(NodeObservation {
+            gateway_url: None,
+            gateway: GatewayAnswer::Unknown,
+            status: None,
+            start_failure: None,
+            joined_here: false,
+            clock_ahead_ms: None,
+        });
+        observed.gateway_url = Some(probes.url);
+        observed.gateway = probes.answer;
+        observed.clock_ahead_ms = probes.clock_ahead_ms;
+        if let Some(node) = probes.node {
+            observed.status = Some(node.status);
+        }
+    }
+    nodes.retain(|id, _| !removed.contains(id));
+    if let Some(data_dir) = context.data_dir_of_grid() {
+        let file = data_dir.read()?;
+        for (id, observed) in &mut nodes {
+            observed.start_failure = start_failure_in(&data_dir.node(*id), "node");
+            let mut known = file.iter().flat_map(|file| &file.nodes);
+            observed.joined_here = known.any(|node| node.id == *id && node.joined.is_some());
+        }
+    }
+    let statuses: Vec<_> = nodes.values().flat_map(|node| &node.status).collect();
+    Ok(Observations {
+        app_findings: apps.diagnose(&statuses, &of_apps.unwrap_or_default()),
+        health: assess(&nodes, cluster.as_ref(), context)?,
+        nodes,
+        database,
+        unread: unread.unwrap_or_default(),
+        suspended: suspended.unwrap_or_default(),
+        units,
+        earlier_units,
+    })
+}
+
+/// Computes the grid's health from each node's own report, which a partitioned node cannot send to its peers.
+fn assess(
+    nodes: &BTreeMap<u64, NodeObservation>,
+    cluster: Option<&ClusterStatus>,
+    context: &Context,
+) -> anyhow::Result<health::GridHealth> {
+    let reports: Vec<NodeReport> = nodes
+        .iter()
+        .map(|(&node_id, observed)| NodeReport {
+            node_id,
+            status: observed.status.clone(),
+            round_trip_ms: None,
+            clock_ahead_ms: None,
+        })
+        .collect();
+    let partitions = match cluster {
+        Some(cluster) => u32::try_from(cluster.health.partitions.len()).unwrap_or(u32::MAX),
+        None => context.data_dir.read()?.map_or(0, |file| file.partitions),
+    };
+    Ok(health::assess(&reports, partitions))
+}
+
+fn gateways_of_file(context: &Context) -> anyhow::Result<BTreeMap<String, u64>> {
+    let file = context.data_dir.read()?;
+    let nodes = file.iter().flat_map(|file| &file.nodes);
+    Ok(nodes.map(|node| (node.gateway_url(), node.id)).collect())
+}
+
+fn node_with_gateway(nodes: &BTreeMap<u64, NodeObservation>, url: &str) -> Option<u64> {
+    nodes
+        .iter()
+        .find(|(_, observed)| observed.gateway_url.as_deref() == Some(url))
+        .map(|(id, _)| *id)
+}
+
+fn known_gateways(cluster: Option<&ClusterStatus>, probes: &[GatewayProbe]) -> Vec<String> {
+    let known = cluster.into_iter().flat_map(ClusterStatus::statuses);
+    known
+        .filter_map(cluster::gateway_url)
+        .filter(|url| probes.iter().all(|probes| probes.url != *url))
+        .collect()
+}
+
+async fn probe_all(api: &Api, urls: Vec<String>) -> Vec<GatewayProbe> {
+    futures_util::future::join_all(urls.into_iter().map(|url| probe(api, url))).await
+}
+
+async fn probe(api: &Api, url: String) -> GatewayProbe {
+    let (sent_ms, started) = (now_ms(), Instant::now());
+    let response = api
+        .get_once::<OwnNode>(&url, "/admin/v1/node", GATEWAY_WAIT)
+        .await;
+    let mut probes = GatewayProbe {
+        url,
+        answer: GatewayAnswer::Answered,
+        node: None,
+        clock_ahead_ms: None,
+        denied: None,
+    };
+    match response {
+        Ok(node) => {
+            let round_trip = u64::try_from(started.elapsed().as_millis()).unwrap_or(u64::MAX);
+            let here = i128::from(sent_ms) + i128::from(round_trip / 2);
+            let ahead = i64::try_from(i128::from(node.status.clock_ms) - here).ok();
+            probes.clock_ahead_ms = ahead.map(|ahead| (ahead, round_trip));
+            probes.node = Some(node);
+        }
+        Err(RequestError::TimedOut(why)) => probes.answer = GatewayAnswer::Silent(why),
+        Err(RequestError::Refused(why)) => probes.answer = GatewayAnswer::Refused(why),
+        Err(RequestError::Denied { problem, .. }) => probes.denied = Some(problem),
+    }
+    probes
+}
+
+/// The response of the first gateway that answers `path`.
+async fn fetch_from_any<T: DeserializeOwned>(
+    api: &Api,
+    probes: &[GatewayProbe],
+    path: &str,
+) -> Option<T> {
+    for probes in probes.iter().filter(|probes| probes.node.is_some()) {
+        if let Ok(body) = api.get_once(&probes.url, path, GATEWAY_WAIT).await {
+            return Some(body);
+        }
+    }
+    None
+}
+
+/// An earlier and the latest listing of the deployed units. It lists twice only if a unit has unfinished work.
+async fn list_units(
+    api: &Api,
+    probes: &[GatewayProbe],
+) -> (Option<UnitListing>, Option<UnitListing>) {
+    let list = || fetch_from_any::<UnitListing>(api, probes, "/admin/v1/units");
+    let first = list().await;
+    if !first.as_ref().is_some_and(UnitListing::has_unfinished_work) {
+        return (None, first);
+    }
+    tokio::time::sleep(PROGRESS_WAIT).await;
+    match list().await {
+        None => (None, first),
+        second => (first, second),
+    }
+}
+
+pub(super) async fn probe_database(url: Option<String>) -> DatabaseObservation {
+    let Some(url) = url else {
+        return DatabaseObservation::Unknown;
+    };
+    let query = async {
+        let mut verifier = Verifier::connect(&url).await?;
+        // A database that no pump has written to yet has no tables, and nothing dead-lettered.
+        let dead_letters = match verifier.has_schema().await? {
+            true => verifier.dead_letters(DEAD_LETTERS_MAX).await?,
+            false => Vec::new(),
+        };
+        verifier.pause().await;
+        Ok::<_, DatabaseError>(dead_letters)
+    };
+    match tokio::time::timeout(DATABASE_WAIT, query).await {
+        Ok(Ok(dead_letters)) => DatabaseObservation::Running {
+            dead_lettered: dead_letters.len(),
+            examples: dead_letters
+                .iter()
+                .take(EXAMPLES_MAX)
+                .map(|dead_letter| {
+                    format!(
+                        "{dead_letter}: {} ({})",
+                        dead_letter.reason, dead_letter.error
+                    )
+                })
+                .collect(),
+        },
+        Ok(Err(error)) => match AccessError::of(&error) {
+            Some(access_error) => DatabaseObservation::Refuses(access_error, error.to_string()),
+            None => DatabaseObservation::Unreachable(error.to_string()),
+        },
+        Err(_) => DatabaseObservation::Unreachable(format!(
+            "no answer within {} s",
+            DATABASE_WAIT.as_secs()
+        )),
+    }
+}
+
+fn now_ms() -> u64 {
+    let since = SystemTime::now().duration_since(UNIX_EPOCH);
+    since.map_or(0, |since| {
+        u64::try_from(since.as_millis()).unwrap_or(u64::MAX)
+    })
+}

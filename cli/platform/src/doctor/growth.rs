@@ -1,0 +1,125 @@
+//! Findings about growth: nodes short of memory, entities near their byte budgets, and snapshots that fail, so that the log grows.
+
+use cli_shared::output::grouped;
+use grid::{MemoryLevel, NodeStatus};
+
+use super::finding::{Finding, Severity};
+use super::observations::{Observations, node_list};
+use crate::status::sizes::{PartitionEntity, WARNING_PERCENT, fullest_first};
+
+pub(super) fn check(observed: &Observations, findings: &mut Vec<Finding>) {
+    let largest = fullest_first(observed.statuses().map(|(_, status)| status));
+    let near = largest
+        .iter()
+        .filter(|listed| listed.size.percent() >= WARNING_PERCENT);
+    findings.extend(near.map(near_budget));
+    findings.extend(
+        observed
+            .statuses()
+            .filter_map(|(_, status)| short_of_memory(status)),
+    );
+    findings.extend(failed_snapshots(observed));
+}
+
+fn short_of_memory(status: &NodeStatus) -> Option<Finding> {
+    let memory = status.memory.as_ref()?;
+    let (code, severity, cause) = match memory.level {
+        MemoryLevel::Ok => return None,
+        MemoryLevel::Warning => (
+            "memory_low",
+            Severity::Warning,
+            "its memory will soon be full",
+        ),
+        MemoryLevel::Full if status.rules_followed < processing_unit::LEVEL_CONTAINMENT => (
+            "memory_full",
+            Severity::Critical,
+            "its memory is full, and nothing stops further growth before `grid upgrade finish`",
+        ),
+        MemoryLevel::Full => (
+            "memory_full",
+            Severity::Critical,
+            "its memory is full, so its partitions reject commands that add data",
+        ),
+    };
+    let [used, limit, full] = [memory.used_bytes, memory.limit_bytes, memory.full_bytes()]
+        .map(|bytes| grouped(bytes >> 20));
+    let mut evidence = vec![format!(
+        "{used} of {limit} MiB ({}) are allocated; the node is full at {full} MiB at the latest",
+        memory.limit_source
+    )];
+    let largest = memory.replica_bytes.iter().max_by_key(|(_, bytes)| bytes);
+    evidence.extend(largest.map(|(partition, bytes)| {
+        format!(
+            "partition {partition} is the largest, with about {} MiB",
+            grouped(bytes >> 20)
+        )
+    }));
+    Some(Finding {
+        code,
+        severity,
+        subject: format!("node {}", status.node_id),
+        cause: cause.to_owned(),
+        evidence,
+        action: "archive ended events and sales, delete units' data, add nodes, or raise the limit (docs/operating/memory.md)".to_owned(),
+    })
+}
+
+fn near_budget(PartitionEntity { partition, size }: &PartitionEntity) -> Finding {
+    let (code, severity, cause) = match size.percent() {
+        100.. => (
+            "entity_full",
+            Severity::Critical,
+            "it has reached its byte budget, and rejects additions".to_owned(),
+        ),
+        percent => (
+            "entity_near_budget",
+            Severity::Warning,
+            format!(
+                "it has used {percent} % of its byte budget, and will reject additions at 100 %"
+            ),
+        ),
+    };
+    Finding {
+        code,
+        severity,
+        subject: format!("{} {}", size.kind, size.entity),
+        cause,
+        evidence: vec![format!(
+            "{} of {} bytes, in partition {partition}",
+            grouped(size.bytes),
+            grouped(size.budget_bytes)
+        )],
+        action:
+            "finish and archive it, or have a manager raise its budget with `grid call set_budget`"
+                .to_owned(),
+    }
+}
+
+/// One finding for the grid: a full disk fails the snapshots of many partitions at once.
+fn failed_snapshots(observed: &Observations) -> Option<Finding> {
+    const EVIDENCE_MAX: usize = 8;
+    let (mut nodes, mut evidence) = (Vec::new(), Vec::new());
+    for (id, status) in observed.statuses() {
+        for replica in &status.replicas {
+            if let Some(failure) = &replica.snapshot_failure {
+                nodes.push(id);
+                evidence.push(format!(
+                    "partition {} on node {id}: {}",
+                    replica.partition, failure.reason
+                ));
+            }
+        }
+    }
+    nodes.dedup();
+    evidence.truncate(EVIDENCE_MAX);
+    (!nodes.is_empty()).then(|| Finding {
+        code: "snapshot_failed",
+        severity: Severity::Warning,
+        subject: node_list(&nodes),
+        cause: "a snapshot cannot be written or read back, so the log grows, restarts take longer, and backups may fail".to_owned(),
+        evidence,
+        action: "remove the cause that the evidence names, then `grid snapshot take`; report a snapshot that cannot be decoded \
+                 as a bug"
+            .to_owned(),
+    })
+}

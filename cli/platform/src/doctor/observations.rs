@@ -1,0 +1,165 @@
+//! The input of the doctor's checks.
+
+use std::collections::BTreeMap;
+
+use data_pump::database::AccessError;
+use grid::NodeStatus;
+use grid::health::GridHealth;
+use grid_core::PartitionId;
+use processing_unit::messages::UnreadMessages;
+use processing_unit::units::{Progress, UnitStatus};
+use serde::Deserialize;
+
+use super::finding::Finding;
+use super::suspended::SuspendedWork;
+use crate::status::cluster::{self, AttachedPump};
+use crate::status::placement::Placement;
+
+/// How a node's gateway answered.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum GatewayAnswer {
+    /// Its address is unknown.
+    Unknown,
+    Answered,
+    /// The connection was refused.
+    Refused(String),
+    /// The request timed out.
+    Silent(String),
+}
+
+#[derive(Clone, Debug)]
+pub(crate) struct NodeObservation {
+    pub(crate) gateway_url: Option<String>,
+    pub(crate) gateway: GatewayAnswer,
+    /// Its status, fetched directly or through another node.
+    pub(crate) status: Option<NodeStatus>,
+    /// Why `grid up` cannot start the node, if that is recorded on this machine.
+    pub(crate) start_failure: Option<String>,
+    /// Whether the node was added to this data directory's grid by `grid node join`.
+    pub(crate) joined_here: bool,
+    /// How far its clock is ahead of this machine's, and the round-trip time of the measurement, in milliseconds.
+    pub(crate) clock_ahead_ms: Option<(i64, u64)>,
+}
+
+/// The database's state.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum DatabaseObservation {
+    /// No database URL is known.
+    Unknown,
+    /// The database is reachable.
+    Running {
+        /// The number of dead-lettered changes, up to a limit.
+        dead_lettered: usize,
+        /// Descriptions of the last few.
+        examples: Vec<String>,
+    },
+    Unreachable(String),
+    /// It answers, but rejects connections from this machine.
+    Refuses(AccessError, String),
+}
+
+/// Cross-partition messages that a partition keeps until it can decode them.
+#[derive(Clone, Debug, Deserialize)]
+pub(crate) struct UndecodedMessages {
+    /// The receiving partition.
+    pub(crate) partition: PartitionId,
+    /// By sender, longest wait first.
+    pub(crate) unread: Vec<UnreadMessages>,
+}
+
+/// A deployed unit in the response of `GET /admin/v1/units`.
+#[derive(Clone, Debug, Deserialize)]
+pub(crate) struct ListedUnit {
+    /// Summed over the partitions that answered.
+    pub(crate) status: UnitStatus,
+    pub(crate) fullest_partition_bytes: u64,
+    pub(crate) pending: Option<Progress>,
+}
+
+/// The response of `GET /admin/v1/units`.
+#[derive(Clone, Debug, Deserialize)]
+pub(crate) struct UnitListing {
+    pub(crate) units: Vec<ListedUnit>,
+    /// The partitions that did not answer.
+    pub(crate) unreachable: Vec<u32>,
+}
+
+impl UnitListing {
+    /// Whether a change or a migration is unfinished.
+    pub(crate) fn has_unfinished_work(&self) -> bool {
+        let mut units = self.units.iter();
+        units.any(|unit| unit.pending.is_some() || unit.status.unmigrated > 0)
+    }
+}
+
+#[derive(Clone, Debug)]
+pub(crate) struct Observations {
+    /// Every known node, by ID.
+    pub(crate) nodes: BTreeMap<u64, NodeObservation>,
+    /// The grid's health, from the statuses fetched through each node's own gateway.
+    pub(crate) health: GridHealth,
+    pub(crate) database: DatabaseObservation,
+    /// Cross-partition messages of a newer feature level that wait to be read.
+    pub(crate) unread: Vec<UndecodedMessages>,
+    pub(crate) app_findings: Vec<Finding>,
+    pub(crate) suspended: SuspendedWork,
+    /// The deployed units; `None` if no gateway lists them, as with older builds.
+    pub(crate) units: Option<UnitListing>,
+    /// A listing from a few seconds earlier, which shows whether unfinished work makes progress.
+    pub(crate) earlier_units: Option<UnitListing>,
+}
+
+impl Observations {
+    /// The statuses of the nodes that answered.
+    pub(crate) fn statuses(&self) -> impl Iterator<Item = (u64, &NodeStatus)> {
+        self.nodes
+            .iter()
+            .filter_map(|(id, node)| Some((*id, node.status.as_ref()?)))
+    }
+
+    /// The pumps of the nodes that answered.
+    pub(crate) fn pumps(&self) -> impl Iterator<Item = (u64, AttachedPump)> {
+        self.statuses()
+            .filter_map(|(id, status)| Some((id, cluster::pump(status)?)))
+    }
+
+    /// The newest view of the cluster map that a node reports; `None` if only older builds answer.
+    pub(crate) fn placement(&self) -> Option<Placement> {
+        let views = self
+            .statuses()
+            .filter_map(|(_, status)| cluster::placement(status));
+        views.max_by_key(|placement| placement.epoch)
+    }
+
+    /// Whether a majority of these nodes answers.
+    pub(crate) fn has_majority(&self, voters: &[u64]) -> bool {
+        let answers = |voter: &&u64| self.statuses().any(|(id, _)| id == **voter);
+        2 * voters.iter().filter(answers).count() > voters.len()
+    }
+
+    /// Whether some partition has no leader and too few voters to elect one.
+    pub(crate) fn has_lost_partition(&self) -> bool {
+        let mut partitions = self.health.partitions.iter();
+        partitions.any(|one| one.leader.is_none() && !self.has_majority(&one.voters))
+    }
+
+    /// Whether too few replicas of the cluster map answer for any membership change.
+    pub(crate) fn has_lost_map(&self) -> bool {
+        self.placement()
+            .is_some_and(|placement| !self.has_majority(&placement.map_replicas))
+    }
+
+    /// The nodes that run and cannot reach a node.
+    pub(crate) fn cut_off_from(&self, node: u64) -> Vec<u64> {
+        self.statuses()
+            .filter(|(_, status)| status.unreachable.contains(&node))
+            .map(|(id, _)| id)
+            .collect()
+    }
+}
+
+/// Formats node IDs as `node 1, node 2`.
+pub fn node_list(nodes: &[u64]) -> String {
+    let nodes: Vec<String> = nodes.iter().map(|node| format!("node {node}")).collect();
+    nodes.join(", ")
+}

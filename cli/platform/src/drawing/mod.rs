@@ -1,0 +1,3 @@
+//! Axes, shared by report charts and replay pictures.
+
+pub mod axis;

@@ -1,0 +1,89 @@
+//! Sets up logging to standard error.
+//!
+//! Log lines may contain untrusted input. Control characters are escaped, so that they cannot control the reader's terminal.
+
+use std::io::{self, Write};
+
+use cli_shared::output::plain;
+use tracing::Subscriber;
+use tracing_subscriber::layer::SubscriberExt;
+use tracing_subscriber::registry::LookupSpan;
+use tracing_subscriber::util::SubscriberInitExt;
+use tracing_subscriber::{EnvFilter, Layer, fmt};
+
+use crate::cli::Command;
+use crate::security::audit_log;
+
+/// Installs the logger. Nodes and gateways default to level `info`, and other commands to `warn`.
+pub(crate) fn begin(command: &Command) {
+    let default = if command.serves() {
+        "info,openraft=error,audit=off"
+    } else {
+        "warn"
+    };
+    let filter = EnvFilter::try_from_default_env().unwrap_or_else(|_| EnvFilter::new(default));
+    tracing_subscriber::registry()
+        .with(lines(command.logs_json(), io::stderr).with_filter(filter))
+        .with(audit_log::layer())
+        // The consensus library logs every missed heartbeat. The doctor's findings describe those faults.
+        .with(super::recent_errors::layer("openraft"))
+        .init();
+}
+
+/// A layer that writes text or JSON lines to the writer that `open` returns.
+fn lines<S, W>(
+    is_json: bool,
+    open: impl Fn() -> W + Send + Sync + 'static,
+) -> Box<dyn Layer<S> + Send + Sync>
+where
+    S: Subscriber + for<'a> LookupSpan<'a>,
+    W: Write + 'static,
+{
+    let lines = fmt::layer().with_ansi(false);
+    let lines = lines.with_writer(move || PlainLines(open()));
+    match is_json {
+        true => lines.json().boxed(),
+        false => lines.boxed(),
+    }
+}
+
+/// Escapes control characters. Each `write` call receives one whole line.
+struct PlainLines<W>(W);
+
+impl<W: Write> Write for PlainLines<W> {
+    fn write(&mut self, line: &[u8]) -> io::Result<usize> {
+        let text = String::from_utf8_lossy(line);
+        self.0.write_all(plain(&text).as_bytes())?;
+        Ok(line.len())
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        self.0.flush()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::io::{Read, Seek};
+
+    use super::*;
+
+    #[test]
+    fn control_characters_in_log_lines_are_escaped() {
+        let mut log = tempfile::tempfile().expect("temporary file");
+        let name = "\u{1b}[2Jmanager";
+        for is_json in [false, true] {
+            let file = log.try_clone().expect("a file");
+            let open = move || file.try_clone().expect("a file");
+            let subscriber = tracing_subscriber::registry().with(lines(is_json, open));
+            let emit = || tracing::warn!(%name, "{name} came");
+            tracing::subscriber::with_default(subscriber, emit);
+        }
+        log.rewind().expect("a file");
+        let mut text = String::new();
+        log.read_to_string(&mut text).expect("text");
+        assert_eq!(text.matches("[2Jmanager").count(), 4, "{text:?}");
+        assert!(!text.contains('\u{1b}'), "{text:?}");
+        assert_eq!(text.lines().count(), 2, "{text:?}");
+    }
+}

@@ -1,0 +1,377 @@
+//! Backups: a snapshot of every partition, and a manifest with their checksums.
+//!
+//! ```text
+//!   DIR/manifest.json    the grid, its placement policy, and each file's size, checksum, index and state hash
+//!   DIR/pN.snap          a consistent snapshot of partition N, at the index in the manifest
+//!   DIR/*.key            the grid's secret keys, if this machine has them
+//! ```
+//!
+//! All partitions are copied as of one moment, so that each cross-partition message is in the backup exactly once. The manifest
+//! is written last, so a directory without one is an incomplete backup. The database is not copied: it has its own tools.
+
+use std::fs::{self, File};
+use std::path::{Path, PathBuf};
+
+use anyhow::Context as _;
+use app_rules::Unit;
+use cli_shared::api::Api;
+use cli_shared::context::Context;
+use cli_shared::failure::Failure;
+use cli_shared::output::Output;
+use grid::backup::{check_snapshot, scan_snapshot};
+use grid::elastic::Policy;
+use grid_core::PartitionId;
+use serde::{Deserialize, Serialize};
+use uuid::Uuid;
+
+use crate::recovery::backup_download::{CopiedFile, copy_all, file_name};
+use crate::recovery::new_grid::NewGrid;
+use crate::recovery::outbox_hold::RESTORE_NOTICE;
+use crate::recovery::restore_keys::{self, RestoreKey, TICKET_KEY, write_synced};
+use crate::recovery::salvage::Losses;
+use crate::status::cluster::ClusterStatus;
+
+/// The newest format that this build reads.
+const FORMAT: u32 = 1;
+const MANIFEST: &str = "manifest.json";
+
+/// The content of `manifest.json`.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Manifest {
+    format: u32,
+    /// The grid that was backed up.
+    pub(crate) grid_id: Uuid,
+    pub(crate) partitions: u32,
+    pub(crate) created_at: String,
+    /// The version of the build that made the backup.
+    pub(crate) version: String,
+    /// One file per partition.
+    pub(crate) files: Vec<BackupFile>,
+    /// Whether the backup includes `ticket.key`.
+    pub(crate) ticket_key: bool,
+    /// Leader preferences, dedicated sales and scaling settings. Absent in older backups, and if the grid had none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) policy: Option<Policy>,
+    /// The possible data loss, if the backup was salvaged from surviving nodes.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) salvage: Option<Losses>,
+}
+
+/// One partition's file.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct BackupFile {
+    pub(crate) partition: u32,
+    /// The file name within the backup directory.
+    pub(crate) file: String,
+    /// The last log index that the snapshot includes.
+    pub(crate) index: u64,
+    pub(crate) bytes: u64,
+    /// The file's checksum, in hexadecimal.
+    pub(crate) blake3: String,
+    /// The running state hash at its index.
+    pub(crate) state_hash: String,
+}
+
+/// The inputs of a restore.
+#[derive(Debug)]
+pub(crate) struct BackupRestoreOptions {
+    /// The backup directory.
+    pub(crate) directory: PathBuf,
+    /// The number of nodes in the new grid.
+    pub(crate) nodes: u32,
+    /// The new grid's configuration file.
+    pub(crate) config: Option<PathBuf>,
+}
+
+/// The result of a restore.
+#[derive(Debug, Serialize)]
+pub(crate) struct RestoredBackup {
+    /// The new grid.
+    pub(crate) grid_id: Uuid,
+    /// The grid that was backed up.
+    pub(crate) from_grid: Uuid,
+    pub(crate) nodes: u32,
+    pub(crate) partitions: u32,
+    pub(crate) data_dir: PathBuf,
+    /// The placement policy that the new grid starts with.
+    pub(crate) policy: Option<Policy>,
+    /// Nodes of `--never-lead` that are not restored, because the new grid lacks them or has no others.
+    pub(crate) dropped_never_lead: Vec<u64>,
+    /// The step that remains before the grid takes payments.
+    pub(crate) notice: &'static str,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) salvage: Option<Losses>,
+}
+
+fn unusable(directory: &Path, why: &str) -> anyhow::Error {
+    Failure::BadInput(format!("the backup in {} {why}", directory.display())).into()
+}
+
+/// How a new backup's files are checked.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Check {
+    /// Loads one partition at a time, and checks its invariants.
+    State,
+    /// For a backup inside a node, whose memory has no room for another partition. The sender has decoded each file already.
+    Checksums,
+}
+
+/// Creates `directory` and backs up every partition into it, with the keys that `key_dir` has. A failure removes the directory.
+pub(crate) async fn create(
+    api: &Api,
+    output: Output,
+    key_dir: &Path,
+    directory: &Path,
+    depth: Check,
+) -> anyhow::Result<Manifest> {
+    let cluster = ClusterStatus::fetch(api).await?;
+    let grid_id = cluster
+        .statuses()
+        .next()
+        .map(|status| status.grid_id.clone());
+    let grid_id = grid_id.context("no node reports its grid ID")?;
+    let grid_id = Uuid::try_parse(&grid_id).context("the grid's ID is invalid")?;
+    fs::create_dir(directory).map_err(|error| {
+        let text = format!("{} cannot be created: {error}", directory.display());
+        Failure::Usage(text)
+    })?;
+    let filling = async {
+        // Read first, while the grid is known to answer, and within seconds of the backup's moment.
+        let policy = read_policy(api)
+            .await
+            .context("the placement policy cannot be read")?;
+        let copies = copy_all(output, api, directory).await?;
+        let bar = output.bar(copies.len() as u64, "partitions checked");
+        let mut files = Vec::with_capacity(copies.len());
+        for copied in copies {
+            files.push(check(copied, grid_id, directory, depth).await?);
+            bar.inc(1);
+        }
+        let keys = restore_keys::read_all(key_dir)?;
+        finish(directory, grid_id, files, &keys, policy, None)
+    };
+    // An incomplete backup is useless, and may be the reason for a full disk.
+    filling.await.inspect_err(|_| {
+        if let Err(error) = fs::remove_dir_all(directory) {
+            tracing::warn!(%error, path = %directory.display(), "cleanup failed; remove this path manually");
+        }
+    })
+}
+
+async fn read_policy(api: &Api) -> anyhow::Result<Option<Policy>> {
+    #[derive(Deserialize)]
+    struct Scale {
+        policy: Policy,
+    }
+    match api.get::<Scale>("/admin/v1/scale").await {
+        Ok(Scale { policy }) => Ok((policy.serial > 0).then_some(policy)),
+        Err(error) => match error.downcast_ref() {
+            // The grid's feature level or build predates policies.
+            Some(Failure::Refused { code, .. })
+                if ["membership_refused", "not_found"].contains(&code.as_str()) =>
+            {
+                Ok(None)
+            }
+            _ => Err(error),
+        },
+    }
+}
+
+/// The parts of a policy that apply to another grid. The rest describes the old nodes, their load and their logs.
+fn portable(mut policy: Policy) -> Policy {
+    for reservation in &mut policy.reservations {
+        reservation.pin = None;
+    }
+    Policy {
+        serial: policy.serial,
+        leaders: policy.leaders,
+        reservations: policy.reservations,
+        scaling: policy.scaling,
+        ..Policy::default()
+    }
+}
+
+/// Completes a backup whose snapshots are written: adds the keys, then the manifest.
+pub(crate) fn finish(
+    directory: &Path,
+    grid_id: Uuid,
+    files: Vec<BackupFile>,
+    keys: &[RestoreKey],
+    policy: Option<Policy>,
+    salvage: Option<Losses>,
+) -> anyhow::Result<Manifest> {
+    restore_keys::write_all(directory, keys)?;
+    let manifest = Manifest {
+        format: FORMAT,
+        grid_id,
+        partitions: u32::try_from(files.len())?,
+        created_at: jiff::Timestamp::now().to_string(),
+        version: env!("CARGO_PKG_VERSION").to_owned(),
+        files,
+        ticket_key: keys.iter().any(|(name, _)| *name == TICKET_KEY),
+        policy: policy.map(portable),
+        salvage,
+    };
+    write_synced(
+        &directory.join(MANIFEST),
+        &serde_json::to_vec_pretty(&manifest)?,
+    )?;
+    File::open(directory)?.sync_all()?;
+    Ok(manifest)
+}
+
+async fn check(
+    copied: CopiedFile,
+    grid_id: Uuid,
+    directory: &Path,
+    depth: Check,
+) -> anyhow::Result<BackupFile> {
+    let path = directory.join(&copied.name);
+    let partition = PartitionId(copied.partition);
+    let checking = tokio::task::spawn_blocking(move || match depth {
+        Check::State => check_snapshot::<Unit>(&path, grid_id.as_u128(), partition)
+            .map(|found| (found.index, found.state_hash)),
+        Check::Checksums => scan_snapshot(&path, grid_id.as_u128(), partition)
+            .map(|found| (found.index, found.state_hash.to_string())),
+    });
+    let (index, state_hash) = checking.await??;
+    Ok(BackupFile {
+        partition: copied.partition,
+        file: copied.name,
+        index,
+        bytes: copied.bytes,
+        blake3: copied.blake3,
+        state_hash,
+    })
+}
+
+/// Reads back the snapshot of a partition in a backup's directory, and returns its manifest entry. Blocking.
+pub(crate) fn describe(
+    directory: &Path,
+    grid_id: Uuid,
+    partition: u32,
+) -> anyhow::Result<BackupFile> {
+    let file = file_name(partition);
+    let path = directory.join(&file);
+    let mut hasher = blake3::Hasher::new();
+    let bytes = std::io::copy(&mut File::open(&path)?, &mut hasher)?;
+    let checked = check_snapshot::<Unit>(&path, grid_id.as_u128(), PartitionId(partition))?;
+    Ok(BackupFile {
+        partition,
+        file,
+        index: checked.index,
+        bytes,
+        blake3: hasher.finalize().to_hex().to_string(),
+        state_hash: checked.state_hash,
+    })
+}
+
+fn read_manifest(directory: &Path) -> anyhow::Result<Manifest> {
+    let text = fs::read(directory.join(MANIFEST)).map_err(|error| {
+        unusable(
+            directory,
+            &format!("has no readable manifest, so it is incomplete: {error}"),
+        )
+    })?;
+    let damaged = |error| unusable(directory, &format!("has a damaged manifest: {error}"));
+    #[derive(Deserialize)]
+    struct Format {
+        format: u32,
+    }
+    let Format { format } = serde_json::from_slice(&text).map_err(damaged)?;
+    if format > FORMAT {
+        let why =
+            format!("has format {format}, this build reads up to {FORMAT}; use a newer build");
+        return Err(unusable(directory, &why));
+    }
+    let manifest: Manifest = serde_json::from_slice(&text).map_err(damaged)?;
+    let is_whole = manifest
+        .files
+        .iter()
+        .map(|file| file.partition)
+        .eq(0..manifest.partitions);
+    if let Some(problem) = manifest
+        .policy
+        .as_ref()
+        .and_then(|policy| policy.scaling.mistake())
+    {
+        return Err(unusable(
+            directory,
+            &format!("has a damaged manifest: {problem}"),
+        ));
+    }
+    if !is_whole {
+        return Err(unusable(directory, "does not have one file per partition"));
+    }
+    Ok(manifest)
+}
+
+/// Checks every snapshot of a backup against the manifest.
+pub(crate) fn verify(directory: &Path, output: Output) -> anyhow::Result<Manifest> {
+    let manifest = read_manifest(directory)?;
+    let bar = output.bar(manifest.partitions.into(), "partitions checked");
+    for file in bar.wrap_iter(manifest.files.iter()) {
+        let path = directory.join(&file.file);
+        let mut hasher = blake3::Hasher::new();
+        let mut input = File::open(&path)
+            .map_err(|error| unusable(directory, &format!("lacks {}: {error}", file.file)))?;
+        std::io::copy(&mut input, &mut hasher)
+            .map_err(|error| unusable(directory, &format!("cannot be read: {error}")))?;
+        if hasher.finalize().to_hex().as_str() != file.blake3 {
+            let why = format!("is damaged: {} has another checksum", file.file);
+            return Err(unusable(directory, &why));
+        }
+        let partition = PartitionId(file.partition);
+        let checked = check_snapshot::<Unit>(&path, manifest.grid_id.as_u128(), partition)
+            .map_err(|error| unusable(directory, &format!("is damaged: {error}")))?;
+        if (checked.index, &checked.state_hash) != (file.index, &file.state_hash) {
+            let why = format!("is damaged: {} does not match the manifest", file.file);
+            return Err(unusable(directory, &why));
+        }
+    }
+    Ok(manifest)
+}
+
+/// Creates a new grid from a backup, in an empty data directory.
+pub(crate) fn restore(
+    context: &mut Context,
+    options: &BackupRestoreOptions,
+) -> anyhow::Result<RestoredBackup> {
+    let manifest = verify(&options.directory, context.output)?;
+    let new = NewGrid::begin(
+        context,
+        manifest.partitions,
+        options.nodes,
+        options.config.as_deref(),
+    )?;
+    let bar = context
+        .output
+        .bar(manifest.partitions.into(), "partitions restored");
+    for file in bar.wrap_iter(manifest.files.iter()) {
+        let source = options.directory.join(&file.file);
+        new.plant_snapshot(PartitionId(file.partition), manifest.grid_id, &source)?;
+    }
+    let (mut policy, mut dropped_never_lead) = (None, Vec::new());
+    if let Some(old) = &manifest.policy {
+        let planted = policy.insert(new.plant_policy(old)?);
+        dropped_never_lead.extend(old.leaders.never.difference(&planted.leaders.never));
+    }
+    let keys = restore_keys::read_all(&options.directory)?;
+    if manifest.ticket_key && !keys.iter().any(|(name, _)| *name == TICKET_KEY) {
+        return Err(unusable(&options.directory, "lacks its ticket key"));
+    }
+    restore_keys::write_all(context.data_dir.path(), &keys)?;
+    let (grid_id, path) = (new.grid_id, new.path());
+    new.finish()?;
+    Ok(RestoredBackup {
+        grid_id,
+        from_grid: manifest.grid_id,
+        nodes: options.nodes,
+        partitions: manifest.partitions,
+        data_dir: path,
+        policy,
+        dropped_never_lead,
+        notice: RESTORE_NOTICE,
+        salvage: manifest.salvage,
+    })
+}

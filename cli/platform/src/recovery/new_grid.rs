@@ -1,0 +1,179 @@
+//! Creates a grid in an empty data directory, by seeding new nodes with another grid's state.
+//!
+//! `grid.json` is written last; until then the directory holds no grid. The seeded node directories are removed on failure.
+//! After a crash, they must be removed by hand.
+
+use std::path::{Path, PathBuf};
+
+use anyhow::Context as _;
+use app_rules::Unit;
+use cli_shared::api::random_uuid;
+use cli_shared::context::Context;
+use cli_shared::data_dir::{DataDir, GridFile, NodeEntry, UpLock};
+use cli_shared::failure::Failure;
+use grid::backup::{
+    Planting, founding_holders, plant_policy, plant_snapshot, plant_state, remove_planted,
+};
+use grid::elastic::Policy;
+use grid_core::{PartitionId, PartitionState};
+use uuid::Uuid;
+
+use crate::supervise::free_ports;
+
+/// A grid under construction. It holds the data directory's lock.
+#[derive(Debug)]
+pub(crate) struct NewGrid {
+    /// A new ID, because the grid's history will diverge from the original's.
+    pub(crate) grid_id: Uuid,
+    pub(crate) partitions: u32,
+    nodes: Vec<NodeEntry>,
+    replicas: u32,
+    data_dir: DataDir,
+    is_finished: bool,
+    _lock: UpLock,
+}
+
+impl Drop for NewGrid {
+    fn drop(&mut self) {
+        if self.is_finished {
+            return;
+        }
+        for node in &self.nodes {
+            let planted = self.data_dir.node(node.id);
+            match std::fs::remove_dir_all(&planted) {
+                Err(error) if error.kind() != std::io::ErrorKind::NotFound => {
+                    tracing::warn!(%error, path = %planted.display(), "cleanup failed; remove this path manually");
+                }
+                _ => {}
+            }
+        }
+    }
+}
+
+impl NewGrid {
+    /// Locks the data directory, which must hold no grid.
+    pub(crate) fn begin(
+        context: &mut Context,
+        partitions: u32,
+        nodes: u32,
+        config: Option<&Path>,
+    ) -> anyhow::Result<Self> {
+        let settings =
+            grid_config::load(config).map_err(|error| Failure::Usage(error.to_string()))?;
+        context.data_dir.create()?;
+        let lock = context.data_dir.lock()?;
+        if context.data_dir.read()?.is_some() {
+            let path = context.data_dir.path().display();
+            let text = format!("{path} holds a grid already; choose an empty one");
+            return Err(Failure::DataDirectory(text).into());
+        }
+        let count = nodes as usize;
+        let ports = free_ports(2 * count)?;
+        let nodes: Vec<NodeEntry> = (0..count)
+            .map(|place| NodeEntry::new(place as u64 + 1, ports[place], ports[count + place]))
+            .collect();
+        let used = nodes.iter().map(|node| context.data_dir.node(node.id));
+        if let Some(used) = used.into_iter().find(|directory| directory.exists()) {
+            let text = format!(
+                "{} exists already; choose an empty directory",
+                used.display()
+            );
+            return Err(Failure::DataDirectory(text).into());
+        }
+        Ok(Self {
+            grid_id: random_uuid()?,
+            partitions,
+            nodes,
+            replicas: settings.cluster.replicas,
+            data_dir: context.data_dir.clone(),
+            is_finished: false,
+            _lock: lock,
+        })
+    }
+
+    pub(crate) fn path(&self) -> PathBuf {
+        self.data_dir.path().to_owned()
+    }
+
+    fn holders(&self, partition: PartitionId) -> Vec<u64> {
+        let ids: Vec<u64> = self.nodes.iter().map(|node| node.id).collect();
+        founding_holders(partition, &ids, self.partitions, self.replicas)
+    }
+
+    /// Installs another grid's snapshot on every node that will hold the partition. Blocking.
+    pub(crate) fn plant_snapshot(
+        &self,
+        partition: PartitionId,
+        from_grid: Uuid,
+        source: &Path,
+    ) -> anyhow::Result<()> {
+        let holders = self.holders(partition);
+        let planting = self.planting(partition, from_grid, &holders);
+        for node in &holders {
+            plant_snapshot(source, &self.data_dir.node(*node), planting)
+                .map_err(|error| Failure::DataDirectory(error.to_string()))?;
+        }
+        Ok(())
+    }
+
+    /// Installs a state on every node that will hold its partition, and returns one of the files. Blocking.
+    pub(crate) fn plant_state(&self, state: &PartitionState<Unit>) -> anyhow::Result<PathBuf> {
+        let partition = state.partition();
+        let holders = self.holders(partition);
+        let planting = self.planting(partition, self.grid_id, &holders);
+        let mut first: Option<PathBuf> = None;
+        for node in &holders {
+            let node_dir = self.data_dir.node(*node);
+            let planted = match &first {
+                Some(source) => plant_snapshot(source, &node_dir, planting),
+                None => plant_state(state, &node_dir, planting).map(|path| first = Some(path)),
+            };
+            planted.map_err(|error| Failure::DataDirectory(error.to_string()))?;
+        }
+        first.context("no node holds the partition")
+    }
+
+    /// Removes an installed partition from all its nodes. Blocking.
+    pub(crate) fn remove_partition(&self, partition: PartitionId) -> anyhow::Result<()> {
+        for node in self.holders(partition) {
+            remove_planted(&self.data_dir.node(node), partition)?;
+        }
+        Ok(())
+    }
+
+    /// Installs the part of another grid's policy that applies to these nodes, and returns that part. Blocking.
+    pub(crate) fn plant_policy(&self, old: &Policy) -> anyhow::Result<Policy> {
+        let mut policy = old.clone();
+        let never = &mut policy.leaders.never;
+        never.retain(|id| self.nodes.iter().any(|node| node.id == *id));
+        if never.len() == self.nodes.len() {
+            never.clear();
+        }
+        for node in &self.nodes {
+            plant_policy(&policy, &self.data_dir.node(node.id))?;
+        }
+        Ok(policy)
+    }
+
+    fn planting<'a>(
+        &self,
+        partition: PartitionId,
+        from_grid: Uuid,
+        voters: &'a [u64],
+    ) -> Planting<'a> {
+        Planting {
+            from_grid: from_grid.as_u128(),
+            grid_id: self.grid_id.as_u128(),
+            partition,
+            voters,
+        }
+    }
+
+    /// Writes `grid.json`, which completes the grid.
+    pub(crate) fn finish(mut self) -> anyhow::Result<()> {
+        let file = GridFile::new(self.grid_id, self.partitions, self.nodes.clone());
+        self.data_dir.write(&file)?;
+        self.is_finished = true;
+        Ok(())
+    }
+}

@@ -1,0 +1,94 @@
+//! The hold on a restored grid's outbox: finding it, and releasing it on every partition.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::{Duration, Instant};
+
+use cli_shared::api::Api;
+use cli_shared::failure::Failure;
+use grid::NodeStatus;
+
+use crate::status::cluster::ClusterStatus;
+
+/// Printed after a restore.
+pub(crate) const RESTORE_NOTICE: &str = "The restored grid holds its outbox jobs (payments, refunds, emails, webhooks), new ones too, so that no \
+     customer is charged twice. Once the old grid is gone for good, start this one and run `grid outbox release`";
+
+/// The timeout per gateway.
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
+/// How long a release waits for partitions without a leader.
+const RETRY_TIMEOUT: Duration = Duration::from_secs(30);
+const RETRY_PAUSE: Duration = Duration::from_millis(200);
+
+/// A partition whose jobs belong to the grid that this one was restored from.
+#[derive(Debug)]
+pub(crate) struct HeldPartition<'a> {
+    /// The other grid's ID.
+    pub(crate) owner: &'a str,
+    pub(crate) open_jobs: u64,
+}
+
+/// The held partitions, with or without open jobs, each as its most advanced replica reports it.
+pub(crate) fn held_partitions<'a>(
+    statuses: impl Iterator<Item = &'a NodeStatus>,
+) -> BTreeMap<u32, HeldPartition<'a>> {
+    let replicas = statuses.flat_map(|node| node.replicas.iter().map(move |it| (node, it)));
+    let mut replicas: Vec<_> = replicas.collect();
+    replicas.sort_by_key(|(_, replica)| replica.applied_index);
+    let mut held = BTreeMap::new();
+    for (node, replica) in replicas {
+        let (owner, open_jobs) = (&replica.post.errands_grid, replica.post.errands_open);
+        match owner.as_deref().filter(|owner| *owner != node.grid_id) {
+            Some(owner) => held.insert(replica.partition.0, HeldPartition { owner, open_jobs }),
+            None => held.remove(&replica.partition.0),
+        };
+    }
+    held
+}
+
+/// Releases every held partition, and returns how many there were. Safe to repeat.
+///
+/// # Errors
+/// Some partition has no reachable leader, and may still be held.
+pub(crate) async fn release(api: &Api) -> anyhow::Result<usize> {
+    let deadline = Instant::now() + RETRY_TIMEOUT;
+    let mut released = BTreeSet::new();
+    loop {
+        let cluster = ClusterStatus::fetch(api).await?;
+        let held = held_partitions(cluster.statuses());
+        // A partition whose nodes are all down reports nothing, and must not pass for released.
+        let reported = cluster.partitions();
+        let mut left: BTreeSet<u32> = (0..).take(cluster.health.partitions.len()).collect();
+        left.retain(|partition| held.contains_key(partition) || !reported.contains(partition));
+        if left.is_empty() {
+            return Ok(released.len());
+        }
+        if Instant::now() > deadline {
+            let left: Vec<String> = left.iter().map(u32::to_string).collect();
+            let text = format!(
+                "partitions {} were not released: their leaders cannot be reached. See `grid status`, then run `grid outbox release` again",
+                left.join(", ")
+            );
+            return Err(Failure::Unreachable(text).into());
+        }
+        for partition in held.into_keys() {
+            release_partition(api, partition).await;
+            released.insert(partition);
+        }
+        tokio::time::sleep(RETRY_PAUSE).await;
+    }
+}
+
+/// Only the leader's gateway accepts the request, so each gateway is tried. The next status shows whether it worked.
+async fn release_partition(api: &Api, partition: u32) {
+    // The route wants a job number, which a release ignores.
+    let path = format!("/admin/v1/errands/{partition}/0/release");
+    for gateway in api.gateways() {
+        match api.post_once(gateway, &path, REQUEST_TIMEOUT).await {
+            Ok(()) => return,
+            Err(error) => {
+                let why = Failure::from(error);
+                tracing::debug!(gateway, partition, %why, "the gateway did not release the partition");
+            }
+        }
+    }
+}

@@ -1,0 +1,469 @@
+//! `grid restore`: creates a new grid from the log that the pump has archived in the database.
+//!
+//! ```text
+//!   check the archive's extent ─► per partition, several at a time: newest snapshot ─► replay later blocks
+//!   ─► install on the partition's nodes ─► find the consistent cut, and redo the partitions that exceed it
+//!   ─► transfer the database to the new grid ─► grid.json
+//! ```
+//!
+//! One transaction fences the old grid out of the database and checks that its pump has not written meanwhile. A crash before
+//! `grid.json` is written leaves no grid, and the restore can be repeated in another directory: the database records which grid
+//! it was last transferred to.
+//!
+//! In a point-in-time restore, the tables contain later changes, so the new grid cannot continue with them. The database stays
+//! with the old grid.
+
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::time::Instant;
+
+use anyhow::Context as _;
+use cli_shared::context::Context;
+use cli_shared::failure::Failure;
+use data_pump::archive::{
+    ArchiveError, ArchiveKey, ArchiveReach, ArchiveReader, Cut, MessageHistory, PartitionReach,
+    PartitionReadiness, RestoreRecord, TakeOver, Target,
+};
+use grid_core::{PartitionId, Timestamp};
+use serde::Serialize;
+use uuid::Uuid;
+
+use crate::common::cause::Cause;
+use crate::recovery::new_grid::NewGrid;
+use crate::recovery::restore_keys::{RestoreKeys, write_all};
+use crate::recovery::restore_partitions::{Job, RestoredPartition, Restorer, millis};
+use crate::recovery::torn_messages::TornMessages;
+
+/// The inputs of a restore from the database.
+#[derive(Clone, Debug)]
+pub(crate) struct DatabaseRestoreOptions {
+    pub(crate) database_url: String,
+    /// The number of nodes in the new grid.
+    pub(crate) nodes: u32,
+    /// The new grid's configuration file.
+    pub(crate) config: Option<PathBuf>,
+    /// The cut-off of a point-in-time restore.
+    pub(crate) until: Option<jiff::Timestamp>,
+    /// Whether to proceed even if the database may lack accepted commands.
+    pub(crate) accept_data_loss: bool,
+    /// Whether to keep every archived entry, even if that tears messages.
+    pub(crate) keep_all: bool,
+    /// The old grid's secret keys.
+    pub(crate) keys: RestoreKeys,
+    /// Identifies the operator who runs the restore.
+    pub(crate) by: String,
+}
+
+/// The result of a restore from the database.
+#[derive(Debug, Serialize)]
+pub(crate) struct RestoredGrid {
+    /// The new grid.
+    pub(crate) grid_id: Uuid,
+    /// The grid that wrote the database.
+    pub(crate) from_grid: Uuid,
+    pub(crate) nodes: u32,
+    pub(crate) data_dir: PathBuf,
+    pub(crate) until: Option<jiff::Timestamp>,
+    /// Whether the new grid continues with the same database.
+    pub(crate) continued: bool,
+    /// Whether the old grid may have accepted commands that are not in the database.
+    pub(crate) accepted_data_loss: bool,
+    /// The number of entries that the old pump knew of but had not written.
+    pub(crate) missing_entries: u64,
+    /// The file names of the secret keys copied from the old grid.
+    pub(crate) keys: Vec<&'static str>,
+    pub(crate) took_ms: u64,
+    pub(crate) partitions: Vec<RestoredPartition>,
+    /// `None` if the restored state is consistent.
+    pub(crate) torn: Option<TornMessages>,
+}
+
+/// The data that may be missing from the database, according to its own records.
+#[derive(Debug, Default, PartialEq, Eq)]
+struct MissingData {
+    /// The number of partitions that were not shut down cleanly.
+    partitions: usize,
+    /// The number of entries that the pump knew of but had not written.
+    known_entries: u64,
+    /// The number of partitions whose pump was paused.
+    paused: usize,
+    /// The earliest last-write time among the affected partitions.
+    written_at_ms: Option<i64>,
+}
+
+impl Cause for ArchiveError {
+    fn failure(self) -> Failure {
+        let hint = match &self {
+            ArchiveError::NoArchive => {
+                "; a grid of this build writes one, unless pump.archive is off"
+            }
+            _ => "",
+        };
+        Failure::Database(format!("{self}{hint}"))
+    }
+}
+
+/// Builds an error that explains which key is missing and where to find it.
+fn no_key(error: &ArchiveError, named: &[ArchiveKey]) -> Failure {
+    let named = match named {
+        [] => "No ticket.key was named".to_owned(),
+        named => {
+            let ids: Vec<String> = named.iter().map(|key| key.id().to_string()).collect();
+            format!("The ticket.key that was named gives {}", ids.join(" and "))
+        }
+    };
+    Failure::Refused {
+        code: "missing_key".to_owned(),
+        message: format!(
+            "{error}. {named}; the restore needs the key of the grid that wrote the archive, which is in \
+             its data directory (for a service: /var/lib/spacegrid, or `secrets` there), in each backup, \
+             and where you keep copies. Name the folder with --keys"
+        ),
+    }
+}
+
+fn time(ms: i64) -> String {
+    jiff::Timestamp::from_millisecond(ms).map_or_else(|_| ms.to_string(), |at| at.to_string())
+}
+
+/// Checks that every partition can be rebuilt up to the tables' checkpoint, and reports the data that would still be missing.
+fn assess(reach: &ArchiveReach) -> Result<MissingData, Failure> {
+    let mut missing_data = MissingData::default();
+    for partition in (0..reach.partitions).map(PartitionId) {
+        let Some(found) = reach
+            .reach
+            .iter()
+            .find(|found| found.partition == partition)
+        else {
+            // The partition's pump never wrote, so the extent of the loss is unknown.
+            missing_data.partitions += 1;
+            continue;
+        };
+        match found.readiness() {
+            PartitionReadiness::Complete => {}
+            PartitionReadiness::Behind { known_entries } => {
+                missing_data.partitions += 1;
+                missing_data.known_entries += known_entries;
+                missing_data.paused += usize::from(found.is_paused);
+                let written_at_ms = missing_data.written_at_ms.unwrap_or(i64::MAX);
+                missing_data.written_at_ms = Some(written_at_ms.min(found.updated_at_ms));
+            }
+            PartitionReadiness::Broken => {
+                let text = format!(
+                    "partition {partition} cannot be rebuilt up to entry {}, which the tables have: \
+                     entries are missing in the archive, and no later snapshot is archived yet. While the \
+                     grid runs, its pump archives one automatically; otherwise an earlier moment can be \
+                     restored with --until",
+                    found.applied_index
+                );
+                return Err(Failure::Database(text));
+            }
+        }
+    }
+    Ok(missing_data)
+}
+
+impl MissingData {
+    fn is_empty(&self) -> bool {
+        self.partitions == 0
+    }
+
+    /// Fails if data may be lost and the operator has not accepted that.
+    fn check(&self, is_accepted: bool) -> Result<(), Failure> {
+        if self.is_empty() || is_accepted {
+            return Ok(());
+        }
+        let known = match self.known_entries {
+            0 => "its pump had written all entries that it knew of".to_owned(),
+            entries => format!("its pump knew of {entries} log entries that it had not written"),
+        };
+        let since = self
+            .written_at_ms
+            .map(|at| format!(", and commands accepted after {} are missing", time(at)))
+            .unwrap_or_default();
+        let paused = match self.paused {
+            0 => String::new(),
+            paused => format!(" (the pump of {paused} partitions is paused)"),
+        };
+        Err(Failure::Refused {
+            code: "data_loss".to_owned(),
+            message: format!(
+                "the database may be behind the grid: {} partitions were not shut down cleanly; \
+                 {known}{since}{paused}. If a node's data directory is left, start that instead; \
+                 otherwise add --accept-data-loss. Entries that depend on lost ones are then left out \
+                 too, unless you add --keep-all",
+                self.partitions
+            ),
+        })
+    }
+}
+
+/// Rejects a time before the start of the archive.
+fn check_until(reach: &ArchiveReach, until: jiff::Timestamp) -> Result<(), Failure> {
+    let latest = reach
+        .reach
+        .iter()
+        .max_by_key(|partition| partition.earliest_ms);
+    match latest.and_then(|partition| partition.earliest_ms) {
+        Some(earliest) if earliest > until.as_millisecond() => {
+            let is_empty =
+                |partition: &PartitionReach| partition.first_index.is_none_or(|first| first <= 1);
+            // If the archive starts with the log's first entry, the partition was empty before that.
+            if reach
+                .reach
+                .iter()
+                .filter(|partition| partition.earliest_ms > Some(until.as_millisecond()))
+                .all(is_empty)
+            {
+                return Ok(());
+            }
+            let text = format!(
+                "the earliest moment that can be restored is {}",
+                time(earliest)
+            );
+            Err(Failure::Usage(text))
+        }
+        _ => Ok(()),
+    }
+}
+
+pub(crate) async fn restore(
+    context: &mut Context,
+    options: &DatabaseRestoreOptions,
+) -> anyhow::Result<RestoredGrid> {
+    let started = Instant::now();
+    let keys = options.keys.read()?;
+    let archive_keys = options.keys.archive_keys()?;
+    let connecting = ArchiveReader::connect(&options.database_url, archive_keys.clone());
+    let mut reader = connecting.await.map_err(Cause::failure)?;
+    if options.until.is_none() {
+        reader.wait_for_pumps().await.map_err(Cause::failure)?;
+    }
+    let reach = reader.reach().await.map_err(Cause::failure)?;
+    let missing_data = match options.until {
+        Some(until) => {
+            check_until(&reach, until)?;
+            MissingData::default()
+        }
+        None => assess(&reach)?,
+    };
+    missing_data.check(options.accept_data_loss)?;
+    for found in &reach.reach {
+        let checked = reader.check_keys(found.partition, target(options, found));
+        checked.await.map_err(|error| match error {
+            ArchiveError::NoKey { .. } => no_key(&error, &archive_keys),
+            error => error.failure(),
+        })?;
+    }
+    reader.close().await;
+    let config = options.config.as_deref();
+    let new = Arc::new(NewGrid::begin(
+        context,
+        reach.partitions,
+        options.nodes,
+        config,
+    )?);
+    let restorer = Restorer {
+        database_url: options.database_url.clone(),
+        archive_keys,
+        new,
+        output: context.output,
+    };
+    let (partitions, cut) = restore_partitions(options, &reach, &restorer).await?;
+    let torn = TornMessages::list(&restorer, &cut).await?;
+    let take_over = match options.until {
+        Some(_) => TakeOver::Leave,
+        None => TakeOver::Continue,
+    };
+    let record = RestoreRecord {
+        by: options.by.clone(),
+        from_grid: reach.grid_id,
+        to_grid: restorer.new.grid_id,
+        until: options.until.map(timestamp),
+        accepted_data_loss: !missing_data.is_empty(),
+        missing_entries: missing_data.known_entries,
+        indexes: partitions
+            .iter()
+            .map(|one| (PartitionId(one.partition), one.end_index()))
+            .collect(),
+        left_out: partitions
+            .iter()
+            .filter_map(RestoredPartition::removal)
+            .collect(),
+    };
+    let (mut reader, _bar) = restorer.begin_step("updating the database").await?;
+    reader
+        .record_restore(&record, take_over)
+        .await
+        .map_err(Cause::failure)?;
+    reader.close().await;
+    write_all(context.data_dir.path(), &keys)?;
+    let new = Arc::into_inner(restorer.new).context("a partition is still being restored")?;
+    let (grid_id, data_dir) = (new.grid_id, new.path());
+    new.finish()?;
+    Ok(RestoredGrid {
+        grid_id,
+        from_grid: reach.grid_id,
+        nodes: options.nodes,
+        data_dir,
+        until: options.until,
+        continued: take_over == TakeOver::Continue,
+        accepted_data_loss: !missing_data.is_empty(),
+        missing_entries: missing_data.known_entries,
+        keys: keys.into_iter().map(|(name, _)| name).collect(),
+        took_ms: millis(started),
+        partitions,
+        torn,
+    })
+}
+
+fn timestamp(at: jiff::Timestamp) -> Timestamp {
+    Timestamp::from_millis(u64::try_from(at.as_millisecond()).unwrap_or(0))
+}
+
+/// How far a partition is to be restored.
+fn target(options: &DatabaseRestoreOptions, found: &PartitionReach) -> Target {
+    Target {
+        upto_index: found.applied_index,
+        until: options.until.map(timestamp),
+    }
+}
+
+/// Restores all partitions up to their targets. Unless all entries are kept, then redoes those that exceed the consistent cut.
+async fn restore_partitions(
+    options: &DatabaseRestoreOptions,
+    reach: &ArchiveReach,
+    restorer: &Restorer,
+) -> anyhow::Result<(Vec<RestoredPartition>, Cut)> {
+    let jobs = reach.reach.iter().map(|found| Job {
+        partition: found.partition,
+        target: target(options, found),
+        first_pass: None,
+    });
+    let mut histories = vec![MessageHistory::empty(reach.partitions); reach.partitions as usize];
+    let mut restored = BTreeMap::new();
+    for (one, history) in restorer.run(jobs.collect(), "bytes replayed").await? {
+        let slot = histories.get_mut(one.partition as usize);
+        *slot.context("the database has a checkpoint of a partition that the grid lacks")? =
+            history;
+        restored.insert(PartitionId(one.partition), one);
+    }
+    let mut cut = Cut::new(histories);
+    if !options.keep_all {
+        let (mut reader, _bar) = restorer.begin_step("finding a consistent state").await?;
+        reader.make_consistent(&mut cut).await.map_err(|error| {
+            Failure::Database(format!(
+                "no consistent state was found: {error}; --keep-all restores without one"
+            ))
+        })?;
+        reader.close().await;
+    }
+    let beyond = restored
+        .iter()
+        .filter(|(partition, one)| cut.index(**partition) < one.index);
+    let jobs = beyond.map(|(partition, one)| Job {
+        partition: *partition,
+        target: Target::entry(cut.index(*partition)),
+        first_pass: Some(one.clone()),
+    });
+    for (one, _) in restorer
+        .run(jobs.collect(), "bytes replayed up to the consistent state")
+        .await?
+    {
+        restored.insert(PartitionId(one.partition), one);
+    }
+    Ok((restored.into_values().collect(), cut))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn partition(partition: u32, applied_index: u64, is_drained: bool) -> PartitionReach {
+        PartitionReach {
+            partition: PartitionId(partition),
+            applied_index,
+            first_index: Some(0),
+            last_index: Some(applied_index),
+            known_index: applied_index + 7,
+            is_drained,
+            is_paused: false,
+            updated_at_ms: 1_760_000_000_000 + i64::from(partition),
+            bases: 0,
+            newest_base_index: None,
+            earliest_ms: Some(1_750_000_000_000),
+            block_bytes: 100,
+        }
+    }
+
+    fn reach(partitions: u32, reach: Vec<PartitionReach>) -> ArchiveReach {
+        ArchiveReach {
+            grid_id: Uuid::nil(),
+            partitions,
+            reach,
+        }
+    }
+
+    #[test]
+    fn a_clean_shutdown_loses_no_data() {
+        let all = reach(2, vec![partition(0, 9, true), partition(1, 30, true)]);
+        let missing_data = assess(&all).expect("whole");
+        assert!(missing_data.is_empty());
+        missing_data.check(false).expect("nothing to accept");
+    }
+
+    #[test]
+    fn possible_data_loss_must_be_accepted() {
+        let behind = reach(3, vec![partition(0, 9, true), partition(1, 30, false)]);
+        let missing_data = assess(&behind).expect("usable");
+        assert_eq!(
+            (missing_data.partitions, missing_data.known_entries),
+            (2, 7)
+        );
+        let rejection = missing_data.check(false).expect_err("refused").to_string();
+        for part in [
+            "2 partitions",
+            "7 log entries",
+            "2025-10-09T08:53:20",
+            "--accept-data-loss",
+        ] {
+            assert!(rejection.contains(part), "{part}: {rejection}");
+        }
+        missing_data.check(true).expect("accepted");
+    }
+
+    #[test]
+    fn an_archive_gap_is_an_error_unless_a_later_snapshot_exists() {
+        let gap = PartitionReach {
+            first_index: Some(20),
+            ..partition(0, 30, true)
+        };
+        let refused = assess(&reach(1, vec![gap.clone()])).expect_err("refused");
+        assert!(matches!(refused, Failure::Database(_)), "{refused}");
+        let bridged = PartitionReach {
+            newest_base_index: Some(22),
+            ..gap
+        };
+        assess(&reach(1, vec![bridged])).expect("a state after the gap");
+    }
+
+    #[test]
+    fn a_time_before_the_archive_is_rejected_unless_the_partition_was_empty() {
+        let early = jiff::Timestamp::from_millisecond(1_749_999_999_999).expect("a time");
+        let late = jiff::Timestamp::from_millisecond(1_750_000_000_000).expect("a time");
+        let whole = reach(1, vec![partition(0, 30, true)]);
+        check_until(&whole, early).expect("nothing had happened");
+        let pruned = PartitionReach {
+            first_index: Some(20),
+            ..partition(0, 30, true)
+        };
+        let pruned = reach(1, vec![pruned]);
+        check_until(&pruned, late).expect("just there");
+        let refused = check_until(&pruned, early).expect_err("too early");
+        assert!(
+            refused.to_string().contains("2025-06-15T15:06:40Z"),
+            "{refused}"
+        );
+    }
+}

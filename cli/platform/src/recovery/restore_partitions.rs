@@ -1,0 +1,216 @@
+//! Rebuilds partitions from the log archive, several at a time, and installs them on the nodes of a new grid.
+
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::time::Instant;
+
+use cli_shared::failure::Failure;
+use cli_shared::output::Output;
+use data_pump::archive::{ArchiveKey, ArchiveReader, LeftOut, MessageHistory, Target};
+use grid_core::{PartitionId, Timestamp};
+use indicatif::{ProgressBar, ProgressStyle};
+use serde::Serialize;
+use tokio::sync::{OwnedSemaphorePermit, Semaphore};
+use tokio::task::JoinSet;
+
+use crate::common::cause::Cause;
+use crate::recovery::new_grid::NewGrid;
+
+/// The lower bound of partitions restored concurrently, regardless of the number of cores.
+const AT_A_TIME_MIN: usize = 2;
+/// The upper bound: each restore holds a state in memory and a database connection.
+const AT_A_TIME_MAX: usize = 8;
+
+#[derive(Clone, Debug, Serialize)]
+pub(crate) struct RestoredPartition {
+    pub(crate) partition: u32,
+    /// The index of the last restored entry.
+    pub(crate) index: u64,
+    /// The time of that entry.
+    pub(crate) at: jiff::Timestamp,
+    /// The running state hash after that entry.
+    pub(crate) state_hash: String,
+    /// The last index at which the state hash was verified against the old grid's.
+    pub(crate) proven_index: u64,
+    /// The index of the archived snapshot that the replay started from; 0 for the start of the log.
+    pub(crate) base_index: u64,
+    /// The number of entries replayed.
+    pub(crate) entries: u64,
+    /// The size of the replayed entries in the database.
+    pub(crate) block_bytes: u64,
+    pub(crate) took_ms: u64,
+    pub(crate) left_out: Option<LeftOutEntries>,
+    /// The installed state, on one of its nodes.
+    #[serde(skip)]
+    snapshot: PathBuf,
+}
+
+/// The archived entries after the consistent cut.
+#[derive(Clone, Copy, Debug, Serialize)]
+pub(crate) struct LeftOutEntries {
+    pub(crate) first_index: u64,
+    pub(crate) last_index: u64,
+    pub(crate) last_at: jiff::Timestamp,
+}
+
+impl RestoredPartition {
+    /// The index after which the new grid's log continues.
+    pub(super) fn end_index(&self) -> u64 {
+        self.left_out
+            .map_or(self.index, |entries| entries.last_index)
+    }
+
+    /// The part of the log that a takeover must remove from the database.
+    pub(super) fn removal(&self) -> Option<LeftOut> {
+        self.left_out.map(|_| LeftOut {
+            partition: PartitionId(self.partition),
+            kept_index: self.index,
+            snapshot: self.snapshot.clone(),
+        })
+    }
+}
+
+/// One partition to rebuild.
+pub(super) struct Job {
+    pub(super) partition: PartitionId,
+    pub(super) target: Target,
+    /// The installed state that this job replaces with an earlier one.
+    pub(super) first_pass: Option<RestoredPartition>,
+}
+
+/// The source and the destination of a restore.
+#[derive(Clone)]
+pub(super) struct Restorer {
+    pub(super) database_url: String,
+    pub(super) archive_keys: Vec<ArchiveKey>,
+    pub(super) new: Arc<NewGrid>,
+    pub(super) output: Output,
+}
+
+impl Restorer {
+    /// Each step has its own connection, because an idle one may not outlive a long replay.
+    async fn connect(&self) -> Result<ArchiveReader, Failure> {
+        let connecting = ArchiveReader::connect(&self.database_url, self.archive_keys.clone());
+        connecting.await.map_err(Cause::failure)
+    }
+
+    /// Connects for a step of unknown length, whose name is shown until the bar is dropped.
+    pub(super) async fn begin_step(
+        &self,
+        name: &str,
+    ) -> Result<(ArchiveReader, ProgressBar), Failure> {
+        let bar = self
+            .output
+            .bar(0, name)
+            .with_style(ProgressStyle::default_spinner());
+        Ok((self.connect().await?, bar))
+    }
+
+    /// Runs the jobs, with concurrency based on the number of cores. Partitions with an empty log have no result.
+    pub(super) async fn run(
+        &self,
+        jobs: Vec<Job>,
+        what: &str,
+    ) -> anyhow::Result<Vec<(RestoredPartition, MessageHistory)>> {
+        let (mut reader, bar) = (self.connect().await?, self.output.bar(0, what));
+        for job in &jobs {
+            let bytes = reader.stored_bytes(job.partition, Some(job.target)).await;
+            bar.inc_length(bytes.map_err(Cause::failure)?);
+        }
+        reader.close().await;
+        let cores = std::thread::available_parallelism().map_or(1, usize::from);
+        let at_a_time = cores.clamp(AT_A_TIME_MIN, AT_A_TIME_MAX);
+        let turns = Arc::new(Semaphore::new(at_a_time));
+        let mut restores = JoinSet::new();
+        for job in jobs {
+            let (restorer, turns, bar) = (self.clone(), Arc::clone(&turns), bar.clone());
+            restores.spawn(async move {
+                restorer
+                    .restore(job, bar, turns.acquire_owned().await?)
+                    .await
+            });
+        }
+        let mut restored = Vec::new();
+        while let Some(ended) = restores.join_next().await {
+            match ended? {
+                Ok(one) => restored.extend(one),
+                Err(error) => {
+                    // Cancel the other restores, then wait for writes in progress, whose files would otherwise survive the cleanup.
+                    restores.shutdown().await;
+                    let _all = turns.acquire_many(u32::try_from(at_a_time)?).await;
+                    return Err(error);
+                }
+            }
+        }
+        bar.finish_and_clear();
+        Ok(restored)
+    }
+
+    /// The permit is held until all writes finish, even if the task is cancelled.
+    async fn restore(
+        self,
+        job: Job,
+        bar: ProgressBar,
+        turn: OwnedSemaphorePermit,
+    ) -> anyhow::Result<Option<(RestoredPartition, MessageHistory)>> {
+        let started = Instant::now();
+        let mut reader = self
+            .connect()
+            .await?
+            .with_progress(move |bytes| bar.inc(bytes));
+        let rebuilding =
+            reader.rebuild_with_history(job.partition, self.new.partitions, job.target);
+        let (rebuilt, history) = rebuilding.await.map_err(Cause::failure)?;
+        reader.close().await;
+        let (mut state, new) = (Box::new(rebuilt.state), self.new);
+        let (index, at, state_hash) = (
+            state.applied_index(),
+            at(state.clock()),
+            state.hash().to_string(),
+        );
+        let (mut left_out, mut proven_index) = (None, rebuilt.proven_index);
+        if let Some(first) = &job.first_pass {
+            // The running hash of a later entry also proves the entries before it.
+            if first.base_index <= index {
+                proven_index = proven_index.max(first.proven_index.min(index));
+            }
+            left_out = Some(LeftOutEntries {
+                first_index: index + 1,
+                last_index: first.index,
+                last_at: first.at,
+            });
+            (index + 1..=first.index).try_for_each(|blank| state.apply_blank(blank))?;
+            new.remove_partition(job.partition)?;
+        } else if index == 0 {
+            return Ok(None);
+        }
+        let planting = tokio::task::spawn_blocking(move || {
+            let planted = new.plant_state(&state);
+            drop((state, new, turn));
+            planted
+        });
+        let restored = RestoredPartition {
+            partition: job.partition.0,
+            index,
+            at,
+            state_hash,
+            proven_index,
+            base_index: rebuilt.base_index,
+            entries: rebuilt.progress.entries,
+            block_bytes: rebuilt.progress.block_bytes,
+            left_out,
+            snapshot: planting.await??,
+            took_ms: millis(started) + job.first_pass.map_or(0, |first| first.took_ms),
+        };
+        Ok(Some((restored, history)))
+    }
+}
+
+pub(super) fn millis(since: Instant) -> u64 {
+    u64::try_from(since.elapsed().as_millis()).unwrap_or(u64::MAX)
+}
+
+fn at(clock: Timestamp) -> jiff::Timestamp {
+    let ms = i64::try_from(clock.as_millis()).unwrap_or(i64::MAX);
+    jiff::Timestamp::from_millisecond(ms).unwrap_or(jiff::Timestamp::MAX)
+}

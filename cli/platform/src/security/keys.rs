@@ -1,0 +1,213 @@
+//! Loads keys from a data directory or from explicitly given files.
+//!
+//! The directory stores untyped secrets; only the gateway and the pump define the key types.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use cli_shared::admin_token;
+use cli_shared::api::Signer;
+use cli_shared::data_dir::{DataDir, SECRET_BYTES, parse_secret};
+use cli_shared::failure::Failure;
+use cli_shared::private_file;
+use data_pump::archive::ArchiveKey;
+use data_pump::audit::{AuditKey, AuditPublicKey};
+use gateway::{AdminToken, IdentityKey, IdentityPublicKey, TokenOrder};
+use jiff::Timestamp;
+
+use crate::security::certs::Certificates;
+
+const TICKET_KEY: &str = "ticket.key";
+const IDENTITY_KEY: &str = "identity.key";
+const AUDIT_KEY: &str = "audit.key";
+/// The lifetime of a per-request token.
+const TOKEN_LIFE_S: u64 = 120;
+
+/// Access to the signing and verification keys of a data directory.
+pub(crate) trait Keys {
+    /// The secret for ticket codes, generated on first use.
+    fn ticket_key(&self) -> anyhow::Result<[u8; SECRET_BYTES]>;
+    fn ticket_key_path(&self) -> PathBuf;
+    /// The key that decrypts the log archive in the database, if the ticket key exists.
+    fn archive_key(&self) -> Result<Option<ArchiveKey>, Failure>;
+    /// The key that signs the grid's own tokens, generated on first use.
+    fn identity_key(&self) -> anyhow::Result<IdentityKey>;
+    /// The identity key, if it exists.
+    fn known_identity_key(&self) -> anyhow::Result<Option<IdentityKey>>;
+    fn identity_key_path(&self) -> PathBuf;
+    fn identity_public_key_path(&self) -> PathBuf;
+    /// The key that signs the audit trail, generated on first use. Its public key is written next to it.
+    fn audit_key(&self) -> anyhow::Result<AuditKey>;
+    /// The key that verifies the audit trail, if it exists.
+    fn audit_public_key(&self) -> anyhow::Result<Option<AuditPublicKey>>;
+    fn audit_key_path(&self) -> PathBuf;
+    /// The certificates of the nodes.
+    fn certificates(&self) -> Certificates;
+}
+
+impl Keys for DataDir {
+    fn ticket_key(&self) -> anyhow::Result<[u8; SECRET_BYTES]> {
+        self.secret(TICKET_KEY)
+    }
+
+    fn ticket_key_path(&self) -> PathBuf {
+        self.path().join(TICKET_KEY)
+    }
+
+    fn archive_key(&self) -> Result<Option<ArchiveKey>, Failure> {
+        let path = self.ticket_key_path();
+        let key = path.exists().then(|| ticket_key_of(&path)).transpose()?;
+        Ok(key.map(|key| ArchiveKey::of(&key)))
+    }
+
+    fn identity_key(&self) -> anyhow::Result<IdentityKey> {
+        let key = IdentityKey::from_seed(&self.secret(IDENTITY_KEY)?);
+        let path = self.identity_public_key_path();
+        publish(self, &path, &key.public().to_string())?;
+        Ok(key)
+    }
+
+    fn known_identity_key(&self) -> anyhow::Result<Option<IdentityKey>> {
+        match self.identity_key_path().exists() {
+            true => self.identity_key().map(Some),
+            false => Ok(None),
+        }
+    }
+
+    fn identity_key_path(&self) -> PathBuf {
+        self.path().join(IDENTITY_KEY)
+    }
+
+    fn identity_public_key_path(&self) -> PathBuf {
+        self.path().join("identity.pub")
+    }
+
+    fn audit_key(&self) -> anyhow::Result<AuditKey> {
+        let key = AuditKey::from_seed(&self.secret(AUDIT_KEY)?)
+            .map_err(|error| self.unusable(&format!("has a damaged {AUDIT_KEY}: {error}")))?;
+        let path = self.path().join("audit.pub");
+        publish(self, &path, &key.public().to_string())?;
+        Ok(key)
+    }
+
+    fn audit_public_key(&self) -> anyhow::Result<Option<AuditPublicKey>> {
+        if !self.audit_key_path().exists() {
+            return Ok(None);
+        }
+        Ok(Some(self.audit_key()?.public()))
+    }
+
+    fn audit_key_path(&self) -> PathBuf {
+        self.path().join(AUDIT_KEY)
+    }
+
+    fn certificates(&self) -> Certificates {
+        Certificates::new(self.path().join("certs"))
+    }
+}
+
+/// Writes a public key, unless the file already holds it.
+fn publish(directory: &DataDir, path: &Path, key: &str) -> anyhow::Result<()> {
+    let public = format!("{key}\n");
+    if fs::read_to_string(path).is_ok_and(|text| text == public) {
+        return Ok(());
+    }
+    let unusable = |error| directory.unusable(&format!("cannot be written: {error}"));
+    Ok(fs::write(path, public).map_err(unusable)?)
+}
+
+/// A signer that issues short-lived tokens with the directory's identity key; `None` if there is no such key.
+pub(crate) fn signer(directory: &DataDir) -> anyhow::Result<Option<Signer>> {
+    Ok(directory.known_identity_key()?.map(signer_of))
+}
+
+pub fn signer_of(key: IdentityKey) -> Signer {
+    let roles = ["manager", "host", "bidder", "cashier"].map(str::to_owned);
+    Box::new(move |user| {
+        let order = TokenOrder {
+            user,
+            roles: &roles,
+            issued_at_s: now_s(),
+            life_s: TOKEN_LIFE_S,
+        };
+        key.issue(&order).ok()
+    })
+}
+
+/// The system's clock, in seconds since the Unix epoch.
+pub(crate) fn now_s() -> u64 {
+    u64::try_from(Timestamp::now().as_second()).unwrap_or(0)
+}
+
+/// Reads the key that signs the grid's own tokens from a file.
+pub fn identity_key_of(path: &Path) -> anyhow::Result<IdentityKey> {
+    private_file::warn_if_open(path);
+    let unusable = |why: &str| Failure::Usage(format!("{}: {why}", path.display()));
+    let text = fs::read_to_string(path).map_err(|error| unusable(&error.to_string()))?;
+    let seed = parse_secret(text.trim())
+        .ok_or_else(|| unusable("an identity key has 64 hexadecimal digits"))?;
+    Ok(IdentityKey::from_seed(&seed))
+}
+
+/// Reads the public key that verifies the grid's own tokens from a file.
+pub(crate) fn identity_public_key_of(path: &Path) -> anyhow::Result<IdentityPublicKey> {
+    let unusable = |why: String| Failure::Usage(format!("{}: {why}", path.display()));
+    let text = fs::read_to_string(path).map_err(|error| unusable(error.to_string()))?;
+    text.parse()
+        .map_err(|error: gateway::IdentityPublicKeyError| unusable(error.to_string()).into())
+}
+
+/// Reads the secret for ticket codes from a file.
+pub(crate) fn ticket_key_of(path: &Path) -> Result<[u8; SECRET_BYTES], Failure> {
+    private_file::warn_if_open(path);
+    let text = fs::read_to_string(path).ok();
+    text.and_then(|text| parse_secret(text.trim()))
+        .ok_or_else(|| {
+            let path = path.display();
+            Failure::Usage(format!(
+                "{path} holds no ticket key (64 hexadecimal digits)"
+            ))
+        })
+}
+
+/// Resolves a node's admin token from the flag, else the environment, else the file in the settings, else the node's directory,
+/// where it is generated on first use.
+pub(crate) fn admin_token_of_node(
+    flag: Option<&Path>,
+    setting: Option<&Path>,
+    directory: &Path,
+) -> anyhow::Result<AdminToken> {
+    let from_environment = match flag {
+        Some(_) => None,
+        None => admin_token::from_environment()?,
+    };
+    let token = match (flag.or(setting), from_environment) {
+        (_, Some(token)) => token,
+        (Some(path), None) => admin_token::from_file(path)?,
+        (None, None) => DataDir::new(directory.to_owned()).admin_token()?,
+    };
+    Ok(AdminToken::parse(token.reveal())?)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::os::unix::fs::PermissionsExt;
+
+    use super::*;
+
+    #[test]
+    fn the_audit_key_is_created_once_and_only_its_public_key_is_shared() {
+        let folder = tempfile::tempdir().expect("temporary directory");
+        let directory = DataDir::new(folder.path().to_owned());
+        assert_eq!(directory.audit_public_key().expect("readable"), None);
+        let key = directory.audit_key().expect("made").public();
+        assert_eq!(directory.audit_public_key().expect("read"), Some(key));
+        let mode = fs::metadata(directory.audit_key_path())
+            .expect("there")
+            .permissions()
+            .mode();
+        assert_eq!(mode & 0o777, 0o600);
+        let public = fs::read_to_string(directory.path().join("audit.pub")).expect("there");
+        assert_eq!(public.parse(), Ok(key));
+    }
+}

@@ -1,0 +1,206 @@
+//! The parts of a node's setup that `grid doctor` checks before they cause failures: whether all nodes have the same settings for
+//! payments, email and outgoing webhooks, and when certificates expire.
+//!
+//! They are attached to the node's status. Settings appear only as keyed hashes, which show a difference without revealing values.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::sync::{Mutex, PoisonError};
+use std::time::{Duration, Instant};
+
+use cli_shared::data_dir::SECRET_BYTES;
+use grid_config::Settings;
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+
+use crate::security::certs;
+
+/// How often certificates are read again.
+const CERTIFICATES_PAUSE: Duration = Duration::from_secs(10);
+/// The suffix of settings that name a file. The file's content is hashed instead of its path.
+const FILE_SETTING: &str = "_file";
+/// The most bytes of such a file that are hashed.
+const FILE_BYTES_MAX: usize = 64 << 10;
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct SetupStatus {
+    /// The digest of the section `[payments]`.
+    pub(crate) payments: String,
+    /// The digest of the section `[mail]`.
+    pub(crate) mail: String,
+    /// The digest of the section `[signals]` (outgoing webhooks); empty from a node of an older build.
+    #[serde(default)]
+    pub(crate) signals: String,
+    /// The certificates that the node presents or trusts.
+    pub(crate) certificates: Vec<CertificateEnd>,
+}
+
+/// A certificate's expiry.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct CertificateEnd {
+    pub(crate) purpose: Purpose,
+    pub(crate) file: PathBuf,
+    /// The expiry time, in RFC 3339 format.
+    pub(crate) not_after: String,
+    /// Whole days from now; negative once the certificate has expired.
+    pub(crate) days_left: i64,
+}
+
+/// The use of a certificate.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum Purpose {
+    /// The CA, with which nodes verify each other.
+    Authority,
+    /// Authenticates this node to its peers.
+    Node,
+    /// Authenticates the gateway to TLS clients.
+    Clients,
+    /// Signs Apple Wallet passes.
+    Passes,
+}
+
+#[derive(Debug)]
+pub(crate) struct Setup {
+    payments: String,
+    mail: String,
+    signals: String,
+    files: Vec<(Purpose, PathBuf)>,
+    read: Mutex<Option<(Instant, Vec<CertificateEnd>)>>,
+}
+
+impl Setup {
+    /// The digests are keyed with `ticket_key`, so that the settings cannot be guessed from them.
+    pub(crate) fn new(settings: &Settings, ticket_key: &[u8; SECRET_BYTES]) -> Self {
+        let digest = |section: Result<Value, serde_json::Error>| {
+            let mut section = section.unwrap_or_default();
+            hash_files(&mut section);
+            let hash = blake3::keyed_hash(ticket_key, section.to_string().as_bytes());
+            hash.to_hex()[..16].to_owned()
+        };
+        let gateway = &settings.gateway;
+        let apple = gateway.passes.apple.as_ref();
+        let files = [
+            (Purpose::Authority, settings.node.tls_ca_file.clone()),
+            (Purpose::Node, settings.node.tls_certificate_file.clone()),
+            (Purpose::Clients, gateway.tls.certificate_file.clone()),
+            (
+                Purpose::Passes,
+                apple.map(|apple| apple.certificate_file.clone()),
+            ),
+        ];
+        let files = files.into_iter();
+        Self {
+            payments: digest(serde_json::to_value(&settings.payments)),
+            mail: digest(serde_json::to_value(&settings.mail)),
+            signals: digest(serde_json::to_value(&settings.signals)),
+            files: files
+                .filter_map(|(purpose, file)| Some((purpose, file?)))
+                .collect(),
+            read: Mutex::default(),
+        }
+    }
+
+    /// The current status. The certificates' data is cached for [`CERTIFICATES_PAUSE`].
+    pub(crate) fn present(&self) -> SetupStatus {
+        SetupStatus {
+            payments: self.payments.clone(),
+            mail: self.mail.clone(),
+            signals: self.signals.clone(),
+            certificates: self.certificates(),
+        }
+    }
+
+    fn certificates(&self) -> Vec<CertificateEnd> {
+        let mut read = self.read.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some((at, known)) = &*read
+            && at.elapsed() < CERTIFICATES_PAUSE
+        {
+            return known.clone();
+        }
+        let found = self.files.iter().filter_map(|(purpose, file)| {
+            // The code that uses a certificate reports it if it is unreadable.
+            let certificate = certs::read(file).ok()?;
+            Some(CertificateEnd {
+                purpose: *purpose,
+                file: file.clone(),
+                not_after: certificate.not_after,
+                days_left: certificate.days_left,
+            })
+        });
+        let found: Vec<CertificateEnd> = found.collect();
+        *read = Some((Instant::now(), found.clone()));
+        found
+    }
+}
+
+/// Replaces each file path with the hash of the file's content.
+fn hash_files(section: &mut Value) {
+    match section {
+        Value::Object(fields) => {
+            for (name, value) in fields {
+                match value.as_str() {
+                    Some(path) if name.ends_with(FILE_SETTING) => {
+                        *value = content(Path::new(path)).into();
+                    }
+                    _ => hash_files(value),
+                }
+            }
+        }
+        Value::Array(values) => values.iter_mut().for_each(hash_files),
+        _ => {}
+    }
+}
+
+fn content(path: &Path) -> String {
+    let read = fs::read(path).unwrap_or_default();
+    let text = read.trim_ascii();
+    blake3::hash(&text[..text.len().min(FILE_BYTES_MAX)]).to_string()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn settings_digests_do_not_depend_on_file_paths() {
+        let folder = tempfile::tempdir().expect("temporary directory");
+        let digest = |place: &str, key: &str, from: &str| {
+            let path = folder.path().join(place);
+            fs::write(&path, key).expect("written");
+            let mut settings = Settings::default();
+            settings.mail.user = Some("house".to_owned());
+            settings.mail.password_file = Some(path);
+            settings.mail.from = from.to_owned();
+            let present = Setup::new(&settings, &[3; SECRET_BYTES]).present();
+            assert_eq!(present.payments.len(), 16);
+            present.mail
+        };
+        let known = digest("a", "secret\n", "a@example.com");
+        assert_eq!(digest("b", "secret", "a@example.com"), known);
+        assert_ne!(digest("a", "other", "a@example.com"), known);
+        assert_ne!(digest("a", "secret", "b@example.com"), known);
+    }
+
+    #[test]
+    fn certificate_expiry_is_reported_and_cached() {
+        let folder = tempfile::tempdir().expect("temporary directory");
+        let certificates = certs::Certificates::new(folder.path().to_owned());
+        certificates.create_ca(100).expect("made");
+        certificates.create_node(1, &[], 5).expect("made");
+        let mut settings = Settings::default();
+        settings.node.tls_ca_file = Some(certificates.ca());
+        settings.node.tls_certificate_file = Some(certificates.node(1).0);
+        let setup = Setup::new(&settings, &[3; SECRET_BYTES]);
+        let ends = || {
+            let ends = setup.present().certificates.into_iter();
+            ends.map(|end| (end.purpose, end.days_left))
+                .collect::<Vec<_>>()
+        };
+        let known = ends();
+        assert_eq!(known.len(), 2, "{known:?}");
+        assert!((4..=5).contains(&known[1].1), "{known:?}");
+        certificates.create_node(1, &[], 50).expect("made");
+        assert_eq!(ends(), known, "they are not read each time");
+    }
+}

@@ -1,0 +1,70 @@
+//! A node's gauges that are computed on each scrape: those of the grid, of the applications, of outbox jobs, and of deployed units.
+
+use app_rules::Unit;
+use grid::{GridClient, META, ReplicaRole};
+use metrics::gauge;
+use outbox::{OutsideService, OutsideServices, Progress};
+
+use super::stale::LocalReplicas;
+use super::{catalogue, unit_gauges};
+
+pub(crate) struct NodeGauges {
+    client: GridClient<Unit>,
+    services: OutsideServices,
+    progress: Progress,
+    publish_apps: Box<dyn Fn() + Send + Sync>,
+}
+
+impl NodeGauges {
+    pub(crate) fn new(
+        client: GridClient<Unit>,
+        services: OutsideServices,
+        progress: Progress,
+        publish_apps: Box<dyn Fn() + Send + Sync>,
+    ) -> Self {
+        Self {
+            client,
+            services,
+            progress,
+            publish_apps,
+        }
+    }
+
+    /// Updates the gauges, and returns the replicas whose series are current.
+    pub(crate) fn publish(&self) -> LocalReplicas {
+        for partition in self.client.local_partitions() {
+            for metric in catalogue::all() {
+                metric.register_for_partition(partition);
+            }
+        }
+        self.client.publish_gauges();
+        (self.publish_apps)();
+        self.publish_outside();
+        let status = self.client.status();
+        let replicas = status.replicas.iter();
+        for replica in replicas.filter(|replica| replica.role != ReplicaRole::Leader) {
+            // The pump stops updating these when the node loses the lead.
+            let partition = replica.partition.to_string();
+            gauge!("pump_lag_entries", "partition" => partition.clone()).set(0.0);
+            gauge!("pump_lag_bytes", "partition" => partition).set(0.0);
+        }
+        let holds_map = self.client.holders(META).contains(&status.node_id);
+        LocalReplicas::of(&status, holds_map, unit_gauges::publish(&self.client))
+    }
+
+    fn publish_outside(&self) {
+        let services = self.services.read();
+        for name in OutsideService::NAMES {
+            let services = services.iter().filter(|service| service.name == name);
+            let outages = services.filter_map(|service| service.trouble.as_ref());
+            let lasts_s = outages.map(|outage| outage.lasts_s).max();
+            let lasts_s = lasts_s.unwrap_or_default();
+            gauge!("grid_outside_trouble_seconds", "service" => name).set(lasts_s as f64);
+        }
+        for (kind, count) in self.progress.stuck() {
+            gauge!("grid_errands_stuck", "kind" => kind.as_str()).set(count as f64);
+        }
+        gauge!("grid_mails_waiting").set(self.progress.mails_waiting() as f64);
+        gauge!("grid_signals_waiting").set(self.progress.webhooks_waiting() as f64);
+    }
+}

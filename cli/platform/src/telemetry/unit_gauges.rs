@@ -1,0 +1,48 @@
+//! The gauges of deployed units, for the partitions that a node leads.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use app_rules::Unit;
+use grid::GridClient;
+use grid_core::PartitionId;
+use metrics::gauge;
+use processing_unit::units::{Answer, Query, UnitStatus};
+use uuid::Uuid;
+
+/// The names of the units in each partition that the node leads.
+pub(super) type LedUnits = BTreeMap<u32, BTreeSet<String>>;
+
+/// Updates the gauges, and returns the units whose series are current. It reads the local state and sends no query to another
+/// node, so it works at every feature level.
+pub(super) fn publish(client: &GridClient<Unit>) -> LedUnits {
+    // `home` only routes a query.
+    let query = Query::Status { home: Uuid::nil() };
+    let mut led = LedUnits::new();
+    for partition in client.local_partitions() {
+        let answer = client.look_at_led(partition, |space| space.domains().units.query(&query));
+        let Some(Answer::Status(statuses)) = answer else {
+            continue;
+        };
+        for status in statuses {
+            publish_unit(partition, &status);
+            led.entry(partition.0).or_default().insert(status.unit);
+        }
+    }
+    led
+}
+
+fn publish_unit(partition: PartitionId, status: &UnitStatus) {
+    let labels = [
+        ("partition", partition.to_string()),
+        ("unit", status.unit.clone()),
+    ];
+    let set = |name: &'static str, value: u64| gauge!(name, &labels).set(value as f64);
+    set("grid_unit_version", status.version.unwrap_or(0).into());
+    set("grid_unit_entities", status.entities);
+    set("grid_unit_bytes", status.bytes);
+    set("grid_unit_unmigrated_entities", status.unmigrated);
+    set("grid_unit_timers", status.timers);
+    set("grid_unit_waiting_messages", status.messages);
+    set("grid_unit_failed_tasks", status.failed);
+    set("grid_unit_waiting_webhooks", status.webhooks);
+}

@@ -1,8 +1,0 @@
-//! Developer tools: API calls, load tests, sample files, shell completions and man pages.
-
-pub(crate) mod call;
-mod call_unit;
-pub(crate) mod completions;
-pub(crate) mod load;
-pub(crate) mod manual;
-pub(crate) mod sample;

@@ -1,6 +1,0 @@
-//! Certificates, secret keys, secrets on the command line, and the node's audit log.
-
-pub(crate) mod audit_log;
-pub(crate) mod certs;
-pub(crate) mod keys;
-pub(crate) mod secret_argument;

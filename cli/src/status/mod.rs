@@ -1,7 +1,0 @@
-//! The cluster status that gateways report, and the sections that this binary adds to each node's status.
-
-pub(crate) mod cluster;
-pub(crate) mod ignored_settings;
-pub(crate) mod placement;
-pub(crate) mod setup;
-pub(crate) mod sizes;
