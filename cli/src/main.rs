@@ -8,7 +8,7 @@ use std::process::ExitCode;
 use cli_platform::application::Build;
 
 const PLATFORM: Build = Build {
-    apps: &cli_platform::application::NoApps,
+    apps: &processing_unit::NoApps,
     web_files: web::FILES,
     features: &[
         ("apps", cfg!(feature = "apps")),

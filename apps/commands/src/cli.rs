@@ -141,9 +141,10 @@ async fn dispatch(context: &Context, command: Command) -> anyhow::Result<()> {
 
 #[cfg(test)]
 mod tests {
-    use cli_platform::application::{Application, NoApps};
+    use cli_platform::application::Application;
     use cli_platform::cli::definition;
     use cli_platform::help::with_groups;
+    use processing_unit::NoApps;
 
     use super::*;
     use crate::Apps;

@@ -8,11 +8,11 @@ mod comparison;
 mod database_queries;
 mod demo;
 mod doctor;
-mod gauges;
 mod import;
 mod parsers;
 mod replay;
 mod sample;
+mod server;
 mod showcase;
 mod ticketing;
 mod up;
@@ -20,7 +20,7 @@ mod video;
 
 use app_rules::Unit;
 use clap::ArgMatches;
-use cli_platform::application::{AppCommand, Application, Task};
+use cli_platform::application::{AppCommand, Application, NodeServices, Task};
 use cli_platform::commands::sql::replay::ReplayArgs;
 use cli_platform::commands::up::extension::{Extension, Startup};
 use cli_platform::comparison::{ComparedCounts, Entities, Totals, Verification};
@@ -28,7 +28,11 @@ use cli_platform::doctor::Finding;
 use cli_shared::api::Api;
 use cli_shared::context::Context;
 use futures_util::TryFutureExt as _;
+use gateway::Gateway;
 use grid::{GridClient, NodeStatus};
+use grid_config::Settings;
+use outbox::Progress;
+use processing_unit::UnitKind;
 use serde_json::Value;
 use uuid::Uuid;
 
@@ -37,6 +41,10 @@ use uuid::Uuid;
 pub struct Apps;
 
 impl Application for Apps {
+    fn kind(&self) -> &'static dyn UnitKind {
+        &app_rules::WithApps
+    }
+
     fn extend_command_line(&self, grid: clap::Command) -> clap::Command {
         cli::extend(grid)
     }
@@ -49,9 +57,17 @@ impl Application for Apps {
         Box::pin(up::start(startup))
     }
 
-    fn gauges(&self, client: GridClient<Unit>) -> Box<dyn Fn() + Send + Sync> {
-        let gauges = gauges::Gauges::new(client);
-        Box::new(move || gauges.publish())
+    fn node_services(&self, settings: &Settings) -> anyhow::Result<Box<dyn NodeServices>> {
+        server::node_services(settings)
+    }
+
+    fn configure_standalone(&self, gateway: &Gateway, settings: &Settings) -> anyhow::Result<()> {
+        server::configure_standalone(gateway, settings)
+    }
+
+    fn gauges(&self, client: GridClient<Unit>, outbox: Progress) -> Box<dyn Fn() + Send + Sync> {
+        let gauges = server::gauges::Gauges::new(client);
+        Box::new(move || gauges.publish(&outbox))
     }
 
     fn doctor_route(&self) -> Option<&'static str> {

@@ -4,6 +4,7 @@ use std::cell::OnceCell;
 use std::convert::Infallible;
 
 use anyhow::Context as _;
+use app_providers::sandbox::Sandbox;
 use clap::{ArgGroup, Args, FromArgMatches};
 use cli_platform::application::Task;
 use cli_platform::commands::up::database::DatabaseState;
@@ -12,7 +13,6 @@ use cli_shared::context::Context;
 use cli_shared::data_dir::SandboxUrls;
 use cli_shared::quick_build;
 use futures_util::future::LocalBoxFuture;
-use outbox::sandbox::Sandbox;
 
 use crate::demo::{self, Demo};
 use crate::showcase::{self, Showcase};
@@ -75,7 +75,7 @@ pub(crate) async fn start(startup: Startup<'_>) -> anyhow::Result<Box<dyn Extens
 /// Starts the demo's payment provider. A provider in the environment or the configuration takes precedence.
 async fn start_sandbox(context: &Context) -> anyhow::Result<Sandbox> {
     let book = context.data_dir.path().join("sandbox-payments.jsonl");
-    let started = outbox::sandbox::start(&book).await;
+    let started = app_providers::sandbox::start(&book).await;
     started.with_context(|| {
         format!(
             "the sandbox for payments cannot start with {}",

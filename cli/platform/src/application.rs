@@ -1,14 +1,20 @@
 //! The seam between the platform's commands and the applications.
 
 use std::fmt::Debug;
+use std::sync::Arc;
 
 use app_rules::Unit;
 use clap::ArgMatches;
 use cli_shared::api::Api;
 use cli_shared::context::Context;
+use cli_shared::data_dir::SECRET_BYTES;
 use cli_shared::failure::Failure;
 use futures_util::future::{LocalBoxFuture, err, ok};
+use gateway::Gateway;
 use grid::{GridClient, NodeStatus};
+use grid_config::Settings;
+use outbox::{JobRunner, Progress};
+use processing_unit::{NoApps, UnitKind};
 use serde_json::Value;
 use uuid::Uuid;
 
@@ -31,6 +37,10 @@ pub struct Build {
 
 /// The applications' additions to the platform's commands. The defaults add nothing.
 pub trait Application: Debug + Send + Sync {
+    fn kind(&self) -> &'static dyn UnitKind {
+        &NoApps
+    }
+
     fn extend_command_line(&self, grid: clap::Command) -> clap::Command {
         grid
     }
@@ -45,8 +55,17 @@ pub trait Application: Debug + Send + Sync {
         Box::pin(ok(Box::new(NoApps) as _))
     }
 
+    /// Runs before the node starts.
+    fn node_services(&self, _settings: &Settings) -> anyhow::Result<Box<dyn NodeServices>> {
+        Ok(Box::new(NoApps))
+    }
+
+    fn configure_standalone(&self, _gateway: &Gateway, _settings: &Settings) -> anyhow::Result<()> {
+        Ok(())
+    }
+
     /// Returns a function that updates a node's gauges on each scrape.
-    fn gauges(&self, _client: GridClient<Unit>) -> Box<dyn Fn() + Send + Sync> {
+    fn gauges(&self, _client: GridClient<Unit>, _outbox: Progress) -> Box<dyn Fn() + Send + Sync> {
         Box::new(|| ())
     }
 
@@ -100,9 +119,24 @@ pub trait AppCommand: Debug {
     fn run(self: Box<Self>, context: &Context) -> Task<'_, ()>;
 }
 
-/// The platform alone.
-#[derive(Debug)]
-pub struct NoApps;
+/// The external services that a node uses for the applications.
+pub trait NodeServices {
+    /// Runs as soon as the node's gateway has started.
+    fn configure(&self, _gateway: &Gateway, _settings: &Settings) -> anyhow::Result<()> {
+        Ok(())
+    }
+
+    fn job_runner(
+        &self,
+        _gateway: &Gateway,
+        _settings: &Settings,
+        _ticket_key: &[u8; SECRET_BYTES],
+    ) -> anyhow::Result<Arc<dyn JobRunner>> {
+        Ok(Arc::new(NoApps))
+    }
+}
+
+impl NodeServices for NoApps {}
 
 impl Application for NoApps {}
 

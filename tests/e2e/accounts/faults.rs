@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use outbox::sandbox::Sandbox;
+use app_providers::sandbox::Sandbox;
 use serde_json::{Value, json};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::watch;
@@ -20,7 +20,7 @@ pub(crate) struct Mails {
 
 impl Mails {
     pub(crate) async fn start(folder: &Path) -> Self {
-        let started = outbox::sandbox::start(&folder.join("book")).await;
+        let started = app_providers::sandbox::start(&folder.join("book")).await;
         let sandbox = started.expect("the sandbox listens");
         let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port");
         let settings = format!(

@@ -20,7 +20,7 @@ async fn mail_server() -> (Link, Inbox) {
     let link = Link::new(listener.local_addr().expect("bound")).await;
     let inbox = Inbox::default();
     let receiving = Arc::clone(&inbox);
-    tokio::spawn(outbox::sandbox::serve_smtp(listener, move |mail| {
+    tokio::spawn(app_providers::sandbox::serve_smtp(listener, move |mail| {
         let mail = String::from_utf8_lossy(&mail);
         let header = |name| {
             let value = mail.lines().find_map(|line| line.strip_prefix(name));

@@ -40,7 +40,7 @@ async fn await_job(grid: &Grid, kind: &str, predicate: impl Fn(&Value) -> bool) 
 async fn provider_and_mail_outages_are_reported_until_they_end() {
     let folder = tempfile::tempdir().expect("temporary directory");
     let book = folder.path().join("book");
-    let sandbox = outbox::sandbox::start(&book)
+    let sandbox = app_providers::sandbox::start(&book)
         .await
         .expect("the sandbox listens");
     let provider = proxy_to(&sandbox.url).await;

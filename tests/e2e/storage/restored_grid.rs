@@ -163,7 +163,7 @@ async fn a_restored_grid_pays_lists_its_archive_and_verifies() {
     let (Some(old_sql), Some(new_sql)) = tokio::join!(server(&old_path), server(&new_path)) else {
         return;
     };
-    let sandbox = outbox::sandbox::start(&path("book"))
+    let sandbox = app_providers::sandbox::start(&path("book"))
         .await
         .expect("the sandbox listens");
     let provider = [("SPACEGRID_PAYMENTS__PROVIDER_URL", sandbox.url.as_str())];

@@ -21,7 +21,7 @@ use std::time::{Duration, Instant};
 use futures_util::{SinkExt, StreamExt};
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
-use outbox::sandbox::Sandbox;
+use app_providers::sandbox::Sandbox;
 use reqwest::Method;
 use serde_json::{Value, json};
 use tokio::net::{TcpSocket, TcpStream};
@@ -221,7 +221,7 @@ impl Grid {
     /// long to create and to verify. The sandbox runs on the test's runtime, which therefore needs worker threads.
     pub(crate) async fn up_with_sandbox(data_dir: &Path, arguments: &[&str]) -> (Self, Sandbox) {
         std::fs::create_dir_all(data_dir).expect("a directory");
-        let sandbox = outbox::sandbox::start(&data_dir.join("sandbox-payments.jsonl")).await;
+        let sandbox = app_providers::sandbox::start(&data_dir.join("sandbox-payments.jsonl")).await;
         let sandbox = sandbox.expect("the sandbox listens");
         let environment = [
             ("SPACEGRID_PAYMENTS__PROVIDER_URL", sandbox.url.as_str()),

@@ -5,10 +5,10 @@ use std::io::{ErrorKind, Write};
 use std::path::PathBuf;
 
 use anyhow::Context as _;
+use app_providers::mail::BUILT_IN;
 use clap::Args;
 use cli_shared::context::Context;
 use cli_shared::failure::Failure;
-use outbox::mail::BUILT_IN;
 
 /// `grid texts`
 #[derive(Debug, Args)]

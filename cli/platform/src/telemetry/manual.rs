@@ -94,7 +94,8 @@ fn the_catalogue_lists_exactly_the_recorded_metrics() {
         "data-pump",
         "cli/platform",
         "apps/commands",
-        "apps/integrations/outbox",
+        "data-pump/outbox",
+        "apps/integrations/providers",
         "apps/integrations/tickets",
     ] {
         measured(&root().join(folder).join("src"), &mut found);

@@ -64,7 +64,6 @@ impl NodeGauges {
         for (kind, count) in self.progress.stuck() {
             gauge!("grid_errands_stuck", "kind" => kind.as_str()).set(count as f64);
         }
-        gauge!("grid_mails_waiting").set(self.progress.mails_waiting() as f64);
-        gauge!("grid_signals_waiting").set(self.progress.webhooks_waiting() as f64);
+        gauge!("grid_signals_waiting").set(self.progress.waiting(outbox::WEBHOOK_QUEUE) as f64);
     }
 }

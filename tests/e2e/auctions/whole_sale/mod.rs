@@ -273,7 +273,7 @@ async fn a_model_in_python_computes_a_whole_sale_from_the_logs_inputs() {
     let lots = lots.map_or(LOTS_USUAL, |lots| lots.parse().expect("a number"));
     let folder = tempfile::tempdir().expect("temporary directory");
     let (folder, data) = (folder.path(), folder.path().join("data"));
-    let sandbox = outbox::sandbox::start(&folder.join("book")).await;
+    let sandbox = app_providers::sandbox::start(&folder.join("book")).await;
     let sandbox = sandbox.expect("a port").url;
     let config = folder.join("grid.toml");
     let settings = format!("[payments]\nprovider_url = \"{sandbox}\"\n");

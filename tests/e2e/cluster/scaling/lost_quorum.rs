@@ -184,7 +184,7 @@ async fn top_up(fleet: &Fleet, user: u128) {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn partitions_without_a_surviving_replica_come_from_a_backup_or_start_empty() {
     let book = tempfile::tempdir().expect("temporary directory");
-    let sandbox = outbox::sandbox::start(&book.path().join("payments.jsonl")).await;
+    let sandbox = app_providers::sandbox::start(&book.path().join("payments.jsonl")).await;
     let sandbox = sandbox.expect("the sandbox listens");
     let mut fleet = Fleet::new(
         2,

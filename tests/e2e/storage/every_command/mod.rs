@@ -74,7 +74,7 @@ async fn no_command_grows_an_entity_without_bound_and_the_state_can_be_restored(
     let seed = std::env::var("TEST_SEED").map_or(42, |seed| seed.parse().expect("a number"));
     let folder = tempfile::tempdir().expect("temporary directory");
     let path = |name: &str| folder.path().join(name);
-    let sandbox = outbox::sandbox::start(&path("book"))
+    let sandbox = app_providers::sandbox::start(&path("book"))
         .await
         .expect("the sandbox listens");
     let gone = start_server_that_is_gone().await;

@@ -24,8 +24,6 @@ use uuid::Uuid;
 
 use super::gateway_tls;
 use super::node_pump::{PURCHASES, purchases, served};
-use super::outbox_runner::enable_wallet_registration;
-use super::payment_providers::{for_gateway, take_payments};
 use super::process::{ControlInputs, StopReason, listen, lock, share_secret};
 use super::shared_keys::{SharedKeys, refuse_foreign};
 use crate::application::Build;
@@ -159,12 +157,7 @@ async fn run_until_end(
         })?;
         let of_process = ProcessGauges::new(&settings, directory.join(PURCHASES));
         telemetry.serve(&gateway, of_process, None);
-        take_payments(
-            &gateway,
-            &settings.payments,
-            for_gateway(&settings.payments),
-        )?;
-        enable_wallet_registration(&gateway);
+        build.apps.configure_standalone(&gateway, &settings)?;
         let objectives = settings.gateway.objectives.clone();
         let client = connection.client();
         let mut reporter = ServedReporter::start(client, objectives, served(&gateway));

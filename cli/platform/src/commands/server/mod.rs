@@ -7,7 +7,6 @@ pub(crate) mod node_args;
 mod node_database;
 pub(crate) mod node_pump;
 pub(crate) mod outbox_runner;
-pub(crate) mod payment_providers;
 pub(crate) mod process;
 pub(crate) mod pump_checkpoints;
 pub(crate) mod rejoin;

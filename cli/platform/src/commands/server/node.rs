@@ -15,7 +15,6 @@ use data_pump::audit::AuditKey;
 use gateway::{Gateway, GatewayOptions, Home, Mode};
 use grid::{GridClient, GridNode, NodeOptions, NodeRecord, StartError};
 use grid_config::{IdentityMode, IdentitySettings, PumpSettings, Settings};
-use outbox::Providers;
 use tokio::sync::{mpsc, oneshot};
 use tokio_util::task::AbortOnDropHandle;
 
@@ -24,7 +23,6 @@ pub(crate) use super::node_args::NodeArgs;
 use super::node_database;
 use super::node_pump::{NodePump, PURCHASES, attach_pump, purchases, served, start_exporter};
 use super::outbox_runner::OutboxRunner;
-use super::payment_providers::take_payments;
 use super::process::{ControlInputs, StopReason, listen, lock, share_secret};
 use super::pump_checkpoints;
 use super::rejoin::{self, Instance};
@@ -113,10 +111,7 @@ async fn run_until_end(
     let telemetry = Telemetry::start(&settings.tracing, &format!("node-{}", args.node_id))?;
     let admin_token = admin_token(context, &args, &settings, started.is_some())?;
     let own_token = AdminToken::parse(&admin_token.reveal())?;
-    // Before the gateway starts, because its first response must already name the payment providers.
-    let providers = Providers::new(&settings.payments).map_err(|error| {
-        Failure::Usage(format!("the payment providers cannot be set up: {error}"))
-    })?;
+    let services = build.apps.node_services(&settings)?;
     let starting = async {
         let node = start_node(&args, &settings).await?;
         if let Some(url) = &database_url {
@@ -136,7 +131,7 @@ async fn run_until_end(
         })?;
         // Not ready until the grid has verified this node's keys.
         gateway.hold_back(true);
-        take_payments(&gateway, &settings.payments, Some(providers.clone()))?;
+        services.configure(&gateway, &settings)?;
         anyhow::Ok((node, gateway))
     };
     let (node, gateway) = tokio::select! {
@@ -161,7 +156,8 @@ async fn run_until_end(
         });
     }
     let keyed = (&settings, &ticket_key);
-    let outbox_runner = OutboxRunner::start(keyed, &gateway, providers, node.client())?;
+    let runner = services.job_runner(&gateway, &settings, &ticket_key)?;
+    let outbox_runner = OutboxRunner::start(build.apps, keyed, &gateway, runner, node.client());
     let of_process = ProcessGauges::new(&settings, args.node_dir.join(PURCHASES));
     telemetry.serve(&gateway, of_process, Some(outbox_runner.gauges(build.apps)));
     let monitor = start_monitor(build.apps, &args, &gateway, &pump, own_token)?;

@@ -29,8 +29,8 @@ fn script(mut grid: Command, shell: Shell) -> Vec<u8> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::application::NoApps;
     use crate::cli::definition;
+    use processing_unit::NoApps;
 
     #[test]
     fn completions_include_the_options_of_each_command() {

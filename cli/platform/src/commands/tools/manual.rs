@@ -22,8 +22,8 @@ pub(crate) fn run(grid: Command, args: &ManualArgs) -> anyhow::Result<()> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::application::NoApps;
     use crate::cli::definition;
+    use processing_unit::NoApps;
 
     #[test]
     fn every_command_that_is_shown_has_a_page_with_its_options() {

@@ -1,0 +1,82 @@
+//! Connects the applications' routes to payment providers, mail and wallet passes, in nodes and standalone gateways.
+
+pub(crate) mod gauges;
+mod payment_providers;
+
+use std::sync::Arc;
+
+use anyhow::Context as _;
+use app_providers::{AppJobRunner, Mailer, PassUpdater, Providers, PushSender, SavedPasses};
+use cli_platform::application::NodeServices;
+use cli_shared::data_dir::SECRET_BYTES;
+use cli_shared::failure::Failure;
+use gateway::{Gateway, IntroducesEvents};
+use grid_config::Settings;
+use outbox::JobRunner;
+
+use payment_providers::{for_gateway, take_payments};
+
+struct Services {
+    providers: Providers,
+}
+
+pub(crate) fn node_services(settings: &Settings) -> anyhow::Result<Box<dyn NodeServices>> {
+    // Before the gateway starts, because its first response must already name the payment providers.
+    let providers = Providers::new(&settings.payments).map_err(|error| {
+        Failure::Usage(format!("the payment providers cannot be set up: {error}"))
+    })?;
+    Ok(Box::new(Services { providers }))
+}
+
+impl NodeServices for Services {
+    fn configure(&self, gateway: &Gateway, settings: &Settings) -> anyhow::Result<()> {
+        take_payments(gateway, &settings.payments, Some(self.providers.clone()))
+    }
+
+    fn job_runner(
+        &self,
+        gateway: &Gateway,
+        settings: &Settings,
+        ticket_key: &[u8; SECRET_BYTES],
+    ) -> anyhow::Result<Arc<dyn JobRunner>> {
+        let own_pages = settings.gateway.public_url.clone();
+        let own_pages = own_pages.unwrap_or_else(|| format!("http://{}", gateway.address()));
+        enable_wallet_registration(gateway);
+        let mail_content = Arc::new(gateway.mail_content_source());
+        let mailer = Mailer::new(&settings.mail, &own_pages, mail_content)
+            .map_err(|error| Failure::Usage(format!("emails cannot be sent: {error}")))?;
+        let services = settings.gateway.identity.push_services.clone();
+        let pushes = PushSender::new(gateway::push_key(ticket_key), services);
+        let mailer = mailer.with_pushes(pushes.context("push notifications cannot be sent")?);
+        Ok(Arc::new(AppJobRunner {
+            providers: self.providers.clone(),
+            mailer: Some(mailer),
+            passes: Some(pass_updater(gateway)),
+        }))
+    }
+}
+
+pub(crate) fn configure_standalone(gateway: &Gateway, settings: &Settings) -> anyhow::Result<()> {
+    take_payments(gateway, &settings.payments, for_gateway(&settings.payments))?;
+    enable_wallet_registration(gateway);
+    Ok(())
+}
+
+/// Updates wallet passes when their event changes, with content from the gateway.
+fn pass_updater(gateway: &Gateway) -> PassUpdater {
+    let pass_updates = gateway.pass_update_source();
+    let pass_updates = move |event_id| {
+        let update = pass_updates(event_id);
+        Box::pin(async move {
+            let (google, apple) = update.await?;
+            Ok(SavedPasses { google, apple })
+        }) as _
+    };
+    PassUpdater::new(pass_updates, gateway.forgets_phones())
+}
+
+/// Lets a gateway register an event with Google Wallet before a user saves a ticket for it.
+fn enable_wallet_registration(gateway: &Gateway) {
+    let introduce = |class| Box::pin(app_providers::register_google_event(class)) as _;
+    gateway.introduces_events(IntroducesEvents(Box::new(introduce)));
+}

@@ -1,0 +1,79 @@
+//! Sets up payment providers: gateways receive the providers' webhooks, and nodes call their APIs.
+
+use std::future::Future;
+use std::pin::Pin;
+use std::sync::Arc;
+
+use anyhow::Context as _;
+use app_providers::Providers;
+use app_rules::Money;
+use gateway::{Concerned, Gateway, ProviderQueries, TakesPayments};
+use grid_config::PaymentSettings;
+use serde_json::Value;
+
+/// Adapts the providers to the gateway's query trait.
+#[derive(Debug)]
+struct ProviderLookup(Providers);
+
+impl ProviderQueries for ProviderLookup {
+    fn concerned<'a>(
+        &'a self,
+        provider: &'a str,
+        webhook: &'a Value,
+    ) -> Pin<Box<dyn Future<Output = Option<Concerned>> + Send + 'a>> {
+        Box::pin(async move {
+            let concerned = self
+                .0
+                .affected_payments(provider, webhook)
+                .await?
+                .into_iter();
+            Some(
+                concerned
+                    .map(|whose| (whose.entity, whose.payment_id))
+                    .collect(),
+            )
+        })
+    }
+
+    fn can_charge(&self, money: Money) -> Result<(), String> {
+        self.0.can_charge(money)
+    }
+}
+
+/// Configures the gateway's payment providers, if there are any.
+pub(crate) fn take_payments(
+    gateway: &Gateway,
+    settings: &PaymentSettings,
+    providers: Option<Providers>,
+) -> anyhow::Result<()> {
+    if !settings.has_provider() {
+        return Ok(());
+    }
+    let stripe = settings.stripe.as_ref();
+    let secret = stripe.and_then(|stripe| stripe.webhook_secret_file.as_deref());
+    let secret = secret.map(|file| {
+        let read = std::fs::read_to_string(file);
+        read.with_context(|| format!("the webhook's secret in {}", file.display()))
+    });
+    let secret = secret.transpose()?;
+    gateway.takes_payments(TakesPayments {
+        stripe_secret: secret.map(|secret| secret.trim().to_owned()),
+        needs_mail: settings.needs_mail(),
+        lacks_payouts: settings.has_provider() && settings.provider_url.is_none(),
+        providers: providers
+            .map(|providers| Arc::new(ProviderLookup(providers)) as Arc<dyn ProviderQueries>),
+    });
+    Ok(())
+}
+
+/// The providers for a standalone gateway, or `None` if it lacks their keys. It then cannot match webhooks about refunds and
+/// disputes to payments, and the daily reconciliation picks them up.
+pub(crate) fn for_gateway(settings: &PaymentSettings) -> Option<Providers> {
+    match Providers::new(settings) {
+        Ok(providers) => Some(providers),
+        Err(error) => {
+            tracing::warn!(%error, "this gateway cannot query payment providers to match their webhooks to payments");
+            None
+        }
+    }
+}

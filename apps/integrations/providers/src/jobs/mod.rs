@@ -1,0 +1,178 @@
+//! Assigns each of the applications' outbox jobs to a queue, and hands it to its service.
+
+mod mail;
+mod payments;
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use app_rules::accounts::person::{self, MailKind};
+use app_rules::domains::{Task, read_task};
+use app_rules::payments::payment;
+use app_rules::{Unit, UserId};
+use futures_util::future::BoxFuture;
+use grid::GridClient;
+use outbox::outages::MonitoredService;
+use outbox::{JobRunner, Priority, QueueSpec, RunningJob, Step, WEBHOOK_QUEUE};
+use processing_unit::Platform;
+use tokio::task::JoinSet;
+
+use crate::mail::{CONNECTIONS_MAX, Mailer, unless_stale};
+use crate::net::service::Retry;
+use crate::passes::PassUpdater;
+use crate::payments::providers::{PaymentDomain, Providers};
+use crate::payments::reconciliation;
+
+/// The jobs of buyers who wait for a checkout page, or have returned from one. This and the next two limits only bound memory; the
+/// providers' budgets limit the request rate.
+const CHECKOUT_QUEUE: QueueSpec = QueueSpec::new("checkouts", 1_024);
+const WATCH_QUEUE: QueueSpec = QueueSpec::new("watches", 16_384);
+/// Refunds and releases of holds have their own queue, so that they delay no buyer.
+const REFUND_QUEUE: QueueSpec = QueueSpec::new("refunds", 256);
+/// Each email occupies a connection.
+pub const MAIL_QUEUE: QueueSpec = QueueSpec::new("mails", CONNECTIONS_MAX as usize);
+/// Pushes do not wait for the mail server.
+const PUSH_QUEUE: QueueSpec = QueueSpec::new("pushes", 64);
+/// The interval of checks for failing, idle services that need a probe.
+const PROBE_INTERVAL: Duration = Duration::from_secs(30);
+
+/// The outside services that the applications' jobs use.
+#[derive(Clone, Debug, Default)]
+pub struct AppJobRunner {
+    /// Payments that no provider accepts are declined.
+    pub providers: Providers,
+    /// Without it, no email is sent.
+    pub mailer: Option<Mailer>,
+    /// Without it, passes in phone wallets are not updated.
+    pub passes: Option<PassUpdater>,
+}
+
+impl AppJobRunner {
+    async fn run(&self, running: RunningJob<'_>) -> Step {
+        let RunningJob { job, attempt, .. } = running;
+        let client = &running.client.for_space::<Unit>();
+        let sender = (client, self.mailer.as_ref());
+        let recipient = (UserId(job.entity), attempt.key);
+        let pay = |task| payments::attempt(client, &self.providers, (attempt, job.at), task);
+        let task = read_task(&job.body);
+        match &task {
+            // The platform delivers a unit's webhook itself.
+            None | Some(Task::UnitWebhook(_)) => Step::unknown_job(),
+            Some(Task::Wallet(task)) => pay((PaymentDomain::Wallet, task)).await,
+            Some(Task::Order(task)) => pay((PaymentDomain::Order, task)).await,
+            Some(Task::Saleroom(task)) => pay((PaymentDomain::Sale, task)).await,
+            Some(Task::Mail(mail)) => {
+                let is_login = mail.kind == MailKind::LoginCode;
+                match mail::step(&running, mail::send(sender, recipient, mail).await) {
+                    // If the result is lost, the email is sent again with the same message ID, unless its code has been used.
+                    Step::Done(result) if is_login => Step::DoneBatched(result),
+                    step => step,
+                }
+            }
+            Some(Task::Push(push)) => {
+                let outcome = mail::push(sender, recipient, push).await;
+                let age = Duration::from_millis(attempt.now.millis_since(job.at));
+                let outcome = unless_stale(outcome, push.says.kind.is_passing(), age);
+                mail::step(&running, outcome)
+            }
+            Some(Task::Signal(webhook)) => running.deliver_webhook(webhook).await,
+            Some(Task::Passes(event_id)) => match &self.passes {
+                None => Step::Done(Vec::new()),
+                Some(passes) => match passes.notify(*event_id).await {
+                    Ok(()) => Step::Done(Vec::new()),
+                    Err(Retry { reason, after }) => Step::RetryAfter(after, reason),
+                },
+            },
+        }
+    }
+
+    /// Periodically probes the services that were failing and have had no requests since. Never returns.
+    async fn probe_idle(&self) {
+        loop {
+            tokio::time::sleep(PROBE_INTERVAL).await;
+            self.providers.probe_idle().await;
+            if let Some(mailer) = &self.mailer {
+                mailer.probe_idle().await;
+            }
+        }
+    }
+}
+
+fn priority(kind: MailKind) -> Priority {
+    match kind.priority() {
+        person::Priority::Urgent => Priority::Urgent,
+        person::Priority::Personal => Priority::Normal,
+        person::Priority::Bulk => Priority::Bulk,
+    }
+}
+
+impl JobRunner for AppJobRunner {
+    fn queue_of(&self, body: &[u8]) -> (QueueSpec, Priority) {
+        let queue = match read_task(body) {
+            Some(Task::Mail(mail)) => return (MAIL_QUEUE, priority(mail.kind)),
+            Some(Task::Push(push)) => return (PUSH_QUEUE, priority(push.says.kind)),
+            Some(Task::Signal(_) | Task::UnitWebhook(_)) => WEBHOOK_QUEUE,
+            Some(Task::Wallet(task) | Task::Order(task) | Task::Saleroom(task)) => match task {
+                payment::Task::Watch { .. } => WATCH_QUEUE,
+                payment::Task::Refund { .. }
+                | payment::Task::Follow { .. }
+                | payment::Task::Review { .. }
+                | payment::Task::Capture { .. }
+                | payment::Task::Release { .. }
+                | payment::Task::Receipt { .. } => REFUND_QUEUE,
+                _ => CHECKOUT_QUEUE,
+            },
+            Some(Task::Passes(_)) | None => REFUND_QUEUE,
+        };
+        (queue, Priority::Normal)
+    }
+
+    fn attempt<'a>(&'a self, running: RunningJob<'a>) -> BoxFuture<'a, Step> {
+        Box::pin(self.run(running))
+    }
+
+    fn is_down(&self, queue: QueueSpec) -> bool {
+        queue == MAIL_QUEUE && self.mailer.as_ref().is_some_and(Mailer::is_server_down)
+    }
+
+    fn services(&self) -> Vec<MonitoredService> {
+        let mail = self.mailer.as_ref().and_then(Mailer::watched);
+        self.providers.watched().chain(mail).collect()
+    }
+
+    fn start_background(self: Arc<Self>, client: &GridClient<Platform>, tasks: &mut JoinSet<()>) {
+        let providers = self.providers.clone();
+        tasks.spawn(async move { providers.poll_open_payments().await });
+        let (providers, client) = (self.providers.clone(), client.for_space());
+        tasks.spawn(async move { reconciliation::run(&client, &providers).await });
+        tasks.spawn(async move { self.probe_idle().await });
+    }
+
+    fn share_rate_limits(&self, processes: usize) {
+        self.providers.share_among(processes);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use processing_unit::Moment;
+    use processing_unit::jobs::body_of;
+    use processing_unit::webhook::Webhook;
+    use uuid::Uuid;
+
+    use super::*;
+
+    #[test]
+    fn webhooks_wait_behind_no_other_jobs() {
+        let webhook = Task::Signal(Webhook {
+            receiver: Uuid::nil(),
+            url: "https://orders.example".to_owned(),
+            number: 1,
+            kind: "request.decided".to_owned(),
+            at: Moment::default(),
+            body: "{}".to_owned(),
+        });
+        let queue = AppJobRunner::default().queue_of(&body_of(&webhook));
+        assert_eq!(queue, (WEBHOOK_QUEUE, Priority::Normal));
+    }
+}

@@ -1,0 +1,159 @@
+//! Outbox jobs that call a payment provider, and how often they poll it.
+
+use std::time::Duration;
+
+use app_rules::accounts::person;
+use app_rules::payments::payment::{self, TaskResult};
+use app_rules::{LEVEL_MONEY, Unit, UserId};
+use grid::GridClient;
+use grid_core::Timestamp;
+use outbox::{JobAttempt, Step};
+use processing_unit::jobs::write_result;
+
+use super::mail;
+use crate::payments::providers::{Attempt, PaymentDomain, Providers};
+use crate::payments::tasks::WaitOutcome;
+
+/// How long a refund that is pending at a bank is followed, in ms.
+const FOLLOW_MS_MAX: u64 = 40 * 86_400_000;
+
+/// The polling interval of a slow operation, as a share of the time that it has taken so far.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+struct PollInterval {
+    part: u64,
+    ms_min: u64,
+    ms_max: u64,
+}
+
+/// Most payers finish at once. An abandoned payment is polled about 300 times in its first day.
+const PAYER_POLLING: PollInterval = PollInterval {
+    part: 30,
+    ms_min: 500,
+    ms_max: 3_600_000,
+};
+
+/// For banks: minutes at first, then hours.
+const BANK_POLLING: PollInterval = PollInterval {
+    part: 10,
+    ms_min: 60_000,
+    ms_max: 6 * 3_600_000,
+};
+
+impl PollInterval {
+    /// The pause before the next poll of an operation that has taken `taken_ms`.
+    fn pause(self, taken_ms: u64) -> Duration {
+        Duration::from_millis((taken_ms / self.part).clamp(self.ms_min, self.ms_max))
+    }
+}
+
+/// Runs a payment job at its provider.
+pub(super) async fn attempt(
+    client: &GridClient<Unit>,
+    providers: &Providers,
+    (job_attempt, since): (JobAttempt, Timestamp),
+    (domain, task): (PaymentDomain, &payment::Task),
+) -> Step {
+    let is_followed = client.feature_level() >= LEVEL_MONEY;
+    let taken_ms = job_attempt.now.millis_since(since);
+    let mut interval = PAYER_POLLING;
+    let mut until = None;
+    match task {
+        payment::Task::Refund {
+            not_before: Some(at),
+            ..
+        } if *at > job_attempt.now => {
+            let pause = Duration::from_millis(at.millis_since(job_attempt.now));
+            let why = "the operator's balance at the provider is too low for the refund";
+            return Step::Waits(pause, why.to_owned());
+        }
+        payment::Task::Follow { .. } if taken_ms > FOLLOW_MS_MAX => {
+            let text = "the bank has had the refund for forty days: ask the payment provider";
+            return Step::GivenUp(text.to_owned());
+        }
+        payment::Task::Follow { .. }
+        | payment::Task::Watch {
+            is_promised: true, ..
+        } => interval = BANK_POLLING,
+        // The payment was abandoned, so it can only arrive late: poll slowly.
+        payment::Task::Watch { until: None, .. }
+            if is_followed && providers.polls_in_bulk(task) =>
+        {
+            interval = BANK_POLLING;
+        }
+        payment::Task::Watch { until: over_at, .. } => {
+            until = *over_at;
+            match providers.wait(task, (since, job_attempt.now)).await {
+                WaitOutcome::Done(result) => return Step::Done(write_result(&result)),
+                WaitOutcome::Open => return Step::Again(Duration::ZERO),
+                WaitOutcome::PollSingly => {}
+            }
+        }
+        _ => {}
+    }
+    let owner = (domain == PaymentDomain::Wallet).then_some(UserId(job_attempt.entity));
+    let address = match providers.addressee(task, owner) {
+        None => None,
+        Some(user) => match mail::addressee(client, person::Query::Payer { user }).await {
+            Ok(addressee) => addressee.map(|addressee| addressee.mail),
+            Err(why) => return Step::Unreachable(None, why),
+        },
+    };
+    let attempted = providers
+        .attempt_for(job_attempt, (domain, task), address.as_deref())
+        .await;
+    let attempted = match attempted {
+        Attempt::Done(result) if !is_followed => for_older_builds(result),
+        attempted => attempted,
+    };
+    match attempted {
+        Attempt::Done(result) => Step::Done(write_result(&result)),
+        Attempt::NotYet => {
+            let pause = interval.pause(taken_ms);
+            let left_ms = until.map(|until| until.millis_since(job_attempt.now));
+            let left = left_ms.filter(|left_ms| *left_ms > 0);
+            Step::Again(left.map_or(pause, |left_ms| pause.min(Duration::from_millis(left_ms))))
+        }
+        Attempt::Busy => Step::Busy,
+        Attempt::Failed(reason) => Step::Unreachable(None, reason),
+        Attempt::RetryAfter(delay, reason) => Step::Unreachable(Some(delay), reason),
+        Attempt::Refused(reason) | Attempt::Tomorrow(reason) => Step::Refused(reason),
+    }
+}
+
+/// Maps a provider's result to one that older builds know, for a grid that still has such nodes.
+fn for_older_builds(result: TaskResult) -> Attempt {
+    match result {
+        TaskResult::WithBank => Attempt::Done(TaskResult::Paid),
+        TaskResult::NoFunds => Attempt::Done(TaskResult::Declined),
+        TaskResult::Left | TaskResult::Promised => Attempt::NotYet,
+        result => Attempt::Done(result),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The number of polls within the first `until_ms`.
+    fn polls(interval: PollInterval, until_ms: u64) -> usize {
+        let (mut at_ms, mut polls) = (0, 0);
+        while at_ms < until_ms {
+            at_ms += interval.pause(at_ms).as_millis() as u64;
+            polls += 1;
+        }
+        polls
+    }
+
+    #[test]
+    fn slow_operations_are_polled_rarely() {
+        assert_eq!(polls(PAYER_POLLING, 15_000), 30, "twice a second");
+        assert!(
+            polls(PAYER_POLLING, 86_400_000) < 350,
+            "an abandoned payment"
+        );
+        assert!(
+            polls(BANK_POLLING, 40 * 86_400_000) < 250,
+            "a refund that never ends"
+        );
+    }
+}

@@ -1,0 +1,316 @@
+//! HTTP requests to outside services, and the classification of their responses for retries.
+
+use std::io;
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::body::Bytes;
+use axum::http::request::Builder;
+use axum::http::{HeaderMap, Request, Response, StatusCode, header};
+use http_client::BoundedClient;
+use outbox::{outages, retry_after};
+use serde::de::DeserializeOwned;
+use serde_json::Value;
+
+use crate::net::budget::{Budget, Limits, Urgency};
+
+/// The timeout of a request.
+pub(crate) const RESPONSE_TIMEOUT: Duration = Duration::from_secs(10);
+/// The longest response, in bytes.
+const RESPONSE_BYTES_MAX: usize = 1 << 22;
+/// A service's error message is cut to this many characters.
+const REASON_CHARS_MAX: usize = 200;
+/// The number of attempts of a request that is rate limited.
+const TRIES_WHEN_BUSY: u32 = 5;
+/// The pause after a rate-limited request, unless the service sends `Retry-After`.
+const BUSY: Duration = Duration::from_secs(1);
+/// The longest such pause.
+const BUSY_MAX: Duration = Duration::from_secs(300);
+
+/// Why a request failed.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum RequestError {
+    /// The service rejected the request, and a retry would not help.
+    Refused {
+        why: String,
+        /// The response body; null if no request was sent.
+        answer: Value,
+    },
+    /// A retry may succeed: the service is unreachable, rejects our credentials, or sent an unexpected response.
+    Retryable(String),
+    /// The service is rate limiting. This does not count as a failure.
+    Busy,
+}
+
+/// A request that failed and may be retried.
+#[derive(Debug)]
+pub(crate) struct Retry {
+    pub(crate) reason: String,
+    /// The delay that the service requested; zero if it requested none.
+    pub(crate) after: Duration,
+}
+
+impl Retry {
+    pub(crate) fn by(headers: &HeaderMap, reason: String) -> Self {
+        let after = retry_after(headers).unwrap_or_default();
+        Self { reason, after }
+    }
+}
+
+impl From<String> for Retry {
+    fn from(reason: String) -> Self {
+        let after = Duration::ZERO;
+        Self { reason, after }
+    }
+}
+
+/// The error for a status that this build does not know.
+pub(crate) fn unknown(what: &str, state: &str) -> RequestError {
+    RequestError::Retryable(format!("{what} in a state that is not known: {state}"))
+}
+
+impl RequestError {
+    /// A rejection that is certain without sending a request.
+    pub(crate) fn refused(why: impl Into<String>) -> Self {
+        let why = why.into();
+        let answer = Value::Null;
+        Self::Refused { why, answer }
+    }
+}
+
+/// Extracts the error message from a service's response.
+pub(crate) type Reason = fn(&Value) -> Option<&str>;
+
+/// One outside service. Requests go only to its own URL: redirects are not followed, and no proxy is used.
+#[derive(Clone)]
+pub(crate) struct Service {
+    url: String,
+    /// The `Authorization` header, if the service needs one.
+    authorization: Option<String>,
+    reason: Reason,
+    client: BoundedClient,
+    /// The rate limit, shared by all clones.
+    budget: Option<Arc<Budget>>,
+    urgency: Urgency,
+}
+
+/// Omits the credentials.
+impl std::fmt::Debug for Service {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "Service({})", self.url)
+    }
+}
+
+impl Service {
+    /// # Errors
+    /// If the system has no root certificates.
+    pub(crate) fn new(
+        url: &str,
+        authorization: Option<String>,
+        reason: Reason,
+    ) -> io::Result<Self> {
+        let limits = http_client::Limits {
+            timeout: RESPONSE_TIMEOUT,
+            response_bytes_max: RESPONSE_BYTES_MAX,
+        };
+        Ok(Self {
+            url: url.trim_end_matches('/').to_owned(),
+            authorization,
+            reason,
+            client: BoundedClient::new(url, None, limits)?,
+            budget: None,
+            urgency: Urgency::Open,
+        })
+    }
+
+    /// Applies the service's rate limits.
+    pub(crate) fn within(mut self, limits: Limits) -> Self {
+        self.budget = Some(Arc::new(Budget::new(limits)));
+        self
+    }
+
+    /// A handle to the same service whose requests have this priority.
+    pub(crate) fn at(&self, urgency: Urgency) -> Self {
+        Self {
+            urgency,
+            ..self.clone()
+        }
+    }
+
+    pub(crate) fn budget(&self) -> Option<&Budget> {
+        self.budget.as_deref()
+    }
+
+    /// The service's host, for display.
+    pub(crate) fn host(&self) -> String {
+        outages::host(&self.url)
+    }
+
+    /// Starts a `GET` request to a path of the service.
+    pub(crate) fn get(&self, path: &str) -> Builder {
+        self.authorised(Request::get(format!("{}{path}", self.url)))
+    }
+
+    /// Starts a `POST` request to a path of the service.
+    pub(crate) fn post(&self, path: &str) -> Builder {
+        self.authorised(Request::post(format!("{}{path}", self.url)))
+    }
+
+    /// Starts a `PATCH` request to a path of the service.
+    pub(crate) fn patch(&self, path: &str) -> Builder {
+        self.authorised(Request::patch(format!("{}{path}", self.url)))
+    }
+
+    fn authorised(&self, request: Builder) -> Builder {
+        match &self.authorization {
+            Some(authorization) => request.header(header::AUTHORIZATION, authorization),
+            None => request,
+        }
+    }
+
+    /// Sends a JSON request and parses the response. `endpoint` names the service's rate limit that applies.
+    pub(crate) async fn call_json<T: DeserializeOwned>(
+        &self,
+        endpoint: &'static str,
+        request: Builder,
+        body: &impl serde::Serialize,
+    ) -> Result<T, RequestError> {
+        let body = serde_json::to_string(body).unwrap_or_default();
+        let request = request.header(header::CONTENT_TYPE, "application/json");
+        self.call(endpoint, request, body).await
+    }
+
+    /// Sends a request and parses the response.
+    pub(crate) async fn call<T: DeserializeOwned>(
+        &self,
+        endpoint: &'static str,
+        request: Builder,
+        body: String,
+    ) -> Result<T, RequestError> {
+        let (status, body) = self.call_within_budget(endpoint, request, body).await?;
+        // 202 is no success: the service is still working, and expects the request again.
+        if status == StatusCode::OK || status == StatusCode::CREATED {
+            let read = serde_json::from_slice(&body);
+            return read.map_err(|error| {
+                RequestError::Retryable(format!("an unexpected answer: {error}"))
+            });
+        }
+        let answer: Value = serde_json::from_slice(&body).unwrap_or_default();
+        // Drop email addresses, which the service may echo.
+        let words = (self.reason)(&answer)
+            .unwrap_or_default()
+            .split_whitespace();
+        let words: Vec<_> = words.filter(|word| !word.contains('@')).collect();
+        let why = format!("{} {}", status.as_u16(), words.join(" "));
+        let why = why.trim().chars().take(REASON_CHARS_MAX).collect();
+        let is_final = matches!(
+            status,
+            StatusCode::BAD_REQUEST
+                | StatusCode::PAYMENT_REQUIRED
+                | StatusCode::NOT_FOUND
+                | StatusCode::UNPROCESSABLE_ENTITY
+        );
+        // An HTML page comes from a proxy, and is no verdict on the payment.
+        let is_page = body.trim_ascii_start().starts_with(b"<");
+        Err(match is_final && !is_page {
+            true => RequestError::Refused { why, answer },
+            false => RequestError::Retryable(match status {
+                StatusCode::UNAUTHORIZED | StatusCode::FORBIDDEN => {
+                    format!("it does not take the house's key: {why}")
+                }
+                _ => format!("the provider responded with HTTP status {why}"),
+            }),
+        })
+    }
+
+    /// Requests a resource that may not exist, and returns the response with any status.
+    pub(crate) async fn call_any_status(
+        &self,
+        endpoint: &'static str,
+        request: Builder,
+    ) -> Result<(StatusCode, Bytes), RequestError> {
+        self.call_within_budget(endpoint, request, String::new())
+            .await
+    }
+
+    /// Sends a request once the rate limit allows it, and retries it after a 429.
+    async fn call_within_budget(
+        &self,
+        endpoint: &'static str,
+        request: Builder,
+        body: String,
+    ) -> Result<(StatusCode, Bytes), RequestError> {
+        let request = request.body(Bytes::from(body));
+        let request = request.map_err(|error| RequestError::Retryable(error.to_string()))?;
+        let Some(budget) = self.budget() else {
+            let response = self
+                .exchange(request)
+                .await
+                .map_err(RequestError::Retryable)?;
+            return Ok((response.status(), response.into_body()));
+        };
+        for _ in 0..TRIES_WHEN_BUSY {
+            let turn = budget.turn(endpoint, self.urgency).await;
+            let response = self
+                .exchange(request.clone())
+                .await
+                .map_err(RequestError::Retryable)?;
+            drop(turn);
+            if response.status() == StatusCode::SERVICE_UNAVAILABLE
+                && let Some(pause) = retry_after(response.headers()).filter(|it| !it.is_zero())
+            {
+                budget.back_off(Some(endpoint), pause.min(BUSY_MAX));
+            }
+            if response.status() != StatusCode::TOO_MANY_REQUESTS {
+                return Ok((response.status(), response.into_body()));
+            }
+            let headers = response.headers();
+            let pause = retry_after(headers).unwrap_or(BUSY).min(BUSY_MAX);
+            // Stripe names the limit that was hit.
+            let reason = headers.get("stripe-rate-limited-reason");
+            let reason = reason.and_then(|value| value.to_str().ok());
+            let is_of_all = reason.is_some_and(|reason| reason.starts_with("global"));
+            budget.back_off((!is_of_all).then_some(endpoint), pause);
+        }
+        Err(RequestError::Busy)
+    }
+
+    /// Sends a request and returns the response, with any status.
+    pub(crate) async fn send(
+        &self,
+        request: Builder,
+        body: impl Into<Bytes>,
+    ) -> Result<Response<Bytes>, String> {
+        let request = request.body(body.into());
+        let request = request.map_err(|error| error.to_string())?;
+        self.exchange(request).await
+    }
+
+    async fn exchange(&self, request: Request<Bytes>) -> Result<Response<Bytes>, String> {
+        let response = self.client.send(request).await;
+        response.map_err(|error| error.to_string())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use axum::Router;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn a_provider_that_is_unavailable_gets_the_pause_that_it_requests() {
+        let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await;
+        let listener = listener.expect("a free port");
+        let url = format!("http://{}", listener.local_addr().expect("bound"));
+        let away = async || (StatusCode::SERVICE_UNAVAILABLE, [("retry-after", "300")]);
+        tokio::spawn(axum::serve(listener, Router::new().fallback(away)).into_future());
+        let (account, endpoint) = (100.0, 100.0);
+        let service = Service::new(&url, None, |_| None).expect("a client");
+        let service = service.within(Limits { account, endpoint });
+        let asked = service.call::<Value>("open", service.get("/"), String::new());
+        assert!(matches!(asked.await, Err(RequestError::Retryable(_))));
+        let budget = service.budget().expect("it has limits");
+        assert!(budget.is_busy("open") && !budget.is_busy("refund"));
+    }
+}

@@ -1,0 +1,442 @@
+//! The configured payment providers, and the choice of provider for a payment.
+
+use std::io;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use app_rules::payments::payment::{Item, SentBackState, TaskResult};
+use app_rules::{Currency, Money};
+use grid_config::PaymentSettings;
+use grid_core::Timestamp;
+use outbox::outages::{MonitoredService, Outages, RequestOutcome};
+use serde_json::Value;
+use uuid::Uuid;
+
+use crate::net::budget::{Budget, Urgency};
+use crate::net::service::{RESPONSE_TIMEOUT, RequestError};
+use crate::payments::open_payments::OpenPayments;
+use crate::payments::plain::Plain;
+use crate::payments::provider_webhooks::LookupCache;
+use crate::payments::stripe::{self, Stripe};
+use crate::payments::yookassa::YooKassa;
+
+/// The outcome of one attempt.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum Attempt<T = TaskResult> {
+    /// The job has a final result, successful or not.
+    Done(T),
+    /// The user has not paid yet, or a bank has yet to confirm.
+    NotYet,
+    /// The service is rate limiting. This does not count as a failure.
+    Busy,
+    /// The service is unreachable, or its response was unexpected.
+    Failed(String),
+    /// The service rejected a request whose result is needed.
+    Refused(String),
+    /// The service's daily quota is used up.
+    Tomorrow(String),
+    /// The service failed, and requested this delay before the next attempt.
+    RetryAfter(Duration, String),
+}
+
+/// A payment's status at its provider.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum PaymentStatus {
+    Open,
+    /// The user has finished their part, and their bank has yet to confirm.
+    Promised,
+    /// The amount is authorised on the card, but not captured.
+    Held,
+    Paid,
+    Declined,
+    Lapsed,
+}
+
+/// How a card hold ends.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum HoldEnd {
+    Capture,
+    Release,
+}
+
+/// The metadata key that marks a payment as a card hold. The provider echoes it in each response.
+pub(crate) const HOLD_MARK: &str = "hold";
+
+/// A provider's response to a refund.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum RefundStatus {
+    NotYet,
+    Sent,
+    WithBank,
+    NoFunds,
+    Refused,
+}
+
+impl From<SentBackState> for RefundStatus {
+    fn from(state: SentBackState) -> Self {
+        match state {
+            SentBackState::Sent => Self::Sent,
+            SentBackState::WithBank => Self::WithBank,
+            SentBackState::Failed => Self::Refused,
+        }
+    }
+}
+
+/// A provider's checkout page.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Page {
+    /// The provider's ID of the payment.
+    pub(crate) reference: String,
+    pub(crate) url: String,
+}
+
+/// A payment that is to be opened.
+#[derive(Clone, Debug)]
+pub(crate) struct NewPayment<'a> {
+    pub(crate) ids: PaymentIds<'a>,
+    pub(crate) money: Money,
+    /// The description shown to the payer.
+    pub(crate) what: &'a str,
+    pub(crate) items: &'a [Item],
+    pub(crate) until: Option<Timestamp>,
+    pub(crate) may_take_days: bool,
+    /// Whether to only authorise the amount, if cards are accepted.
+    pub(crate) is_hold: bool,
+    /// The buyer's email address, if a receipt is sent to it.
+    pub(crate) address: Option<&'a str>,
+    /// The page to which the provider redirects the user afterwards.
+    pub(crate) return_url: &'a str,
+}
+
+/// The domain that a payment belongs to.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum PaymentDomain {
+    Wallet,
+    Order,
+    Sale,
+}
+
+/// The IDs by which a provider identifies a payment and recognises a retry.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct PaymentIds<'a> {
+    pub(crate) entity: Uuid,
+    pub(crate) payment_id: Uuid,
+    /// The outbox job's key, which is the same for all attempts.
+    pub(crate) job_key: Uuid,
+    /// The idempotency key, which a few consecutive attempts share.
+    pub(crate) key: &'a str,
+}
+
+/// A refund to send.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct NewRefund<'a> {
+    pub(crate) ids: PaymentIds<'a>,
+    pub(crate) reference: &'a str,
+    pub(crate) refund_id: Uuid,
+    pub(crate) money: Money,
+    pub(crate) items: &'a [Item],
+    /// The buyer's email address, if a receipt is sent to it.
+    pub(crate) address: Option<&'a str>,
+}
+
+/// The owner of a payment, as the grid stated it when opening the payment.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct PaymentOwner {
+    /// An event, a sale, or a user who tops up their wallet.
+    pub entity: Uuid,
+    /// The payment's ID within that entity.
+    pub payment_id: Uuid,
+}
+
+impl PaymentOwner {
+    /// Reads the metadata that was sent to the provider with the payment.
+    pub(crate) fn named_by(metadata: &Value) -> Option<Self> {
+        let id = |name: &str| Uuid::try_parse(metadata[name].as_str()?).ok();
+        Some(Self {
+            entity: id("entity")?,
+            payment_id: id("payment_id")?,
+        })
+    }
+}
+
+/// A change to a payment that the grid may not know about yet.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Change {
+    /// Identifies the change and its status. It stays the same until the status changes.
+    pub(crate) what: String,
+    /// The provider's ID of the payment.
+    pub(crate) payment: String,
+}
+
+#[derive(Clone, Debug)]
+pub(crate) enum Provider {
+    Plain(Plain),
+    Stripe(Stripe),
+    YooKassa(YooKassa),
+}
+
+/// Evaluates the same expression for any kind of provider.
+macro_rules! each {
+    ($provider:expr, $one:ident => $done:expr) => {
+        match $provider {
+            $crate::payments::providers::Provider::Plain($one) => $done,
+            $crate::payments::providers::Provider::Stripe($one) => $done,
+            $crate::payments::providers::Provider::YooKassa($one) => $done,
+        }
+    };
+}
+pub(crate) use each;
+
+impl Provider {
+    /// A handle to the same provider whose requests have this priority.
+    pub(crate) fn at(&self, urgency: Urgency) -> Self {
+        match self {
+            Self::Plain(provider) => Self::Plain(provider.at(urgency)),
+            Self::Stripe(provider) => Self::Stripe(provider.at(urgency)),
+            Self::YooKassa(provider) => Self::YooKassa(provider.at(urgency)),
+        }
+    }
+
+    fn budget(&self) -> Option<&Budget> {
+        each!(self, provider => provider.budget())
+    }
+
+    /// Whether the rate limit allows querying one payment without waiting.
+    pub(crate) fn has_room(&self) -> bool {
+        let endpoint = match self {
+            Self::Stripe(_) => "session",
+            _ => "payment",
+        };
+        self.budget().is_none_or(|budget| !budget.is_busy(endpoint))
+    }
+}
+
+/// A provider with the currencies that it accepts. An empty list means all.
+#[derive(Clone, Debug)]
+pub(crate) struct ConfiguredProvider {
+    /// The prefix of its payment references; empty for the plain provider.
+    pub(crate) name: &'static str,
+    currencies: Vec<Currency>,
+    pub(crate) provider: Provider,
+    /// Its list of open payments, if it offers one.
+    pub(crate) open_payments: Option<Arc<OpenPayments>>,
+    pub(crate) outages: Arc<Outages>,
+    pub(crate) found: Arc<LookupCache>,
+}
+
+impl ConfiguredProvider {
+    fn new(name: &'static str, currencies: Vec<Currency>, provider: Provider) -> Self {
+        Self {
+            name,
+            currencies,
+            provider,
+            open_payments: None,
+            outages: Arc::default(),
+            found: Arc::default(),
+        }
+    }
+
+    fn with_polling(mut self, has_webhooks: bool) -> Self {
+        self.open_payments = Some(Arc::new(OpenPayments::new(has_webhooks)));
+        self
+    }
+
+    /// The name that operators see.
+    pub(crate) fn title(&self) -> &'static str {
+        match self.name {
+            "" => "provider",
+            name => name,
+        }
+    }
+
+    /// Records the outcome and duration of a request that has just ended.
+    pub(crate) fn note<T>(
+        &self,
+        kind: &'static str,
+        began: Instant,
+        done: &Result<T, RequestError>,
+    ) {
+        self.outages
+            .note(self.title(), kind, took(began), outcome_of(done));
+    }
+
+    /// Probes the provider with the cheapest request, to detect that it has recovered.
+    async fn probe(&self) {
+        let (began, now_s) = (Instant::now(), jiff::Timestamp::now().as_second());
+        let provider = &self.provider.at(Urgency::Review);
+        let done = each!(provider, one => one.changes(now_s).await.map(drop));
+        self.outages
+            .note_probe(self.title(), took(began), outcome_of(&done));
+    }
+}
+
+fn outcome_of<T>(result: &Result<T, RequestError>) -> RequestOutcome<'_> {
+    match result {
+        Ok(_) => RequestOutcome::Responded,
+        Err(RequestError::Retryable(error)) => RequestOutcome::Failed(error),
+        Err(RequestError::Refused { answer, .. }) if !answer.is_null() => RequestOutcome::Responded,
+        Err(RequestError::Refused { .. } | RequestError::Busy) => RequestOutcome::Inconclusive,
+    }
+}
+
+/// A request's duration, capped at the timeout. Any excess was spent waiting for the rate limit, or with this process stalled.
+fn took(began: Instant) -> Duration {
+    began.elapsed().min(RESPONSE_TIMEOUT)
+}
+
+/// Why payments cannot be taken as configured.
+#[derive(Debug, thiserror::Error)]
+pub enum ProviderError {
+    /// The system has no root certificates.
+    #[error(transparent)]
+    NoAuthorities(io::Error),
+    /// A key cannot be read.
+    #[error("{}: {error}", path.display())]
+    Key {
+        /// The key's file.
+        path: PathBuf,
+        /// The error from reading it.
+        error: io::Error,
+    },
+    /// A currency is not known.
+    #[error("{0} is no known currency")]
+    Currency(String),
+}
+
+/// The configured payment providers. Clones share their rate limits.
+#[derive(Clone, Debug, Default)]
+pub struct Providers {
+    pub(crate) all: Vec<ConfiguredProvider>,
+    pub(crate) return_url: String,
+}
+
+fn key(path: &Path) -> Result<String, ProviderError> {
+    let read = std::fs::read_to_string(path);
+    let text = read.map_err(|error| ProviderError::Key {
+        path: path.to_owned(),
+        error,
+    })?;
+    Ok(text.trim().to_owned())
+}
+
+fn currencies(codes: &[String]) -> Result<Vec<Currency>, ProviderError> {
+    let known = |code: &String| {
+        let currency = Currency::from_code(&code.to_ascii_uppercase());
+        currency.ok_or_else(|| ProviderError::Currency(code.clone()))
+    };
+    codes.iter().map(known).collect()
+}
+
+impl Providers {
+    /// Creates the providers that the settings name, which may be none.
+    ///
+    /// # Errors
+    /// See [`ProviderError`].
+    pub fn new(settings: &PaymentSettings) -> Result<Self, ProviderError> {
+        let mut all = Vec::new();
+        if let Some(settings) = &settings.stripe {
+            let key = key(&settings.secret_key_file)?;
+            let stripe = Stripe::new(&settings.api_url, &key, &settings.ways);
+            let stripe = Provider::Stripe(stripe.map_err(ProviderError::NoAuthorities)?);
+            let known =
+                ConfiguredProvider::new("stripe", currencies(&settings.currencies)?, stripe);
+            all.push(known.with_polling(settings.webhook_secret_file.is_some()));
+        }
+        if let Some(settings) = &settings.yookassa {
+            let secret = key(&settings.secret_key_file)?;
+            let yookassa =
+                YooKassa::new(settings, &secret).map_err(ProviderError::NoAuthorities)?;
+            let yookassa = Provider::YooKassa(yookassa);
+            let known =
+                ConfiguredProvider::new("yookassa", currencies(&settings.currencies)?, yookassa);
+            all.push(known.with_polling(false));
+        }
+        if let Some(url) = &settings.provider_url {
+            let plain = Plain::new(url).map_err(ProviderError::NoAuthorities)?;
+            all.push(ConfiguredProvider::new(
+                "",
+                Vec::new(),
+                Provider::Plain(plain),
+            ));
+        }
+        Ok(Self {
+            all,
+            return_url: settings.return_url.clone().unwrap_or_default(),
+        })
+    }
+
+    pub(crate) fn for_currency(&self, currency: Currency) -> Option<&ConfiguredProvider> {
+        self.all
+            .iter()
+            .find(|known| known.currencies.is_empty() || known.currencies.contains(&currency))
+    }
+
+    /// Splits a payment reference into its provider and that provider's own ID.
+    pub(crate) fn by_reference<'a>(
+        &self,
+        reference: &'a str,
+    ) -> Option<(&ConfiguredProvider, &'a str)> {
+        let (name, own) = reference.split_once(':').unwrap_or(("", reference));
+        let known = self.all.iter().find(|known| known.name == name)?;
+        Some((known, own))
+    }
+
+    /// Checks that a price can be charged. A currency that no provider accepts passes, since it is paid elsewhere.
+    ///
+    /// # Errors
+    /// A message that suggests a valid price.
+    pub fn can_charge(&self, money: Money) -> Result<(), String> {
+        match self.for_currency(money.currency).map(|one| &one.provider) {
+            Some(Provider::Stripe(_)) if money.minor > 0 => stripe::can_charge(money),
+            _ => Ok(()),
+        }
+    }
+
+    /// Divides the providers' rate limits among this many nodes and gateways, including this one.
+    pub(crate) fn share_among(&self, nodes: usize) {
+        for budget in self.all.iter().filter_map(|known| known.provider.budget()) {
+            budget.share_among(nodes);
+        }
+    }
+
+    /// The providers, for health reports.
+    pub(crate) fn watched(&self) -> impl Iterator<Item = MonitoredService> {
+        self.all.iter().map(|known| MonitoredService {
+            name: known.title(),
+            host: each!(&known.provider, one => one.host()),
+            outages: Arc::clone(&known.outages),
+        })
+    }
+
+    /// Probes the providers that were failing and have had no requests since.
+    pub(crate) async fn probe_idle(&self) {
+        for known in &self.all {
+            if known.outages.needs_probe() {
+                known.probe().await;
+            }
+        }
+    }
+
+    /// Polls each provider's list of payments, for as long as a job is waiting for one of them.
+    pub(crate) async fn poll_open_payments(&self) {
+        let keeping = self.all.iter().map(|known| async move {
+            let Some(open_payments) = &known.open_payments else {
+                return;
+            };
+            let provider = &known.provider.at(Urgency::BulkPoll);
+            let list = |since_s| async move {
+                let began = Instant::now();
+                let list = match provider {
+                    Provider::Plain(_) => Ok(Vec::new()),
+                    Provider::Stripe(provider) => provider.list_statuses(since_s).await,
+                    Provider::YooKassa(provider) => provider.list_statuses(since_s).await,
+                };
+                known.note("list", began, &list);
+                list
+            };
+            open_payments.poll(list).await;
+        });
+        futures_util::future::join_all(keeping).await;
+    }
+}

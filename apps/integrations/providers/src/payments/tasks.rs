@@ -1,0 +1,502 @@
+//! Runs each kind of payment job against a provider, and maps the provider's responses to the job's outcome.
+
+use std::time::{Duration, Instant};
+
+use app_rules::payments::payment::{Gone, SentBack, SentBackState, Task, TaskResult};
+use app_rules::{Money, UserId};
+use grid_core::Timestamp;
+use outbox::JobAttempt;
+use uuid::Uuid;
+
+use crate::net::budget::Urgency;
+use crate::net::service::RequestError;
+use crate::payments::providers::{
+    Attempt, ConfiguredProvider, HoldEnd, NewPayment, NewRefund, Page, PaymentDomain, PaymentIds,
+    PaymentStatus, Provider, Providers, RefundStatus, each,
+};
+
+/// The attempts that share one idempotency key. Some providers repeat an error for as long as they know the key; by then the effect of
+/// an earlier attempt can be looked up.
+const TRIES_BY_KEY: u32 = 3;
+/// For this long after opening, in ms, payments are polled together; then one by one, with backoff.
+const BULK_POLL_MS: u64 = 30 * 60_000;
+/// How long a watch waits for the list before it checks whether its job is still needed.
+const WAIT_MAX: Duration = Duration::from_secs(10);
+
+/// The result of waiting for a payment.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum WaitOutcome {
+    /// The payment has ended.
+    Done(TaskResult),
+    /// The payment is still open.
+    Open,
+    /// The payment's status needs a request of its own.
+    PollSingly,
+}
+
+impl PaymentStatus {
+    /// The payment's final result, if it has one.
+    fn result(self) -> Option<TaskResult> {
+        match self {
+            Self::Open | Self::Promised => None,
+            Self::Held => Some(TaskResult::Held),
+            Self::Paid => Some(TaskResult::Paid),
+            Self::Declined => Some(TaskResult::Declined),
+            Self::Lapsed => Some(TaskResult::Lapsed),
+        }
+    }
+}
+
+impl RefundStatus {
+    fn result(self) -> Option<TaskResult> {
+        match self {
+            Self::NotYet => None,
+            Self::Sent => Some(TaskResult::Paid),
+            Self::WithBank => Some(TaskResult::WithBank),
+            Self::NoFunds => Some(TaskResult::NoFunds),
+            Self::Refused => Some(TaskResult::Declined),
+        }
+    }
+}
+
+/// Keeps one attempt of each retried refund: a successful one, or else the last. The input is newest first.
+fn last_tries(tries: Vec<SentBack>) -> Vec<SentBack> {
+    let mut refunds: Vec<SentBack> = Vec::new();
+    for one in tries {
+        let is_it =
+            |known: &&mut SentBack| one.refund_id.is_some() && known.refund_id == one.refund_id;
+        match refunds.iter_mut().find(is_it) {
+            Some(known) => {
+                if known.state == SentBackState::Failed && one.state != SentBackState::Failed {
+                    *known = one;
+                }
+            }
+            None => refunds.push(one),
+        }
+    }
+    refunds
+}
+
+impl ConfiguredProvider {
+    /// Closes a payment page if possible, and returns the payment's status.
+    async fn end(&self, reference: &str) -> Result<TaskResult, RequestError> {
+        let provider = &self.provider.at(Urgency::End);
+        match provider {
+            Provider::Plain(provider) => provider.close(reference).await?,
+            Provider::Stripe(provider) => provider.close(reference).await?,
+            // YooKassa cannot cancel a pending payment, which expires by itself.
+            Provider::YooKassa(_) => {}
+        }
+        // The user may have paid at that moment.
+        let status = each!(provider, one => one.status(reference).await)?;
+        Ok(status.result().unwrap_or(TaskResult::Left))
+    }
+
+    /// Captures or releases a card hold. A provider rejects the request if that was done before or the hold has lapsed, so the payment's
+    /// status afterwards decides.
+    async fn end_hold(
+        &self,
+        (ids, reference): (PaymentIds<'_>, &str),
+        end: HoldEnd,
+    ) -> Result<Option<TaskResult>, RequestError> {
+        let provider = &self.provider.at(Urgency::Refund);
+        let answered = match each!(provider, one => one.end_hold((ids, reference), end).await) {
+            answered @ (Ok(()) | Err(RequestError::Refused { .. })) => answered,
+            Err(error) => return Err(error),
+        };
+        match each!(provider, one => one.status(reference).await)? {
+            PaymentStatus::Paid => Ok(Some(TaskResult::Paid)),
+            PaymentStatus::Declined | PaymentStatus::Lapsed => Ok(Some(TaskResult::Lapsed)),
+            PaymentStatus::Open | PaymentStatus::Promised | PaymentStatus::Held => {
+                answered.map(|()| None)
+            }
+        }
+    }
+
+    async fn watch(
+        &self,
+        reference: &str,
+        is_promised: bool,
+        is_over: bool,
+    ) -> Result<Option<TaskResult>, RequestError> {
+        let provider = &self.provider.at(match is_over {
+            true => Urgency::End,
+            false => Urgency::Watch,
+        });
+        match each!(provider, one => one.status(reference).await)? {
+            PaymentStatus::Open if is_over => self.end(reference).await.map(Some),
+            PaymentStatus::Promised if !is_promised => Ok(Some(TaskResult::Promised)),
+            // The bank has had its time, and cannot be stopped.
+            PaymentStatus::Promised if is_over => Ok(Some(TaskResult::Left)),
+            status => Ok(status.result()),
+        }
+    }
+
+    async fn check_on_return(&self, reference: &str) -> Result<Option<TaskResult>, RequestError> {
+        let provider = &self.provider.at(Urgency::BuyerReturned);
+        // When many come back at once, one list answers them all.
+        let listed = match &self.open_payments {
+            Some(open_payments) if !provider.has_room() => {
+                open_payments.next_status(reference).await
+            }
+            _ => None,
+        };
+        let listed = listed.and_then(PaymentStatus::result);
+        if listed.is_some() {
+            return Ok(listed);
+        }
+        let status = each!(provider, one => one.status(reference).await)?;
+        Ok(Some(status.result().unwrap_or(TaskResult::NotYet)))
+    }
+
+    async fn follow(
+        &self,
+        reference: &str,
+        refund_id: Uuid,
+    ) -> Result<Option<TaskResult>, RequestError> {
+        let provider = &self.provider.at(Urgency::Review);
+        let refunds = each!(provider, one => one.refunds(reference).await)?;
+        let mut refunds = last_tries(refunds).into_iter();
+        let refund = refunds.find(|refund| refund.refund_id == Some(refund_id));
+        match refund.map(|refund| refund.state) {
+            Some(SentBackState::WithBank) => Ok(None),
+            Some(state) => Ok(RefundStatus::from(state).result()),
+            None => Err(RequestError::Retryable(format!(
+                "refund {refund_id} is not there"
+            ))),
+        }
+    }
+
+    async fn review(&self, reference: &str) -> Result<Gone, RequestError> {
+        let gone = match &self.provider.at(Urgency::Review) {
+            Provider::Plain(provider) => provider.gone(reference).await?,
+            Provider::Stripe(provider) => provider.gone(reference).await?,
+            Provider::YooKassa(provider) => Gone {
+                refunds: provider.refunds(reference).await?,
+                disputes: Vec::new(),
+            },
+        };
+        Ok(Gone {
+            refunds: last_tries(gone.refunds),
+            ..gone
+        })
+    }
+
+    async fn pay_out(
+        &self,
+        ids: PaymentIds<'_>,
+        money: Money,
+    ) -> Result<Option<TaskResult>, RequestError> {
+        let Provider::Plain(provider) = &self.provider else {
+            return Err(RequestError::refused("nobody pays out"));
+        };
+        Ok(match provider.pay_out(ids, money).await? {
+            PaymentStatus::Open | PaymentStatus::Promised | PaymentStatus::Held => None,
+            PaymentStatus::Paid => Some(TaskResult::Paid),
+            PaymentStatus::Declined | PaymentStatus::Lapsed => Some(TaskResult::Declined),
+        })
+    }
+
+    /// Attempts a task once. Returns `None` if it has no result yet.
+    async fn run_task(
+        &self,
+        (task, reference): (&Task, &str),
+        (ids, now): (PaymentIds<'_>, Timestamp),
+        (return_url, address): (&str, Option<&str>),
+    ) -> Result<Option<TaskResult>, RequestError> {
+        match task {
+            Task::Open {
+                money,
+                what,
+                until,
+                items,
+                may_take_days,
+                is_hold,
+                ..
+            } => {
+                let opening = NewPayment {
+                    ids,
+                    money: *money,
+                    what: what.as_deref().unwrap_or("Payment"),
+                    items,
+                    until: *until,
+                    may_take_days: *may_take_days,
+                    is_hold: *is_hold,
+                    address,
+                    return_url,
+                };
+                let provider = &self.provider.at(Urgency::Open);
+                let page = each!(provider, one => one.open(&opening).await)?;
+                let Page { reference, url } = page;
+                let reference = match self.name {
+                    "" => reference,
+                    name => format!("{name}:{reference}"),
+                };
+                let receipt_due = match provider {
+                    Provider::YooKassa(provider) => provider.owes_receipt(),
+                    _ => false,
+                };
+                Ok(Some(TaskResult::Opened {
+                    reference,
+                    url,
+                    receipt_due,
+                }))
+            }
+            Task::Watch {
+                until, is_promised, ..
+            } => {
+                let is_over = until.is_some_and(|until| until <= now);
+                self.watch(reference, *is_promised, is_over).await
+            }
+            Task::Close { .. } => self.end(reference).await.map(Some),
+            Task::Capture { .. } => self.end_hold((ids, reference), HoldEnd::Capture).await,
+            Task::Release { .. } => self.end_hold((ids, reference), HoldEnd::Release).await,
+            Task::Look { .. } => self.check_on_return(reference).await,
+            Task::Refund {
+                refund_id,
+                money,
+                items,
+                ..
+            } => {
+                let returning = NewRefund {
+                    ids,
+                    reference,
+                    refund_id: *refund_id,
+                    money: *money,
+                    items,
+                    address,
+                };
+                let provider = &self.provider.at(Urgency::Refund);
+                let back = each!(provider, one => one.send_refund(&returning).await)?;
+                Ok(back.result())
+            }
+            Task::Follow { refund_id, .. } => self.follow(reference, *refund_id).await,
+            Task::Review { .. } => {
+                let gone = self.review(reference).await?;
+                Ok(Some(TaskResult::Reviewed(gone)))
+            }
+            Task::Receipt { money, items, .. } => {
+                let is_given = match &self.provider.at(Urgency::Refund) {
+                    Provider::YooKassa(provider) => {
+                        provider
+                            .settle((ids, reference), (*money, items), address)
+                            .await?
+                    }
+                    _ => true,
+                };
+                Ok(Some(match is_given {
+                    true => TaskResult::Paid,
+                    false => TaskResult::Declined,
+                }))
+            }
+            Task::PayOut { money, .. } => self.pay_out(ids, *money).await,
+        }
+    }
+}
+
+/// The provider's ID of a task's payment, if it has one.
+fn reference(task: &Task) -> Option<&str> {
+    match task {
+        Task::Open { .. } | Task::PayOut { .. } => None,
+        Task::Watch { reference, .. }
+        | Task::Close { reference, .. }
+        | Task::Capture { reference, .. }
+        | Task::Release { reference, .. }
+        | Task::Look { reference, .. }
+        | Task::Refund { reference, .. }
+        | Task::Follow { reference, .. }
+        | Task::Review { reference, .. }
+        | Task::Receipt { reference, .. } => Some(reference),
+    }
+}
+
+/// A one-word name of a task's request.
+const fn request(task: &Task) -> &'static str {
+    match task {
+        Task::Open { .. } => "open",
+        Task::Watch { .. } => "watch",
+        Task::Close { .. } => "close",
+        Task::Capture { .. } => "capture",
+        Task::Release { .. } => "release",
+        Task::Look { .. } => "look",
+        Task::Refund { .. } => "refund",
+        Task::Follow { .. } => "follow",
+        Task::Review { .. } => "review",
+        Task::Receipt { .. } => "receipt",
+        Task::PayOut { .. } => "payout",
+    }
+}
+
+impl Providers {
+    /// The provider of a task, and its ID of the payment.
+    fn provider_of<'a>(&self, task: &'a Task) -> Result<(&ConfiguredProvider, &'a str), Attempt> {
+        if let Some(reference) = reference(task) {
+            return self.by_reference(reference).ok_or_else(|| {
+                let text = "the payment is of a provider that is not configured any more";
+                Attempt::Refused(text.to_owned())
+            });
+        }
+        let known = match task {
+            Task::Open { money, .. } => self.for_currency(money.currency),
+            _ => self.all.iter().find(|known| known.name.is_empty()),
+        };
+        known.map(|known| (known, "")).ok_or_else(|| {
+            tracing::warn!(payment = %task.payment_id(), "no configured provider accepts this payment; see [payments]");
+            Attempt::Done(TaskResult::Declined)
+        })
+    }
+
+    /// The user whose email address a task needs for a receipt. `owner` is the wallet's owner, for a task of a wallet.
+    pub(crate) fn addressee(&self, task: &Task, owner: Option<UserId>) -> Option<UserId> {
+        let (known, _) = self.provider_of(task).ok()?;
+        let Provider::YooKassa(provider) = &known.provider else {
+            return None;
+        };
+        let buyer = match task {
+            Task::Open { buyer, .. } | Task::Refund { buyer, .. } => buyer.or(owner),
+            Task::Receipt { buyer, .. } => Some(*buyer),
+            _ => None,
+        };
+        buyer.filter(|_| provider.gives_receipts())
+    }
+
+    /// The URL to return to after paying. For a sale, it is the sale's page on the host of `payments.return_url`.
+    fn return_url_for(&self, (domain, entity): (PaymentDomain, Uuid), task: &Task) -> String {
+        let page = match (domain, task) {
+            (
+                PaymentDomain::Sale,
+                Task::Open {
+                    may_take_days: true,
+                    ..
+                },
+            ) => "invoice",
+            (PaymentDomain::Sale, _) => "catalogue",
+            _ => return self.return_url.clone(),
+        };
+        let (scheme, rest) = self.return_url.split_once("://").unwrap_or_default();
+        let host = rest.split(['/', '?', '#']).next().unwrap_or_default();
+        format!("{scheme}://{host}/{page}/{entity}")
+    }
+
+    /// Attempts a task of an order once.
+    #[cfg(test)]
+    pub(crate) async fn attempt(&self, this: JobAttempt, task: &Task) -> Attempt {
+        self.attempt_for(this, (PaymentDomain::Order, task), None)
+            .await
+    }
+
+    /// Attempts a task once, with the buyer's mail address where it needs one.
+    pub(crate) async fn attempt_for(
+        &self,
+        this: JobAttempt,
+        (domain, task): (PaymentDomain, &Task),
+        address: Option<&str>,
+    ) -> Attempt {
+        let (known, reference) = match self.provider_of(task) {
+            Ok(found) => found,
+            Err(attempt) => return attempt,
+        };
+        let key = format!("{}-{}", this.key, this.failures / TRIES_BY_KEY);
+        let ids = PaymentIds {
+            entity: this.entity,
+            payment_id: task.payment_id(),
+            job_key: this.key,
+            key: &key,
+        };
+        let return_url = self.return_url_for((domain, this.entity), task);
+        let to = (return_url.as_str(), address);
+        let began = Instant::now();
+        let done = known.run_task((task, reference), (ids, this.now), to).await;
+        known.note(request(task), began, &done);
+        match done {
+            Ok(Some(result)) => Attempt::Done(result),
+            Ok(None) => Attempt::NotYet,
+            Err(RequestError::Busy) => Attempt::Busy,
+            Err(RequestError::Retryable(why)) => Attempt::Failed(why),
+            Err(RequestError::Refused { why, .. }) => {
+                tracing::warn!(payment = %task.payment_id(), why, "a payment provider rejected a request");
+                match task {
+                    Task::Open { .. }
+                    | Task::Refund { .. }
+                    | Task::Receipt { .. }
+                    | Task::PayOut { .. } => Attempt::Done(TaskResult::Declined),
+                    // A rejection says nothing about the payment's status, which is still needed.
+                    _ => Attempt::Refused(why),
+                }
+            }
+        }
+    }
+
+    /// Whether the open payments of a task's provider are polled in bulk.
+    pub(crate) fn polls_in_bulk(&self, task: &Task) -> bool {
+        let found = self.provider_of(task);
+        found.is_ok_and(|(known, _)| known.open_payments.is_some())
+    }
+
+    /// Waits for a payment to end, at a provider whose open payments are polled together. `since` is the start of its polling.
+    pub(crate) async fn wait(
+        &self,
+        task: &Task,
+        (since, now): (Timestamp, Timestamp),
+    ) -> WaitOutcome {
+        let Task::Watch {
+            reference,
+            until,
+            is_promised: false,
+            ..
+        } = task
+        else {
+            return WaitOutcome::PollSingly;
+        };
+        let Some((known, reference)) = self.by_reference(reference) else {
+            return WaitOutcome::PollSingly;
+        };
+        let left = until.map_or(WAIT_MAX, |until| {
+            Duration::from_millis(until.millis_since(now))
+        });
+        let (Some(open_payments), false) = (&known.open_payments, left.is_zero()) else {
+            return WaitOutcome::PollSingly;
+        };
+        if now.millis_since(since) > BULK_POLL_MS {
+            return WaitOutcome::PollSingly;
+        }
+        match open_payments
+            .wait(reference, since, left.min(WAIT_MAX))
+            .await
+        {
+            None | Some(PaymentStatus::Open) => WaitOutcome::Open,
+            Some(PaymentStatus::Promised) => WaitOutcome::PollSingly,
+            Some(status) => status.result().map_or(WaitOutcome::Open, WaitOutcome::Done),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use app_rules::Currency;
+
+    use super::*;
+
+    #[test]
+    fn a_refund_keeps_its_successful_attempt_or_else_the_last() {
+        let currency = Currency::from_code("EUR").expect("known");
+        let refund = |reference: &str, refund_id: Option<u128>, state| SentBack {
+            reference: reference.to_owned(),
+            refund_id: refund_id.map(Uuid::from_u128),
+            money: Money { minor: 1, currency },
+            state,
+        };
+        let tries = vec![
+            refund("re_6", None, SentBackState::Failed),
+            refund("re_5", Some(2), SentBackState::Failed),
+            refund("re_4", Some(1), SentBackState::WithBank),
+            refund("re_3", Some(1), SentBackState::Failed),
+            refund("re_2", Some(2), SentBackState::Sent),
+            refund("re_1", None, SentBackState::Sent),
+            refund("re_0", Some(2), SentBackState::Failed),
+        ];
+        let refunds = last_tries(tries);
+        let names: Vec<_> = refunds.iter().map(|one| one.reference.as_str()).collect();
+        assert_eq!(names, ["re_6", "re_2", "re_4", "re_1"]);
+    }
+}

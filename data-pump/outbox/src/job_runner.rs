@@ -1,0 +1,56 @@
+//! The seam through which an application runs its own outbox jobs.
+
+use std::fmt::Debug;
+use std::sync::Arc;
+
+use futures_util::future::BoxFuture;
+use grid::GridClient;
+use grid_core::PartitionId;
+use grid_core::relay::outbox::OutboxJob;
+use processing_unit::{NoApps, Platform};
+use tokio::task::JoinSet;
+
+use crate::job::{JobAttempt, Priority, QueueSpec, Step};
+use crate::outages::MonitoredService;
+use crate::webhooks::WebhookSender;
+
+/// A job during one of its attempts.
+#[derive(Clone, Copy)]
+pub struct RunningJob<'a> {
+    pub client: &'a GridClient<Platform>,
+    pub partition: PartitionId,
+    pub job: &'a OutboxJob,
+    pub attempt: JobAttempt,
+    pub(crate) webhooks: Option<&'a WebhookSender>,
+}
+
+/// Runs every job that is not the webhook of a deployed unit. The defaults are those of a grid without applications.
+pub trait JobRunner: Debug + Send + Sync {
+    /// The queue of the job with this body. A queue is created with its first job.
+    fn queue_of(&self, _body: &[u8]) -> (QueueSpec, Priority) {
+        (QueueSpec::new("unknown", 1), Priority::Normal)
+    }
+
+    fn attempt<'a>(&'a self, _running: RunningJob<'a>) -> BoxFuture<'a, Step> {
+        Box::pin(async { Step::unknown_job() })
+    }
+
+    /// While a queue's service is down, single jobs probe it and the others use up none of their attempts.
+    fn is_down(&self, _queue: QueueSpec) -> bool {
+        false
+    }
+
+    /// The configured services, for health reports.
+    fn services(&self) -> Vec<MonitoredService> {
+        Vec::new()
+    }
+
+    /// Starts tasks that run until the outbox stops.
+    fn start_background(self: Arc<Self>, _client: &GridClient<Platform>, _tasks: &mut JoinSet<()>) {
+    }
+
+    /// Divides the services' rate limits among this many nodes and gateways. Called before each full scan.
+    fn share_rate_limits(&self, _processes: usize) {}
+}
+
+impl JobRunner for NoApps {}

@@ -1,0 +1,281 @@
+//! Runs the outbox jobs of the partitions that this node leads.
+
+mod batched_results;
+mod ownership;
+pub(crate) mod progress;
+mod queues;
+pub(crate) mod schedule;
+mod webhook_jobs;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use futures_util::StreamExt;
+use futures_util::stream::FuturesUnordered;
+use grid::{GridClient, OpenJobs};
+use grid_core::relay::outbox::{JobUpdate, OutboxJob};
+use grid_core::{PartitionId, Timestamp};
+use processing_unit::messages::{Task, read_task};
+use processing_unit::{Platform, UnitKind};
+use tokio::task::JoinSet;
+use tokio_util::sync::CancellationToken;
+
+use crate::job::{JobAttempt, Priority, QueueSpec, Step, WEBHOOK_QUEUE};
+use crate::job_runner::{JobRunner, RunningJob};
+use crate::webhooks::WebhookSender;
+use batched_results::{BatchedResults, RECHECK_AFTER};
+use ownership::RestoreHold;
+use progress::{OutsideServices, Progress};
+use queues::Queues;
+use schedule::{ErrorUpdate, JobId, JobProfile, JobState, NextAttempt};
+
+/// Attempts after which a rejected job is left to an operator. With backoff they take an hour.
+const FAILURES_MAX: u32 = 64;
+/// The interval of full scans of the outbox, which pick up leader changes and jobs that an operator has retried.
+const SCAN_INTERVAL: Duration = Duration::from_secs(1);
+/// The timeout for committing a job's outcome to the log.
+const COMMIT_TIMEOUT: Duration = Duration::from_secs(5);
+/// The delay of a job whose service is rate limiting.
+const BUSY_PAUSE: Duration = Duration::from_secs(1);
+
+/// A node's runner of outbox jobs.
+#[derive(Debug)]
+pub struct Outbox {
+    kind: &'static dyn UnitKind,
+    runner: Arc<dyn JobRunner>,
+    /// Without it, no webhook is sent.
+    webhooks: Option<WebhookSender>,
+    progress: Progress,
+}
+
+impl Outbox {
+    pub fn new(
+        kind: &'static dyn UnitKind,
+        runner: Arc<dyn JobRunner>,
+        webhooks: Option<WebhookSender>,
+    ) -> Self {
+        Self {
+            kind,
+            runner,
+            webhooks,
+            progress: Progress::default(),
+        }
+    }
+
+    pub fn services(&self) -> OutsideServices {
+        let receivers = self.webhooks.as_ref().map(|sender| sender.away.clone());
+        OutsideServices {
+            watched: self.runner.services(),
+            away: receivers.unwrap_or_default(),
+        }
+    }
+
+    pub fn progress(&self) -> Progress {
+        self.progress.clone()
+    }
+
+    /// Runs jobs in a task of its own, until stopped.
+    pub fn spawn(self, client: GridClient<Platform>, stop: CancellationToken) {
+        tokio::spawn(run(Arc::new(self), client, stop));
+    }
+
+    fn classify(&self, body: &[u8]) -> (QueueSpec, JobProfile) {
+        let receiver = read_task(body).map(|Task::UnitWebhook(job)| job.webhook.receiver);
+        let (queue, priority) = match receiver {
+            Some(_) => (WEBHOOK_QUEUE, Priority::Normal),
+            None => self.runner.queue_of(body),
+        };
+        let profile = JobProfile {
+            kind: self.kind.job_kind(body),
+            priority,
+            receiver,
+        };
+        (queue, profile)
+    }
+}
+
+async fn run(outbox: Arc<Outbox>, client: GridClient<Platform>, stop: CancellationToken) {
+    // Dropping this set aborts the background tasks.
+    let mut background = JoinSet::new();
+    Arc::clone(&outbox.runner).start_background(&client, &mut background);
+    let (batch, committing) = BatchedResults::new(client.clone());
+    background.spawn(committing);
+    let mut queues = Queues::new(outbox.progress());
+    // The highest job number of each partition that is already queued.
+    let mut seen: BTreeMap<PartitionId, u64> = BTreeMap::new();
+    let mut hold = RestoreHold::default();
+    let mut urls = webhook_jobs::AssignedUrls::default();
+    let mut scan_at = Instant::now();
+    loop {
+        // Subscribe before scanning, so that no job added meanwhile is missed.
+        let mut opened: Vec<_> = client
+            .local_partitions()
+            .filter_map(|partition| client.jobs_opened(partition))
+            .collect();
+        let now = Instant::now();
+        if scan_at <= now {
+            scan_at = now + SCAN_INTERVAL;
+            seen.clear();
+            for (partition, receiver) in urls.refresh(&client, outbox.kind) {
+                let schedule = queues.schedule(WEBHOOK_QUEUE);
+                schedule.lock().restart(partition, receiver, now);
+            }
+            outbox.runner.share_rate_limits(client.gateways().len());
+        }
+        scan(&client, &outbox, &mut queues, &mut seen, &mut hold).await;
+        queues.set_down(|queue| outbox.runner.is_down(queue), Instant::now());
+        queues.begin(|job_id, job_state| {
+            let job = client.job(job_id.0, job_id.1)?;
+            let (client, outbox, batch) = (client.clone(), Arc::clone(&outbox), batch.clone());
+            Some(async move { attempt(&client, &outbox, &batch, job_id, &job, job_state).await })
+        });
+        let wakeups = opened.iter_mut().map(|opened| async {
+            // A replica that was removed adds no more jobs.
+            if opened.changed().await.is_err() {
+                std::future::pending::<()>().await;
+            }
+        });
+        let mut wakeups: FuturesUnordered<_> = wakeups.collect();
+        let wake = queues.next().map_or(scan_at, |next| next.min(scan_at));
+        tokio::select! {
+            () = stop.cancelled() => return,
+            () = queues.settle() => {}
+            Some(()) = wakeups.next() => {}
+            () = tokio::time::sleep_until(wake.into()) => {}
+        }
+    }
+}
+
+/// Queues new jobs. If `seen` is empty, scans all jobs and also drops the queued ones that no longer exist.
+async fn scan(
+    client: &GridClient<Platform>,
+    outbox: &Outbox,
+    queues: &mut Queues,
+    seen: &mut BTreeMap<PartitionId, u64>,
+    hold: &mut RestoreHold,
+) {
+    let now = Instant::now();
+    let is_full_scan = seen.is_empty();
+    let mut open_jobs = BTreeSet::new();
+    for partition in client.local_partitions() {
+        let after = seen.get(&partition).copied().unwrap_or(0);
+        let Some(OpenJobs { grid, errands }) = client.jobs_after(partition, after) else {
+            continue;
+        };
+        match grid {
+            Some(grid) if grid != client.grid_id() => continue,
+            Some(_) => {}
+            None if errands.is_empty() || hold.is_active(client).await => continue,
+            None => {
+                let grid = client.grid_id();
+                commit_update(client, partition, JobUpdate::RunBy { grid }).await;
+                continue;
+            }
+        }
+        let last = errands.last().map_or(after, |job| job.number);
+        seen.insert(partition, last);
+        let waiting = errands.into_iter().filter(|job| job.given_up.is_none());
+        for job in waiting {
+            let job_id = (partition, job.number);
+            if !queues.contains(job_id) {
+                let (queue, profile) = outbox.classify(&job.body);
+                queues.schedule(queue).lock().add(job_id, profile, now);
+            }
+            if is_full_scan {
+                open_jobs.insert(job_id);
+            }
+        }
+    }
+    if is_full_scan {
+        queues.retain(&open_jobs);
+    }
+}
+
+/// Attempts a job. Returns its next attempt, or `None` if it has ended.
+async fn attempt(
+    client: &GridClient<Platform>,
+    outbox: &Outbox,
+    batch: &BatchedResults,
+    (partition, number): JobId,
+    job: &OutboxJob,
+    job_state: JobState,
+) -> Option<NextAttempt> {
+    let now_ms = u64::try_from(jiff::Timestamp::now().as_millisecond()).unwrap_or_default();
+    let job_attempt = JobAttempt {
+        entity: job.entity,
+        key: job.key,
+        failures: job_state.failures,
+        now: Timestamp::from_millis(now_ms),
+    };
+    let running = RunningJob {
+        client,
+        partition,
+        job,
+        attempt: job_attempt,
+        webhooks: outbox.webhooks.as_ref(),
+    };
+    let step = match read_task(&job.body) {
+        Some(Task::UnitWebhook(job)) => match running.with_current_url(outbox.kind, &job) {
+            Some(webhook) => running.deliver_webhook(&webhook).await,
+            None => Step::Busy,
+        },
+        None => outbox.runner.attempt(running).await,
+    };
+    let is_batched = matches!(step, Step::DoneBatched(_));
+    let next_attempt = |job_state, pause, error| {
+        Some(NextAttempt {
+            job_state,
+            pause,
+            error,
+        })
+    };
+    let failed = |pause: Option<Duration>, reason: String| {
+        let (job_state, usual) = job_state.failed();
+        next_attempt(job_state, pause.unwrap_or(usual), ErrorUpdate::Set(reason))
+    };
+    let update = match step {
+        Step::Done(result) | Step::DoneBatched(result) => JobUpdate::Done { number, result },
+        Step::Again(pause) => return next_attempt(JobState::default(), pause, ErrorUpdate::Clear),
+        Step::Waits(pause, why) => {
+            return next_attempt(JobState::default(), pause, ErrorUpdate::Set(why));
+        }
+        Step::Busy => return next_attempt(job_state, BUSY_PAUSE, ErrorUpdate::Unchanged),
+        Step::Unreachable(pause, reason) => {
+            tracing::debug!(%partition, number, reason, "an outbox job failed, and will be retried");
+            return failed(pause, reason);
+        }
+        Step::Refused(reason) if job_state.failures + 1 < FAILURES_MAX => {
+            tracing::debug!(%partition, number, reason, "an outbox job failed, and will be retried");
+            return failed(None, reason);
+        }
+        Step::RetryAfter(delay, reason) if job_state.failures + 1 < FAILURES_MAX => {
+            tracing::debug!(%partition, number, reason, ?delay, "an outbox job is retried");
+            return failed(Some(delay.max(job_state.failed().1)), reason);
+        }
+        Step::Refused(reason) | Step::RetryAfter(_, reason) | Step::GivenUp(reason) => {
+            tracing::warn!(%partition, number, reason, "an outbox job is given up; see `grid outbox list`");
+            JobUpdate::GivenUp { number, reason }
+        }
+    };
+    if is_batched && batch.try_queue(partition, &update) {
+        return next_attempt(JobState::default(), RECHECK_AFTER, ErrorUpdate::Clear);
+    }
+    match commit_update(client, partition, update).await {
+        true => None,
+        false => failed(
+            None,
+            "the job's result could not be committed to the grid".to_owned(),
+        ),
+    }
+}
+
+async fn commit_update(
+    client: &GridClient<Platform>,
+    partition: PartitionId,
+    update: JobUpdate,
+) -> bool {
+    let deadline = Instant::now() + COMMIT_TIMEOUT;
+    let response = client.update_job(partition, update, deadline).await;
+    response.is_ok()
+}

@@ -1,0 +1,192 @@
+//! The runner's queues. Each class of jobs has its own concurrency limit, so that a slow service delays no other.
+
+use std::collections::BTreeSet;
+use std::task::{Context, Poll};
+use std::time::{Duration, Instant};
+
+use tokio::task::JoinSet;
+
+use super::progress::{Progress, SharedSchedule};
+use super::schedule::{JobId, JobState, NextAttempt};
+use crate::job::QueueSpec;
+
+/// The pause between attempts while a queue's service is down.
+const PROBE_PAUSE: Duration = Duration::from_secs(1);
+
+/// Resolves to a job's next attempt, or to `None` if the job has ended.
+pub(super) trait RunningAttempt:
+    Future<Output = Option<NextAttempt>> + Send + 'static
+{
+}
+
+impl<A: Future<Output = Option<NextAttempt>> + Send + 'static> RunningAttempt for A {}
+
+#[derive(Debug)]
+struct Queue {
+    spec: QueueSpec,
+    schedule: SharedSchedule,
+    attempts: JoinSet<(JobId, Option<NextAttempt>)>,
+    /// While the queue's service is down, the earliest time of the next attempt.
+    probe_at: Option<Instant>,
+}
+
+impl Queue {
+    /// Starts due jobs, up to the concurrency limit.
+    fn begin<A: RunningAttempt>(&mut self, start: &impl Fn(JobId, JobState) -> Option<A>) {
+        let now = Instant::now();
+        while self.free() > 0 && self.probe_at.is_none_or(|at| at <= now) {
+            let due = self.schedule.lock().take(now, self.free());
+            let Some((job_id, job_state)) = due else {
+                return;
+            };
+            let Some(attempt) = start(job_id, job_state) else {
+                self.schedule.lock().end(job_id);
+                continue;
+            };
+            self.attempts.spawn(async move { (job_id, attempt.await) });
+            self.probe_at = self.probe_at.map(|_| now + PROBE_PAUSE);
+        }
+    }
+
+    fn free(&self) -> usize {
+        self.spec.concurrency - self.attempts.len()
+    }
+
+    /// Reschedules or removes the job of an attempt that has ended. Returns whether there was one.
+    fn settle(&mut self, context: &mut Context<'_>) -> bool {
+        let Poll::Ready(Some(ended)) = self.attempts.poll_join_next(context) else {
+            return false;
+        };
+        let mut schedule = self.schedule.lock();
+        match ended {
+            Ok((job_id, Some(next))) => schedule.reschedule(job_id, next, Instant::now()),
+            Ok((job_id, None)) => schedule.end(job_id),
+            // The next scan finds the job again.
+            Err(_) => {}
+        }
+        true
+    }
+
+    /// When the next job is due; `None` if there is none, or the queue is at its limit.
+    fn next(&self) -> Option<Instant> {
+        let due = self.schedule.lock().next().filter(|_| self.free() > 0)?;
+        Some(self.probe_at.map_or(due, |at| at.max(due)))
+    }
+}
+
+#[derive(Debug)]
+pub(super) struct Queues {
+    all: Vec<Queue>,
+    progress: Progress,
+}
+
+impl Queues {
+    pub(super) fn new(progress: Progress) -> Self {
+        let all = Vec::new();
+        Self { all, progress }
+    }
+
+    /// The schedule of a queue, which is created on first use.
+    pub(super) fn schedule(&mut self, spec: QueueSpec) -> &SharedSchedule {
+        let index = self.all.iter().position(|queue| queue.spec == spec);
+        let index = index.unwrap_or_else(|| {
+            self.all.push(Queue {
+                spec,
+                schedule: self.progress.add_queue(spec),
+                attempts: JoinSet::new(),
+                probe_at: None,
+            });
+            self.all.len() - 1
+        });
+        &self.all[index].schedule
+    }
+
+    pub(super) fn contains(&self, job_id: JobId) -> bool {
+        let mut queues = self.all.iter();
+        queues.any(|queue| queue.schedule.lock().knows(job_id))
+    }
+
+    /// Forgets the jobs that are not in `open`.
+    pub(super) fn retain(&mut self, open: &BTreeSet<JobId>) {
+        for queue in &mut self.all {
+            queue.schedule.lock().retain(open);
+        }
+    }
+
+    /// Once a service is back, the priorities alone decide the order: an urgent job does not sit out its backoff while bulk jobs run.
+    pub(super) fn set_down(&mut self, is_down: impl Fn(QueueSpec) -> bool, now: Instant) {
+        for queue in &mut self.all {
+            if is_down(queue.spec) {
+                queue.probe_at.get_or_insert(now + PROBE_PAUSE);
+            } else if queue.probe_at.take().is_some() {
+                queue.schedule.lock().end_backoffs(now);
+            }
+        }
+    }
+
+    /// Starts the jobs that are due. `start` returns `None` for a job that has ended meanwhile.
+    pub(super) fn begin<A: RunningAttempt>(
+        &mut self,
+        start: impl Fn(JobId, JobState) -> Option<A>,
+    ) {
+        for queue in &mut self.all {
+            queue.begin(&start);
+        }
+    }
+
+    /// When the next job can start.
+    pub(super) fn next(&self) -> Option<Instant> {
+        self.all.iter().filter_map(Queue::next).min()
+    }
+
+    /// Waits for an attempt to end. Every queue is polled each time, so that a busy one starves no other.
+    pub(super) async fn settle(&mut self) {
+        std::future::poll_fn(|context| {
+            let mut poll = Poll::Pending;
+            for queue in &mut self.all {
+                if queue.settle(context) {
+                    poll = Poll::Ready(());
+                }
+            }
+            poll
+        })
+        .await;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use grid_core::PartitionId;
+    use processing_unit::messages::JobKind;
+
+    use super::*;
+    use crate::job::{Priority, WEBHOOK_QUEUE};
+    use crate::runner::schedule::JobProfile;
+
+    #[tokio::test]
+    async fn a_full_queue_delays_no_other() {
+        let (progress, slow) = (Progress::default(), QueueSpec::new("slow", 1));
+        let mut queues = Queues::new(progress.clone());
+        let profile = JobProfile {
+            kind: JobKind::Signal,
+            priority: Priority::Normal,
+            receiver: None,
+        };
+        for (number, queue) in (1..).zip([slow, slow, WEBHOOK_QUEUE]) {
+            let mut schedule = queues.schedule(queue).lock();
+            schedule.add((PartitionId(0), number), profile, Instant::now());
+        }
+        let waiting = || [slow, WEBHOOK_QUEUE].map(|queue| progress.waiting(queue));
+        assert_eq!(waiting(), [2, 1]);
+        queues.begin(|(_, number), _| {
+            Some(async move {
+                if number == 1 {
+                    std::future::pending::<()>().await;
+                }
+                None
+            })
+        });
+        queues.settle().await;
+        assert_eq!(waiting(), [2, 0]);
+    }
+}

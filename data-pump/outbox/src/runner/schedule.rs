@@ -1,0 +1,480 @@
+//! Each outbox job's next attempt and last error. The cost depends on the number of attempts, not on the number of waiting jobs.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use grid_core::PartitionId;
+use processing_unit::messages::JobKind;
+use uuid::Uuid;
+
+use crate::job::Priority;
+
+/// The pause after the first failure; each one after it is twice as long, up to ...
+const RETRY_MS: u64 = 500;
+/// ... this.
+const RETRY_MS_MAX: u64 = 60_000;
+
+/// A job's partition and number.
+pub(crate) type JobId = (PartitionId, u64);
+
+/// The state of an unfinished job.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct JobState {
+    /// The number of consecutive failed attempts.
+    pub(crate) failures: u32,
+}
+
+impl JobState {
+    /// Notes an attempt that failed, and says how long to wait.
+    pub(crate) fn failed(self) -> (Self, Duration) {
+        let wait_ms = (RETRY_MS << self.failures.min(16)).min(RETRY_MS_MAX);
+        let failures = self.failures.saturating_add(1);
+        (Self { failures }, Duration::from_millis(wait_ms))
+    }
+}
+
+/// How an attempt changes a job's last error.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum ErrorUpdate {
+    /// The attempt succeeded.
+    Clear,
+    /// The previous error still applies.
+    Unchanged,
+    /// The error that blocks the job.
+    Set(String),
+}
+
+/// The schedule of a job after an attempt.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct NextAttempt {
+    pub(crate) job_state: JobState,
+    pub(crate) pause: Duration,
+    pub(crate) error: ErrorUpdate,
+}
+
+/// The properties of a job that decide its turn.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct JobProfile {
+    pub(crate) kind: JobKind,
+    pub(crate) priority: Priority,
+    /// Set for the jobs of which one receiver can have many at a time.
+    pub(crate) receiver: Option<Uuid>,
+}
+
+#[derive(Clone, Debug)]
+struct ScheduledJob {
+    profile: JobProfile,
+    /// Whether the running attempt uses settings that have changed since.
+    is_outdated: bool,
+    job_state: JobState,
+    /// `None` while it is being tried.
+    at: Option<Instant>,
+    tries: u32,
+    blocker: Option<Blocker>,
+}
+
+impl ScheduledJob {
+    fn bring_forward(&mut self, job_id: JobId, due: &mut Turns, now: Instant) {
+        let priority = self.profile.priority;
+        if let Some(at) = self.at.filter(|at| *at > now)
+            && due.remove(&(priority, at, job_id))
+        {
+            self.at = Some(now);
+            due.insert((priority, now, job_id));
+        }
+    }
+}
+
+#[derive(Clone, Debug)]
+struct Blocker {
+    since: Instant,
+    by: Arc<str>,
+}
+
+/// This node's attempts of a job.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct JobAttempts {
+    /// How often, since this node leads its partition.
+    pub tries: u32,
+    /// The error of the last attempt, if it had one.
+    pub last_error: Option<Arc<str>>,
+    /// How long until it is tried again; `None` while it is being tried.
+    pub next_in: Option<Duration>,
+}
+
+/// A receiver with running attempts.
+#[derive(Debug, Default)]
+struct BusyReceiver {
+    running: usize,
+    /// Due jobs that wait for one of those attempts to end.
+    held: BTreeSet<Turn>,
+}
+
+/// A job's next attempt. Among the jobs that are due, the first in this order runs next.
+type Turn = (Priority, Instant, JobId);
+
+#[derive(Debug, Default)]
+struct Turns(BTreeMap<Priority, BTreeSet<Turn>>);
+
+impl Turns {
+    fn insert(&mut self, turn: Turn) {
+        self.0.entry(turn.0).or_default().insert(turn);
+    }
+
+    fn extend(&mut self, turns: impl IntoIterator<Item = Turn>) {
+        turns.into_iter().for_each(|turn| self.insert(turn));
+    }
+
+    fn remove(&mut self, turn: &Turn) -> bool {
+        self.0
+            .get_mut(&turn.0)
+            .is_some_and(|turns| turns.remove(turn))
+    }
+
+    /// The earliest turn of each priority, highest priority first.
+    fn first_turns(&self) -> impl Iterator<Item = Turn> {
+        self.0.values().filter_map(BTreeSet::first).copied()
+    }
+}
+
+/// The jobs of one queue, ordered by priority and due time.
+#[derive(Debug, Default)]
+pub(crate) struct Schedule {
+    known: BTreeMap<JobId, ScheduledJob>,
+    due: Turns,
+    busy: BTreeMap<Uuid, BusyReceiver>,
+    /// The most recent error text, shared because one outage blocks thousands of jobs.
+    last_error: Option<Arc<str>>,
+}
+
+impl Schedule {
+    /// Adds a job, unless it is known.
+    pub(crate) fn add(&mut self, job_id: JobId, profile: JobProfile, now: Instant) {
+        if let std::collections::btree_map::Entry::Vacant(free) = self.known.entry(job_id) {
+            free.insert(ScheduledJob {
+                profile,
+                is_outdated: false,
+                job_state: JobState::default(),
+                at: Some(now),
+                tries: 0,
+                blocker: None,
+            });
+            self.due.insert((profile.priority, now, job_id));
+        }
+    }
+
+    pub(crate) fn knows(&self, job_id: JobId) -> bool {
+        self.known.contains_key(&job_id)
+    }
+
+    /// The next job that is due. A receiver gets no more attempts than the queue has `free` places, so one that hangs leaves
+    /// room for the others.
+    pub(crate) fn take(&mut self, now: Instant, free: usize) -> Option<(JobId, JobState)> {
+        loop {
+            let turn = self.due.first_turns().find(|(_, at, _)| *at <= now)?;
+            self.due.remove(&turn);
+            let (.., job_id) = turn;
+            let known = self.known.get_mut(&job_id)?;
+            if let Some(receiver) = known.profile.receiver {
+                let busy = self.busy.entry(receiver).or_default();
+                if busy.running >= free {
+                    busy.held.insert(turn);
+                    continue;
+                }
+                busy.running += 1;
+            }
+            known.at = None;
+            known.tries = known.tries.saturating_add(1);
+            return Some((job_id, known.job_state));
+        }
+    }
+
+    fn finish_attempt(&mut self, receiver: Option<Uuid>) {
+        let Some((receiver, mut busy)) = receiver.and_then(|id| self.busy.remove_entry(&id)) else {
+            return;
+        };
+        busy.running -= 1;
+        if busy.running == 0 {
+            return self.due.extend(busy.held);
+        }
+        // Two for one, so that the receiver's concurrency grows back when the queue has room.
+        self.due
+            .extend(std::iter::from_fn(|| busy.held.pop_first()).take(2));
+        self.busy.insert(receiver, busy);
+    }
+
+    /// Ends the backoff of a receiver's jobs in a partition, because its settings have changed.
+    pub(crate) fn restart(&mut self, partition: PartitionId, receiver: Uuid, now: Instant) {
+        let jobs = self.known.range_mut((partition, 0)..=(partition, u64::MAX));
+        for (job_id, job) in jobs.filter(|(_, job)| job.profile.receiver == Some(receiver)) {
+            (job.job_state, job.is_outdated) = (JobState::default(), job.at.is_none());
+            job.bring_forward(*job_id, &mut self.due, now);
+        }
+    }
+
+    /// Ends the backoff of all jobs that have failed, because their service is back.
+    pub(crate) fn end_backoffs(&mut self, now: Instant) {
+        let jobs = self.known.iter_mut();
+        for (job_id, job) in jobs.filter(|(_, job)| job.job_state.failures > 0) {
+            job.bring_forward(*job_id, &mut self.due, now);
+        }
+    }
+
+    /// The time of the next attempt.
+    pub(crate) fn next(&self) -> Option<Instant> {
+        self.due.first_turns().map(|(_, at, _)| at).min()
+    }
+
+    /// Reschedules a job after an attempt.
+    pub(crate) fn reschedule(&mut self, job_id: JobId, next: NextAttempt, now: Instant) {
+        let Some(known) = self.known.get_mut(&job_id) else {
+            return;
+        };
+        let (at, job_state) = match std::mem::take(&mut known.is_outdated) {
+            true => (now, JobState::default()),
+            false => (now + next.pause, next.job_state),
+        };
+        (known.at, known.job_state) = (Some(at), job_state);
+        let profile = known.profile;
+        match next.error {
+            ErrorUpdate::Unchanged => {}
+            ErrorUpdate::Clear => known.blocker = None,
+            ErrorUpdate::Set(error) => {
+                let by = self.last_error.take().filter(|last| **last == *error);
+                let by = by.unwrap_or_else(|| error.into());
+                self.last_error = Some(Arc::clone(&by));
+                let since = known.blocker.as_ref().map_or(now, |blocker| blocker.since);
+                known.blocker = Some(Blocker { since, by });
+            }
+        }
+        self.due.insert((profile.priority, at, job_id));
+        self.finish_attempt(profile.receiver);
+    }
+
+    /// The number of waiting and running jobs.
+    pub(crate) fn len(&self) -> usize {
+        self.known.len()
+    }
+
+    pub(crate) fn attempts(&self, job_id: JobId, now: Instant) -> Option<JobAttempts> {
+        let known = self.known.get(&job_id)?;
+        Some(JobAttempts {
+            tries: known.tries,
+            last_error: known
+                .blocker
+                .as_ref()
+                .map(|blocker| Arc::clone(&blocker.by)),
+            next_in: known.at.map(|at| at.saturating_duration_since(now)),
+        })
+    }
+
+    /// The kind of each job that has been blocked since `time` or earlier.
+    pub(crate) fn blocked_since(&self, time: Instant) -> impl Iterator<Item = JobKind> {
+        let blocked = self.known.values().filter(move |known| {
+            let blocker = known.blocker.as_ref();
+            blocker.is_some_and(|blocker| blocker.since <= time)
+        });
+        blocked.map(|known| known.profile.kind)
+    }
+
+    /// Removes a finished job.
+    pub(crate) fn end(&mut self, job_id: JobId) {
+        let Some(ScheduledJob { at, profile, .. }) = self.known.remove(&job_id) else {
+            return;
+        };
+        let Some(at) = at else {
+            return self.finish_attempt(profile.receiver);
+        };
+        let turn = (profile.priority, at, job_id);
+        self.due.remove(&turn);
+        if let Some(busy) = profile.receiver.and_then(|id| self.busy.get_mut(&id)) {
+            busy.held.remove(&turn);
+        }
+    }
+
+    /// Removes the jobs that are not in `open_jobs`, except those with a running attempt.
+    pub(crate) fn retain(&mut self, open_jobs: &BTreeSet<JobId>) {
+        let gone = self.known.iter();
+        let gone =
+            gone.filter(|(job_id, known)| known.at.is_some() && !open_jobs.contains(*job_id));
+        for job_id in gone.map(|(job_id, _)| *job_id).collect::<Vec<_>>() {
+            self.end(job_id);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn pauses_grow_and_are_bounded() {
+        let mut job_state = JobState::default();
+        let mut waits = Vec::new();
+        for _ in 0..12 {
+            let wait;
+            (job_state, wait) = job_state.failed();
+            waits.push(wait.as_millis());
+        }
+        assert_eq!((waits[0], waits[1], waits[11]), (500, 1_000, 60_000));
+        assert_eq!(job_state.failures, 12);
+    }
+
+    const KIND: JobKind = JobKind::Refund;
+    const PLAIN: JobProfile = JobProfile {
+        kind: KIND,
+        priority: Priority::Normal,
+        receiver: None,
+    };
+
+    fn next(pause: Duration, error: ErrorUpdate) -> NextAttempt {
+        let job_state = JobState::default();
+        NextAttempt {
+            job_state,
+            pause,
+            error,
+        }
+    }
+
+    #[test]
+    fn jobs_run_in_order_of_due_time_with_one_attempt_each_at_a_time() {
+        let now = Instant::now();
+        let second = Duration::from_secs(1);
+        let later = now + second;
+        let job_id = |number| (PartitionId(1), number);
+        let mut schedule = Schedule::default();
+        schedule.add(job_id(2), PLAIN, now);
+        schedule.add(job_id(1), PLAIN, now);
+        let (first, _) = schedule.take(now, 1).expect("due");
+        assert_eq!(first, job_id(1));
+        schedule.add(job_id(1), PLAIN, now);
+        assert_eq!(
+            schedule.take(now, 1).map(|(job_id, _)| job_id),
+            Some(job_id(2))
+        );
+        assert_eq!(schedule.take(later, 1), None, "both are being tried");
+        schedule.reschedule(first, next(second, ErrorUpdate::Clear), now);
+        assert_eq!(
+            (schedule.take(now, 1), schedule.next()),
+            (None, Some(later))
+        );
+        schedule.retain(&BTreeSet::new());
+        assert_eq!(schedule.next(), None);
+        schedule.end(job_id(2));
+        schedule.add(job_id(2), PLAIN, now);
+        assert_eq!(
+            schedule.take(now, 1).map(|(job_id, _)| job_id),
+            Some(job_id(2))
+        );
+    }
+
+    #[test]
+    fn a_jobs_last_error_is_reported_until_an_attempt_succeeds() {
+        let start = Instant::now();
+        let at = |s| start + Duration::from_secs(s);
+        let job_id = (PartitionId(1), 1);
+        let mut schedule = Schedule::default();
+        schedule.add(job_id, PLAIN, start);
+        let mut goes_on = |s, error| {
+            schedule.take(at(s), 1).expect("due");
+            assert_eq!(
+                schedule.attempts(job_id, at(s)).expect("there").next_in,
+                None
+            );
+            schedule.reschedule(job_id, next(Duration::from_secs(5), error), at(s));
+            let attempts = schedule.attempts(job_id, at(s + 1)).expect("there");
+            assert_eq!(attempts.next_in, Some(Duration::from_secs(4)));
+            let blocker = schedule.blocked_since(at(0)).collect::<Vec<_>>();
+            (
+                attempts.tries,
+                attempts.last_error.as_deref() == Some("away"),
+                blocker,
+            )
+        };
+        let away = || ErrorUpdate::Set("away".to_owned());
+        assert_eq!(goes_on(0, away()), (1, true, vec![KIND]));
+        assert_eq!(
+            goes_on(10, away()),
+            (2, true, vec![KIND]),
+            "since the first"
+        );
+        assert_eq!(goes_on(20, ErrorUpdate::Unchanged), (3, true, vec![KIND]));
+        assert_eq!(goes_on(30, ErrorUpdate::Clear), (4, false, vec![]));
+        assert_eq!(goes_on(40, away()), (5, true, vec![]), "anew");
+    }
+
+    #[test]
+    fn a_hanging_receiver_leaves_room_for_others_and_a_new_url_ends_its_backoff() {
+        let (now, partition) = (Instant::now(), PartitionId(0));
+        let [hanging, healthy] = [1, 2].map(Uuid::from_u128);
+        let mut schedule = Schedule::default();
+        for (number, receiver) in (1..).zip([hanging, hanging, hanging, healthy]) {
+            schedule.add(
+                (partition, number),
+                JobProfile {
+                    receiver: Some(receiver),
+                    ..PLAIN
+                },
+                now,
+            );
+        }
+        let take = |schedule: &mut Schedule, free| schedule.take(now, free).map(|(job, _)| job.1);
+        let started = [4, 3, 2, 1].map(|free| take(&mut schedule, free));
+        assert_eq!(started, [Some(1), Some(2), Some(4), None]);
+
+        let backoff = NextAttempt {
+            job_state: JobState { failures: 9 },
+            pause: Duration::from_secs(3_600),
+            error: ErrorUpdate::Unchanged,
+        };
+        schedule.reschedule((partition, 1), backoff.clone(), now);
+        assert_eq!(
+            [9, 9].map(|free| take(&mut schedule, free)),
+            [Some(3), None]
+        );
+        schedule.restart(partition, hanging, now);
+        schedule.reschedule((partition, 2), backoff, now);
+        assert_eq!(
+            [9, 9].map(|free| take(&mut schedule, free)),
+            [Some(1), Some(2)]
+        );
+    }
+
+    #[test]
+    fn a_higher_priority_goes_first_unless_it_is_backing_off() {
+        let (start, partition) = (Instant::now(), PartitionId(0));
+        let at = |ms| start + Duration::from_millis(ms);
+        let mut schedule = Schedule::default();
+        let priorities = [
+            Priority::Bulk,
+            Priority::Bulk,
+            Priority::Normal,
+            Priority::Urgent,
+        ];
+        for (number, priority) in (1..).zip(priorities) {
+            schedule.add(
+                (partition, number),
+                JobProfile { priority, ..PLAIN },
+                at(number),
+            );
+        }
+        assert_eq!(schedule.next(), Some(at(1)));
+        let take = |schedule: &mut Schedule| schedule.take(at(10), 9).map(|(job, _)| job.1);
+        assert_eq!(take(&mut schedule), Some(4));
+
+        let backoff = NextAttempt {
+            job_state: JobState { failures: 9 },
+            ..next(Duration::from_secs(60), ErrorUpdate::Unchanged)
+        };
+        schedule.reschedule((partition, 4), backoff, at(10));
+        assert_eq!(take(&mut schedule), Some(3));
+        let tomorrow = next(Duration::from_secs(86_400), ErrorUpdate::Unchanged);
+        schedule.reschedule((partition, 3), tomorrow, at(10));
+        assert_eq!(take(&mut schedule), Some(1));
+
+        schedule.end_backoffs(at(10));
+        let rest = [(); 3].map(|()| take(&mut schedule));
+        assert_eq!(rest, [Some(4), Some(2), None], "a daily quota still holds");
+    }
+}

@@ -1,0 +1,94 @@
+//! Attempts webhooks. A unit's webhook goes to the URL that is assigned now, which may not be the one in its job.
+
+use std::borrow::Cow;
+use std::collections::BTreeMap;
+
+use futures_util::future::BoxFuture;
+use grid::GridClient;
+use grid_core::PartitionId;
+use processing_unit::jobs::write_result;
+use processing_unit::units::{UnitWebhook, UnitsSpace, webhook_receiver};
+use processing_unit::webhook::{Webhook, WebhookOutcome};
+use processing_unit::{Platform, UnitKind};
+use uuid::Uuid;
+
+use crate::job::Step;
+use crate::job_runner::RunningJob;
+use crate::webhooks::DeliveryOutcome;
+
+/// The URLs of units' webhooks at the last scan, by partition and receiver ID.
+#[derive(Default)]
+pub(super) struct AssignedUrls(BTreeMap<(PartitionId, Uuid), String>);
+
+impl AssignedUrls {
+    /// Returns the receivers whose URLs have changed since the last call.
+    pub(super) fn refresh(
+        &mut self,
+        client: &GridClient<Platform>,
+        kind: &dyn UnitKind,
+    ) -> Vec<(PartitionId, Uuid)> {
+        let before = std::mem::take(&mut self.0);
+        for partition in client.local_partitions() {
+            client.inspect_led(partition, |state| {
+                for (_, release) in kind.units(state).into_iter().flat_map(UnitsSpace::releases) {
+                    for (name, url) in &release.webhooks {
+                        let receiver = webhook_receiver(&release.interface.name, name);
+                        self.0.insert((partition, receiver), url.clone());
+                    }
+                }
+            });
+        }
+        let changed = before
+            .into_iter()
+            .filter(|(key, old)| self.0.get(key).is_some_and(|new| new != old));
+        changed.map(|(key, _)| key).collect()
+    }
+}
+
+impl<'a> RunningJob<'a> {
+    /// The job keeps its own URL if its unit, or the webhook's declaration, was removed. `None` if this node has lost the partition.
+    pub(super) fn with_current_url(
+        self,
+        kind: &dyn UnitKind,
+        job: &'a UnitWebhook,
+    ) -> Option<Cow<'a, Webhook>> {
+        self.client.inspect_led(self.partition, |state| {
+            let own = kind
+                .units(state)?
+                .releases()
+                .find(|(first_epoch, release)| {
+                    release.interface.name == job.from.unit && *first_epoch <= job.epoch
+                });
+            let mut webhook = Cow::Borrowed(&job.webhook);
+            let current = own.and_then(|(_, release)| release.webhooks.get(&job.name));
+            if let Some(url) = current.filter(|url| **url != webhook.url) {
+                webhook.to_mut().url.clone_from(url);
+            }
+            Some(webhook)
+        })?
+    }
+
+    /// Makes one attempt to deliver the job's webhook.
+    pub fn deliver_webhook(self, webhook: &'a Webhook) -> BoxFuture<'a, Step> {
+        let rejected = |reason: &str| {
+            DeliveryOutcome::Over(WebhookOutcome::Refused {
+                status: None,
+                reason: reason.to_owned(),
+            })
+        };
+        Box::pin(async move {
+            let outcome = match self.webhooks {
+                None => rejected("this node sends no webhooks"),
+                Some(sender) if webhook.url.is_empty() => {
+                    sender.away.end(self.attempt.key);
+                    rejected("an operator has turned the webhook off")
+                }
+                Some(sender) => sender.attempt(self.attempt, self.job.at, webhook).await,
+            };
+            match outcome {
+                DeliveryOutcome::Over(outcome) => Step::Done(write_result(&outcome)),
+                DeliveryOutcome::Again(pause, reason) => Step::Unreachable(Some(pause), reason),
+            }
+        })
+    }
+}

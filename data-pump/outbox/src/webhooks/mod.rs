@@ -1,0 +1,298 @@
+//! Outgoing webhooks, by the Standard Webhooks specification, version 1.0.
+//!
+//! ```text
+//!   outbox job ──► resolve and check the receiver's address (`receivers`) ──► a connection to that address
+//!                                     sign with the receiver's secret (`secrets`) ──┘
+//! ```
+//!
+//! Users other than operators can register receivers. Redirects are therefore not followed, and only the start of a response is
+//! reported.
+//!
+//! Invariants:
+//! - A webhook keeps its ID in all attempts, so that the receiver can detect duplicates.
+//! - The connection goes to the address that was checked.
+//! - A receiver that hangs delays no other receiver.
+
+mod failing_receivers;
+mod receivers;
+mod secrets;
+#[cfg(test)]
+mod tests;
+
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use axum::body::Bytes;
+use axum::http::{Request, StatusCode, Uri, header, response};
+use grid_config::WebhookSettings;
+use grid_core::Timestamp;
+use http_body_util::{BodyExt, Full};
+use http_client::{cause, tls};
+use hyper::client::conn::http1;
+use hyper_util::rt::TokioIo;
+use processing_unit::webhook::{Webhook, WebhookOutcome};
+use rustls::RootCertStore;
+use rustls::pki_types::ServerName;
+use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite};
+use tokio::net::TcpStream;
+use tokio_rustls::TlsConnector;
+
+use crate::job::JobAttempt;
+use crate::retry_after::retry_after;
+pub(crate) use failing_receivers::FailingReceivers;
+use receivers::{Guard, Receiver};
+pub use secrets::Secrets;
+
+/// The timeout of a delivery, from the DNS lookup to the end of the response.
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(15);
+/// The timeout for the response body.
+const REST_TIMEOUT: Duration = Duration::from_millis(500);
+/// The most bytes that are read of a response.
+const RESPONSE_BYTES_MAX: u64 = 64 << 10;
+/// The pause after the first failure; each one after it is twice as long, up to ...
+const PAUSE: Duration = Duration::from_secs(5);
+/// ... this.
+const PAUSE_MAX: Duration = Duration::from_secs(3_600);
+/// How long a webhook is retried, in ms.
+const RETRY_PERIOD_MS: u64 = 3 * 86_400_000;
+/// The minimum number of attempts, because the grid itself may have been down for that period.
+const TRIES_MIN: u32 = 8;
+/// The length of a redirect's target in error messages, in characters.
+const LOCATION_CHARS_MAX: usize = 200;
+/// Statuses that are not retried: the receiver wants no more webhooks, or not this one.
+const FINAL: [StatusCode; 4] = [
+    StatusCode::GONE,
+    StatusCode::PAYLOAD_TOO_LARGE,
+    StatusCode::UNSUPPORTED_MEDIA_TYPE,
+    StatusCode::UNPROCESSABLE_ENTITY,
+];
+
+/// The result of a delivery attempt.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum DeliveryOutcome {
+    /// The webhook was delivered or given up.
+    Over(WebhookOutcome),
+    /// The delivery is retried after this delay, because of this error.
+    Again(Duration, String),
+}
+
+/// Why a delivery failed.
+#[derive(Debug)]
+struct DeliveryFailure {
+    status: Option<StatusCode>,
+    reason: String,
+    /// The delay that the receiver requested.
+    wait: Duration,
+}
+
+/// Without an answer.
+impl From<String> for DeliveryFailure {
+    fn from(reason: String) -> Self {
+        Self {
+            status: None,
+            reason,
+            wait: Duration::ZERO,
+        }
+    }
+}
+
+impl DeliveryFailure {
+    /// Decides whether and when to retry, from the webhook's age in ms and its earlier failures.
+    fn next(self, age_ms: u64, failures: u32) -> DeliveryOutcome {
+        let is_final = self.status.is_some_and(|status| FINAL.contains(&status));
+        if is_final || (age_ms > RETRY_PERIOD_MS && failures >= TRIES_MIN) {
+            return DeliveryOutcome::Over(WebhookOutcome::Refused {
+                status: self.status.map(|status| status.as_u16()),
+                reason: self.reason,
+            });
+        }
+        let pause = PAUSE.saturating_mul(1 << failures.min(16));
+        DeliveryOutcome::Again(pause.max(self.wait).min(PAUSE_MAX), self.reason)
+    }
+}
+
+/// Delivers outgoing webhooks.
+#[derive(Clone)]
+pub struct WebhookSender {
+    guard: Guard,
+    secrets: Secrets,
+    tls: TlsConnector,
+    pub(crate) away: FailingReceivers,
+    /// The timeout of one delivery.
+    timeout: Duration,
+}
+
+impl std::fmt::Debug for WebhookSender {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str("Signals")
+    }
+}
+
+/// The ID by which a receiver detects duplicates. It stays the same when a lead resends the webhook as a new job. It covers the content,
+/// because a grid that was restored to an earlier time reuses numbers.
+fn id_of(webhook: &Webhook) -> uuid::Uuid {
+    let content = format!("{} {} {}", webhook.receiver, webhook.number, webhook.body);
+    let digest = ring::digest::digest(&ring::digest::SHA256, content.as_bytes());
+    let bytes = std::array::from_fn(|place| digest.as_ref()[place]);
+    uuid::Builder::from_custom_bytes(bytes).into_uuid()
+}
+
+fn connector(roots: RootCertStore) -> TlsConnector {
+    Arc::new(tls::trusting(roots).with_no_client_auth()).into()
+}
+
+impl WebhookSender {
+    /// On a system without certificate authorities, only deliveries to HTTPS receivers fail.
+    pub fn new(settings: &WebhookSettings, secrets: Secrets) -> Self {
+        Self {
+            guard: Guard::new(settings),
+            secrets,
+            tls: connector(tls::system_roots().unwrap_or_else(|_| RootCertStore::empty())),
+            away: FailingReceivers::default(),
+            timeout: RESPONSE_TIMEOUT,
+        }
+    }
+
+    /// Makes one attempt to deliver a webhook that has been pending from `since` on.
+    pub(crate) async fn attempt(
+        &self,
+        job_attempt: JobAttempt,
+        since: Timestamp,
+        webhook: &Webhook,
+    ) -> DeliveryOutcome {
+        let Some(receiver) = Receiver::read(&webhook.url) else {
+            let reason = "its address is none, such as https://orders.example/signals".to_owned();
+            let status = None;
+            return finish(webhook, WebhookOutcome::Refused { status, reason });
+        };
+        let began = Instant::now();
+        let delivery =
+            tokio::time::timeout(self.timeout, self.deliver(&receiver, job_attempt, webhook));
+        let result = delivery.await.unwrap_or_else(|_| {
+            let timeout_s = RESPONSE_TIMEOUT.as_secs();
+            Err(format!("it does not answer within {timeout_s} s").into())
+        });
+        let next = match result {
+            Ok(status) => DeliveryOutcome::Over(WebhookOutcome::Taken {
+                status: status.as_u16(),
+            }),
+            Err(missed) => missed.next(job_attempt.now.millis_since(since), job_attempt.failures),
+        };
+        match next {
+            DeliveryOutcome::Over(outcome) => {
+                self.away.end(job_attempt.key);
+                finish(webhook, outcome)
+            }
+            DeliveryOutcome::Again(pause, why) => {
+                let took = began.elapsed().min(self.timeout);
+                self.away.note(job_attempt.key, &receiver.host, took, &why);
+                DeliveryOutcome::Again(pause, format!("{}: {why}", receiver.host))
+            }
+        }
+    }
+
+    async fn deliver(
+        &self,
+        receiver: &Receiver,
+        job_attempt: JobAttempt,
+        webhook: &Webhook,
+    ) -> Result<StatusCode, DeliveryFailure> {
+        let at_s = job_attempt.now.as_millis() / 1_000;
+        let id = id_of(webhook);
+        let signature = self
+            .secrets
+            .sign(webhook.receiver, (id, at_s), &webhook.body);
+        let request = Request::post(Uri::from(receiver.path.clone()))
+            .header(header::HOST, &receiver.authority)
+            .header(header::USER_AGENT, "Spacegrid")
+            .header(header::CONTENT_TYPE, "application/json")
+            .header(header::CONNECTION, "close")
+            .header("webhook-id", id.to_string())
+            .header("webhook-timestamp", at_s)
+            .header("webhook-signature", signature)
+            .body(Full::from(webhook.body.clone()));
+        let request = request.map_err(|error| error.to_string())?;
+        let addresses = self.guard.addresses(receiver).await?;
+        let stream = TcpStream::connect(&addresses[..]).await;
+        let stream = stream.map_err(|error| cause(&error))?;
+        let answer = match receiver.is_encrypted {
+            false => exchange(stream, request).await?,
+            true => {
+                let name = ServerName::try_from(receiver.host.clone());
+                let name = name.map_err(|error| error.to_string())?;
+                let stream = self.tls.connect(name, stream).await;
+                exchange(stream.map_err(|error| cause(&error))?, request).await?
+            }
+        };
+        judge(&answer)
+    }
+}
+
+/// Sends a request, and returns the response's head.
+async fn exchange(
+    stream: impl AsyncRead + AsyncWrite,
+    request: Request<Full<Bytes>>,
+) -> Result<response::Parts, String> {
+    let (read, write) = tokio::io::split(stream);
+    let stream = TokioIo::new(tokio::io::join(read.take(RESPONSE_BYTES_MAX), write));
+    let connected = http1::handshake(stream).await;
+    let (mut requests, connection) = connected.map_err(|error| cause(&error))?;
+    let asking = async {
+        let answered = requests.send_request(request).await;
+        let (head, mut body) = answered.map_err(|error| cause(&error))?.into_parts();
+        // The status is enough, but some servers log an error if their response is not read.
+        let rest = async { while let Some(Ok(_)) = body.frame().await {} };
+        let _ = tokio::time::timeout(REST_TIMEOUT, rest).await;
+        Ok(head)
+    };
+    let keeping = async {
+        // The request reports the same error.
+        let _ = connection.await;
+        std::future::pending().await
+    };
+    tokio::select! {
+        answer = asking => answer,
+        never = keeping => never,
+    }
+}
+
+/// Classifies a response.
+fn judge(answer: &response::Parts) -> Result<StatusCode, DeliveryFailure> {
+    let status = answer.status;
+    if status.is_success() {
+        return Ok(status);
+    }
+    let location = answer.headers.get(header::LOCATION);
+    let location = location.filter(|_| status.is_redirection());
+    let location = location.and_then(|place| place.to_str().ok());
+    let reason = match location {
+        None => format!("it answers {status}"),
+        Some(location) => {
+            // The query may contain a secret.
+            let place = location.split(['?', '#']).next().unwrap_or_default();
+            let place: String = place.chars().take(LOCATION_CHARS_MAX).collect();
+            format!(
+                "it answers {status}, to {place}: redirects are not followed, so name that address instead"
+            )
+        }
+    };
+    Err(DeliveryFailure {
+        status: Some(status),
+        reason,
+        wait: retry_after(&answer.headers).unwrap_or_default(),
+    })
+}
+
+/// Counts a finished webhook, and logs the reason if it was not delivered.
+fn finish(webhook: &Webhook, outcome: WebhookOutcome) -> DeliveryOutcome {
+    let word = match &outcome {
+        WebhookOutcome::Taken { .. } => "taken",
+        WebhookOutcome::Refused { reason, .. } => {
+            let (receiver, number) = (webhook.receiver, webhook.number);
+            tracing::warn!(%receiver, number, reason, "a webhook was not delivered, and will not be retried");
+            "refused"
+        }
+    };
+    metrics::counter!("grid_signals_total", "outcome" => word).increment(1);
+    DeliveryOutcome::Over(outcome)
+}
