@@ -31,7 +31,6 @@ pub struct OutsideService {
     pub trouble: Option<Outage>,
 }
 
-/// An outage of a service.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Outage {
     /// For how long requests have failed, in seconds, from the first to the last.
@@ -55,7 +54,7 @@ impl MonitoredService {
         OutsideService {
             name: self.name.to_owned(),
             host: self.host.clone(),
-            trouble: self.outages.lasting(),
+            trouble: self.outages.current(),
         }
     }
 }
@@ -66,10 +65,10 @@ impl OutsideService {
     pub const NAMES: [&str; 5] = ["stripe", "yookassa", "provider", "mail", WEBHOOK_RECEIVER];
 }
 
-/// The name of receivers.
+/// The service name of all webhook receivers.
 pub(crate) const WEBHOOK_RECEIVER: &str = "signal";
 
-/// A host with its port, without the user and password that an address may have.
+/// A URL's host and port, without its credentials.
 pub fn host(url: &str) -> String {
     let uri = url.parse::<Uri>().ok();
     let authority = uri.as_ref().and_then(Uri::authority);
@@ -123,11 +122,11 @@ impl OutageState {
         (took, now): (Duration, Instant),
         request_outcome: RequestOutcome<'_>,
     ) -> Option<u32> {
-        let known = self.kinds.entry(kind).or_default();
+        let status = self.kinds.entry(kind).or_default();
         let error = match request_outcome {
             RequestOutcome::Inconclusive => return None,
             RequestOutcome::Responded => {
-                *known = KindStatus {
+                *status = KindStatus {
                     succeeded_at: Some(now),
                     failing: None,
                 };
@@ -135,9 +134,12 @@ impl OutageState {
             }
             RequestOutcome::Failed(error) => error,
         };
-        // Another one may have gone well meanwhile.
-        let since = now.checked_sub(took).max(known.succeeded_at).unwrap_or(now);
-        let failing = known.failing.get_or_insert_with(|| FailureStreak {
+        // A concurrent request may have succeeded meanwhile.
+        let since = now
+            .checked_sub(took)
+            .max(status.succeeded_at)
+            .unwrap_or(now);
+        let failing = status.failing.get_or_insert_with(|| FailureStreak {
             since,
             last_at: now,
             tries: 0,
@@ -164,7 +166,7 @@ impl OutageState {
     }
 
     /// A single failure is not an outage, however long ago it was.
-    fn lasting(&self) -> Option<Outage> {
+    fn current(&self) -> Option<Outage> {
         let since = self.failing().map(|failing| failing.since).min()?;
         let last = self.failing().max_by_key(|failing| failing.last_at)?;
         Some(Outage {
@@ -176,17 +178,17 @@ impl OutageState {
 
     /// Whether a failed kind of request is no longer being retried.
     fn has_stale_failure(&self, now: Instant) -> bool {
-        self.failing().any(|failing| is_old(failing, now))
+        self.failing().any(|failing| is_stale(failing, now))
     }
 
     fn clear_stale_failures(&mut self, now: Instant) {
         for kind in self.kinds.values_mut() {
-            kind.failing.take_if(|failing| is_old(failing, now));
+            kind.failing.take_if(|failing| is_stale(failing, now));
         }
     }
 }
 
-fn is_old(failing: &FailureStreak, now: Instant) -> bool {
+fn is_stale(failing: &FailureStreak, now: Instant) -> bool {
     now.saturating_duration_since(failing.last_at) >= STALE_AFTER
 }
 
@@ -196,18 +198,18 @@ pub struct Outages(Mutex<OutageState>);
 
 impl Outages {
     /// Records the result of a request. `took` excludes its wait in the queue.
-    pub fn note(
+    pub fn record(
         &self,
         service: &str,
         kind: &'static str,
         took: Duration,
         request_outcome: RequestOutcome<'_>,
     ) {
-        let noted = self
+        let to_log = self
             .0
             .lock()
             .add(kind, (took, Instant::now()), request_outcome);
-        if let (Some(tries), RequestOutcome::Failed(error)) = (noted, request_outcome) {
+        if let (Some(tries), RequestOutcome::Failed(error)) = (to_log, request_outcome) {
             tracing::warn!(
                 service,
                 kind,
@@ -219,8 +221,8 @@ impl Outages {
     }
 
     /// Records the result of a probe. A success clears the failures that are no longer being retried.
-    pub fn note_probe(&self, service: &str, took: Duration, request_outcome: RequestOutcome<'_>) {
-        self.note(service, PROBE, took, request_outcome);
+    pub fn record_probe(&self, service: &str, took: Duration, request_outcome: RequestOutcome<'_>) {
+        self.record(service, PROBE, took, request_outcome);
         if request_outcome == RequestOutcome::Responded {
             self.0.lock().clear_stale_failures(Instant::now());
         }
@@ -238,15 +240,15 @@ impl Outages {
 
     /// Whether no request has failed within the last `pause`.
     pub(crate) fn is_over(&self, pause: Duration) -> bool {
-        let noted = self.0.lock();
-        noted
+        let state = self.0.lock();
+        state
             .failing()
             .all(|failing| failing.last_at.elapsed() >= pause)
     }
 
     /// The current outage, if any.
-    fn lasting(&self) -> Option<Outage> {
-        self.0.lock().lasting()
+    fn current(&self) -> Option<Outage> {
+        self.0.lock().current()
     }
 }
 
@@ -261,53 +263,53 @@ mod tests {
     #[test]
     fn a_lasting_outage_is_logged_once_a_minute() {
         let start = Instant::now();
-        let mut noted = OutageState::default();
-        let wrong = RequestOutcome::Failed("away");
-        let logged = (0..150).filter_map(|s| noted.add("open", at(start, s), wrong));
+        let mut state = OutageState::default();
+        let failure = RequestOutcome::Failed("away");
+        let logged = (0..150).filter_map(|s| state.add("open", at(start, s), failure));
         assert_eq!(logged.collect::<Vec<_>>(), [1, 60, 60]);
     }
 
     #[test]
     fn an_outage_lasts_until_the_failing_kind_of_request_succeeds() {
         let start = Instant::now();
-        let mut noted = OutageState::default();
-        let wrong = RequestOutcome::Failed("503");
-        noted.add("open", at(start, 10), wrong);
-        let lasts = |noted: &OutageState| noted.lasting().map(|trouble| trouble.lasts_s);
-        assert_eq!(lasts(&noted), Some(0), "a single failure is no outage");
-        noted.add("watch", at(start, 40), RequestOutcome::Responded);
-        noted.add("open", at(start, 50), RequestOutcome::Inconclusive);
-        noted.add("open", at(start, 70), wrong);
+        let mut state = OutageState::default();
+        let failure = RequestOutcome::Failed("503");
+        state.add("open", at(start, 10), failure);
+        let lasts = |state: &OutageState| state.current().map(|trouble| trouble.lasts_s);
+        assert_eq!(lasts(&state), Some(0), "a single failure is no outage");
+        state.add("watch", at(start, 40), RequestOutcome::Responded);
+        state.add("open", at(start, 50), RequestOutcome::Inconclusive);
+        state.add("open", at(start, 70), failure);
         let expected = Outage {
             lasts_s: 60,
             tries: 2,
             error: "503".to_owned(),
         };
-        assert_eq!(noted.lasting(), Some(expected), "no page can be opened");
-        noted.add("open", at(start, 80), RequestOutcome::Responded);
-        assert_eq!(lasts(&noted), None);
+        assert_eq!(state.current(), Some(expected), "no page can be opened");
+        state.add("open", at(start, 80), RequestOutcome::Responded);
+        assert_eq!(lasts(&state), None);
         let hung = (Duration::from_secs(60), start + Duration::from_secs(90));
-        noted.add("open", hung, wrong);
-        assert_eq!(lasts(&noted), Some(10), "since another went well");
+        state.add("open", hung, failure);
+        assert_eq!(lasts(&state), Some(10), "since the last success");
     }
 
     #[test]
     fn a_probe_ends_an_outage_whose_requests_are_no_longer_retried() {
         let start = Instant::now();
-        let mut noted = OutageState::default();
-        noted.add("open", at(start, 0), RequestOutcome::Failed("away"));
+        let mut state = OutageState::default();
+        state.add("open", at(start, 0), RequestOutcome::Failed("away"));
         let later = start + STALE_AFTER;
         assert!(
-            !noted.has_stale_failure(start + STALE_AFTER / 2) && noted.has_stale_failure(later)
+            !state.has_stale_failure(start + STALE_AFTER / 2) && state.has_stale_failure(later)
         );
-        noted.add(
+        state.add(
             "refund",
             (Duration::ZERO, later),
             RequestOutcome::Failed("503"),
         );
-        noted.clear_stale_failures(later);
-        let lasting = noted.lasting().expect("refunds fail");
-        assert_eq!((lasting.lasts_s, lasting.error.as_str()), (0, "503"));
+        state.clear_stale_failures(later);
+        let current = state.current().expect("refunds fail");
+        assert_eq!((current.lasts_s, current.error.as_str()), (0, "503"));
     }
 
     #[test]

@@ -42,7 +42,7 @@ pub fn canonical_mail(address: &str) -> String {
 fn folded(text: &str) -> String {
     let lower = text.nfkc().flat_map(char::to_lowercase);
     // Greek has two lower-case forms of sigma.
-    let lower = lower.map(|sign| if sign == 'ς' { 'σ' } else { sign });
+    let lower = lower.map(|symbol| if symbol == 'ς' { 'σ' } else { symbol });
     lower.nfkc().collect()
 }
 
@@ -58,14 +58,16 @@ pub fn read_phone_as_typed(typed: &str) -> Option<String> {
     if typed.len() > TYPED_BYTES_MAX {
         return None;
     }
-    let signs = typed.nfkc().filter(|sign| !is_spacing(*sign));
-    let text: String = signs.map(|sign| digit(sign).unwrap_or(sign)).collect();
+    let symbols = typed.nfkc().filter(|symbol| !is_spacing(*symbol));
+    let text: String = symbols
+        .map(|symbol| digit(symbol).unwrap_or(symbol))
+        .collect();
     let text = text.trim_start_matches('(');
     let text = text.strip_prefix('+').or_else(|| text.strip_prefix("00"))?;
     // Italy's zero is dialled from abroad too.
     let zero = if text.starts_with("39") { "0" } else { "" };
     let digits = text.replacen("(0)", zero, 1).replace(['(', ')'], "");
-    let is_number = digits.bytes().all(|sign| sign.is_ascii_digit())
+    let is_number = digits.bytes().all(|symbol| symbol.is_ascii_digit())
         && PHONE_DIGITS.contains(&digits.len())
         && !digits.starts_with('0');
     is_number.then(|| format!("+{digits}"))
@@ -100,18 +102,17 @@ fn is_assigned(e164: &str) -> bool {
 }
 
 /// Includes the bidirectional marks that phones put around a copied number.
-fn is_spacing(sign: char) -> bool {
+fn is_spacing(symbol: char) -> bool {
     let is_dash = matches!(
-        sign,
+        symbol,
         '-' | '\u{2010}'..='\u{2015}' | '\u{2212}' | '\u{30fc}'
     );
-    let is_mark =
-        matches!(sign, '\u{200b}'..='\u{200f}' | '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}');
-    sign.is_whitespace() || matches!(sign, '.' | '/') || is_dash || is_mark
+    let is_mark = matches!(symbol, '\u{200b}'..='\u{200f}' | '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}');
+    symbol.is_whitespace() || matches!(symbol, '.' | '/') || is_dash || is_mark
 }
 
-fn digit(sign: char) -> Option<char> {
-    let after = |zero: &char| u32::from(sign).checked_sub(u32::from(*zero));
+fn digit(symbol: char) -> Option<char> {
+    let after = |zero: &char| u32::from(symbol).checked_sub(u32::from(*zero));
     let mut values = ZEROS.iter().filter_map(after);
     values.find_map(|value| char::from_digit(value, 10))
 }
@@ -123,9 +124,10 @@ pub fn read_login(typed: &str) -> Option<String> {
         return None;
     }
     let login = folded(typed.trim());
-    let is_allowed = |sign: char| sign.is_ascii_alphanumeric() || matches!(sign, '.' | '_' | '-');
+    let is_allowed =
+        |symbol: char| symbol.is_ascii_alphanumeric() || matches!(symbol, '.' | '_' | '-');
     let is_login = LOGIN_CHARS.contains(&login.len())
-        && login.starts_with(|sign: char| sign.is_ascii_lowercase())
+        && login.starts_with(|symbol: char| symbol.is_ascii_lowercase())
         && login.chars().all(is_allowed);
     is_login.then_some(login)
 }

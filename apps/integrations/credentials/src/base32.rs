@@ -35,8 +35,10 @@ pub(crate) fn decode(text: &str) -> Option<Vec<u8>> {
 
 /// A typed or pasted code in upper case, without spaces, hyphens and invisible marks. Full-width characters become ASCII.
 pub(crate) fn normalise(typed: &str) -> String {
-    let kept = typed.nfkc().filter(|one| one.is_alphanumeric());
-    kept.map(|one| one.to_ascii_uppercase()).collect()
+    let letters_and_digits = typed.nfkc().filter(|symbol| symbol.is_alphanumeric());
+    letters_and_digits
+        .map(|symbol| symbol.to_ascii_uppercase())
+        .collect()
 }
 
 #[cfg(test)]

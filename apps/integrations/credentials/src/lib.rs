@@ -2,6 +2,8 @@
 //!
 //! This crate is stateless, does no network I/O, and depends on neither the grid nor HTTP.
 
+#![allow(missing_docs, reason = "only this workspace uses the crate")]
+
 pub mod address;
 mod base32;
 pub mod passkey;

@@ -38,7 +38,7 @@ const ID_BYTES: RangeInclusive<usize> = 1..=1023;
 /// 2,048 to 4,096 bits.
 const MODULUS_BYTES: RangeInclusive<usize> = 256..=512;
 /// The AAGUID, which names the authenticator's model and precedes the credential ID.
-pub(crate) const MAKE_BYTES: usize = 16;
+pub(crate) const AAGUID_BYTES: usize = 16;
 
 /// The challenge and the page that a response belongs to.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -72,7 +72,6 @@ pub enum PasskeyError {
         "this key is not taken: use ES256, EdDSA with Ed25519, or RS256 of 2,048 to 4,096 bits"
     )]
     Key,
-    /// The signature does not match the key.
     #[error("the passkey's signature is wrong: try again, or log in another way")]
     Signature,
 }
@@ -88,9 +87,6 @@ pub struct PublicKey {
 
 /// Checks the response of `navigator.credentials.create`, and reads the key from its authenticator data. The browser's
 /// `getPublicKey()` is of no use: WebKit implements it only for ES256, and several password managers not at all.
-///
-/// # Errors
-/// See [`PasskeyError`].
 pub fn register(
     client_data: &[u8],
     authenticator_data: &[u8],
@@ -109,9 +105,6 @@ pub fn register(
 }
 
 /// Checks the response of `navigator.credentials.get` with the key that was registered.
-///
-/// # Errors
-/// See [`PasskeyError`].
 pub fn verify(
     client_data: &[u8],
     authenticator_data: &[u8],
@@ -121,7 +114,7 @@ pub fn verify(
     let (ceremony, _) = read("webauthn.get", client_data, authenticator_data)?;
     let key = Key::read(public_key_spki, algorithm).ok_or(PasskeyError::Key)?;
     let signed = [authenticator_data, digest(&SHA256, client_data).as_ref()].concat();
-    if !key.has_signed(&signed, signature) {
+    if !key.verifies(&signed, signature) {
         return Err(PasskeyError::Signature);
     }
     Ok(ceremony)
@@ -182,7 +175,7 @@ fn read<'a>(
 
 /// Splits attested credential data into the credential ID and the COSE key, which extensions may follow.
 fn id_and_key(credential: &[u8]) -> Option<(&[u8], &[u8])> {
-    let (length, rest) = credential.get(MAKE_BYTES..)?.split_first_chunk()?;
+    let (length, rest) = credential.get(AAGUID_BYTES..)?.split_first_chunk()?;
     let (id, key) = rest.split_at_checked(u16::from_be_bytes(*length).into())?;
     (!key.is_empty()).then_some((id, key))
 }
@@ -220,7 +213,7 @@ impl<'a> Key<'a> {
         }
     }
 
-    fn has_signed(&self, text: &[u8], signature: &[u8]) -> bool {
+    fn verifies(&self, text: &[u8], signature: &[u8]) -> bool {
         match self {
             Self::P256(point) => {
                 let key = UnparsedPublicKey::new(&ring::signature::ECDSA_P256_SHA256_ASN1, point);

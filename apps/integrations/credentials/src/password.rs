@@ -13,7 +13,7 @@ const CHARS_MAX: usize = 256;
 /// Shorter parts of an address or a name are ignored, because they occur in any sentence.
 const WORD_CHARS_MIN: usize = 3;
 /// The minimum length of a password after the words from its context are removed.
-const OWN_CHARS_MIN: usize = 6;
+const REMAINDER_CHARS_MIN: usize = 6;
 
 // The Argon2id parameters of OWASP's Password Storage Cheat Sheet. Each hash records its parameters, so these can
 // be raised.
@@ -23,11 +23,9 @@ const LANES: u32 = 1;
 
 /// Why a password is rejected.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum Weak {
-    /// It has too few characters.
+pub enum WeakPassword {
     #[error("choose a password of at least {CHARS_MIN} characters")]
     Short,
-    /// It has too many characters.
     #[error("choose a password of at most {CHARS_MAX} characters")]
     Long,
     /// It is a common password, or consists of public details of its owner.
@@ -35,7 +33,7 @@ pub enum Weak {
     Common,
 }
 
-impl Weak {
+impl WeakPassword {
     /// The reason that clients receive.
     pub fn as_str(self) -> &'static str {
         match self {
@@ -48,43 +46,44 @@ impl Weak {
 
 /// Checks a new password against the policy. `context` holds the words that an attacker would try first: the email
 /// address, the name, the site.
-///
-/// # Errors
-/// See [`Weak`].
-pub fn check(password: &str, context: &[&str]) -> Result<(), Weak> {
+pub fn check(password: &str, context: &[&str]) -> Result<(), WeakPassword> {
     match password.chars().take(CHARS_MAX + 1).count() {
-        chars if chars < CHARS_MIN => return Err(Weak::Short),
-        chars if chars > CHARS_MAX => return Err(Weak::Long),
+        chars if chars < CHARS_MIN => return Err(WeakPassword::Short),
+        chars if chars > CHARS_MAX => return Err(WeakPassword::Long),
         _ => {}
     }
-    let plain = plain(password);
-    if is_common_password(password) || is_common_password(&plain) || is_made_of(&plain, context) {
-        return Err(Weak::Common);
+    let normalised = normalised(password);
+    if is_common_password(password)
+        || is_common_password(&normalised)
+        || is_made_of(&normalised, context)
+    {
+        return Err(WeakPassword::Common);
     }
     Ok(())
 }
 
-fn plain(text: &str) -> String {
+fn normalised(text: &str) -> String {
     text.trim().nfkc().flat_map(char::to_lowercase).collect()
 }
 
 fn is_made_of(password: &str, context: &[&str]) -> bool {
-    let context: Vec<String> = context.iter().map(|text| plain(text)).collect();
+    let context: Vec<String> = context.iter().map(|text| normalised(text)).collect();
     let mut words: Vec<String> = Vec::new();
     for text in &context {
-        let parts = || text.split(|sign: char| !sign.is_alphanumeric());
+        let parts = || text.split(|symbol: char| !symbol.is_alphanumeric());
         words.push(parts().collect());
         words.extend(parts().map(str::to_owned));
     }
     words.retain(|word| word.chars().count() >= WORD_CHARS_MIN);
     // Longest first, or removing a short word would break up a longer one that contains it.
     words.sort_by_key(|word| Reverse(word.len()));
-    let whole = password.replace(|sign: char| !sign.is_alphanumeric(), "");
-    let mut own = whole.clone();
+    let alphanumeric = password.replace(|symbol: char| !symbol.is_alphanumeric(), "");
+    let mut remainder = alphanumeric.clone();
     for word in &words {
-        own = own.replace(word, "");
+        remainder = remainder.replace(word, "");
     }
-    own != whole && (own.chars().count() < OWN_CHARS_MIN || is_common_password(&own))
+    remainder != alphanumeric
+        && (remainder.chars().count() < REMAINDER_CHARS_MIN || is_common_password(&remainder))
 }
 
 /// Hashes a password into a PHC string. The salt must be random. Takes tens of milliseconds of CPU and 19 MiB, and
@@ -99,11 +98,11 @@ pub fn hash(password: &str, salt: [u8; 16]) -> Option<String> {
 /// Verifies a password exactly as given. Takes the same time without a hash, so that timing does not reveal which
 /// accounts exist.
 pub fn verify(password: &str, hash: Option<&str>) -> bool {
-    let Some(kept) = hash.and_then(|text| PasswordHash::new(text).ok()) else {
+    let Some(stored) = hash.and_then(|text| PasswordHash::new(text).ok()) else {
         std::hint::black_box(self::hash(password, [0; 16]));
         return false;
     };
-    let checked = Argon2::default().verify_password(password.as_bytes(), &kept);
+    let checked = Argon2::default().verify_password(password.as_bytes(), &stored);
     checked.is_ok()
 }
 
@@ -112,12 +111,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn length_is_counted_in_characters_and_any_will_do() {
+    fn length_is_counted_in_characters_of_any_script() {
         assert_eq!(check("жёлтыйслон", &[]), Ok(()));
-        assert_eq!(check("жёлтыйкот", &[]), Err(Weak::Short));
-        assert_eq!(check("", &[]), Err(Weak::Short));
+        assert_eq!(check("жёлтыйкот", &[]), Err(WeakPassword::Short));
+        assert_eq!(check("", &[]), Err(WeakPassword::Short));
         assert_eq!(check(&"яж".repeat(128), &[]), Ok(()));
-        assert_eq!(check(&("яж".repeat(128) + "a"), &[]), Err(Weak::Long));
+        assert_eq!(
+            check(&("яж".repeat(128) + "a"), &[]),
+            Err(WeakPassword::Long)
+        );
         for password in ["8305172946", "two owls on a tram", "🎻🚋🦉🌧🧀🎈🪁🍋🧦🐌"]
         {
             assert_eq!(check(password, &[]), Ok(()), "{password}");
@@ -135,7 +137,11 @@ mod tests {
             "!@#$%^&*()",
             "morrowind1",
         ] {
-            assert_eq!(check(password, &[]), Err(Weak::Common), "{password}");
+            assert_eq!(
+                check(password, &[]),
+                Err(WeakPassword::Common),
+                "{password}"
+            );
         }
     }
 
@@ -155,39 +161,43 @@ mod tests {
             "seaside-password",
             "+49 171 5550123",
         ] {
-            assert_eq!(check(password, &context), Err(Weak::Common), "{password}");
+            assert_eq!(
+                check(password, &context),
+                Err(WeakPassword::Common),
+                "{password}"
+            );
             assert_eq!(check(password, &[]), Ok(()), "{password}");
         }
         assert_eq!(check("ann's banner sleeps in Jo's tram", &context), Ok(()));
     }
 
     #[test]
-    fn only_the_very_password_fits_its_hash() {
+    fn only_the_exact_password_matches_its_hash() {
         let password = "x".repeat(200) + "Owl ";
-        let kept = hash(&password, [7; 16]).expect("hashed");
+        let stored = hash(&password, [7; 16]).expect("hashed");
         assert!(
-            kept.starts_with("$argon2id$v=19$m=19456,t=2,p=1$"),
-            "{kept}"
+            stored.starts_with("$argon2id$v=19$m=19456,t=2,p=1$"),
+            "{stored}"
         );
-        assert_ne!(Some(&kept), hash(&password, [8; 16]).as_ref());
-        assert!(verify(&password, Some(&kept)));
-        assert!(!verify(password.trim(), Some(&kept)));
-        assert!(!verify(&password.to_lowercase(), Some(&kept)));
+        assert_ne!(Some(&stored), hash(&password, [8; 16]).as_ref());
+        assert!(verify(&password, Some(&stored)));
+        assert!(!verify(password.trim(), Some(&stored)));
+        assert!(!verify(&password.to_lowercase(), Some(&stored)));
     }
 
     #[test]
-    fn a_hash_of_other_parameters_is_checked_by_its_own() {
+    fn a_hash_is_verified_with_its_own_parameters() {
         // Made by the reference implementation.
-        let kept = "$argon2id$v=19$m=64,t=3,p=2$WZhdbrOA1GCUIAGr7bPMog$hxqcynhofGLYgUF3SuhOps/Epn9sls3T+Bq9OYdNqHo";
-        assert!(verify("two owls on a tram", Some(kept)));
-        assert!(!verify("two owls on a bus", Some(kept)));
+        let stored = "$argon2id$v=19$m=64,t=3,p=2$WZhdbrOA1GCUIAGr7bPMog$hxqcynhofGLYgUF3SuhOps/Epn9sls3T+Bq9OYdNqHo";
+        assert!(verify("two owls on a tram", Some(stored)));
+        assert!(!verify("two owls on a bus", Some(stored)));
     }
 
     #[test]
-    fn nothing_fits_a_hash_that_is_missing_or_damaged() {
+    fn no_password_matches_a_missing_or_damaged_hash() {
         let cut = "$argon2id$v=19$m=19456,t=2,p=1$BwcHBwcHBwcHBwcHBwcHBw";
-        for kept in [None, Some(""), Some("owl"), Some(cut)] {
-            assert!(!verify("owl", kept) && !verify("", kept), "{kept:?}");
+        for stored in [None, Some(""), Some("owl"), Some(cut)] {
+            assert!(!verify("owl", stored) && !verify("", stored), "{stored:?}");
         }
     }
 }

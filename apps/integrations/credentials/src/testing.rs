@@ -12,7 +12,7 @@ use ring::digest::{SHA256, digest};
 use serde_json::{Value, json};
 use url::Url;
 
-use crate::passkey::{ES256, HAS_CREDENTIAL, MAKE_BYTES, PRESENT, VERIFIED};
+use crate::passkey::{AAGUID_BYTES, ES256, HAS_CREDENTIAL, PRESENT, VERIFIED};
 use crate::push::message::{AUTH_BYTES, END, SALT_BYTES, cipher, point, random, random_key};
 use crate::{base32, totp};
 
@@ -85,8 +85,14 @@ impl Authenticator {
         Created {
             id: self.id.to_vec(),
             client_data: client_data("webauthn.create", challenge, origin),
-            authenticator_data: [&head[..], &[0; MAKE_BYTES], &[0, ID_BYTES], &self.id, &key]
-                .concat(),
+            authenticator_data: [
+                &head[..],
+                &[0; AAGUID_BYTES],
+                &[0, ID_BYTES],
+                &self.id,
+                &key,
+            ]
+            .concat(),
             public_key: public.to_public_key_der().expect("a key").into_vec(),
             algorithm: ES256,
         }

@@ -12,7 +12,7 @@ use image::metadata::Orientation;
 use image::{ColorType, ImageDecoder, ImageError, Limits, RgbImage};
 use moxcms::{ColorProfile, DataColorSpace, Layout, TransformOptions};
 
-use crate::encoder::smaller;
+use crate::encoder::downscaled;
 use crate::{FILE_BYTES_MAX, Unfit};
 
 /// The limit for the decoded pixels of a file.
@@ -97,35 +97,37 @@ pub(crate) fn read(file: &[u8], side_px: u32) -> Result<RgbImage, Unfit> {
         orientation,
         profile,
     } = decode(file, side_px)?;
-    let pixels = match smaller(&pixels, side_px) {
-        Cow::Owned(smaller) => smaller,
+    let pixels = match downscaled(&pixels, side_px) {
+        Cow::Owned(downscaled) => downscaled,
         Cow::Borrowed(_) => pixels,
     };
     let pixels = upright(pixels, orientation);
     // Phones save in Display P3 and studios in Adobe RGB, which look pale without their profile.
     let converted = profile
-        .and_then(|profile| in_srgb(&pixels, (DataColorSpace::Rgb, Layout::Rgb), &profile))
+        .and_then(|profile| to_srgb(&pixels, (DataColorSpace::Rgb, Layout::Rgb), &profile))
         .and_then(|samples| RgbImage::from_raw(pixels.width(), pixels.height(), samples));
     Ok(converted.unwrap_or(pixels))
 }
 
-/// Three bytes a pixel, of grey or coloured ones with 8 or 16 bits and perhaps an opacity.
+/// Converts grey or colour samples of 8 or 16 bits to RGB8, and blends any transparency onto white.
 fn on_white(samples: Vec<u8>, colours: ColorType) -> Vec<u8> {
     if colours == ColorType::Rgb8 {
         return samples;
     }
     let channels = usize::from(colours.channel_count());
     let pixel_bytes = usize::from(colours.bytes_per_pixel());
-    let (is_wide, has_alpha) = (pixel_bytes > channels, colours.has_alpha());
-    let shown = if channels > 2 { [0, 1, 2] } else { [0; 3] };
+    let (is_16_bit, has_alpha) = (pixel_bytes > channels, colours.has_alpha());
+    let rgb_channels = if channels > 2 { [0, 1, 2] } else { [0; 3] };
     let mut rgb = Vec::with_capacity(samples.len() / pixel_bytes * 3);
     for pixel in samples.chunks_exact(pixel_bytes) {
-        let sample = |channel: usize| match is_wide {
+        let sample = |channel: usize| match is_16_bit {
             true => u16::from_ne_bytes([pixel[2 * channel], pixel[2 * channel + 1]]) >> 8,
             false => u16::from(pixel[channel]),
         };
         let opacity = if has_alpha { sample(channels - 1) } else { 255 };
-        rgb.extend(shown.map(|channel| 255 - ((255 - sample(channel)) * opacity / 255) as u8));
+        rgb.extend(
+            rgb_channels.map(|channel| 255 - ((255 - sample(channel)) * opacity / 255) as u8),
+        );
     }
     rgb
 }
@@ -144,7 +146,7 @@ fn upright(pixels: RgbImage, orientation: Orientation) -> RgbImage {
 }
 
 /// Converts samples by their ICC profile. Returns `None` if the profile is damaged or describes another colour space.
-fn in_srgb(
+fn to_srgb(
     samples: &[u8],
     (space, layout): (DataColorSpace, Layout),
     profile: &[u8],

@@ -11,7 +11,6 @@ use crate::Unfit;
 /// Tried in this order, before a picture is made smaller to fit.
 const QUALITIES: [u8; 3] = [85, 75, 60];
 
-/// What a JPEG has to fit in.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct JpegLimits {
     pub(crate) side_px: u32,
@@ -20,7 +19,6 @@ pub(crate) struct JpegLimits {
 
 /// A file, with its size in pixels.
 #[derive(Debug)]
-#[expect(missing_docs, reason = "the field names are self-explanatory")]
 pub struct Jpeg {
     pub width: u32,
     pub height: u32,
@@ -28,7 +26,7 @@ pub struct Jpeg {
 }
 
 /// The picture at most `side_px` wide and high.
-pub(crate) fn smaller(pixels: &RgbImage, side_px: u32) -> Cow<'_, RgbImage> {
+pub(crate) fn downscaled(pixels: &RgbImage, side_px: u32) -> Cow<'_, RgbImage> {
     let longer = pixels.width().max(pixels.height());
     if longer <= side_px {
         return Cow::Borrowed(pixels);
@@ -38,7 +36,7 @@ pub(crate) fn smaller(pixels: &RgbImage, side_px: u32) -> Cow<'_, RgbImage> {
         ((u64::from(side) * u64::from(side_px) + longer / 2) / longer).max(1) as u32
     };
     let (width, height) = (scaled(pixels.width()), scaled(pixels.height()));
-    // Averaging is quick and takes no memory, but is uneven unless as many pixels go into each.
+    // Averaging is fast and needs no extra memory, but is even only for whole factors.
     let averaged = match longer / side_px {
         1 => None,
         factor => {
@@ -76,13 +74,13 @@ fn encoded(
 }
 
 /// The best JPEG that fits.
-pub(crate) fn within(pixels: &RgbImage, room: JpegLimits) -> Result<Jpeg, Unfit> {
-    let mut side_px = room.side_px;
+pub(crate) fn encode_within(pixels: &RgbImage, limits: JpegLimits) -> Result<Jpeg, Unfit> {
+    let mut side_px = limits.side_px;
     loop {
-        let pixels = smaller(pixels, side_px);
+        let pixels = downscaled(pixels, side_px);
         for quality in QUALITIES {
             let jpeg = encoded(&pixels, ColorType::Rgb, pixels.dimensions(), quality)?;
-            if jpeg.bytes.len() <= room.bytes {
+            if jpeg.bytes.len() <= limits.bytes {
                 return Ok(jpeg);
             }
         }
@@ -90,10 +88,10 @@ pub(crate) fn within(pixels: &RgbImage, room: JpegLimits) -> Result<Jpeg, Unfit>
     }
 }
 
-/// A JPEG of opaque pixels of four bytes each, row by row.
+/// Encodes opaque RGBA pixels as a JPEG.
 ///
 /// # Errors
-/// There are fewer than the size says.
+/// If there are fewer pixels than `width` times `height`.
 pub fn jpeg(rgba: &[u8], width: u32, height: u32) -> Result<Jpeg, Unfit> {
     encoded(rgba, ColorType::Rgba, (width, height), 90)
 }

@@ -8,6 +8,8 @@
 //!
 //! This is a separate crate so that it is optimised in every build.
 
+#![allow(missing_docs, reason = "only this workspace uses the crate")]
+
 mod decoder;
 mod encoder;
 #[cfg(test)]
@@ -24,7 +26,6 @@ const LARGE: encoder::JpegLimits = encoder::JpegLimits {
     side_px: 1_600,
     bytes: 440 << 10,
 };
-/// The limits of the small JPEG.
 const SMALL: encoder::JpegLimits = encoder::JpegLimits {
     side_px: 400,
     bytes: 48 << 10,
@@ -82,7 +83,7 @@ pub fn written(id: [u8; 16]) -> String {
 pub fn prepare(file: &[u8]) -> Result<Prepared, Unfit> {
     let pixels = decoder::read(file, LARGE.side_px)?;
     Ok(Prepared {
-        large: encoder::within(&pixels, LARGE)?,
-        small: encoder::within(&pixels, SMALL)?,
+        large: encoder::encode_within(&pixels, LARGE)?,
+        small: encoder::encode_within(&pixels, SMALL)?,
     })
 }

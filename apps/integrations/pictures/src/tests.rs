@@ -44,7 +44,7 @@ fn a_photograph_is_turned_upright_and_loses_its_location() {
         exif.push(orientation);
         exif.extend(b"\0\0\0\0\0\0at 52 north");
         let file = photograph(96, 64, |to| to.add_exif_metadata(&exif).expect("fits"));
-        let Prepared { large, .. } = prepare(&file).expect("taken");
+        let Prepared { large, .. } = prepare(&file).expect("accepted");
         let size = if orientation > 4 { (64, 96) } else { (96, 64) };
         assert_eq!((large.width, large.height), size);
         assert!(is_near(colour(&large, red), RED), "{orientation}");
@@ -61,14 +61,14 @@ fn large_pictures_shrink_in_proportion_and_small_ones_stay() {
         ((1, 1), (1, 1), (1, 1)),
     ] {
         let file = photograph(size.0, size.1, |to| to.set_progressive(true));
-        let prepared = prepare(&file).expect("taken");
+        let prepared = prepare(&file).expect("accepted");
         assert_eq!((prepared.large.width, prepared.large.height), large);
         assert_eq!((prepared.small.width, prepared.small.height), small);
     }
 }
 
 #[test]
-fn noise_fits_too() {
+fn incompressible_noise_fits_the_size_limits() {
     let mut state = 1_u32;
     let noise = std::iter::repeat_with(|| {
         state = state.wrapping_mul(1_664_525).wrapping_add(1_013_904_223);
@@ -76,7 +76,7 @@ fn noise_fits_too() {
     });
     let noise: Vec<u8> = noise.take(1_200 * 1_200 * 4).collect();
     let file = jpeg(&noise, 1_200, 1_200).expect("a JPEG").bytes;
-    let Prepared { large, small } = prepare(&file).expect("taken");
+    let Prepared { large, small } = prepare(&file).expect("accepted");
     assert!(large.bytes.len() <= LARGE.bytes && small.bytes.len() <= SMALL.bytes);
     assert!((600..1_200).contains(&large.width), "{}", large.width);
 }
@@ -99,22 +99,22 @@ fn transparent_pixels_become_white() {
         (png(&[60], ExtendedColorType::L8), [60; 3]),
         (webp, [255, 127, 127]),
     ] {
-        let seen = colour(&prepare(&file).expect("taken").small, (1, 1));
+        let seen = colour(&prepare(&file).expect("accepted").small, (1, 1));
         assert!(is_near(seen, expected), "{seen:?} for {expected:?}");
     }
 }
 
 #[test]
-fn the_colours_of_a_wider_space_stay_as_strong() {
+fn wide_gamut_colours_keep_their_saturation() {
     let profile = moxcms::ColorProfile::new_adobe_rgb().encode();
     let profile = profile.expect("a profile");
     let file = photograph(64, 64, |to| to.add_icc_profile(&profile).expect("fits"));
-    let seen = colour(&prepare(&file).expect("taken").large, (1, 1));
+    let seen = colour(&prepare(&file).expect("accepted").large, (1, 1));
     assert!(is_near(seen, [233, 24, 24]), "{seen:?}");
 }
 
 #[test]
-fn a_refusal_names_its_cause() {
+fn a_rejection_names_its_cause() {
     let mut bomb = photograph(8, 8, |_| ());
     let frame = bomb.windows(2).position(|mark| mark == b"\xff\xc0");
     bomb[frame.expect("a frame") + 5..][..4].fill(0xf0);
@@ -166,7 +166,7 @@ fn a_cmyk_picture_is_converted_by_its_profile_or_else_as_ideal_inks() {
         // Wide enough to be reduced while it is decoded.
         let written = encoder.encode(&inks.repeat(3_200 * 16), 3_200, 16, colours);
         written.expect("a JPEG");
-        colour(&prepare(&file).expect("taken").large, (1, 1))
+        colour(&prepare(&file).expect("accepted").large, (1, 1))
     };
     for colours in [ColorType::Cmyk, ColorType::CmykAsYcck] {
         let paper = printed([0; 4], colours, &grey_paper_profile());
@@ -193,7 +193,7 @@ fn claiming(width: u16, height: u16, is_progressive: bool) -> Vec<u8> {
 #[test]
 fn a_64_megapixel_photograph_is_accepted_and_larger_progressive_ones_are_not() {
     let large = prepare(&claiming(9_248, 6_936, false))
-        .expect("taken")
+        .expect("accepted")
         .large;
     assert_eq!((large.width, large.height), (1_600, 1_200));
     let rejection = prepare(&claiming(12_000, 9_000, true)).expect_err("too much memory");
@@ -208,7 +208,7 @@ fn a_grey_jpeg_stays_grey() {
         let pixels = vec![60; usize::from(width) * 16];
         let written = Encoder::new(&mut file, 90).encode(&pixels, width, 16, ColorType::Luma);
         written.expect("a JPEG");
-        let seen = colour(&prepare(&file).expect("taken").large, (1, 1));
+        let seen = colour(&prepare(&file).expect("accepted").large, (1, 1));
         assert!(is_near(seen, [60; 3]), "{seen:?}");
     }
 }

@@ -10,7 +10,7 @@ use crate::options::ImportOptions;
 use crate::words::{ACCESSIBLE, COMPANION, HELD_BACK, POOR_VIEW, words};
 
 /// Joins a category and a price in the name of a subcategory.
-pub(crate) const AT: &str = " at ";
+pub(crate) const PRICE_SEPARATOR: &str = " at ";
 /// Equal to the limit of a hall's prices.
 const CATEGORIES_MAX: usize = SECTIONS_MAX;
 /// The longest name of a category, in bytes.
@@ -68,7 +68,7 @@ pub(crate) struct Category {
 #[derive(Debug, Default)]
 pub(crate) struct Categories {
     pub(crate) all: Vec<Category>,
-    numbers: BTreeMap<String, usize>,
+    indexes: BTreeMap<String, usize>,
     /// The first category of each folded name.
     folded: BTreeMap<String, usize>,
 }
@@ -85,52 +85,56 @@ impl Categories {
     }
 
     fn find_or_add(&mut self, name: &str, marks: impl FnOnce() -> Marks) -> Result<usize, String> {
-        if let Some(number) = self.numbers.get(name) {
-            return Ok(*number);
+        if let Some(index) = self.indexes.get(name) {
+            return Ok(*index);
         }
         if name.len() > NAME_BYTES_MAX {
             return Err(format!(
                 "a category's name has more than {NAME_BYTES_MAX} bytes: shorten it"
             ));
         }
-        let number = self.all.len();
-        if number == CATEGORIES_MAX {
+        let index = self.all.len();
+        if index == CATEGORIES_MAX {
             return Err(format!(
                 "more than {CATEGORIES_MAX} categories and prices: join some"
             ));
         }
-        self.numbers.insert(name.to_owned(), number);
-        self.folded.entry(fold(name)).or_insert(number);
+        self.indexes.insert(name.to_owned(), index);
+        self.folded.entry(fold(name)).or_insert(index);
         self.all.push(Category {
             name: name.to_owned(),
             price: None,
             marks: marks(),
         });
-        Ok(number)
+        Ok(index)
     }
 
     /// Sets a category's price. If it has a different one already, returns a subcategory with this price.
     pub(crate) fn at_price(
         &mut self,
-        whole: usize,
+        parent: usize,
         price: i64,
         currency: Currency,
     ) -> Result<usize, String> {
-        let category = &mut self.all[whole];
+        let category = &mut self.all[parent];
         if *category.price.get_or_insert(price) == price {
-            return Ok(whole);
+            return Ok(parent);
         }
-        let name = format!("{}{AT}{}", category.name, currency.format_amount(price));
+        let name = format!(
+            "{}{PRICE_SEPARATOR}{}",
+            category.name,
+            currency.format_amount(price)
+        );
         let marks = category.marks;
-        let part = self.find_or_add(&name, || marks)?;
-        match *self.all[part].price.get_or_insert(price) == price {
-            true => Ok(part),
+        let subcategory = self.find_or_add(&name, || marks)?;
+        match *self.all[subcategory].price.get_or_insert(price) == price {
+            true => Ok(subcategory),
             false => Err(format!("{name} has two prices: rename one")),
         }
     }
 
-    fn meant_by(&self, name: &str) -> Result<usize, String> {
-        let found = self.numbers.get(name.trim()).copied();
+    fn find_by_name(&self, name: &str) -> Result<usize, String> {
+        let found = self.indexes.get(name.trim()).copied();
         found
             .or_else(|| self.folded.get(&fold(name)).copied())
             .ok_or_else(|| {
@@ -145,7 +149,7 @@ impl Categories {
     }
 
     /// Applies the prices and the held-back categories of the import options.
-    pub(crate) fn grant(
+    pub(crate) fn apply_options(
         &mut self,
         options: &ImportOptions,
         currency: Option<Currency>,
@@ -155,42 +159,42 @@ impl Categories {
             let reason = format!("name at most {CATEGORIES_MAX} categories");
             return Err(vec![Mistake::of_file(reason)]);
         }
-        let mut wrong = Vec::new();
+        let mut errors = Vec::new();
         let mut prices = BTreeMap::new();
         for (name, text) in &options.prices {
             // One list of prices may serve several halls.
-            let Ok(number) = self.meant_by(name) else {
+            let Ok(index) = self.find_by_name(name) else {
                 let name = &name[..name.floor_char_boundary(NAME_BYTES_MAX)];
                 notes.push(format!(
                     "not used: the price of {name}, which is no category"
                 ));
                 continue;
             };
-            let name = &self.all[number].name;
+            let name = &self.all[index].name;
             match currency.map(|currency| amount::typed(text, currency)) {
-                Some(Ok(price)) => drop(prices.insert(number, price)),
-                Some(Err(error)) => wrong.push(format!("the price of {name}: {error}")),
+                Some(Ok(price)) => drop(prices.insert(index, price)),
+                Some(Err(error)) => errors.push(format!("the price of {name}: {error}")),
                 None => {}
             }
         }
         let mut held = BTreeMap::new();
         for (names, is_held) in [(&options.sell, false), (&options.hold_back, true)] {
             for name in names {
-                match self.meant_by(name) {
-                    Ok(number) => drop(held.insert(number, is_held)),
-                    Err(reason) => wrong.push(reason),
+                match self.find_by_name(name) {
+                    Ok(index) => drop(held.insert(index, is_held)),
+                    Err(reason) => errors.push(reason),
                 }
             }
         }
-        for (number, category) in self.all.iter_mut().enumerate() {
-            category.price = prices.get(&number).copied().or(category.price);
-            let is_held = held.get(&number).copied();
+        for (index, category) in self.all.iter_mut().enumerate() {
+            category.price = prices.get(&index).copied().or(category.price);
+            let is_held = held.get(&index).copied();
             let is_held = is_held.or(options.sell_others.then_some(false));
             if is_held.is_none() && category.marks.held_back {
                 notes.push(format!("held back because of its name: {}", category.name));
             }
             category.marks.held_back = is_held.unwrap_or(category.marks.held_back);
         }
-        unless((), wrong.into_iter().map(Mistake::of_file).collect())
+        unless((), errors.into_iter().map(Mistake::of_file).collect())
     }
 }

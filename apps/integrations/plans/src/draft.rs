@@ -7,7 +7,7 @@ use app_rules::ticketing::box_office::{HYPHEN, LABEL_BYTES_MAX, SEATS_MAX, SECTI
 use sheets::plain_text::one_line;
 
 use crate::categories::{Categories, Marks};
-use crate::geometry::Spot;
+use crate::geometry::Position;
 
 /// The section of a hall without sections.
 pub(crate) const ONLY_SECTION: &str = "Hall";
@@ -16,7 +16,7 @@ pub(crate) const STANDING_ROW: &str = "GA";
 pub(crate) const EMPTY_ROWS: &str = "left out, rows without seats";
 pub(crate) const EMPTY_SECTIONS: &str = "left out, sections without seats";
 /// Reading stops after this many errors.
-pub(crate) const MISTAKES_MAX: usize = 200;
+pub(crate) const ERRORS_MAX: usize = 200;
 /// The most notes of a plan. If there are more, the last one says so.
 const NOTES_MAX: usize = 50;
 /// The most examples that one note lists.
@@ -37,7 +37,7 @@ pub(crate) struct Seat {
     pub(crate) name: String,
     pub(crate) category: usize,
     pub(crate) marks: Marks,
-    pub(crate) at: Option<Spot>,
+    pub(crate) at: Option<Position>,
     pub(crate) aisle_after: bool,
 }
 
@@ -60,9 +60,9 @@ pub(crate) struct Row {
     pub(crate) is_counted: bool,
     pub(crate) rank: Option<u32>,
     pub(crate) floor: Option<String>,
-    pub(crate) outline: Vec<Spot>,
+    pub(crate) outline: Vec<Position>,
     /// The focal point of the row's zone, which takes precedence over that of its floor.
-    pub(crate) focus: Option<Spot>,
+    pub(crate) focus: Option<Position>,
 }
 
 #[derive(Debug)]
@@ -77,7 +77,7 @@ pub(crate) struct Section {
 #[derive(Debug)]
 pub(crate) struct Landmark {
     pub(crate) label: String,
-    pub(crate) outline: Vec<Spot>,
+    pub(crate) outline: Vec<Position>,
     pub(crate) floor: Option<String>,
     /// Whether the plan marks it as the stage, regardless of its label.
     pub(crate) is_stage: bool,
@@ -92,7 +92,7 @@ pub(crate) struct Draft {
     pub(crate) sections: Vec<Section>,
     pub(crate) landmarks: Vec<Landmark>,
     /// The focal points, with their floors.
-    pub(crate) focuses: Vec<(Option<String>, Spot)>,
+    pub(crate) focuses: Vec<(Option<String>, Position)>,
     pub(crate) notes: Vec<String>,
     /// For each kind of guess or omission: its first examples, and whether there are more.
     examples: BTreeMap<&'static str, (Vec<String>, bool)>,
@@ -104,12 +104,12 @@ pub(crate) struct Draft {
 }
 
 /// A name as the box office stores it, with three bytes for a hyphen.
-fn kept(name: &str) -> String {
+fn stored_name(name: &str) -> String {
     name.replace('-', HYPHEN)
 }
 
 /// Truncates a name to the length of a label.
-pub(crate) fn shortened(name: &str) -> &str {
+pub(crate) fn truncated(name: &str) -> &str {
     name[..name.floor_char_boundary(LABEL_BYTES_MAX)].trim_end()
 }
 
@@ -121,13 +121,13 @@ pub(crate) fn check_name(name: &str) -> Result<(), String> {
         1..=LABEL_BYTES_MAX => Ok(()),
         _ => Err(format!(
             "the name {}… has more than {LABEL_BYTES_MAX} bytes: shorten it",
-            shortened(name)
+            truncated(name)
         )),
     }
 }
 
 /// Converts a label from a file to one line of plain text.
-pub(crate) fn printed(label: &str) -> String {
+pub(crate) fn clean_label(label: &str) -> String {
     match label.bytes().all(|byte| byte.is_ascii_alphanumeric()) {
         true => label.to_owned(),
         false => one_line(label),
@@ -171,10 +171,10 @@ impl Draft {
     }
 
     /// Counts seats before they are allocated, because one number can claim four billion.
-    pub(crate) fn count(&mut self, more: u64) -> Result<(), String> {
+    pub(crate) fn reserve_seats(&mut self, more: u64) -> Result<(), String> {
         let more = usize::try_from(more).unwrap_or(usize::MAX);
         self.seats = self.seats.saturating_add(more);
-        match self.is_overfull() {
+        match self.exceeds_seat_limit() {
             true => Err(format!(
                 "more than {SEATS_MAX} seats, which is the most that an event has: make several of it"
             )),
@@ -187,18 +187,18 @@ impl Draft {
     }
 
     /// Whether the limit of seats is exceeded, after which reading stops.
-    pub(crate) const fn is_overfull(&self) -> bool {
+    pub(crate) const fn exceeds_seat_limit(&self) -> bool {
         self.seats > SEATS_MAX
     }
 
     /// A row of `count` places, numbered from 1.
-    pub(crate) fn counted(
+    pub(crate) fn numbered_row(
         &mut self,
         name: &str,
         count: u64,
         category: usize,
     ) -> Result<Row, String> {
-        self.count(count)?;
+        self.reserve_seats(count)?;
         let seats = (1..=count).map(|number| Seat::new(number.to_string(), category));
         Ok(Row {
             name: name.to_owned(),
@@ -217,7 +217,7 @@ impl Draft {
         if number == SECTIONS_MAX {
             return Err(format!("more than {SECTIONS_MAX} sections: join some"));
         }
-        let mut short = shortened(name).to_owned();
+        let mut short = truncated(name).to_owned();
         if self.sections.iter().any(|known| known.name == short) {
             let suffix = format!(" #{}", number + 1);
             let room = short.floor_char_boundary(LABEL_BYTES_MAX - suffix.len());
@@ -249,12 +249,12 @@ impl Draft {
         }
         let (number, names) = self
             .rows
-            .entry((section, kept(&row.name)))
+            .entry((section, stored_name(&row.name)))
             .or_insert_with(|| (rows.len(), BTreeSet::new()));
         let mut checked = Ok(());
         for seat in &row.seats {
             checked = check_name(&seat.name).map_err(|why| format!("a seat of {label}: {why}"));
-            if checked.is_ok() && !names.insert(kept(&seat.name)) {
+            if checked.is_ok() && !names.insert(stored_name(&seat.name)) {
                 checked = Err(format!("seat {label}-{} is there twice", seat.name));
             }
             if checked.is_err() {

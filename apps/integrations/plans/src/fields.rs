@@ -8,7 +8,7 @@ use serde::{Deserialize, Deserializer};
 use sheets::located::unreadable;
 use sheets::{Mistake, unless};
 
-use crate::draft::{Draft, MISTAKES_MAX, printed};
+use crate::draft::{Draft, ERRORS_MAX, clean_label};
 use crate::plan::Format;
 
 /// The longest label that is read, in bytes.
@@ -33,7 +33,7 @@ impl Visitor<'_> for Label {
 
     fn visit_str<E: de::Error>(self, text: &str) -> Result<Self, E> {
         match text.len() {
-            ..=LABEL_BYTES_MAX => Ok(Self(printed(text))),
+            ..=LABEL_BYTES_MAX => Ok(Self(clean_label(text))),
             length => Err(E::invalid_length(length, &self)),
         }
     }
@@ -94,7 +94,7 @@ impl UnusedFields {
         for name in &self.0 {
             let lower = name.to_lowercase();
             if !COSMETIC.iter().any(|part| lower.contains(part)) {
-                draft.note_example("not used, fields of the file", &printed(name));
+                draft.note_example("not used, fields of the file", &clean_label(name));
             }
         }
     }
@@ -123,26 +123,26 @@ pub(crate) fn parse<T: DeserializeOwned>(
 
 /// A draft, and its errors so far.
 #[derive(Debug, Default)]
-pub(crate) struct Reading {
+pub(crate) struct DraftBuilder {
     pub(crate) draft: Draft,
-    mistakes: Vec<Mistake>,
+    errors: Vec<Mistake>,
 }
 
-impl Reading {
+impl DraftBuilder {
     /// Reads one object of the plan, unless the limit of seats or errors is reached.
-    pub(crate) fn take(&mut self, read: impl FnOnce(&mut Draft) -> Result<(), String>) {
-        if self.draft.is_overfull() || self.mistakes.len() == MISTAKES_MAX {
+    pub(crate) fn try_add(&mut self, read: impl FnOnce(&mut Draft) -> Result<(), String>) {
+        if self.draft.exceeds_seat_limit() || self.errors.len() == ERRORS_MAX {
             return;
         }
         if let Err(reason) = read(&mut self.draft) {
-            let mistake = Mistake::of_file(reason);
-            if self.mistakes.last() != Some(&mistake) {
-                self.mistakes.push(mistake);
+            let error = Mistake::of_file(reason);
+            if self.errors.last() != Some(&error) {
+                self.errors.push(error);
             }
         }
     }
 
     pub(crate) fn finish(self) -> Result<Draft, Vec<Mistake>> {
-        unless(self.draft, self.mistakes)
+        unless(self.draft, self.errors)
     }
 }

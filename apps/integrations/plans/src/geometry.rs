@@ -1,4 +1,4 @@
-//! Places and outlines on a drawing, in its own units: to the right, and down.
+//! Positions and outlines in a drawing's own units. `x` grows to the right, and `y` downwards.
 
 use std::f64::consts::TAU;
 use std::ops::{Add, Mul, Sub};
@@ -9,14 +9,13 @@ use serde::Deserialize;
 /// The corners of the polygon that approximates an ellipse.
 const ROUND_CORNERS: usize = 24;
 
-/// A place.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Deserialize)]
-pub(crate) struct Spot {
+pub(crate) struct Position {
     pub(crate) x: f64,
     pub(crate) y: f64,
 }
 
-impl Spot {
+impl Position {
     pub(crate) const fn new(x: f64, y: f64) -> Self {
         Self { x, y }
     }
@@ -29,8 +28,8 @@ impl Spot {
         self.x * other.x + self.y * other.y
     }
 
-    /// Clockwise about 0.
-    pub(crate) fn turned(self, degrees: f64) -> Self {
+    /// Rotates clockwise around the origin.
+    pub(crate) fn rotated(self, degrees: f64) -> Self {
         let (sin, cos) = degrees.to_radians().sin_cos();
         Self::new(self.x * cos - self.y * sin, self.x * sin + self.y * cos)
     }
@@ -40,13 +39,13 @@ impl Spot {
     }
 }
 
-impl From<Point> for Spot {
+impl From<Point> for Position {
     fn from([x, y]: Point) -> Self {
         Self::new(x.into(), y.into())
     }
 }
 
-impl Add for Spot {
+impl Add for Position {
     type Output = Self;
 
     fn add(self, other: Self) -> Self {
@@ -54,7 +53,7 @@ impl Add for Spot {
     }
 }
 
-impl Sub for Spot {
+impl Sub for Position {
     type Output = Self;
 
     fn sub(self, other: Self) -> Self {
@@ -62,7 +61,7 @@ impl Sub for Spot {
     }
 }
 
-impl Mul<f64> for Spot {
+impl Mul<f64> for Position {
     type Output = Self;
 
     fn mul(self, factor: f64) -> Self {
@@ -70,58 +69,60 @@ impl Mul<f64> for Spot {
     }
 }
 
-/// About 0.
-pub(crate) fn rectangle(size: Spot) -> Vec<Spot> {
+/// Centred on the origin.
+pub(crate) fn rectangle(size: Position) -> Vec<Position> {
     let corners = [(-0.5, -0.5), (0.5, -0.5), (0.5, 0.5), (-0.5, 0.5)];
     corners
-        .map(|(x, y)| Spot::new(size.x * x, size.y * y))
+        .map(|(x, y)| Position::new(size.x * x, size.y * y))
         .into()
 }
 
 /// `count` points around the origin, at equal angles.
-pub(crate) fn ring(radii: Spot, count: usize) -> Vec<Spot> {
+pub(crate) fn ring(radii: Position, count: usize) -> Vec<Position> {
     let at = |place: usize| {
         let (sin, cos) = (TAU * place as f64 / count as f64).sin_cos();
-        Spot::new(radii.x * sin, -radii.y * cos)
+        Position::new(radii.x * sin, -radii.y * cos)
     };
     (0..count).map(at).collect()
 }
 
-/// About 0.
-pub(crate) fn ellipse(radii: Spot) -> Vec<Spot> {
+/// Centred on the origin.
+pub(crate) fn ellipse(radii: Position) -> Vec<Position> {
     ring(radii, ROUND_CORNERS)
 }
 
-/// An outline turned about 0 and moved from there, with no more corners than a hall keeps.
-pub(crate) fn placed(outline: &[Spot], degrees: f64, to: Spot) -> Vec<Spot> {
-    let kept = outline
+/// Rotates an outline around the origin, moves it by `to`, and thins it to [`CORNERS_MAX`] corners.
+pub(crate) fn transformed(outline: &[Position], degrees: f64, to: Position) -> Vec<Position> {
+    let corners = outline
         .iter()
         .step_by(outline.len().div_ceil(CORNERS_MAX).max(1));
-    kept.map(|corner| corner.turned(degrees) + to).collect()
+    corners.map(|corner| corner.rotated(degrees) + to).collect()
 }
 
-/// The upper left and the lower right of the box around some places.
-pub(crate) fn bounds(spots: impl IntoIterator<Item = Spot>) -> Option<(Spot, Spot)> {
-    let boxes = spots.into_iter().map(|spot| (spot, spot));
-    boxes.reduce(|(least, most), (spot, _)| {
+/// The top left and bottom right corners of the bounding box.
+pub(crate) fn bounds(
+    positions: impl IntoIterator<Item = Position>,
+) -> Option<(Position, Position)> {
+    let boxes = positions.into_iter().map(|pos| (pos, pos));
+    boxes.reduce(|(top_left, bottom_right), (pos, _)| {
         (
-            Spot::new(least.x.min(spot.x), least.y.min(spot.y)),
-            Spot::new(most.x.max(spot.x), most.y.max(spot.y)),
+            Position::new(top_left.x.min(pos.x), top_left.y.min(pos.y)),
+            Position::new(bottom_right.x.max(pos.x), bottom_right.y.max(pos.y)),
         )
     })
 }
 
-pub(crate) fn middle(outline: &[Spot]) -> Option<Spot> {
-    bounds(outline.iter().copied()).map(|(least, most)| (least + most) * 0.5)
+pub(crate) fn middle(outline: &[Position]) -> Option<Position> {
+    bounds(outline.iter().copied()).map(|(top_left, bottom_right)| (top_left + bottom_right) * 0.5)
 }
 
 /// The distance to the nearest edge of an outline.
-pub(crate) fn distance_to(outline: &[Spot], spot: Spot) -> Option<f64> {
+pub(crate) fn distance_to(outline: &[Position], pos: Position) -> Option<f64> {
     let edges = outline.iter().zip(outline.iter().cycle().skip(1));
     let distances = edges.map(|(from, to)| {
         let edge = *to - *from;
-        let along = (spot - *from).dot(edge) / edge.dot(edge).max(f64::MIN_POSITIVE);
-        spot.distance(*from + edge * along.clamp(0., 1.))
+        let along = (pos - *from).dot(edge) / edge.dot(edge).max(f64::MIN_POSITIVE);
+        pos.distance(*from + edge * along.clamp(0., 1.))
     });
     distances.min_by(f64::total_cmp)
 }

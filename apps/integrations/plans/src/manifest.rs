@@ -11,15 +11,15 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use app_rules::ticketing::box_office::SEATS_MAX;
-use sheets::amount::{self, Habit, Reading};
+use sheets::amount::{self, DecimalConvention, ParsedAmount};
 use sheets::columns::{self, Columns, Field};
-use sheets::plain_text::whole;
+use sheets::plain_text::strip_zero_fraction;
 use sheets::table::{self, Table};
 use sheets::{Mistake, unless};
 
-use crate::categories::{AT, Marks};
+use crate::categories::{Marks, PRICE_SEPARATOR};
 use crate::draft::{
-    Draft, Kind, MISTAKES_MAX, ONLY_SECTION, Row, Seat, check_name, printed, shortened,
+    Draft, ERRORS_MAX, Kind, ONLY_SECTION, Row, Seat, check_name, clean_label, truncated,
 };
 use crate::options::ImportOptions;
 use crate::ranges::{self, Range, STEP_MAX, numbered};
@@ -61,7 +61,7 @@ struct Line<'a> {
 impl<'a> Line<'a> {
     fn get(&self, name: &str) -> Option<&'a str> {
         let place = self.table.layout.places(name).first()?;
-        let cell = whole(self.row.cells.get(*place)?);
+        let cell = strip_zero_fraction(self.row.cells.get(*place)?);
         (!cell.is_empty()).then_some(cell)
     }
 
@@ -72,7 +72,7 @@ impl<'a> Line<'a> {
 
     /// The seats of one row. All cells that describe them must agree.
     fn seats(&self) -> Result<Vec<Range>, String> {
-        let cell = |name| self.get(name).map(printed);
+        let cell = |name| self.get(name).map(clean_label);
         let (step, mut seat, from, to) = (
             self.number("by")?,
             cell("seat"),
@@ -97,7 +97,7 @@ impl<'a> Line<'a> {
             .zip(from.as_ref())
             .filter(|(seat, from)| seat != from)
         {
-            let (seat, from) = (shortened(seat), shortened(from));
+            let (seat, from) = (truncated(seat), truncated(from));
             return Err(format!(
                 "seat is {seat}, but seat_from is {from}: give only one of them"
             ));
@@ -146,41 +146,41 @@ impl<'a> Line<'a> {
 /// Reads a table, or returns all its errors.
 pub(crate) fn read(
     bytes: &[u8],
-    saved: table::Format<'_>,
+    file_format: table::Format<'_>,
     columns: Columns,
     options: &ImportOptions,
 ) -> Result<Draft, Vec<Mistake>> {
     let columns = columns.at_most(SEATS_MAX, "an event has no more seats, so make several");
-    let table = &table::read(bytes, saved, &columns)?;
+    let table = &table::read(bytes, file_format, &columns)?;
     let lines: Vec<Line<'_>> = table.rows.iter().map(|row| Line { row, table }).collect();
     let mut hall = Hall::new(table, &lines, options)?;
     let is_wanted =
         |line: &&Line<'_>| !options.only_open || line.marks().is_some_and(|marks| !marks.held_back);
     let wanted: Vec<&Line<'_>> = lines.iter().filter(is_wanted).collect();
-    let mut mistakes = Vec::new();
+    let mut errors = Vec::new();
     // Prices come first, because a line may take its price from a later one.
     let priced: Vec<_> = wanted.iter().map(|line| hall.priced(line)).collect();
     for (line, priced) in wanted.iter().zip(priced) {
         let added = priced.and_then(|(section, category)| hall.add(line, section, category));
         if let Err((place, reason)) = added {
-            mistakes.push(Mistake::at(line.row.line, place, reason));
+            errors.push(Mistake::at(line.row.line, place, reason));
         }
-        if mistakes.len() == MISTAKES_MAX || hall.draft.is_overfull() {
+        if errors.len() == ERRORS_MAX || hall.draft.exceeds_seat_limit() {
             break;
         }
     }
     if wanted.is_empty() {
         let reason = "there are no seats on sale below it";
-        mistakes.push(Mistake::of_line(table.line, reason));
+        errors.push(Mistake::of_line(table.line, reason));
     }
-    let mut draft = unless(hall.draft, table.with_addresses(mistakes))?;
+    let mut draft = unless(hall.draft, table.with_addresses(errors))?;
     if let left_out @ 1.. = lines.len() - wanted.len() {
         draft.note(format!(
             "left out: {left_out} lines of seats that are not on sale"
         ));
     }
     let rows = draft.sections.iter_mut().flat_map(|it| &mut it.rows);
-    if rows.map(join).fold(false, |any, has| any | has) {
+    if rows.map(join_stretches).fold(false, |any, has| any | has) {
         draft.note(
             "an aisle is assumed where the numbers of a row skip between two lines or list items",
         );
@@ -190,7 +190,7 @@ pub(crate) fn read(
 }
 
 /// Removes the aisles between a row's stretches where its numbers continue. Returns whether any aisle is left.
-fn join(row: &mut Row) -> bool {
+fn join_stretches(row: &mut Row) -> bool {
     let step = |pair: &[Seat]| {
         let ((letters, one), (same, other)) =
             numbered(&pair[0].name).zip(numbered(&pair[1].name))?;
@@ -214,13 +214,13 @@ fn join(row: &mut Row) -> bool {
 struct Hall<'a> {
     draft: Draft,
     /// The price codes whose price in the options overrides the prices in their lines.
-    given: BTreeSet<&'a str>,
+    overridden_codes: BTreeSet<&'a str>,
     /// Whether the table names any sections.
     has_sections: bool,
     /// The currency signs in the heading of the price column.
     signs: Vec<&'a str>,
     /// The decimal sign that the prices imply.
-    habit: Habit,
+    decimal_convention: DecimalConvention,
     /// The categories that the lines of a section name.
     categories: BTreeMap<usize, BTreeSet<usize>>,
     /// The first spelling of each section, by its name in lower case without spaces.
@@ -254,28 +254,28 @@ impl<'a> Hall<'a> {
         }
         let signs = table.layout.heading("price").map(amount::signs_in);
         let signs = signs.unwrap_or_default();
-        let headed = signs.iter().find_map(|sign| amount::currency(sign));
+        let from_heading = signs.iter().find_map(|sign| amount::currency(sign));
         let mut named = lines.iter().filter_map(|line| line.get("currency"));
         draft.currency = options
             .currency
-            .or(headed)
+            .or(from_heading)
             .or(named.find_map(amount::currency));
         let prices: BTreeSet<&str> = lines.iter().filter_map(|line| line.get("price")).collect();
         let prices = prices.into_iter();
         let prices = prices.filter_map(|price| amount::read(price, draft.currency?).ok());
-        let prices: Vec<Reading> = prices.collect();
+        let prices: Vec<ParsedAmount> = prices.collect();
         let overridden: BTreeSet<&str> = options.prices.iter().map(|(name, _)| &**name).collect();
         let split = overridden
             .iter()
-            .filter_map(|name| Some(name.rsplit_once(AT)?.0));
+            .filter_map(|name| Some(name.rsplit_once(PRICE_SEPARATOR)?.0));
         let hall = Self {
             draft,
-            given: &overridden - &split.collect::<BTreeSet<_>>(),
+            overridden_codes: &overridden - &split.collect::<BTreeSet<_>>(),
             has_sections,
             signs,
-            habit: match options.decimal {
-                Some(sign) => Habit::Known(sign),
-                None => amount::habit(&prices, table.usual_decimal),
+            decimal_convention: match options.decimal {
+                Some(sign) => DecimalConvention::Known(sign),
+                None => amount::decimal_convention(&prices, table.usual_decimal),
             },
             categories: BTreeMap::new(),
             sections: BTreeMap::new(),
@@ -287,7 +287,7 @@ impl<'a> Hall<'a> {
 
     /// A line's section, and its category if it names one.
     fn priced(&mut self, line: &Line<'_>) -> Result<(usize, Option<usize>), CellError> {
-        let name = line.get("section").map(printed);
+        let name = line.get("section").map(clean_label);
         let name = name.or_else(|| (!self.has_sections).then(|| ONLY_SECTION.to_owned()));
         let name = name.filter(|name| !name.is_empty());
         let name = name.ok_or_else(|| ("section", "must not be empty".to_owned()))?;
@@ -299,13 +299,13 @@ impl<'a> Hall<'a> {
     }
 
     fn category(&mut self, line: &Line<'_>, section: usize) -> Result<Option<usize>, String> {
-        let code = line.get("price_code").map(printed);
-        let is_given = code
+        let code = line.get("price_code").map(clean_label);
+        let is_overridden = code
             .as_deref()
-            .is_some_and(|code| self.given.contains(code));
-        let price = line.get("price").filter(|_| !is_given);
+            .is_some_and(|code| self.overridden_codes.contains(code));
+        let price = line.get("price").filter(|_| !is_overridden);
         let (categories, section) = (&mut self.draft.categories, &self.draft.sections[section]);
-        let whole = match (code, price) {
+        let base_category = match (code, price) {
             (Some(code), _) => categories.named(&code)?,
             (None, Some(_)) => categories.plain(&section.name)?,
             (None, None) => return Ok(None),
@@ -313,33 +313,36 @@ impl<'a> Hall<'a> {
         let Some(currency) = self.draft.currency else {
             return match price {
                 Some(_) => Err("the currency is unknown: give it with --currency".to_owned()),
-                None => Ok(Some(whole)),
+                None => Ok(Some(base_category)),
             };
         };
         if let Some(named) = line.get("currency")
             && amount::currency(named) != Some(currency)
         {
-            let named = shortened(named);
+            let named = truncated(named);
             return Err(format!(
                 "a hall has one currency, and {named} is not {currency}"
             ));
         }
         let Some(price) = price else {
-            return Ok(Some(whole));
+            return Ok(Some(base_category));
         };
-        let is_other = |sign: &&&str| !amount::stands_for(sign, currency);
+        let is_other = |sign: &&&str| !amount::is_symbol_of(sign, currency);
         if let Some(sign) = self.signs.iter().find(is_other) {
             return Err(format!(
                 "the heading says {sign}, and the hall is in {currency}"
             ));
         }
-        let minor = amount::read(price, currency).and_then(|read| read.minor(self.habit, currency));
-        let minor = minor.map_err(|error| format!("{}: {error}", shortened(price)))?;
-        categories.at_price(whole, minor, currency).map(Some)
+        let minor = amount::read(price, currency)
+            .and_then(|read| read.minor(self.decimal_convention, currency));
+        let minor = minor.map_err(|error| format!("{}: {error}", truncated(price)))?;
+        categories
+            .at_price(base_category, minor, currency)
+            .map(Some)
     }
 
     /// The category of a line without one: the only category of its section.
-    fn usual(&mut self, section: usize) -> Result<usize, String> {
+    fn default_category(&mut self, section: usize) -> Result<usize, String> {
         let name = &self.draft.sections[section].name;
         let mut named = self.categories.get(&section).into_iter().flatten();
         match (named.next(), named.next()) {
@@ -359,17 +362,19 @@ impl<'a> Hall<'a> {
             let reason = format!(
                 "{} says neither that the seats are on sale nor that they are held back: write OPEN or HOLD, or \
                  leave them out with --only-open",
-                shortened(line.get("status").unwrap_or_default())
+                truncated(line.get("status").unwrap_or_default())
             );
             ("status", reason)
         })?;
-        let category = category.map_or_else(|| self.usual(section), Ok);
+        let category = category.map_or_else(|| self.default_category(section), Ok);
         let category = category.map_err(|why| ("price", why))?;
-        let cell = printed(line.get("row").unwrap_or_default());
+        let cell = clean_label(line.get("row").unwrap_or_default());
         let rows = ranges::parse(&cell, None, None).map_err(|why| ("row", why))?;
         let seats = line.seats().map_err(|why| ("seat", why))?;
         let count = ranges::total(&rows).saturating_mul(ranges::total(&seats));
-        self.draft.count(count).map_err(|why| ("seat", why))?;
+        self.draft
+            .reserve_seats(count)
+            .map_err(|why| ("seat", why))?;
         if ranges::total(&rows) > 1 {
             let kind = "read as several rows, without skipping a letter or number";
             self.draft.note_example(kind, &cell);

@@ -11,7 +11,7 @@ use sheets::located::{Document, Fields, Located};
 use sheets::{Mistake, amount};
 
 use crate::draft::{Draft, Kind, Landmark, Row, STANDING_ROW, Seat, check_name};
-use crate::geometry::Spot;
+use crate::geometry::Position;
 
 const SECTION_FIELDS: &[&str] = &["name", "price", "rank", "standing", "capacity", "rows"];
 const ROW_FIELDS: &[&str] = &[
@@ -63,11 +63,11 @@ pub(crate) fn read(json: &str, currency: Option<Currency>) -> Result<Draft, Vec<
 
 impl<'a> Reader<'a> {
     /// Returns the value, or records its error.
-    fn at<T>(&mut self, value: &Located<'a>, result: Result<T, String>) -> Option<T> {
+    fn check<T>(&mut self, value: &Located<'a>, result: Result<T, String>) -> Option<T> {
         result.map_err(|why| self.document.wrong(value, why)).ok()
     }
 
-    fn some(&mut self, value: &Located<'a>, what: &str) -> Vec<Located<'a>> {
+    fn non_empty_array(&mut self, value: &Located<'a>, what: &str) -> Vec<Located<'a>> {
         let elements = self.document.array(value);
         if elements.as_ref().is_some_and(Vec::is_empty) {
             let reason = format!("must have at least one {what}");
@@ -76,7 +76,7 @@ impl<'a> Reader<'a> {
         elements.unwrap_or_default()
     }
 
-    fn is(&mut self, fields: &Fields<'a>, name: &str) -> bool {
+    fn flag(&mut self, fields: &Fields<'a>, name: &str) -> bool {
         let value = fields.get(name);
         value.and_then(|value| self.document.typed(&value)) == Some(true)
     }
@@ -100,14 +100,14 @@ impl<'a> Reader<'a> {
             let landmarks = self.document.typed::<Vec<show::Landmark>>(&value);
             let landmarks = landmarks.into_iter().flatten().map(|landmark| Landmark {
                 label: landmark.label,
-                outline: landmark.outline.into_iter().map(Spot::from).collect(),
+                outline: landmark.outline.into_iter().map(Position::from).collect(),
                 floor: landmark.floor,
                 is_stage: false,
             });
             self.draft.landmarks = landmarks.collect();
         }
         let sections = self.document.required(&fields, "sections")?;
-        for section in self.some(&sections, "section") {
+        for section in self.non_empty_array(&sections, "section") {
             self.section(&section);
         }
         Some(())
@@ -116,11 +116,11 @@ impl<'a> Reader<'a> {
     fn currency(&mut self, fields: &Fields<'a>) -> Option<Currency> {
         let value = self.document.required(fields, "currency")?;
         let code = self.document.string(&value)?;
-        self.at(&value, amount::named_currency(&code))
+        self.check(&value, amount::named_currency(&code))
     }
 
-    /// The part of a category that has the price in these fields.
-    fn priced(&mut self, fields: &Fields<'a>, category: Option<usize>) -> Option<usize> {
+    /// The category, or its subcategory, with the price in these fields.
+    fn priced_category(&mut self, fields: &Fields<'a>, category: Option<usize>) -> Option<usize> {
         let value = self.document.required(fields, "price")?;
         let is_number = value
             .json()
@@ -131,13 +131,13 @@ impl<'a> Reader<'a> {
         };
         let currency = self.draft.currency?;
         let price = amount::typed(&text, currency).map_err(|error| error.to_string());
-        let price = self.at(&value, price)?;
-        let part = self.draft.categories.at_price(category?, price, currency);
-        self.at(&value, part)
+        let price = self.check(&value, price)?;
+        let subcategory = self.draft.categories.at_price(category?, price, currency);
+        self.check(&value, subcategory)
     }
 
-    /// The numbers of a new section and of its category.
-    fn named(&mut self, fields: &Fields<'a>) -> Option<(usize, usize)> {
+    /// Adds a section and its category, and returns their indexes.
+    fn add_section(&mut self, fields: &Fields<'a>) -> Option<(usize, usize)> {
         let value = self.document.required(fields, "name")?;
         let name = self.document.string(&value)?;
         let numbers = if !(1..=LABEL_BYTES_MAX).contains(&name.len()) {
@@ -148,36 +148,36 @@ impl<'a> Reader<'a> {
             let section = self.draft.section(&name);
             section.and_then(|section| Ok((section, self.draft.categories.plain(&name)?)))
         };
-        self.at(&value, numbers)
+        self.check(&value, numbers)
     }
 
     fn section(&mut self, value: &Located<'a>) -> Option<()> {
         let fields = self.document.object(value)?;
         self.document.only(&fields, SECTION_FIELDS);
-        let named = self.named(&fields);
-        let category = self.priced(&fields, named.map(|(_, category)| category));
-        let (rank, is_standing) = (self.rank(&fields), self.is(&fields, "standing"));
+        let named = self.add_section(&fields);
+        let category = self.priced_category(&fields, named.map(|(_, category)| category));
+        let (rank, is_standing) = (self.rank(&fields), self.flag(&fields, "standing"));
         if let Some((section, _)) = named {
             let section = &mut self.draft.sections[section];
             (section.rank, section.category) = (rank, category);
         }
         let rows = match (fields.get("capacity"), fields.get("rows")) {
             (Some(capacity), Some(_)) => {
-                return self.at(&capacity, Err("give either this or `rows`".to_owned()));
+                return self.check(&capacity, Err("give either this or `rows`".to_owned()));
             }
             (Some(capacity), None) => {
                 let mut row = self.counted(&capacity, STANDING_ROW, category?)?;
                 row.kind = Kind::Standing;
                 let added = self.draft.add(named?.0, row);
-                return self.at(&capacity, added);
+                return self.check(&capacity, added);
             }
             (None, _) => self.document.required(&fields, "rows")?,
         };
-        for value in self.some(&rows, "row") {
+        for value in self.non_empty_array(&rows, "row") {
             let row = self.row(&value, category, is_standing);
             if let Some(((section, _), row)) = named.zip(row) {
                 let added = self.draft.add(section, row);
-                self.at(&value, added);
+                self.check(&value, added);
             }
         }
         Some(())
@@ -189,16 +189,16 @@ impl<'a> Reader<'a> {
         value: &Located<'a>,
         make: impl FnOnce(&mut Draft) -> Result<Row, String>,
     ) -> Option<Row> {
-        if self.draft.is_overfull() {
+        if self.draft.exceeds_seat_limit() {
             return None;
         }
         let row = make(&mut self.draft);
-        self.at(value, row)
+        self.check(value, row)
     }
 
     fn counted(&mut self, value: &Located<'a>, name: &str, category: usize) -> Option<Row> {
         let count = self.document.number(value, 1)?;
-        self.count(value, |draft| draft.counted(name, count, category))
+        self.count(value, |draft| draft.numbered_row(name, count, category))
     }
 
     fn seats(&mut self, value: &Located<'a>, category: usize) -> Option<Row> {
@@ -210,11 +210,15 @@ impl<'a> Reader<'a> {
                 return self.counted(value, "", category);
             }
             let reason = "must be a number of seats or an array of labels";
-            return self.at(value, Err(reason.to_owned()));
+            return self.check(value, Err(reason.to_owned()));
         }
-        let labels = self.some(value, "seat");
-        let room = |draft: &mut Draft| draft.count(labels.len() as u64).map(|()| Row::default());
-        let mut row = self.count(value, room)?;
+        let labels = self.non_empty_array(value, "seat");
+        let reserve = |draft: &mut Draft| {
+            draft
+                .reserve_seats(labels.len() as u64)
+                .map(|()| Row::default())
+        };
+        let mut row = self.count(value, reserve)?;
         let mut known = BTreeSet::new();
         for label in &labels {
             let Some(name) = self.document.string(label) else {
@@ -224,12 +228,12 @@ impl<'a> Reader<'a> {
                 true => Ok(Seat::new(name, category)),
                 false => Err(format!("seat {name} is twice in its row")),
             });
-            row.seats.extend(self.at(label, checked));
+            row.seats.extend(self.check(label, checked));
         }
         Some(row)
     }
 
-    /// Without a category there is a mistake already, and the row is read for more.
+    /// `category` is `None` after an earlier error. The row is still read, to report its errors too.
     fn row(
         &mut self,
         value: &Located<'a>,
@@ -240,15 +244,17 @@ impl<'a> Reader<'a> {
         self.document.only(&fields, ROW_FIELDS);
         let name = self.document.required(&fields, "name").and_then(|value| {
             let name = self.document.string(&value)?;
-            self.at(&value, check_name(&name).map(|()| name))
+            self.check(&value, check_name(&name).map(|()| name))
         });
         let seats = self.document.required(&fields, "seats")?;
         let mut row = self.seats(&seats, category.unwrap_or_default())?;
         row.kind = match (
-            is_standing || self.is(&fields, "standing"),
-            self.is(&fields, "table"),
+            is_standing || self.flag(&fields, "standing"),
+            self.flag(&fields, "table"),
         ) {
-            (true, true) => return self.at(value, Err("is standing or a table, not both".into())),
+            (true, true) => {
+                return self.check(value, Err("is standing or a table, not both".into()));
+            }
             (true, false) => Kind::Standing,
             (false, true) => Kind::WholeTable,
             (false, false) => Kind::Seats,
@@ -256,21 +262,25 @@ impl<'a> Reader<'a> {
         row.rank = self.rank(&fields);
         row.floor = fields.get("floor").and_then(|it| self.document.string(&it));
         self.mark(&fields, &mut row.seats, category);
-        self.draw(&fields, &mut row);
+        self.read_geometry(&fields, &mut row);
         Some(Row { name: name?, ..row })
     }
 
-    /// The places of the seats that a list names; `true` names all.
-    fn places(&mut self, value: &Located<'a>, places: &BTreeMap<String, usize>) -> Vec<usize> {
+    /// The indexes of the seats that a list names; `true` names all.
+    fn seat_indexes(
+        &mut self,
+        value: &Located<'a>,
+        seat_indexes: &BTreeMap<String, usize>,
+    ) -> Vec<usize> {
         match value.json() {
-            "true" => return (0..places.len()).collect(),
+            "true" => return (0..seat_indexes.len()).collect(),
             "false" => return Vec::new(),
             _ => {}
         }
         let names = self.document.array(value).unwrap_or_default();
         let found = names.iter().filter_map(|value| {
-            let place = places.get(&self.document.string(value)?).copied();
-            self.at(value, place.ok_or_else(|| "is no seat of this row".into()))
+            let index = seat_indexes.get(&self.document.string(value)?).copied();
+            self.check(value, index.ok_or_else(|| "is no seat of this row".into()))
         });
         found.collect()
     }
@@ -281,14 +291,14 @@ impl<'a> Reader<'a> {
         if prices.is_none() && marks.iter().all(Option::is_none) {
             return;
         }
-        let places = seats
+        let seat_indexes = seats
             .iter()
             .map(|seat| seat.name.clone())
             .zip(0..)
             .collect();
         for (value, mark) in marks.into_iter().flatten() {
-            for place in self.places(&value, &places) {
-                mark(&mut seats[place]);
+            for index in self.seat_indexes(&value, &seat_indexes) {
+                mark(&mut seats[index]);
             }
         }
         let mut is_priced = vec![false; seats.len()];
@@ -300,38 +310,39 @@ impl<'a> Reader<'a> {
                 continue;
             };
             self.document.only(&fields, &["price", "seats"]);
-            let part = self.priced(&fields, category).unwrap_or_default();
+            let subcategory = self.priced_category(&fields, category).unwrap_or_default();
             let named = self.document.required(&fields, "seats");
-            for place in named
-                .map(|it| self.places(&it, &places))
+            for index in named
+                .map(|it| self.seat_indexes(&it, &seat_indexes))
                 .unwrap_or_default()
             {
-                if std::mem::replace(&mut is_priced[place], true) {
-                    let reason = format!("seat {} has two prices", seats[place].name);
+                if std::mem::replace(&mut is_priced[index], true) {
+                    let reason = format!("seat {} has two prices", seats[index].name);
                     return self.document.wrong(&value, reason);
                 }
-                seats[place].category = part;
+                seats[index].category = subcategory;
             }
         }
     }
 
-    fn draw(&mut self, fields: &Fields<'a>, row: &mut Row) {
-        let mut spots = |name: &str, is_right: &dyn Fn(usize) -> bool, rule: &str| {
+    fn read_geometry(&mut self, fields: &Fields<'a>, row: &mut Row) {
+        let mut positions = |name: &str, is_valid: &dyn Fn(usize) -> bool, rule: &str| {
             let value = fields.get(name)?;
             let points: Vec<Point> = self.document.typed(&value)?;
-            let is_right = points.is_empty() || is_right(points.len());
-            let points = self.at(&value, is_right.then_some(points).ok_or(rule.to_owned()))?;
-            Some(points.into_iter().map(Spot::from).collect::<Vec<_>>())
+            let is_valid = points.is_empty() || is_valid(points.len());
+            let points = self.check(&value, is_valid.then_some(points).ok_or(rule.to_owned()))?;
+            Some(points.into_iter().map(Position::from).collect::<Vec<_>>())
         };
         let (seats, most) = (row.seats.len(), format!("at most {CORNERS_MAX} corners"));
-        let points = spots(
+        let points = positions(
             "points",
             &|count| count == seats,
             "must be one for each seat",
         );
-        row.outline = spots("outline", &|count| count <= CORNERS_MAX, &most).unwrap_or_default();
-        for (seat, spot) in row.seats.iter_mut().zip(points.unwrap_or_default()) {
-            seat.at = Some(spot);
+        row.outline =
+            positions("outline", &|count| count <= CORNERS_MAX, &most).unwrap_or_default();
+        for (seat, pos) in row.seats.iter_mut().zip(points.unwrap_or_default()) {
+            seat.at = Some(pos);
         }
     }
 }

@@ -14,7 +14,7 @@ pub struct ImportOptions {
     pub hold_back: Vec<String>,
     /// Categories that are on sale regardless of their names.
     pub sell: Vec<String>,
-    /// Whether that is so of all that are not in `hold_back`.
+    /// Whether all categories that are not in `hold_back` are on sale.
     pub sell_others: bool,
     /// The decimal sign of a table's prices.
     pub decimal: Option<DecimalSign>,

@@ -6,32 +6,32 @@ use sheets::Mistake;
 
 use crate::categories::{self, Marks};
 use crate::draft::{self, Draft, Kind, Seat};
-use crate::geometry::Spot;
+use crate::geometry::Position;
 use crate::plan::{Category, Format, Landmark, Plan, Row, RowPrice, Seats, Section};
 
 /// The price of seats whose category has none yet.
 const NO_PRICE: &str = "0";
 
 /// The categories of a draft, with their formatted prices.
-struct List<'a> {
+struct PriceList<'a> {
     categories: &'a [categories::Category],
     prices: Vec<Option<String>>,
 }
 
-fn points(spots: &[Spot]) -> Vec<[i32; 2]> {
-    spots.iter().map(|spot| spot.point()).collect()
+fn points(positions: &[Position]) -> Vec<[i32; 2]> {
+    positions.iter().map(|pos| pos.point()).collect()
 }
 
 /// Fails if a standing area has several prices.
 pub(crate) fn plan(mut draft: Draft, format: Format) -> Result<Plan, Vec<Mistake>> {
     let categories = &draft.categories.all;
-    let written = |category: &categories::Category| {
+    let formatted_price = |category: &categories::Category| {
         let (currency, price) = draft.currency.zip(category.price)?;
         Some(currency.format_amount(price))
     };
-    let list = List {
+    let list = PriceList {
         categories,
-        prices: categories.iter().map(written).collect(),
+        prices: categories.iter().map(formatted_price).collect(),
     };
     let mut counts = vec![0; categories.len()];
     for section in &draft.sections {
@@ -89,7 +89,7 @@ fn note_categories(draft: &mut Draft, counts: &[u32], format: Format) {
     }
 }
 
-impl List<'_> {
+impl PriceList<'_> {
     fn price(&self, category: usize) -> &str {
         self.prices[category].as_deref().unwrap_or(NO_PRICE)
     }
@@ -149,11 +149,12 @@ impl List<'_> {
 
     fn row(&self, row: &draft::Row, usual: &str) -> Row {
         let is_standing = row.kind == Kind::Standing;
-        let names = |is_so: &dyn Fn(&Seat) -> bool| -> Vec<String> {
-            let seats = row.seats.iter().filter(|seat| is_so(seat));
+        let names = |predicate: &dyn Fn(&Seat) -> bool| -> Vec<String> {
+            let seats = row.seats.iter().filter(|seat| predicate(seat));
             seats.map(|seat| seat.name.clone()).collect()
         };
-        let seated = |is_so: &dyn Fn(&Seat) -> bool| names(&|seat| !is_standing && is_so(seat));
+        let seated =
+            |predicate: &dyn Fn(&Seat) -> bool| names(&|seat| !is_standing && predicate(seat));
         let mut prices: BTreeMap<&str, Vec<String>> = BTreeMap::new();
         for seat in row
             .seats
@@ -168,7 +169,7 @@ impl List<'_> {
             seats,
         });
         let last = row.seats.last().map(|seat| &seat.name);
-        let spots: Option<Vec<Spot>> = row.seats.iter().map(|seat| seat.at).collect();
+        let positions: Option<Vec<Position>> = row.seats.iter().map(|seat| seat.at).collect();
         Row {
             name: row.name.clone(),
             seats: match row.is_counted {
@@ -186,7 +187,7 @@ impl List<'_> {
             prices: prices.collect(),
             rank: row.rank,
             floor: row.floor.clone(),
-            points: points(&spots.unwrap_or_default()),
+            points: points(&positions.unwrap_or_default()),
             outline: points(&row.outline),
         }
     }

@@ -4,8 +4,8 @@ use serde::Deserialize;
 use sheets::Mistake;
 
 use crate::draft::{self, Draft, EMPTY_SECTIONS, Landmark, ONLY_SECTION};
-use crate::fields::{Label, Reading, parse};
-use crate::geometry::{Spot, ellipse, placed, rectangle};
+use crate::fields::{DraftBuilder, Label, parse};
+use crate::geometry::{Position, ellipse, rectangle, transformed};
 use crate::plan::Format;
 
 /// The name of a row without a number, as in halls whose seats are numbered consecutively.
@@ -31,7 +31,7 @@ struct Zone {
     #[serde(default)]
     name: Label,
     #[serde(default)]
-    position: Spot,
+    position: Position,
     #[serde(default)]
     rows: Vec<Row>,
     #[serde(default)]
@@ -43,14 +43,14 @@ struct Row {
     #[serde(default)]
     row_number: Label,
     #[serde(default)]
-    position: Spot,
+    position: Position,
     seats: Vec<Seat>,
 }
 
 #[derive(Deserialize)]
 struct Seat {
     seat_number: Label,
-    position: Spot,
+    position: Position,
     #[serde(default)]
     category: Label,
 }
@@ -59,11 +59,11 @@ struct Seat {
 #[serde(default)]
 struct Area {
     shape: Label,
-    position: Spot,
+    position: Position,
     rotation: f64,
     rectangle: Option<Size>,
     circle: Option<Round<f64>>,
-    ellipse: Option<Round<Spot>>,
+    ellipse: Option<Round<Position>>,
     polygon: Option<Polygon>,
     text: Option<Text>,
 }
@@ -81,26 +81,26 @@ struct Round<T> {
 
 #[derive(Deserialize)]
 struct Polygon {
-    points: Vec<Spot>,
+    points: Vec<Position>,
 }
 
 #[derive(Deserialize)]
 struct Text {
     text: Label,
     #[serde(default)]
-    position: Spot,
+    position: Position,
 }
 
 impl Area {
-    /// About its position.
-    fn outline(&self) -> Option<Vec<Spot>> {
+    /// Relative to the area's position.
+    fn outline(&self) -> Option<Vec<Position>> {
         Some(match self.shape.0.as_str() {
             "rectangle" => {
                 let size = self.rectangle.as_ref()?;
-                let size = Spot::new(size.width, size.height);
-                placed(&rectangle(size), 0., size * 0.5)
+                let size = Position::new(size.width, size.height);
+                transformed(&rectangle(size), 0., size * 0.5)
             }
-            "circle" => ellipse(Spot::new(1., 1.) * self.circle.as_ref()?.radius),
+            "circle" => ellipse(Position::new(1., 1.) * self.circle.as_ref()?.radius),
             "ellipse" => ellipse(self.ellipse.as_ref()?.radius),
             "polygon" => self.polygon.as_ref()?.points.clone(),
             _ => vec![self.text.as_ref()?.position],
@@ -110,18 +110,18 @@ impl Area {
 
 pub(crate) fn read(json: &str) -> Result<Draft, Vec<Mistake>> {
     let (plan, unused): (Plan, _) = parse(json, Format::Pretix)?;
-    let mut reading = Reading::default();
-    unused.report(&mut reading.draft);
-    reading.draft.title = plan.name.non_empty().map(str::to_owned);
+    let mut builder = DraftBuilder::default();
+    unused.report(&mut builder.draft);
+    builder.draft.title = plan.name.non_empty().map(str::to_owned);
     for name in plan.categories.iter().filter_map(|it| it.name.non_empty()) {
-        reading.take(|draft| draft.categories.named(name).map(drop));
+        builder.try_add(|draft| draft.categories.named(name).map(drop));
     }
     for zone in &plan.zones {
         if let Some(name) = zone.name.non_empty().filter(|_| zone.rows.is_empty()) {
-            reading.draft.note_example(EMPTY_SECTIONS, name);
+            builder.draft.note_example(EMPTY_SECTIONS, name);
         }
         for row in &zone.rows {
-            reading.take(|draft| add_row(draft, zone, row));
+            builder.try_add(|draft| add_row(draft, zone, row));
         }
         let landmarks = zone.areas.iter().map(|area| Landmark {
             label: area
@@ -129,7 +129,7 @@ pub(crate) fn read(json: &str) -> Result<Draft, Vec<Mistake>> {
                 .as_ref()
                 .map(|it| it.text.0.clone())
                 .unwrap_or_default(),
-            outline: placed(
+            outline: transformed(
                 &area.outline().unwrap_or_default(),
                 area.rotation,
                 zone.position + area.position,
@@ -137,13 +137,13 @@ pub(crate) fn read(json: &str) -> Result<Draft, Vec<Mistake>> {
             floor: None,
             is_stage: false,
         });
-        reading.draft.landmarks.extend(landmarks);
+        builder.draft.landmarks.extend(landmarks);
     }
-    reading.finish()
+    builder.finish()
 }
 
 fn add_row(draft: &mut Draft, zone: &Zone, row: &Row) -> Result<(), String> {
-    draft.count(row.seats.len() as u64)?;
+    draft.reserve_seats(row.seats.len() as u64)?;
     let section = draft.section(zone.name.non_empty().unwrap_or(ONLY_SECTION))?;
     if row.row_number.non_empty().is_none() && !row.seats.is_empty() {
         draft.note(format!("rows without a number are called {UNNUMBERED_ROW}"));

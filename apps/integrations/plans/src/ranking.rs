@@ -5,13 +5,13 @@ use std::collections::BTreeMap;
 use app_rules::fold;
 
 use crate::draft::{Draft, Landmark, Row, Section};
-use crate::geometry::{Spot, distance_to, middle};
+use crate::geometry::{Position, distance_to, middle};
 use crate::words::{ROW, STAGE, words};
 
 /// Sections rank alike if their distances differ by less than this: half a seat, because mirror images are drawn by hand.
-const SECTION_SLACK: f64 = 15.;
+const SECTION_TOLERANCE: f64 = 15.;
 /// The same tolerance for rows. It is small, because rows at the side are at nearly equal distances.
-const ROW_SLACK: f64 = 2.;
+const ROW_TOLERANCE: f64 = 2.;
 /// The folded words that distinguish a block from its mirror image.
 const SIDES: [(&str, &str); 17] = [
     ("right", "left"),
@@ -46,7 +46,7 @@ pub(crate) fn by_drawing(draft: &mut Draft) {
     let focuses: Vec<_> = draft.focuses.iter().cloned().chain(stages).collect();
     let rows = draft.sections.iter().flat_map(|section| &section.rows);
     let of_zones = rows.filter_map(|row| row.focus);
-    let first = focuses.iter().map(|(_, spot)| *spot).chain(of_zones).next();
+    let first = focuses.iter().map(|(_, pos)| *pos).chain(of_zones).next();
     let Some(first) = first else {
         draft.note(
             "no stage or focal point is drawn: sections rank in the plan's order, rows by their names",
@@ -55,27 +55,30 @@ pub(crate) fn by_drawing(draft: &mut Draft) {
         return by_sides(draft);
     };
     let focuses: BTreeMap<_, _> = focuses.into_iter().rev().collect();
-    let far = |row: &Row| {
+    let remoteness = |row: &Row| {
         let own = row.focus.or(focuses.get(&row.floor).copied());
         distance(row, own.unwrap_or(first))
     };
     let mut floors = BTreeMap::new();
     let mut sections = Vec::new();
     for mut section in draft.sections.drain(..) {
-        let rows = section.rows.drain(..).map(|row| ((0, far(&row)), row));
-        section.rows = ranked(rows.collect(), ROW_SLACK, |row| &mut row.rank);
+        let rows = section
+            .rows
+            .drain(..)
+            .map(|row| ((0, remoteness(&row)), row));
+        section.rows = ranked(rows.collect(), ROW_TOLERANCE, |row| &mut row.rank);
         let (nearest, next) = (section.rows.first(), floors.len());
         let floor = nearest.and_then(|row| row.floor.clone());
         let key = (
             *floors.entry(floor).or_insert(next),
-            nearest.map_or(0., far),
+            nearest.map_or(0., remoteness),
         );
         sections.push((key, section));
     }
-    draft.sections = ranked(sections, SECTION_SLACK, |section| &mut section.rank);
+    draft.sections = ranked(sections, SECTION_TOLERANCE, |section| &mut section.rank);
 }
 
-fn distance(row: &Row, focus: Spot) -> f64 {
+fn distance(row: &Row, focus: Position) -> f64 {
     let seats = row.seats.iter().filter_map(|seat| seat.at);
     let nearest = seats.map(|at| at.distance(focus)).min_by(f64::total_cmp);
     nearest
@@ -85,19 +88,21 @@ fn distance(row: &Row, focus: Spot) -> f64 {
 
 /// Sorts by floor and distance, nearest first. Sets a rank only where it differs from the position.
 fn ranked<T>(
-    mut things: Vec<((usize, f64), T)>,
-    slack: f64,
+    mut items: Vec<((usize, f64), T)>,
+    tolerance: f64,
     rank_of: impl Fn(&mut T) -> &mut Option<u32>,
 ) -> Vec<T> {
-    things.sort_by(|(a, _), (b, _)| a.0.cmp(&b.0).then(a.1.total_cmp(&b.1)));
+    items.sort_by(|(a, _), (b, _)| a.0.cmp(&b.0).then(a.1.total_cmp(&b.1)));
     let (mut rank, mut best) = (0, None);
-    let ranked = (1..).zip(things).map(|(place, ((floor, far), mut thing))| {
-        if best.is_none_or(|(same, near)| same != floor || far - near >= slack) {
-            (rank, best) = (rank + 1, Some((floor, far)));
-        }
-        *rank_of(&mut thing) = (rank != place).then_some(rank);
-        thing
-    });
+    let ranked = (1..)
+        .zip(items)
+        .map(|(place, ((floor, remoteness), mut item))| {
+            if best.is_none_or(|(same, near)| same != floor || remoteness - near >= tolerance) {
+                (rank, best) = (rank + 1, Some((floor, remoteness)));
+            }
+            *rank_of(&mut item) = (rank != place).then_some(rank);
+            item
+        });
     ranked.collect()
 }
 

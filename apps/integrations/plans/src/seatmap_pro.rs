@@ -7,18 +7,18 @@ use std::collections::BTreeMap;
 use serde::Deserialize;
 use sheets::Mistake;
 
-use crate::draft::{self, Draft, Kind, Landmark, STANDING_ROW, shortened};
-use crate::fields::{Label, Reading, parse};
-use crate::geometry::{Spot, ellipse, placed, rectangle};
+use crate::draft::{self, Draft, Kind, Landmark, STANDING_ROW, truncated};
+use crate::fields::{DraftBuilder, Label, parse};
+use crate::geometry::{Position, ellipse, rectangle, transformed};
 use crate::plan::Format;
 
 // The editor's defaults, in its pixels.
 const PITCH: f64 = 28.;
 const BLOCK_MARGIN: f64 = 19.;
 const ARC_DEGREES: f64 = 90.;
-const AREA: Spot = Spot::new(250., 250.);
-const STAGE: Spot = Spot::new(600., 120.);
-const WORD: Spot = Spot::new(200., 200.);
+const AREA_SIZE: Position = Position::new(250., 250.);
+const STAGE_SIZE: Position = Position::new(600., 120.);
+const LABEL_SIZE: Position = Position::new(200., 200.);
 
 /// The digits of Roman numerals from 0 to 9, by the signs for one, five and ten.
 const ROMAN_DIGITS: [&str; 10] = ["", "0", "00", "000", "01", "1", "10", "100", "1000", "02"];
@@ -49,7 +49,7 @@ struct Section {
     name: Label,
     #[serde(rename = "type")]
     kind: Label,
-    position: Option<Spot>,
+    position: Option<Position>,
     rows: u32,
     seats_per_row: u32,
     spacing: Spacing,
@@ -63,7 +63,7 @@ struct Section {
     width: Option<f64>,
     height: Option<f64>,
     angle: Option<f64>,
-    points: Vec<Spot>,
+    points: Vec<Position>,
     /// Not a field of the editor: the organiser may add it.
     capacity: Option<u64>,
 }
@@ -107,17 +107,17 @@ fn seat_flags<'a>(
     flag: impl Fn(&SeatSelection) -> Option<bool>,
 ) -> SeatFlags<'a> {
     let mut flags = SeatFlags::new();
-    for (chosen, is_so) in chosen.iter().filter_map(|it| Some((it, flag(it)?))) {
+    for (chosen, value) in chosen.iter().filter_map(|it| Some((it, flag(it)?))) {
         let row = chosen.row.0.as_str();
         match &chosen.seats {
-            Some(seats) => flags.extend(seats.iter().map(|seat| ((row, seat.non_empty()), is_so))),
-            None => drop(flags.insert((row, None), is_so)),
+            Some(seats) => flags.extend(seats.iter().map(|seat| ((row, seat.non_empty()), value))),
+            None => drop(flags.insert((row, None), value)),
         }
     }
     flags
 }
 
-fn holds(flags: &SeatFlags<'_>, row: &str, seat: &str) -> bool {
+fn is_flagged(flags: &SeatFlags<'_>, row: &str, seat: &str) -> bool {
     let flag = flags.get(&(row, Some(seat))).or(flags.get(&(row, None)));
     flag == Some(&true)
 }
@@ -147,7 +147,7 @@ fn letters(mut number: i64, first: u8) -> String {
 impl Numbering {
     /// From left to right, or from the top down.
     fn names(&self, count: u32) -> Vec<String> {
-        let from = shortened(self.from.non_empty().unwrap_or("1"));
+        let from = truncated(self.from.non_empty().unwrap_or("1"));
         let prefix = from.trim_end_matches(|c: char| c.is_ascii_digit());
         let digits = &from[prefix.len()..];
         let number = digits.parse::<i32>().ok().map(i64::from);
@@ -170,8 +170,8 @@ impl Numbering {
                 numbers.map(|number| letters(number, first)).collect()
             }
             "roman" => {
-                let is_it = |number: &i64| roman(*number).eq_ignore_ascii_case(from);
-                let first = number.or_else(|| (1..=ROMAN_MAX).find(is_it));
+                let is_match = |number: &i64| roman(*number).eq_ignore_ascii_case(from);
+                let first = number.or_else(|| (1..=ROMAN_MAX).find(is_match));
                 numbers(first).map(roman).collect()
             }
             _ => {
@@ -188,27 +188,27 @@ impl Numbering {
 }
 
 impl Section {
-    fn size(&self, usual: Spot) -> Spot {
-        Spot::new(
-            self.width.unwrap_or(usual.x),
-            self.height.unwrap_or(usual.y),
+    fn size(&self, default_size: Position) -> Position {
+        Position::new(
+            self.width.unwrap_or(default_size.x),
+            self.height.unwrap_or(default_size.y),
         )
     }
 
-    fn outline(&self, usual: Spot) -> Vec<Spot> {
-        let (size, corner) = (self.size(usual), self.position.unwrap_or_default());
+    fn outline(&self, default_size: Position) -> Vec<Position> {
+        let (size, corner) = (self.size(default_size), self.position.unwrap_or_default());
         let (angle, centre) = (self.angle.unwrap_or(0.), corner + size * 0.5);
         match (self.kind.0.as_str(), self.shape.0.as_str()) {
             ("label", _) => vec![centre],
-            (_, "CIRCLE") => placed(&ellipse(size * 0.5), angle, centre),
-            _ if self.points.is_empty() => placed(&rectangle(size), angle, centre),
-            _ => placed(&self.points, angle, corner),
+            (_, "CIRCLE") => transformed(&ellipse(size * 0.5), angle, centre),
+            _ if self.points.is_empty() => transformed(&rectangle(size), angle, centre),
+            _ => transformed(&self.points, angle, corner),
         }
     }
 
-    fn spot(&self, row: u32, seat: u32) -> Spot {
+    fn pos(&self, row: u32, seat: u32) -> Position {
         let (row, seat) = (f64::from(row), f64::from(seat));
-        let spot = if self.kind.0 == "arc" {
+        let pos = if self.kind.0 == "arc" {
             let (sweep, last) = (
                 self.arc_degrees.unwrap_or(ARC_DEGREES),
                 self.seats_per_row - 1,
@@ -219,42 +219,43 @@ impl Section {
                 seat / f64::from(last)
             };
             let radius = self.radius + row * self.row_spacing.unwrap_or(PITCH);
-            Spot::new(0., radius).turned(sweep * (along - 0.5))
+            Position::new(0., radius).rotated(sweep * (along - 0.5))
         } else {
             let (across, down) = (
                 self.spacing.x.unwrap_or(PITCH),
                 self.spacing.y.unwrap_or(PITCH),
             );
-            Spot::new(BLOCK_MARGIN + seat * across, BLOCK_MARGIN + row * down)
+            Position::new(BLOCK_MARGIN + seat * across, BLOCK_MARGIN + row * down)
         };
-        spot + self.position.unwrap_or_default()
+        pos + self.position.unwrap_or_default()
     }
 
     fn add_seats(&self, draft: &mut Draft) -> Result<(), String> {
         let name = &self.name.0;
         if self.rows == 0 || self.seats_per_row == 0 {
-            let name = shortened(name);
+            let name = truncated(name);
             return Err(format!(
                 "{name} needs `rows` and `seatsPerRow`: give it both"
             ));
         }
-        draft.count(u64::from(self.rows) * u64::from(self.seats_per_row))?;
+        draft.reserve_seats(u64::from(self.rows) * u64::from(self.seats_per_row))?;
         let (section, category) = (draft.section(name)?, draft.categories.named(name)?);
         let skipped = seat_flags(&self.skip, |_| Some(true));
         let hidden = seat_flags(&self.flags, |flags| flags.hidden);
         let accessible = seat_flags(&self.flags, |flags| flags.accessible);
         let names = self.numbering.seats.names(self.seats_per_row);
         for (down, row) in (0..).zip(self.numbering.rows.names(self.rows)) {
-            let is_there = |seat: &str| !holds(&skipped, &row, seat) && !holds(&hidden, &row, seat);
-            let there = (0..).zip(&names).filter(|(_, name)| is_there(name));
-            let seats = there.map(|(across, name)| {
+            let exists =
+                |seat: &str| !is_flagged(&skipped, &row, seat) && !is_flagged(&hidden, &row, seat);
+            let existing = (0..).zip(&names).filter(|(_, name)| exists(name));
+            let seats = existing.map(|(across, name)| {
                 let mut seat = draft::Seat::new(name.clone(), category);
-                seat.at = Some(self.spot(down, across));
-                seat.marks.accessible = holds(&accessible, &row, name);
+                seat.at = Some(self.pos(down, across));
+                seat.marks.accessible = is_flagged(&accessible, &row, name);
                 seat
             });
             let seats = seats.collect();
-            for seat in names.iter().filter(|seat| holds(&hidden, &row, seat)) {
+            for seat in names.iter().filter(|seat| is_flagged(&hidden, &row, seat)) {
                 draft.note_example("left out, hidden seats", &format!("{name}-{row}-{seat}"));
             }
             let row = draft::Row {
@@ -267,59 +268,60 @@ impl Section {
         Ok(())
     }
 
-    /// In the room that a seat takes.
-    fn room(&self) -> f64 {
-        let size = self.size(AREA);
+    /// The area, in multiples of one seat's area.
+    fn area(&self) -> f64 {
+        let size = self.size(AREA_SIZE);
         (size.x * size.y).abs() / (PITCH * PITCH)
     }
 
-    fn add_standing(&self, draft: &mut Draft, places_a_room: f64) -> Result<(), String> {
+    fn add_standing(&self, draft: &mut Draft, density: f64) -> Result<(), String> {
         let name = &self.name.0;
-        let guessed = ((self.room() * places_a_room + 1e-6) as u64).max(1);
+        let guessed = ((self.area() * density + 1e-6) as u64).max(1);
         let (section, category) = (draft.section(name)?, draft.categories.named(name)?);
-        let mut row = draft.counted(STANDING_ROW, self.capacity.unwrap_or(guessed), category)?;
+        let mut row =
+            draft.numbered_row(STANDING_ROW, self.capacity.unwrap_or(guessed), category)?;
         if self.capacity.is_none() {
             draft.note(format!(
                 "{name} has no capacity of its own, and gets {guessed} places by its size: if that is wrong, \
                  write \"capacity\": N into its section"
             ));
         }
-        (row.kind, row.outline) = (Kind::Standing, self.outline(AREA));
+        (row.kind, row.outline) = (Kind::Standing, self.outline(AREA_SIZE));
         draft.add(section, row)
     }
 }
 
 pub(crate) fn read(json: &str) -> Result<Draft, Vec<Mistake>> {
     let (spec, unused): (Spec, _) = parse(json, Format::SeatmapPro)?;
-    let mut reading = Reading::default();
-    unused.report(&mut reading.draft);
+    let mut builder = DraftBuilder::default();
+    unused.report(&mut builder.draft);
     let names = spec.venue.iter().chain([&spec.schema]);
     let names: Vec<&str> = names.filter_map(|named| named.name.non_empty()).collect();
-    reading.draft.title = (!names.is_empty()).then(|| names.join(", "));
+    builder.draft.title = (!names.is_empty()).then(|| names.join(", "));
     let areas = spec
         .sections
         .iter()
         .filter(|section| section.kind.0 == "ga");
-    let room: f64 = areas.map(Section::room).sum();
-    let places_a_room = spec.schema.ga_capacity.map_or(1., |all| all as f64 / room);
+    let area: f64 = areas.map(Section::area).sum();
+    let density = spec.schema.ga_capacity.map_or(1., |all| all as f64 / area);
     for section in &spec.sections {
-        reading.take(|draft| match section.kind.0.as_str() {
+        builder.try_add(|draft| match section.kind.0.as_str() {
             _ if section.name.non_empty().is_none() => {
                 Err("a section has no name: give it one".into())
             }
-            "ga" => section.add_standing(draft, places_a_room),
+            "ga" => section.add_standing(draft, density),
             "" | "grid" | "arc" => section.add_seats(draft),
             other => Err(format!(
                 "a section is of the type {}; known are grid, arc and ga",
-                shortened(other)
+                truncated(other)
             )),
         });
     }
     let landmarks = spec.shapes.iter().flatten().map(|shape| {
         let (unlabelled, size) = match shape.kind.0.as_str() {
-            "stage" => ("Stage", STAGE),
-            "label" => ("", WORD),
-            _ => ("", AREA),
+            "stage" => ("Stage", STAGE_SIZE),
+            "label" => ("", LABEL_SIZE),
+            _ => ("", AREA_SIZE),
         };
         Landmark {
             label: shape.name.non_empty().unwrap_or(unlabelled).to_owned(),
@@ -328,6 +330,6 @@ pub(crate) fn read(json: &str) -> Result<Draft, Vec<Mistake>> {
             is_stage: shape.kind.0 == "stage",
         }
     });
-    reading.draft.landmarks.extend(landmarks);
-    reading.finish()
+    builder.draft.landmarks.extend(landmarks);
+    builder.finish()
 }

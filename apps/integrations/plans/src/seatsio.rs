@@ -1,4 +1,4 @@
-//! Charts of seats.io: a drawing, or one a floor, whose sections each have a drawing of their own.
+//! Reads charts of seats.io. A chart has a drawing for each floor, and each section has a nested drawing.
 
 use std::collections::BTreeMap;
 
@@ -7,10 +7,10 @@ use sheets::Mistake;
 
 use crate::categories::Marks;
 use crate::draft::{
-    self, Draft, EMPTY_SECTIONS, Kind, Landmark, ONLY_SECTION, STANDING_ROW, shortened,
+    self, Draft, EMPTY_SECTIONS, Kind, Landmark, ONLY_SECTION, STANDING_ROW, truncated,
 };
-use crate::fields::{Label, Reading, parse};
-use crate::geometry::{Spot, bounds, ellipse, middle, placed, rectangle};
+use crate::fields::{DraftBuilder, Label, parse};
+use crate::geometry::{Position, bounds, ellipse, middle, rectangle, transformed};
 use crate::plan::Format;
 
 /// The sections for objects outside any section.
@@ -49,7 +49,7 @@ struct Zones {
 #[serde(default, rename_all = "camelCase")]
 struct Zone {
     key: Label,
-    focal_point: Option<Spot>,
+    focal_point: Option<Position>,
 }
 
 #[derive(Default, Deserialize)]
@@ -65,7 +65,7 @@ struct Category {
 struct Drawing {
     floor_name: Label,
     floor_display_name: Label,
-    focal_point: Option<Spot>,
+    focal_point: Option<Position>,
     rows: Option<Vec<Object>>,
     tables: Option<Vec<Object>>,
     booths: Option<Vec<Object>>,
@@ -91,7 +91,7 @@ struct Object {
     capacity: Option<u64>,
     #[serde(rename = "bookAsAWhole")]
     is_booked_whole: Option<bool>,
-    center: Option<Spot>,
+    center: Option<Position>,
     center_x: Option<f64>,
     center_y: Option<f64>,
     rotation_angle: Option<f64>,
@@ -100,8 +100,8 @@ struct Object {
     #[serde(alias = "radius1")]
     radius: Option<f64>,
     radius2: Option<f64>,
-    points: Option<Vec<Spot>>,
-    top_left: Option<Spot>,
+    points: Option<Vec<Position>>,
+    top_left: Option<Position>,
     sub_chart: Option<Box<Drawing>>,
 }
 
@@ -129,22 +129,22 @@ struct Seat {
 struct DrawingContext<'a> {
     /// The names of categories by key. The label that an object stores beside its key may be outdated.
     categories: &'a BTreeMap<&'a str, &'a str>,
-    /// Whether the labels that buyers are shown count, where they differ.
+    /// Whether displayed labels take precedence over internal ones.
     as_displayed: bool,
     /// The focal points of zones, by their keys.
-    zones: &'a BTreeMap<&'a str, Spot>,
-    focus: Option<Spot>,
+    zones: &'a BTreeMap<&'a str, Position>,
+    focus: Option<Position>,
     section_scale: f64,
     floor: Option<&'a str>,
     section: Option<&'a str>,
     category: &'a str,
-    origin: Spot,
+    origin: Position,
     scale: f64,
 }
 
 pub(crate) fn read(json: &str) -> Result<Draft, Vec<Mistake>> {
     let (chart, unused): (Chart, _) = parse(json, Format::Seatsio)?;
-    // Only the labels of the chart's own have to be unique.
+    // seats.io requires only internal labels to be unique.
     let mut draft = chart.draft(true).or_else(|_| {
         let mut draft = chart.draft(false)?;
         draft.note("the displayed labels are not unique, so the chart's own labels are used");
@@ -156,13 +156,13 @@ pub(crate) fn read(json: &str) -> Result<Draft, Vec<Mistake>> {
 
 impl Chart {
     fn draft(&self, as_displayed: bool) -> Result<Draft, Vec<Mistake>> {
-        let mut reading = Reading::default();
-        reading.draft.title = self.name.non_empty().map(str::to_owned);
+        let mut builder = DraftBuilder::default();
+        builder.draft.title = self.name.non_empty().map(str::to_owned);
         let mut categories = BTreeMap::new();
         for category in &self.categories.list {
             let name = category.label.non_empty().unwrap_or(NO_CATEGORY);
             categories.extend(category.key.non_empty().map(|key| (key, name)));
-            reading.take(|draft| {
+            builder.try_add(|draft| {
                 let number = draft.categories.named(name)?;
                 draft.categories.all[number].marks.accessible |= category.accessible == Some(true);
                 Ok(())
@@ -184,23 +184,23 @@ impl Chart {
                 .non_empty()
                 .or(floor.floor_name.non_empty());
             let name = name.map_or_else(|| format!("Floor {number}"), str::to_owned);
-            let within = DrawingContext {
+            let context = DrawingContext {
                 categories: &categories,
                 as_displayed,
                 zones: &zones,
                 focus: None,
                 section_scale: percent.map_or(1., |percent| 100. / percent),
-                floor: (floors.len() > 1).then(|| shortened(&name)),
+                floor: (floors.len() > 1).then(|| truncated(&name)),
                 section: None,
                 category: NO_CATEGORY,
-                origin: Spot::default(),
+                origin: Position::default(),
                 scale: 1.,
             };
-            let focus = floor.focal_point.map(|focus| (within.floor(), focus));
-            reading.draft.focuses.extend(focus);
-            within.drawing(&mut reading, floor);
+            let focus = floor.focal_point.map(|focus| (context.floor(), focus));
+            builder.draft.focuses.extend(focus);
+            context.drawing(&mut builder, floor);
         }
-        reading.finish()
+        builder.finish()
     }
 }
 
@@ -213,8 +213,8 @@ impl<'a> DrawingContext<'a> {
         self.floor.map(str::to_owned)
     }
 
-    fn spot(&self, spot: Spot) -> Spot {
-        self.origin + spot * self.scale
+    fn pos(&self, pos: Position) -> Position {
+        self.origin + pos * self.scale
     }
 
     fn label(&self, own: &'a Label, displayed: &'a Label) -> &'a str {
@@ -232,7 +232,7 @@ impl<'a> DrawingContext<'a> {
         listed.or(label.non_empty())
     }
 
-    fn focus_of(&self, object: &Object) -> Option<Spot> {
+    fn focus_of(&self, object: &Object) -> Option<Position> {
         self.zones
             .get(object.zone.0.as_str())
             .copied()
@@ -257,34 +257,36 @@ impl<'a> DrawingContext<'a> {
         }
     }
 
-    fn outline(&self, object: &Object) -> Vec<Spot> {
+    fn outline(&self, object: &Object) -> Vec<Position> {
         let declared = object.center_x.zip(object.center_y);
-        let centre = object.center.or(declared.map(|(x, y)| Spot::new(x, y)));
+        let centre = object.center.or(declared.map(|(x, y)| Position::new(x, y)));
         let about_centre = match (object.radius, object.width.zip(object.height)) {
-            (Some(radius), _) => ellipse(Spot::new(radius, object.radius2.unwrap_or(radius))),
-            (None, Some((width, height))) => rectangle(Spot::new(width, height)),
-            (None, None) => vec![Spot::default()],
+            (Some(radius), _) => ellipse(Position::new(radius, object.radius2.unwrap_or(radius))),
+            (None, Some((width, height))) => rectangle(Position::new(width, height)),
+            (None, None) => vec![Position::default()],
         };
         let outline = match (&object.points, centre) {
-            (Some(points), _) if !points.is_empty() => placed(points, 0., Spot::default()),
-            (_, Some(centre)) => placed(&about_centre, object.rotation_angle.unwrap_or(0.), centre),
+            (Some(points), _) if !points.is_empty() => transformed(points, 0., Position::default()),
+            (_, Some(centre)) => {
+                transformed(&about_centre, object.rotation_angle.unwrap_or(0.), centre)
+            }
             (_, None) => Vec::new(),
         };
-        outline.into_iter().map(|spot| self.spot(spot)).collect()
+        outline.into_iter().map(|pos| self.pos(pos)).collect()
     }
 
-    fn drawing(self, reading: &mut Reading, drawing: &'a Drawing) {
+    fn drawing(self, builder: &mut DraftBuilder, drawing: &'a Drawing) {
         for row in each(&drawing.rows) {
-            reading.take(|draft| self.row(draft, row));
+            builder.try_add(|draft| self.row(draft, row));
         }
         for table in each(&drawing.tables) {
-            reading.take(|draft| self.table(draft, table));
+            builder.try_add(|draft| self.table(draft, table));
         }
         for booth in each(&drawing.booths) {
-            reading.take(|draft| self.one_place(draft, booth, BOOTHS));
+            builder.try_add(|draft| self.single_ticket(draft, booth, BOOTHS));
         }
         for area in each(&drawing.general_admission_areas) {
-            reading.take(|draft| self.standing(draft, area));
+            builder.try_add(|draft| self.standing(draft, area));
         }
         let landmarks = each(&drawing.shapes).chain(each(&drawing.texts));
         let landmarks = landmarks.map(|shape| {
@@ -297,32 +299,32 @@ impl<'a> DrawingContext<'a> {
                 is_stage,
             }
         });
-        reading.draft.landmarks.extend(landmarks);
+        builder.draft.landmarks.extend(landmarks);
         for section in each(&drawing.sections) {
             let corners = section.points.iter().flatten().copied();
             let corner = section.top_left.or(bounds(corners).map(|(least, _)| least));
             let name = self.name(section);
-            let within = Self {
+            let context = Self {
                 section: Some(if name.is_empty() { ONLY_SECTION } else { name }),
                 category: self.category_of(section),
                 focus: self.focus_of(section),
-                origin: self.spot(corner.unwrap_or_default()),
+                origin: self.pos(corner.unwrap_or_default()),
                 scale: self.scale * self.section_scale,
                 ..self
             };
-            let seats_before = reading.draft.seats();
+            let seats_before = builder.draft.seats();
             if let Some(drawing) = &section.sub_chart {
-                within.drawing(reading, drawing);
+                context.drawing(builder, drawing);
             }
-            if reading.draft.seats() == seats_before && !name.is_empty() {
-                reading.draft.note_example(EMPTY_SECTIONS, name);
+            if builder.draft.seats() == seats_before && !name.is_empty() {
+                builder.draft.note_example(EMPTY_SECTIONS, name);
             }
         }
     }
 
     fn seats(&self, draft: &mut Draft, object: &'a Object) -> Result<draft::Row, String> {
         let seats = object.seats.as_deref().unwrap_or_default();
-        draft.count(seats.len() as u64)?;
+        draft.reserve_seats(seats.len() as u64)?;
         let usual = self.category_of(object);
         let seats = seats.iter().map(|seat| {
             let category = self.category(&seat.category_key, &seat.category_label);
@@ -336,7 +338,7 @@ impl<'a> DrawingContext<'a> {
                     poor_view: seat.restricted_view == Some(true),
                     ..Marks::default()
                 },
-                at: Some(self.spot(Spot::new(seat.x, seat.y))),
+                at: Some(self.pos(Position::new(seat.x, seat.y))),
                 aisle_after: false,
             })
         });
@@ -358,7 +360,7 @@ impl<'a> DrawingContext<'a> {
     fn table(&self, draft: &mut Draft, object: &'a Object) -> Result<(), String> {
         let mut row = self.seats(draft, object)?;
         if row.seats.is_empty() {
-            return self.one_place(draft, object, TABLES);
+            return self.single_ticket(draft, object, TABLES);
         }
         row.outline = self.outline(object);
         row.kind = match object.is_booked_whole {
@@ -369,9 +371,9 @@ impl<'a> DrawingContext<'a> {
         draft.add(section, row)
     }
 
-    fn one_place(&self, draft: &mut Draft, object: &'a Object, or: &str) -> Result<(), String> {
+    fn single_ticket(&self, draft: &mut Draft, object: &'a Object, or: &str) -> Result<(), String> {
         let category = draft.categories.named(self.category_of(object))?;
-        let mut row = draft.counted(self.name(object), 1, category)?;
+        let mut row = draft.numbered_row(self.name(object), 1, category)?;
         (row.kind, row.floor, row.outline) = (Kind::WholeTable, self.floor(), self.outline(object));
         (row.seats[0].at, row.focus) = (middle(&row.outline), self.focus_of(object));
         draft.note("a booth, or a table without seats, is one ticket");
@@ -385,7 +387,7 @@ impl<'a> DrawingContext<'a> {
         let Some(capacity) = capacity.filter(|_| !name.is_empty()) else {
             return Err(format!(
                 "the general admission area “{}” needs a label and a capacity: give it both",
-                shortened(name)
+                truncated(name)
             ));
         };
         if area.is_booked_whole == Some(true) {
@@ -396,7 +398,7 @@ impl<'a> DrawingContext<'a> {
             None => (name, STANDING_ROW),
         };
         let category = draft.categories.named(self.category_of(area))?;
-        let mut row = draft.counted(row, capacity, category)?;
+        let mut row = draft.numbered_row(row, capacity, category)?;
         (row.kind, row.floor, row.outline) = (Kind::Standing, self.floor(), self.outline(area));
         row.focus = self.focus_of(area);
         let section = draft.section(section)?;

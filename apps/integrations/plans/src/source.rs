@@ -12,20 +12,20 @@ use crate::{drawing, manifest, native, output, pretix, ranking, seatmap_pro, sea
 /// The most objects and lists in a JSON plan: four for each seat of the largest hall. Even empty ones take memory.
 const BRACKETS_MAX: usize = 800_000;
 /// The top-level fields that identify each foreign format.
-const SIGNS: [(&str, Format); 4] = [
+const FORMAT_FIELDS: [(&str, Format); 4] = [
     ("subChart", Format::Seatsio),
     ("subChartFloors", Format::Seatsio),
     ("zones", Format::Pretix),
     ("schema", Format::SeatmapPro),
 ];
-const KNOWN: &str = "a plan of pretix, a chart of seats.io, a draft of Seatmap.pro, a table with section, row and \
+const SUPPORTED_FORMATS: &str = "a plan of pretix, a chart of seats.io, a draft of Seatmap.pro, a table with section, row and \
                      seats, or a venue with `sections`";
 
 /// A file whose format is known.
 #[derive(Debug)]
 pub struct Source<'a> {
     bytes: &'a [u8],
-    saved: table::Format<'a>,
+    file_format: table::Format<'a>,
     format: Format,
     /// Empty for a table.
     json: String,
@@ -46,10 +46,12 @@ fn format_of(json: &str) -> Result<Format, Vec<Mistake>> {
     let (mut document, root) = Document::parse(json)?;
     let fields = document.object(&root);
     let has = |field: &str| fields.as_ref().is_some_and(|it| it.get(field).is_some());
-    match SIGNS.iter().find(|(field, _)| has(field)) {
+    match FORMAT_FIELDS.iter().find(|(field, _)| has(field)) {
         Some((_, format)) => Ok(*format),
         None if has("sections") => Ok(Format::Spacegrid),
-        None => Err(rejection(format!("this is no seating plan: give {KNOWN}"))),
+        None => Err(rejection(format!(
+            "this is no seating plan: give {SUPPORTED_FORMATS}"
+        ))),
     }
 }
 
@@ -58,10 +60,10 @@ impl<'a> Source<'a> {
     ///
     /// # Errors
     /// The file is not readable text, or is JSON of an unknown format.
-    pub fn of(bytes: &'a [u8], saved: table::Format<'a>) -> Result<Self, Vec<Mistake>> {
+    pub fn of(bytes: &'a [u8], file_format: table::Format<'a>) -> Result<Self, Vec<Mistake>> {
         let mut source = Self {
             bytes,
-            saved,
+            file_format,
             format: Format::Table,
             json: String::new(),
             note: None,
@@ -71,10 +73,10 @@ impl<'a> Source<'a> {
         }
         if text::is_binary(bytes) {
             return Err(rejection(format!(
-                "this is no text, and no seating plan: give {KNOWN}"
+                "this is no text, and no seating plan: give {SUPPORTED_FORMATS}"
             )));
         }
-        let decoded = text::decode(bytes, saved.encoding).map_err(|mistake| vec![mistake])?;
+        let decoded = text::decode(bytes, file_format.encoding).map_err(|error| vec![error])?;
         if let Some(json) = json_in(&decoded.text) {
             (source.format, source.json, source.note) = (format_of(&json)?, json, decoded.note);
         }
@@ -93,23 +95,23 @@ impl<'a> Source<'a> {
     /// The errors in the plan or in the options.
     pub fn read(&self, columns: Columns, options: &ImportOptions) -> Result<Plan, Vec<Mistake>> {
         let mut draft = match self.format {
-            Format::Pretix => drawn(pretix::read(&self.json)?)?,
-            Format::Seatsio => drawn(seatsio::read(&self.json)?)?,
-            Format::SeatmapPro => drawn(seatmap_pro::read(&self.json)?)?,
-            Format::Table => manifest::read(self.bytes, self.saved, columns, options)?,
+            Format::Pretix => apply_geometry(pretix::read(&self.json)?)?,
+            Format::Seatsio => apply_geometry(seatsio::read(&self.json)?)?,
+            Format::SeatmapPro => apply_geometry(seatmap_pro::read(&self.json)?)?,
+            Format::Table => manifest::read(self.bytes, self.file_format, columns, options)?,
             Format::Spacegrid => native::read(&self.json, options.currency)?,
         };
         draft.notes.splice(..0, self.note.clone());
         draft.currency = draft.currency.or(options.currency);
         draft
             .categories
-            .grant(options, draft.currency, &mut draft.notes)?;
+            .apply_options(options, draft.currency, &mut draft.notes)?;
         output::plan(draft, self.format)
     }
 }
 
 /// Derives aisles, ranks and floors from a draft's drawing.
-fn drawn(mut draft: Draft) -> Result<Draft, Vec<Mistake>> {
+fn apply_geometry(mut draft: Draft) -> Result<Draft, Vec<Mistake>> {
     let empty = draft
         .sections
         .extract_if(.., |section| section.rows.is_empty());

@@ -78,9 +78,9 @@ impl Phrases {
 
     /// Whether the words are exactly one of the phrases.
     pub(crate) fn is(&self, words: &[String]) -> bool {
-        let is_it =
+        let is_match =
             |phrase: &Vec<String>| phrase.len() == words.len() && starts_with(words, phrase);
-        self.0.iter().any(is_it)
+        self.0.iter().any(is_match)
     }
 
     pub(crate) fn begin(&self, words: &[String]) -> bool {

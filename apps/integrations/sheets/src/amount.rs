@@ -7,14 +7,14 @@ use app_rules::Currency;
 use app_rules::money::AmountError;
 use unicode_normalization::UnicodeNormalization;
 
-/// The first of ten digits, in each script that pages show amounts in, and in full width.
+/// The digit zero of each script in which pages show amounts, and its full-width form.
 const ZEROS: [char; 7] = ['0', '٠', '۰', '०', '০', '၀', '０'];
 const DASHES: [char; 4] = ['-', '–', '—', '−'];
 /// The Arabic decimal separator, which has no other use.
 const ARABIC_DECIMAL: char = '٫';
 
 /// How currencies are written beside their codes, without points and spaces and in lower case.
-const SIGNS: &[(&str, &[&str])] = &[
+const SYMBOLS: &[(&str, &[&str])] = &[
     ("AED", &["دإ", "dh", "dhs"]),
     ("ARS", &["$", "ar$", "$ar"]),
     ("AUD", &["$", "a$", "au$", "$au"]),
@@ -68,7 +68,7 @@ const SIGNS: &[(&str, &[&str])] = &[
 ];
 
 /// Words that precede an estimate.
-const ABOUT: [&str; 10] = [
+const APPROXIMATION_WORDS: [&str; 10] = [
     "about",
     "around",
     "approx",
@@ -92,10 +92,10 @@ pub enum DecimalSign {
 
 /// The known or likely decimal sign of a file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Habit {
+pub enum DecimalConvention {
     /// Implied by other amounts, or given as an option.
     Known(DecimalSign),
-    /// Nothing shows it, and this one is usual there.
+    /// No amount implies a sign, and this one is usual for the file's format.
     Usual(DecimalSign),
     /// Some amounts show one sign, and some the other.
     Mixed,
@@ -103,16 +103,15 @@ pub enum Habit {
 
 /// An amount parsed without the context of its file.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Reading {
+pub enum ParsedAmount {
     /// One amount, in minor units, and the decimal sign that it shows.
-    One(i64, Option<DecimalSign>),
+    Exact(i64, Option<DecimalSign>),
     /// One separator before three digits: decimals, if it is this sign, or else thousands.
-    Two {
-        /// The separator.
+    Ambiguous {
         sign: DecimalSign,
-        /// The amount where it separates decimals.
+        /// The amount if the sign separates decimals.
         decimal: Result<i64, AmountError>,
-        /// The amount where it does not.
+        /// The amount if the sign separates thousands.
         thousands: i64,
     },
 }
@@ -125,30 +124,24 @@ pub enum NotAnAmount {
     Amount(#[from] AmountError),
     /// The text beside the number is not the currency.
     #[error("“{sign}” is not a symbol of {currency}")]
-    Sign {
-        /// The text beside the number.
-        sign: String,
-        /// The expected currency.
-        currency: Currency,
-    },
-    /// A spreadsheet could not work it out, as in `#DIV/0!`.
+    Sign { sign: String, currency: Currency },
+    /// A formula's error, such as `#DIV/0!`.
     #[error("an error of the spreadsheet")]
-    OfSpreadsheet,
-    /// A spreadsheet has written it shorter than it was, as `1.2E+03`.
+    FormulaError,
+    /// A spreadsheet has rounded the number, as in `1.2E+03`.
     #[error("the spreadsheet has rounded it: make the column wider and save it again")]
     Rounded,
-    /// It can be read in two ways.
     #[error("may be {0} or {1}: write it with all its decimals")]
-    TwoWays(String, String),
+    Ambiguous(String, String),
 }
 
 /// Removes a leading word such as "about" from an estimate.
-pub fn estimated(text: &str) -> &str {
+pub fn strip_approximation(text: &str) -> &str {
     let text = text.trim_start_matches(['~', '≈']).trim_start();
     match text.split_once(char::is_whitespace) {
         Some((word, amount)) => {
             let word = word.trim_end_matches('.').to_lowercase();
-            match ABOUT.contains(&word.as_str()) {
+            match APPROXIMATION_WORDS.contains(&word.as_str()) {
                 true => amount.trim_start(),
                 false => text,
             }
@@ -159,13 +152,13 @@ pub fn estimated(text: &str) -> &str {
 
 /// Parses a single amount, as on a command line.
 pub fn typed(text: &str, currency: Currency) -> Result<i64, NotAnAmount> {
-    read(text, currency)?.minor(Habit::Usual(DecimalSign::Point), currency)
+    read(text, currency)?.minor(DecimalConvention::Usual(DecimalSign::Point), currency)
 }
 
 /// Parses an amount without the context of its file.
-pub fn read(text: &str, currency: Currency) -> Result<Reading, NotAnAmount> {
+pub fn read(text: &str, currency: Currency) -> Result<ParsedAmount, NotAnAmount> {
     if text.starts_with('#') {
-        return Err(NotAnAmount::OfSpreadsheet);
+        return Err(NotAnAmount::FormulaError);
     }
     let plain: String = text.chars().filter_map(plain).collect();
     let is_digit = |c: char| c.is_ascii_digit();
@@ -182,7 +175,7 @@ pub fn read(text: &str, currency: Currency) -> Result<Reading, NotAnAmount> {
         return Err(AmountError::Negative.into());
     }
     for sign in [before.trim(), after.trim()] {
-        if !sign.is_empty() && !stands_for(sign, currency) {
+        if !sign.is_empty() && !is_symbol_of(sign, currency) {
             let sign = sign.to_owned();
             return Err(NotAnAmount::Sign { sign, currency });
         }
@@ -194,7 +187,11 @@ pub fn read(text: &str, currency: Currency) -> Result<Reading, NotAnAmount> {
 }
 
 /// A number such as `1.25050E+03`, where it has every digit down to the currency's smallest unit.
-fn scientific(mantissa: &str, exponent: &str, currency: Currency) -> Result<Reading, NotAnAmount> {
+fn scientific(
+    mantissa: &str,
+    exponent: &str,
+    currency: Currency,
+) -> Result<ParsedAmount, NotAnAmount> {
     let exponent = exponent.trim_start_matches('+').parse::<usize>();
     let exponent = exponent.map_err(|_| AmountError::NotANumber)?;
     let (whole, fraction) = mantissa.split_once(['.', ',']).unwrap_or((mantissa, ""));
@@ -209,7 +206,7 @@ fn scientific(mantissa: &str, exponent: &str, currency: Currency) -> Result<Read
         // With zeros behind them three decimals are not taken for thousands.
         fraction => currency.parse_amount(&format!("{whole}{more}.{fraction}000")),
     };
-    Ok(Reading::One(minor?, None))
+    Ok(ParsedAmount::Exact(minor?, None))
 }
 
 /// Normalises a character of a number. Returns `None` for direction marks.
@@ -231,17 +228,17 @@ fn plain(c: char) -> Option<char> {
 }
 
 /// Whether a sign or a code is one of the currency's.
-pub fn stands_for(sign: &str, currency: Currency) -> bool {
-    let sign = bare(sign);
-    let known = SIGNS.iter().find(|(code, _)| *code == currency.code());
+pub fn is_symbol_of(sign: &str, currency: Currency) -> bool {
+    let sign = normalise_symbol(sign);
+    let known = SYMBOLS.iter().find(|(code, _)| *code == currency.code());
     sign.eq_ignore_ascii_case(currency.code())
         || known.is_some_and(|(_, signs)| signs.contains(&sign.as_str()))
 }
 
 /// The currency that a code or a sign names; none for a sign that several have, as `$`.
 pub fn currency(text: &str) -> Option<Currency> {
-    let sign = bare(text);
-    let mut named = SIGNS
+    let sign = normalise_symbol(text);
+    let mut named = SYMBOLS
         .iter()
         .filter(|(code, signs)| sign.eq_ignore_ascii_case(code) || signs.contains(&sign.as_str()));
     match (named.next(), named.next()) {
@@ -250,7 +247,7 @@ pub fn currency(text: &str) -> Option<Currency> {
     }
 }
 
-/// The same of a command line's option.
+/// Like [`currency`], with an error message for a command-line option.
 pub fn named_currency(text: &str) -> Result<Currency, String> {
     currency(text).ok_or_else(|| "no currency this build knows; one is EUR".to_owned())
 }
@@ -259,18 +256,18 @@ pub fn named_currency(text: &str) -> Result<Currency, String> {
 pub fn signs_in(heading: &str) -> Vec<&str> {
     let words = heading.split(|c: char| c.is_whitespace() || "()[]_:,/".contains(c));
     let is_sign = |word: &&str| {
-        let sign = bare(word);
+        let sign = normalise_symbol(word);
         let has_no_letters = !sign.is_empty() && !sign.contains(char::is_alphanumeric);
-        let are_its = |signs: &[&str]| has_no_letters && signs.contains(&sign.as_str());
-        SIGNS
+        let is_among = |signs: &[&str]| has_no_letters && signs.contains(&sign.as_str());
+        SYMBOLS
             .iter()
-            .any(|(code, signs)| word == code || are_its(signs))
+            .any(|(code, signs)| word == code || is_among(signs))
     };
     words.filter(is_sign).collect()
 }
 
-/// A sign as [`SIGNS`] has it.
-fn bare(sign: &str) -> String {
+/// A sign as [`SYMBOLS`] has it.
+fn normalise_symbol(sign: &str) -> String {
     sign.nfkc()
         .filter(|c| !c.is_whitespace() && *c != '.')
         .flat_map(char::to_lowercase)
@@ -278,7 +275,7 @@ fn bare(sign: &str) -> String {
 }
 
 /// Reads digits with their separators.
-fn digits(number: &str, currency: Currency) -> Result<Reading, AmountError> {
+fn digits(number: &str, currency: Currency) -> Result<ParsedAmount, AmountError> {
     let whole = |text: &str, separator: char| {
         let text = ungrouped(text, separator).ok_or(AmountError::NotANumber)?;
         currency.parse_amount(&text)
@@ -286,28 +283,28 @@ fn digits(number: &str, currency: Currency) -> Result<Reading, AmountError> {
     let decimal = |at: usize, sign: char, separator: char| {
         let text = ungrouped(&number[..at], separator).ok_or(AmountError::NotANumber)?;
         let fraction = &number[at + sign.len_utf8()..];
-        // More zeros than the currency has decimals; three of them alone could be thousands, and here are not.
-        let kept = fraction.trim_end_matches('0').len();
-        let kept = kept.max(fraction.len().min(currency.minor_digits() as usize));
-        match &fraction[..kept] {
+        // Drops trailing zeros beyond the currency's decimals.
+        let length = fraction.trim_end_matches('0').len();
+        let length = length.max(fraction.len().min(currency.minor_digits() as usize));
+        match &fraction[..length] {
             "" => currency.parse_amount(&text),
             fraction => currency.parse_amount(&format!("{text}.{fraction}")),
         }
     };
     if let Some(at) = number.find(ARABIC_DECIMAL) {
-        return Ok(Reading::One(decimal(at, ARABIC_DECIMAL, ' ')?, None));
+        return Ok(ParsedAmount::Exact(decimal(at, ARABIC_DECIMAL, ' ')?, None));
     }
     let Some((at, last)) = number.rmatch_indices(['.', ',']).next() else {
-        return Ok(Reading::One(whole(number, ' ')?, None));
+        return Ok(ParsedAmount::Exact(whole(number, ' ')?, None));
     };
-    let (sign, shown, other, hidden) = match last {
+    let (sign, shown, other, opposite) = match last {
         "." => ('.', DecimalSign::Point, ',', DecimalSign::Comma),
         _ => (',', DecimalSign::Comma, '.', DecimalSign::Point),
     };
     let before = &number[..at];
     if before.contains(sign) {
-        // It comes again and again, so it separates thousands.
-        return Ok(Reading::One(whole(number, sign)?, Some(hidden)));
+        // A repeated sign separates thousands.
+        return Ok(ParsedAmount::Exact(whole(number, sign)?, Some(opposite)));
     }
     let separator = if before.contains(other) { other } else { ' ' };
     let may_be_thousands = number.len() - at == 4
@@ -315,13 +312,16 @@ fn digits(number: &str, currency: Currency) -> Result<Reading, AmountError> {
         && !before.starts_with('0')
         && before.bytes().all(|byte| byte.is_ascii_digit());
     if may_be_thousands {
-        return Ok(Reading::Two {
+        return Ok(ParsedAmount::Ambiguous {
             sign: shown,
             decimal: decimal(at, sign, separator),
             thousands: whole(number, sign)?,
         });
     }
-    Ok(Reading::One(decimal(at, sign, separator)?, Some(shown)))
+    Ok(ParsedAmount::Exact(
+        decimal(at, sign, separator)?,
+        Some(shown),
+    ))
 }
 
 /// Removes the separators between groups of three digits, or between pairs before the last three, as in India.
@@ -343,12 +343,16 @@ fn ungrouped(text: &str, separator: char) -> Option<String> {
     Some(groups.concat())
 }
 
-impl Reading {
+impl ParsedAmount {
     /// The amount in minor units, given the file's decimal sign.
-    pub fn minor(&self, habit: Habit, currency: Currency) -> Result<i64, NotAnAmount> {
+    pub fn minor(
+        &self,
+        decimal_convention: DecimalConvention,
+        currency: Currency,
+    ) -> Result<i64, NotAnAmount> {
         let (sign, decimal, thousands) = match *self {
-            Self::One(minor, _) => return Ok(minor),
-            Self::Two {
+            Self::Exact(minor, _) => return Ok(minor),
+            Self::Ambiguous {
                 sign,
                 decimal,
                 thousands,
@@ -356,36 +360,39 @@ impl Reading {
         };
         // Three decimals are usual where the currency has three, and nowhere else.
         let has_three = currency.minor_digits() == 3;
-        match habit {
-            Habit::Known(known) if known == sign => Ok(decimal?),
-            Habit::Known(_) => Ok(thousands),
-            Habit::Usual(usual) if usual == sign && has_three => Ok(decimal?),
-            Habit::Usual(usual) if usual != sign && !has_three => Ok(thousands),
+        match decimal_convention {
+            DecimalConvention::Known(known) if known == sign => Ok(decimal?),
+            DecimalConvention::Known(_) => Ok(thousands),
+            DecimalConvention::Usual(usual) if usual == sign && has_three => Ok(decimal?),
+            DecimalConvention::Usual(usual) if usual != sign && !has_three => Ok(thousands),
             _ => {
                 let [thousands, decimal] = [Ok(thousands), decimal].map(|minor| match minor {
                     Ok(minor) => currency.format_amount(minor),
                     Err(_) => "a fraction".to_owned(),
                 });
-                Err(NotAnAmount::TwoWays(thousands, decimal))
+                Err(NotAnAmount::Ambiguous(thousands, decimal))
             }
         }
     }
 }
 
 /// The decimal sign that a file's amounts imply.
-pub fn habit<'a>(readings: impl IntoIterator<Item = &'a Reading>, usual: DecimalSign) -> Habit {
-    let mut habit = Habit::Usual(usual);
-    for reading in readings {
-        let Reading::One(_, Some(shown)) = *reading else {
+pub fn decimal_convention<'a>(
+    parsed_amounts: impl IntoIterator<Item = &'a ParsedAmount>,
+    usual: DecimalSign,
+) -> DecimalConvention {
+    let mut decimal_convention = DecimalConvention::Usual(usual);
+    for reading in parsed_amounts {
+        let ParsedAmount::Exact(_, Some(shown)) = *reading else {
             continue;
         };
-        habit = match habit {
-            Habit::Usual(_) => Habit::Known(shown),
-            Habit::Known(known) if known == shown => habit,
-            _ => Habit::Mixed,
+        decimal_convention = match decimal_convention {
+            DecimalConvention::Usual(_) => DecimalConvention::Known(shown),
+            DecimalConvention::Known(known) if known == shown => decimal_convention,
+            _ => DecimalConvention::Mixed,
         };
     }
-    habit
+    decimal_convention
 }
 
 #[cfg(test)]
@@ -455,11 +462,11 @@ mod tests {
 
         let dinar = currency("KWD");
         let decide = |texts: &[&str]| {
-            let readings = texts
+            let parsed_amounts = texts
                 .iter()
                 .map(|text| read(text, dinar).expect("a number"));
-            let readings: Vec<Reading> = readings.collect();
-            readings[0].minor(habit(&readings, Point), dinar)
+            let parsed_amounts: Vec<ParsedAmount> = parsed_amounts.collect();
+            parsed_amounts[0].minor(decimal_convention(&parsed_amounts, Point), dinar)
         };
         assert_eq!(decide(&["35,200", "1 250,500"]), Ok(35_200));
         assert_eq!(decide(&["35,200", "1250.500"]), Ok(35_200_000));
@@ -467,7 +474,13 @@ mod tests {
         assert!(decide(&["35,200", "12.500"]).is_err());
         let euro = currency("EUR");
         let thousands = read("1.250", euro).expect("a number");
-        assert_eq!(thousands.minor(Habit::Usual(Comma), euro), Ok(125_000));
-        assert_eq!(thousands.minor(Habit::Known(Point), euro), Ok(125));
+        assert_eq!(
+            thousands.minor(DecimalConvention::Usual(Comma), euro),
+            Ok(125_000)
+        );
+        assert_eq!(
+            thousands.minor(DecimalConvention::Known(Point), euro),
+            Ok(125)
+        );
     }
 }

@@ -10,32 +10,35 @@ use crate::number_format::{DIGITS_MAX, NumberFormat, general};
 use crate::row::{Row, Stored};
 
 /// The most rejected cells that are reported.
-const MISTAKES_MAX: usize = 10_000;
+const ERRORS_MAX: usize = 10_000;
 /// An amount may be rounded by a format with this many decimals.
 const CENT_DIGITS: usize = 2;
 /// The errors of formulas as text files have them, in English, German, French, Spanish and Russian.
 const ERRORS: &str = "#N/A #REF! #VALUE! #DIV/0! #NAME? #NUM! #NULL! #SPILL! #CALC! #ERROR! #NV #BEZUG! #WERT! #ZAHL! \
                       #VALEUR! #NOM? #NOMBRE! #N/D #¡REF! #¡VALOR! #¡DIV/0! #¿NOMBRE? #¡NUM! #Н/Д #ССЫЛКА! #ЗНАЧ! #ДЕЛ/0! #ИМЯ? #ЧИСЛО!";
 
-/// Settles the cells of `fields`, and returns the mistakes with the places of their cells.
-pub(crate) fn settle(rows: &mut [Row], fields: &BTreeMap<usize, &Field>) -> Vec<(usize, Mistake)> {
-    let mut mistakes = Vec::new();
+/// Resolves the cells of `fields`. Returns the errors, each with its column index.
+pub(crate) fn resolve_cells(
+    rows: &mut [Row],
+    fields: &BTreeMap<usize, &Field>,
+) -> Vec<(usize, Mistake)> {
+    let mut errors = Vec::new();
     for row in rows {
         let stored: BTreeMap<usize, Stored> = std::mem::take(&mut row.stored).into_iter().collect();
-        for (place, field) in fields.range(..row.cells.len()) {
-            let cell = &mut row.cells[*place];
-            if let Err(reason) = settle_one(cell, stored.get(place), field.kind) {
-                mistakes.push((*place, Mistake::at(row.line, field.name, reason)));
+        for (index, field) in fields.range(..row.cells.len()) {
+            let cell = &mut row.cells[*index];
+            if let Err(reason) = resolve_cell(cell, stored.get(index), field.kind) {
+                errors.push((*index, Mistake::at(row.line, field.name, reason)));
             }
         }
-        if mistakes.len() >= MISTAKES_MAX {
+        if errors.len() >= ERRORS_MAX {
             break;
         }
     }
-    mistakes
+    errors
 }
 
-fn settle_one(cell: &mut String, stored: Option<&Stored>, kind: Kind) -> Result<(), String> {
+fn resolve_cell(cell: &mut String, stored: Option<&Stored>, kind: Kind) -> Result<(), String> {
     let reason = match stored {
         Some(Stored::Number(value, format)) => {
             *cell = number(*value, format, kind)?;

@@ -20,7 +20,7 @@ pub struct Field {
     /// The name in options and errors.
     pub name: &'static str,
     /// Other headings of the field, in lower case and without punctuation.
-    pub also: &'static [&'static str],
+    pub aliases: &'static [&'static str],
     /// How a workbook's cells are read for it.
     pub kind: Kind,
 }
@@ -43,9 +43,13 @@ pub enum Kind {
 impl Field {
     /// A field of the kind [`Kind::Text`].
     #[must_use]
-    pub const fn new(name: &'static str, also: &'static [&'static str]) -> Self {
+    pub const fn new(name: &'static str, aliases: &'static [&'static str]) -> Self {
         let kind = Kind::Text;
-        Self { name, also, kind }
+        Self {
+            name,
+            aliases,
+            kind,
+        }
     }
 
     /// The same field with another kind.
@@ -76,7 +80,7 @@ pub struct Layout {
     places: BTreeMap<&'static str, Vec<usize>>,
     /// The headings of all columns.
     pub headings: Vec<String>,
-    /// The first column behind all fields that come once.
+    /// The index after the last column of a field that is not repeated.
     pub(crate) end: usize,
     /// The headings of non-empty columns that match no field and were not explicitly left out.
     pub unused: Vec<String>,
@@ -143,7 +147,7 @@ impl Columns {
     pub(crate) fn fields_in(&self, layout: &Layout) -> BTreeMap<usize, &'static Field> {
         let places = |field: &'static Field| {
             let places = layout.places(field.name).iter();
-            places.map(move |place| (*place, field))
+            places.map(move |index| (*index, field))
         };
         self.fields.iter().flat_map(places).collect()
     }
@@ -155,23 +159,23 @@ impl Columns {
 
     /// The field that a heading names.
     fn field(&self, heading: &str) -> Option<&'static str> {
-        let bare_heading = bare(heading);
-        let is_it = |other: &str| means(other, heading);
-        if bare_heading.is_empty() || self.left_out.iter().any(|other| is_it(other)) {
+        let normalised = normalise(heading);
+        let is_match = |other: &str| matches_heading(other, heading);
+        if normalised.is_empty() || self.left_out.iter().any(|other| is_match(other)) {
             return None;
         }
-        if let Some((name, _)) = self.mapped.iter().find(|(_, other)| is_it(other)) {
+        if let Some((name, _)) = self.mapped.iter().find(|(_, other)| is_match(other)) {
             return Some(*name);
         }
         let field = self.fields.iter().find(|field| {
             let word = match self.repeated.contains(&field.name) {
-                true => bare_heading.trim_end_matches(|c: char| c.is_ascii_digit()),
-                false => bare_heading.as_str(),
+                true => normalised.trim_end_matches(|c: char| c.is_ascii_digit()),
+                false => normalised.as_str(),
             };
-            bare(field.name) == word || field.also.contains(&word)
+            normalise(field.name) == word || field.aliases.contains(&word)
         })?;
-        let is_elsewhere = self.mapped.iter().any(|(name, _)| *name == field.name);
-        (!is_elsewhere).then_some(field.name)
+        let is_remapped = self.mapped.iter().any(|(name, _)| *name == field.name);
+        (!is_remapped).then_some(field.name)
     }
 
     /// Maps every column to a field, or reports the columns that are ambiguous.
@@ -183,42 +187,46 @@ impl Columns {
             unused: Vec::new(),
             misspelt: Vec::new(),
         };
-        let mut mistakes = Vec::new();
-        let mut wrong = |name: &str, reason: String| {
-            mistakes.push(Mistake::at(heading.line, name, reason));
+        let mut errors = Vec::new();
+        let mut report = |name: &str, reason: String| {
+            errors.push(Mistake::at(heading.line, name, reason));
         };
-        for (place, name) in heading.cells.iter().enumerate() {
+        for (index, name) in heading.cells.iter().enumerate() {
             if let Some(field) = self.field(name) {
                 let places = layout.places.entry(field).or_default();
-                let comes_once = !self.repeated.contains(&field);
+                let is_single = !self.repeated.contains(&field);
                 if let Some(first) = places.first()
-                    && comes_once
+                    && is_single
                 {
                     let first = &heading.cells[*first];
                     let reason = format!(
                         "{first} and {name} are both the {field}: say which with --map {field}=COLUMN"
                     );
-                    wrong(name, reason);
+                    report(name, reason);
                 }
-                places.push(place);
-                if comes_once {
-                    layout.end = place + 1;
+                places.push(index);
+                if is_single {
+                    layout.end = index + 1;
                 }
                 continue;
             }
-            let is_empty = |row: &Row| row.cells.get(place).is_none_or(String::is_empty);
+            let is_empty = |row: &Row| row.cells.get(index).is_none_or(String::is_empty);
             if rows.iter().all(is_empty) {
                 continue;
             }
-            if self.left_out.iter().any(|other| means(other, name)) {
+            if self
+                .left_out
+                .iter()
+                .any(|other| matches_heading(other, name))
+            {
                 continue;
             }
-            match self.nearly(name) {
+            match self.misspelt_field(name) {
                 Some(_) if !self.rejects_typos => {
                     layout.misspelt.push(name.clone());
                     layout.unused.push(name.clone());
                 }
-                Some(field) => wrong(
+                Some(field) => report(
                     name,
                     format!(
                         "unknown column, nearly {field}: say --map {field}='{name}' if it is that, or \
@@ -226,29 +234,29 @@ impl Columns {
                     ),
                 ),
                 _ => layout.unused.push(match name.as_str() {
-                    "" => format!("column {} without a heading", place + 1),
+                    "" => format!("column {} without a heading", index + 1),
                     name => name.to_owned(),
                 }),
             }
         }
         for (name, other) in &self.mapped {
             if !layout.places.contains_key(name) {
-                wrong(name, format!("there is no column {other}"));
+                report(name, format!("there is no column {other}"));
             }
         }
-        unless(layout, mistakes)
+        unless(layout, errors)
     }
 
     /// The field whose name a heading probably misspells.
-    fn nearly(&self, heading: &str) -> Option<&'static str> {
+    fn misspelt_field(&self, heading: &str) -> Option<&'static str> {
         let is_near = |name: &str| is_near(heading, name);
         let is_one =
-            |field: &&Field| is_near(field.name) || field.also.iter().any(|name| is_near(name));
+            |field: &&Field| is_near(field.name) || field.aliases.iter().any(|name| is_near(name));
         let field = self.fields.iter().find(is_one)?;
         Some(field.name)
     }
 
-    /// For a file without any heading that is known.
+    /// The error message for a file without a known heading.
     pub(crate) fn missing(&self) -> String {
         format!(
             "no line has the headings of a table. Known are {}; say --map FIELD=COLUMN for others",
@@ -258,15 +266,15 @@ impl Columns {
 }
 
 impl Layout {
-    /// Where a field's columns are.
+    /// The indexes of a field's columns.
     pub fn places(&self, field: &str) -> &[usize] {
         self.places.get(field).map_or(&[][..], Vec::as_slice)
     }
 
-    /// How a field's column is headed here.
+    /// The heading of a field's column in this file.
     pub fn heading(&self, field: &str) -> Option<&str> {
-        let place = self.places(field).first()?;
-        self.headings.get(*place).map(String::as_str)
+        let index = self.places(field).first()?;
+        self.headings.get(*index).map(String::as_str)
     }
 
     /// A note that lists the unused columns, if there are any.
@@ -284,7 +292,7 @@ impl Layout {
 
 /// Whether a heading is a name with one or two typos. Any heading that contains "reserve" is near that name.
 pub fn is_near(heading: &str, name: &str) -> bool {
-    let (heading, name) = (bare(heading), bare(name));
+    let (heading, name) = (normalise(heading), normalise(name));
     if heading.len() > HEADING_BYTES_MAX {
         return false;
     }
@@ -304,16 +312,16 @@ fn names(fields: &[Field]) -> String {
 
 /// Whether an option names this heading. Text in brackets counts if the option has it, because a file may have a column for each
 /// currency.
-fn means(option: &str, heading: &str) -> bool {
-    let whole = |text: &str| text.split_whitespace().collect::<String>().to_lowercase();
+fn matches_heading(option: &str, heading: &str) -> bool {
+    let compact = |text: &str| text.split_whitespace().collect::<String>().to_lowercase();
     match option.contains(['(', '[']) {
-        true => whole(option) == whole(heading),
-        false => bare(option) == bare(heading),
+        true => compact(option) == compact(heading),
+        false => normalise(option) == normalise(heading),
     }
 }
 
 /// Letters and digits of a heading, in lower case, up to the first bracket.
-fn bare(heading: &str) -> String {
+fn normalise(heading: &str) -> String {
     let heading = heading.split(['(', '[']).next().unwrap_or_default();
     heading
         .chars()
@@ -324,12 +332,12 @@ fn bare(heading: &str) -> String {
 
 #[cfg(test)]
 mod tests {
-    use super::means;
+    use super::matches_heading;
 
     #[test]
     fn of_two_columns_that_differ_in_brackets_an_option_names_one() {
-        assert!(means("reserve (usd)", "Reserve (USD)"));
-        assert!(!means("Reserve (USD)", "Reserve (EUR)"));
-        assert!(means("Reserve", "Reserve (EUR)"));
+        assert!(matches_heading("reserve (usd)", "Reserve (USD)"));
+        assert!(!matches_heading("Reserve (USD)", "Reserve (EUR)"));
+        assert!(matches_heading("Reserve", "Reserve (EUR)"));
     }
 }

@@ -1,5 +1,5 @@
 //! Times as people write them in catalogues and on the command line: `2026-10-25T20:00+01:00`, `25.10.2026 20:00`,
-//! `Oct 25, 2026 8:00 PM`. A time of day needs its zone, and a date that is two dates is refused.
+//! `Oct 25, 2026 8:00 PM`. A time of day needs its zone, and an ambiguous date is rejected.
 
 use jiff::civil::{Date, DateTime};
 use jiff::tz::TimeZone;
@@ -17,7 +17,7 @@ pub fn zone(name: &str) -> Result<TimeZone, String> {
         .map_err(|_| "unknown time zone; use a name such as Europe/Berlin".to_owned())
 }
 
-/// The moment that a text means. `zone` is for texts that do not say theirs.
+/// Parses a time. `zone` applies if the text names none.
 pub fn read(text: &str, zone: Option<&TimeZone>) -> Result<Timestamp, String> {
     if let Ok(at) = text.parse::<Timestamp>() {
         return Ok(at);
@@ -86,7 +86,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_time_is_read_as_it_is_written_there() {
+    fn local_time_formats_are_parsed() {
         let berlin = zone("Europe/Berlin").expect("known");
         for text in [
             "2026-10-25T19:00:00Z",

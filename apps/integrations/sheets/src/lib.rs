@@ -7,6 +7,8 @@
 //!                └──► JSON with line numbers
 //! ```
 
+#![allow(missing_docs, reason = "only this workspace uses the crate")]
+
 pub mod amount;
 pub mod catalogue;
 mod cells;

@@ -9,11 +9,11 @@ use serde::de::DeserializeOwned;
 use serde_json::value::RawValue;
 
 use crate::mistake::Mistake;
-use crate::plain_text::whole;
+use crate::plain_text::strip_zero_fraction;
 use crate::table::FENCE;
 
-/// The most mistakes that are placed: each takes a walk through the text.
-const MISTAKES_MAX: usize = 200;
+/// The most errors that are reported. Locating each one scans the text.
+const ERRORS_MAX: usize = 200;
 /// The longest array.
 const ELEMENTS_MAX: usize = 200_000;
 /// The longest message of the parser, in bytes. It quotes the unexpected input.
@@ -27,18 +27,17 @@ pub struct Located<'a> {
     path: String,
 }
 
-/// The fields of an object.
 #[derive(Debug)]
 pub struct Fields<'a> {
     owner: Located<'a>,
     fields: BTreeMap<String, &'a RawValue>,
 }
 
-/// A text with the mistakes found in it so far.
+/// A text with the errors found in it so far.
 #[derive(Debug)]
 pub struct Document<'a> {
     text: &'a str,
-    mistakes: Vec<Mistake>,
+    errors: Vec<Mistake>,
 }
 
 /// A string, borrowed where nothing in it is escaped.
@@ -50,23 +49,23 @@ pub fn json_in(text: &str) -> Option<String> {
     let is_fence = |line: &str| line.trim_start().starts_with(FENCE);
     let lines = text.split('\n');
     let lines = lines.map(|line| if is_fence(line) { "" } else { line });
-    let written = lines.collect::<Vec<_>>().join("\n");
-    let mut json = written.clone();
+    let unfenced = lines.collect::<Vec<_>>().join("\n");
+    let mut json = unfenced.clone();
     if strip_comments_in_place(&mut json).is_err() {
         // The parser reports the error.
-        json = written;
+        json = unfenced;
     }
     json.trim_start().starts_with(['{', '[']).then_some(json)
 }
 
 impl<'a> Document<'a> {
-    /// Reads the outermost value. A text that is no JSON has one mistake.
+    /// Parses the root value. Invalid JSON gives a single error.
     pub fn parse(text: &'a str) -> Result<(Self, Located<'a>), Vec<Mistake>> {
         match serde_json::from_str::<&RawValue>(text) {
             Ok(raw) => {
                 let document = Self {
                     text,
-                    mistakes: Vec::new(),
+                    errors: Vec::new(),
                 };
                 Ok((
                     document,
@@ -80,9 +79,9 @@ impl<'a> Document<'a> {
         }
     }
 
-    /// Notes a mistake.
+    /// Records an error at a value's position.
     pub fn wrong(&mut self, value: &Located<'a>, reason: impl Into<String>) {
-        if self.mistakes.len() == MISTAKES_MAX {
+        if self.errors.len() == ERRORS_MAX {
             return;
         }
         // A raw value is a slice of the text.
@@ -90,7 +89,7 @@ impl<'a> Document<'a> {
             (value.raw.get().as_ptr() as usize).saturating_sub(self.text.as_ptr() as usize);
         let before = self.text.get(..offset).unwrap_or_default();
         let line_start = before.rfind('\n').map_or(0, |newline| newline + 1);
-        self.mistakes.push(Mistake {
+        self.errors.push(Mistake {
             line: before.matches('\n').count() as u64 + 1,
             column: Some(before[line_start..].chars().count() as u64 + 1),
             place: value.path.clone(),
@@ -98,17 +97,16 @@ impl<'a> Document<'a> {
         });
     }
 
-    /// The value, or every mistake in the text's order.
+    /// The value, or every error in the text's order.
     pub fn finish<T>(mut self, value: Option<T>) -> Result<T, Vec<Mistake>> {
-        self.mistakes
+        self.errors
             .sort_by_key(|mistake| (mistake.line, mistake.column));
         match value {
-            Some(value) if self.mistakes.is_empty() => Ok(value),
-            _ => Err(self.mistakes),
+            Some(value) if self.errors.is_empty() => Ok(value),
+            _ => Err(self.errors),
         }
     }
 
-    /// The fields of an object.
     pub fn object(&mut self, value: &Located<'a>) -> Option<Fields<'a>> {
         match serde_json::from_str(value.raw.get()) {
             Ok(fields) => Some(Fields {
@@ -122,7 +120,6 @@ impl<'a> Document<'a> {
         }
     }
 
-    /// The elements of an array.
     pub fn array(&mut self, value: &Located<'a>) -> Option<Vec<Located<'a>>> {
         match serde_json::from_str::<Vec<&RawValue>>(value.raw.get()) {
             Ok(elements) if elements.len() > ELEMENTS_MAX => {
@@ -146,7 +143,6 @@ impl<'a> Document<'a> {
         }
     }
 
-    /// A string.
     pub fn string(&mut self, value: &Located<'a>) -> Option<String> {
         match serde_json::from_str::<Text<'_>>(value.raw.get()) {
             Ok(Text(text)) => Some(text.into_owned()),
@@ -157,9 +153,9 @@ impl<'a> Document<'a> {
         }
     }
 
-    /// A whole number from `least` on. Programs write it as a text too, or with a fraction of nothing.
+    /// An integer of at least `least`. Also accepts `"8"` and `8.0`.
     pub fn number(&mut self, value: &Located<'a>, least: u64) -> Option<u64> {
-        match whole(value.raw.get().trim_matches('"')).parse::<u64>() {
+        match strip_zero_fraction(value.raw.get().trim_matches('"')).parse::<u64>() {
             Ok(number) if number >= least => Some(number),
             _ => {
                 self.wrong(value, format!("must be a whole number, at least {least}"));
@@ -171,24 +167,24 @@ impl<'a> Document<'a> {
     /// Deserialises a value, and records the type's own error message.
     pub fn typed<T: DeserializeOwned>(&mut self, value: &Located<'a>) -> Option<T> {
         let read = serde_json::from_str(value.raw.get());
-        read.map_err(|error| self.wrong(value, without_place(&error.to_string())))
+        read.map_err(|error| self.wrong(value, without_position(&error.to_string())))
             .ok()
     }
 
-    /// Refuses a field that is none of these: it is a misspelt one.
+    /// Records an error for an unknown field, and lists the known ones.
     pub fn unknown(&mut self, field: &Located<'a>, known: &[&str]) {
         let reason = format!("unknown field; known are {}", known.join(", "));
         self.wrong(field, reason);
     }
 
-    /// Refuses all fields but these.
+    /// Rejects all fields that are not in `known`.
     pub fn only(&mut self, fields: &Fields<'a>, known: &[&str]) {
         for field in fields.others(known) {
             self.unknown(&field, known);
         }
     }
 
-    /// A field that must be there.
+    /// Gets a field, or records that it is missing.
     pub fn required(&mut self, fields: &Fields<'a>, name: &str) -> Option<Located<'a>> {
         let found = fields.get(name);
         if found.is_none() {
@@ -199,13 +195,13 @@ impl<'a> Document<'a> {
 }
 
 impl<'a> Fields<'a> {
-    /// A field that may be there; one that is null is not.
+    /// Gets an optional field. Null counts as absent.
     pub fn get(&self, name: &str) -> Option<Located<'a>> {
         let raw = self.fields.get(name).filter(|raw| raw.get() != "null")?;
         Some(self.locate(name, raw))
     }
 
-    /// Fields by other names, as when one is misspelt.
+    /// The fields that are not in `known`.
     pub fn others(&self, known: &[&str]) -> Vec<Located<'a>> {
         self.fields
             .iter()
@@ -226,12 +222,11 @@ impl<'a> Fields<'a> {
 }
 
 impl Located<'_> {
-    /// The JSON itself.
     pub fn json(&self) -> &str {
         self.raw.get()
     }
 
-    /// Where it is, such as `sections[2].price`.
+    /// The value's path, such as `sections[2].price`.
     pub fn path(&self) -> &str {
         &self.path
     }
@@ -243,11 +238,11 @@ pub fn unreadable(what: &str, error: &serde_json::Error) -> Mistake {
         line: error.line() as u64,
         column: Some(error.column() as u64),
         place: String::new(),
-        reason: format!("{what}: {}", without_place(&error.to_string())),
+        reason: format!("{what}: {}", without_position(&error.to_string())),
     }
 }
 
-fn without_place(message: &str) -> &str {
+fn without_position(message: &str) -> &str {
     let placed = message.rsplit_once(" at line ");
     let reason = placed.map_or(message, |(reason, _)| reason);
     &reason[..reason.floor_char_boundary(REASON_BYTES_MAX)]
@@ -271,18 +266,18 @@ mod tests {
             assert_eq!(document.number(&elements[0], 1), Some(8), "{text}");
         }
         assert_eq!(document.number(&elements[2], 1), None);
-        let mistakes = document.finish(Some(())).expect_err("one");
+        let errors = document.finish(Some(())).expect_err("one");
         assert_eq!(
-            mistakes[0].to_string(),
+            errors[0].to_string(),
             "line 3, column 8, a[2]: must be a whole number, at least 1"
         );
     }
 
     #[test]
     fn a_syntax_error_has_its_line_and_column() {
-        let mistakes = Document::parse("{\n\"a\": }").expect_err("broken");
+        let errors = Document::parse("{\n\"a\": }").expect_err("broken");
         assert_eq!(
-            mistakes[0].to_string(),
+            errors[0].to_string(),
             "line 2, column 6: no JSON: expected value"
         );
     }

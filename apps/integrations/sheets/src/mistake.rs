@@ -2,10 +2,10 @@
 
 use std::fmt;
 
-/// Something wrong in a file.
+/// An error in an imported file.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Mistake {
-    /// From 1; 0 where it is about no line.
+    /// From 1; 0 for an error of the whole file.
     pub line: u64,
     /// From 1, where it is known.
     pub column: Option<u64>,
@@ -21,12 +21,12 @@ impl Mistake {
         Self::of_line(0, reason)
     }
 
-    /// About a whole line.
+    /// An error of a whole line.
     pub fn of_line(line: u64, reason: impl Into<String>) -> Self {
         Self::at(line, "", reason)
     }
 
-    /// About something in a line.
+    /// An error in one field of a line.
     pub fn at(line: u64, place: &str, reason: impl Into<String>) -> Self {
         Self {
             line,
@@ -54,9 +54,9 @@ impl fmt::Display for Mistake {
 }
 
 /// Returns the value if there are no errors.
-pub fn unless<T>(value: T, mistakes: Vec<Mistake>) -> Result<T, Vec<Mistake>> {
-    match mistakes.is_empty() {
+pub fn unless<T>(value: T, errors: Vec<Mistake>) -> Result<T, Vec<Mistake>> {
+    match errors.is_empty() {
         true => Ok(value),
-        false => Err(mistakes),
+        false => Err(errors),
     }
 }

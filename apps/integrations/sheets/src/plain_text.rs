@@ -16,7 +16,7 @@ const COLOUR: &str = "\u{1b}[";
 /// The emphasis marks of chats and wikis.
 const EMPHASIS: [&str; 2] = ["**", "__"];
 /// The longest title that is derived from a description, in characters.
-const OPENING_CHARS_MAX: usize = 80;
+const TITLE_CHARS_MAX: usize = 80;
 
 /// A text in one line, as a name has to be.
 pub fn one_line(text: &str) -> String {
@@ -24,20 +24,20 @@ pub fn one_line(text: &str) -> String {
 }
 
 /// The first line of a text, cut between two words where it is long.
-pub fn opening(text: &str) -> String {
+pub fn title_from(text: &str) -> String {
     let plain = plain_text(text);
     let line = plain.lines().next().unwrap_or_default();
-    let Some((end, _)) = line.char_indices().nth(OPENING_CHARS_MAX) else {
+    let Some((end, _)) = line.char_indices().nth(TITLE_CHARS_MAX) else {
         return line.to_owned();
     };
     let cut = line[..end].rsplit_once(' ');
     format!("{}…", cut.map_or(&line[..end], |(words, _)| words))
 }
 
-/// A number that counts or names something; programs that take it for a fraction write `7.0`.
-pub fn whole(text: &str) -> &str {
+/// Turns `7.0` into `7`, because some programs export integers as floats.
+pub fn strip_zero_fraction(text: &str) -> &str {
     match text.strip_suffix(".0") {
-        Some(whole) if whole.bytes().all(|byte| byte.is_ascii_digit()) => whole,
+        Some(integer) if integer.bytes().all(|byte| byte.is_ascii_digit()) => integer,
         _ => text,
     }
 }
@@ -82,18 +82,18 @@ fn without_tags(text: &str) -> String {
     let mut rest = text;
     while let Some((before, tag)) = rest.split_once('<') {
         plain.push_str(before);
-        let known = tag.split_once('>').and_then(|(inside, behind)| {
+        let known = tag.split_once('>').and_then(|(inside, after)| {
             let inside = inside.trim_start_matches('/').trim_end_matches('/');
             let name = inside.split_whitespace().next()?.to_lowercase();
             let is_break = BREAKS.contains(&name.as_str());
-            (is_break || STYLES.contains(&name.as_str())).then_some((is_break, behind))
+            (is_break || STYLES.contains(&name.as_str())).then_some((is_break, after))
         });
         rest = match known {
-            Some((is_break, behind)) => {
+            Some((is_break, after)) => {
                 if is_break && !plain.ends_with('\n') {
                     plain.push('\n');
                 }
-                behind
+                after
             }
             None => {
                 plain.push('<');
@@ -133,11 +133,11 @@ mod tests {
     }
 
     #[test]
-    fn a_description_opens_with_a_title() {
-        assert_eq!(opening("Silver teapot<br>London 1790"), "Silver teapot");
+    fn a_title_is_derived_from_a_description() {
+        assert_eq!(title_from("Silver teapot<br>London 1790"), "Silver teapot");
         let long = "A teapot of silver ".repeat(9);
-        let cut = opening(&long);
+        let cut = title_from(&long);
         assert!(cut.ends_with("silver A…"), "{cut}");
-        assert_eq!(opening(&"é".repeat(99)).chars().count(), 81);
+        assert_eq!(title_from(&"é".repeat(99)).chars().count(), 81);
     }
 }

@@ -4,16 +4,16 @@ use std::sync::Arc;
 
 use crate::number_format::NumberFormat;
 
-/// Its cells, and where it is.
+/// A row's cells and its line number.
 #[derive(Clone, Debug, Default)]
 pub struct Row {
     /// The line that it begins on, or its number in a workbook, from 1.
     pub line: u64,
     /// Without spaces around them.
     pub cells: Vec<String>,
-    /// The cells of a workbook that are more than their text, by place.
+    /// The typed values of a workbook's cells, by column index.
     pub(crate) stored: Vec<(usize, Stored)>,
-    /// The places of the cells that are merged with one in a row above, and have its value.
+    /// The indexes of the cells that are merged with one in a row above, and have its value.
     pub(crate) copied: Vec<usize>,
 }
 

@@ -33,7 +33,7 @@ const TOTALS: [&str; 8] = [
     "somme",
 ];
 /// The magic numbers of current workbooks, and of those before 2007.
-const WORKBOOKS: [&[u8]; 2] = [b"PK\x03\x04", b"\xd0\xcf\x11\xe0"];
+const WORKBOOK_MAGIC_NUMBERS: [&[u8]; 2] = [b"PK\x03\x04", b"\xd0\xcf\x11\xe0"];
 
 /// The options for reading a file.
 #[derive(Clone, Copy, Debug, Default)]
@@ -49,7 +49,7 @@ pub struct Format<'a> {
 /// A table below its headings, without empty rows.
 #[derive(Debug)]
 pub struct Table {
-    /// Where its fields are.
+    /// The columns of each field.
     pub layout: Layout,
     /// In the order of the file.
     pub rows: Vec<Row>,
@@ -66,14 +66,14 @@ pub struct Table {
 }
 
 impl Table {
-    /// Adds the address of its cell to each mistake that names a field in a workbook's row.
+    /// Adds the address of its cell to each error that names a field in a workbook's row.
     #[must_use]
-    pub fn with_addresses(&self, mistakes: Vec<Mistake>) -> Vec<Mistake> {
+    pub fn with_addresses(&self, errors: Vec<Mistake>) -> Vec<Mistake> {
         let addressed = |mistake: Mistake| match self.layout.places(&mistake.place) {
             [place] if mistake.line > self.line => self.at_cell(*place, mistake),
             _ => mistake,
         };
-        mistakes.into_iter().map(addressed).collect()
+        errors.into_iter().map(addressed).collect()
     }
 
     fn at_cell(&self, place: usize, mut mistake: Mistake) -> Mistake {
@@ -84,11 +84,15 @@ impl Table {
         mistake
     }
 
-    /// Rejects the cells that are spoilt or ambiguous, and the hidden columns that would be used without the user's word.
-    fn settle(&mut self, columns: &Columns, hidden_places: &[usize]) -> Result<(), Vec<Mistake>> {
+    /// Rejects the cells that are spoilt or ambiguous, and the hidden columns that would be used without an explicit mapping.
+    fn resolve_cells(
+        &mut self,
+        columns: &Columns,
+        hidden_indexes: &[usize],
+    ) -> Result<(), Vec<Mistake>> {
         let fields = columns.fields_in(&self.layout);
-        let mut mistakes = Vec::new();
-        for place in hidden_places {
+        let mut errors = Vec::new();
+        for place in hidden_indexes {
             let has_values = || self.rows.iter().any(|row| !row.cell(*place).is_empty());
             if let Some(field) = fields.get(place)
                 && !columns.is_mapped(field.name)
@@ -98,12 +102,12 @@ impl Table {
                 let reason = format!(
                     "this column is hidden: unhide or delete it, or say --map {name}='{heading}' or --leave-out '{heading}'"
                 );
-                mistakes.push((*place, Mistake::at(self.line, name, reason)));
+                errors.push((*place, Mistake::at(self.line, name, reason)));
             }
         }
-        mistakes.extend(cells::settle(&mut self.rows, &fields));
+        errors.extend(cells::resolve_cells(&mut self.rows, &fields));
         let addressed = |(place, mistake)| self.at_cell(place, mistake);
-        unless((), mistakes.into_iter().map(addressed).collect())
+        unless((), errors.into_iter().map(addressed).collect())
     }
 
     /// Whether any row has a value for a field.
@@ -138,16 +142,18 @@ impl Row {
 
 /// Whether a file is a workbook and no text.
 pub fn is_workbook(bytes: &[u8]) -> bool {
-    WORKBOOKS.iter().any(|start| bytes.starts_with(start))
+    WORKBOOK_MAGIC_NUMBERS
+        .iter()
+        .any(|start| bytes.starts_with(start))
 }
 
 /// Finds the table in a file, or returns its errors.
 pub fn read(bytes: &[u8], format: Format<'_>, columns: &Columns) -> Result<Table, Vec<Mistake>> {
-    let (mut notes, mut first_column, mut hidden_places) = (Vec::new(), None, Vec::new());
+    let (mut notes, mut first_column, mut hidden_indexes) = (Vec::new(), None, Vec::new());
     let (rows, usual_decimal) = if is_workbook(bytes) {
         let sheet = sheet(bytes, format, columns, &mut notes);
         let sheet = sheet.map_err(|reason| vec![Mistake::of_line(1, reason)])?;
-        (first_column, hidden_places) = (Some(sheet.first_column), sheet.hidden_places);
+        (first_column, hidden_indexes) = (Some(sheet.first_column), sheet.hidden_indexes);
         (sheet.rows, DecimalSign::Point)
     } else {
         let decoded = decode(bytes, format.encoding).map_err(|mistake| vec![mistake])?;
@@ -167,7 +173,7 @@ pub fn read(bytes: &[u8], format: Format<'_>, columns: &Columns) -> Result<Table
         };
         // Enough to detect too many rows, allowing for titles and totals.
         let enough = columns.rows_max.0 + 2 * HEADING_ROWS_MAX;
-        let (rows, mistake) = separated(&text, separator, enough);
+        let (rows, mistake) = parse_csv(&text, separator, enough);
         match mistake {
             Some(mistake) if heading(&rows, columns).1.is_some() => return Err(vec![mistake]),
             _ => (rows, usual),
@@ -222,7 +228,7 @@ pub fn read(bytes: &[u8], format: Format<'_>, columns: &Columns) -> Result<Table
         notes,
         first_column,
     };
-    table.settle(columns, &hidden_places)?;
+    table.resolve_cells(columns, &hidden_indexes)?;
     Ok(table)
 }
 
@@ -242,7 +248,7 @@ fn heading(rows: &[Row], columns: &Columns) -> (usize, Option<usize>) {
 /// Detects the cell separator.
 fn separator(text: &str, columns: &Columns) -> u8 {
     let known = |separator: u8| {
-        let (rows, _) = separated(text, separator, HEADING_ROWS_MAX);
+        let (rows, _) = parse_csv(text, separator, HEADING_ROWS_MAX);
         heading(&rows, columns).0
     };
     let mut best = (SEPARATORS[0], 0);
@@ -256,7 +262,7 @@ fn separator(text: &str, columns: &Columns) -> u8 {
 }
 
 /// Parses up to `rows_max` non-empty rows. Also returns the error that ended the parsing, if any.
-fn separated(text: &str, separator: u8, rows_max: usize) -> (Vec<Row>, Option<Mistake>) {
+fn parse_csv(text: &str, separator: u8, rows_max: usize) -> (Vec<Row>, Option<Mistake>) {
     let mut reader = csv::ReaderBuilder::new()
         .has_headers(false)
         .flexible(true)
@@ -309,10 +315,10 @@ fn closes_its_quotes(record: &str, separator: char) -> bool {
     let mut rest = record;
     loop {
         if let Some(quoted) = rest.strip_prefix('"') {
-            let Some(behind) = behind_quotes(quoted) else {
+            let Some(after) = after_quotes(quoted) else {
                 return false;
             };
-            rest = behind.trim_start_matches(' ');
+            rest = after.trim_start_matches(' ');
             if !rest.is_empty() && !rest.starts_with([separator, '\n']) {
                 return false;
             }
@@ -325,13 +331,13 @@ fn closes_its_quotes(record: &str, separator: char) -> bool {
 }
 
 /// The text after the closing quotation mark. Doubled marks do not close.
-fn behind_quotes(quoted: &str) -> Option<&str> {
+fn after_quotes(quoted: &str) -> Option<&str> {
     let mut rest = quoted;
     loop {
-        let (_, behind) = rest.split_once('"')?;
-        match behind.strip_prefix('"') {
+        let (_, after) = rest.split_once('"')?;
+        match after.strip_prefix('"') {
             Some(more) => rest = more,
-            None => return Some(behind),
+            None => return Some(after),
         }
     }
 }
@@ -357,7 +363,7 @@ fn sheet(
     let sheets = workbook.sheets.into_iter();
     let mut found: Vec<_> = sheets.map(|sheet| (heading_line(&sheet), sheet)).collect();
     found.retain(|(line, _)| line.is_some() || format.sheet.is_some());
-    let hidden = listed(
+    let hidden = omission_note(
         "hidden sheets, which only --sheet selects",
         &workbook.hidden,
     );
@@ -377,12 +383,15 @@ fn sheet(
     };
     let visible = sheet.visible(line.unwrap_or(0), workbook.budget)?;
     notes.extend(hidden);
-    notes.extend(listed("hidden or filtered rows", &visible.hidden_lines));
+    notes.extend(omission_note(
+        "hidden or filtered rows",
+        &visible.hidden_lines,
+    ));
     Ok(visible)
 }
 
 /// A note on the parts of a workbook that are left out, if there are any.
-fn listed(what: &str, parts: &[impl ToString]) -> Option<String> {
+fn omission_note(what: &str, parts: &[impl ToString]) -> Option<String> {
     let named = parts.iter().take(HIDDEN_NAMED_MAX).map(ToString::to_string);
     let mut named = named.reduce(|list, part| format!("{list}, {part}"))?;
     if let more @ 1.. = parts.len().saturating_sub(HIDDEN_NAMED_MAX) {
@@ -391,8 +400,8 @@ fn listed(what: &str, parts: &[impl ToString]) -> Option<String> {
     Some(format!("left out, {what}: {named}"))
 }
 
-/// Programs leave out empty cells at the end of a row; where more than pictures and remarks is missing, the row may as
-/// well be cut off. A row with more cells than headings has a separator too many.
+/// Rejects rows that are too short or too long. Programs omit empty trailing cells, so a row may lack pictures and
+/// unused columns. Any other missing cell suggests truncation, and an extra one an unquoted separator.
 fn check_widths(heading: &Row, rows: &[Row], layout: &Layout) -> Result<(), Vec<Mistake>> {
     let needed = heading.cells.len();
     let is_wrong = |row: &&Row| {
@@ -400,7 +409,7 @@ fn check_widths(heading: &Row, rows: &[Row], layout: &Layout) -> Result<(), Vec<
         let is_long = row.cells.iter().skip(needed).any(|cell| !cell.is_empty());
         is_cut || is_long
     };
-    let mistakes: Vec<Mistake> = rows
+    let errors: Vec<Mistake> = rows
         .iter()
         .filter(is_wrong)
         .map(|row| {
@@ -411,7 +420,7 @@ fn check_widths(heading: &Row, rows: &[Row], layout: &Layout) -> Result<(), Vec<
             Mistake::of_line(row.line, reason)
         })
         .collect();
-    unless((), mistakes)
+    unless((), errors)
 }
 
 #[cfg(test)]

@@ -22,7 +22,7 @@ const BINARY_MAGIC_NUMBERS: [&[u8]; 6] = [
 /// A decoded text, with a note for the user.
 #[derive(Debug)]
 pub struct Decoded {
-    /// Without its mark.
+    /// Without a byte order mark.
     pub text: String,
     /// Set where the encoding was guessed.
     pub note: Option<String>,
@@ -93,7 +93,7 @@ fn code_page(bytes: &[u8], line: u64) -> Result<Decoded, Mistake> {
     let broken = letters().filter(|c| *c == '\u{fffd}').count();
     if letters().count() >= 2 * broken {
         let reason = "a character here is not UTF-8, and the rest of the file is: type it again";
-        let text = with_strays(bytes).ok_or_else(|| Mistake::of_line(line, reason))?;
+        let text = decode_mixed(bytes).ok_or_else(|| Mistake::of_line(line, reason))?;
         let note = format!(
             "line {line}: a character that is not UTF-8 is read as Windows-1252: {}",
             first_word(text.lines().nth(line as usize - 1).unwrap_or_default())
@@ -107,15 +107,15 @@ fn code_page(bytes: &[u8], line: u64) -> Result<Decoded, Mistake> {
     detector.feed(bytes, true);
     let guess = detector.guess(None, Utf8Detection::Deny);
     if guess != WINDOWS_1252 {
-        let wrong = bytes.split(|byte| *byte == b'\n').nth(line as usize - 1);
-        let as_in = |encoding: &'static Encoding| {
-            let (text, _) = encoding.decode_without_bom_handling(wrong.unwrap_or_default());
+        let invalid_line = bytes.split(|byte| *byte == b'\n').nth(line as usize - 1);
+        let sample_in = |encoding: &'static Encoding| {
+            let (text, _) = encoding.decode_without_bom_handling(invalid_line.unwrap_or_default());
             format!("“{}” in {}", first_word(&text), encoding.name())
         };
         let reason = format!(
             "not UTF-8. There is {}, or {}: say which with --encoding",
-            as_in(guess),
-            as_in(WINDOWS_1252)
+            sample_in(guess),
+            sample_in(WINDOWS_1252)
         );
         return Err(Mistake::of_line(line, reason));
     }
@@ -128,7 +128,7 @@ fn code_page(bytes: &[u8], line: u64) -> Result<Decoded, Mistake> {
 
 /// Decodes UTF-8 with single Windows-1252 letters, as in a text joined from two files. Returns `None` if those bytes could be anything
 /// else.
-fn with_strays(bytes: &[u8]) -> Option<String> {
+fn decode_mixed(bytes: &[u8]) -> Option<String> {
     let mut text = String::with_capacity(bytes.len());
     for chunk in bytes.utf8_chunks() {
         let (_, _, has_other_letters) = WINDOWS_1252.encode(chunk.valid());

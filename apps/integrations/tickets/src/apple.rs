@@ -86,7 +86,6 @@ impl std::fmt::Debug for ApplePush {
 
 /// A pass's serial number, which identifies its ticket.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[expect(missing_docs, reason = "plain names")]
 pub struct Serial {
     pub event_id: Uuid,
     pub ticket_id: Uuid,
@@ -176,10 +175,10 @@ impl AppleIssuer {
 
     pub(super) fn is_known(&self, pass_type: &str, serial: &str, token: &str) -> bool {
         let digest = |text: &str| digest(&SHA256, text.as_bytes());
-        let is_right = |service: &PassService| {
+        let token_matches = |service: &PassService| {
             digest(&service.token(serial)).as_ref() == digest(token).as_ref()
         };
-        pass_type == self.settings.pass_type && self.service.as_ref().is_some_and(is_right)
+        pass_type == self.settings.pass_type && self.service.as_ref().is_some_and(token_matches)
     }
 
     /// A detached signature of some bytes, as CMS has it.
@@ -201,12 +200,12 @@ impl AppleIssuer {
             Err(error) => return Ok(Err(error)),
         };
         let algorithm = |oid, parameters| AlgorithmIdentifierOwned { oid, parameters };
-        let of_whom = &self.certificate.tbs_certificate;
+        let certificate_fields = &self.certificate.tbs_certificate;
         let signer = SignerInfo {
             version: CmsVersion::V1,
             sid: SignerIdentifier::IssuerAndSerialNumber(IssuerAndSerialNumber {
-                issuer: of_whom.issuer.clone(),
-                serial_number: of_whom.serial_number.clone(),
+                issuer: certificate_fields.issuer.clone(),
+                serial_number: certificate_fields.serial_number.clone(),
             }),
             digest_alg: algorithm(SHA_256, None),
             signed_attrs: Some(signed_attrs),
@@ -241,11 +240,11 @@ impl AppleIssuer {
         info.to_der().map(Ok)
     }
 
-    fn describe(&self, ticket: &PrintedTicket, house: &Issuer) -> Value {
+    fn pass_json(&self, ticket: &PrintedTicket, issuer: &Issuer) -> Value {
         let field = |key: &str, label: &str, value: &str| json!({"key": key, "label": label, "value": value});
         let (event, labels) = (&ticket.event, &ticket.language.labels);
         let at = event
-            .begins(house)
+            .starts_at(issuer)
             .strftime("%Y-%m-%dT%H:%M:%S%:z")
             .to_string();
         let date = json!({
@@ -254,15 +253,15 @@ impl AppleIssuer {
             // Otherwise a phone in another time zone shows its local time.
             "ignoresTimeZone": true,
         });
-        let mut more = Vec::new();
+        let mut auxiliary = Vec::new();
         if !event.place.is_empty() {
-            more.push(field("place", labels.venue, &event.place));
+            auxiliary.push(field("place", labels.venue, &event.place));
         }
         if let Some(holder) = &ticket.holder {
-            more.push(field("holder", labels.holder, holder));
+            auxiliary.push(field("holder", labels.holder, holder));
         }
         if let Some(group) = &ticket.group {
-            more.push(field("group", labels.group, group));
+            auxiliary.push(field("group", labels.group, group));
         }
         let serial = Serial {
             event_id: event.event_id,
@@ -285,7 +284,7 @@ impl AppleIssuer {
             "eventTicket": {
                 "primaryFields": [field("event", labels.event, &event.name)],
                 "secondaryFields": [date, field("seat", labels.seat, &ticket.seat)],
-                "auxiliaryFields": more,
+                "auxiliaryFields": auxiliary,
                 "backFields": [field("price", labels.price, &ticket.language.money(&ticket.price))],
             },
         });
@@ -309,15 +308,15 @@ impl TicketFormat for ApplePass {
         "application/vnd.apple.pkpass"
     }
 
-    fn is_offered(&self, house: &Issuer) -> bool {
-        house.apple.is_some()
+    fn is_offered(&self, issuer: &Issuer) -> bool {
+        issuer.apple.is_some()
     }
 
-    fn write(&self, ticket: &PrintedTicket, house: &Issuer) -> Result<Vec<u8>, Unwritable> {
-        let house_has_none = || Unwritable("there is no account with Apple".to_owned());
-        let issuer = house.apple.as_ref().ok_or_else(house_has_none)?;
+    fn write(&self, ticket: &PrintedTicket, issuer: &Issuer) -> Result<Vec<u8>, Unwritable> {
+        let not_configured = || Unwritable("there is no account with Apple".to_owned());
+        let apple = issuer.apple.as_ref().ok_or_else(not_configured)?;
         let unwritable = |error: &dyn std::fmt::Display| Unwritable(error.to_string());
-        let pass = issuer.describe(ticket, house).to_string();
+        let pass = apple.pass_json(ticket, issuer).to_string();
         let mut files = vec![("pass.json", pass.as_bytes())];
         files.extend(ICONS);
         let manifest: Map<String, Value> = files
@@ -328,7 +327,7 @@ impl TicketFormat for ApplePass {
             })
             .collect();
         let manifest = Value::Object(manifest).to_string();
-        let signature = issuer.sign(manifest.as_bytes());
+        let signature = apple.sign(manifest.as_bytes());
         let signature = signature.map_err(|error| unwritable(&error))??;
         files.push(("manifest.json", manifest.as_bytes()));
         files.push(("signature", &signature));
@@ -382,12 +381,12 @@ mod tests {
             push_url: "http://127.0.0.1:1".to_owned(),
         };
         let service = PassService::new("https://tickets.example/passes".to_owned(), &[7; 32]);
-        let house = Issuer {
+        let issuer = Issuer {
             apple: Some(AppleIssuer::new(&settings, Some(service)).expect("certificates")),
             ..Issuer::default()
         };
         let pass = ApplePass
-            .write(&ticket("Ночь <джаза>"), &house)
+            .write(&ticket("Ночь <джаза>"), &issuer)
             .expect("written");
         let mut package = zip::ZipArchive::new(Cursor::new(pass)).expect("a package");
         let mut file = |name: &str| {
@@ -407,13 +406,13 @@ mod tests {
             (Uuid::from_u128(1), ticket("").seat_label)
         );
         let token = text("authenticationToken");
-        assert!(house.is_pass_known(&settings.pass_type, &serial, &token));
+        assert!(issuer.is_pass_known(&settings.pass_type, &serial, &token));
         for (pass_type, serial, token) in [
             ("pass.example.other", serial.as_str(), token.as_str()),
             (&settings.pass_type, "other", &token),
             (&settings.pass_type, &serial, "other"),
         ] {
-            assert!(!house.is_pass_known(pass_type, serial, token));
+            assert!(!issuer.is_pass_known(pass_type, serial, token));
         }
         let manifest: Value = serde_json::from_slice(&file("manifest.json")).expect("JSON");
         assert_eq!(manifest.as_object().map(Map::len), Some(3));
@@ -423,8 +422,11 @@ mod tests {
             "smime -verify -purpose any -inform DER -in {signature} -content {manifest} -CAfile {ca} -out {}",
             path("out")
         );
-        assert!(openssl(&check), "OpenSSL takes it");
+        assert!(openssl(&check), "OpenSSL verifies the signature");
         std::fs::write(&manifest, "{}").expect("written");
-        assert!(!openssl(&check), "of another manifest it is none");
+        assert!(
+            !openssl(&check),
+            "the signature does not match another manifest"
+        );
     }
 }

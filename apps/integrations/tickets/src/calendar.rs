@@ -45,15 +45,15 @@ fn offset(offset: Offset) -> String {
 }
 
 /// Defines the venue's UTC offset at the event's start, because a `TZID` needs its `VTIMEZONE`.
-fn describe_zone(out: &mut String, begins: &Zoned, name: &str) {
-    let offset = offset(begins.offset());
+fn describe_zone(out: &mut String, starts_at: &Zoned, name: &str) {
+    let offset = offset(starts_at.offset());
     add(out, "BEGIN", "VTIMEZONE");
     add(out, "TZID", name);
     add(out, "BEGIN", "STANDARD");
     add(out, "DTSTART", "19700101T000000");
     add(out, "TZOFFSETFROM", &offset);
     add(out, "TZOFFSETTO", &offset);
-    add(out, "TZNAME", &begins.strftime("%Z").to_string());
+    add(out, "TZNAME", &starts_at.strftime("%Z").to_string());
     add(out, "END", "STANDARD");
     add(out, "END", "VTIMEZONE");
 }
@@ -67,16 +67,19 @@ impl TicketFormat for CalendarEntry {
         "text/calendar"
     }
 
-    fn write(&self, ticket: &PrintedTicket, house: &Issuer) -> Result<Vec<u8>, Unwritable> {
+    fn write(&self, ticket: &PrintedTicket, issuer: &Issuer) -> Result<Vec<u8>, Unwritable> {
         let event = &ticket.event;
-        let begins = event.begins(house);
+        let starts_at = event.starts_at(issuer);
         let mut out = String::new();
         add(&mut out, "BEGIN", "VCALENDAR");
         add(&mut out, "VERSION", "2.0");
         add(&mut out, "PRODID", "-//Spacegrid//Tickets//EN");
-        let zone = begins.time_zone().iana_name().filter(|name| *name != "UTC");
+        let zone = starts_at
+            .time_zone()
+            .iana_name()
+            .filter(|name| *name != "UTC");
         if let Some(name) = zone {
-            describe_zone(&mut out, &begins, name);
+            describe_zone(&mut out, &starts_at, name);
         }
         add(&mut out, "BEGIN", "VEVENT");
         add(&mut out, "UID", &format!("{}@spacegrid", event.event_id));
@@ -86,11 +89,11 @@ impl TicketFormat for CalendarEntry {
         add(&mut out, "SEQUENCE", &(event.moved_ms / 60_000).to_string());
         match zone {
             Some(name) => {
-                let at = begins.strftime("%Y%m%dT%H%M%S").to_string();
+                let at = starts_at.strftime("%Y%m%dT%H%M%S").to_string();
                 add(&mut out, &format!("DTSTART;TZID={name}"), &at);
             }
             None => {
-                let at = begins.timestamp().strftime("%Y%m%dT%H%M%SZ");
+                let at = starts_at.timestamp().strftime("%Y%m%dT%H%M%SZ");
                 add(&mut out, "DTSTART", &at.to_string());
             }
         }
@@ -118,13 +121,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn calendars_get_the_halls_time_and_names_as_text() {
+    fn entries_use_the_venues_time_zone_and_escape_names() {
         let mut ticket = ticket(
             "Jazz; late,\nwith \\ and a name that is longer than one line may be: Ночь джаза",
         );
-        let house = Issuer::default();
+        let issuer = Issuer::default();
         let written = |ticket: &PrintedTicket| {
-            let written = CalendarEntry.write(ticket, &house).expect("written");
+            let written = CalendarEntry.write(ticket, &issuer).expect("written");
             String::from_utf8(written).expect("text")
         };
         ticket.event.zone = Some(TimeZone::get("America/New_York").expect("known"));

@@ -2,7 +2,7 @@
 //!
 //! A code is `base64url(version ‖ ticket id ‖ event id ‖ seat ‖ signature)`, the same for the same
 //! ticket and key, and can be verified offline with the public key. The secret key never enters the
-//! log: the grid stores tickets, the edge signs them.
+//! log: the grid stores tickets, gateways sign them.
 
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
@@ -36,7 +36,7 @@ impl TicketSigner {
         }
     }
 
-    /// The key that verifies, 32 bytes in base64url.
+    /// The public key, 32 bytes in base64url.
     #[must_use]
     pub fn public_key(&self) -> String {
         URL_SAFE_NO_PAD.encode(self.key.verifying_key().as_bytes())
@@ -55,7 +55,6 @@ impl TicketSigner {
             .is_ok_and(|signature| self.key.verifying_key().verify(bytes, &signature).is_ok())
     }
 
-    /// The code of a ticket.
     #[must_use]
     pub fn code(&self, ticket_id: Uuid, event_id: Uuid, seat: &str) -> String {
         let mut bytes = Vec::with_capacity(SEAT_START + seat.len() + SIGNATURE_BYTES);
@@ -69,27 +68,25 @@ impl TicketSigner {
     }
 }
 
-/// What a valid ticket code says.
+/// The content of a ticket code whose signature is valid.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct VerifiedTicket {
-    /// The ticket.
     pub ticket_id: Uuid,
-    /// The event it admits to.
     pub event_id: Uuid,
     /// The seat's label.
     pub seat: String,
 }
 
-/// Why a text lets nobody in.
+/// Why scanned text is rejected.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum NotRead {
-    /// It is a whole code that this house has not signed.
+    /// A well-formed code without a valid signature of this grid.
     Unsigned,
-    /// It is no code at all: a part of one, or typed with unknown keys.
+    /// Not a ticket code: other text, a truncated code, or one in an unknown keyboard layout.
     Unreadable,
 }
 
-/// The longest text that is looked at, in bytes: a code with the longest names has half of it.
+/// The longest accepted input, in bytes: twice the longest valid code.
 const TEXT_BYTES_MAX: usize = 1_024;
 
 /// Reads a ticket code; `None` unless it was signed by the owner of `public_key`, the text that
@@ -102,7 +99,7 @@ pub fn verify_ticket_code(public_key: &str, code: &str) -> Option<VerifiedTicket
 /// Verifies a code that a scanner has typed, in any of the common keyboard layouts.
 ///
 /// # Errors
-/// [`NotRead`] says whether it is a code at all.
+/// If the text is malformed or its signature is invalid.
 pub fn read_scanned(public_key: &str, text: &str) -> Result<VerifiedTicket, NotRead> {
     let text: String = text.split_whitespace().collect();
     let key = key_of(public_key).ok_or(NotRead::Unreadable)?;
@@ -133,12 +130,10 @@ fn read(key: &VerifyingKey, code: &str) -> Result<VerifiedTicket, NotRead> {
     let signature = Signature::from_slice(signature);
     let is_signed = signature.is_ok_and(|signature| key.verify(signed, &signature).is_ok());
     // Text in the wrong keyboard layout decodes to invalid IDs.
-    let is_number = |id: Uuid| id.get_variant() == uuid::Variant::RFC4122;
+    let is_uuid = |id: Uuid| id.get_variant() == uuid::Variant::RFC4122;
     match is_signed {
         true => Ok(ticket),
-        false if is_number(ticket.ticket_id) && is_number(ticket.event_id) => {
-            Err(NotRead::Unsigned)
-        }
+        false if is_uuid(ticket.ticket_id) && is_uuid(ticket.event_id) => Err(NotRead::Unsigned),
         false => Err(NotRead::Unreadable),
     }
 }

@@ -34,7 +34,6 @@ pub(super) struct GoogleIssuer {
 /// The request that creates or updates an event's class at Google, so that saved tickets stay current.
 #[derive(Clone)]
 pub struct GoogleClass {
-    /// The API's base URL.
     pub api_url: String,
     /// The endpoint that exchanges the assertion for a token.
     pub token_url: String,
@@ -80,14 +79,14 @@ impl GoogleIssuer {
     }
 
     /// An event's `EventTicketClass`, with names truncated to `chars_max`.
-    fn class(&self, event: &PrintedEvent, house: &Issuer, chars_max: usize) -> Value {
+    fn class(&self, event: &PrintedEvent, issuer: &Issuer, chars_max: usize) -> Value {
         let short = |text: &str| text.chars().take(chars_max).collect::<String>();
         let mut class = json!({
             "id": self.class_id(event),
             "issuerName": self.organisation,
             "reviewStatus": "UNDER_REVIEW",
             "eventName": localized(&short(&event.name)),
-            "dateTime": {"start": event.begins(house).strftime("%Y-%m-%dT%H:%M:%S%:z").to_string()},
+            "dateTime": {"start": event.starts_at(issuer).strftime("%Y-%m-%dT%H:%M:%S%:z").to_string()},
         });
         if !event.place.is_empty() {
             let place = localized(&short(&event.place));
@@ -107,7 +106,7 @@ impl GoogleIssuer {
     pub(super) fn class_for_google(
         &self,
         event: &PrintedEvent,
-        house: &Issuer,
+        issuer: &Issuer,
     ) -> Result<Option<GoogleClass>, Unwritable> {
         let Some(token_url) = &self.token_url else {
             return Ok(None);
@@ -124,7 +123,7 @@ impl GoogleIssuer {
             api_url: self.api_url.clone(),
             token_url: token_url.clone(),
             assertion,
-            class: self.class(event, house, usize::MAX),
+            class: self.class(event, issuer, usize::MAX),
         }))
     }
 
@@ -159,13 +158,13 @@ impl TicketFormat for GooglePass {
         "text/uri-list"
     }
 
-    fn is_offered(&self, house: &Issuer) -> bool {
-        house.google.is_some()
+    fn is_offered(&self, issuer: &Issuer) -> bool {
+        issuer.google.is_some()
     }
 
-    fn write(&self, ticket: &PrintedTicket, house: &Issuer) -> Result<Vec<u8>, Unwritable> {
-        let house_has_none = || Unwritable("there is no account with Google".to_owned());
-        let account = house.google.as_ref().ok_or_else(house_has_none)?;
+    fn write(&self, ticket: &PrintedTicket, issuer: &Issuer) -> Result<Vec<u8>, Unwritable> {
+        let not_configured = || Unwritable("there is no account with Google".to_owned());
+        let account = issuer.google.as_ref().ok_or_else(not_configured)?;
         let event = &ticket.event;
         let mut object = json!({
             "id": format!("{}.{}", account.issuer, ticket.ticket_id),
@@ -184,11 +183,11 @@ impl TicketFormat for GooglePass {
         if ticket.is_known_to_google {
             return account.link(&object, &[]).map(String::into_bytes);
         }
-        let link = account.link(&object, &[account.class(event, house, usize::MAX)])?;
+        let link = account.link(&object, &[account.class(event, issuer, usize::MAX)])?;
         if link.len() <= LINK_BYTES_MAX {
             return Ok(link.into_bytes());
         }
-        let short = account.class(event, house, SHORT_CHARS);
+        let short = account.class(event, issuer, SHORT_CHARS);
         account.link(&object, &[short]).map(String::into_bytes)
     }
 }
@@ -220,11 +219,11 @@ mod tests {
             account_file: path("account.json").into(),
             api_url: "http://127.0.0.1:1".to_owned(),
         };
-        let house = Issuer {
+        let issuer = Issuer {
             google: Some(GoogleIssuer::new(&settings).expect("an account")),
             ..Issuer::default()
         };
-        let link = GooglePass.write(&ticket("Jazz"), &house).expect("written");
+        let link = GooglePass.write(&ticket("Jazz"), &issuer).expect("written");
         let link = String::from_utf8(link).expect("text");
         let token = link.strip_prefix(SAVE_URL).expect("Google's address");
         let public = std::fs::read(public).expect("written");
@@ -245,9 +244,9 @@ mod tests {
         // Once Google knows the event, the link is short whatever that is called.
         let mut long = ticket(&"A very long name ".repeat(18));
         long.is_known_to_google = true;
-        let link = GooglePass.write(&long, &house).expect("written");
+        let link = GooglePass.write(&long, &issuer).expect("written");
         assert!(link.len() <= LINK_BYTES_MAX, "{}", link.len());
-        let class = house.google_class(&long.event).expect("signed");
-        assert!(class.is_none(), "the account says not where to ask");
+        let class = issuer.google_class(&long.event).expect("signed");
+        assert!(class.is_none(), "the account has no token endpoint");
     }
 }

@@ -4,7 +4,6 @@ use jiff::Zoned;
 
 /// A place in a hall, by the names that the seating plan gives.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[expect(missing_docs, reason = "plain names")]
 pub enum Place<'a> {
     Seat {
         section: &'a str,

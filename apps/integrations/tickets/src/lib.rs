@@ -12,6 +12,8 @@
 //! This crate does not depend on the grid and does no network I/O. [`GoogleClass`] and [`ApplePush`] describe the requests that
 //! the caller must send.
 
+#![allow(missing_docs, reason = "only this workspace uses the crate")]
+
 mod apple;
 mod calendar;
 mod code;
@@ -44,9 +46,7 @@ use text::Typesetter;
 /// The details of an event that tickets show.
 #[derive(Clone, Debug)]
 pub struct PrintedEvent {
-    /// The event's ID.
     pub event_id: Uuid,
-    /// The event's name.
     pub name: String,
     /// The artist and the venue.
     pub place: String,
@@ -56,18 +56,15 @@ pub struct PrintedEvent {
     pub zone: Option<TimeZone>,
     /// When the event was last rescheduled, in milliseconds since the Unix epoch; 0 for never.
     pub moved_ms: u64,
-    /// Whether the event is cancelled.
     pub is_cancelled: bool,
 }
 
 /// The content of a ticket.
 #[derive(Clone, Debug)]
 pub struct PrintedTicket {
-    /// The ticket's ID.
     pub ticket_id: Uuid,
     /// The language of the ticket's fixed texts, date and price.
     pub language: &'static Language,
-    /// The event that the ticket admits to.
     pub event: PrintedEvent,
     /// The seat's name in that language: see [`Language::place`].
     pub seat: String,
@@ -170,17 +167,13 @@ impl Issuer {
 pub trait TicketFormat: Sync {
     /// The last segment of its URL, `/v1/me/tickets/{ticket_id}/…`.
     fn name(&self) -> &'static str;
-    /// Its content type.
     fn media_type(&self) -> &'static str;
     /// Whether the operator has configured the format.
-    fn is_offered(&self, _house: &Issuer) -> bool {
+    fn is_offered(&self, _issuer: &Issuer) -> bool {
         true
     }
     /// Renders a ticket.
-    ///
-    /// # Errors
-    /// See [`Unwritable`].
-    fn write(&self, ticket: &PrintedTicket, house: &Issuer) -> Result<Vec<u8>, Unwritable>;
+    fn write(&self, ticket: &PrintedTicket, issuer: &Issuer) -> Result<Vec<u8>, Unwritable>;
 }
 
 /// The PDF, which is also attached to emails.
@@ -197,15 +190,14 @@ pub static GOOGLE: &dyn TicketFormat = &google::GooglePass;
 
 static PASSES: [&dyn TicketFormat; 2] = [APPLE, GOOGLE];
 
-/// All formats.
 pub static FORMATS: [&dyn TicketFormat; 5] = [&picture::Picture, PAGE, CALENDAR, APPLE, GOOGLE];
 
 impl PrintedEvent {
     /// The start, in the venue's time zone.
-    fn begins(&self, house: &Issuer) -> Zoned {
+    fn starts_at(&self, issuer: &Issuer) -> Zoned {
         let starts_ms = i64::try_from(self.starts_ms).unwrap_or(i64::MAX);
         let at = jiff::Timestamp::from_millisecond(starts_ms).unwrap_or(jiff::Timestamp::MAX);
-        at.to_zoned(self.zone.clone().unwrap_or_else(|| house.time_zone()))
+        at.to_zoned(self.zone.clone().unwrap_or_else(|| issuer.time_zone()))
     }
 }
 

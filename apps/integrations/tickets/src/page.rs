@@ -18,7 +18,7 @@ const PAGE: (f32, f32) = (420.0, 595.0);
 const MARGIN: f32 = 40.0;
 const CODE_SIZE: f32 = 230.0;
 /// The quiet zone around the QR code, in modules.
-const QUIET_DOTS: f32 = 4.0;
+const QUIET_MODULES: f32 = 4.0;
 /// Longer titles and other texts are truncated, so that the QR code always fits on the page.
 const TITLE_LINES_MAX: usize = 3;
 const LINES_MAX: usize = 2;
@@ -36,7 +36,7 @@ struct Column<'a, 'b> {
 
 impl Column<'_, '_> {
     fn write(&mut self, text: &str, size: f32) {
-        let room = TextBounds {
+        let bounds = TextBounds {
             width: PAGE.0 - 2.0 * MARGIN,
             lines: if size < TITLE_SIZE {
                 LINES_MAX
@@ -45,7 +45,9 @@ impl Column<'_, '_> {
             },
         };
         let at = (MARGIN, self.y);
-        self.y = self.typesetter.write(self.surface, text, at, (size, room));
+        self.y = self
+            .typesetter
+            .write(self.surface, text, at, (size, bounds));
     }
 }
 
@@ -66,12 +68,12 @@ fn draw_code(
     let code = QrCode::with_error_correction_level(code, EcLevel::M);
     let code = code.map_err(|error| Unwritable(error.to_string()))?;
     let dots = code.width();
-    let dot = CODE_SIZE / (dots as f32 + 2.0 * QUIET_DOTS);
+    let dot = CODE_SIZE / (dots as f32 + 2.0 * QUIET_MODULES);
     let mut path = PathBuilder::new();
     for (place, color) in code.to_colors().into_iter().enumerate() {
         if color == Color::Dark {
-            let x = left + (QUIET_DOTS + (place % dots) as f32) * dot;
-            let y = top + (QUIET_DOTS + (place / dots) as f32) * dot;
+            let x = left + (QUIET_MODULES + (place % dots) as f32) * dot;
+            let y = top + (QUIET_MODULES + (place / dots) as f32) * dot;
             if let Some(square) = Rect::from_xywh(x, y, dot, dot) {
                 path.push_rect(square);
             }
@@ -92,23 +94,20 @@ impl TicketFormat for PdfPage {
         "application/pdf"
     }
 
-    fn write(&self, ticket: &PrintedTicket, house: &Issuer) -> Result<Vec<u8>, Unwritable> {
-        pages(std::slice::from_ref(ticket), house)
+    fn write(&self, ticket: &PrintedTicket, issuer: &Issuer) -> Result<Vec<u8>, Unwritable> {
+        pages(std::slice::from_ref(ticket), issuer)
     }
 }
 
 /// One PDF with a page for each ticket.
-///
-/// # Errors
-/// See [`Unwritable`].
-pub fn pages(tickets: &[PrintedTicket], house: &Issuer) -> Result<Vec<u8>, Unwritable> {
+pub fn pages(tickets: &[PrintedTicket], issuer: &Issuer) -> Result<Vec<u8>, Unwritable> {
     let mut document = Document::new();
     if let Some(first) = tickets.first() {
         let metadata = Metadata::new().title(first.event.name.clone());
         document.set_metadata(metadata.language(first.language.tag.to_owned()));
     }
     for ticket in tickets {
-        add_page(&mut document, ticket, house)?;
+        add_page(&mut document, ticket, issuer)?;
     }
     document
         .finish()
@@ -118,9 +117,9 @@ pub fn pages(tickets: &[PrintedTicket], house: &Issuer) -> Result<Vec<u8>, Unwri
 fn add_page(
     document: &mut Document,
     ticket: &PrintedTicket,
-    house: &Issuer,
+    issuer: &Issuer,
 ) -> Result<(), Unwritable> {
-    let mut typesetter = house.typesetter();
+    let mut typesetter = issuer.typesetter();
     let event = &ticket.event;
     let settings = PageSettings::from_wh(PAGE.0, PAGE.1);
     let settings = settings.ok_or_else(|| Unwritable("a page of no size".to_owned()))?;
@@ -135,7 +134,7 @@ fn add_page(
     column.write(&event.name, TITLE_SIZE);
     column.write(&event.place, 13.0);
     column.y += 8.0;
-    column.write(&ticket.language.date(&event.begins(house)), 13.0);
+    column.write(&ticket.language.date(&event.starts_at(issuer)), 13.0);
     column.y += 8.0;
     column.write(&ticket.seat, 18.0);
     if let Some(holder) = &ticket.holder {

@@ -1,4 +1,4 @@
-//! The code as a picture for scanners.
+//! A ticket's QR code as an SVG image.
 
 use qrcode::render::svg;
 use qrcode::types::QrError;
@@ -24,7 +24,7 @@ impl TicketFormat for Picture {
     }
 }
 
-/// A code as a picture for scanners, black on white with the margin that they need: an SVG document.
+/// Renders text as a QR code in SVG, black on white, with its quiet zone.
 ///
 /// # Errors
 /// For a text that is too long for a QR code, far beyond any ticket's.

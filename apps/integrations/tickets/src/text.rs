@@ -59,7 +59,7 @@ pub(crate) struct TextBounds {
 pub(crate) struct Typesetter {
     fonts: FontSystem,
     /// The fonts, converted for the PDF writer.
-    of_page: BTreeMap<ID, Font>,
+    pdf_fonts: BTreeMap<ID, Font>,
     missing: BTreeSet<char>,
 }
 
@@ -83,8 +83,7 @@ fn add(fonts: &mut Database, name: &str, bytes: Arc<dyn AsRef<[u8]> + Send + Syn
     !added.is_empty()
 }
 
-/// The built-in fonts.
-fn own() -> Database {
+fn built_in_fonts() -> Database {
     let mut fonts = Database::new();
     for (name, bytes) in BUILT_IN_FAMILIES {
         add(&mut fonts, name, Arc::new(bytes));
@@ -93,7 +92,7 @@ fn own() -> Database {
 }
 
 /// Families for texts that the built-in font does not cover. One font for a whole line looks better than several.
-const PLAIN: [&str; 8] = [
+const FALLBACK_FAMILIES: [&str; 8] = [
     OPERATOR_FAMILY,
     "Noto Sans",
     "DejaVu Sans",
@@ -106,9 +105,9 @@ const PLAIN: [&str; 8] = [
 
 impl Typesetter {
     /// Loads the built-in fonts, the installed fonts and the operator's font. This is slow.
-    pub(crate) fn new(houses: Option<Vec<u8>>) -> Self {
-        let mut fonts = own();
-        if houses.is_some_and(|bytes| !add(&mut fonts, OPERATOR_FAMILY, Arc::new(bytes))) {
+    pub(crate) fn new(operator_font: Option<Vec<u8>>) -> Self {
+        let mut fonts = built_in_fonts();
+        if operator_font.is_some_and(|bytes| !add(&mut fonts, OPERATOR_FAMILY, Arc::new(bytes))) {
             tracing::error!("`ticket_font_file` is no font: tickets are printed without it");
         }
         fonts.load_system_fonts();
@@ -119,17 +118,17 @@ impl Typesetter {
         let locale = "en-US".to_owned();
         Self {
             fonts: FontSystem::new_with_locale_and_db_and_fallback(locale, fonts, FontFallback),
-            of_page: BTreeMap::new(),
+            pdf_fonts: BTreeMap::new(),
             missing: BTreeSet::new(),
         }
     }
 
-    fn lay_out(&mut self, text: &str, size: f32, room: TextBounds, family: &str) -> Buffer {
+    fn lay_out(&mut self, text: &str, size: f32, bounds: TextBounds, family: &str) -> Buffer {
         let metrics = Metrics::new(size, size * LEADING);
         let mut buffer = Buffer::new(&mut self.fonts, metrics);
-        buffer.set_size(Some(room.width), None);
+        buffer.set_size(Some(bounds.width), None);
         buffer.set_wrap(Wrap::WordOrGlyph);
-        buffer.set_ellipsize(Ellipsize::End(EllipsizeHeightLimit::Lines(room.lines)));
+        buffer.set_ellipsize(Ellipsize::End(EllipsizeHeightLimit::Lines(bounds.lines)));
         let attributes = Attrs::new().family(Family::Name(family));
         buffer.set_text(text, &attributes, Shaping::Advanced, None);
         buffer.shape_until_scroll(&mut self.fonts, false);
@@ -137,7 +136,7 @@ impl Typesetter {
     }
 
     /// The text in the first family that has all of it, else in several.
-    fn lay_out_best(&mut self, text: &str, size: f32, room: TextBounds) -> Buffer {
+    fn lay_out_best(&mut self, text: &str, size: f32, bounds: TextBounds) -> Buffer {
         // Emoji always use their own font.
         let is_emojis = |face: &&FaceInfo| {
             face.families
@@ -145,23 +144,23 @@ impl Typesetter {
                 .any(|(name, _)| name == BUILT_IN_FAMILIES[2].0)
         };
         let emojis = self.fonts.db().faces().find(is_emojis).map(|face| face.id);
-        let own = self.lay_out(text, size, room, BUILT_IN_FAMILIES[0].0);
-        if is_of_one_font(&own, emojis) {
-            return own;
+        let built_in = self.lay_out(text, size, bounds, BUILT_IN_FAMILIES[0].0);
+        if is_of_one_font(&built_in, emojis) {
+            return built_in;
         }
-        for family in PLAIN {
+        for family in FALLBACK_FAMILIES {
             let is_known = |(name, _): &(String, Language)| name == family;
             let faces = self.fonts.db().faces();
-            let is_here = faces.flat_map(|face| &face.families).any(is_known);
-            if !is_here {
+            let is_installed = faces.flat_map(|face| &face.families).any(is_known);
+            if !is_installed {
                 continue;
             }
-            let other = self.lay_out(text, size, room, family);
+            let other = self.lay_out(text, size, bounds, family);
             if is_of_one_font(&other, emojis) {
                 return other;
             }
         }
-        own
+        built_in
     }
 
     /// Writes a text below `top`, and returns where it ends.
@@ -170,19 +169,19 @@ impl Typesetter {
         surface: &mut Surface<'_>,
         text: &str,
         (left, top): (f32, f32),
-        (size, room): (f32, TextBounds),
+        (size, bounds): (f32, TextBounds),
     ) -> f32 {
         let text = text.split_whitespace().collect::<Vec<_>>().join(" ");
-        let mut laid_out = self.lay_out_best(&text, size, room);
+        let mut laid_out = self.lay_out_best(&text, size, bounds);
         let missing = missing(&laid_out);
         if !missing.is_empty() {
             self.log_missing(&missing);
-            let left_out = |character: &char| !missing.contains(character);
-            let rest: String = text.chars().filter(left_out).collect();
-            laid_out = self.lay_out_best(rest.trim(), size, room);
+            let is_printable = |character: &char| !missing.contains(character);
+            let rest: String = text.chars().filter(is_printable).collect();
+            laid_out = self.lay_out_best(rest.trim(), size, bounds);
         }
         let mut bottom = top;
-        for line in laid_out.layout_runs().take(room.lines) {
+        for line in laid_out.layout_runs().take(bounds.lines) {
             let y = top + line.line_y;
             bottom = top + line.line_top + line.line_height;
             // Sorts into visual order: right-to-left runs are listed in reverse.
@@ -198,8 +197,9 @@ impl Typesetter {
                     continue;
                 };
                 let start = Point::from_xy(left + first.x, y);
-                let drawn: Vec<KrillaGlyph> = run.iter().map(|glyph| drawn(glyph, size)).collect();
-                surface.draw_glyphs(start, &drawn, font, line.text, size, false);
+                let converted: Vec<KrillaGlyph> =
+                    run.iter().map(|glyph| pdf_glyph(glyph, size)).collect();
+                surface.draw_glyphs(start, &converted, font, line.text, size, false);
             }
         }
         bottom
@@ -207,12 +207,12 @@ impl Typesetter {
 
     /// Converts a font for the PDF writer.
     fn font(&mut self, id: ID) -> Option<Font> {
-        if let Some(known) = self.of_page.get(&id) {
+        if let Some(known) = self.pdf_fonts.get(&id) {
             return Some(known.clone());
         }
         let read = |bytes: &[u8], index| Font::new(Data::from(bytes.to_vec()), index);
         let font = self.fonts.db().with_face_data(id, read)??;
-        self.of_page.insert(id, font.clone());
+        self.pdf_fonts.insert(id, font.clone());
         Some(font)
     }
 
@@ -235,7 +235,7 @@ impl Typesetter {
     }
 }
 
-fn drawn(glyph: &LayoutGlyph, size: f32) -> KrillaGlyph {
+fn pdf_glyph(glyph: &LayoutGlyph, size: f32) -> KrillaGlyph {
     KrillaGlyph::new(
         GlyphId::new(u32::from(glyph.glyph_id)),
         glyph.w / size,
@@ -274,14 +274,14 @@ fn missing(laid_out: &Buffer) -> BTreeSet<char> {
 mod tests {
     use super::*;
 
-    const ROOM: TextBounds = TextBounds {
+    const BOUNDS: TextBounds = TextBounds {
         width: 340.0,
         lines: 3,
     };
 
     /// The text of each line, in visual order.
-    fn seen(typesetter: &mut Typesetter, text: &str) -> Vec<String> {
-        let laid_out = typesetter.lay_out_best(text, 13.0, ROOM);
+    fn visual_lines(typesetter: &mut Typesetter, text: &str) -> Vec<String> {
+        let laid_out = typesetter.lay_out_best(text, 13.0, BOUNDS);
         let line = |line: cosmic_text::LayoutRun<'_>| {
             let mut glyphs: Vec<&LayoutGlyph> = line.glyphs.iter().collect();
             glyphs.sort_by(|a, b| a.x.total_cmp(&b.x));
@@ -297,7 +297,7 @@ mod tests {
     fn numbers_in_lines_from_right_to_left_are_read_as_numbers() {
         let mut typesetter = Typesetter::new(None);
         for text in ["יציע, row 12, seat 34", "أولئك 2027", "פסטיבל 2027"] {
-            let lines = seen(&mut typesetter, text).join(" ");
+            let lines = visual_lines(&mut typesetter, text).join(" ");
             for number in ["12", "34", "2027"]
                 .iter()
                 .filter(|one| text.contains(**one))
@@ -305,7 +305,7 @@ mod tests {
                 assert!(lines.contains(*number), "{text}: {lines}");
             }
         }
-        let hebrew = seen(&mut typesetter, "אב 12").join("");
+        let hebrew = visual_lines(&mut typesetter, "אב 12").join("");
         assert_eq!(
             hebrew, "12 בא",
             "the number is at the end, which is on the left"
@@ -314,7 +314,7 @@ mod tests {
 
     #[test]
     fn these_names_have_no_boxes_on_a_machine_without_fonts() {
-        let mut typesetter = Typesetter::with(own());
+        let mut typesetter = Typesetter::with(built_in_fonts());
         for text in [
             "Jazz 🎷🎉",
             "Ночь джаза",
@@ -322,7 +322,7 @@ mod tests {
             "Ọláyínká Ṣóyínká",
             "e\u{301}te\u{301}",
         ] {
-            let laid_out = typesetter.lay_out_best(text, 13.0, ROOM);
+            let laid_out = typesetter.lay_out_best(text, 13.0, BOUNDS);
             assert_eq!(missing(&laid_out), BTreeSet::new(), "{text}");
         }
     }
@@ -331,10 +331,10 @@ mod tests {
     fn long_text_is_truncated_to_the_page_width() {
         let mut typesetter = Typesetter::new(None);
         for text in ["a b c ".repeat(60), "W".repeat(300), "夜".repeat(300)] {
-            let laid_out = typesetter.lay_out_best(&text, 24.0, ROOM);
-            assert_eq!(laid_out.layout_runs().count(), ROOM.lines);
+            let laid_out = typesetter.lay_out_best(&text, 24.0, BOUNDS);
+            assert_eq!(laid_out.layout_runs().count(), BOUNDS.lines);
             let widest = laid_out.layout_runs().map(|line| line.line_w);
-            assert!(widest.fold(0.0, f32::max) <= ROOM.width + 0.5);
+            assert!(widest.fold(0.0, f32::max) <= BOUNDS.width + 0.5);
         }
     }
 }

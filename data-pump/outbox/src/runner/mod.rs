@@ -64,10 +64,13 @@ impl Outbox {
     }
 
     pub fn services(&self) -> OutsideServices {
-        let receivers = self.webhooks.as_ref().map(|sender| sender.away.clone());
+        let receivers = self
+            .webhooks
+            .as_ref()
+            .map(|sender| sender.failing_receivers.clone());
         OutsideServices {
-            watched: self.runner.services(),
-            away: receivers.unwrap_or_default(),
+            monitored: self.runner.services(),
+            failing_receivers: receivers.unwrap_or_default(),
         }
     }
 
@@ -125,7 +128,7 @@ async fn run(outbox: Arc<Outbox>, client: GridClient<Platform>, stop: Cancellati
         }
         scan(&client, &outbox, &mut queues, &mut seen, &mut hold).await;
         queues.set_down(|queue| outbox.runner.is_down(queue), Instant::now());
-        queues.begin(|job_id, job_state| {
+        queues.start_due(|job_id, job_state| {
             let job = client.job(job_id.0, job_id.1)?;
             let (client, outbox, batch) = (client.clone(), Arc::clone(&outbox), batch.clone());
             Some(async move { attempt(&client, &outbox, &batch, job_id, &job, job_state).await })
@@ -140,7 +143,7 @@ async fn run(outbox: Arc<Outbox>, client: GridClient<Platform>, stop: Cancellati
         let wake = queues.next().map_or(scan_at, |next| next.min(scan_at));
         tokio::select! {
             () = stop.cancelled() => return,
-            () = queues.settle() => {}
+            () = queues.join_next() => {}
             Some(()) = wakeups.next() => {}
             () = tokio::time::sleep_until(wake.into()) => {}
         }
@@ -231,8 +234,12 @@ async fn attempt(
         })
     };
     let failed = |pause: Option<Duration>, reason: String| {
-        let (job_state, usual) = job_state.failed();
-        next_attempt(job_state, pause.unwrap_or(usual), ErrorUpdate::Set(reason))
+        let (job_state, backoff) = job_state.failed();
+        next_attempt(
+            job_state,
+            pause.unwrap_or(backoff),
+            ErrorUpdate::Set(reason),
+        )
     };
     let update = match step {
         Step::Done(result) | Step::DoneBatched(result) => JobUpdate::Done { number, result },

@@ -64,16 +64,16 @@ impl Progress {
 /// The configured external services, for status queries.
 #[derive(Clone, Debug)]
 pub struct OutsideServices {
-    pub(crate) watched: Vec<MonitoredService>,
+    pub(crate) monitored: Vec<MonitoredService>,
     /// Webhook receivers are listed only while they fail.
-    pub(crate) away: FailingReceivers,
+    pub(crate) failing_receivers: FailingReceivers,
 }
 
 impl OutsideServices {
     /// The current status of each service.
     #[must_use]
     pub fn read(&self) -> Vec<OutsideService> {
-        let watched = self.watched.iter().map(MonitoredService::read);
-        watched.chain(self.away.read()).collect()
+        let monitored = self.monitored.iter().map(MonitoredService::read);
+        monitored.chain(self.failing_receivers.read()).collect()
     }
 }

@@ -32,7 +32,7 @@ struct Queue {
 
 impl Queue {
     /// Starts due jobs, up to the concurrency limit.
-    fn begin<A: RunningAttempt>(&mut self, start: &impl Fn(JobId, JobState) -> Option<A>) {
+    fn start_due<A: RunningAttempt>(&mut self, start: &impl Fn(JobId, JobState) -> Option<A>) {
         let now = Instant::now();
         while self.free() > 0 && self.probe_at.is_none_or(|at| at <= now) {
             let due = self.schedule.lock().take(now, self.free());
@@ -53,7 +53,7 @@ impl Queue {
     }
 
     /// Reschedules or removes the job of an attempt that has ended. Returns whether there was one.
-    fn settle(&mut self, context: &mut Context<'_>) -> bool {
+    fn join_next(&mut self, context: &mut Context<'_>) -> bool {
         let Poll::Ready(Some(ended)) = self.attempts.poll_join_next(context) else {
             return false;
         };
@@ -103,7 +103,7 @@ impl Queues {
 
     pub(super) fn contains(&self, job_id: JobId) -> bool {
         let mut queues = self.all.iter();
-        queues.any(|queue| queue.schedule.lock().knows(job_id))
+        queues.any(|queue| queue.schedule.lock().contains(job_id))
     }
 
     /// Forgets the jobs that are not in `open`.
@@ -125,12 +125,12 @@ impl Queues {
     }
 
     /// Starts the jobs that are due. `start` returns `None` for a job that has ended meanwhile.
-    pub(super) fn begin<A: RunningAttempt>(
+    pub(super) fn start_due<A: RunningAttempt>(
         &mut self,
         start: impl Fn(JobId, JobState) -> Option<A>,
     ) {
         for queue in &mut self.all {
-            queue.begin(&start);
+            queue.start_due(&start);
         }
     }
 
@@ -140,11 +140,11 @@ impl Queues {
     }
 
     /// Waits for an attempt to end. Every queue is polled each time, so that a busy one starves no other.
-    pub(super) async fn settle(&mut self) {
+    pub(super) async fn join_next(&mut self) {
         std::future::poll_fn(|context| {
             let mut poll = Poll::Pending;
             for queue in &mut self.all {
-                if queue.settle(context) {
+                if queue.join_next(context) {
                     poll = Poll::Ready(());
                 }
             }
@@ -178,7 +178,7 @@ mod tests {
         }
         let waiting = || [slow, WEBHOOK_QUEUE].map(|queue| progress.waiting(queue));
         assert_eq!(waiting(), [2, 1]);
-        queues.begin(|(_, number), _| {
+        queues.start_due(|(_, number), _| {
             Some(async move {
                 if number == 1 {
                     std::future::pending::<()>().await;
@@ -186,7 +186,7 @@ mod tests {
                 None
             })
         });
-        queues.settle().await;
+        queues.join_next().await;
         assert_eq!(waiting(), [2, 0]);
     }
 }

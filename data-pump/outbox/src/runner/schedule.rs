@@ -10,9 +10,8 @@ use uuid::Uuid;
 
 use crate::job::Priority;
 
-/// The pause after the first failure; each one after it is twice as long, up to ...
+/// The pause after the first failure. It doubles with each further one.
 const RETRY_MS: u64 = 500;
-/// ... this.
 const RETRY_MS_MAX: u64 = 60_000;
 
 /// A job's partition and number.
@@ -26,7 +25,7 @@ pub(crate) struct JobState {
 }
 
 impl JobState {
-    /// Notes an attempt that failed, and says how long to wait.
+    /// Counts a failed attempt, and returns the backoff.
     pub(crate) fn failed(self) -> (Self, Duration) {
         let wait_ms = (RETRY_MS << self.failures.min(16)).min(RETRY_MS_MAX);
         let failures = self.failures.saturating_add(1);
@@ -89,13 +88,13 @@ impl ScheduledJob {
 #[derive(Clone, Debug)]
 struct Blocker {
     since: Instant,
-    by: Arc<str>,
+    message: Arc<str>,
 }
 
 /// This node's attempts of a job.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct JobAttempts {
-    /// How often, since this node leads its partition.
+    /// The number of attempts since this node became the partition's leader.
     pub tries: u32,
     /// The error of the last attempt, if it had one.
     pub last_error: Option<Arc<str>>,
@@ -141,7 +140,7 @@ impl Turns {
 /// The jobs of one queue, ordered by priority and due time.
 #[derive(Debug, Default)]
 pub(crate) struct Schedule {
-    known: BTreeMap<JobId, ScheduledJob>,
+    jobs: BTreeMap<JobId, ScheduledJob>,
     due: Turns,
     busy: BTreeMap<Uuid, BusyReceiver>,
     /// The most recent error text, shared because one outage blocks thousands of jobs.
@@ -151,7 +150,7 @@ pub(crate) struct Schedule {
 impl Schedule {
     /// Adds a job, unless it is known.
     pub(crate) fn add(&mut self, job_id: JobId, profile: JobProfile, now: Instant) {
-        if let std::collections::btree_map::Entry::Vacant(free) = self.known.entry(job_id) {
+        if let std::collections::btree_map::Entry::Vacant(free) = self.jobs.entry(job_id) {
             free.insert(ScheduledJob {
                 profile,
                 is_outdated: false,
@@ -164,8 +163,8 @@ impl Schedule {
         }
     }
 
-    pub(crate) fn knows(&self, job_id: JobId) -> bool {
-        self.known.contains_key(&job_id)
+    pub(crate) fn contains(&self, job_id: JobId) -> bool {
+        self.jobs.contains_key(&job_id)
     }
 
     /// The next job that is due. A receiver gets no more attempts than the queue has `free` places, so one that hangs leaves
@@ -175,8 +174,8 @@ impl Schedule {
             let turn = self.due.first_turns().find(|(_, at, _)| *at <= now)?;
             self.due.remove(&turn);
             let (.., job_id) = turn;
-            let known = self.known.get_mut(&job_id)?;
-            if let Some(receiver) = known.profile.receiver {
+            let job = self.jobs.get_mut(&job_id)?;
+            if let Some(receiver) = job.profile.receiver {
                 let busy = self.busy.entry(receiver).or_default();
                 if busy.running >= free {
                     busy.held.insert(turn);
@@ -184,9 +183,9 @@ impl Schedule {
                 }
                 busy.running += 1;
             }
-            known.at = None;
-            known.tries = known.tries.saturating_add(1);
-            return Some((job_id, known.job_state));
+            job.at = None;
+            job.tries = job.tries.saturating_add(1);
+            return Some((job_id, job.job_state));
         }
     }
 
@@ -206,7 +205,7 @@ impl Schedule {
 
     /// Ends the backoff of a receiver's jobs in a partition, because its settings have changed.
     pub(crate) fn restart(&mut self, partition: PartitionId, receiver: Uuid, now: Instant) {
-        let jobs = self.known.range_mut((partition, 0)..=(partition, u64::MAX));
+        let jobs = self.jobs.range_mut((partition, 0)..=(partition, u64::MAX));
         for (job_id, job) in jobs.filter(|(_, job)| job.profile.receiver == Some(receiver)) {
             (job.job_state, job.is_outdated) = (JobState::default(), job.at.is_none());
             job.bring_forward(*job_id, &mut self.due, now);
@@ -215,7 +214,7 @@ impl Schedule {
 
     /// Ends the backoff of all jobs that have failed, because their service is back.
     pub(crate) fn end_backoffs(&mut self, now: Instant) {
-        let jobs = self.known.iter_mut();
+        let jobs = self.jobs.iter_mut();
         for (job_id, job) in jobs.filter(|(_, job)| job.job_state.failures > 0) {
             job.bring_forward(*job_id, &mut self.due, now);
         }
@@ -228,24 +227,24 @@ impl Schedule {
 
     /// Reschedules a job after an attempt.
     pub(crate) fn reschedule(&mut self, job_id: JobId, next: NextAttempt, now: Instant) {
-        let Some(known) = self.known.get_mut(&job_id) else {
+        let Some(job) = self.jobs.get_mut(&job_id) else {
             return;
         };
-        let (at, job_state) = match std::mem::take(&mut known.is_outdated) {
+        let (at, job_state) = match std::mem::take(&mut job.is_outdated) {
             true => (now, JobState::default()),
             false => (now + next.pause, next.job_state),
         };
-        (known.at, known.job_state) = (Some(at), job_state);
-        let profile = known.profile;
+        (job.at, job.job_state) = (Some(at), job_state);
+        let profile = job.profile;
         match next.error {
             ErrorUpdate::Unchanged => {}
-            ErrorUpdate::Clear => known.blocker = None,
+            ErrorUpdate::Clear => job.blocker = None,
             ErrorUpdate::Set(error) => {
-                let by = self.last_error.take().filter(|last| **last == *error);
-                let by = by.unwrap_or_else(|| error.into());
-                self.last_error = Some(Arc::clone(&by));
-                let since = known.blocker.as_ref().map_or(now, |blocker| blocker.since);
-                known.blocker = Some(Blocker { since, by });
+                let message = self.last_error.take().filter(|last| **last == *error);
+                let message = message.unwrap_or_else(|| error.into());
+                self.last_error = Some(Arc::clone(&message));
+                let since = job.blocker.as_ref().map_or(now, |blocker| blocker.since);
+                job.blocker = Some(Blocker { since, message });
             }
         }
         self.due.insert((profile.priority, at, job_id));
@@ -254,33 +253,33 @@ impl Schedule {
 
     /// The number of waiting and running jobs.
     pub(crate) fn len(&self) -> usize {
-        self.known.len()
+        self.jobs.len()
     }
 
     pub(crate) fn attempts(&self, job_id: JobId, now: Instant) -> Option<JobAttempts> {
-        let known = self.known.get(&job_id)?;
+        let job = self.jobs.get(&job_id)?;
         Some(JobAttempts {
-            tries: known.tries,
-            last_error: known
+            tries: job.tries,
+            last_error: job
                 .blocker
                 .as_ref()
-                .map(|blocker| Arc::clone(&blocker.by)),
-            next_in: known.at.map(|at| at.saturating_duration_since(now)),
+                .map(|blocker| Arc::clone(&blocker.message)),
+            next_in: job.at.map(|at| at.saturating_duration_since(now)),
         })
     }
 
     /// The kind of each job that has been blocked since `time` or earlier.
     pub(crate) fn blocked_since(&self, time: Instant) -> impl Iterator<Item = JobKind> {
-        let blocked = self.known.values().filter(move |known| {
-            let blocker = known.blocker.as_ref();
+        let blocked = self.jobs.values().filter(move |job| {
+            let blocker = job.blocker.as_ref();
             blocker.is_some_and(|blocker| blocker.since <= time)
         });
-        blocked.map(|known| known.profile.kind)
+        blocked.map(|job| job.profile.kind)
     }
 
     /// Removes a finished job.
     pub(crate) fn end(&mut self, job_id: JobId) {
-        let Some(ScheduledJob { at, profile, .. }) = self.known.remove(&job_id) else {
+        let Some(ScheduledJob { at, profile, .. }) = self.jobs.remove(&job_id) else {
             return;
         };
         let Some(at) = at else {
@@ -295,10 +294,10 @@ impl Schedule {
 
     /// Removes the jobs that are not in `open_jobs`, except those with a running attempt.
     pub(crate) fn retain(&mut self, open_jobs: &BTreeSet<JobId>) {
-        let gone = self.known.iter();
-        let gone =
-            gone.filter(|(job_id, known)| known.at.is_some() && !open_jobs.contains(*job_id));
-        for job_id in gone.map(|(job_id, _)| *job_id).collect::<Vec<_>>() {
+        let finished = self.jobs.iter();
+        let finished =
+            finished.filter(|(job_id, job)| job.at.is_some() && !open_jobs.contains(*job_id));
+        for job_id in finished.map(|(job_id, _)| *job_id).collect::<Vec<_>>() {
             self.end(job_id);
         }
     }
@@ -376,7 +375,7 @@ mod tests {
         let job_id = (PartitionId(1), 1);
         let mut schedule = Schedule::default();
         schedule.add(job_id, PLAIN, start);
-        let mut goes_on = |s, error| {
+        let mut attempt_at = |s, error| {
             schedule.take(at(s), 1).expect("due");
             assert_eq!(
                 schedule.attempts(job_id, at(s)).expect("there").next_in,
@@ -392,16 +391,19 @@ mod tests {
                 blocker,
             )
         };
-        let away = || ErrorUpdate::Set("away".to_owned());
-        assert_eq!(goes_on(0, away()), (1, true, vec![KIND]));
+        let failure = || ErrorUpdate::Set("away".to_owned());
+        assert_eq!(attempt_at(0, failure()), (1, true, vec![KIND]));
         assert_eq!(
-            goes_on(10, away()),
+            attempt_at(10, failure()),
             (2, true, vec![KIND]),
             "since the first"
         );
-        assert_eq!(goes_on(20, ErrorUpdate::Unchanged), (3, true, vec![KIND]));
-        assert_eq!(goes_on(30, ErrorUpdate::Clear), (4, false, vec![]));
-        assert_eq!(goes_on(40, away()), (5, true, vec![]), "anew");
+        assert_eq!(
+            attempt_at(20, ErrorUpdate::Unchanged),
+            (3, true, vec![KIND])
+        );
+        assert_eq!(attempt_at(30, ErrorUpdate::Clear), (4, false, vec![]));
+        assert_eq!(attempt_at(40, failure()), (5, true, vec![]), "anew");
     }
 
     #[test]

@@ -53,14 +53,14 @@ impl<'a> RunningJob<'a> {
         job: &'a UnitWebhook,
     ) -> Option<Cow<'a, Webhook>> {
         self.client.inspect_led(self.partition, |state| {
-            let own = kind
+            let release_of_job = kind
                 .units(state)?
                 .releases()
                 .find(|(first_epoch, release)| {
                     release.interface.name == job.from.unit && *first_epoch <= job.epoch
                 });
             let mut webhook = Cow::Borrowed(&job.webhook);
-            let current = own.and_then(|(_, release)| release.webhooks.get(&job.name));
+            let current = release_of_job.and_then(|(_, release)| release.webhooks.get(&job.name));
             if let Some(url) = current.filter(|url| **url != webhook.url) {
                 webhook.to_mut().url.clone_from(url);
             }
@@ -71,7 +71,7 @@ impl<'a> RunningJob<'a> {
     /// Makes one attempt to deliver the job's webhook.
     pub fn deliver_webhook(self, webhook: &'a Webhook) -> BoxFuture<'a, Step> {
         let rejected = |reason: &str| {
-            DeliveryOutcome::Over(WebhookOutcome::Refused {
+            DeliveryOutcome::Finished(WebhookOutcome::Refused {
                 status: None,
                 reason: reason.to_owned(),
             })
@@ -80,13 +80,13 @@ impl<'a> RunningJob<'a> {
             let outcome = match self.webhooks {
                 None => rejected("this node sends no webhooks"),
                 Some(sender) if webhook.url.is_empty() => {
-                    sender.away.end(self.attempt.key);
+                    sender.failing_receivers.end(self.attempt.key);
                     rejected("an operator has turned the webhook off")
                 }
                 Some(sender) => sender.attempt(self.attempt, self.job.at, webhook).await,
             };
             match outcome {
-                DeliveryOutcome::Over(outcome) => Step::Done(write_result(&outcome)),
+                DeliveryOutcome::Finished(outcome) => Step::Done(write_result(&outcome)),
                 DeliveryOutcome::Again(pause, reason) => Step::Unreachable(Some(pause), reason),
             }
         })

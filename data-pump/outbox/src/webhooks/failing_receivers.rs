@@ -20,20 +20,23 @@ const FORGOTTEN_AFTER: Duration = PAUSE_MAX.saturating_add(Duration::from_secs(6
 pub(crate) struct FailingReceivers(Arc<Mutex<BTreeMap<Uuid, MonitoredService>>>);
 
 impl FailingReceivers {
-    /// Notes a try that failed, and took so long.
-    pub(super) fn note(&self, job_key: Uuid, host: &str, took: Duration, why: &str) {
-        let mut known = self.0.lock();
-        known.retain(|_, one| !one.outages.is_over(FORGOTTEN_AFTER));
-        if known.len() < REPORTED_MAX || known.contains_key(&job_key) {
-            let one = known.entry(job_key).or_insert_with(|| MonitoredService {
-                name: WEBHOOK_RECEIVER,
-                host: host.to_owned(),
-                outages: Arc::default(),
-            });
+    /// Records a failed attempt and its duration.
+    pub(super) fn record(&self, job_key: Uuid, host: &str, took: Duration, error: &str) {
+        let mut receivers = self.0.lock();
+        receivers.retain(|_, receiver| !receiver.outages.is_over(FORGOTTEN_AFTER));
+        if receivers.len() < REPORTED_MAX || receivers.contains_key(&job_key) {
+            let receiver = receivers
+                .entry(job_key)
+                .or_insert_with(|| MonitoredService {
+                    name: WEBHOOK_RECEIVER,
+                    host: host.to_owned(),
+                    outages: Arc::default(),
+                });
             // The URL may have been corrected since the last attempt.
-            host.clone_into(&mut one.host);
-            one.outages
-                .note(host, WEBHOOK_RECEIVER, took, RequestOutcome::Failed(why));
+            host.clone_into(&mut receiver.host);
+            receiver
+                .outages
+                .record(host, WEBHOOK_RECEIVER, took, RequestOutcome::Failed(error));
         }
     }
 
@@ -44,8 +47,8 @@ impl FailingReceivers {
 
     /// The failing receivers and their errors.
     pub(crate) fn read(&self) -> Vec<OutsideService> {
-        let mut known = self.0.lock();
-        known.retain(|_, one| !one.outages.is_over(FORGOTTEN_AFTER));
-        known.values().map(MonitoredService::read).collect()
+        let mut receivers = self.0.lock();
+        receivers.retain(|_, receiver| !receiver.outages.is_over(FORGOTTEN_AFTER));
+        receivers.values().map(MonitoredService::read).collect()
     }
 }

@@ -40,7 +40,7 @@ use tokio_rustls::TlsConnector;
 use crate::job::JobAttempt;
 use crate::retry_after::retry_after;
 pub(crate) use failing_receivers::FailingReceivers;
-use receivers::{Guard, Receiver};
+use receivers::{AddressGuard, Receiver};
 pub use secrets::Secrets;
 
 /// The timeout of a delivery, from the DNS lookup to the end of the response.
@@ -49,9 +49,8 @@ const RESPONSE_TIMEOUT: Duration = Duration::from_secs(15);
 const REST_TIMEOUT: Duration = Duration::from_millis(500);
 /// The most bytes that are read of a response.
 const RESPONSE_BYTES_MAX: u64 = 64 << 10;
-/// The pause after the first failure; each one after it is twice as long, up to ...
+/// The pause after the first failure. It doubles with each further one.
 const PAUSE: Duration = Duration::from_secs(5);
-/// ... this.
 const PAUSE_MAX: Duration = Duration::from_secs(3_600);
 /// How long a webhook is retried, in ms.
 const RETRY_PERIOD_MS: u64 = 3 * 86_400_000;
@@ -71,7 +70,7 @@ const FINAL: [StatusCode; 4] = [
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum DeliveryOutcome {
     /// The webhook was delivered or given up.
-    Over(WebhookOutcome),
+    Finished(WebhookOutcome),
     /// The delivery is retried after this delay, because of this error.
     Again(Duration, String),
 }
@@ -85,7 +84,7 @@ struct DeliveryFailure {
     wait: Duration,
 }
 
-/// Without an answer.
+/// A failure without a response.
 impl From<String> for DeliveryFailure {
     fn from(reason: String) -> Self {
         Self {
@@ -101,7 +100,7 @@ impl DeliveryFailure {
     fn next(self, age_ms: u64, failures: u32) -> DeliveryOutcome {
         let is_final = self.status.is_some_and(|status| FINAL.contains(&status));
         if is_final || (age_ms > RETRY_PERIOD_MS && failures >= TRIES_MIN) {
-            return DeliveryOutcome::Over(WebhookOutcome::Refused {
+            return DeliveryOutcome::Finished(WebhookOutcome::Refused {
                 status: self.status.map(|status| status.as_u16()),
                 reason: self.reason,
             });
@@ -114,10 +113,10 @@ impl DeliveryFailure {
 /// Delivers outgoing webhooks.
 #[derive(Clone)]
 pub struct WebhookSender {
-    guard: Guard,
+    guard: AddressGuard,
     secrets: Secrets,
     tls: TlsConnector,
-    pub(crate) away: FailingReceivers,
+    pub(crate) failing_receivers: FailingReceivers,
     /// The timeout of one delivery.
     timeout: Duration,
 }
@@ -128,7 +127,7 @@ impl std::fmt::Debug for WebhookSender {
     }
 }
 
-/// The ID by which a receiver detects duplicates. It stays the same when a lead resends the webhook as a new job. It covers the content,
+/// The ID by which a receiver detects duplicates. It stays the same when staff resend the webhook as a new job. It covers the content,
 /// because a grid that was restored to an earlier time reuses numbers.
 fn id_of(webhook: &Webhook) -> uuid::Uuid {
     let content = format!("{} {} {}", webhook.receiver, webhook.number, webhook.body);
@@ -145,10 +144,10 @@ impl WebhookSender {
     /// On a system without certificate authorities, only deliveries to HTTPS receivers fail.
     pub fn new(settings: &WebhookSettings, secrets: Secrets) -> Self {
         Self {
-            guard: Guard::new(settings),
+            guard: AddressGuard::new(settings),
             secrets,
             tls: connector(tls::system_roots().unwrap_or_else(|_| RootCertStore::empty())),
-            away: FailingReceivers::default(),
+            failing_receivers: FailingReceivers::default(),
             timeout: RESPONSE_TIMEOUT,
         }
     }
@@ -160,7 +159,7 @@ impl WebhookSender {
         since: Timestamp,
         webhook: &Webhook,
     ) -> DeliveryOutcome {
-        let Some(receiver) = Receiver::read(&webhook.url) else {
+        let Some(receiver) = Receiver::parse(&webhook.url) else {
             let reason = "its address is none, such as https://orders.example/signals".to_owned();
             let status = None;
             return finish(webhook, WebhookOutcome::Refused { status, reason });
@@ -173,19 +172,20 @@ impl WebhookSender {
             Err(format!("it does not answer within {timeout_s} s").into())
         });
         let next = match result {
-            Ok(status) => DeliveryOutcome::Over(WebhookOutcome::Taken {
+            Ok(status) => DeliveryOutcome::Finished(WebhookOutcome::Taken {
                 status: status.as_u16(),
             }),
-            Err(missed) => missed.next(job_attempt.now.millis_since(since), job_attempt.failures),
+            Err(failure) => failure.next(job_attempt.now.millis_since(since), job_attempt.failures),
         };
         match next {
-            DeliveryOutcome::Over(outcome) => {
-                self.away.end(job_attempt.key);
+            DeliveryOutcome::Finished(outcome) => {
+                self.failing_receivers.end(job_attempt.key);
                 finish(webhook, outcome)
             }
             DeliveryOutcome::Again(pause, why) => {
                 let took = began.elapsed().min(self.timeout);
-                self.away.note(job_attempt.key, &receiver.host, took, &why);
+                self.failing_receivers
+                    .record(job_attempt.key, &receiver.host, took, &why);
                 DeliveryOutcome::Again(pause, format!("{}: {why}", receiver.host))
             }
         }
@@ -215,7 +215,7 @@ impl WebhookSender {
         let addresses = self.guard.addresses(receiver).await?;
         let stream = TcpStream::connect(&addresses[..]).await;
         let stream = stream.map_err(|error| cause(&error))?;
-        let answer = match receiver.is_encrypted {
+        let head = match receiver.is_https {
             false => exchange(stream, request).await?,
             true => {
                 let name = ServerName::try_from(receiver.host.clone());
@@ -224,7 +224,7 @@ impl WebhookSender {
                 exchange(stream.map_err(|error| cause(&error))?, request).await?
             }
         };
-        judge(&answer)
+        classify(&head)
     }
 }
 
@@ -237,32 +237,31 @@ async fn exchange(
     let stream = TokioIo::new(tokio::io::join(read.take(RESPONSE_BYTES_MAX), write));
     let connected = http1::handshake(stream).await;
     let (mut requests, connection) = connected.map_err(|error| cause(&error))?;
-    let asking = async {
-        let answered = requests.send_request(request).await;
-        let (head, mut body) = answered.map_err(|error| cause(&error))?.into_parts();
+    let sending = async {
+        let response = requests.send_request(request).await;
+        let (head, mut body) = response.map_err(|error| cause(&error))?.into_parts();
         // The status is enough, but some servers log an error if their response is not read.
         let rest = async { while let Some(Ok(_)) = body.frame().await {} };
         let _ = tokio::time::timeout(REST_TIMEOUT, rest).await;
         Ok(head)
     };
-    let keeping = async {
+    let driving = async {
         // The request reports the same error.
         let _ = connection.await;
         std::future::pending().await
     };
     tokio::select! {
-        answer = asking => answer,
-        never = keeping => never,
+        head = sending => head,
+        never = driving => never,
     }
 }
 
-/// Classifies a response.
-fn judge(answer: &response::Parts) -> Result<StatusCode, DeliveryFailure> {
-    let status = answer.status;
+fn classify(head: &response::Parts) -> Result<StatusCode, DeliveryFailure> {
+    let status = head.status;
     if status.is_success() {
         return Ok(status);
     }
-    let location = answer.headers.get(header::LOCATION);
+    let location = head.headers.get(header::LOCATION);
     let location = location.filter(|_| status.is_redirection());
     let location = location.and_then(|place| place.to_str().ok());
     let reason = match location {
@@ -279,13 +278,13 @@ fn judge(answer: &response::Parts) -> Result<StatusCode, DeliveryFailure> {
     Err(DeliveryFailure {
         status: Some(status),
         reason,
-        wait: retry_after(&answer.headers).unwrap_or_default(),
+        wait: retry_after(&head.headers).unwrap_or_default(),
     })
 }
 
 /// Counts a finished webhook, and logs the reason if it was not delivered.
 fn finish(webhook: &Webhook, outcome: WebhookOutcome) -> DeliveryOutcome {
-    let word = match &outcome {
+    let label = match &outcome {
         WebhookOutcome::Taken { .. } => "taken",
         WebhookOutcome::Refused { reason, .. } => {
             let (receiver, number) = (webhook.receiver, webhook.number);
@@ -293,6 +292,6 @@ fn finish(webhook: &Webhook, outcome: WebhookOutcome) -> DeliveryOutcome {
             "refused"
         }
     };
-    metrics::counter!("grid_signals_total", "outcome" => word).increment(1);
-    DeliveryOutcome::Over(outcome)
+    metrics::counter!("grid_signals_total", "outcome" => label).increment(1);
+    DeliveryOutcome::Finished(outcome)
 }

@@ -1,4 +1,4 @@
-//! Where a receiver listens, and whether nodes may go there.
+//! Parses a receiver's URL, and guards against server-side request forgery.
 //!
 //! Nodes can reach internal services, such as databases, consoles and cloud metadata. A receiver must therefore be on the public
 //! internet, unless the operator allows it. Its name is resolved once, and the connection goes to the address that was checked.
@@ -49,7 +49,7 @@ fn is_public(address: IpAddr) -> bool {
 /// A receiver's parsed URL.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Receiver {
-    pub(super) is_encrypted: bool,
+    pub(super) is_https: bool,
     pub(super) host: String,
     port: u16,
     /// The `Host` header, with the port if the URL has one.
@@ -59,19 +59,19 @@ pub(super) struct Receiver {
 
 impl Receiver {
     /// Returns `None` for a URL that can never be used. Passwords in URLs are not supported: the signature authenticates.
-    pub(super) fn read(url: &str) -> Option<Self> {
+    pub(super) fn parse(url: &str) -> Option<Self> {
         let parts = url.trim().parse::<Uri>().ok()?.into_parts();
-        let is_encrypted = match parts.scheme?.as_str() {
+        let is_https = match parts.scheme?.as_str() {
             "https" => true,
             "http" => false,
             _ => return None,
         };
         let authority = parts.authority?;
         let host = authority.host().trim_matches(['[', ']']).to_owned();
-        let default = if is_encrypted { 443 } else { 80 };
+        let default = if is_https { 443 } else { 80 };
         let is_plain = !host.is_empty() && !authority.as_str().contains('@');
         is_plain.then(|| Self {
-            is_encrypted,
+            is_https,
             host,
             port: authority.port_u16().unwrap_or(default),
             authority: authority.to_string(),
@@ -83,19 +83,19 @@ impl Receiver {
 }
 
 /// Finds the addresses of a name.
-pub(super) type LookUp =
+pub(super) type Resolver =
     dyn Fn(String, u16) -> BoxFuture<'static, io::Result<Vec<SocketAddr>>> + Send + Sync;
 
 /// The receivers that the operator allows.
 #[derive(Clone)]
-pub(super) struct Guard {
+pub(super) struct AddressGuard {
     hosts: Vec<String>,
     networks: Vec<Network>,
     allows_http: bool,
-    pub(super) look_up: Arc<LookUp>,
+    pub(super) resolve: Arc<Resolver>,
 }
 
-impl Guard {
+impl AddressGuard {
     pub(super) fn new(settings: &WebhookSettings) -> Self {
         let allowed = settings.allowed.iter();
         Self {
@@ -105,7 +105,7 @@ impl Guard {
                 .collect(),
             hosts: allowed.cloned().collect(),
             allows_http: settings.allow_http,
-            look_up: Arc::new(|host, port| {
+            resolve: Arc::new(|host, port| {
                 Box::pin(async move { Ok(tokio::net::lookup_host((host, port)).await?.collect()) })
             }),
         }
@@ -113,12 +113,12 @@ impl Guard {
 
     /// The allowed addresses of a receiver. An error may be temporary, because DNS records and settings change.
     pub(super) async fn addresses(&self, receiver: &Receiver) -> Result<Vec<SocketAddr>, String> {
-        if !receiver.is_encrypted && !self.allows_http {
+        if !receiver.is_https && !self.allows_http {
             let text = "its address begins with http://, and signals go out encrypted: use https://, or have the operator \
                         set webhooks.allow_http";
             return Err(text.to_owned());
         }
-        let found = (self.look_up)(receiver.host.clone(), receiver.port).await;
+        let found = (self.resolve)(receiver.host.clone(), receiver.port).await;
         let mut found = found.map_err(|error| cause(&error))?;
         let mut hosts = self.hosts.iter();
         if !hosts.any(|host| host.eq_ignore_ascii_case(&receiver.host)) {
@@ -177,7 +177,7 @@ mod tests {
     #[test]
     fn a_receivers_url_is_parsed_into_the_parts_of_its_request() {
         let read = |url: &str| {
-            let receiver = Receiver::read(url)?;
+            let receiver = Receiver::parse(url)?;
             let path = receiver.path.to_string();
             Some((receiver.host, receiver.port, receiver.authority, path))
         };

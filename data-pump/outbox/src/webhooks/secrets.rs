@@ -5,12 +5,11 @@ use base64::engine::general_purpose::STANDARD;
 use ring::hmac;
 use uuid::Uuid;
 
-/// Makes each receiver's secret from the grid's ticket key, whenever it is needed: none is in a state or a log.
+/// Derives each receiver's secret from the grid's ticket key on demand, so none is stored in the state or the log.
 #[derive(Clone, Debug)]
 pub struct Secrets(hmac::Key);
 
 impl Secrets {
-    /// Derives a grid's secrets.
     #[must_use]
     pub fn new(ticket_key: &[u8; 32]) -> Self {
         let key = hmac::Key::new(hmac::HMAC_SHA256, ticket_key);
@@ -18,7 +17,7 @@ impl Secrets {
         Self(hmac::Key::new(hmac::HMAC_SHA256, seed.as_ref()))
     }
 
-    /// A receiver's, as libraries take it: `whsec_…`. It is for managers and that receiver alone.
+    /// A receiver's secret in the format of webhook libraries: `whsec_…`. Only managers and that receiver may see it.
     #[must_use]
     pub fn of(&self, receiver: Uuid) -> String {
         format!("whsec_{}", STANDARD.encode(self.secret(receiver)))
@@ -60,7 +59,7 @@ mod tests {
         let of = |ticket_key: u8, receiver| {
             Secrets::new(&[ticket_key; 32]).of(Uuid::from_u128(receiver))
         };
-        // Receivers have it in their settings: it stays.
+        // Receivers store the secret, so its derivation must never change.
         let known = "whsec_O+BPM7TXHVggeMnXU6eORaqUExvLIW6wBEuwdapBV2U=";
         assert_eq!(of(7, 1), known);
         assert!(of(7, 2) != known && of(8, 1) != known);

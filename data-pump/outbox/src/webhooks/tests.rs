@@ -18,8 +18,8 @@ use uuid::Uuid;
 use super::*;
 
 const BODY: &str = r#"{"type":"request.decided","what":"ü"}"#;
-const TAKEN: &str = "HTTP/1.1 204 No Content\r\n\r\n";
-const AWAY: &str = "HTTP/1.1 503 Service Unavailable\r\ncontent-length: 0\r\n\r\n";
+const NO_CONTENT: &str = "HTTP/1.1 204 No Content\r\n\r\n";
+const UNAVAILABLE: &str = "HTTP/1.1 503 Service Unavailable\r\ncontent-length: 0\r\n\r\n";
 const KEY: Uuid = Uuid::from_u128(5);
 
 /// The raw requests that a receiver got.
@@ -79,35 +79,35 @@ fn new_webhook(url: String) -> Webhook {
     }
 }
 
-async fn try_at(
+async fn attempt_at(
     sender: &WebhookSender,
     url: String,
     (at_s, failures): (u64, u32),
 ) -> DeliveryOutcome {
-    let this = JobAttempt {
+    let attempt = JobAttempt {
         entity: Uuid::from_u128(2),
         key: KEY,
         failures,
         now: Timestamp::from_millis(at_s * 1_000 + 999),
     };
     sender
-        .attempt(this, Timestamp::ZERO, &new_webhook(url))
+        .attempt(attempt, Timestamp::ZERO, &new_webhook(url))
         .await
 }
 
-async fn try_once(sender: &WebhookSender, url: String) -> DeliveryOutcome {
-    try_at(sender, url, (0, 0)).await
+async fn attempt_once(sender: &WebhookSender, url: String) -> DeliveryOutcome {
+    attempt_at(sender, url, (0, 0)).await
 }
 
-fn taken(status: u16) -> DeliveryOutcome {
-    DeliveryOutcome::Over(WebhookOutcome::Taken { status })
+fn delivered(status: u16) -> DeliveryOutcome {
+    DeliveryOutcome::Finished(WebhookOutcome::Taken { status })
 }
 
-/// Why it is tried again.
+/// The error of an attempt that will be retried.
 fn reason(sent: DeliveryOutcome) -> String {
     match sent {
         DeliveryOutcome::Again(_, reason) => reason,
-        DeliveryOutcome::Over(outcome) => panic!("{outcome:?}"),
+        DeliveryOutcome::Finished(outcome) => panic!("{outcome:?}"),
     }
 }
 
@@ -140,18 +140,21 @@ fn verified<'a>(request: &'a str, secret: &str) -> (&'a str, &'a str) {
 }
 
 #[tokio::test]
-async fn each_try_is_signed_anew_and_has_the_same_id() {
-    let (address, requests) = receiver(&[AWAY, TAKEN]).await;
+async fn each_attempt_has_a_new_signature_and_the_same_id() {
+    let (address, requests) = receiver(&[UNAVAILABLE, NO_CONTENT]).await;
     let sender = new_sender(&["127.0.0.1"]);
     let url = format!("http://{address}/in?from=house");
-    let first = try_at(&sender, url.clone(), (1_700_000_000, 0)).await;
+    let first = attempt_at(&sender, url.clone(), (1_700_000_000, 0)).await;
     let reason = "127.0.0.1: it answers 503 Service Unavailable".to_owned();
     assert_eq!(first, DeliveryOutcome::Again(PAUSE, reason));
-    let away = sender.away.read();
-    assert_eq!((away.len(), away[0].host.as_str()), (1, "127.0.0.1"));
-    let second = try_at(&sender, url, (1_700_000_005, 1)).await;
-    assert_eq!(second, taken(204));
-    assert_eq!(sender.away.read(), []);
+    let failing_receivers = sender.failing_receivers.read();
+    assert_eq!(
+        (failing_receivers.len(), failing_receivers[0].host.as_str()),
+        (1, "127.0.0.1")
+    );
+    let second = attempt_at(&sender, url, (1_700_000_005, 1)).await;
+    assert_eq!(second, delivered(204));
+    assert_eq!(sender.failing_receivers.read(), []);
 
     let requests = requests.lock();
     let secret = sender.secrets.of(Uuid::from_u128(1));
@@ -180,26 +183,26 @@ async fn a_receiver_that_hangs_holds_up_no_other() {
     // The kernel accepts the connection, and no process reads it.
     let listener = TcpListener::bind("127.0.0.1:0").await.expect("a free port");
     let hanging = format!("http://{}", listener.local_addr().expect("bound"));
-    let (address, _) = receiver(&[TAKEN]).await;
+    let (address, _) = receiver(&[NO_CONTENT]).await;
     let mut sender = new_sender(&["127.0.0.0/8"]);
     tokio::select! {
         biased;
-        sent = try_once(&sender, hanging.clone()) => panic!("{sent:?}"),
-        sent = try_once(&sender, format!("http://{address}")) => assert_eq!(sent, taken(204)),
+        sent = attempt_once(&sender, hanging.clone()) => panic!("{sent:?}"),
+        sent = attempt_once(&sender, format!("http://{address}")) => assert_eq!(sent, delivered(204)),
     }
     sender.timeout = Duration::from_millis(100);
-    let reason = reason(try_once(&sender, hanging).await);
+    let reason = reason(attempt_once(&sender, hanging).await);
     assert_eq!(reason, "127.0.0.1: it does not answer within 15 s");
 }
 
 #[tokio::test]
 async fn a_redirect_is_named_and_not_followed() {
-    let (elsewhere, requests) = receiver(&[TAKEN]).await;
+    let (elsewhere, requests) = receiver(&[NO_CONTENT]).await;
     let redirect =
         format!("HTTP/1.1 301 Moved\r\nlocation: http://{elsewhere}/in?key=secret\r\n\r\n");
     let (address, _) = receiver(&[&redirect]).await;
     let sender = new_sender(&["127.0.0.0/8"]);
-    let reason = reason(try_once(&sender, format!("http://{address}")).await);
+    let reason = reason(attempt_once(&sender, format!("http://{address}")).await);
     let expected = format!("it answers 301 Moved Permanently, to http://{elsewhere}/in: redirects");
     assert!(reason.contains(&expected), "{reason}");
     assert!(requests.lock().is_empty());
@@ -208,24 +211,24 @@ async fn a_redirect_is_named_and_not_followed() {
 #[tokio::test]
 async fn a_webhook_is_not_retried_after_status_410_or_with_an_invalid_url() {
     let (address, _) = receiver(&["HTTP/1.1 410 Gone\r\n\r\n"]).await;
-    let sent = try_once(&new_sender(&["127.0.0.0/8"]), format!("http://{address}")).await;
+    let sent = attempt_once(&new_sender(&["127.0.0.0/8"]), format!("http://{address}")).await;
     let refused = WebhookOutcome::Refused {
         status: Some(410),
         reason: "it answers 410 Gone".to_owned(),
     };
-    assert_eq!(sent, DeliveryOutcome::Over(refused));
-    let sent = try_once(&new_sender(&[]), "orders.example/in".to_owned()).await;
+    assert_eq!(sent, DeliveryOutcome::Finished(refused));
+    let sent = attempt_once(&new_sender(&[]), "orders.example/in".to_owned()).await;
     assert!(
         matches!(
             sent,
-            DeliveryOutcome::Over(WebhookOutcome::Refused { status: None, .. })
+            DeliveryOutcome::Finished(WebhookOutcome::Refused { status: None, .. })
         ),
         "{sent:?}"
     );
 }
 
 #[tokio::test]
-async fn of_a_long_answer_little_is_read() {
+async fn only_the_start_of_a_long_response_is_read() {
     let listener = TcpListener::bind("127.0.0.1:0").await.expect("a free port");
     let url = format!("http://{}", listener.local_addr().expect("bound"));
     let answering = tokio::spawn(async move {
@@ -234,8 +237,8 @@ async fn of_a_long_answer_little_is_read() {
         let long = head.to_owned() + &" ".repeat(10 << 20);
         answer(stream, &long, &ReceivedRequests::default()).await
     });
-    let sent = try_once(&new_sender(&["127.0.0.0/8"]), url).await;
-    assert_eq!(sent, taken(200));
+    let sent = attempt_once(&new_sender(&["127.0.0.0/8"]), url).await;
+    assert_eq!(sent, delivered(200));
     assert!(!answering.await.expect("it answers"), "all of it was read");
 }
 
@@ -253,16 +256,16 @@ async fn a_delivery_succeeds_without_the_response_body() {
     };
     let sender = new_sender(&["127.0.0.0/8"]);
     tokio::select! {
-        sent = try_once(&sender, url) => assert_eq!(sent, taken(200)),
+        sent = attempt_once(&sender, url) => assert_eq!(sent, delivered(200)),
         () = answering => {}
     }
 }
 
 /// Resolves every name to this machine, and counts the lookups.
-fn mock(sender: &mut WebhookSender) -> Arc<AtomicUsize> {
+fn mock_dns(sender: &mut WebhookSender) -> Arc<AtomicUsize> {
     let lookups = Arc::new(AtomicUsize::new(0));
     let counted = Arc::clone(&lookups);
-    sender.guard.look_up = Arc::new(move |_, port| {
+    sender.guard.resolve = Arc::new(move |_, port| {
         counted.fetch_add(1, Ordering::Relaxed);
         let found = vec![SocketAddr::from(([127, 0, 0, 1], port))];
         Box::pin(std::future::ready(Ok(found)))
@@ -272,7 +275,7 @@ fn mock(sender: &mut WebhookSender) -> Arc<AtomicUsize> {
 
 #[tokio::test]
 async fn a_name_with_a_private_address_gets_webhooks_only_if_allowed() {
-    let (address, requests) = receiver(&[TAKEN]).await;
+    let (address, requests) = receiver(&[NO_CONTENT]).await;
     let url = format!("http://orders.example:{}/", address.port());
     for (allowed, is_allowed) in [
         (&[][..], false),
@@ -282,8 +285,8 @@ async fn a_name_with_a_private_address_gets_webhooks_only_if_allowed() {
     ] {
         requests.lock().clear();
         let mut sender = new_sender(allowed);
-        let lookups = mock(&mut sender);
-        let sent = try_once(&sender, url.clone()).await;
+        let lookups = mock_dns(&mut sender);
+        let sent = attempt_once(&sender, url.clone()).await;
         assert_eq!(lookups.load(Ordering::Relaxed), 1, "{allowed:?}");
         assert_eq!(
             requests.lock().len(),
@@ -291,7 +294,7 @@ async fn a_name_with_a_private_address_gets_webhooks_only_if_allowed() {
             "{allowed:?}"
         );
         match is_allowed {
-            true => assert_eq!(sent, taken(204)),
+            true => assert_eq!(sent, delivered(204)),
             false => assert!(reason(sent).contains("webhooks.allowed"), "{allowed:?}"),
         }
     }
@@ -314,7 +317,7 @@ async fn webhooks_use_tls_and_verify_the_receivers_name() {
     tokio::spawn(async move {
         while let Ok((stream, _)) = listener.accept().await {
             if let Ok(stream) = acceptor.accept(stream).await {
-                answer(stream, TAKEN, &ReceivedRequests::default()).await;
+                answer(stream, NO_CONTENT, &ReceivedRequests::default()).await;
             }
         }
     });
@@ -324,16 +327,19 @@ async fn webhooks_use_tls_and_verify_the_receivers_name() {
         allow_http: false,
     };
     let mut sender = WebhookSender::new(&settings, Secrets::new(&[7; 32]));
-    mock(&mut sender);
+    mock_dns(&mut sender);
     let deliver = async |sender: &WebhookSender, start: &str| {
-        try_once(sender, format!("{start}:{port}")).await
+        attempt_once(sender, format!("{start}:{port}")).await
     };
     let unknown = reason(deliver(&sender, "https://orders.example").await);
     assert!(unknown.contains("certificate"), "{unknown}");
     let mut roots = RootCertStore::empty();
     roots.add(certificate).expect("a certificate");
     sender.tls = connector(roots);
-    assert_eq!(deliver(&sender, "https://orders.example").await, taken(204));
+    assert_eq!(
+        deliver(&sender, "https://orders.example").await,
+        delivered(204)
+    );
     let another = reason(deliver(&sender, "https://other.example").await);
     assert!(another.contains("certificate"), "{another}");
     let open = reason(deliver(&sender, "http://orders.example").await);
@@ -342,24 +348,24 @@ async fn webhooks_use_tls_and_verify_the_receivers_name() {
 
 #[test]
 fn deliveries_are_retried_for_three_days_and_honour_retry_after() {
-    let missed = |wait_s| DeliveryFailure {
+    let failure = |wait_s| DeliveryFailure {
         wait: Duration::from_secs(wait_s),
         ..DeliveryFailure::from("away".to_owned())
     };
-    let pause = |wait_s, failures| match missed(wait_s).next(RETRY_PERIOD_MS, failures) {
+    let pause = |wait_s, failures| match failure(wait_s).next(RETRY_PERIOD_MS, failures) {
         DeliveryOutcome::Again(pause, _) => pause.as_secs(),
-        DeliveryOutcome::Over(outcome) => panic!("{outcome:?}"),
+        DeliveryOutcome::Finished(outcome) => panic!("{outcome:?}"),
     };
     assert_eq!(
         [0, 1, 9, 10, 99].map(|failures| pause(0, failures)),
         [5, 10, 2_560, 3_600, 3_600]
     );
     assert_eq!([60, 99_999].map(|wait_s| pause(wait_s, 1)), [60, 3_600]);
-    let late = |failures| missed(0).next(RETRY_PERIOD_MS + 1, failures);
+    let late = |failures| failure(0).next(RETRY_PERIOD_MS + 1, failures);
     assert!(matches!(late(TRIES_MIN - 1), DeliveryOutcome::Again(..)));
     let refused = WebhookOutcome::Refused {
         status: None,
         reason: "away".to_owned(),
     };
-    assert_eq!(late(TRIES_MIN), DeliveryOutcome::Over(refused));
+    assert_eq!(late(TRIES_MIN), DeliveryOutcome::Finished(refused));
 }

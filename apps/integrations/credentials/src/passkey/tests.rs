@@ -11,8 +11,13 @@ const ORIGIN: &str = "https://tickets.example:8443";
 const CHALLENGE: &[u8] = b"\xfb\xff a challenge";
 const FLAGS_AT: usize = 32;
 
-fn registered(made: &Created) -> Result<Ceremony, PasskeyError> {
-    register(&made.client_data, &made.authenticator_data, &made.id).map(|(ceremony, _)| ceremony)
+fn registered(created: &Created) -> Result<Ceremony, PasskeyError> {
+    register(
+        &created.client_data,
+        &created.authenticator_data,
+        &created.id,
+    )
+    .map(|(ceremony, _)| ceremony)
 }
 
 fn ceremony() -> Ceremony {
@@ -25,23 +30,29 @@ fn ceremony() -> Ceremony {
 #[test]
 fn a_passkey_login_needs_the_registered_key_and_the_signed_data() {
     let device = Authenticator::new();
-    let made = device.create(CHALLENGE, ORIGIN);
-    assert_eq!(registered(&made), Ok(ceremony()));
-    let key = (&made.public_key[..], made.algorithm);
-    let got = device.get(CHALLENGE, ORIGIN);
-    let (client, data) = (&got.client_data, &got.authenticator_data);
-    assert_eq!(verify(client, data, &got.signature, key), Ok(ceremony()));
+    let created = device.create(CHALLENGE, ORIGIN);
+    assert_eq!(registered(&created), Ok(ceremony()));
+    let key = (&created.public_key[..], created.algorithm);
+    let assertion = device.get(CHALLENGE, ORIGIN);
+    let (client, data) = (&assertion.client_data, &assertion.authenticator_data);
+    assert_eq!(
+        verify(client, data, &assertion.signature, key),
+        Ok(ceremony())
+    );
 
     let wrong = Err(PasskeyError::Signature);
     let stranger = Authenticator::new().get(CHALLENGE, ORIGIN);
     assert_eq!(verify(client, data, &stranger.signature, key), wrong);
     assert_eq!(verify(client, data, &[], key), wrong);
     let later = device.get(b"another challenge", ORIGIN);
-    assert_eq!(verify(&later.client_data, data, &got.signature, key), wrong);
-    let counted = [&data[..data.len() - 1], &[1]].concat();
-    assert_eq!(verify(client, &counted, &got.signature, key), wrong);
     assert_eq!(
-        verify(&made.client_data, data, &got.signature, key),
+        verify(&later.client_data, data, &assertion.signature, key),
+        wrong
+    );
+    let counted = [&data[..data.len() - 1], &[1]].concat();
+    assert_eq!(verify(client, &counted, &assertion.signature, key), wrong);
+    assert_eq!(
+        verify(&created.client_data, data, &assertion.signature, key),
         Err(PasskeyError::OtherCeremony)
     );
 }
@@ -74,40 +85,44 @@ fn each_fault_of_the_client_data_is_named() {
         ),
         ("false", &padded, PasskeyError::Malformed),
     ] {
-        let mut made = good.clone();
-        made.client_data = text.replace(from, to).into_bytes();
-        assert_eq!(registered(&made), Err(wanted), "{to}");
+        let mut created = good.clone();
+        created.client_data = text.replace(from, to).into_bytes();
+        assert_eq!(registered(&created), Err(wanted), "{to}");
     }
-    let mut made = good;
-    made.client_data = text.replace("crossOrigin", "later").into_bytes();
-    assert_eq!(registered(&made), Ok(ceremony()));
+    let mut created = good;
+    created.client_data = text.replace("crossOrigin", "later").into_bytes();
+    assert_eq!(registered(&created), Ok(ceremony()));
 }
 
 #[test]
 fn each_fault_of_the_authenticator_data_is_named() {
     let good = Authenticator::new().create(CHALLENGE, ORIGIN);
-    for (turned, wanted) in [
+    for (flipped, wanted) in [
         (PRESENT, Err(PasskeyError::Unverified)),
         (VERIFIED, Err(PasskeyError::Unverified)),
         (HAS_CREDENTIAL, Err(PasskeyError::Malformed)),
         (BACKED_UP, Err(PasskeyError::Malformed)),
         (BACKED_UP | MAY_BE_BACKED_UP, Ok(ceremony())),
     ] {
-        let mut made = good.clone();
-        made.authenticator_data[FLAGS_AT] ^= turned;
-        assert_eq!(registered(&made), wanted, "{turned:#x}");
+        let mut created = good.clone();
+        created.authenticator_data[FLAGS_AT] ^= flipped;
+        assert_eq!(registered(&created), wanted, "{flipped:#x}");
     }
-    for length in 0..=FLAGS_AT + 5 + MAKE_BYTES + 2 + good.id.len() {
-        let mut made = good.clone();
-        made.authenticator_data.truncate(length);
-        assert_eq!(registered(&made), Err(PasskeyError::Malformed), "{length}");
+    for length in 0..=FLAGS_AT + 5 + AAGUID_BYTES + 2 + good.id.len() {
+        let mut created = good.clone();
+        created.authenticator_data.truncate(length);
+        assert_eq!(
+            registered(&created),
+            Err(PasskeyError::Malformed),
+            "{length}"
+        );
     }
-    let mut made = good;
-    made.id[0] ^= 1;
-    assert_eq!(registered(&made), Err(PasskeyError::Malformed));
+    let mut created = good;
+    created.id[0] ^= 1;
+    assert_eq!(registered(&created), Err(PasskeyError::Malformed));
 }
 
-/// Keys of OpenSSL's making, with what it signed.
+/// Keys and signatures that OpenSSL generated.
 #[derive(Deserialize)]
 struct Samples {
     client_data: String,
@@ -191,9 +206,9 @@ fn cose_key(algorithm: i32, spki: &[u8]) -> Option<Vec<u8>> {
 
 /// Registers a passkey whose authenticator data ends with `tail` after the credential ID.
 fn registered_with(tail: &[u8]) -> Result<PublicKey, PasskeyError> {
-    let made = Authenticator::new().create(CHALLENGE, ORIGIN);
-    let head = &made.authenticator_data[..FLAGS_AT + 5 + MAKE_BYTES + 2 + made.id.len()];
-    register(&made.client_data, &[head, tail].concat(), &made.id).map(|(_, key)| key)
+    let created = Authenticator::new().create(CHALLENGE, ORIGIN);
+    let head = &created.authenticator_data[..FLAGS_AT + 5 + AAGUID_BYTES + 2 + created.id.len()];
+    register(&created.client_data, &[head, tail].concat(), &created.id).map(|(_, key)| key)
 }
 
 #[test]

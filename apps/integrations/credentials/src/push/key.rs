@@ -9,9 +9,9 @@ use serde_json::json;
 use url::Url;
 
 /// Half of the lifetime that services accept, so that clocks may differ.
-const GOOD_FOR_S: u64 = 12 * 60 * 60;
+const TOKEN_LIFETIME_S: u64 = 12 * 60 * 60;
 /// How long one token is used. Apple asks senders not to refresh theirs more than once an hour.
-const REUSED_FOR_S: u64 = GOOD_FOR_S / 2;
+const REUSED_FOR_S: u64 = TOKEN_LIFETIME_S / 2;
 
 /// The sender's key. Subscriptions are bound to it, so all browsers must resubscribe if it changes.
 #[derive(Clone, Debug)]
@@ -43,7 +43,7 @@ impl PushKey {
         let origin = Url::parse(endpoint).ok()?.origin();
         let claims = json!({
             "aud": origin.is_tuple().then(|| origin.ascii_serialization())?,
-            "exp": (now_s - now_s % REUSED_FOR_S).checked_add(GOOD_FOR_S)?,
+            "exp": (now_s - now_s % REUSED_FOR_S).checked_add(TOKEN_LIFETIME_S)?,
             "sub": contact,
         });
         let header = URL_SAFE_NO_PAD.encode(r#"{"typ":"JWT","alg":"ES256"}"#);

@@ -21,7 +21,6 @@ pub(crate) const END: u8 = 2;
 /// Why a message cannot be encrypted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum PushError {
-    /// The keys are not those of a subscription.
     #[error("these are not the keys of a push subscription: subscribe again")]
     Subscription,
     /// The message exceeds the size that services must accept.
@@ -43,9 +42,6 @@ fn browser_key(p256dh: &[u8], auth: &[u8]) -> Option<PublicKey> {
 }
 
 /// Encrypts a message as the body of a request with `Content-Encoding: aes128gcm`.
-///
-/// # Errors
-/// See [`PushError`].
 pub fn seal(p256dh: &[u8], auth: &[u8], text: &[u8]) -> Result<Vec<u8>, PushError> {
     let browser = browser_key(p256dh, auth).ok_or(PushError::Subscription)?;
     if text.len() > TEXT_BYTES_MAX {
@@ -81,13 +77,13 @@ pub(crate) fn cipher(
     salt: &[u8],
 ) -> Result<(LessSafeKey, Nonce), Unspecified> {
     let shared = diffie_hellman(own.to_nonzero_scalar(), other.as_affine());
-    let both: [u8; 32] = derive(
+    let key_material: [u8; 32] = derive(
         auth,
         shared.raw_secret_bytes(),
         &[b"WebPush: info\0", points],
     )?;
-    let key: [u8; 16] = derive(salt, &both, &[b"Content-Encoding: aes128gcm\0"])?;
-    let nonce: [u8; NONCE_LEN] = derive(salt, &both, &[b"Content-Encoding: nonce\0"])?;
+    let key: [u8; 16] = derive(salt, &key_material, &[b"Content-Encoding: aes128gcm\0"])?;
+    let nonce: [u8; NONCE_LEN] = derive(salt, &key_material, &[b"Content-Encoding: nonce\0"])?;
     let key = LessSafeKey::new(UnboundKey::new(&AES_128_GCM, &key)?);
     Ok((key, Nonce::assume_unique_for_key(nonce)))
 }
@@ -177,7 +173,7 @@ mod tests {
     }
 
     #[test]
-    fn keys_that_no_browser_has_are_no_subscription() {
+    fn invalid_subscription_keys_are_rejected() {
         let browser = Browser::new();
         let (good, auth) = (browser.p256dh(), browser.auth());
         assert!(is_subscription(&good, &auth));

@@ -7,12 +7,16 @@ const ENDPOINT_BYTES_MAX: usize = 2048;
 /// Whether an endpoint is at one of the `services`: origins such as `https://push.example`, or `https://*.push.example`
 /// for all its subdomains. Plain HTTP is allowed only for loopback hosts that are listed.
 pub fn is_allowed(endpoint: &str, services: &[String]) -> bool {
-    read(endpoint).is_some_and(|endpoint| services.iter().any(|service| is_at(&endpoint, service)))
+    read(endpoint).is_some_and(|endpoint| {
+        services
+            .iter()
+            .any(|service| belongs_to(&endpoint, service))
+    })
 }
 
 /// Accepts only URLs that all parsers read alike, because the HTTP client uses a different parser.
 fn read(endpoint: &str) -> Option<Url> {
-    let is_plain = |sign: u8| sign.is_ascii_graphic() && !matches!(sign, b'\\' | b'#');
+    let is_plain = |byte: u8| byte.is_ascii_graphic() && !matches!(byte, b'\\' | b'#');
     if endpoint.len() > ENDPOINT_BYTES_MAX || !endpoint.bytes().all(is_plain) {
         return None;
     }
@@ -27,7 +31,7 @@ fn read(endpoint: &str) -> Option<Url> {
     (is_safe && path.starts_with('/')).then_some(url)
 }
 
-fn is_at(endpoint: &Url, service: &str) -> bool {
+fn belongs_to(endpoint: &Url, service: &str) -> bool {
     let Ok(origin) = Url::parse(&service.replacen("://*.", "://", 1)) else {
         return false;
     };
@@ -42,12 +46,12 @@ fn is_at(endpoint: &Url, service: &str) -> bool {
         return origin.host() == endpoint.host();
     }
     let hosts = endpoint.domain().zip(origin.domain());
-    let below = hosts.and_then(|(host, parent)| host.strip_suffix(parent)?.strip_suffix('.'));
+    let subdomain = hosts.and_then(|(host, parent)| host.strip_suffix(parent)?.strip_suffix('.'));
     let is_label = |label: &str| {
-        let is_plain = |sign: u8| sign.is_ascii_alphanumeric() || sign == b'-';
+        let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || byte == b'-';
         !label.is_empty() && label.bytes().all(is_plain)
     };
-    below.is_some_and(|below| below.split('.').all(is_label))
+    subdomain.is_some_and(|subdomain| subdomain.split('.').all(is_label))
 }
 
 #[cfg(test)]

@@ -9,7 +9,7 @@ use zune_jpeg::zune_core::colorspace::ColorSpace;
 use zune_jpeg::zune_core::options::DecoderOptions;
 use zune_jpeg::{JpegDecoder, JpegScale};
 
-use super::{Decoded, UNPACKED_BYTES_MAX, in_srgb};
+use super::{Decoded, UNPACKED_BYTES_MAX, to_srgb};
 use crate::Unfit;
 
 /// Limits the time to decode. The largest phone cameras make 16,320 × 12,240 pixels.
@@ -116,7 +116,7 @@ fn from_cmyk(mut inks: Vec<u8>, profile: Option<&[u8]>) -> Vec<u8> {
     // JPEGs store 255 for no ink, as Photoshop does; profiles expect 0.
     inks.iter_mut().for_each(|ink| *ink = 255 - *ink);
     let source = (DataColorSpace::Cmyk, Layout::Rgba);
-    let converted = profile.and_then(|profile| in_srgb(&inks, source, profile));
+    let converted = profile.and_then(|profile| to_srgb(&inks, source, profile));
     converted.unwrap_or_else(|| {
         let light = |ink: u8| u16::from(255 - ink);
         let ideal =

@@ -32,7 +32,7 @@ fn a_plan_of_pretix_keeps_its_aisles_prices_and_labels() {
         "rows": [row("B", 0, &back), row("A", 40, &front)]});
     let file = json!({"name": "Barn", "zones": [zone]}).to_string();
     let options = priced(&[("plain", "20"), ("Gold", "35,50"), ("Wheelchair", "20")]);
-    let plan = read(&file, &options).expect("right");
+    let plan = read(&file, &options).expect("valid");
     let rows = json!([
         {"name": "A", "seats": ["5", "3", "1", "2"], "aisles_after": ["1"],
             "prices": [{"price": "35.50", "seats": ["3", "1"]}], "points": [[30, 90], [60, 90], [90, 90], [180, 90]]},
@@ -55,13 +55,13 @@ fn a_plan_of_pretix_keeps_its_aisles_prices_and_labels() {
 
     let utf16: Vec<u8> = file.encode_utf16().flat_map(u16::to_le_bytes).collect();
     let latin: Vec<u8> = file.chars().map(|letter| letter as u8).collect();
-    for saved in [
+    for file_format in [
         [b"\xef\xbb\xbf", file.as_bytes()].concat(),
         [b"\xff\xfe", &utf16[..]].concat(),
         utf16,
         latin,
     ] {
-        let same = read(saved, &options).expect("right");
+        let same = read(file_format, &options).expect("valid");
         assert_eq!(
             (&same["sections"], &same["landmarks"]),
             (&plan["sections"], &plan["landmarks"])
@@ -73,7 +73,7 @@ fn a_plan_of_pretix_keeps_its_aisles_prices_and_labels() {
         sell_others: true,
         ..options
     };
-    let plan = read(&file, &otherwise).expect("right");
+    let plan = read(&file, &otherwise).expect("valid");
     assert_eq!(
         each(&plan["sections"][0]["rows"], "held_back"),
         json!([["3", "1"], null])
@@ -102,7 +102,7 @@ fn blocks_of_a_chart_rank_by_the_focal_point_and_mirror_images_alike() {
     ]);
     let chart =
         json!({"categories": {"list": [{"key": 1, "label": "Red"}]}, "subChartFloors": floors});
-    let plan = read(chart.to_string(), &priced(&[])).expect("right");
+    let plan = read(chart.to_string(), &priced(&[])).expect("valid");
     let sections = &plan["sections"];
     assert_eq!(
         each(sections, "name"),
@@ -124,15 +124,15 @@ fn a_chart_has_tables_booths_and_standing_areas() {
         let seats = json!([{"x": x - 15, "y": 100, "label": "1", "accessible": true}, {"x": x + 15, "y": 100, "label": "2", "companionSeat": true}]);
         json!({"label": label, "center": {"x": x, "y": 100}, "radius": 8, "bookAsAWhole": is_whole, "categoryLabel": "Dinner", "seats": seats})
     };
-    let placed = |label: &str, y: i32| json!({"label": label, "center": {"x": 50, "y": y}, "width": 100, "height": 20, "categoryLabel": label, "capacity": 40});
+    let transformed = |label: &str, y: i32| json!({"label": label, "center": {"x": 50, "y": y}, "width": 100, "height": 20, "categoryLabel": label, "capacity": 40});
     let chart = json!({"subChart": {
         "tables": [table("T1", 50, true), table("T2", 150, false)],
-        "booths": [placed("B1", 200)],
-        "generalAdmissionAreas": [placed("Pit", 50)],
+        "booths": [transformed("B1", 200)],
+        "generalAdmissionAreas": [transformed("Pit", 50)],
         "shapes": [{"smartType": "stage", "center": {"x": 50, "y": 10}, "width": 100, "height": 20}],
         "texts": [{"text": "Exit", "centerX": 0, "centerY": 250}],
     }});
-    let plan = read(chart.to_string(), &priced(&[("Pit", "15")])).expect("right");
+    let plan = read(chart.to_string(), &priced(&[("Pit", "15")])).expect("valid");
     assert_eq!(
         each(&plan["sections"], "name"),
         json!(["Pit", "Tables", "Booths"])
@@ -162,14 +162,14 @@ fn a_draft_of_seatmap_pro_is_laid_out_and_numbered() {
     let lawn = json!({"name": "Lawn", "type": "ga", "position": {"x": 0, "y": 300}, "width": 280, "height": 56});
     let draft =
         json!({"schema": {"name": "Summer", "gaCapacity": 70}, "sections": [block, arc, lawn]});
-    let plan = read(draft.to_string(), &priced(&[])).expect("right");
+    let plan = read(draft.to_string(), &priced(&[])).expect("valid");
     let [front, balcony, lawn] = [0, 1, 2].map(|place| &plan["sections"][place]["rows"]);
     assert_eq!(each(front, "name"), json!(["VIII", "IX"]));
     assert_eq!(front[1]["seats"], json!(["12", "10", "08", "04", "02"]));
     assert_eq!(each(front, "aisles_after"), json!([null, ["08"]]));
     assert_eq!(each(front, "accessible"), json!([["12"], null]));
     assert_eq!(each(balcony, "name"), json!(["Z", "AA"]));
-    // It lies over the front, where nobody could pick its seats.
+    // The balcony overlaps the front block, so it gets its own floor.
     assert_eq!(
         (&front[0]["floor"], &balcony[0]["floor"]),
         (&json!("Main"), &json!("Balcony"))
@@ -190,9 +190,9 @@ fn an_imported_plan_is_read_back_as_the_same_hall() {
             ("House hold", "24"),
         ]),
     );
-    let plan = plan.expect("right");
+    let plan = plan.expect("valid");
     let venue = json!({"sections": plan["sections"], "landmarks": plan["landmarks"]});
-    let again = read(venue.to_string(), &priced(&[])).expect("right");
+    let again = read(venue.to_string(), &priced(&[])).expect("valid");
     assert_eq!(
         (&again["sections"], &again["landmarks"]),
         (&plan["sections"], &plan["landmarks"])

@@ -13,7 +13,7 @@ use sheets::Mistake;
 use sheets::columns::Columns;
 use sheets::table::Format;
 
-/// In euros.
+/// Import options with these prices in euros.
 fn priced(prices: &[(&str, &str)]) -> ImportOptions {
     let owned = |(name, price): &(&str, &str)| ((*name).to_owned(), (*price).to_owned());
     ImportOptions {
@@ -29,7 +29,7 @@ fn read(file: impl AsRef<[u8]>, options: &ImportOptions) -> Result<Value, Vec<Mi
     Ok(json!(plan))
 }
 
-/// A field of each in a list.
+/// One field of each element of a list.
 fn each(list: &Value, field: &str) -> Value {
     let list = list.as_array().expect("a list").iter();
     list.map(|one| one[field].clone()).collect()

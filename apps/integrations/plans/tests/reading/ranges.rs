@@ -92,7 +92,7 @@ fn contradictions_and_huge_ranges_are_rejected() {
             "more than 200000",
         ),
     ] {
-        let mistakes = read(format!("{HEADINGS}{lines}"), &priced(&[])).expect_err(lines);
-        assert!(mistakes[0].reason.contains(reason), "{lines}: {mistakes:?}");
+        let errors = read(format!("{HEADINGS}{lines}"), &priced(&[])).expect_err(lines);
+        assert!(errors[0].reason.contains(reason), "{lines}: {errors:?}");
     }
 }

@@ -69,30 +69,26 @@ fn an_invalid_plan_is_rejected_with_its_reason() {
         (String::new(), "the file is empty"),
     ] {
         let shown = &file[..file.len().min(200)];
-        let mistakes = read(&file, &priced(&[])).expect_err(shown);
-        assert!(
-            mistakes[0].reason.contains(expected),
-            "{shown}: {mistakes:?}"
-        );
+        let errors = read(&file, &priced(&[])).expect_err(shown);
+        assert!(errors[0].reason.contains(expected), "{shown}: {errors:?}");
     }
 }
 
 #[test]
 fn the_most_seats_are_read_and_one_more_is_refused() {
     let most = "section,row,seats\nLawn,GA,199998\nBench,1,2\n";
-    assert_eq!(read(most, &priced(&[])).expect("right")["seats"], 200_000);
-    let mistakes =
-        read(format!("{most}Bench,2,1\nBench,3,1\n"), &priced(&[])).expect_err("too many");
-    assert_eq!((mistakes.len(), mistakes[0].line), (1, 4));
+    assert_eq!(read(most, &priced(&[])).expect("valid")["seats"], 200_000);
+    let errors = read(format!("{most}Bench,2,1\nBench,3,1\n"), &priced(&[])).expect_err("too many");
+    assert_eq!((errors.len(), errors[0].line), (1, 4));
 }
 
 #[test]
 fn a_category_that_is_to_be_held_back_must_be_there() {
     let mut options = priced(&[]);
     options.hold_back.push("Pres".to_owned());
-    let mistakes = read("row,seats,category\nA,2,Press\n", &options).expect_err("misspelt");
+    let errors = read("row,seats,category\nA,2,Press\n", &options).expect_err("misspelt");
     assert_eq!(
-        mistakes[0].to_string(),
+        errors[0].to_string(),
         "there is no category Pres; there are Press"
     );
 }

@@ -16,9 +16,9 @@ use crate::mail::Mailer;
 use crate::payments::providers::Attempt;
 
 /// The delay before retrying an email after the mail server's daily quota was used up.
-const TOMORROW: Duration = Duration::from_secs(86_400);
+const QUOTA_RETRY_DELAY: Duration = Duration::from_secs(86_400);
 /// After this many ms of daily retries, the email is left to an operator.
-const TOMORROWS_MS_MAX: u64 = 7 * 86_400_000;
+const QUOTA_RETRY_MS_MAX: u64 = 7 * 86_400_000;
 /// The timeout for querying a recipient.
 const QUERY_TIMEOUT: Duration = Duration::from_secs(5);
 
@@ -30,8 +30,8 @@ async fn query_domain(
     let partition = client.layout().partition_of(entity);
     let query = Query::Domain(Named(domain_query));
     let deadline = Instant::now() + QUERY_TIMEOUT;
-    let asking = client.query(partition, query.clone(), Read::Linearizable, deadline);
-    let mut answer = asking.await.map_err(|error| error.to_string())?.answer;
+    let querying = client.query(partition, query.clone(), Read::Linearizable, deadline);
+    let mut answer = querying.await.map_err(|error| error.to_string())?.answer;
     // A sale can be archived while an email to its consignor is still being retried.
     if let Answer::Away(pack) = answer {
         let inquiry = Inquiry::Ask(pack, Box::new(query))
@@ -82,7 +82,7 @@ async fn consignor(
     }))
 }
 
-/// Asks for a person's name and address.
+/// Queries a user's name and email address.
 pub(crate) async fn addressee(
     client: &GridClient<Unit>,
     domain_query: person::Query,
@@ -139,12 +139,12 @@ pub(super) fn step(running: &RunningJob<'_>, attempt: Attempt<MailOutcome>) -> S
     match attempt {
         Attempt::Done(result) => Step::Done(domains::write_result(&result)),
         Attempt::NotYet | Attempt::Busy => Step::Busy,
-        Attempt::Failed(reason) | Attempt::Refused(reason) => Step::Refused(reason),
-        Attempt::Tomorrow(reason) if age_ms < TOMORROWS_MS_MAX => {
+        Attempt::Failed(reason) | Attempt::Rejected(reason) => Step::Refused(reason),
+        Attempt::QuotaExceeded(reason) if age_ms < QUOTA_RETRY_MS_MAX => {
             tracing::debug!(%partition, number, reason, "a mail is tried again tomorrow");
-            Step::Waits(TOMORROW, reason)
+            Step::Waits(QUOTA_RETRY_DELAY, reason)
         }
-        Attempt::Tomorrow(reason) => Step::GivenUp(reason),
+        Attempt::QuotaExceeded(reason) => Step::GivenUp(reason),
         Attempt::RetryAfter(delay, reason) => Step::RetryAfter(delay, reason),
     }
 }

@@ -136,8 +136,8 @@ impl JobRunner for AppJobRunner {
     }
 
     fn services(&self) -> Vec<MonitoredService> {
-        let mail = self.mailer.as_ref().and_then(Mailer::watched);
-        self.providers.watched().chain(mail).collect()
+        let mail = self.mailer.as_ref().and_then(Mailer::monitored);
+        self.providers.monitored().chain(mail).collect()
     }
 
     fn start_background(self: Arc<Self>, client: &GridClient<Platform>, tasks: &mut JoinSet<()>) {

@@ -20,29 +20,29 @@ const FOLLOW_MS_MAX: u64 = 40 * 86_400_000;
 /// The polling interval of a slow operation, as a share of the time that it has taken so far.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct PollInterval {
-    part: u64,
+    divisor: u64,
     ms_min: u64,
     ms_max: u64,
 }
 
 /// Most payers finish at once. An abandoned payment is polled about 300 times in its first day.
 const PAYER_POLLING: PollInterval = PollInterval {
-    part: 30,
+    divisor: 30,
     ms_min: 500,
     ms_max: 3_600_000,
 };
 
 /// For banks: minutes at first, then hours.
 const BANK_POLLING: PollInterval = PollInterval {
-    part: 10,
+    divisor: 10,
     ms_min: 60_000,
     ms_max: 6 * 3_600_000,
 };
 
 impl PollInterval {
-    /// The pause before the next poll of an operation that has taken `taken_ms`.
-    fn pause(self, taken_ms: u64) -> Duration {
-        Duration::from_millis((taken_ms / self.part).clamp(self.ms_min, self.ms_max))
+    /// The pause before the next poll of an operation that has taken `elapsed_ms`.
+    fn pause(self, elapsed_ms: u64) -> Duration {
+        Duration::from_millis((elapsed_ms / self.divisor).clamp(self.ms_min, self.ms_max))
     }
 }
 
@@ -53,8 +53,8 @@ pub(super) async fn attempt(
     (job_attempt, since): (JobAttempt, Timestamp),
     (domain, task): (PaymentDomain, &payment::Task),
 ) -> Step {
-    let is_followed = client.feature_level() >= LEVEL_MONEY;
-    let taken_ms = job_attempt.now.millis_since(since);
+    let knows_pending_states = client.feature_level() >= LEVEL_MONEY;
+    let elapsed_ms = job_attempt.now.millis_since(since);
     let mut interval = PAYER_POLLING;
     let mut until = None;
     match task {
@@ -66,7 +66,7 @@ pub(super) async fn attempt(
             let why = "the operator's balance at the provider is too low for the refund";
             return Step::Waits(pause, why.to_owned());
         }
-        payment::Task::Follow { .. } if taken_ms > FOLLOW_MS_MAX => {
+        payment::Task::Follow { .. } if elapsed_ms > FOLLOW_MS_MAX => {
             let text = "the bank has had the refund for forty days: ask the payment provider";
             return Step::GivenUp(text.to_owned());
         }
@@ -76,12 +76,14 @@ pub(super) async fn attempt(
         } => interval = BANK_POLLING,
         // The payment was abandoned, so it can only arrive late: poll slowly.
         payment::Task::Watch { until: None, .. }
-            if is_followed && providers.polls_in_bulk(task) =>
+            if knows_pending_states && providers.polls_in_bulk(task) =>
         {
             interval = BANK_POLLING;
         }
-        payment::Task::Watch { until: over_at, .. } => {
-            until = *over_at;
+        payment::Task::Watch {
+            until: deadline, ..
+        } => {
+            until = *deadline;
             match providers.wait(task, (since, job_attempt.now)).await {
                 WaitOutcome::Done(result) => return Step::Done(write_result(&result)),
                 WaitOutcome::Open => return Step::Again(Duration::ZERO),
@@ -102,13 +104,13 @@ pub(super) async fn attempt(
         .attempt_for(job_attempt, (domain, task), address.as_deref())
         .await;
     let attempted = match attempted {
-        Attempt::Done(result) if !is_followed => for_older_builds(result),
+        Attempt::Done(result) if !knows_pending_states => for_older_builds(result),
         attempted => attempted,
     };
     match attempted {
         Attempt::Done(result) => Step::Done(write_result(&result)),
         Attempt::NotYet => {
-            let pause = interval.pause(taken_ms);
+            let pause = interval.pause(elapsed_ms);
             let left_ms = until.map(|until| until.millis_since(job_attempt.now));
             let left = left_ms.filter(|left_ms| *left_ms > 0);
             Step::Again(left.map_or(pause, |left_ms| pause.min(Duration::from_millis(left_ms))))
@@ -116,7 +118,7 @@ pub(super) async fn attempt(
         Attempt::Busy => Step::Busy,
         Attempt::Failed(reason) => Step::Unreachable(None, reason),
         Attempt::RetryAfter(delay, reason) => Step::Unreachable(Some(delay), reason),
-        Attempt::Refused(reason) | Attempt::Tomorrow(reason) => Step::Refused(reason),
+        Attempt::Rejected(reason) | Attempt::QuotaExceeded(reason) => Step::Refused(reason),
     }
 }
 

@@ -37,7 +37,7 @@ use crate::sandbox::paragraphs;
 use push::PushPayload;
 pub use push::PushSender;
 pub(crate) use push::unless_stale;
-use smtp_errors::{RetryAdvice, is_of_server, reason};
+use smtp_errors::{RetryAdvice, is_server_error, reason};
 pub use texts::{BUILT_IN, TextError};
 use texts::{RenderedMail, Texts};
 
@@ -70,16 +70,12 @@ pub type TemplateSource = Arc<
 /// Why mails cannot be sent as configured.
 #[derive(Debug, thiserror::Error)]
 pub enum MailError {
-    /// The server's URL is invalid.
     #[error("mail.server_url: {0}")]
     Server(String),
-    /// The sender's address is invalid.
     #[error("mail.from: {0} is no address, such as Northern Lights <tickets@example.com>")]
     From(String),
-    /// The password cannot be read.
     #[error("mail.password_file: {0}")]
     Password(std::io::Error),
-    /// See [`TextError`].
     #[error("mail.texts_dir: {0}")]
     Texts(#[from] TextError),
 }
@@ -112,9 +108,6 @@ impl std::fmt::Debug for Mailer {
 
 impl Mailer {
     /// Creates a mailer. `own_pages` is the base URL of links, unless the settings have a `pages_url`.
-    ///
-    /// # Errors
-    /// See [`MailError`].
     pub fn new(
         settings: &MailSettings,
         own_pages: &str,
@@ -151,7 +144,6 @@ impl Mailer {
         })
     }
 
-    /// Adds web push.
     #[must_use]
     pub fn with_pushes(self, pushes: PushSender) -> Self {
         let pushes = Some(Arc::new(pushes));
@@ -168,12 +160,12 @@ impl Mailer {
         let Some(pushes) = &self.pushes else {
             return Attempt::Done(MailOutcome::Nowhere);
         };
-        let written = (self.variables)(user, mail.clone(), language.clone())
+        let rendered = (self.variables)(user, mail.clone(), language.clone())
             .await
             .and_then(|(variables, _)| {
                 let RenderedMail { subject, lead, .. } =
                     self.texts
-                        .write(language.as_deref(), mail.kind, &variables)?;
+                        .render(language.as_deref(), mail.kind, &variables)?;
                 let page = |name: &str| variables["pages"][name].as_str();
                 Ok(PushPayload {
                     title: subject,
@@ -184,10 +176,10 @@ impl Mailer {
                 })
             });
         let contact = format!("mailto:{}", self.from.email);
-        match written {
-            Ok(pushed) => {
+        match rendered {
+            Ok(payload) => {
                 pushes
-                    .send((&to, &contact), &pushed, mail.kind.is_passing())
+                    .send((&to, &contact), &payload, mail.kind.is_passing())
                     .await
             }
             Err(why) => Attempt::Failed(why),
@@ -204,28 +196,28 @@ impl Mailer {
         let (Some(server), Some(addressee)) = (&self.server, addressee) else {
             return Attempt::Done(MailOutcome::Nowhere);
         };
-        let message = match self.write((user, key), addressee, mail).await {
+        let message = match self.render((user, key), addressee, mail).await {
             Ok(Some(message)) => message,
             Ok(None) => return Attempt::Done(MailOutcome::Refused),
             Err(why) => return Attempt::Failed(why),
         };
         let began = Instant::now();
         let sending = tokio::time::timeout(self.timeout, server.send(message));
-        let (attempt, is_of_server) = match sending.await {
+        let (attempt, is_server_error) = match sending.await {
             Err(_) => (Attempt::Failed(timeout_error()), true),
             Ok(Ok(_)) => (Attempt::Done(MailOutcome::Sent), false),
             Ok(Err(error)) => {
                 let attempt = match RetryAdvice::of(&error) {
-                    RetryAdvice::Unknown => Attempt::Done(MailOutcome::Unknown),
-                    RetryAdvice::Tomorrow => Attempt::Tomorrow(reason(&error)),
+                    RetryAdvice::Never => Attempt::Done(MailOutcome::Unknown),
+                    RetryAdvice::Tomorrow => Attempt::QuotaExceeded(reason(&error)),
                     RetryAdvice::Soon => Attempt::Failed(reason(&error)),
                 };
-                (attempt, is_of_server(&error))
+                (attempt, is_server_error(&error))
             }
         };
         count(&attempt);
         let request_outcome = match &attempt {
-            Attempt::Failed(why) if is_of_server => RequestOutcome::Failed(why),
+            Attempt::Failed(why) if is_server_error => RequestOutcome::Failed(why),
             _ => RequestOutcome::Responded,
         };
         match request_outcome {
@@ -233,8 +225,8 @@ impl Mailer {
             _ => self.server_failures.store(0, Ordering::Relaxed),
         }
         let took = began.elapsed().min(self.timeout);
-        self.outages.note(MAIL, "mail", took, request_outcome);
-        if let Attempt::Tomorrow(reason) = &attempt
+        self.outages.record(MAIL, "mail", took, request_outcome);
+        if let Attempt::QuotaExceeded(reason) = &attempt
             && let Some(mails) = self.outages.count_for_log()
         {
             tracing::warn!(
@@ -251,7 +243,7 @@ impl Mailer {
     }
 
     /// The mail server, for health reports; `None` if none is configured.
-    pub(crate) fn watched(&self) -> Option<MonitoredService> {
+    pub(crate) fn monitored(&self) -> Option<MonitoredService> {
         self.server.as_ref().map(|_| MonitoredService {
             name: MAIL,
             host: self.host.clone(),
@@ -265,20 +257,20 @@ impl Mailer {
             return;
         };
         let began = Instant::now();
-        let wrong = match tokio::time::timeout(self.timeout, server.test_connection()).await {
+        let failure = match tokio::time::timeout(self.timeout, server.test_connection()).await {
             Err(_) => Some(timeout_error()),
             Ok(Ok(_)) => None,
             Ok(Err(error)) => Some(reason(&error)),
         };
-        let request_outcome = wrong
+        let request_outcome = failure
             .as_deref()
             .map_or(RequestOutcome::Responded, RequestOutcome::Failed);
         let took = began.elapsed().min(self.timeout);
-        self.outages.note_probe(MAIL, took, request_outcome);
+        self.outages.record_probe(MAIL, took, request_outcome);
     }
 
     /// Renders the email; `None` if the address is invalid.
-    async fn write(
+    async fn render(
         &self,
         (user, key): (UserId, Uuid),
         addressee: Addressee,
@@ -294,14 +286,14 @@ impl Mailer {
         let name = addressee.name.filter(|_| !addressee.is_unproven);
         variables["name"] = name.clone().into();
         variables["code"] = addressee.code.into();
-        let is_page = |(_, media_type, _): &MailAttachment| *media_type == "application/pdf";
-        variables["has_files"] = files.iter().any(is_page).into();
+        let is_pdf = |(_, media_type, _): &MailAttachment| *media_type == "application/pdf";
+        variables["has_files"] = files.iter().any(is_pdf).into();
         let language = addressee.language.as_deref();
         let RenderedMail {
             subject,
             text,
             lead,
-        } = self.texts.write(language, mail.kind, &variables)?;
+        } = self.texts.render(language, mail.kind, &variables)?;
         // Without an envelope, the builder would parse the addresses back out of the headers.
         let envelope = Envelope::new(Some(self.from.email.clone()), vec![address.clone()]);
         let to = Mailbox::new(name, address);
@@ -326,10 +318,10 @@ impl Mailer {
             let message = message.singlepart(SinglePart::plain(lead));
             return message.map(Some).map_err(|error| error.to_string());
         }
-        let both = MultiPart::alternative()
+        let alternatives = MultiPart::alternative()
             .singlepart(SinglePart::plain(text.clone()))
-            .singlepart(SinglePart::html(page(&text)));
-        let mut parts = MultiPart::mixed().multipart(both);
+            .singlepart(SinglePart::html(to_html(&text)));
+        let mut parts = MultiPart::mixed().multipart(alternatives);
         for (name, media_type, bytes) in files {
             let kind = ContentType::parse(media_type).map_err(|error| error.to_string())?;
             parts = parts.singlepart(Attachment::new(name).body(bytes, kind));
@@ -340,16 +332,16 @@ impl Mailer {
 
     /// Prefixes the page paths with the base URL.
     fn make_links_absolute(&self, variables: &mut Value) {
-        let whole = |path: &mut Value| {
+        let make_absolute = |path: &mut Value| {
             if let Some(text) = path.as_str() {
                 *path = format!("{}{text}", self.pages_url).into();
             }
         };
         if let Some(pages) = variables["pages"].as_object_mut() {
-            pages.values_mut().for_each(whole);
+            pages.values_mut().for_each(make_absolute);
         }
         if let Some(page) = variables.pointer_mut("/event/page") {
-            whole(page);
+            make_absolute(page);
         }
     }
 }
@@ -366,7 +358,7 @@ fn timeout_error() -> String {
 fn count(attempt: &Attempt<MailOutcome>) {
     let outcome = match attempt {
         Attempt::Done(MailOutcome::Sent) => "sent",
-        Attempt::Done(MailOutcome::Unknown) | Attempt::Tomorrow(_) => "refused",
+        Attempt::Done(MailOutcome::Unknown) | Attempt::QuotaExceeded(_) => "refused",
         _ => return,
     };
     metrics::counter!("grid_mails_total", "outcome" => outcome).increment(1);
@@ -385,7 +377,7 @@ fn address(text: &str) -> Option<Address> {
 }
 
 /// Renders the plain text as HTML.
-fn page(text: &str) -> String {
+fn to_html(text: &str) -> String {
     let paragraphs = paragraphs(text);
     format!(
         "<!doctype html><html><head><meta charset=\"utf-8\"></head>\
@@ -398,8 +390,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn users_text_is_text_on_the_page_too() {
-        let page = page("Hello <b>Ann</b>,\n\nsee https://tickets.example/orders?a=1&b=\"2\n\nBye");
+    fn user_text_is_escaped_in_html() {
+        let page =
+            to_html("Hello <b>Ann</b>,\n\nsee https://tickets.example/orders?a=1&b=\"2\n\nBye");
         assert!(
             page.contains("<p>Hello &lt;b&gt;Ann&lt;/b&gt;,</p>"),
             "{page}"
@@ -413,8 +406,8 @@ mod tests {
     fn mailer(server_url: Option<String>) -> Mailer {
         let variables = serde_json::json!({"pages": {"orders": "/orders", "stop": STOP}});
         let variables: TemplateSource = Arc::new(move |_, _, _| {
-            let told = Ok((variables.clone(), Vec::new()));
-            Box::pin(std::future::ready(told))
+            let result = Ok((variables.clone(), Vec::new()));
+            Box::pin(std::future::ready(result))
         });
         let settings = MailSettings {
             server_url,
@@ -437,29 +430,29 @@ mod tests {
         Mail::of(MailKind::TicketsReady)
     }
 
-    const WHO: (UserId, Uuid) = (UserId(Uuid::nil()), Uuid::nil());
+    const RECIPIENT: (UserId, Uuid) = (UserId(Uuid::nil()), Uuid::nil());
 
-    async fn written(is_unproven: bool) -> String {
+    async fn rendered(is_unproven: bool) -> String {
         let (mailer, mail) = (mailer(None), tickets_ready());
-        let written = mailer.write(WHO, ann(is_unproven), &mail).await;
-        let written = written.expect("written").expect("an address");
+        let rendered = mailer.render(RECIPIENT, ann(is_unproven), &mail).await;
+        let rendered = rendered.expect("written").expect("an address");
         // RFC 5322 lets long lines go on after a space.
-        String::from_utf8_lossy(&written.formatted()).replace("\r\n ", " ")
+        String::from_utf8_lossy(&rendered.formatted()).replace("\r\n ", " ")
     }
 
     #[tokio::test]
     async fn emails_have_an_unsubscribe_header() {
-        let written = written(false).await;
+        let rendered = rendered(false).await;
         let link = format!("List-Unsubscribe: <https://tickets.example{STOP}>\r\n");
-        assert!(written.contains(&link), "{written}");
+        assert!(rendered.contains(&link), "{rendered}");
         let post = "List-Unsubscribe-Post: List-Unsubscribe=One-Click\r\n";
-        assert!(written.contains(post), "{written}");
+        assert!(rendered.contains(post), "{rendered}");
     }
 
     #[tokio::test]
     async fn user_supplied_text_is_not_sent_to_an_unconfirmed_address() {
-        assert!(written(false).await.contains("prize.example"));
-        let unproven = written(true).await;
+        assert!(rendered(false).await.contains("prize.example"));
+        let unproven = rendered(true).await;
         assert!(!unproven.contains("prize.example"), "{unproven}");
     }
 
@@ -472,9 +465,9 @@ mod tests {
         tokio::spawn(async move {
             while let Ok((stream, _)) = listener.accept().await {
                 let mut stream = BufReader::new(stream);
-                let mut said = "220 here\r\n".to_owned();
+                let mut reply = "220 here\r\n".to_owned();
                 let mut line = String::new();
-                while stream.write_all(said.as_bytes()).await.is_ok() {
+                while stream.write_all(reply.as_bytes()).await.is_ok() {
                     line.clear();
                     if stream.read_line(&mut line).await.unwrap_or(0) == 0 {
                         break;
@@ -484,7 +477,7 @@ mod tests {
                     } else {
                         "250 OK"
                     };
-                    said = format!("{word}\r\n");
+                    reply = format!("{word}\r\n");
                 }
             }
         });
@@ -496,12 +489,12 @@ mod tests {
         let attempt = async |answer| {
             let mailer = mailer(Some(server(answer).await));
             mailer
-                .attempt(WHO, Some(ann(false)), &tickets_ready())
+                .attempt(RECIPIENT, Some(ann(false)), &tickets_ready())
                 .await
         };
         let quota = attempt("550 5.4.5 Daily user sending limit exceeded").await;
         assert!(
-            matches!(&quota, Attempt::Tomorrow(why) if why.contains("5.4.5")),
+            matches!(&quota, Attempt::QuotaExceeded(why) if why.contains("5.4.5")),
             "{quota:?}"
         );
         let unknown = attempt("550 5.1.1 No such user").await;
@@ -519,23 +512,23 @@ mod tests {
         let mut silent = mailer(Some(url));
         silent.timeout = Duration::from_millis(100);
         let attempt = silent
-            .attempt(WHO, Some(ann(false)), &tickets_ready())
+            .attempt(RECIPIENT, Some(ann(false)), &tickets_ready())
             .await;
         assert!(matches!(attempt, Attempt::Failed(_)), "{attempt:?}");
-        let trouble = silent.watched().and_then(|server| server.read().trouble);
+        let trouble = silent.monitored().and_then(|server| server.read().trouble);
         let error = trouble.expect("an outage is reported").error;
         assert!(error.contains("says nothing"), "{error}");
 
         let defers = mailer(Some(server("450 4.2.0 Greylisted").await));
         defers
-            .attempt(WHO, Some(ann(false)), &tickets_ready())
+            .attempt(RECIPIENT, Some(ann(false)), &tickets_ready())
             .await;
-        let server = defers.watched().expect("it is configured").read();
+        let server = defers.monitored().expect("it is configured").read();
         assert_eq!((server.name.as_str(), server.trouble), (MAIL, None));
     }
 
     #[test]
-    fn addresses_of_other_scripts_are_spelled_as_servers_know_them() {
+    fn international_domains_are_converted_to_punycode() {
         let spelled = address("ann@bücher.example").expect("an address");
         assert_eq!(spelled.to_string(), "ann@xn--bcher-kva.example");
         assert_eq!(address("nobody"), None);

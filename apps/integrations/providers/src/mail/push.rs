@@ -21,7 +21,7 @@ use crate::net::service::Service;
 use crate::payments::providers::Attempt;
 
 /// How long a short-lived notification, such as "you were outbid", is worth delivering.
-const PASSING_TTL: Duration = Duration::from_secs(900);
+const SHORT_TTL: Duration = Duration::from_secs(900);
 /// The same for other notifications.
 const TTL: Duration = Duration::from_secs(86_400);
 /// Paused endpoints that a node remembers: at most 2 MiB. Beyond that, only the rejected push itself waits.
@@ -41,32 +41,32 @@ pub(super) struct PushPayload {
     pub(super) stop: Option<String>,
 }
 
-const fn ttl(is_passing: bool) -> Duration {
-    if is_passing { PASSING_TTL } else { TTL }
+const fn ttl(is_short_lived: bool) -> Duration {
+    if is_short_lived { SHORT_TTL } else { TTL }
 }
 
 /// Drops a push of this age if the delay that its service requested would outlast its time to live.
 pub(crate) fn unless_stale(
     attempt: Attempt<MailOutcome>,
-    is_passing: bool,
+    is_short_lived: bool,
     age: Duration,
 ) -> Attempt<MailOutcome> {
     match attempt {
-        Attempt::RetryAfter(delay, _) if age + delay > ttl(is_passing) => {
+        Attempt::RetryAfter(delay, _) if age + delay > ttl(is_short_lived) => {
             Attempt::Done(MailOutcome::Refused)
         }
         attempt => attempt,
     }
 }
 
-/// See the module.
+/// Sends push notifications to browsers.
 pub struct PushSender {
     key: PushKey,
     allowed: Vec<String>,
-    /// For services on this machine.
-    plain: Service,
-    /// `None` where the system knows no authorities to check certificates with.
-    sealed: Option<Service>,
+    /// For loopback services.
+    http: Service,
+    /// `None` if the system has no root certificates.
+    https: Option<Service>,
     /// The end of each endpoint's `Retry-After`. Rate limits apply to an endpoint, not to its service (RFC 8030, 8.4).
     paused: Mutex<BTreeMap<String, Instant>>,
 }
@@ -81,13 +81,13 @@ impl PushSender {
     /// Signs with `key`, and sends only to the `allowed` services.
     ///
     /// # Errors
-    /// When no client can be made.
+    /// If the HTTP client cannot be built.
     pub fn new(key: PushKey, allowed: Vec<String>) -> std::io::Result<Self> {
         Ok(Self {
             key,
             allowed,
-            plain: Service::new("http://", None, |_| None)?,
-            sealed: Service::new("https://", None, |_| None).ok(),
+            http: Service::new("http://", None, |_| None)?,
+            https: Service::new("https://", None, |_| None).ok(),
             paused: Mutex::default(),
         })
     }
@@ -96,8 +96,8 @@ impl PushSender {
     pub(super) async fn send(
         &self,
         (to, contact): (&Subscription, &str),
-        pushed: &PushPayload,
-        is_passing: bool,
+        payload: &PushPayload,
+        is_short_lived: bool,
     ) -> Attempt<MailOutcome> {
         if !push::is_allowed(&to.endpoint, &self.allowed) {
             return Attempt::Done(MailOutcome::Nowhere);
@@ -105,29 +105,30 @@ impl PushSender {
         if let Some(left) = self.pause_left(&to.endpoint) {
             return Attempt::RetryAfter(left, "the push service has requested a pause".to_owned());
         }
-        let service = match (to.endpoint.starts_with("http://"), &self.sealed) {
-            (true, _) => &self.plain,
-            (false, Some(sealed)) => sealed,
+        let service = match (to.endpoint.starts_with("http://"), &self.https) {
+            (true, _) => &self.http,
+            (false, Some(https)) => https,
             (false, None) => {
                 return Attempt::Failed("this system knows no certificate authorities".to_owned());
             }
         };
         let bytes = |text: &str| URL_SAFE_NO_PAD.decode(text).unwrap_or_default();
-        let text = serde_json::to_vec(pushed).unwrap_or_default();
-        let sealed = push::seal(&bytes(&to.p256dh), &bytes(&to.auth), &text);
+        let text = serde_json::to_vec(payload).unwrap_or_default();
+        let encrypted = push::seal(&bytes(&to.p256dh), &bytes(&to.auth), &text);
         let now_s = u64::try_from(jiff::Timestamp::now().as_second()).unwrap_or(0);
-        let (Ok(sealed), Some(login)) =
-            (sealed, self.key.authorization(&to.endpoint, contact, now_s))
-        else {
+        let (Ok(encrypted), Some(authorization)) = (
+            encrypted,
+            self.key.authorization(&to.endpoint, contact, now_s),
+        ) else {
             return Attempt::Done(MailOutcome::Refused);
         };
         let request = Request::post(&to.endpoint)
-            .header("authorization", login)
+            .header("authorization", authorization)
             .header("content-encoding", "aes128gcm")
             .header("content-type", "application/octet-stream")
-            .header("ttl", ttl(is_passing).as_secs())
-            .header("urgency", if is_passing { "high" } else { "normal" });
-        match service.send(request, sealed).await {
+            .header("ttl", ttl(is_short_lived).as_secs())
+            .header("urgency", if is_short_lived { "high" } else { "normal" });
+        match service.send(request, encrypted).await {
             Ok(response) => self.outcome(&to.endpoint, &response),
             Err(why) => Attempt::Failed(why),
         }

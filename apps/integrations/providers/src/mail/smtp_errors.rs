@@ -10,7 +10,7 @@ use lettre::transport::smtp::Error as SmtpError;
 
 /// The length to which a mail server's error is truncated, in characters.
 const REASON_CHARS_MAX: usize = 200;
-/// Of RFC 3463: the mailbox, or its whole domain, does not exist; 5.1.10 is Exchange's word for it.
+/// The enhanced status codes (RFC 3463) of a mailbox or domain that does not exist. Exchange uses 5.1.10.
 const UNKNOWN: [&str; 6] = ["5.1.1", "5.1.2", "5.1.3", "5.1.6", "5.1.10", "5.2.1"];
 /// Phrases of servers that send no enhanced status code.
 const UNKNOWN_WORDS: [&str; 10] = [
@@ -32,7 +32,7 @@ const QUOTA_WORDS: [&str; 3] = ["quota", "daily", "limit exceeded"];
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum RetryAdvice {
     /// The address does not exist: do not retry.
-    Unknown,
+    Never,
     /// The server rejects this email, or this sender, for now.
     Tomorrow,
     /// The server is down or busy, or rejects the login.
@@ -40,7 +40,6 @@ pub(super) enum RetryAdvice {
 }
 
 impl RetryAdvice {
-    /// Classifies an SMTP error.
     pub(super) fn of(error: &SmtpError) -> Self {
         Self::read(error.status().map(u16::from), &error.to_string())
     }
@@ -49,7 +48,7 @@ impl RetryAdvice {
         let text = text.to_lowercase();
         let has = |words: &[&str]| words.iter().any(|word| text.contains(word));
         match code {
-            // RFC 4954: it wants a login, or another one; RFC 5321: it offers no service.
+            // Authentication is required or has failed (RFC 4954), or the server accepts no email (RFC 5321).
             None | Some(521 | 530 | 534 | 535 | 538) => Self::Soon,
             Some(400..=499) if has(&QUOTA_WORDS) => Self::Tomorrow,
             Some(400..=499) => Self::Soon,
@@ -59,7 +58,7 @@ impl RetryAdvice {
                     None => matches!(code, 550 | 551 | 553) && has(&UNKNOWN_WORDS),
                 };
                 match is_unknown {
-                    true => Self::Unknown,
+                    true => Self::Never,
                     false => Self::Tomorrow,
                 }
             }
@@ -68,14 +67,14 @@ impl RetryAdvice {
 }
 
 /// Whether an error is about the server, not about one mail: nothing is sent while it lasts.
-pub(super) fn is_of_server(error: &SmtpError) -> bool {
-    !error.is_client() && is_of_all(error.status().map(u16::from), &error.to_string())
+pub(super) fn is_server_error(error: &SmtpError) -> bool {
+    !error.is_client() && affects_all_emails(error.status().map(u16::from), &error.to_string())
 }
 
-fn is_of_all(code: Option<u16>, text: &str) -> bool {
+fn affects_all_emails(code: Option<u16>, text: &str) -> bool {
     match code {
         None => true,
-        // RFC 5321: it is closing; RFC 4954: it cannot check logins, wants one, or another one.
+        // The server is shutting down (RFC 5321), or authentication is unavailable, required or has failed (RFC 4954).
         Some(421 | 432 | 454 | 521 | 530 | 534 | 535 | 538) => true,
         // RFC 3463: the mail system.
         Some(400..=499) => enhanced_code(text).is_some_and(|enhanced| enhanced.starts_with("4.3.")),
@@ -100,7 +99,7 @@ fn enhanced_code(text: &str) -> Option<&str> {
 /// The error's text, without the recipient's address.
 pub(super) fn reason(error: &SmtpError) -> String {
     let text = match (error.status(), error.source()) {
-        // The library's words for an end in the middle of an answer.
+        // This is how lettre reports a truncated reply.
         (None, _) if error.is_response() => {
             "it cuts the connection, or is no mail server".to_owned()
         }
@@ -122,15 +121,15 @@ mod tests {
             (
                 550,
                 "5.1.1 The email account that you tried to reach does not exist",
-                RetryAdvice::Unknown,
+                RetryAdvice::Never,
             ),
             (
                 550,
                 "5.1.10 RESOLVER.ADR.RecipientNotFound",
-                RetryAdvice::Unknown,
+                RetryAdvice::Never,
             ),
-            (550, "No such user here", RetryAdvice::Unknown),
-            (550, "#5.1.1 unknown mailbox", RetryAdvice::Unknown),
+            (550, "No such user here", RetryAdvice::Never),
+            (550, "#5.1.1 unknown mailbox", RetryAdvice::Never),
             (
                 550,
                 "5.4.5 Daily user sending limit exceeded",
@@ -169,7 +168,7 @@ mod tests {
 
     #[test]
     fn a_deferred_email_is_not_a_server_outage() {
-        for (code, text, is_of_server) in [
+        for (code, text, is_server_error) in [
             (None, "Connection error", true),
             (Some(421), "4.3.2 Shutting down", true),
             (Some(452), "4.3.1 Insufficient system storage", true),
@@ -178,7 +177,7 @@ mod tests {
             (Some(451), "Try again", false),
             (Some(550), "5.1.1 No such user", false),
         ] {
-            assert_eq!(is_of_all(code, text), is_of_server, "{text}");
+            assert_eq!(affects_all_emails(code, text), is_server_error, "{text}");
         }
     }
 }

@@ -29,18 +29,13 @@ const LAST_REQUIRED: MailKind = MailKind::EventCancelled;
 /// Why the texts cannot be used.
 #[derive(Debug, thiserror::Error)]
 pub enum TextError {
-    /// The folder or a file in it cannot be read.
     #[error("{}: {error}", path.display())]
     Unreadable {
-        /// The folder or file.
         path: PathBuf,
-        /// The cause.
         error: std::io::Error,
     },
-    /// A file is invalid.
     #[error("{}: {why}", path.display())]
-    Wrong {
-        /// The file.
+    Invalid {
         path: PathBuf,
         /// The error and its position.
         why: String,
@@ -55,7 +50,7 @@ struct Text {
     text: String,
 }
 
-/// One language.
+/// The templates and formats of one language.
 #[derive(Clone, Debug, Deserialize)]
 struct Language {
     date: String,
@@ -71,7 +66,7 @@ struct Language {
 
 impl Language {
     /// An amount such as `1200.00 EUR` as this language writes it.
-    fn write_money(&self, money: &str) -> String {
+    fn format_money(&self, money: &str) -> String {
         let decimal = self.decimal.as_deref().unwrap_or(".");
         // The sign must not be grouped as a digit.
         let (sign, amount) = money.split_at(usize::from(money.starts_with('-')));
@@ -80,15 +75,15 @@ impl Language {
     }
 
     /// Formats all amounts among the template variables, including those of each lot.
-    fn write_amounts(&self, variables: &mut Value) {
+    fn format_amounts(&self, variables: &mut Value) {
         for field in ["money", "balance", "hammer", "commission"] {
             if let Some(Value::String(money)) = variables.get_mut(field) {
-                *money = self.write_money(money);
+                *money = self.format_money(money);
             }
         }
         let lots = variables.get_mut("lots").and_then(Value::as_array_mut);
         for lot in lots.into_iter().flatten() {
-            self.write_amounts(lot);
+            self.format_amounts(lot);
         }
     }
 }
@@ -97,7 +92,7 @@ impl Language {
 pub(super) struct RenderedMail {
     pub(super) subject: String,
     pub(super) text: String,
-    /// Its first paragraph after the greeting, for phones.
+    /// The first paragraph after the greeting, for pushes and text messages.
     pub(super) lead: String,
 }
 
@@ -110,9 +105,6 @@ pub(super) struct Texts {
 
 impl Texts {
     /// Loads the built-in templates, and replaces them with those in the operator's folder.
-    ///
-    /// # Errors
-    /// See [`TextError`].
     pub(super) fn read(folder: Option<&Path>) -> Result<Self, TextError> {
         let mut languages = BTreeMap::new();
         for (name, text) in BUILT_IN {
@@ -140,13 +132,13 @@ impl Texts {
                 // Windows editors add a byte order mark.
                 let text = text.trim_start_matches('\u{feff}');
                 let name = name.to_lowercase();
-                let mut own = language(&path, text)?;
+                let mut custom = language(&path, text)?;
                 if let Some(built_in) = languages.get(&name) {
                     for (kind, text) in &built_in.mails {
-                        own.mails.entry(*kind).or_insert_with(|| text.clone());
+                        custom.mails.entry(*kind).or_insert_with(|| text.clone());
                     }
                 }
-                languages.insert(name, own);
+                languages.insert(name, custom);
             }
         }
         Ok(Self {
@@ -155,7 +147,7 @@ impl Texts {
         })
     }
 
-    /// The nearest to a person's language that has such a mail: `pt-br`, else `pt`, else the default.
+    /// The closest language that has this template: `pt-br`, else `pt`, else the default.
     fn language(&self, wanted: Option<&str>, kind: MailKind) -> Option<&Language> {
         let wanted = wanted.unwrap_or_default().to_lowercase();
         let general = wanted.split('-').next().unwrap_or_default();
@@ -168,7 +160,7 @@ impl Texts {
     ///
     /// # Errors
     /// If one of the operator's templates fails.
-    pub(super) fn write(
+    pub(super) fn render(
         &self,
         wanted: Option<&str>,
         kind: MailKind,
@@ -178,11 +170,11 @@ impl Texts {
         let language = language.ok_or("there is no language")?;
         let text = language.mails.get(&kind).ok_or("there is no such text")?;
         let mut variables = variables.clone();
-        write_dates(&mut variables, &language.date);
-        language.write_amounts(&mut variables);
+        format_dates(&mut variables, &language.date);
+        language.format_amounts(&mut variables);
         let write = |template: &str| {
-            let written = self.compiled.render(template, &variables);
-            written.map_err(|error| error.to_string())
+            let rendered = self.compiled.render(template, &variables);
+            rendered.map_err(|error| error.to_string())
         };
         let parts = [&language.greeting, &text.text, &language.closing];
         let parts: Vec<String> = parts
@@ -208,34 +200,34 @@ impl Texts {
 }
 
 fn language(path: &Path, text: &str) -> Result<Language, TextError> {
-    let wrong = |why: String| TextError::Wrong {
+    let invalid = |why: String| TextError::Invalid {
         path: path.to_owned(),
         why,
     };
-    let language: Language = toml::from_str(text).map_err(|error| wrong(error.to_string()))?;
+    let language: Language = toml::from_str(text).map_err(|error| invalid(error.to_string()))?;
     if let Some(missing) = MailKind::ALL
         .iter()
         .find(|kind| !language.mails.contains_key(kind) && **kind <= LAST_REQUIRED)
     {
         let name = serde_json::to_value(missing).unwrap_or_default();
         let name = name.as_str().unwrap_or_default();
-        return Err(wrong(format!("the part [{name}] is missing")));
+        return Err(invalid(format!("the part [{name}] is missing")));
     }
     let engine = engine();
     let mails = language.mails.values();
     let templates = mails.flat_map(|text| [&text.subject, &text.text]);
     for template in templates.chain([&language.greeting, &language.closing]) {
         let read = engine.template_from_str(template);
-        read.map_err(|error| wrong(format!("{error}, in: {}", template.trim())))?;
+        read.map_err(|error| invalid(format!("{error}, in: {}", template.trim())))?;
     }
     let sample = jiff::Timestamp::UNIX_EPOCH.to_zoned(jiff::tz::TimeZone::UTC);
     let date = jiff::fmt::strtime::format(&language.date, &sample);
-    date.map_err(|error| wrong(format!("date: {error}")))?;
+    date.map_err(|error| invalid(format!("date: {error}")))?;
     Ok(language)
 }
 
 /// Formats a time with its zone, because the reader's time zone is unknown.
-fn write_date(at: &Zoned, format: &str) -> Option<String> {
+fn format_date(at: &Zoned, format: &str) -> Option<String> {
     let text = jiff::fmt::strtime::format(format, at).ok()?;
     let names_zone = ["%Z", "%z", "%:z", "%Q", "%:Q"];
     if names_zone.iter().any(|name| format.contains(name)) {
@@ -245,10 +237,10 @@ fn write_date(at: &Zoned, format: &str) -> Option<String> {
 }
 
 /// Formats all times among the template variables.
-fn write_dates(variables: &mut Value, format: &str) {
+fn format_dates(variables: &mut Value, format: &str) {
     let write = |value: &mut Value| {
         let at = value.as_str().and_then(|text| text.parse::<Zoned>().ok());
-        let text = at.and_then(|at| write_date(&at, format));
+        let text = at.and_then(|at| format_date(&at, format));
         *value = text.map_or(Value::Null, Value::String);
     };
     for field in ["/event/starts_at", "/event/return_until", "/until"] {
@@ -383,12 +375,12 @@ mod tests {
     }
 
     #[test]
-    fn every_mail_is_written_in_every_language_with_all_that_it_names() {
+    fn every_email_renders_its_variables_in_every_language() {
         let texts = Texts::read(None).expect("built in");
         for (language, _) in BUILT_IN {
             for kind in MailKind::ALL {
                 let RenderedMail { subject, text, .. } = texts
-                    .write(Some(language), kind, &sample_values())
+                    .render(Some(language), kind, &sample_values())
                     .expect("written");
                 let whole = format!("{subject}\n{text}").replace("378,00", "378.00");
                 assert!(!whole.contains("{{") && !whole.contains("{%"), "{whole}");
@@ -415,7 +407,7 @@ mod tests {
             for (name, value) in change.as_object().expect("an object") {
                 variables[name] = value.clone();
             }
-            texts.write(None, kind, &variables).expect("written").text
+            texts.render(None, kind, &variables).expect("written").text
         };
         let returnable = text(MailKind::TicketsReady, json!({}));
         assert!(
@@ -439,8 +431,8 @@ mod tests {
         for (name, value) in changes.as_object().expect("an object") {
             variables[name] = value.clone();
         }
-        let written = texts.write(Some(language), kind, &variables);
-        written.expect("written").text
+        let rendered = texts.render(Some(language), kind, &variables);
+        rendered.expect("written").text
     }
 
     #[test]
@@ -493,7 +485,7 @@ mod tests {
     #[test]
     fn amounts_are_written_as_the_language_does() {
         let texts = Texts::read(None).expect("built in");
-        for (language, money, written) in [
+        for (language, money, rendered) in [
             ("en", "1234567.50 EUR", "1,234,567.50 EUR"),
             ("de", "1200.00 EUR", "1.200,00 EUR"),
             ("ru", "35200 JPY", "35\u{a0}200 JPY"),
@@ -501,29 +493,29 @@ mod tests {
             ("en", "-378.00 EUR", "-378.00 EUR"),
             ("de", "-123456.00 EUR", "-123.456,00 EUR"),
         ] {
-            assert_eq!(texts.languages[language].write_money(money), written);
+            assert_eq!(texts.languages[language].format_money(money), rendered);
         }
     }
 
     #[test]
     fn times_name_the_zone_of_the_hall() {
-        let written = |at: &str, format| write_date(&at.parse().expect("a time"), format);
+        let rendered = |at: &str, format| format_date(&at.parse().expect("a time"), format);
         let plain = "%H:%M";
         let new_york = "2027-07-09T20:00:00-04:00[America/New_York]";
-        assert_eq!(written(new_york, plain).as_deref(), Some("20:00 EDT"));
+        assert_eq!(rendered(new_york, plain).as_deref(), Some("20:00 EDT"));
         let sao_paulo = "2027-07-09T20:00:00-03:00[America/Sao_Paulo]";
-        assert_eq!(written(sao_paulo, plain).as_deref(), Some("20:00 UTC-03"));
+        assert_eq!(rendered(sao_paulo, plain).as_deref(), Some("20:00 UTC-03"));
         // A format that names the zone gets no second one.
-        let own = written(new_york, "%H:%M (%Q)");
-        assert_eq!(own.as_deref(), Some("20:00 (America/New_York)"));
+        let custom = rendered(new_york, "%H:%M (%Q)");
+        assert_eq!(custom.as_deref(), Some("20:00 (America/New_York)"));
     }
 
     #[test]
     fn an_unknown_language_falls_back_to_the_nearest_one() {
         let texts = Texts::read(None).expect("built in");
         let subject = |language| {
-            let written = texts.write(language, MailKind::Code, &sample_values());
-            written.expect("written").subject
+            let rendered = texts.render(language, MailKind::Code, &sample_values());
+            rendered.expect("written").subject
         };
         assert_eq!(subject(Some("de-AT")), "012345 ist Ihr Code");
         assert_eq!(subject(Some("xx")), "012345 is your code");
@@ -542,8 +534,8 @@ mod tests {
         }
         let texts = Texts::read(Some(folder.path())).expect("readable");
         let subject = |language, kind| {
-            let written = texts.write(Some(language), kind, &sample_values());
-            written.expect("written").subject
+            let rendered = texts.render(Some(language), kind, &sample_values());
+            rendered.expect("written").subject
         };
         assert_eq!(subject("de", MailKind::Code), "012345 is your code");
         let arrived = MailKind::MoneyArrived;
@@ -561,12 +553,12 @@ mod tests {
     #[test]
     fn the_operators_templates_take_precedence_and_their_errors_are_reported() {
         let folder = tempfile::tempdir().expect("temporary");
-        let own = BUILT_IN[1].1.replace("is your code", "it is");
+        let custom = BUILT_IN[1].1.replace("is your code", "it is");
         let path = folder.path().join("IT.toml");
-        std::fs::write(&path, format!("\u{feff}{own}").replace('\n', "\r\n")).expect("written");
+        std::fs::write(&path, format!("\u{feff}{custom}").replace('\n', "\r\n")).expect("written");
         let texts = Texts::read(Some(folder.path())).expect("readable");
-        let written = texts.write(Some("it"), MailKind::Code, &sample_values());
-        assert_eq!(written.expect("written").subject, "012345 it is");
+        let rendered = texts.render(Some("it"), MailKind::Code, &sample_values());
+        assert_eq!(rendered.expect("written").subject, "012345 it is");
 
         for (from, to, named) in [
             ("[event_moved]", "[event_movd]", "event_mov"),

@@ -23,16 +23,16 @@ const SLEEP_MAX: Duration = Duration::from_millis(250);
 
 /// A request's priority, highest first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Urgency {
+pub(crate) enum RequestPriority {
     /// A buyer is back from paying.
     BuyerReturned,
-    /// A buyer waits for a page.
+    /// Opens the checkout page that a buyer waits for.
     Open,
-    /// A payment's time ends.
+    /// Closes an expired payment.
     End,
-    /// All open payments at once.
+    /// Polls all open payments with one list.
     BulkPoll,
-    /// One open payment.
+    /// Polls one open payment.
     Watch,
     /// A refund, a receipt, or the end of a card hold.
     Refund,
@@ -57,9 +57,9 @@ struct TokenBucket {
     rate: f64,
     tokens: f64,
     at: Instant,
-    /// Whether a request has had to wait since then.
+    /// Whether a request has had to wait since the last refill.
     has_demand: bool,
-    closed_until: Option<Instant>,
+    paused_until: Option<Instant>,
 }
 
 impl TokenBucket {
@@ -71,12 +71,12 @@ impl TokenBucket {
             tokens: (rate * BURST_S).max(1.0),
             at: now,
             has_demand: false,
-            closed_until: None,
+            paused_until: None,
         }
     }
 
     fn refill(&mut self, now: Instant) {
-        let open_since = self.closed_until.max(Some(self.at)).unwrap_or(now);
+        let open_since = self.paused_until.max(Some(self.at)).unwrap_or(now);
         let passed_s = now.saturating_duration_since(open_since).as_secs_f64();
         self.at = now;
         if std::mem::take(&mut self.has_demand) {
@@ -90,7 +90,7 @@ impl TokenBucket {
     /// The time until a token is free for a request that has `before` others ahead of it.
     fn wait(&mut self, before: usize, now: Instant) -> Duration {
         self.refill(now);
-        if let Some(until) = self.closed_until.filter(|until| now < *until) {
+        if let Some(until) = self.paused_until.filter(|until| now < *until) {
             return until - now;
         }
         let missing = before as f64 + 1.0 - self.tokens;
@@ -104,16 +104,16 @@ impl TokenBucket {
     /// Halves the rate, and blocks requests for `pause`.
     fn back_off(&mut self, pause: Duration, now: Instant) {
         // Concurrent requests are throttled together, and halve the rate only once.
-        if self.closed_until.is_none_or(|until| until <= now) {
+        if self.paused_until.is_none_or(|until| until <= now) {
             self.rate = (self.rate / 2.0).max(RATE_MIN);
         }
         self.tokens = self.tokens.min(1.0);
-        self.closed_until = self.closed_until.max(Some(now + pause));
+        self.paused_until = self.paused_until.max(Some(now + pause));
     }
 }
 
-/// A queued request: its endpoint, its urgency and its order of arrival.
-type Rank = (&'static str, Urgency, u64);
+/// A queued request: its endpoint, its priority and its order of arrival.
+type Rank = (&'static str, RequestPriority, u64);
 
 #[derive(Debug)]
 struct Limiter {
@@ -139,11 +139,11 @@ impl Limiter {
         }
     }
 
-    fn enter(&mut self, endpoint: &'static str, urgency: Urgency) -> Rank {
+    fn enqueue(&mut self, endpoint: &'static str, priority: RequestPriority) -> Rank {
         self.arrivals += 1;
-        let place = (endpoint, urgency, self.arrivals);
-        self.waiting.insert(place);
-        place
+        let rank = (endpoint, priority, self.arrivals);
+        self.waiting.insert(rank);
+        rank
     }
 
     fn endpoint(&mut self, endpoint: &'static str, now: Instant) -> &mut TokenBucket {
@@ -153,22 +153,22 @@ impl Limiter {
     }
 
     /// Admits a request if it is its turn, or returns its minimum wait.
-    fn try_admit(&mut self, place: Rank, now: Instant) -> Option<Duration> {
-        let (endpoint, urgency, _) = place;
+    fn try_admit(&mut self, rank: Rank, now: Instant) -> Option<Duration> {
+        let (endpoint, priority, _) = rank;
         if self.in_flight >= IN_FLIGHT_MAX {
             return Some(IN_FLIGHT_RETRY_DELAY);
         }
-        let first = (endpoint, Urgency::BuyerReturned, 0);
-        let before = self.waiting.range(first..place).count();
+        let first = (endpoint, RequestPriority::BuyerReturned, 0);
+        let before = self.waiting.range(first..rank).count();
         let wait = self.endpoint(endpoint, now).wait(before, now);
         // Background requests leave room for urgent ones.
-        let is_background = urgency >= Urgency::BulkPoll;
-        let left = usize::from(is_background && self.account.rate > 2.0 / BURST_S);
-        let wait = wait.max(self.account.wait(left, now));
+        let is_background = priority >= RequestPriority::BulkPoll;
+        let reserved = usize::from(is_background && self.account.rate > 2.0 / BURST_S);
+        let wait = wait.max(self.account.wait(reserved, now));
         if !wait.is_zero() {
             return Some(wait);
         }
-        self.waiting.remove(&place);
+        self.waiting.remove(&rank);
         self.account.tokens -= 1.0;
         self.endpoint(endpoint, now).tokens -= 1.0;
         self.in_flight += 1;
@@ -215,16 +215,20 @@ impl Budget {
         let now = Instant::now();
         for bucket in limiter.endpoints.values_mut().chain([&mut limiter.account]) {
             *bucket = TokenBucket {
-                closed_until: bucket.closed_until,
+                paused_until: bucket.paused_until,
                 ..TokenBucket::new(bucket.rate_max, nodes, now)
             };
         }
     }
 
-    /// Waits until a request of a kind may be sent.
-    pub(crate) async fn turn(&self, endpoint: &'static str, urgency: Urgency) -> Permit<'_> {
-        let place = self.0.lock().enter(endpoint, urgency);
-        let waiting = QueuedRequest(self, place);
+    /// Waits until a request to an endpoint may be sent.
+    pub(crate) async fn acquire(
+        &self,
+        endpoint: &'static str,
+        priority: RequestPriority,
+    ) -> Permit<'_> {
+        let rank = self.0.lock().enqueue(endpoint, priority);
+        let waiting = QueuedRequest(self, rank);
         loop {
             let wait = self.0.lock().try_admit(waiting.1, Instant::now());
             match wait {
@@ -265,20 +269,25 @@ mod tests {
         endpoint: 25.0,
     };
 
-    /// How many of those that wait for a kind are let go within some milliseconds.
-    fn let_go(limiter: &mut Limiter, places: &mut VecDeque<Rank>, from: Instant, ms: u64) -> usize {
-        let before = places.len();
+    /// The number of queued requests that are admitted within `ms`.
+    fn admitted_within(
+        limiter: &mut Limiter,
+        ranks: &mut VecDeque<Rank>,
+        from: Instant,
+        ms: u64,
+    ) -> usize {
+        let before = ranks.len();
         for at in (0..ms).step_by(50) {
             let now = from + Duration::from_millis(at);
-            while let Some(place) = places.pop_front() {
-                if limiter.try_admit(place, now).is_some() {
-                    places.push_front(place);
+            while let Some(rank) = ranks.pop_front() {
+                if limiter.try_admit(rank, now).is_some() {
+                    ranks.push_front(rank);
                     break;
                 }
             }
             limiter.in_flight = 0;
         }
-        before - places.len()
+        before - ranks.len()
     }
 
     #[test]
@@ -286,15 +295,15 @@ mod tests {
         let start = Instant::now();
         let mut limiter = Limiter::new(STRIPE, start);
         limiter.nodes = 5.0;
-        let mut places: VecDeque<_> = (0..1_000)
-            .map(|_| limiter.enter("session", Urgency::BuyerReturned))
+        let mut ranks: VecDeque<_> = (0..1_000)
+            .map(|_| limiter.enqueue("session", RequestPriority::BuyerReturned))
             .collect();
-        let first = let_go(&mut limiter, &mut places, start, 1_000);
+        let first = admitted_within(&mut limiter, &mut ranks, start, 1_000);
         assert!((5..=9).contains(&first), "{first}: 5 a second, and a burst");
         let mut last = 0;
         for second in 1..30 {
             let from = start + Duration::from_secs(second);
-            last = let_go(&mut limiter, &mut places, from, 1_000);
+            last = admitted_within(&mut limiter, &mut ranks, from, 1_000);
         }
         assert!((24..=26).contains(&last), "{last}: all that Stripe allows");
         let now = start + Duration::from_secs(30);
@@ -303,8 +312,8 @@ mod tests {
             // Three requests in flight get the error, and it counts once.
             limiter.endpoint("session", now).back_off(pause, now);
         }
-        assert_eq!(let_go(&mut limiter, &mut places, now, 1_999), 0);
-        let later = let_go(&mut limiter, &mut places, now + pause, 1_000);
+        assert_eq!(admitted_within(&mut limiter, &mut ranks, now, 1_999), 0);
+        let later = admitted_within(&mut limiter, &mut ranks, now + pause, 1_000);
         assert!((11..=15).contains(&later), "{later}: half of it");
     }
 
@@ -313,21 +322,21 @@ mod tests {
         let now = Instant::now();
         let mut limiter = Limiter::new(STRIPE, now);
         let refunds: Vec<_> = (0..200)
-            .map(|_| limiter.enter("refund", Urgency::Refund))
+            .map(|_| limiter.enqueue("refund", RequestPriority::Refund))
             .collect();
         let mut later: Vec<_> = (0..20)
-            .map(|_| limiter.enter("session", Urgency::Watch))
+            .map(|_| limiter.enqueue("session", RequestPriority::Watch))
             .collect();
-        let buyer = limiter.enter("session", Urgency::BuyerReturned);
-        for place in refunds {
-            limiter.try_admit(place, now);
+        let buyer = limiter.enqueue("session", RequestPriority::BuyerReturned);
+        for rank in refunds {
+            limiter.try_admit(rank, now);
         }
         limiter.in_flight = 0;
         assert_eq!(limiter.try_admit(buyer, now), None, "beside 200 refunds");
-        later.retain(|place| limiter.try_admit(*place, now).is_some());
+        later.retain(|rank| limiter.try_admit(*rank, now).is_some());
         assert_eq!(later.len(), 9, "the rest of half a second's room");
-        let another = limiter.enter("session", Urgency::BuyerReturned);
-        let waits = |limiter: &mut Limiter, place| limiter.try_admit(place, now).expect("no room");
+        let another = limiter.enqueue("session", RequestPriority::BuyerReturned);
+        let waits = |limiter: &mut Limiter, rank| limiter.try_admit(rank, now).expect("no room");
         assert!(waits(&mut limiter, another) < waits(&mut limiter, later[0]));
     }
 
@@ -337,17 +346,17 @@ mod tests {
             account: 2.0,
             endpoint: 2.0,
         });
-        let turn = budget.turn("refund", Urgency::Refund).await;
+        let permit = budget.acquire("refund", RequestPriority::Refund).await;
         assert!(budget.is_busy("refund"));
         assert!(!budget.is_busy("session"));
-        let second = budget.turn("refund", Urgency::Refund);
+        let second = budget.acquire("refund", RequestPriority::Refund);
         tokio::select! {
             biased;
             _ = second => panic!("there is no room"),
             () = std::future::ready(()) => {}
         }
         assert!(budget.0.lock().waiting.is_empty());
-        drop(turn);
+        drop(permit);
         assert_eq!(budget.0.lock().in_flight, 0);
     }
 }

@@ -12,7 +12,7 @@ use outbox::{outages, retry_after};
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
-use crate::net::budget::{Budget, Limits, Urgency};
+use crate::net::budget::{Budget, Limits, RequestPriority};
 
 /// The timeout of a request.
 pub(crate) const RESPONSE_TIMEOUT: Duration = Duration::from_secs(10);
@@ -23,15 +23,15 @@ const REASON_CHARS_MAX: usize = 200;
 /// The number of attempts of a request that is rate limited.
 const TRIES_WHEN_BUSY: u32 = 5;
 /// The pause after a rate-limited request, unless the service sends `Retry-After`.
-const BUSY: Duration = Duration::from_secs(1);
+const THROTTLE_PAUSE: Duration = Duration::from_secs(1);
 /// The longest such pause.
-const BUSY_MAX: Duration = Duration::from_secs(300);
+const THROTTLE_PAUSE_MAX: Duration = Duration::from_secs(300);
 
 /// Why a request failed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum RequestError {
     /// The service rejected the request, and a retry would not help.
-    Refused {
+    Rejected {
         why: String,
         /// The response body; null if no request was sent.
         answer: Value,
@@ -51,7 +51,7 @@ pub(crate) struct Retry {
 }
 
 impl Retry {
-    pub(crate) fn by(headers: &HeaderMap, reason: String) -> Self {
+    pub(crate) fn from_headers(headers: &HeaderMap, reason: String) -> Self {
         let after = retry_after(headers).unwrap_or_default();
         Self { reason, after }
     }
@@ -65,21 +65,21 @@ impl From<String> for Retry {
 }
 
 /// The error for a status that this build does not know.
-pub(crate) fn unknown(what: &str, state: &str) -> RequestError {
+pub(crate) fn unknown_status(what: &str, state: &str) -> RequestError {
     RequestError::Retryable(format!("{what} in a state that is not known: {state}"))
 }
 
 impl RequestError {
     /// A rejection that is certain without sending a request.
-    pub(crate) fn refused(why: impl Into<String>) -> Self {
+    pub(crate) fn rejected(why: impl Into<String>) -> Self {
         let why = why.into();
         let answer = Value::Null;
-        Self::Refused { why, answer }
+        Self::Rejected { why, answer }
     }
 }
 
 /// Extracts the error message from a service's response.
-pub(crate) type Reason = fn(&Value) -> Option<&str>;
+pub(crate) type ErrorExtractor = fn(&Value) -> Option<&str>;
 
 /// One outside service. Requests go only to its own URL: redirects are not followed, and no proxy is used.
 #[derive(Clone)]
@@ -87,11 +87,11 @@ pub(crate) struct Service {
     url: String,
     /// The `Authorization` header, if the service needs one.
     authorization: Option<String>,
-    reason: Reason,
+    reason: ErrorExtractor,
     client: BoundedClient,
     /// The rate limit, shared by all clones.
     budget: Option<Arc<Budget>>,
-    urgency: Urgency,
+    priority: RequestPriority,
 }
 
 /// Omits the credentials.
@@ -107,7 +107,7 @@ impl Service {
     pub(crate) fn new(
         url: &str,
         authorization: Option<String>,
-        reason: Reason,
+        reason: ErrorExtractor,
     ) -> io::Result<Self> {
         let limits = http_client::Limits {
             timeout: RESPONSE_TIMEOUT,
@@ -119,20 +119,20 @@ impl Service {
             reason,
             client: BoundedClient::new(url, None, limits)?,
             budget: None,
-            urgency: Urgency::Open,
+            priority: RequestPriority::Open,
         })
     }
 
     /// Applies the service's rate limits.
-    pub(crate) fn within(mut self, limits: Limits) -> Self {
+    pub(crate) fn with_limits(mut self, limits: Limits) -> Self {
         self.budget = Some(Arc::new(Budget::new(limits)));
         self
     }
 
     /// A handle to the same service whose requests have this priority.
-    pub(crate) fn at(&self, urgency: Urgency) -> Self {
+    pub(crate) fn with_priority(&self, priority: RequestPriority) -> Self {
         Self {
-            urgency,
+            priority,
             ..self.clone()
         }
     }
@@ -211,9 +211,9 @@ impl Service {
                 | StatusCode::UNPROCESSABLE_ENTITY
         );
         // An HTML page comes from a proxy, and is no verdict on the payment.
-        let is_page = body.trim_ascii_start().starts_with(b"<");
-        Err(match is_final && !is_page {
-            true => RequestError::Refused { why, answer },
+        let is_html = body.trim_ascii_start().starts_with(b"<");
+        Err(match is_final && !is_html {
+            true => RequestError::Rejected { why, answer },
             false => RequestError::Retryable(match status {
                 StatusCode::UNAUTHORIZED | StatusCode::FORBIDDEN => {
                     format!("it does not take the house's key: {why}")
@@ -250,27 +250,29 @@ impl Service {
             return Ok((response.status(), response.into_body()));
         };
         for _ in 0..TRIES_WHEN_BUSY {
-            let turn = budget.turn(endpoint, self.urgency).await;
+            let permit = budget.acquire(endpoint, self.priority).await;
             let response = self
                 .exchange(request.clone())
                 .await
                 .map_err(RequestError::Retryable)?;
-            drop(turn);
+            drop(permit);
             if response.status() == StatusCode::SERVICE_UNAVAILABLE
                 && let Some(pause) = retry_after(response.headers()).filter(|it| !it.is_zero())
             {
-                budget.back_off(Some(endpoint), pause.min(BUSY_MAX));
+                budget.back_off(Some(endpoint), pause.min(THROTTLE_PAUSE_MAX));
             }
             if response.status() != StatusCode::TOO_MANY_REQUESTS {
                 return Ok((response.status(), response.into_body()));
             }
             let headers = response.headers();
-            let pause = retry_after(headers).unwrap_or(BUSY).min(BUSY_MAX);
+            let pause = retry_after(headers)
+                .unwrap_or(THROTTLE_PAUSE)
+                .min(THROTTLE_PAUSE_MAX);
             // Stripe names the limit that was hit.
             let reason = headers.get("stripe-rate-limited-reason");
             let reason = reason.and_then(|value| value.to_str().ok());
-            let is_of_all = reason.is_some_and(|reason| reason.starts_with("global"));
-            budget.back_off((!is_of_all).then_some(endpoint), pause);
+            let is_account_limit = reason.is_some_and(|reason| reason.starts_with("global"));
+            budget.back_off((!is_account_limit).then_some(endpoint), pause);
         }
         Err(RequestError::Busy)
     }
@@ -303,13 +305,13 @@ mod tests {
         let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await;
         let listener = listener.expect("a free port");
         let url = format!("http://{}", listener.local_addr().expect("bound"));
-        let away = async || (StatusCode::SERVICE_UNAVAILABLE, [("retry-after", "300")]);
-        tokio::spawn(axum::serve(listener, Router::new().fallback(away)).into_future());
+        let unavailable = async || (StatusCode::SERVICE_UNAVAILABLE, [("retry-after", "300")]);
+        tokio::spawn(axum::serve(listener, Router::new().fallback(unavailable)).into_future());
         let (account, endpoint) = (100.0, 100.0);
         let service = Service::new(&url, None, |_| None).expect("a client");
-        let service = service.within(Limits { account, endpoint });
-        let asked = service.call::<Value>("open", service.get("/"), String::new());
-        assert!(matches!(asked.await, Err(RequestError::Retryable(_))));
+        let service = service.with_limits(Limits { account, endpoint });
+        let calling = service.call::<Value>("open", service.get("/"), String::new());
+        assert!(matches!(calling.await, Err(RequestError::Retryable(_))));
         let budget = service.budget().expect("it has limits");
         assert!(budget.is_busy("open") && !budget.is_busy("refund"));
     }

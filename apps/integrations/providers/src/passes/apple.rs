@@ -15,7 +15,7 @@ use uuid::Uuid;
 use crate::net::service::Retry;
 
 /// The number of concurrent pushes, all over one connection.
-const AT_A_TIME: usize = 64;
+const CONCURRENCY: usize = 64;
 const LIMITS: Limits = Limits {
     timeout: Duration::from_secs(10),
     response_bytes_max: 64 << 10,
@@ -61,7 +61,7 @@ async fn notify_one(apple: &BoundedClient, push: &ApplePush, to: &str) -> Result
         // The pass was removed from the phone, or the token was never valid.
         (StatusCode::GONE, _) | (_, "BadDeviceToken") => Ok(false),
         (status, _) if status.is_success() => Ok(true),
-        (status, reason) => Err(Retry::by(
+        (status, reason) => Err(Retry::from_headers(
             &head.headers,
             format!("Apple says {status} {reason}"),
         )),
@@ -78,12 +78,12 @@ pub(super) async fn notify(
         let apple = &apple;
         async move { (device, notify_one(apple, push, &to).await) }
     });
-    let mut pushes = stream::iter(pushes).buffer_unordered(AT_A_TIME);
-    let mut gone = Vec::new();
+    let mut pushes = stream::iter(pushes).buffer_unordered(CONCURRENCY);
+    let mut unreachable = Vec::new();
     while let Some((device, result)) = pushes.next().await {
         if !result? {
-            gone.push(device);
+            unreachable.push(device);
         }
     }
-    Ok(gone)
+    Ok(unreachable)
 }

@@ -21,35 +21,35 @@ fn reason(answer: &Value) -> Option<&str> {
 
 /// Updates an event at Google, or creates it there.
 pub(super) async fn upsert_event(class: &GoogleClass) -> Result<(), Retry> {
-    let away = |error: std::io::Error| error.to_string();
-    let tokens = Service::new(&class.token_url, None, reason).map_err(away)?;
+    let describe = |error: std::io::Error| error.to_string();
+    let tokens = Service::new(&class.token_url, None, reason).map_err(describe)?;
     let form = form_urlencoded::Serializer::new(String::new())
         .append_pair("grant_type", GRANT)
         .append_pair("assertion", &class.assertion)
         .finish();
-    let asking = tokens
+    let request = tokens
         .post("")
         .header("content-type", "application/x-www-form-urlencoded");
-    let response = tokens.send(asking, form).await?;
+    let response = tokens.send(request, form).await?;
     let token: Token = serde_json::from_slice(response.body()).map_err(|_| {
         let why = format!("Google gives the account no token: {}", response.status());
-        Retry::by(response.headers(), why)
+        Retry::from_headers(response.headers(), why)
     })?;
 
-    let login = format!("Bearer {}", token.access_token);
-    let wallet = Service::new(&class.api_url, Some(login), reason).map_err(away)?;
+    let authorization = format!("Bearer {}", token.access_token);
+    let wallet = Service::new(&class.api_url, Some(authorization), reason).map_err(describe)?;
     let body = class.class.to_string();
     let id = class.class["id"].as_str().unwrap_or_default();
     let json = "application/json";
-    let changing = wallet
+    let update = wallet
         .patch(&format!("/eventTicketClass/{id}"))
         .header("content-type", json);
-    let mut response = wallet.send(changing, body.clone()).await?;
+    let mut response = wallet.send(update, body.clone()).await?;
     if response.status() == StatusCode::NOT_FOUND {
-        let adding = wallet
+        let insert = wallet
             .post("/eventTicketClass")
             .header("content-type", json);
-        response = wallet.send(adding, body).await?;
+        response = wallet.send(insert, body).await?;
     }
     let status = response.status();
     if status.is_success() {
@@ -58,5 +58,5 @@ pub(super) async fn upsert_event(class: &GoogleClass) -> Result<(), Retry> {
     let answer: Value = serde_json::from_slice(response.body()).unwrap_or_default();
     let why = reason(&answer).unwrap_or_default();
     let why = format!("Google does not take the event: {status} {why}");
-    Err(Retry::by(response.headers(), why))
+    Err(Retry::from_headers(response.headers(), why))
 }

@@ -34,7 +34,7 @@ type RemoveDevices = dyn Fn(Vec<Uuid>) -> BoxFuture<'static, ()> + Send + Sync;
 #[derive(Clone)]
 pub struct PassUpdater {
     look_up: Arc<LookUpPasses>,
-    forget: Arc<RemoveDevices>,
+    remove_devices: Arc<RemoveDevices>,
 }
 
 impl std::fmt::Debug for PassUpdater {
@@ -50,11 +50,11 @@ impl PassUpdater {
         + Send
         + Sync
         + 'static,
-        forget: impl Fn(Vec<Uuid>) -> BoxFuture<'static, ()> + Send + Sync + 'static,
+        remove_devices: impl Fn(Vec<Uuid>) -> BoxFuture<'static, ()> + Send + Sync + 'static,
     ) -> Self {
         Self {
             look_up: Arc::new(look_up),
-            forget: Arc::new(forget),
+            remove_devices: Arc::new(remove_devices),
         }
     }
 
@@ -64,9 +64,9 @@ impl PassUpdater {
             google::upsert_event(&class).await?;
         }
         if let Some((push, devices)) = apple.filter(|(_, devices)| !devices.is_empty()) {
-            let gone = apple::notify(&push, devices).await?;
-            if !gone.is_empty() {
-                (self.forget)(gone).await;
+            let unreachable = apple::notify(&push, devices).await?;
+            if !unreachable.is_empty() {
+                (self.remove_devices)(unreachable).await;
             }
         }
         Ok(())
@@ -111,9 +111,11 @@ mod tests {
                       method: Method,
                       uri: Uri,
                       headers: HeaderMap| async move {
-            let login = headers.get("authorization").map(|login| login.to_str());
-            let login = login.and_then(Result::ok).unwrap_or_default();
-            let line = (method, uri.path().to_owned(), login.to_owned());
+            let authorization = headers
+                .get("authorization")
+                .map(|authorization| authorization.to_str());
+            let authorization = authorization.and_then(Result::ok).unwrap_or_default();
+            let line = (method, uri.path().to_owned(), authorization.to_owned());
             requests.lock().push(line.clone());
             match (line.0, line.1.as_str()) {
                 (_, "/token") => (StatusCode::OK, Json(json!({"access_token": "t"}))),
@@ -200,9 +202,9 @@ mod tests {
         };
         let device = |number: u128, to: &str| (Uuid::from_u128(number), to.to_owned());
         let devices = vec![device(1, "a1"), device(2, "b2"), device(3, "../x")];
-        let mut gone = apple::notify(&push, devices).await.expect("accepted");
-        gone.sort_unstable();
-        assert_eq!(gone, [Uuid::from_u128(2), Uuid::from_u128(3)]);
+        let mut unreachable = apple::notify(&push, devices).await.expect("accepted");
+        unreachable.sort_unstable();
+        assert_eq!(unreachable, [Uuid::from_u128(2), Uuid::from_u128(3)]);
         let wrong = apple::notify(&push, vec![device(1, "zz")]).await;
         let wrong = wrong.expect_err("not understood");
         assert!(wrong.reason.contains("400"));

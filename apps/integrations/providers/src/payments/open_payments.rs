@@ -14,9 +14,9 @@ use crate::payments::providers::PaymentStatus;
 
 /// A page may have been opened this long before its polling began.
 const OPENED_BEFORE_S: i64 = 120;
-/// The list is read again after a thirtieth of the time that the newest payment has been open, but not before this, ...
+/// The shortest pause between polls. The pause is a thirtieth of the newest payment's age.
 const PAUSE_MS: u64 = 1_000;
-/// ... and for a single payment at the latest after this.
+/// The longest pause, which applies to a single open payment.
 const PAUSE_MS_MAX: u64 = 15_000;
 /// The pause if the provider sends webhooks. Polling then only covers lost ones.
 const PAUSE_MS_WITH_WEBHOOKS: u64 = 5_000;
@@ -36,19 +36,19 @@ struct OpenPayment {
 #[derive(Debug, Default)]
 struct State {
     open: BTreeMap<String, OpenPayment>,
-    /// The number of readings of the list that have begun.
-    begun: u64,
+    /// The number of polls that have started.
+    polls_started: u64,
 }
 
 /// The watched payments of one provider.
 #[derive(Debug)]
 pub(crate) struct OpenPayments {
     state: Mutex<State>,
-    /// The number of the last finished reading.
-    read: watch::Sender<u64>,
+    /// The number of the last finished poll.
+    polls_finished: watch::Sender<u64>,
     /// Signals the first waiter.
     first_waiter: Notify,
-    /// Requests a reading before the next scheduled one.
+    /// Requests a poll before the next scheduled one.
     poll_now: Notify,
     has_webhooks: bool,
 }
@@ -72,14 +72,14 @@ impl OpenPayments {
     pub(crate) fn new(has_webhooks: bool) -> Self {
         Self {
             state: Mutex::default(),
-            read: watch::Sender::new(0),
+            polls_finished: watch::Sender::new(0),
             first_waiter: Notify::new(),
             poll_now: Notify::new(),
             has_webhooks,
         }
     }
 
-    fn enter<'a>(&'a self, reference: &'a str, since: Timestamp) -> WaiterGuard<'a> {
+    fn register<'a>(&'a self, reference: &'a str, since: Timestamp) -> WaiterGuard<'a> {
         let mut state = self.state.lock();
         if state.open.is_empty() {
             self.first_waiter.notify_one();
@@ -103,35 +103,37 @@ impl OpenPayments {
         &self,
         reference: &str,
         since: Timestamp,
-        at_most: Duration,
+        timeout: Duration,
     ) -> Option<PaymentStatus> {
-        let _waiting = self.enter(reference, since);
-        let mut read = self.read.subscribe();
-        let looking = async {
+        let _waiting = self.register(reference, since);
+        let mut polls_finished = self.polls_finished.subscribe();
+        let waiting_for_status = async {
             loop {
                 if let Some(status) = self.status(reference) {
                     return Some(status);
                 }
-                read.changed().await.ok()?;
+                polls_finished.changed().await.ok()?;
             }
         };
-        tokio::time::timeout(at_most, looking).await.ok()?
+        tokio::time::timeout(timeout, waiting_for_status)
+            .await
+            .ok()?
     }
 
     /// The status of a watched payment in the next reading of the list. Returns `None` if it is still open or unknown.
     pub(crate) async fn next_status(&self, reference: &str) -> Option<PaymentStatus> {
-        let (open, begun) = {
+        let (open, polls_started) = {
             let state = self.state.lock();
-            (*state.open.get(reference)?, state.begun)
+            (*state.open.get(reference)?, state.polls_started)
         };
         if open.status.is_some() {
             return open.status;
         }
-        let _waiting = self.enter(reference, open.since);
-        let mut read = self.read.subscribe();
+        let _waiting = self.register(reference, open.since);
+        let mut polls_finished = self.polls_finished.subscribe();
         self.poll_now.notify_one();
-        let reading = read.wait_for(|read| *read > begun);
-        let _ = tokio::time::timeout(NEXT_POLL_TIMEOUT, reading).await;
+        let polling = polls_finished.wait_for(|polls_finished| *polls_finished > polls_started);
+        let _ = tokio::time::timeout(NEXT_POLL_TIMEOUT, polling).await;
         self.status(reference)
     }
 
@@ -151,7 +153,7 @@ impl OpenPayments {
     fn pause(&self, newest: Timestamp, count: usize, now: Timestamp) -> Duration {
         let (least, most) = match self.has_webhooks {
             true => (PAUSE_MS_WITH_WEBHOOKS, PAUSE_MS_MAX_WITH_WEBHOOKS),
-            // The more there are, the less a page costs each.
+            // More payments share the cost of one request.
             false => (PAUSE_MS, (PAUSE_MS_MAX / count.max(1) as u64).max(PAUSE_MS)),
         };
         let open_ms = now.as_millis().saturating_sub(newest.as_millis());
@@ -163,10 +165,10 @@ impl OpenPayments {
     where
         F: Future<Output = Result<Vec<(String, PaymentStatus)>, RequestError>>,
     {
-        let begun = {
+        let polls_started = {
             let mut state = self.state.lock();
-            state.begun += 1;
-            state.begun
+            state.polls_started += 1;
+            state.polls_started
         };
         let since_s = (oldest.as_millis() / 1_000) as i64 - OPENED_BEFORE_S;
         let Ok(found) = list(since_s).await else {
@@ -181,7 +183,7 @@ impl OpenPayments {
             }
         }
         drop(state);
-        self.read.send_replace(begun);
+        self.polls_finished.send_replace(polls_started);
     }
 
     /// Polls the list whenever there are waiters. Never returns.
@@ -234,16 +236,16 @@ mod tests {
                 open,
             ])
         };
-        let reading = async {
+        let polling = async {
             tokio::task::yield_now().await;
             assert_eq!(open_payments.span(), Some((since, since, 3)));
             open_payments.poll_once(since, &list).await;
         };
-        let told = async { tokio::join!(first, second, reading) };
+        let notified = async { tokio::join!(first, second, polling) };
         tokio::select! {
             biased;
             _ = &mut third => panic!("the third payment is still open"),
-            (first, second, ()) = told => {
+            (first, second, ()) = notified => {
                 assert_eq!((first, second), (Some(PaymentStatus::Paid), Some(PaymentStatus::Paid)));
             }
         }
@@ -255,7 +257,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_buyer_who_is_back_has_the_list_read_at_once() {
+    async fn a_returning_buyer_triggers_a_poll() {
         let open_payments = OpenPayments::new(true);
         assert_eq!(
             open_payments.next_status("cs_1").await,
@@ -270,16 +272,16 @@ mod tests {
             };
             async move { Ok(vec![("cs_1".to_owned(), status)]) }
         };
-        let _watched = open_payments.enter("cs_1", now());
-        let mut read = open_payments.read.subscribe();
-        let back = async {
-            read.changed().await.expect("read once");
+        let _watched = open_payments.register("cs_1", now());
+        let mut polls_finished = open_payments.polls_finished.subscribe();
+        let returning_buyer = async {
+            polls_finished.changed().await.expect("read once");
             has_paid.set(true);
             open_payments.next_status("cs_1").await
         };
         tokio::select! {
             () = open_payments.poll(list) => {}
-            status = back => assert_eq!(status, Some(PaymentStatus::Paid)),
+            status = returning_buyer => assert_eq!(status, Some(PaymentStatus::Paid)),
         }
     }
 

@@ -6,10 +6,11 @@ use axum::http::StatusCode;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
-use crate::net::budget::{Budget, Limits, Urgency};
+use crate::net::budget::{Budget, Limits, RequestPriority};
 use crate::net::service::{RequestError, Service};
 use crate::payments::providers::{
-    HoldEnd, NewPayment, NewRefund, Page, PaymentIds, PaymentOwner, PaymentStatus, RefundStatus,
+    CheckoutPage, HoldEnd, NewPayment, NewRefund, PaymentIds, PaymentOwner, PaymentStatus,
+    RefundStatus,
 };
 
 /// The request that opens a payment.
@@ -25,15 +26,14 @@ pub(crate) struct PaymentRequest {
     pub(crate) currency: String,
     #[serde(default)]
     pub(crate) what: String,
-    /// Whether the person may pay by a way that a bank confirms days later.
+    /// Whether delayed payment methods, such as bank transfers, are allowed.
     #[serde(default)]
     pub(crate) may_take_days: bool,
-    /// Whether a card is only to hold the money. A provider that does not know this charges it.
+    /// Whether to only authorise the amount. A provider that ignores this field charges it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) hold: bool,
 }
 
-/// The request for a refund.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct RefundRequest {
     pub(crate) key: String,
@@ -80,8 +80,8 @@ pub(crate) struct DisputeResponse {
     pub(crate) state: DisputeState,
 }
 
-/// The answer to `GET /changes?since=…`, which has a time in seconds: payments that are paid, of which money went or came
-/// back since then, or is disputed. A provider that has no such list answers with 404.
+/// The response to `GET /changes?since=…`: the payments whose refunds or disputes have changed since that Unix time.
+/// A provider without this list responds with 404.
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Changes {
     pub(crate) payments: Vec<ChangedPayment>,
@@ -101,7 +101,7 @@ pub(crate) enum State {
     Open,
     /// The payer has finished, and their bank has yet to confirm.
     Processing,
-    /// Their card holds the money.
+    /// The amount is authorised on the card, but not captured.
     Held,
     Paid,
     Declined,
@@ -132,7 +132,7 @@ impl From<State> for RefundStatus {
             State::WithBank => Self::WithBank,
             State::NoFunds => Self::NoFunds,
             State::Paid => Self::Sent,
-            State::Declined | State::Lapsed => Self::Refused,
+            State::Declined | State::Lapsed => Self::Rejected,
         }
     }
 }
@@ -164,11 +164,11 @@ fn money(amount: &str, currency: &str) -> Result<Money, RequestError> {
 impl Plain {
     pub(crate) fn new(url: &str) -> std::io::Result<Self> {
         let service = Service::new(url, None, reason)?;
-        Ok(Self(service.within(LIMITS)))
+        Ok(Self(service.with_limits(LIMITS)))
     }
 
-    pub(crate) fn at(&self, urgency: Urgency) -> Self {
-        Self(self.0.at(urgency))
+    pub(crate) fn with_priority(&self, priority: RequestPriority) -> Self {
+        Self(self.0.with_priority(priority))
     }
 
     pub(crate) fn budget(&self) -> Option<&Budget> {
@@ -192,16 +192,19 @@ impl Plain {
         }
     }
 
-    pub(crate) async fn open(&self, opening: &NewPayment<'_>) -> Result<Page, RequestError> {
+    pub(crate) async fn open(
+        &self,
+        new_payment: &NewPayment<'_>,
+    ) -> Result<CheckoutPage, RequestError> {
         let body = PaymentRequest {
-            may_take_days: opening.may_take_days,
-            hold: opening.is_hold,
-            ..Self::payment_request(opening.ids, opening.money, opening.what)
+            may_take_days: new_payment.may_take_days,
+            hold: new_payment.is_hold,
+            ..Self::payment_request(new_payment.ids, new_payment.money, new_payment.what)
         };
         let request = self.0.post("/payments");
         let response: PaymentResponse = self.0.call_json("open", request, &body).await?;
         // The user may have paid since an earlier attempt, so the status is fetched next.
-        Ok(Page {
+        Ok(CheckoutPage {
             reference: response.reference,
             url: response.url,
         })
@@ -216,14 +219,14 @@ impl Plain {
         Ok(self.fetch_payment(reference).await?.state.into())
     }
 
-    async fn order(&self, reference: &str, what: &'static str) -> Result<(), RequestError> {
+    async fn post_action(&self, reference: &str, what: &'static str) -> Result<(), RequestError> {
         let request = self.0.post(&format!("/payments/{reference}/{what}"));
         let _: PaymentResponse = self.0.call(what, request, String::new()).await?;
         Ok(())
     }
 
     pub(crate) async fn close(&self, reference: &str) -> Result<(), RequestError> {
-        self.order(reference, "close").await
+        self.post_action(reference, "close").await
     }
 
     pub(crate) async fn end_hold(
@@ -235,37 +238,37 @@ impl Plain {
             HoldEnd::Capture => "capture",
             HoldEnd::Release => "release",
         };
-        self.order(reference, what).await
+        self.post_action(reference, what).await
     }
 
     pub(crate) async fn send_refund(
         &self,
-        returning: &NewRefund<'_>,
+        new_refund: &NewRefund<'_>,
     ) -> Result<RefundStatus, RequestError> {
-        let Money { minor, currency } = returning.money;
+        let Money { minor, currency } = new_refund.money;
         let body = RefundRequest {
-            key: returning.ids.job_key.to_string(),
-            refund_id: returning.refund_id,
+            key: new_refund.ids.job_key.to_string(),
+            refund_id: new_refund.refund_id,
             amount: currency.format_amount(minor),
         };
-        let path = format!("/payments/{}/refunds", returning.reference);
+        let path = format!("/payments/{}/refunds", new_refund.reference);
         let request = self.0.post(&path);
         let response: PaymentResponse = self.0.call_json("refund", request, &body).await?;
         Ok(response.state.into())
     }
 
     pub(crate) async fn refunds(&self, reference: &str) -> Result<Vec<SentBack>, RequestError> {
-        Ok(self.gone(reference).await?.refunds)
+        Ok(self.refunds_and_disputes(reference).await?.refunds)
     }
 
-    pub(crate) async fn gone(&self, reference: &str) -> Result<Gone, RequestError> {
+    pub(crate) async fn refunds_and_disputes(&self, reference: &str) -> Result<Gone, RequestError> {
         let response = self.fetch_payment(reference).await?;
-        let refunds = response.refunds.into_iter().map(|back| {
+        let refunds = response.refunds.into_iter().map(|refund| {
             Ok(SentBack {
-                reference: back.reference,
-                refund_id: back.refund_id,
-                money: money(&back.amount, &response.currency)?,
-                state: back.state,
+                reference: refund.reference,
+                refund_id: refund.refund_id,
+                money: money(&refund.amount, &response.currency)?,
+                state: refund.state,
             })
         });
         let disputes = response.disputes.into_iter().map(|dispute| {
@@ -281,7 +284,7 @@ impl Plain {
         })
     }
 
-    /// Payments of which something has changed since a time in seconds; none where the provider has no such list.
+    /// The payments that have changed since a Unix time; empty if the provider has no such list.
     pub(crate) async fn changes(&self, since_s: i64) -> Result<Vec<PaymentOwner>, RequestError> {
         let request = self.0.get(&format!("/changes?since={since_s}"));
         let (status, body) = self.0.call_any_status("changes", request).await?;

@@ -12,17 +12,17 @@ use serde_json::Value;
 use tokio::sync::Semaphore;
 use uuid::Uuid;
 
-use crate::net::budget::Urgency;
+use crate::net::budget::RequestPriority;
 use crate::net::service::RequestError;
 use crate::payments::plain::Plain;
 use crate::payments::providers::{ConfiguredProvider, PaymentOwner, Provider, Providers};
 
 /// The cache is cleared when it has this many payments.
 const CACHED_MAX: usize = 10_000;
-/// The longest name that a provider has for a payment, in bytes.
+/// The longest payment ID of a provider, in bytes.
 const REFERENCE_BYTES_MAX: usize = 255;
 /// The webhooks that are handled concurrently. Providers retry the others.
-const AT_A_TIME: usize = 64;
+const CONCURRENCY: usize = 64;
 /// How long a provider's webhook waits for a response.
 const FIND_TIMEOUT: Duration = Duration::from_secs(8);
 /// How far back the first request for changes goes, in seconds, if a provider's webhooks name no payment.
@@ -31,16 +31,16 @@ const CHANGES_S: i64 = 3_600;
 /// The results of earlier lookups.
 #[derive(Debug)]
 pub(crate) struct LookupCache {
-    room: Semaphore,
+    permits: Semaphore,
     owners: Mutex<BTreeMap<String, Option<PaymentOwner>>>,
-    /// When a list of changes was asked for last.
+    /// When the list of changes was last requested, also as a Unix time.
     changes: tokio::sync::Mutex<Option<(Instant, i64)>>,
 }
 
 impl Default for LookupCache {
     fn default() -> Self {
         Self {
-            room: Semaphore::new(AT_A_TIME),
+            permits: Semaphore::new(CONCURRENCY),
             owners: Mutex::default(),
             changes: tokio::sync::Mutex::default(),
         }
@@ -52,17 +52,17 @@ impl Default for LookupCache {
 enum Subject<'a> {
     /// The webhook reports nothing new.
     Nothing,
-    /// A payment of ours.
+    /// A payment whose metadata names its owner.
     Ours(PaymentOwner),
-    /// A payment that the provider has.
+    /// A payment that is known only by the provider's ID.
     Payment(&'a str),
     /// Also a payment, but the grid may have caused the change itself.
-    Perhaps(&'a str),
+    MaybeOwnRefund(&'a str),
 }
 
 impl<'a> Subject<'a> {
-    fn named(object: &Value) -> Self {
-        PaymentOwner::named_by(&object["metadata"]).map_or(Self::Nothing, Self::Ours)
+    fn from_metadata(object: &Value) -> Self {
+        PaymentOwner::from_metadata(&object["metadata"]).map_or(Self::Nothing, Self::Ours)
     }
 
     /// Parses the webhooks of Stripe, YooKassa and compatible providers.
@@ -76,7 +76,7 @@ impl<'a> Subject<'a> {
         let payment = payment.or(object["payment_id"].as_str());
         let is_refund = kind.starts_with("refund.") || kind == "charge.refund.updated";
         if is_refund {
-            let (ours, ordered) = (Self::named(object), is_ordered_here(object));
+            let (ours, ordered) = (Self::from_metadata(object), is_ordered_here(object));
             return match (ours, payment) {
                 // The job that ordered the refund gets its result.
                 _ if ordered && matches!(kind, "refund.created" | "refund.succeeded") => {
@@ -87,23 +87,23 @@ impl<'a> Subject<'a> {
             };
         }
         match (kind, payment) {
-            ("charge.refunded", Some(payment)) => Self::Perhaps(payment),
+            ("charge.refunded", Some(payment)) => Self::MaybeOwnRefund(payment),
             (kind, Some(payment)) if kind.starts_with("charge.dispute.") => Self::Payment(payment),
             // The checkout session's webhook reports the same.
             (kind, _) if kind.starts_with("charge.") || kind.starts_with("payment_intent.") => {
                 Self::Nothing
             }
-            _ => Self::named(object),
+            _ => Self::from_metadata(object),
         }
     }
 }
 
-/// Whether a refund has the number that the grid gave it: Stripe keeps it by name, YooKassa in the description.
+/// Whether a refund carries the grid's refund ID: in Stripe's metadata, or in YooKassa's description.
 fn is_ordered_here(refund: &Value) -> bool {
-    let number = refund["metadata"]["refund_id"].as_str();
+    let refund_id = refund["metadata"]["refund_id"].as_str();
     let description = refund["description"].as_str().unwrap_or_default();
-    let number = number.or(description.split_whitespace().next());
-    number.is_some_and(|number| Uuid::try_parse(number).is_ok())
+    let refund_id = refund_id.or(description.split_whitespace().next());
+    refund_id.is_some_and(|refund_id| Uuid::try_parse(refund_id).is_ok())
 }
 
 /// Whether the text is a valid payment ID, and so safe in a URL.
@@ -121,50 +121,53 @@ impl ConfiguredProvider {
         if !is_valid_reference(payment) {
             return Ok(None);
         }
-        if let Some(known) = self.found.owners.lock().get(payment) {
-            return Ok(*known);
+        if let Some(cached) = self.lookups.owners.lock().get(payment) {
+            return Ok(*cached);
         }
-        let response = match &self.provider.at(Urgency::Review) {
+        let response = match &self.provider.with_priority(RequestPriority::Review) {
             Provider::Plain(_) => Ok(None),
             Provider::Stripe(provider) => provider.owner_of(payment).await,
             Provider::YooKassa(provider) => provider.owner_of(payment).await,
         };
         let owner = match response {
-            Err(RequestError::Refused { .. }) => None,
+            Err(RequestError::Rejected { .. }) => None,
             response => response?,
         };
-        let mut known = self.found.owners.lock();
-        if known.len() >= CACHED_MAX {
-            known.clear();
+        let mut cache = self.lookups.owners.lock();
+        if cache.len() >= CACHED_MAX {
+            cache.clear();
         }
-        known.insert(payment.to_owned(), owner);
+        cache.insert(payment.to_owned(), owner);
         Ok(owner)
     }
 
     async fn has_updates_for(&self, payment: &str) -> Result<bool, RequestError> {
-        let response = match &self.provider.at(Urgency::Review) {
+        let response = match &self.provider.with_priority(RequestPriority::Review) {
             Provider::Plain(_) => Ok(true),
             _ if !is_valid_reference(payment) => Ok(false),
             Provider::Stripe(provider) => provider.has_updates_for(payment).await,
             Provider::YooKassa(provider) => provider.has_updates_for(payment).await,
         };
         match response {
-            Err(RequestError::Refused { .. }) => Ok(false),
+            Err(RequestError::Rejected { .. }) => Ok(false),
             response => response,
         }
     }
 
     /// The payments that have changed since the last call. Only one of several concurrent callers gets them.
     async fn changed(&self, provider: &Plain) -> Result<Vec<PaymentOwner>, RequestError> {
-        let came = Instant::now();
-        let mut last = self.found.changes.lock().await;
-        if last.is_some_and(|(listed_at, _)| listed_at > came) {
+        let called_at = Instant::now();
+        let mut last = self.lookups.changes.lock().await;
+        if last.is_some_and(|(listed_at, _)| listed_at > called_at) {
             return Ok(Vec::new());
         }
         let (now, now_s) = (Instant::now(), jiff::Timestamp::now().as_second());
-        // A second may have begun before the last answer, and gone on after it.
+        // Overlaps by a second, because times are rounded to seconds.
         let since_s = last.map_or(now_s - CHANGES_S, |(_, at_s)| at_s - 1);
-        let changed = provider.at(Urgency::Review).changes(since_s).await?;
+        let changed = provider
+            .with_priority(RequestPriority::Review)
+            .changes(since_s)
+            .await?;
         *last = Some((now, now_s));
         Ok(changed)
     }
@@ -173,14 +176,14 @@ impl ConfiguredProvider {
         &self,
         subject: Subject<'_>,
     ) -> Result<Vec<PaymentOwner>, RequestError> {
-        let room = self.found.room.try_acquire();
+        let permits = self.lookups.permits.try_acquire();
         let payment = match subject {
             Subject::Nothing => return Ok(Vec::new()),
             Subject::Ours(owner) => return Ok(vec![owner]),
-            _ if room.is_err() => return Err(RequestError::Busy),
+            _ if permits.is_err() => return Err(RequestError::Busy),
             Subject::Payment(payment) => payment,
-            Subject::Perhaps(payment) if self.has_updates_for(payment).await? => payment,
-            Subject::Perhaps(_) => return Ok(Vec::new()),
+            Subject::MaybeOwnRefund(payment) if self.has_updates_for(payment).await? => payment,
+            Subject::MaybeOwnRefund(_) => return Ok(Vec::new()),
         };
         match &self.provider {
             Provider::Plain(provider) => self.changed(provider).await,
@@ -197,19 +200,26 @@ impl Providers {
         webhook: &Value,
     ) -> Option<Vec<PaymentOwner>> {
         let subject = Subject::of(webhook);
-        let known = self.all.iter().find(|known| known.name == provider);
+        let configured = self
+            .all
+            .iter()
+            .find(|configured| configured.name == provider);
         // The operator's own provider may use Stripe's format.
-        let known = known.or_else(|| self.all.iter().find(|known| known.name.is_empty()));
-        let Some(known) = known else {
+        let configured = configured.or_else(|| {
+            self.all
+                .iter()
+                .find(|configured| configured.name.is_empty())
+        });
+        let Some(configured) = configured else {
             return Some(match subject {
                 Subject::Ours(owner) => vec![owner],
                 _ => Vec::new(),
             });
         };
         let began = Instant::now();
-        let finding = tokio::time::timeout(FIND_TIMEOUT, known.affected_payments(subject));
+        let finding = tokio::time::timeout(FIND_TIMEOUT, configured.affected_payments(subject));
         let found = finding.await.ok()?;
-        known.note("news", began, &found);
+        configured.record("news", began, &found);
         found.ok()
     }
 }
@@ -244,7 +254,10 @@ mod tests {
                 &Subject::Nothing,
             ),
             (stripe("payment_intent.succeeded", &ours), &Subject::Nothing),
-            (stripe("charge.refunded", &ours), &Subject::Perhaps("pi_1")),
+            (
+                stripe("charge.refunded", &ours),
+                &Subject::MaybeOwnRefund("pi_1"),
+            ),
             (stripe("charge.dispute.created", &json!({})), &payment),
             (stripe("refund.created", &own), &Subject::Nothing),
             (stripe("refund.created", &json!({})), &payment),

@@ -13,7 +13,7 @@ use outbox::outages::{MonitoredService, Outages, RequestOutcome};
 use serde_json::Value;
 use uuid::Uuid;
 
-use crate::net::budget::{Budget, Urgency};
+use crate::net::budget::{Budget, RequestPriority};
 use crate::net::service::{RESPONSE_TIMEOUT, RequestError};
 use crate::payments::open_payments::OpenPayments;
 use crate::payments::plain::Plain;
@@ -33,9 +33,9 @@ pub(crate) enum Attempt<T = TaskResult> {
     /// The service is unreachable, or its response was unexpected.
     Failed(String),
     /// The service rejected a request whose result is needed.
-    Refused(String),
+    Rejected(String),
     /// The service's daily quota is used up.
-    Tomorrow(String),
+    QuotaExceeded(String),
     /// The service failed, and requested this delay before the next attempt.
     RetryAfter(Duration, String),
 }
@@ -70,7 +70,7 @@ pub(crate) enum RefundStatus {
     Sent,
     WithBank,
     NoFunds,
-    Refused,
+    Rejected,
 }
 
 impl From<SentBackState> for RefundStatus {
@@ -78,20 +78,19 @@ impl From<SentBackState> for RefundStatus {
         match state {
             SentBackState::Sent => Self::Sent,
             SentBackState::WithBank => Self::WithBank,
-            SentBackState::Failed => Self::Refused,
+            SentBackState::Failed => Self::Rejected,
         }
     }
 }
 
 /// A provider's checkout page.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Page {
+pub(crate) struct CheckoutPage {
     /// The provider's ID of the payment.
     pub(crate) reference: String,
     pub(crate) url: String,
 }
 
-/// A payment that is to be opened.
 #[derive(Clone, Debug)]
 pub(crate) struct NewPayment<'a> {
     pub(crate) ids: PaymentIds<'a>,
@@ -128,7 +127,6 @@ pub(crate) struct PaymentIds<'a> {
     pub(crate) key: &'a str,
 }
 
-/// A refund to send.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct NewRefund<'a> {
     pub(crate) ids: PaymentIds<'a>,
@@ -151,7 +149,7 @@ pub struct PaymentOwner {
 
 impl PaymentOwner {
     /// Reads the metadata that was sent to the provider with the payment.
-    pub(crate) fn named_by(metadata: &Value) -> Option<Self> {
+    pub(crate) fn from_metadata(metadata: &Value) -> Option<Self> {
         let id = |name: &str| Uuid::try_parse(metadata[name].as_str()?).ok();
         Some(Self {
             entity: id("entity")?,
@@ -164,7 +162,7 @@ impl PaymentOwner {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Change {
     /// Identifies the change and its status. It stays the same until the status changes.
-    pub(crate) what: String,
+    pub(crate) id: String,
     /// The provider's ID of the payment.
     pub(crate) payment: String,
 }
@@ -177,29 +175,29 @@ pub(crate) enum Provider {
 }
 
 /// Evaluates the same expression for any kind of provider.
-macro_rules! each {
-    ($provider:expr, $one:ident => $done:expr) => {
+macro_rules! with_provider {
+    ($provider:expr, $one:ident => $result:expr) => {
         match $provider {
-            $crate::payments::providers::Provider::Plain($one) => $done,
-            $crate::payments::providers::Provider::Stripe($one) => $done,
-            $crate::payments::providers::Provider::YooKassa($one) => $done,
+            $crate::payments::providers::Provider::Plain($one) => $result,
+            $crate::payments::providers::Provider::Stripe($one) => $result,
+            $crate::payments::providers::Provider::YooKassa($one) => $result,
         }
     };
 }
-pub(crate) use each;
+pub(crate) use with_provider;
 
 impl Provider {
     /// A handle to the same provider whose requests have this priority.
-    pub(crate) fn at(&self, urgency: Urgency) -> Self {
+    pub(crate) fn with_priority(&self, priority: RequestPriority) -> Self {
         match self {
-            Self::Plain(provider) => Self::Plain(provider.at(urgency)),
-            Self::Stripe(provider) => Self::Stripe(provider.at(urgency)),
-            Self::YooKassa(provider) => Self::YooKassa(provider.at(urgency)),
+            Self::Plain(provider) => Self::Plain(provider.with_priority(priority)),
+            Self::Stripe(provider) => Self::Stripe(provider.with_priority(priority)),
+            Self::YooKassa(provider) => Self::YooKassa(provider.with_priority(priority)),
         }
     }
 
     fn budget(&self) -> Option<&Budget> {
-        each!(self, provider => provider.budget())
+        with_provider!(self, provider => provider.budget())
     }
 
     /// Whether the rate limit allows querying one payment without waiting.
@@ -222,7 +220,7 @@ pub(crate) struct ConfiguredProvider {
     /// Its list of open payments, if it offers one.
     pub(crate) open_payments: Option<Arc<OpenPayments>>,
     pub(crate) outages: Arc<Outages>,
-    pub(crate) found: Arc<LookupCache>,
+    pub(crate) lookups: Arc<LookupCache>,
 }
 
 impl ConfiguredProvider {
@@ -233,7 +231,7 @@ impl ConfiguredProvider {
             provider,
             open_payments: None,
             outages: Arc::default(),
-            found: Arc::default(),
+            lookups: Arc::default(),
         }
     }
 
@@ -243,7 +241,7 @@ impl ConfiguredProvider {
     }
 
     /// The name that operators see.
-    pub(crate) fn title(&self) -> &'static str {
+    pub(crate) fn display_name(&self) -> &'static str {
         match self.name {
             "" => "provider",
             name => name,
@@ -251,23 +249,23 @@ impl ConfiguredProvider {
     }
 
     /// Records the outcome and duration of a request that has just ended.
-    pub(crate) fn note<T>(
+    pub(crate) fn record<T>(
         &self,
         kind: &'static str,
         began: Instant,
-        done: &Result<T, RequestError>,
+        result: &Result<T, RequestError>,
     ) {
         self.outages
-            .note(self.title(), kind, took(began), outcome_of(done));
+            .record(self.display_name(), kind, took(began), outcome_of(result));
     }
 
     /// Probes the provider with the cheapest request, to detect that it has recovered.
     async fn probe(&self) {
         let (began, now_s) = (Instant::now(), jiff::Timestamp::now().as_second());
-        let provider = &self.provider.at(Urgency::Review);
-        let done = each!(provider, one => one.changes(now_s).await.map(drop));
+        let provider = &self.provider.with_priority(RequestPriority::Review);
+        let result = with_provider!(provider, api => api.changes(now_s).await.map(drop));
         self.outages
-            .note_probe(self.title(), took(began), outcome_of(&done));
+            .record_probe(self.display_name(), took(began), outcome_of(&result));
     }
 }
 
@@ -275,8 +273,10 @@ fn outcome_of<T>(result: &Result<T, RequestError>) -> RequestOutcome<'_> {
     match result {
         Ok(_) => RequestOutcome::Responded,
         Err(RequestError::Retryable(error)) => RequestOutcome::Failed(error),
-        Err(RequestError::Refused { answer, .. }) if !answer.is_null() => RequestOutcome::Responded,
-        Err(RequestError::Refused { .. } | RequestError::Busy) => RequestOutcome::Inconclusive,
+        Err(RequestError::Rejected { answer, .. }) if !answer.is_null() => {
+            RequestOutcome::Responded
+        }
+        Err(RequestError::Rejected { .. } | RequestError::Busy) => RequestOutcome::Inconclusive,
     }
 }
 
@@ -288,18 +288,10 @@ fn took(began: Instant) -> Duration {
 /// Why payments cannot be taken as configured.
 #[derive(Debug, thiserror::Error)]
 pub enum ProviderError {
-    /// The system has no root certificates.
     #[error(transparent)]
-    NoAuthorities(io::Error),
-    /// A key cannot be read.
+    NoRootCertificates(io::Error),
     #[error("{}: {error}", path.display())]
-    Key {
-        /// The key's file.
-        path: PathBuf,
-        /// The error from reading it.
-        error: io::Error,
-    },
-    /// A currency is not known.
+    Key { path: PathBuf, error: io::Error },
     #[error("{0} is no known currency")]
     Currency(String),
 }
@@ -321,39 +313,36 @@ fn key(path: &Path) -> Result<String, ProviderError> {
 }
 
 fn currencies(codes: &[String]) -> Result<Vec<Currency>, ProviderError> {
-    let known = |code: &String| {
+    let parse = |code: &String| {
         let currency = Currency::from_code(&code.to_ascii_uppercase());
         currency.ok_or_else(|| ProviderError::Currency(code.clone()))
     };
-    codes.iter().map(known).collect()
+    codes.iter().map(parse).collect()
 }
 
 impl Providers {
     /// Creates the providers that the settings name, which may be none.
-    ///
-    /// # Errors
-    /// See [`ProviderError`].
     pub fn new(settings: &PaymentSettings) -> Result<Self, ProviderError> {
         let mut all = Vec::new();
         if let Some(settings) = &settings.stripe {
             let key = key(&settings.secret_key_file)?;
             let stripe = Stripe::new(&settings.api_url, &key, &settings.ways);
-            let stripe = Provider::Stripe(stripe.map_err(ProviderError::NoAuthorities)?);
-            let known =
+            let stripe = Provider::Stripe(stripe.map_err(ProviderError::NoRootCertificates)?);
+            let configured =
                 ConfiguredProvider::new("stripe", currencies(&settings.currencies)?, stripe);
-            all.push(known.with_polling(settings.webhook_secret_file.is_some()));
+            all.push(configured.with_polling(settings.webhook_secret_file.is_some()));
         }
         if let Some(settings) = &settings.yookassa {
             let secret = key(&settings.secret_key_file)?;
             let yookassa =
-                YooKassa::new(settings, &secret).map_err(ProviderError::NoAuthorities)?;
+                YooKassa::new(settings, &secret).map_err(ProviderError::NoRootCertificates)?;
             let yookassa = Provider::YooKassa(yookassa);
-            let known =
+            let configured =
                 ConfiguredProvider::new("yookassa", currencies(&settings.currencies)?, yookassa);
-            all.push(known.with_polling(false));
+            all.push(configured.with_polling(false));
         }
         if let Some(url) = &settings.provider_url {
-            let plain = Plain::new(url).map_err(ProviderError::NoAuthorities)?;
+            let plain = Plain::new(url).map_err(ProviderError::NoRootCertificates)?;
             all.push(ConfiguredProvider::new(
                 "",
                 Vec::new(),
@@ -367,9 +356,9 @@ impl Providers {
     }
 
     pub(crate) fn for_currency(&self, currency: Currency) -> Option<&ConfiguredProvider> {
-        self.all
-            .iter()
-            .find(|known| known.currencies.is_empty() || known.currencies.contains(&currency))
+        self.all.iter().find(|configured| {
+            configured.currencies.is_empty() || configured.currencies.contains(&currency)
+        })
     }
 
     /// Splits a payment reference into its provider and that provider's own ID.
@@ -378,8 +367,8 @@ impl Providers {
         reference: &'a str,
     ) -> Option<(&ConfiguredProvider, &'a str)> {
         let (name, own) = reference.split_once(':').unwrap_or(("", reference));
-        let known = self.all.iter().find(|known| known.name == name)?;
-        Some((known, own))
+        let configured = self.all.iter().find(|configured| configured.name == name)?;
+        Some((configured, own))
     }
 
     /// Checks that a price can be charged. A currency that no provider accepts passes, since it is paid elsewhere.
@@ -395,36 +384,40 @@ impl Providers {
 
     /// Divides the providers' rate limits among this many nodes and gateways, including this one.
     pub(crate) fn share_among(&self, nodes: usize) {
-        for budget in self.all.iter().filter_map(|known| known.provider.budget()) {
+        for budget in self
+            .all
+            .iter()
+            .filter_map(|configured| configured.provider.budget())
+        {
             budget.share_among(nodes);
         }
     }
 
     /// The providers, for health reports.
-    pub(crate) fn watched(&self) -> impl Iterator<Item = MonitoredService> {
-        self.all.iter().map(|known| MonitoredService {
-            name: known.title(),
-            host: each!(&known.provider, one => one.host()),
-            outages: Arc::clone(&known.outages),
+    pub(crate) fn monitored(&self) -> impl Iterator<Item = MonitoredService> {
+        self.all.iter().map(|configured| MonitoredService {
+            name: configured.display_name(),
+            host: with_provider!(&configured.provider, api => api.host()),
+            outages: Arc::clone(&configured.outages),
         })
     }
 
     /// Probes the providers that were failing and have had no requests since.
     pub(crate) async fn probe_idle(&self) {
-        for known in &self.all {
-            if known.outages.needs_probe() {
-                known.probe().await;
+        for configured in &self.all {
+            if configured.outages.needs_probe() {
+                configured.probe().await;
             }
         }
     }
 
     /// Polls each provider's list of payments, for as long as a job is waiting for one of them.
     pub(crate) async fn poll_open_payments(&self) {
-        let keeping = self.all.iter().map(|known| async move {
-            let Some(open_payments) = &known.open_payments else {
+        let polling = self.all.iter().map(|configured| async move {
+            let Some(open_payments) = &configured.open_payments else {
                 return;
             };
-            let provider = &known.provider.at(Urgency::BulkPoll);
+            let provider = &configured.provider.with_priority(RequestPriority::BulkPoll);
             let list = |since_s| async move {
                 let began = Instant::now();
                 let list = match provider {
@@ -432,11 +425,11 @@ impl Providers {
                     Provider::Stripe(provider) => provider.list_statuses(since_s).await,
                     Provider::YooKassa(provider) => provider.list_statuses(since_s).await,
                 };
-                known.note("list", began, &list);
+                configured.record("list", began, &list);
                 list
             };
             open_payments.poll(list).await;
         });
-        futures_util::future::join_all(keeping).await;
+        futures_util::future::join_all(polling).await;
     }
 }

@@ -13,7 +13,7 @@ use grid::{CommandRequest, GridClient};
 use grid_core::IdempotencyKey;
 use uuid::Uuid;
 
-use crate::net::budget::Urgency;
+use crate::net::budget::RequestPriority;
 use crate::net::service::RequestError;
 use crate::payments::providers::{Change, ConfiguredProvider, PaymentOwner, Provider, Providers};
 
@@ -43,23 +43,23 @@ pub(crate) async fn run(client: &GridClient<Unit>, providers: &Providers) {
     let mut all: Vec<_> = providers
         .all
         .iter()
-        .map(|known| (known, ReportedChanges::default(), None::<Instant>))
+        .map(|configured| (configured, ReportedChanges::default(), None::<Instant>))
         .collect();
     loop {
         tokio::time::sleep(CHECK_INTERVAL).await;
-        for (known, reported, done_at) in &mut all {
-            let is_time = done_at.is_none_or(|at| at.elapsed() >= DAY);
-            if is_time && leads(client) {
+        for (configured, reported, done_at) in &mut all {
+            let is_due = done_at.is_none_or(|at| at.elapsed() >= DAY);
+            if is_due && is_leader(client) {
                 let began = Instant::now();
-                let done = reconcile(client, known, reported).await;
-                known.note("changes", began, &done);
+                let done = reconcile(client, configured, reported).await;
+                configured.record("changes", began, &done);
                 *done_at = done.ok().map(|()| Instant::now());
             }
         }
     }
 }
 
-fn leads(client: &GridClient<Unit>) -> bool {
+fn is_leader(client: &GridClient<Unit>) -> bool {
     let partition = client.layout().partition_of(RATES_ID);
     let leadership = client.leadership(partition);
     leadership.is_ok_and(|leadership| leadership.borrow().is_local)
@@ -67,12 +67,12 @@ fn leads(client: &GridClient<Unit>) -> bool {
 
 async fn reconcile(
     client: &GridClient<Unit>,
-    known: &ConfiguredProvider,
+    configured: &ConfiguredProvider,
     reported: &mut ReportedChanges,
 ) -> Result<(), RequestError> {
     let now_s = jiff::Timestamp::now().as_second();
     let since_s = now_s - LOOKBACK_S;
-    let changes = match &known.provider.at(Urgency::Review) {
+    let changes = match &configured.provider.with_priority(RequestPriority::Review) {
         Provider::Plain(provider) => {
             let since_s = reported.until_s.unwrap_or(since_s);
             for owner in provider.changes(since_s).await? {
@@ -84,17 +84,17 @@ async fn reconcile(
         Provider::Stripe(provider) => provider.changes(since_s).await?,
         Provider::YooKassa(provider) => provider.changes(since_s).await?,
     };
-    for Change { what, payment } in changes {
-        if reported.changes.contains(&what) {
+    for Change { id, payment } in changes {
+        if reported.changes.contains(&id) {
             continue;
         }
-        if let Some(owner) = known.owner_of(&payment).await? {
+        if let Some(owner) = configured.owner_of(&payment).await? {
             refresh_payment(client, owner).await?;
         }
         if reported.changes.len() >= REPORTED_MAX {
             reported.changes.clear();
         }
-        reported.changes.insert(what);
+        reported.changes.insert(id);
     }
     Ok(())
 }

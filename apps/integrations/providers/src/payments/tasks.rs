@@ -8,16 +8,16 @@ use grid_core::Timestamp;
 use outbox::JobAttempt;
 use uuid::Uuid;
 
-use crate::net::budget::Urgency;
+use crate::net::budget::RequestPriority;
 use crate::net::service::RequestError;
 use crate::payments::providers::{
-    Attempt, ConfiguredProvider, HoldEnd, NewPayment, NewRefund, Page, PaymentDomain, PaymentIds,
-    PaymentStatus, Provider, Providers, RefundStatus, each,
+    Attempt, CheckoutPage, ConfiguredProvider, HoldEnd, NewPayment, NewRefund, PaymentDomain,
+    PaymentIds, PaymentStatus, Provider, Providers, RefundStatus, with_provider,
 };
 
 /// The attempts that share one idempotency key. Some providers repeat an error for as long as they know the key; by then the effect of
 /// an earlier attempt can be looked up.
-const TRIES_BY_KEY: u32 = 3;
+const ATTEMPTS_PER_KEY: u32 = 3;
 /// For this long after opening, in ms, payments are polled together; then one by one, with backoff.
 const BULK_POLL_MS: u64 = 30 * 60_000;
 /// How long a watch waits for the list before it checks whether its job is still needed.
@@ -54,24 +54,25 @@ impl RefundStatus {
             Self::Sent => Some(TaskResult::Paid),
             Self::WithBank => Some(TaskResult::WithBank),
             Self::NoFunds => Some(TaskResult::NoFunds),
-            Self::Refused => Some(TaskResult::Declined),
+            Self::Rejected => Some(TaskResult::Declined),
         }
     }
 }
 
 /// Keeps one attempt of each retried refund: a successful one, or else the last. The input is newest first.
-fn last_tries(tries: Vec<SentBack>) -> Vec<SentBack> {
+fn latest_attempts(tries: Vec<SentBack>) -> Vec<SentBack> {
     let mut refunds: Vec<SentBack> = Vec::new();
-    for one in tries {
-        let is_it =
-            |known: &&mut SentBack| one.refund_id.is_some() && known.refund_id == one.refund_id;
-        match refunds.iter_mut().find(is_it) {
-            Some(known) => {
-                if known.state == SentBackState::Failed && one.state != SentBackState::Failed {
-                    *known = one;
+    for refund in tries {
+        let is_same_refund = |earlier: &&mut SentBack| {
+            refund.refund_id.is_some() && earlier.refund_id == refund.refund_id
+        };
+        match refunds.iter_mut().find(is_same_refund) {
+            Some(earlier) => {
+                if earlier.state == SentBackState::Failed && refund.state != SentBackState::Failed {
+                    *earlier = refund;
                 }
             }
-            None => refunds.push(one),
+            None => refunds.push(refund),
         }
     }
     refunds
@@ -80,7 +81,7 @@ fn last_tries(tries: Vec<SentBack>) -> Vec<SentBack> {
 impl ConfiguredProvider {
     /// Closes a payment page if possible, and returns the payment's status.
     async fn end(&self, reference: &str) -> Result<TaskResult, RequestError> {
-        let provider = &self.provider.at(Urgency::End);
+        let provider = &self.provider.with_priority(RequestPriority::End);
         match provider {
             Provider::Plain(provider) => provider.close(reference).await?,
             Provider::Stripe(provider) => provider.close(reference).await?,
@@ -88,7 +89,7 @@ impl ConfiguredProvider {
             Provider::YooKassa(_) => {}
         }
         // The user may have paid at that moment.
-        let status = each!(provider, one => one.status(reference).await)?;
+        let status = with_provider!(provider, api => api.status(reference).await)?;
         Ok(status.result().unwrap_or(TaskResult::Left))
     }
 
@@ -99,16 +100,17 @@ impl ConfiguredProvider {
         (ids, reference): (PaymentIds<'_>, &str),
         end: HoldEnd,
     ) -> Result<Option<TaskResult>, RequestError> {
-        let provider = &self.provider.at(Urgency::Refund);
-        let answered = match each!(provider, one => one.end_hold((ids, reference), end).await) {
-            answered @ (Ok(()) | Err(RequestError::Refused { .. })) => answered,
+        let provider = &self.provider.with_priority(RequestPriority::Refund);
+        let response = match with_provider!(provider, api => api.end_hold((ids, reference), end).await)
+        {
+            response @ (Ok(()) | Err(RequestError::Rejected { .. })) => response,
             Err(error) => return Err(error),
         };
-        match each!(provider, one => one.status(reference).await)? {
+        match with_provider!(provider, api => api.status(reference).await)? {
             PaymentStatus::Paid => Ok(Some(TaskResult::Paid)),
             PaymentStatus::Declined | PaymentStatus::Lapsed => Ok(Some(TaskResult::Lapsed)),
             PaymentStatus::Open | PaymentStatus::Promised | PaymentStatus::Held => {
-                answered.map(|()| None)
+                response.map(|()| None)
             }
         }
     }
@@ -117,24 +119,24 @@ impl ConfiguredProvider {
         &self,
         reference: &str,
         is_promised: bool,
-        is_over: bool,
+        is_expired: bool,
     ) -> Result<Option<TaskResult>, RequestError> {
-        let provider = &self.provider.at(match is_over {
-            true => Urgency::End,
-            false => Urgency::Watch,
+        let provider = &self.provider.with_priority(match is_expired {
+            true => RequestPriority::End,
+            false => RequestPriority::Watch,
         });
-        match each!(provider, one => one.status(reference).await)? {
-            PaymentStatus::Open if is_over => self.end(reference).await.map(Some),
+        match with_provider!(provider, api => api.status(reference).await)? {
+            PaymentStatus::Open if is_expired => self.end(reference).await.map(Some),
             PaymentStatus::Promised if !is_promised => Ok(Some(TaskResult::Promised)),
-            // The bank has had its time, and cannot be stopped.
-            PaymentStatus::Promised if is_over => Ok(Some(TaskResult::Left)),
+            // The deadline has passed, but a pending bank payment cannot be cancelled.
+            PaymentStatus::Promised if is_expired => Ok(Some(TaskResult::Left)),
             status => Ok(status.result()),
         }
     }
 
     async fn check_on_return(&self, reference: &str) -> Result<Option<TaskResult>, RequestError> {
-        let provider = &self.provider.at(Urgency::BuyerReturned);
-        // When many come back at once, one list answers them all.
+        let provider = &self.provider.with_priority(RequestPriority::BuyerReturned);
+        // When many buyers return at once, one list serves them all.
         let listed = match &self.open_payments {
             Some(open_payments) if !provider.has_room() => {
                 open_payments.next_status(reference).await
@@ -145,18 +147,18 @@ impl ConfiguredProvider {
         if listed.is_some() {
             return Ok(listed);
         }
-        let status = each!(provider, one => one.status(reference).await)?;
+        let status = with_provider!(provider, api => api.status(reference).await)?;
         Ok(Some(status.result().unwrap_or(TaskResult::NotYet)))
     }
 
-    async fn follow(
+    async fn poll_refund(
         &self,
         reference: &str,
         refund_id: Uuid,
     ) -> Result<Option<TaskResult>, RequestError> {
-        let provider = &self.provider.at(Urgency::Review);
-        let refunds = each!(provider, one => one.refunds(reference).await)?;
-        let mut refunds = last_tries(refunds).into_iter();
+        let provider = &self.provider.with_priority(RequestPriority::Review);
+        let refunds = with_provider!(provider, api => api.refunds(reference).await)?;
+        let mut refunds = latest_attempts(refunds).into_iter();
         let refund = refunds.find(|refund| refund.refund_id == Some(refund_id));
         match refund.map(|refund| refund.state) {
             Some(SentBackState::WithBank) => Ok(None),
@@ -168,16 +170,16 @@ impl ConfiguredProvider {
     }
 
     async fn review(&self, reference: &str) -> Result<Gone, RequestError> {
-        let gone = match &self.provider.at(Urgency::Review) {
-            Provider::Plain(provider) => provider.gone(reference).await?,
-            Provider::Stripe(provider) => provider.gone(reference).await?,
+        let gone = match &self.provider.with_priority(RequestPriority::Review) {
+            Provider::Plain(provider) => provider.refunds_and_disputes(reference).await?,
+            Provider::Stripe(provider) => provider.refunds_and_disputes(reference).await?,
             Provider::YooKassa(provider) => Gone {
                 refunds: provider.refunds(reference).await?,
                 disputes: Vec::new(),
             },
         };
         Ok(Gone {
-            refunds: last_tries(gone.refunds),
+            refunds: latest_attempts(gone.refunds),
             ..gone
         })
     }
@@ -188,7 +190,7 @@ impl ConfiguredProvider {
         money: Money,
     ) -> Result<Option<TaskResult>, RequestError> {
         let Provider::Plain(provider) = &self.provider else {
-            return Err(RequestError::refused("nobody pays out"));
+            return Err(RequestError::rejected("nobody pays out"));
         };
         Ok(match provider.pay_out(ids, money).await? {
             PaymentStatus::Open | PaymentStatus::Promised | PaymentStatus::Held => None,
@@ -214,7 +216,7 @@ impl ConfiguredProvider {
                 is_hold,
                 ..
             } => {
-                let opening = NewPayment {
+                let new_payment = NewPayment {
                     ids,
                     money: *money,
                     what: what.as_deref().unwrap_or("Payment"),
@@ -225,9 +227,9 @@ impl ConfiguredProvider {
                     address,
                     return_url,
                 };
-                let provider = &self.provider.at(Urgency::Open);
-                let page = each!(provider, one => one.open(&opening).await)?;
-                let Page { reference, url } = page;
+                let provider = &self.provider.with_priority(RequestPriority::Open);
+                let page = with_provider!(provider, api => api.open(&new_payment).await)?;
+                let CheckoutPage { reference, url } = page;
                 let reference = match self.name {
                     "" => reference,
                     name => format!("{name}:{reference}"),
@@ -245,8 +247,8 @@ impl ConfiguredProvider {
             Task::Watch {
                 until, is_promised, ..
             } => {
-                let is_over = until.is_some_and(|until| until <= now);
-                self.watch(reference, *is_promised, is_over).await
+                let is_expired = until.is_some_and(|until| until <= now);
+                self.watch(reference, *is_promised, is_expired).await
             }
             Task::Close { .. } => self.end(reference).await.map(Some),
             Task::Capture { .. } => self.end_hold((ids, reference), HoldEnd::Capture).await,
@@ -258,7 +260,7 @@ impl ConfiguredProvider {
                 items,
                 ..
             } => {
-                let returning = NewRefund {
+                let new_refund = NewRefund {
                     ids,
                     reference,
                     refund_id: *refund_id,
@@ -266,25 +268,25 @@ impl ConfiguredProvider {
                     items,
                     address,
                 };
-                let provider = &self.provider.at(Urgency::Refund);
-                let back = each!(provider, one => one.send_refund(&returning).await)?;
-                Ok(back.result())
+                let provider = &self.provider.with_priority(RequestPriority::Refund);
+                let status = with_provider!(provider, api => api.send_refund(&new_refund).await)?;
+                Ok(status.result())
             }
-            Task::Follow { refund_id, .. } => self.follow(reference, *refund_id).await,
+            Task::Follow { refund_id, .. } => self.poll_refund(reference, *refund_id).await,
             Task::Review { .. } => {
                 let gone = self.review(reference).await?;
                 Ok(Some(TaskResult::Reviewed(gone)))
             }
             Task::Receipt { money, items, .. } => {
-                let is_given = match &self.provider.at(Urgency::Refund) {
+                let is_issued = match &self.provider.with_priority(RequestPriority::Refund) {
                     Provider::YooKassa(provider) => {
                         provider
-                            .settle((ids, reference), (*money, items), address)
+                            .issue_final_receipt((ids, reference), (*money, items), address)
                             .await?
                     }
                     _ => true,
                 };
-                Ok(Some(match is_given {
+                Ok(Some(match is_issued {
                     true => TaskResult::Paid,
                     false => TaskResult::Declined,
                 }))
@@ -311,7 +313,7 @@ fn reference(task: &Task) -> Option<&str> {
 }
 
 /// A one-word name of a task's request.
-const fn request(task: &Task) -> &'static str {
+const fn request_kind(task: &Task) -> &'static str {
     match task {
         Task::Open { .. } => "open",
         Task::Watch { .. } => "watch",
@@ -333,14 +335,17 @@ impl Providers {
         if let Some(reference) = reference(task) {
             return self.by_reference(reference).ok_or_else(|| {
                 let text = "the payment is of a provider that is not configured any more";
-                Attempt::Refused(text.to_owned())
+                Attempt::Rejected(text.to_owned())
             });
         }
-        let known = match task {
+        let configured = match task {
             Task::Open { money, .. } => self.for_currency(money.currency),
-            _ => self.all.iter().find(|known| known.name.is_empty()),
+            _ => self
+                .all
+                .iter()
+                .find(|configured| configured.name.is_empty()),
         };
-        known.map(|known| (known, "")).ok_or_else(|| {
+        configured.map(|configured| (configured, "")).ok_or_else(|| {
             tracing::warn!(payment = %task.payment_id(), "no configured provider accepts this payment; see [payments]");
             Attempt::Done(TaskResult::Declined)
         })
@@ -348,8 +353,8 @@ impl Providers {
 
     /// The user whose email address a task needs for a receipt. `owner` is the wallet's owner, for a task of a wallet.
     pub(crate) fn addressee(&self, task: &Task, owner: Option<UserId>) -> Option<UserId> {
-        let (known, _) = self.provider_of(task).ok()?;
-        let Provider::YooKassa(provider) = &known.provider else {
+        let (configured, _) = self.provider_of(task).ok()?;
+        let Provider::YooKassa(provider) = &configured.provider else {
             return None;
         };
         let buyer = match task {
@@ -357,7 +362,7 @@ impl Providers {
             Task::Receipt { buyer, .. } => Some(*buyer),
             _ => None,
         };
-        buyer.filter(|_| provider.gives_receipts())
+        buyer.filter(|_| provider.issues_receipts())
     }
 
     /// The URL to return to after paying. For a sale, it is the sale's page on the host of `payments.return_url`.
@@ -380,40 +385,42 @@ impl Providers {
 
     /// Attempts a task of an order once.
     #[cfg(test)]
-    pub(crate) async fn attempt(&self, this: JobAttempt, task: &Task) -> Attempt {
-        self.attempt_for(this, (PaymentDomain::Order, task), None)
+    pub(crate) async fn attempt(&self, job: JobAttempt, task: &Task) -> Attempt {
+        self.attempt_for(job, (PaymentDomain::Order, task), None)
             .await
     }
 
-    /// Attempts a task once, with the buyer's mail address where it needs one.
+    /// Attempts a task once. `address` is the buyer's email address, for receipts.
     pub(crate) async fn attempt_for(
         &self,
-        this: JobAttempt,
+        job: JobAttempt,
         (domain, task): (PaymentDomain, &Task),
         address: Option<&str>,
     ) -> Attempt {
-        let (known, reference) = match self.provider_of(task) {
+        let (configured, reference) = match self.provider_of(task) {
             Ok(found) => found,
             Err(attempt) => return attempt,
         };
-        let key = format!("{}-{}", this.key, this.failures / TRIES_BY_KEY);
+        let key = format!("{}-{}", job.key, job.failures / ATTEMPTS_PER_KEY);
         let ids = PaymentIds {
-            entity: this.entity,
+            entity: job.entity,
             payment_id: task.payment_id(),
-            job_key: this.key,
+            job_key: job.key,
             key: &key,
         };
-        let return_url = self.return_url_for((domain, this.entity), task);
+        let return_url = self.return_url_for((domain, job.entity), task);
         let to = (return_url.as_str(), address);
         let began = Instant::now();
-        let done = known.run_task((task, reference), (ids, this.now), to).await;
-        known.note(request(task), began, &done);
+        let done = configured
+            .run_task((task, reference), (ids, job.now), to)
+            .await;
+        configured.record(request_kind(task), began, &done);
         match done {
             Ok(Some(result)) => Attempt::Done(result),
             Ok(None) => Attempt::NotYet,
             Err(RequestError::Busy) => Attempt::Busy,
             Err(RequestError::Retryable(why)) => Attempt::Failed(why),
-            Err(RequestError::Refused { why, .. }) => {
+            Err(RequestError::Rejected { why, .. }) => {
                 tracing::warn!(payment = %task.payment_id(), why, "a payment provider rejected a request");
                 match task {
                     Task::Open { .. }
@@ -421,7 +428,7 @@ impl Providers {
                     | Task::Receipt { .. }
                     | Task::PayOut { .. } => Attempt::Done(TaskResult::Declined),
                     // A rejection says nothing about the payment's status, which is still needed.
-                    _ => Attempt::Refused(why),
+                    _ => Attempt::Rejected(why),
                 }
             }
         }
@@ -430,7 +437,7 @@ impl Providers {
     /// Whether the open payments of a task's provider are polled in bulk.
     pub(crate) fn polls_in_bulk(&self, task: &Task) -> bool {
         let found = self.provider_of(task);
-        found.is_ok_and(|(known, _)| known.open_payments.is_some())
+        found.is_ok_and(|(configured, _)| configured.open_payments.is_some())
     }
 
     /// Waits for a payment to end, at a provider whose open payments are polled together. `since` is the start of its polling.
@@ -448,13 +455,13 @@ impl Providers {
         else {
             return WaitOutcome::PollSingly;
         };
-        let Some((known, reference)) = self.by_reference(reference) else {
+        let Some((configured, reference)) = self.by_reference(reference) else {
             return WaitOutcome::PollSingly;
         };
         let left = until.map_or(WAIT_MAX, |until| {
             Duration::from_millis(until.millis_since(now))
         });
-        let (Some(open_payments), false) = (&known.open_payments, left.is_zero()) else {
+        let (Some(open_payments), false) = (&configured.open_payments, left.is_zero()) else {
             return WaitOutcome::PollSingly;
         };
         if now.millis_since(since) > BULK_POLL_MS {
@@ -495,8 +502,11 @@ mod tests {
             refund("re_1", None, SentBackState::Sent),
             refund("re_0", Some(2), SentBackState::Failed),
         ];
-        let refunds = last_tries(tries);
-        let names: Vec<_> = refunds.iter().map(|one| one.reference.as_str()).collect();
+        let refunds = latest_attempts(tries);
+        let names: Vec<_> = refunds
+            .iter()
+            .map(|refund| refund.reference.as_str())
+            .collect();
         assert_eq!(names, ["re_6", "re_2", "re_4", "re_1"]);
     }
 }

@@ -42,18 +42,15 @@ pub struct Behaviour {
     pub repeats_percent: u8,
     /// The percentage of webhooks that are sent out of order.
     pub news_late_percent: u8,
-    /// Banks that take their time.
     pub banks: Banks,
-    /// The outcomes of refunds.
     pub refunds: Refunds,
     /// Refunds that are made in the provider's dashboard.
-    pub elsewhere: Elsewhere,
+    pub elsewhere: DashboardRefunds,
     /// Chargebacks by the payers' banks.
     pub disputes: Disputes,
-    /// How requests are answered.
-    pub answers: Answers,
+    pub answers: ResponseFaults,
     #[serde(skip)]
-    begun: Option<Instant>,
+    started: Option<Instant>,
     #[serde(skip)]
     requests: Arc<Requests>,
 }
@@ -66,7 +63,7 @@ pub struct Banks {
     pub slow_percent: u8,
     /// The delay until the bank confirms.
     pub slow_ms: Option<u64>,
-    /// Also if the operator does not accept them.
+    /// Whether to make such payments even if the operator does not accept them.
     pub unasked: bool,
 }
 
@@ -91,14 +88,14 @@ pub struct Refunds {
 /// Refunds that the grid did not order.
 #[derive(Clone, Copy, Debug, Default, Deserialize, Serialize)]
 #[serde(default, deny_unknown_fields)]
-pub struct Elsewhere {
+pub struct DashboardRefunds {
     /// The percentage of payments that are refunded in full.
     pub percent: u8,
     /// The delay after the payment.
     pub after_ms: u64,
 }
 
-/// Payments that banks want back.
+/// Chargebacks.
 #[derive(Clone, Copy, Debug, Default, Deserialize, Serialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Disputes {
@@ -115,7 +112,7 @@ pub struct Disputes {
 /// Faults that replace a response.
 #[derive(Clone, Copy, Debug, Default, Deserialize, Serialize)]
 #[serde(default, deny_unknown_fields)]
-pub struct Answers {
+pub struct ResponseFaults {
     /// Requests a second; those beyond are answered with 429. 0 for any number.
     pub per_second: u32,
     /// The percentage of requests that have no effect, and get an HTML error page.
@@ -124,19 +121,19 @@ pub struct Answers {
     pub unknown_percent: u8,
 }
 
-/// Requests so far.
+/// Request counters.
 #[derive(Debug, Default)]
 struct Requests {
     changes: AtomicU64,
     answers: AtomicU64,
     states: AtomicU64,
-    /// The present second's, and when it began.
+    /// The start of the current second, and its number of requests.
     second: Mutex<Option<(Instant, u32)>>,
 }
 
 impl Requests {
     /// Selects a percentage of consecutive numbers, spread evenly.
-    fn falls(counter: &AtomicU64, percent: u8) -> bool {
+    fn selects_next(counter: &AtomicU64, percent: u8) -> bool {
         let number = counter.fetch_add(1, Ordering::Relaxed);
         number * 37 % 100 < u64::from(percent)
     }
@@ -147,38 +144,37 @@ impl Requests {
 pub(super) struct PlannedOutcome {
     pub(super) after_ms: u64,
     pub(super) choice: Choice,
-    /// Whether it comes in spite of the payment's end.
+    /// Whether the payment completes even after it was closed.
     pub(super) is_late: bool,
 }
 
 /// A user's action on the payment page.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Choice {
-    /// How it ends.
     pub(super) state: State,
-    /// How long the bank takes, if it does.
+    /// The delay until the bank confirms; `None` for an instant payment.
     pub(super) bank_ms: Option<u64>,
 }
 
 /// Whether a fault with this percentage applies. The same ID always gives the same result.
-fn falls(number: &str, what: &str, percent: u8) -> bool {
+fn is_selected(number: &str, what: &str, percent: u8) -> bool {
     let drawn = digest::digest(&digest::SHA256, format!("{what} {number}").as_bytes());
     let drawn = drawn.as_ref().iter().take(4);
     drawn.fold(0, |sum, byte| (sum << 8) | u32::from(*byte)) % 100 < u32::from(percent)
 }
 
 impl Behaviour {
-    pub(super) fn begun(mut self) -> Self {
-        self.begun = Some(Instant::now());
+    pub(super) fn started(mut self) -> Self {
+        self.started = Some(Instant::now());
         self
     }
 
     fn is_within(&self, ms: u64) -> bool {
-        let begun = self.begun;
-        begun.is_some_and(|begun| begun.elapsed() < Duration::from_millis(ms))
+        let started = self.started;
+        started.is_some_and(|started| started.elapsed() < Duration::from_millis(ms))
     }
 
-    pub(super) fn is_away(&self) -> bool {
+    pub(super) fn is_down(&self) -> bool {
         self.is_within(self.away_ms)
     }
 
@@ -197,19 +193,17 @@ impl Behaviour {
         count_in_second >= limit
     }
 
-    /// Whether this request is answered with a page.
-    pub(super) fn shows_a_page(&self) -> bool {
-        Requests::falls(&self.requests.answers, self.answers.pages_percent)
+    pub(super) fn responds_with_html(&self) -> bool {
+        Requests::selects_next(&self.requests.answers, self.answers.pages_percent)
     }
 
     /// Whether this request is answered with an error.
     pub(super) fn fails_now(&self) -> bool {
-        Requests::falls(&self.requests.changes, self.fails_percent)
+        Requests::selects_next(&self.requests.changes, self.fails_percent)
     }
 
-    /// Whether this response has an unknown status.
-    pub(super) fn is_unclear(&self) -> bool {
-        Requests::falls(&self.requests.states, self.answers.unknown_percent)
+    pub(super) fn responds_with_unknown_status(&self) -> bool {
+        Requests::selects_next(&self.requests.states, self.answers.unknown_percent)
     }
 
     pub(super) fn planned_outcome(
@@ -218,14 +212,14 @@ impl Behaviour {
         may_take_days: bool,
     ) -> Option<PlannedOutcome> {
         let after_ms = self.pays_after_ms?;
-        let is_late = falls(reference, "late", self.late_percent);
+        let is_late = is_selected(reference, "late", self.late_percent);
         let is_slow = (may_take_days || self.banks.unasked)
-            && falls(reference, "slow", self.banks.slow_percent);
+            && is_selected(reference, "slow", self.banks.slow_percent);
         Some(PlannedOutcome {
             after_ms: if is_late { self.late_ms } else { after_ms },
             is_late,
             choice: Choice {
-                state: match falls(reference, "declined", self.declines_percent) {
+                state: match is_selected(reference, "declined", self.declines_percent) {
                     true => State::Declined,
                     false => State::Paid,
                 },
@@ -234,7 +228,7 @@ impl Behaviour {
         })
     }
 
-    /// How long a bank takes that does not answer at once.
+    /// The delay until a bank confirms a delayed payment.
     pub(super) fn bank_ms(&self) -> u64 {
         self.banks.slow_ms.unwrap_or(SLOW_BANK_MS)
     }
@@ -243,7 +237,7 @@ impl Behaviour {
     pub(super) fn lacks_funds_for(&self, refund_id: &str) -> bool {
         let refunds = &self.refunds;
         self.is_within(refunds.no_funds_ms)
-            && falls(refund_id, "no funds", refunds.no_funds_percent)
+            && is_selected(refund_id, "no funds", refunds.no_funds_percent)
     }
 
     /// The initial and the final status of a refund.
@@ -254,8 +248,8 @@ impl Behaviour {
     ) -> (SentBackState, Vec<ScheduledState<SentBackState>>) {
         use SentBackState::{Failed, Sent, WithBank};
         let refunds = &self.refunds;
-        let is_slow = falls(reference, "with bank", refunds.with_bank_percent);
-        let comes_back = falls(reference, "comes back", refunds.come_back_percent);
+        let is_slow = is_selected(reference, "with bank", refunds.with_bank_percent);
+        let comes_back = is_selected(reference, "comes back", refunds.come_back_percent);
         let after = |ms: u64, state| ScheduledState::new(now_ms, ms, state);
         match (is_slow, comes_back) {
             (false, false) => (Sent, Vec::new()),
@@ -266,9 +260,9 @@ impl Behaviour {
     }
 
     /// The delay until a payment is refunded outside the grid, if it is.
-    pub(super) fn sent_back_after_ms(&self, reference: &str) -> Option<u64> {
-        let Elsewhere { percent, after_ms } = self.elsewhere;
-        falls(reference, "elsewhere", percent).then_some(after_ms)
+    pub(super) fn dashboard_refund_after_ms(&self, reference: &str) -> Option<u64> {
+        let DashboardRefunds { percent, after_ms } = self.elsewhere;
+        is_selected(reference, "elsewhere", percent).then_some(after_ms)
     }
 
     /// The delay until a payment is disputed, if it is.
@@ -276,17 +270,17 @@ impl Behaviour {
         let Disputes {
             percent, after_ms, ..
         } = self.disputes;
-        falls(reference, "disputed", percent).then_some(after_ms)
+        is_selected(reference, "disputed", percent).then_some(after_ms)
     }
 
     /// Whether the operator wins a dispute.
     pub(super) fn is_won(&self, reference: &str) -> bool {
-        falls(reference, "won", self.disputes.won_percent)
+        is_selected(reference, "won", self.disputes.won_percent)
     }
 
     /// How often a webhook is sent, and whether it is sent out of order.
     pub(super) fn webhook_faults(&self, event: &str) -> (u8, bool) {
-        let times = 1 + u8::from(falls(event, "twice", self.repeats_percent));
-        (times, falls(event, "late", self.news_late_percent))
+        let times = 1 + u8::from(is_selected(event, "twice", self.repeats_percent));
+        (times, is_selected(event, "late", self.news_late_percent))
     }
 }

@@ -35,7 +35,7 @@ impl<T: Copy> ScheduledState<T> {
         Self { at_ms, state }
     }
 
-    /// How long it is until then.
+    /// The time until the state begins.
     pub(super) fn wait(&self) -> Duration {
         let left_ms = self.at_ms.saturating_sub(now_ms());
         Duration::from_millis(u64::try_from(left_ms).unwrap_or(0))
@@ -51,7 +51,7 @@ impl<T: Copy> ScheduledState<T> {
     }
 }
 
-/// A payment in the book.
+/// A payment in the ledger.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(super) struct StoredPayment {
     pub(super) payment_id: Uuid,
@@ -68,20 +68,20 @@ pub(super) struct StoredPayment {
     /// Whether it can be paid after it was closed.
     #[serde(default)]
     pub(super) stays_open: bool,
-    /// Whether a bank confirms it later, or has.
+    /// Whether it was paid by a delayed payment method.
     #[serde(default)]
     pub(super) was_slow: bool,
     /// Whether the operator accepts payments that a bank confirms later.
     #[serde(default)]
     pub(super) may_take_days: bool,
-    /// Whether a card is only to hold the money.
+    /// Whether the amount is only authorised.
     #[serde(default)]
     pub(super) is_hold: bool,
     #[serde(default)]
     pub(super) refunds: Vec<StoredRefund>,
     #[serde(default)]
     pub(super) disputes: Vec<StoredDispute>,
-    /// When money last went or came back, or was disputed.
+    /// The time of the last change to its refunds or disputes.
     #[serde(default)]
     pub(super) went_back_at_ms: i64,
 }
@@ -140,7 +140,6 @@ impl StoredPayment {
         self
     }
 
-    /// Notes money that goes back.
     pub(super) fn add_refund(&mut self, sent: StoredRefund) {
         self.refunds.push(sent);
         self.went_back_at_ms = now_ms();
@@ -154,7 +153,7 @@ impl StoredPayment {
     }
 
     /// The amount that the operator still has, in minor units.
-    pub(super) fn left(&self) -> i64 {
+    pub(super) fn remaining(&self) -> i64 {
         let minor = |amount: &String| self.minor(amount).unwrap_or(0);
         let refunds = self.refunds.iter();
         let refunds = refunds.filter(|sent| sent.state != SentBackState::Failed);
@@ -167,8 +166,7 @@ impl StoredPayment {
         minor(&self.amount) - gone
     }
 
-    /// As decimal text.
-    pub(super) fn written(&self, minor: i64) -> String {
+    pub(super) fn format_amount(&self, minor: i64) -> String {
         let currency = Currency::from_code(&self.currency);
         currency.map_or_else(String::new, |currency| currency.format_amount(minor))
     }
@@ -178,20 +176,20 @@ impl StoredPayment {
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 enum Line {
-    /// Where pages are to be found again.
+    /// The HTTP port, which is reused so that checkout URLs survive a restart.
     Port(u16),
     Payment(String, Box<StoredPayment>),
 }
 
 /// The ledger of payments, in memory and in its file.
-pub(super) struct Book {
+pub(super) struct Ledger {
     file: File,
     pub(super) port: u16,
     /// By idempotency key, which is also the payment's reference.
     payments: BTreeMap<String, StoredPayment>,
 }
 
-impl Book {
+impl Ledger {
     pub(super) fn open(path: &Path) -> io::Result<Self> {
         let mut options = OpenOptions::new();
         let file = options.create(true).read(true).append(true).open(path)?;
@@ -206,7 +204,7 @@ impl Book {
                 Ok(Line::Payment(reference, stored)) => {
                     book.payments.insert(reference, *stored);
                 }
-                // The last one was cut off when the machine stopped.
+                // A line that was torn by a crash.
                 Err(error) if error.is_eof() => {}
                 Err(error) => return Err(error.into()),
             }
@@ -222,13 +220,13 @@ impl Book {
         self.file.write_all(&text)
     }
 
-    pub(super) fn listens_on(&mut self, port: u16) -> io::Result<()> {
+    pub(super) fn save_port(&mut self, port: u16) -> io::Result<()> {
         self.port = port;
         self.write(&Line::Port(port))
     }
 
     /// Creates a payment, or finds the one with the same key. Also returns whether it is new.
-    pub(super) fn take(
+    pub(super) fn create(
         &mut self,
         request: PaymentRequest,
         state: State,
@@ -265,7 +263,6 @@ impl Book {
         Some(stored.clone().with_due_states(now_ms()))
     }
 
-    /// All of them.
     pub(super) fn payments(&self) -> impl Iterator<Item = (&String, StoredPayment)> {
         let now_ms = now_ms();
         let payments = self.payments.iter();
@@ -293,8 +290,8 @@ impl Book {
 mod tests {
     use super::*;
 
-    /// As releases wrote it that knew of nothing but refunds that are made.
-    const WRITTEN_BEFORE: &str = r#"{"port":40123}
+    /// A ledger of a release whose refunds had no status.
+    const RELEASED_LEDGER: &str = r#"{"port":40123}
 {"payment":["k1",{"payment_id":"00000000-0000-0000-0000-000000000008","entity":"00000000-0000-0000-0000-000000000001","amount":"12.50","currency":"EUR","what":"Concert","state":"open","opened_at_s":1798000000,"stays_open":false,"refunds":[]}]}
 {"payment":["k1",{"payment_id":"00000000-0000-0000-0000-000000000008","entity":"00000000-0000-0000-0000-000000000001","amount":"12.50","currency":"EUR","what":"Concert","state":"paid","opened_at_s":1798000000,"stays_open":false,"refunds":[{"refund_id":"00000000-0000-0000-0000-000000000003","amount":"2.50"}]}]}
 {"payment":["k1",{"payment_id":"0000"#;
@@ -302,30 +299,31 @@ mod tests {
     #[test]
     fn a_ledger_of_a_released_build_opens() {
         let file = tempfile::NamedTempFile::new().expect("temporary");
-        std::fs::write(file.path(), WRITTEN_BEFORE).expect("written");
-        let book = Book::open(file.path()).expect("readable");
+        std::fs::write(file.path(), RELEASED_LEDGER).expect("written");
+        let book = Ledger::open(file.path()).expect("readable");
         let stored = book.get("k1").expect("there");
         assert_eq!(
-            (book.port, stored.state, stored.left()),
+            (book.port, stored.state, stored.remaining()),
             (40_123, State::Paid, 1_000)
         );
         assert_eq!(stored.refunds[0].state, SentBackState::Sent);
         assert_eq!(stored.refunds[0].refund_id, Some(Uuid::from_u128(3)));
         for port in [1, 2] {
-            let mut book = Book::open(file.path()).expect("readable after a line that was cut off");
-            book.listens_on(port).expect("written");
+            let mut book =
+                Ledger::open(file.path()).expect("readable after a line that was cut off");
+            book.save_port(port).expect("written");
         }
     }
 
     #[test]
     fn a_refund_reaches_its_scheduled_states_also_after_a_restart() {
         let file = tempfile::NamedTempFile::new().expect("temporary");
-        std::fs::write(file.path(), WRITTEN_BEFORE.lines().nth(2).expect("a line")).expect("kept");
-        let mut book = Book::open(file.path()).expect("readable");
+        std::fs::write(file.path(), RELEASED_LEDGER.lines().nth(2).expect("a line")).expect("kept");
+        let mut book = Ledger::open(file.path()).expect("readable");
         let now_ms = now_ms();
-        let state_at = |book: &Book, ms| {
+        let state_at = |book: &Ledger, ms| {
             let stored = book.payments["k1"].clone().with_due_states(now_ms + ms);
-            (stored.refunds[0].state, stored.left())
+            (stored.refunds[0].state, stored.remaining())
         };
         book.change("k1", |stored| {
             let sent = &mut stored.refunds[0];
@@ -336,7 +334,7 @@ mod tests {
             ];
         })
         .expect("written");
-        let again = Book::open(file.path()).expect("readable");
+        let again = Ledger::open(file.path()).expect("readable");
         for book in [&book, &again] {
             assert_eq!(state_at(book, 0), (SentBackState::WithBank, 1_000));
             assert_eq!(state_at(book, 60_000), (SentBackState::Sent, 1_000));

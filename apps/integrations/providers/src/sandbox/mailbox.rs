@@ -17,9 +17,9 @@ use parking_lot::Mutex;
 use serde_json::{Value, json};
 use tokio::net::TcpListener;
 
-use super::page::{framed, paragraphs};
+use super::page::{html_page, paragraphs};
 
-/// The newest are kept.
+/// Beyond these limits, the oldest emails are dropped.
 const MAILS_MAX: usize = 500;
 const BYTES_MAX: usize = 64 << 20;
 
@@ -27,34 +27,35 @@ const BYTES_MAX: usize = 64 << 20;
 #[derive(Debug, Default)]
 struct Mails {
     first: usize,
-    kept: VecDeque<Vec<u8>>,
+    stored: VecDeque<Vec<u8>>,
 }
 
 impl Mails {
-    fn take(&mut self, mail: Vec<u8>) {
-        self.kept.push_back(mail);
-        let bytes = |kept: &VecDeque<Vec<u8>>| kept.iter().map(Vec::len).sum::<usize>();
-        while self.kept.len() > MAILS_MAX || (self.kept.len() > 1 && bytes(&self.kept) > BYTES_MAX)
+    fn push(&mut self, mail: Vec<u8>) {
+        self.stored.push_back(mail);
+        let bytes = |stored: &VecDeque<Vec<u8>>| stored.iter().map(Vec::len).sum::<usize>();
+        while self.stored.len() > MAILS_MAX
+            || (self.stored.len() > 1 && bytes(&self.stored) > BYTES_MAX)
         {
-            self.kept.pop_front();
+            self.stored.pop_front();
             self.first += 1;
         }
     }
 
     fn get(&self, number: usize) -> Option<&Vec<u8>> {
-        self.kept.get(number.checked_sub(self.first)?)
+        self.stored.get(number.checked_sub(self.first)?)
     }
 
     /// With their numbers, the newest first.
     fn iter(&self) -> impl Iterator<Item = (usize, &Vec<u8>)> {
-        let kept = self.kept.iter().enumerate().rev();
-        kept.map(|(place, mail)| (self.first + place, mail))
+        let stored = self.stored.iter().enumerate().rev();
+        stored.map(|(index, mail)| (self.first + index, mail))
     }
 }
 
 type SharedMails = Arc<Mutex<Mails>>;
 
-/// Starts to take mails, on this machine. Returns where, and the pages that show them.
+/// Starts the SMTP server on loopback. Returns its address, and the pages that show its emails.
 ///
 /// # Errors
 /// When there is no port to listen on.
@@ -62,8 +63,8 @@ pub(super) async fn start() -> io::Result<(SocketAddr, Router)> {
     let listener = TcpListener::bind(("127.0.0.1", 0)).await?;
     let address = listener.local_addr()?;
     let mails = SharedMails::default();
-    let keeping = Arc::clone(&mails);
-    tokio::spawn(smtp::serve(listener, move |mail| keeping.lock().take(mail)));
+    let inbox = Arc::clone(&mails);
+    tokio::spawn(smtp::serve(listener, move |mail| inbox.lock().push(mail)));
     let pages = Router::new()
         .route("/mail", get(list))
         .route("/mail.json", get(all))
@@ -84,10 +85,10 @@ fn to(mail: &Message<'_>) -> String {
         .to_owned()
 }
 
-fn answer(title: &str, main: &str) -> Response {
+fn titled_page(title: &str, main: &str) -> Response {
     let title = escaped(title);
     let main = format!("<h1 class=\"small\">{title}</h1>{main}");
-    framed(&title, "Sandbox: no email is delivered", &main)
+    html_page(&title, "Sandbox: no email is delivered", &main)
 }
 
 async fn list(AppState(mails): AppState<SharedMails>) -> Response {
@@ -106,7 +107,7 @@ async fn list(AppState(mails): AppState<SharedMails>) -> Response {
         true => "<p>Nothing was sent yet.</p>".to_owned(),
         false => format!("<ul>{items}</ul>"),
     };
-    answer("Mails", &main)
+    titled_page("Mails", &main)
 }
 
 async fn show(
@@ -119,9 +120,9 @@ async fn show(
     let mail = mail.ok_or(StatusCode::NOT_FOUND)?;
     let files: String = (0..)
         .zip(mail.attachments())
-        .map(|(place, part)| {
+        .map(|(index, part)| {
             let name = escaped(part.attachment_name().unwrap_or("file"));
-            format!("<li><a href=\"/mail/{number}/{place}\">{name}</a></li>")
+            format!("<li><a href=\"/mail/{number}/{index}\">{name}</a></li>")
         })
         .collect();
     let text = mail.body_text(0).unwrap_or_default();
@@ -130,18 +131,18 @@ async fn show(
         "<p class=\"hint\">To {to}</p>{}<ul>{files}</ul><p><a href=\"/mail\">All mails</a></p>",
         paragraphs(&text)
     );
-    Ok(answer(mail.subject().unwrap_or("No subject"), &main))
+    Ok(titled_page(mail.subject().unwrap_or("No subject"), &main))
 }
 
 async fn file(
     AppState(mails): AppState<SharedMails>,
-    UrlPath((number, place)): UrlPath<(usize, usize)>,
+    UrlPath((number, index)): UrlPath<(usize, usize)>,
 ) -> Result<Response, StatusCode> {
     let mails = mails.lock();
     let parser = MessageParser::default();
     let mail = mails.get(number).and_then(|bytes| parser.parse(bytes));
     let mail = mail.ok_or(StatusCode::NOT_FOUND)?;
-    let part = mail.attachments().nth(place).ok_or(StatusCode::NOT_FOUND)?;
+    let part = mail.attachments().nth(index).ok_or(StatusCode::NOT_FOUND)?;
     let bytes = match &part.body {
         PartType::Binary(bytes) | PartType::InlineBinary(bytes) => bytes.to_vec(),
         _ => part.contents().to_vec(),
@@ -149,7 +150,7 @@ async fn file(
     let is_pdf = part
         .content_type()
         .is_some_and(|kind| kind.c_subtype.as_deref() == Some("pdf"));
-    // Whatever else was sent is not to run here.
+    // Other types are downloads, so that an attachment cannot run scripts.
     let kind = match is_pdf {
         true => "application/pdf",
         false => "application/octet-stream",
@@ -157,7 +158,7 @@ async fn file(
     Ok(([(header::CONTENT_TYPE, kind)], bytes).into_response())
 }
 
-/// For programs, the newest first.
+/// All emails as JSON, newest first.
 async fn all(AppState(mails): AppState<SharedMails>) -> Json<Vec<Value>> {
     let mails = mails.lock();
     let parser = MessageParser::default();

@@ -38,9 +38,9 @@ use serde_json::json;
 use tokio::net::TcpListener;
 
 use crate::payments::plain::{DisputeResponse, PaymentRequest, RefundResponse, State};
-pub use behaviour::{Answers, Banks, Behaviour, Disputes, Elsewhere, Refunds};
+pub use behaviour::{Banks, Behaviour, DashboardRefunds, Disputes, Refunds, ResponseFaults};
 use behaviour::{Choice, PlannedOutcome};
-use book::{Book, ScheduledState, StoredPayment, now_ms};
+use book::{Ledger, ScheduledState, StoredPayment, now_ms};
 pub use mailbox::smtp::serve as serve_smtp;
 pub(crate) use page::paragraphs;
 use refunds::DashboardAction;
@@ -48,31 +48,31 @@ pub use webhooks::WebhookEndpoint;
 
 struct Provider {
     address: SocketAddr,
-    book: Mutex<Book>,
+    book: Mutex<Ledger>,
     behaviour: Mutex<Behaviour>,
 }
 
 /// A running sandbox.
 #[derive(Debug)]
 pub struct Sandbox {
-    /// Where it is, such as `http://127.0.0.1:40123`.
+    /// The base URL, such as `http://127.0.0.1:40123`.
     pub url: String,
     /// Its mail server, such as `smtp://127.0.0.1:40124`; `/mail` shows the received emails.
     pub mail_url: String,
 }
 
-/// Starts the sandbox on this machine, with its book in `file`.
+/// Starts the sandbox on this machine, with its ledger in `file`.
 ///
 /// # Errors
-/// When the book cannot be read, or there is no port to listen on.
+/// If the ledger cannot be read, or there is no port to listen on.
 pub async fn start(file: &Path) -> io::Result<Sandbox> {
-    let mut book = Book::open(file)?;
+    let mut book = Ledger::open(file)?;
     let listener = match TcpListener::bind(("127.0.0.1", book.port)).await {
         Ok(listener) => listener,
         Err(_) => TcpListener::bind(("127.0.0.1", 0)).await?,
     };
     let address = listener.local_addr()?;
-    book.listens_on(address.port())?;
+    book.save_port(address.port())?;
     let provider = Arc::new(Provider {
         address,
         book: Mutex::new(book),
@@ -100,8 +100,8 @@ pub async fn start(file: &Path) -> io::Result<Sandbox> {
         )
         .route("/payments/{reference}/disputes", post(refunds::dispute))
         .route("/book", get(all))
-        .route("/book/{reference}", post(act))
-        .route("/behaviour", post(order))
+        .route("/book/{reference}", post(dashboard_action))
+        .route("/behaviour", post(set_behaviour))
         .route("/pay/{reference}", get(checkout_page).post(choose))
         .with_state(provider)
         .merge(mails);
@@ -130,7 +130,7 @@ impl Provider {
             amount: disputed.amount.clone(),
             state: disputed.state,
         });
-        let state = match self.behaviour.lock().is_unclear() {
+        let state = match self.behaviour.lock().responds_with_unknown_status() {
             true => json!("under_review"),
             false => json!(state),
         };
@@ -152,7 +152,7 @@ impl Provider {
         change: impl FnOnce(&mut StoredPayment) -> T,
     ) -> Result<(StoredPayment, T), StatusCode> {
         let changed = self.book.lock().change(reference, change);
-        let changed = changed.map_err(|error| unwritten(&error))?;
+        let changed = changed.map_err(|error| write_failed(&error))?;
         changed.ok_or(StatusCode::NOT_FOUND)
     }
 
@@ -228,7 +228,7 @@ impl Provider {
     }
 }
 
-fn unwritten(error: &io::Error) -> StatusCode {
+fn write_failed(error: &io::Error) -> StatusCode {
     tracing::error!(%error, "the sandbox cannot write its book");
     StatusCode::INTERNAL_SERVER_ERROR
 }
@@ -240,14 +240,14 @@ async fn inject_request_faults(
     next: axum::middleware::Next,
 ) -> Response {
     let behaviour = provider.behaviour.lock().clone();
-    if behaviour.is_away() {
+    if behaviour.is_down() {
         return StatusCode::SERVICE_UNAVAILABLE.into_response();
     }
     if behaviour.is_rate_limited() {
         let later = [(header::RETRY_AFTER, "1")];
         return (StatusCode::TOO_MANY_REQUESTS, later).into_response();
     }
-    if behaviour.shows_a_page() {
+    if behaviour.responds_with_html() {
         return Html("<!doctype html><title>Back soon</title><p>We are back soon.").into_response();
     }
     let is_change = request.method() == axum::http::Method::POST;
@@ -262,8 +262,8 @@ async fn open(
     AppState(provider): AppState<Arc<Provider>>,
     Json(params): Json<PaymentRequest>,
 ) -> Result<Response, StatusCode> {
-    let opened = provider.book.lock().take(params, State::Open);
-    let (reference, stored, is_new) = opened.map_err(|error| unwritten(&error))?;
+    let opened = provider.book.lock().create(params, State::Open);
+    let (reference, stored, is_new) = opened.map_err(|error| write_failed(&error))?;
     let behaviour = provider.behaviour.lock().clone();
     let planned = behaviour.planned_outcome(&reference, stored.may_take_days);
     if let Some(planned) = planned.filter(|_| is_new) {
@@ -286,8 +286,8 @@ async fn pay_out(
     AppState(provider): AppState<Arc<Provider>>,
     Json(params): Json<PaymentRequest>,
 ) -> Result<Response, StatusCode> {
-    let paid = provider.book.lock().take(params, State::Paid);
-    let (reference, stored, _) = paid.map_err(|error| unwritten(&error))?;
+    let paid = provider.book.lock().create(params, State::Paid);
+    let (reference, stored, _) = paid.map_err(|error| write_failed(&error))?;
     Ok(provider.payment_response(&reference, &stored, stored.state))
 }
 
@@ -305,7 +305,7 @@ async fn close(
     UrlPath(reference): UrlPath<String>,
 ) -> Result<Response, StatusCode> {
     let (stored, is_new) = provider.change(&reference, |stored| {
-        // One that pays late on purpose does so in spite of that.
+        // A payment that is planned to arrive late stays open.
         let is_open = stored.state == State::Open && !stored.stays_open;
         if is_open {
             stored.state = State::Lapsed;
@@ -355,15 +355,15 @@ async fn all(AppState(provider): AppState<Arc<Provider>>, headers: HeaderMap) ->
     Json(entries.collect::<Vec<_>>()).into_response()
 }
 
-async fn order(
+async fn set_behaviour(
     AppState(provider): AppState<Arc<Provider>>,
     Json(behaviour): Json<Behaviour>,
 ) -> StatusCode {
-    *provider.behaviour.lock() = behaviour.begun();
+    *provider.behaviour.lock() = behaviour.started();
     StatusCode::NO_CONTENT
 }
 
-/// Where the person came from, and goes back to.
+/// The shop's URL, to which the payer returns.
 #[derive(Debug, Deserialize)]
 struct ReturnQuery {
     #[serde(default)]
@@ -384,7 +384,7 @@ async fn checkout_page(
 ) -> Result<Response, StatusCode> {
     let known = provider.book.lock().get(&reference);
     let stored = known.ok_or(StatusCode::NOT_FOUND)?;
-    Ok(page::written(&stored, &back))
+    Ok(page::checkout(&stored, &back))
 }
 
 async fn choose(
@@ -407,11 +407,11 @@ async fn choose(
     }
     let bank_ms = is_slow.then(|| behaviour.bank_ms());
     let stored = provider.settle(&reference, Choice { state, bank_ms })?;
-    Ok(page::written(&stored, &back))
+    Ok(page::checkout(&stored, &back))
 }
 
 /// Applies an action from the page that lists the payments.
-async fn act(
+async fn dashboard_action(
     AppState(provider): AppState<Arc<Provider>>,
     UrlPath(reference): UrlPath<String>,
     Form(CheckoutForm { choice, .. }): Form<CheckoutForm>,

@@ -8,11 +8,10 @@ use serde::Serialize;
 use super::book::StoredPayment;
 use crate::payments::plain::State;
 
-/// So many payments are on the page of the book.
+/// The most payments that the ledger's page lists.
 const BOOK_PAYMENTS_MAX: usize = 100;
 
-/// The page that a person sees.
-pub(super) fn written(stored: &StoredPayment, back: &str) -> Response {
+pub(super) fn checkout(stored: &StoredPayment, back: &str) -> Response {
     let escape = |text: &str| html_escape::encode_double_quoted_attribute(text).into_owned();
     // Only to a web page: `javascript:` would run here.
     let is_page = back.starts_with("http://") || back.starts_with("https://");
@@ -51,13 +50,13 @@ pub(super) fn written(stored: &StoredPayment, back: &str) -> Response {
         State::Lapsed => format!("<p role=\"status\">This payment has lapsed.</p>{back_link}"),
     };
     let main = format!("<h1>{sum}</h1><p>{for_what}</p>{what}");
-    framed("Sandbox payment", "Sandbox: no money moves", &main)
+    html_page("Sandbox payment", "Sandbox: no money moves", &main)
 }
 
 const ONLY_HELD: &str =
     "<p>The money is only held. Unless the shop takes it, it is yours again within seven days.</p>";
 
-/// Ways of paying that a bank confirms later.
+/// The buttons of delayed payment methods.
 const TRANSFERS: &str = "<button class=\"quiet\" name=\"choice\" value=\"transfer\">Pay by bank transfer (takes a moment)</button>\
 <button class=\"quiet\" name=\"choice\" value=\"transfer-refused\">Pay by bank transfer that the bank refuses</button>";
 
@@ -74,7 +73,7 @@ pub(super) fn book<'a>(payments: impl Iterator<Item = (&'a String, StoredPayment
         "<h1 class=\"small\">Payments: {count}</h1><ul>{}</ul>",
         rows.collect::<String>()
     );
-    framed(
+    html_page(
         "Sandbox book",
         "Sandbox: no money moves. The newest payments:",
         &main,
@@ -108,7 +107,7 @@ fn row(reference: &str, stored: &StoredPayment) -> String {
         .any(|one| one.state == DisputeState::Open);
     let choices: &[_] = match (
         is_disputed,
-        stored.state == State::Paid && stored.left() > 0,
+        stored.state == State::Paid && stored.remaining() > 0,
     ) {
         (true, _) => &[("won", "The house wins"), ("lost", "The bank takes it")],
         (_, true) => &[
@@ -132,7 +131,7 @@ fn row(reference: &str, stored: &StoredPayment) -> String {
 }
 
 /// A page of the sandbox, from its title, hint and content in HTML.
-pub(super) fn framed(title: &str, hint: &str, main: &str) -> Response {
+pub(super) fn html_page(title: &str, hint: &str, main: &str) -> Response {
     let page = format!(
         "<!doctype html><html lang=\"en\"><head><meta charset=\"utf-8\">\
          <meta name=\"viewport\" content=\"width=device-width, initial-scale=1\">\

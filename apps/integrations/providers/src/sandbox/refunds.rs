@@ -24,7 +24,7 @@ use crate::payments::plain::{ChangedPayment, Changes, RefundRequest, State};
 pub(super) struct DashboardAction {
     /// Defaults to the payment's remainder.
     amount: Option<String>,
-    /// Of a dispute: open, unless it says so. One that is open is decided, or a new one opened.
+    /// A dispute's new status; open by default. It decides the open dispute, or else creates one.
     state: Option<DisputeState>,
 }
 
@@ -37,7 +37,7 @@ impl DashboardAction {
     }
 }
 
-/// How an answer calls a refund's state.
+/// A refund's status in the plain protocol.
 const fn refund_state(state: SentBackState) -> State {
     match state {
         SentBackState::WithBank => State::WithBank,
@@ -47,16 +47,16 @@ const fn refund_state(state: SentBackState) -> State {
 }
 
 /// The requested amount, unless it exceeds the payment's remainder.
-fn within(stored: &StoredPayment, amount: Option<&str>) -> Option<String> {
+fn refundable_amount(stored: &StoredPayment, amount: Option<&str>) -> Option<String> {
     let minor = match amount {
         Some(amount) => stored.minor(amount)?,
-        None => stored.left(),
+        None => stored.remaining(),
     };
-    let is_there = stored.state == State::Paid && minor > 0 && minor <= stored.left();
-    is_there.then(|| stored.written(minor))
+    let is_refundable = stored.state == State::Paid && minor > 0 && minor <= stored.remaining();
+    is_refundable.then(|| stored.format_amount(minor))
 }
 
-/// `POST /payments/{reference}/refunds`: the grid sends money back.
+/// `POST /payments/{reference}/refunds`: a refund that the grid orders.
 pub(super) async fn send_refund(
     AppState(provider): AppState<Arc<Provider>>,
     UrlPath(reference): UrlPath<String>,
@@ -73,7 +73,7 @@ pub(super) async fn send_refund(
         if let Some(known) = known {
             return (refund_state(known.state), false);
         }
-        let Some(amount) = within(stored, Some(params.amount.as_str())) else {
+        let Some(amount) = refundable_amount(stored, Some(params.amount.as_str())) else {
             return (State::Declined, false);
         };
         if behaviour.refuses_refunds {
@@ -109,7 +109,7 @@ pub(super) async fn refund_in_dashboard(
     Ok(provider.payment_response(&reference, &stored, stored.state))
 }
 
-/// `POST /payments/{reference}/disputes`: a bank wants the money back, or has decided.
+/// `POST /payments/{reference}/disputes`: opens or decides a dispute.
 pub(super) async fn dispute(
     AppState(provider): AppState<Arc<Provider>>,
     UrlPath(reference): UrlPath<String>,
@@ -127,7 +127,7 @@ pub(super) struct ChangesQuery {
     since: i64,
 }
 
-/// `GET /changes`: payments of which money went or came back since a time, in seconds.
+/// `GET /changes`: the payments whose refunds or disputes have changed since a Unix time.
 pub(super) async fn changes(
     AppState(provider): AppState<Arc<Provider>>,
     Query(ChangesQuery { since }): Query<ChangesQuery>,
@@ -153,9 +153,9 @@ impl Provider {
         params: &DashboardAction,
     ) -> Result<StoredPayment, StatusCode> {
         let refund = format!("refund-{}", Uuid::new_v4());
-        let (stored, is_there) = self.change(reference, |stored| {
-            let amount = within(stored, params.amount.as_deref());
-            let is_there = amount.is_some();
+        let (stored, is_refundable) = self.change(reference, |stored| {
+            let amount = refundable_amount(stored, params.amount.as_deref());
+            let is_refundable = amount.is_some();
             if let Some(amount) = amount {
                 stored.add_refund(StoredRefund {
                     reference: refund.clone(),
@@ -165,9 +165,9 @@ impl Provider {
                     next: Vec::new(),
                 });
             }
-            is_there
+            is_refundable
         })?;
-        if !is_there {
+        if !is_refundable {
             return Err(StatusCode::CONFLICT);
         }
         self.send_refund_webhooks(reference, &refund, true);
@@ -192,7 +192,7 @@ impl Provider {
                     Some(open.reference.clone())
                 }
                 None => {
-                    let amount = within(stored, params.amount.as_deref())?;
+                    let amount = refundable_amount(stored, params.amount.as_deref())?;
                     let dispute = format!("dispute-{}", Uuid::new_v4());
                     let end = match behaviour.is_won(reference) {
                         true => DisputeState::Won,
@@ -225,8 +225,8 @@ impl Provider {
     /// Applies the configured faults to a successful payment.
     pub(super) fn inject_faults(self: &Arc<Self>, reference: &str) {
         let behaviour = self.behaviour.lock().clone();
-        // By then there may be nothing left to send, or to want back.
-        if let Some(after_ms) = behaviour.sent_back_after_ms(reference) {
+        // Errors are ignored: the payment may be fully refunded by then.
+        if let Some(after_ms) = behaviour.dashboard_refund_after_ms(reference) {
             let reference = reference.to_owned();
             self.after(Duration::from_millis(after_ms), move |provider| {
                 let _ = provider.refund_in_dashboard(&reference, &DashboardAction::default());

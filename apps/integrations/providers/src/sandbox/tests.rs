@@ -19,7 +19,7 @@ fn providers(sandbox: &Sandbox) -> Providers {
     Providers::new(&settings).expect("a client")
 }
 
-fn a_try(number: u128) -> JobAttempt {
+fn job_attempt(number: u128) -> JobAttempt {
     JobAttempt {
         entity: Uuid::from_u128(1),
         key: Uuid::from_u128(number),
@@ -45,7 +45,7 @@ async fn opened(client: &Providers, payment_id: Uuid) -> (String, String) {
         is_hold: false,
     };
     let key = payment_id.as_u128();
-    let first = client.attempt(a_try(key), &task).await;
+    let first = client.attempt(job_attempt(key), &task).await;
     let Attempt::Done(TaskResult::Opened { reference, url, .. }) = first else {
         panic!("{first:?}");
     };
@@ -71,7 +71,7 @@ async fn a_payment_is_opened_once_and_stays_as_it_was_chosen() {
     let again = opened(&client, Uuid::from_u128(8)).await;
     assert_eq!(again, (reference.clone(), url.clone()));
     let open = watch(&reference, 2_000);
-    assert_eq!(client.attempt(a_try(9), &open).await, Attempt::NotYet);
+    assert_eq!(client.attempt(job_attempt(9), &open).await, Attempt::NotYet);
 
     let http = http_client::plain();
     let back = "javascript:alert(1)";
@@ -89,11 +89,11 @@ async fn a_payment_is_opened_once_and_stays_as_it_was_chosen() {
     choose("pay").await.expect("taken");
     choose("decline").await.expect("too late");
     let paid = Attempt::Done(TaskResult::Paid);
-    assert_eq!(client.attempt(a_try(9), &open).await, paid);
+    assert_eq!(client.attempt(job_attempt(9), &open).await, paid);
 
     let again = start(&file).await.expect("beside the first");
     let client = providers(&again);
-    let remembered = client.attempt(a_try(9), &open).await;
+    let remembered = client.attempt(job_attempt(9), &open).await;
     assert_eq!(remembered, paid, "it remembers");
     let refund = |refund, minor| Task::Refund {
         payment_id: Uuid::from_u128(8),
@@ -105,7 +105,7 @@ async fn a_payment_is_opened_once_and_stays_as_it_was_chosen() {
         items: Vec::new(),
     };
     for _ in 0..2 {
-        assert_eq!(client.attempt(a_try(10), &refund(3, 250)).await, paid);
+        assert_eq!(client.attempt(job_attempt(10), &refund(3, 250)).await, paid);
     }
     let book = http_client::plain()
         .get(format!("{}/book", again.url))
@@ -127,17 +127,23 @@ async fn an_unpaid_payment_is_closed_and_configured_faults_are_injected() {
         .expect("started");
     let client = providers(&sandbox);
     let (reference, _) = opened(&client, Uuid::from_u128(8)).await;
-    let lapsed = client.attempt(a_try(9), &watch(&reference, 1_000)).await;
+    let lapsed = client
+        .attempt(job_attempt(9), &watch(&reference, 1_000))
+        .await;
     assert_eq!(lapsed, Attempt::Done(TaskResult::Lapsed));
 
-    let order = |behaviour: Value| {
+    let set_behaviour = |behaviour: Value| {
         let request = http_client::plain().post(format!("{}/behaviour", sandbox.url));
         request.json(&behaviour).send()
     };
-    order(json!({"away_ms": 60_000})).await.expect("taken");
-    let away = client.attempt(a_try(9), &watch(&reference, 1_000)).await;
+    set_behaviour(json!({"away_ms": 60_000}))
+        .await
+        .expect("taken");
+    let away = client
+        .attempt(job_attempt(9), &watch(&reference, 1_000))
+        .await;
     assert!(matches!(away, Attempt::Failed(_)), "{away:?}");
-    order(json!({"pays_after_ms": 0, "fails_percent": 100}))
+    set_behaviour(json!({"pays_after_ms": 0, "fails_percent": 100}))
         .await
         .expect("taken");
     let task = Task::Open {
@@ -150,13 +156,13 @@ async fn an_unpaid_payment_is_closed_and_configured_faults_are_injected() {
         may_take_days: false,
         is_hold: false,
     };
-    let lost = client.attempt(a_try(12), &task).await;
+    let lost = client.attempt(job_attempt(12), &task).await;
     assert!(matches!(lost, Attempt::Failed(_)), "{lost:?}");
-    order(json!({})).await.expect("taken");
+    set_behaviour(json!({})).await.expect("taken");
     // It is paid meanwhile, and found by any later try.
     let later = JobAttempt {
         failures: 7,
-        ..a_try(12)
+        ..job_attempt(12)
     };
     let found = client.attempt(later, &task).await;
     let Attempt::Done(TaskResult::Opened { reference, .. }) = found else {
@@ -164,16 +170,21 @@ async fn an_unpaid_payment_is_closed_and_configured_faults_are_injected() {
     };
     let paid = Attempt::Done(TaskResult::Paid);
     assert_eq!(
-        client.attempt(a_try(9), &watch(&reference, 1_000)).await,
+        client
+            .attempt(job_attempt(9), &watch(&reference, 1_000))
+            .await,
         paid
     );
 
-    order(json!({"pays_after_ms": 0, "declines_percent": 100}))
+    set_behaviour(json!({"pays_after_ms": 0, "declines_percent": 100}))
         .await
         .expect("taken");
     let (reference, _) = opened(&client, Uuid::from_u128(11)).await;
     loop {
-        match client.attempt(a_try(9), &watch(&reference, 2_000)).await {
+        match client
+            .attempt(job_attempt(9), &watch(&reference, 2_000))
+            .await
+        {
             Attempt::NotYet => tokio::task::yield_now().await,
             other => break assert_eq!(other, Attempt::Done(TaskResult::Declined)),
         }
@@ -200,7 +211,7 @@ impl TestClient {
         answer.await.expect("there").json().await.expect("JSON")
     }
 
-    async fn behave(&self, how: Value) {
+    async fn set_behaviour(&self, how: Value) {
         assert_eq!(self.post("/behaviour", how).await, json!(204));
     }
 
@@ -256,7 +267,7 @@ const HOUR_MS: u64 = 3_600_000;
 async fn a_refund_that_came_back_is_sent_anew_under_another_key_and_made_once() {
     let (_directory, client) = paid().await;
     client
-        .behave(json!({"refunds": {"come_back_percent": 100}}))
+        .set_behaviour(json!({"refunds": {"come_back_percent": 100}}))
         .await;
     assert_eq!(client.refund(3, "a", "5.00").await, "paid");
     assert_eq!(client.gone().await.0, ["failed"], "after it was made");
@@ -266,7 +277,7 @@ async fn a_refund_that_came_back_is_sent_anew_under_another_key_and_made_once() 
         "the same try"
     );
     client
-        .behave(json!({"refunds": {"with_bank_percent": 100, "with_bank_ms": HOUR_MS}}))
+        .set_behaviour(json!({"refunds": {"with_bank_percent": 100, "with_bank_ms": HOUR_MS}}))
         .await;
     for key in ["b", "b", "c"] {
         assert_eq!(client.refund(3, key, "5.00").await, "with_bank");
@@ -274,10 +285,10 @@ async fn a_refund_that_came_back_is_sent_anew_under_another_key_and_made_once() 
     assert_eq!(client.gone().await.0, ["failed", "with_bank"]);
 
     client
-        .behave(json!({"refunds": {"no_funds_percent": 100, "no_funds_ms": HOUR_MS}}))
+        .set_behaviour(json!({"refunds": {"no_funds_percent": 100, "no_funds_ms": HOUR_MS}}))
         .await;
     assert_eq!(client.refund(4, "d", "5.00").await, "no_funds");
-    client.behave(json!({})).await;
+    client.set_behaviour(json!({})).await;
     assert_eq!(client.refund(4, "d", "5.00").await, "paid");
     assert_eq!(
         client.refund(5, "e", "10.01").await,
@@ -287,7 +298,7 @@ async fn a_refund_that_came_back_is_sent_anew_under_another_key_and_made_once() 
 }
 
 #[tokio::test]
-async fn money_goes_back_without_the_grid_and_only_once() {
+async fn dashboard_refunds_and_disputes_never_exceed_the_payment() {
     let (_directory, client) = paid().await;
     assert_eq!(client.get("/changes?since=0").await["payments"], json!([]));
     let elsewhere = "/payments/k/refunds-elsewhere";
@@ -330,14 +341,16 @@ async fn slow_payment_methods_are_offered_if_the_operator_accepts_them() {
         ("slow", "transfer", "paid"),
         ("refused", "transfer-refused", "declined"),
     ] {
-        client.behave(json!({"banks": {"slow_ms": HOUR_MS}})).await;
+        client
+            .set_behaviour(json!({"banks": {"slow_ms": HOUR_MS}}))
+            .await;
         client.open(key, true).await;
         assert_eq!(client.choose(key, choice).await, 200);
         let path = format!("/payments/{key}");
         client.post(&format!("{path}/close"), json!({})).await;
         assert_eq!(client.get(&path).await["state"], "processing");
 
-        client.behave(json!({"banks": {"slow_ms": 0}})).await;
+        client.set_behaviour(json!({"banks": {"slow_ms": 0}})).await;
         let quick = format!("{key}-now");
         client.open(&quick, true).await;
         client.choose(&quick, choice).await;
@@ -351,9 +364,11 @@ async fn slow_payment_methods_are_offered_if_the_operator_accepts_them() {
 }
 
 #[tokio::test]
-async fn too_many_requests_pages_and_unknown_states_come_as_ordered() {
+async fn rate_limits_html_errors_and_unknown_statuses_are_injected() {
     let (_directory, client) = paid().await;
-    client.behave(json!({"answers": {"per_second": 1}})).await;
+    client
+        .set_behaviour(json!({"answers": {"per_second": 1}}))
+        .await;
     let refused = loop {
         let url = format!("{}/payments/k", client.origin);
         let answer = client.http.get(url).send().await.expect("there");
@@ -363,31 +378,31 @@ async fn too_many_requests_pages_and_unknown_states_come_as_ordered() {
     };
     assert_eq!(refused.headers()["retry-after"], "1");
     client
-        .behave(json!({"answers": {"pages_percent": 100}}))
+        .set_behaviour(json!({"answers": {"pages_percent": 100}}))
         .await;
     let page = client.post("/payments/k/close", json!({})).await;
     assert_eq!(page, json!(200), "no JSON");
     client
-        .behave(json!({"answers": {"unknown_percent": 100}}))
+        .set_behaviour(json!({"answers": {"unknown_percent": 100}}))
         .await;
     assert_eq!(client.get("/payments/k").await["state"], "under_review");
 }
 
 #[tokio::test]
 async fn webhooks_of_refunds_and_disputes_name_only_the_payment() {
-    let (heard, mut news) = tokio::sync::mpsc::unbounded_channel();
+    let (sender, mut news) = tokio::sync::mpsc::unbounded_channel();
     let listener = TcpListener::bind(("127.0.0.1", 0)).await.expect("a port");
     let url = format!("http://{}/news", listener.local_addr().expect("bound"));
-    let hear = move |headers: HeaderMap, Json(event): Json<Value>| async move {
+    let receive = move |headers: HeaderMap, Json(event): Json<Value>| async move {
         assert!(headers.contains_key("stripe-signature"));
-        heard.send(event).expect("somebody listens");
+        sender.send(event).expect("the test is receiving");
     };
-    let hearing = Router::new().route("/news", post(hear));
-    tokio::spawn(async move { axum::serve(listener, hearing).await });
+    let receiver = Router::new().route("/news", post(receive));
+    tokio::spawn(async move { axum::serve(listener, receiver).await });
 
     let (_directory, client) = paid().await;
     client
-        .behave(json!({"news": {"url": url}, "repeats_percent": 100}))
+        .set_behaviour(json!({"news": {"url": url}, "repeats_percent": 100}))
         .await;
     client.refund(3, "a", "5.00").await;
     client.post("/payments/k/disputes", json!({})).await;
@@ -445,13 +460,15 @@ async fn a_card_hold_is_captured_or_released_or_lapses() {
             may_take_days: false,
             is_hold: true,
         };
-        let opened = client.attempt(a_try(number), &task).await;
+        let opened = client.attempt(job_attempt(number), &task).await;
         let Attempt::Done(TaskResult::Opened { reference, url, .. }) = opened else {
             panic!("{opened:?}");
         };
         let page = choose(&url, "pay").await;
         assert!(page.contains("Your card holds 50.00 EUR"), "{page}");
-        let held = client.attempt(a_try(9), &watch(&reference, 500)).await;
+        let held = client
+            .attempt(job_attempt(9), &watch(&reference, 500))
+            .await;
         assert_eq!(held, Attempt::Done(TaskResult::Held));
         let mut ends = [
             Task::Capture {
@@ -469,7 +486,7 @@ async fn a_card_hold_is_captured_or_released_or_lapses() {
             _ => {}
         }
         for task in ends.iter().chain(&ends) {
-            let ended = client.attempt(a_try(9), task).await;
+            let ended = client.attempt(job_attempt(9), task).await;
             assert_eq!(
                 ended,
                 Attempt::Done(result.clone()),

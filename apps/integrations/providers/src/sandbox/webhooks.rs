@@ -28,7 +28,6 @@ const RETRY_PAUSE: Duration = Duration::from_millis(500);
 #[derive(Clone, Debug, Deserialize, Serialize)]
 #[serde(deny_unknown_fields)]
 pub struct WebhookEndpoint {
-    /// The URL that webhooks are sent to.
     pub url: String,
     /// The key of their HMAC signatures.
     #[serde(default)]

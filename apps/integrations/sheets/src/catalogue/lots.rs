@@ -10,10 +10,10 @@ use app_rules::auctions::saleroom::label_key;
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
 
-use crate::amount::{self, DecimalSign, Habit, NotAnAmount, Reading};
+use crate::amount::{self, DecimalConvention, DecimalSign, NotAnAmount, ParsedAmount};
 use crate::columns::Field;
 use crate::columns::Kind::{Amount, Exact, Time};
-use crate::plain_text::{one_line, opening, plain_text, whole};
+use crate::plain_text::{one_line, plain_text, strip_zero_fraction, title_from};
 use crate::table::{Row, Table};
 use crate::{Mistake, date, unless};
 
@@ -66,7 +66,7 @@ pub const REPEATED: &[&str] = &[PICTURES];
 const PICTURES: &str = "image";
 const AMOUNTS: [&str; 4] = ["starting_price", "reserve", "estimate_low", "estimate_high"];
 /// The cells that mean "no value".
-const NOTHING: [&str; 10] = [
+const PLACEHOLDERS: [&str; 10] = [
     "-",
     "–",
     "—",
@@ -104,7 +104,6 @@ pub struct Defaults {
 pub struct Lot {
     /// The line on which it begins, from 1.
     pub line: u64,
-    /// The lot number.
     pub number: String,
     /// The title, or the start of the description in a catalogue without titles.
     pub name: String,
@@ -124,7 +123,6 @@ pub struct Lot {
     pub estimate_low: Option<i64>,
     /// The high estimate, unless it is zero.
     pub estimate_high: Option<i64>,
-    /// The cost of shipping.
     pub shipping: Option<i64>,
     /// The fixed fee.
     pub fee: Option<i64>,
@@ -150,8 +148,8 @@ impl Lot {
 }
 
 /// Whether a cell says that there is no value, such as `-` or `n/a`.
-pub(super) fn is_nothing(cell: &str) -> bool {
-    NOTHING.contains(&cell.to_lowercase().as_str())
+pub(super) fn is_placeholder(cell: &str) -> bool {
+    PLACEHOLDERS.contains(&cell.to_lowercase().as_str())
 }
 
 pub(super) fn missing_column(table: &Table, name: &str) -> Mistake {
@@ -160,51 +158,51 @@ pub(super) fn missing_column(table: &Table, name: &str) -> Mistake {
 }
 
 /// The field that gives lots their names: the title, or the description in a catalogue that has no other candidate.
-fn naming(table: &Table) -> &'static str {
+fn name_field(table: &Table) -> &'static str {
     match !table.has("title") && table.has("description") && table.layout.unused.is_empty() {
         true => "description",
         false => "title",
     }
 }
 
-/// Reads a table, or returns all its mistakes. Adds remarks for the user to `notes`.
+/// Reads a table, or returns all its errors. Adds remarks for the user to `notes`.
 pub fn read(
     table: &Table,
     defaults: &Defaults,
     notes: &mut Vec<String>,
 ) -> Result<Vec<Lot>, Vec<Mistake>> {
-    let naming = naming(table);
-    if naming != "title" && !defaults.is_for_sale {
+    let name_field = name_field(table);
+    if name_field != "title" && !defaults.is_for_sale {
         notes.push("there are no titles: lots are called by their descriptions".to_owned());
     }
-    let mut mistakes: Vec<Mistake> = Vec::new();
-    for name in ["lot", naming, "starting_price"] {
+    let mut errors: Vec<Mistake> = Vec::new();
+    for name in ["lot", name_field, "starting_price"] {
         let has_default = name == "starting_price" && defaults.starting_price.is_some();
         let is_optional = defaults.is_for_sale && name != "lot";
         if table.layout.places(name).is_empty() && !has_default && !is_optional {
-            mistakes.push(missing_column(table, name));
+            errors.push(missing_column(table, name));
         }
     }
-    if !mistakes.is_empty() {
-        return Err(mistakes);
+    if !errors.is_empty() {
+        return Err(errors);
     }
-    let entries = entries(table, &mut mistakes);
-    let mut reader = Reader::new(table, defaults, naming);
-    let readings = entries.iter().flat_map(|entry| reader.amounts(entry));
-    let readings: Vec<Reading> = readings.collect();
-    reader.habit = match defaults.decimal {
-        Some(sign) => Habit::Known(sign),
-        None => amount::habit(&readings, table.usual_decimal),
+    let entries = entries(table, &mut errors);
+    let mut reader = Reader::new(table, defaults, name_field);
+    let parsed_amounts = entries.iter().flat_map(|entry| reader.amounts(entry));
+    let parsed_amounts: Vec<ParsedAmount> = parsed_amounts.collect();
+    reader.decimal_convention = match defaults.decimal {
+        Some(sign) => DecimalConvention::Known(sign),
+        None => amount::decimal_convention(&parsed_amounts, table.usual_decimal),
     };
     let mut lots = Vec::with_capacity(entries.len());
     for entry in &entries {
-        lots.extend(reader.lot(entry, &mut mistakes));
+        lots.extend(reader.lot(entry, &mut errors));
     }
-    if lots.is_empty() && mistakes.is_empty() {
-        mistakes.push(Mistake::at(table.line, "", "there are no lots below it"));
+    if lots.is_empty() && errors.is_empty() {
+        errors.push(Mistake::at(table.line, "", "there are no lots below it"));
     }
-    mistakes.sort_by_key(|mistake| mistake.line);
-    unless(lots, table.with_addresses(mistakes))
+    errors.sort_by_key(|mistake| mistake.line);
+    unless(lots, table.with_addresses(errors))
 }
 
 /// A lot's cells, from one row or more.
@@ -229,7 +227,7 @@ impl Entry {
             values: single
                 .filter_map(|(name, _)| Some((name, cells(name).next()?.clone())))
                 .collect(),
-            images: cells(PICTURES).flat_map(|cell| addresses(cell)).collect(),
+            images: cells(PICTURES).flat_map(|cell| urls(cell)).collect(),
         }
     }
 
@@ -239,9 +237,9 @@ impl Entry {
 
     /// An amount, unless the cell says that there is none.
     fn amount(&self, name: &str) -> Option<&str> {
-        let amount = self.get(name).filter(|text| !is_nothing(text));
+        let amount = self.get(name).filter(|text| !is_placeholder(text));
         match name.starts_with("estimate") {
-            true => amount.map(amount::estimated),
+            true => amount.map(amount::strip_approximation),
             false => amount,
         }
     }
@@ -283,7 +281,7 @@ impl Entry {
 }
 
 /// The lots of a table, each with all its rows.
-fn entries(table: &Table, mistakes: &mut Vec<Mistake>) -> Vec<Entry> {
+fn entries(table: &Table, errors: &mut Vec<Mistake>) -> Vec<Entry> {
     let mut entries: Vec<Entry> = Vec::new();
     let mut places: BTreeMap<String, usize> = BTreeMap::new();
     for row in &table.rows {
@@ -309,20 +307,20 @@ fn entries(table: &Table, mistakes: &mut Vec<Mistake>) -> Vec<Entry> {
             entries.push(entry);
             continue;
         };
-        match places.get(&label_key(whole(&number))) {
+        match places.get(&label_key(strip_zero_fraction(&number))) {
             Some(place) => {
                 let first = &mut entries[*place];
                 if let Err(name) = first.add(&entry) {
                     let first_line = first.line;
                     let reason =
                         format!("lot {number} is on line {first_line} too, with another {name}");
-                    mistakes.push(Mistake::at(entry.line, "lot", reason));
-                    // Its other mistakes are reported too.
+                    errors.push(Mistake::at(entry.line, "lot", reason));
+                    // Its other errors are reported too.
                     entries.push(entry);
                 }
             }
             None => {
-                places.insert(label_key(whole(&number)), entries.len());
+                places.insert(label_key(strip_zero_fraction(&number)), entries.len());
                 entries.push(entry);
             }
         }
@@ -330,8 +328,8 @@ fn entries(table: &Table, mistakes: &mut Vec<Mistake>) -> Vec<Entry> {
     entries
 }
 
-/// The addresses in a cell: one, or several in brackets or with something between them.
-fn addresses(cell: &str) -> Vec<String> {
+/// The URLs in a cell: one, a JSON array, or a delimited list.
+fn urls(cell: &str) -> Vec<String> {
     if let Ok(all) = serde_json::from_str::<Vec<String>>(cell) {
         return all;
     }
@@ -349,25 +347,25 @@ fn addresses(cell: &str) -> Vec<String> {
 /// Reads a file's lots, with the currency and the decimal sign of its amounts.
 struct Reader<'a> {
     defaults: &'a Defaults,
-    /// See [`naming`].
-    naming: &'static str,
+    /// See [`name_field`].
+    name_field: &'static str,
     currency: Currency,
     /// The currencies that the headings of amounts name.
     signs: Vec<&'a str>,
-    habit: Habit,
+    decimal_convention: DecimalConvention,
 }
 
 impl<'a> Reader<'a> {
-    fn new(table: &'a Table, defaults: &'a Defaults, naming: &'static str) -> Self {
+    fn new(table: &'a Table, defaults: &'a Defaults, name_field: &'static str) -> Self {
         let headings = AMOUNTS.iter().filter_map(|name| table.layout.heading(name));
         let signs: Vec<&str> = headings.flat_map(amount::signs_in).collect();
-        let headed = signs.iter().find_map(|sign| amount::currency(sign));
+        let from_heading = signs.iter().find_map(|sign| amount::currency(sign));
         Self {
             defaults,
-            naming,
-            currency: defaults.currency.or(headed).unwrap_or_else(euro),
+            name_field,
+            currency: defaults.currency.or(from_heading).unwrap_or_else(euro),
             signs,
-            habit: Habit::Usual(table.usual_decimal),
+            decimal_convention: DecimalConvention::Usual(table.usual_decimal),
         }
     }
 
@@ -377,7 +375,7 @@ impl<'a> Reader<'a> {
     }
 
     /// The readable amounts, from which the decimal sign is inferred.
-    fn amounts(&self, entry: &Entry) -> Vec<Reading> {
+    fn amounts(&self, entry: &Entry) -> Vec<ParsedAmount> {
         let Some(currency) = self.currency(entry) else {
             return Vec::new();
         };
@@ -392,15 +390,16 @@ impl<'a> Reader<'a> {
         if let Some(sign) = self
             .signs
             .iter()
-            .find(|sign| !amount::stands_for(sign, currency))
+            .find(|sign| !amount::is_symbol_of(sign, currency))
         {
             return Err(format!(
                 "the heading says {sign}, and the lot is in {currency}"
             ));
         }
-        let minor = amount::read(text, currency).and_then(|read| read.minor(self.habit, currency));
+        let minor = amount::read(text, currency)
+            .and_then(|read| read.minor(self.decimal_convention, currency));
         minor.map_err(|error| match error {
-            NotAnAmount::TwoWays(..) => {
+            NotAnAmount::Ambiguous(..) => {
                 format!("{text} {error}, or say --decimal point or --decimal comma")
             }
             NotAnAmount::Sign { ref sign, .. } if !amount::signs_in(sign).is_empty() => {
@@ -410,24 +409,24 @@ impl<'a> Reader<'a> {
         })
     }
 
-    fn lot(&self, entry: &Entry, mistakes: &mut Vec<Mistake>) -> Option<Lot> {
-        let before = mistakes.len();
-        let mut wrong =
-            |place: &str, reason: String| mistakes.push(Mistake::at(entry.line, place, reason));
-        for name in ["lot", self.naming] {
+    fn lot(&self, entry: &Entry, errors: &mut Vec<Mistake>) -> Option<Lot> {
+        let before = errors.len();
+        let mut report =
+            |place: &str, reason: String| errors.push(Mistake::at(entry.line, place, reason));
+        for name in ["lot", self.name_field] {
             if entry.get(name).is_none() && (name == "lot" || !self.defaults.is_for_sale) {
-                wrong(name, "must not be empty".to_owned());
+                report(name, "must not be empty".to_owned());
             }
         }
         let starting_price = entry.amount("starting_price");
         let starting_price = starting_price.or(self.defaults.starting_price.as_deref());
         if starting_price.is_none() && !self.defaults.is_for_sale {
             let reason = "must not be empty; --starting-price gives one to lots without";
-            wrong("starting_price", reason.to_owned());
+            report("starting_price", reason.to_owned());
         }
         let Some(currency) = self.currency(entry) else {
             let code = entry.get("currency").unwrap_or_default();
-            wrong(
+            report(
                 "currency",
                 format!("{code} is no currency this build knows"),
             );
@@ -436,7 +435,7 @@ impl<'a> Reader<'a> {
         let mut minor = |place: &str, text: Option<&str>| {
             let read = text.map(|text| self.minor(text, currency)).transpose();
             read.unwrap_or_else(|reason| {
-                wrong(place, reason);
+                report(place, reason);
                 None
             })
         };
@@ -459,36 +458,36 @@ impl<'a> Reader<'a> {
             high = minor("estimate", Some(most)).filter(|minor| *minor > 0);
         }
         if low > high && high.is_some() {
-            wrong("estimate_high", "is below estimate_low".to_owned());
+            report("estimate_high", "is below estimate_low".to_owned());
         }
         if reserve.is_some() && reserve < starting_price {
-            wrong("reserve", "is below starting_price".to_owned());
+            report("reserve", "is below starting_price".to_owned());
         }
         let mut time = |name: &str| {
             let read = entry
                 .get(name)
                 .map(|text| date::read(text, self.defaults.zone.as_ref()));
             read.transpose().unwrap_or_else(|reason| {
-                wrong(name, reason);
+                report(name, reason);
                 None
             })
         };
         let (start, end) = (time("start_time"), time("end_time"));
-        let number = whole(entry.get("lot").unwrap_or_default());
+        let number = strip_zero_fraction(entry.get("lot").unwrap_or_default());
         if number.parse::<jiff::civil::DateTime>().is_ok() {
             let reason = "the spreadsheet has made a date of it: format the column as text";
-            wrong("lot", reason.to_owned());
+            report("lot", reason.to_owned());
         }
-        if mistakes.len() > before {
+        if errors.len() > before {
             return None;
         }
         let text = |name: &str| plain_text(entry.get(name).unwrap_or_default());
         Some(Lot {
             line: entry.line,
             number: number.to_owned(),
-            name: match self.naming {
+            name: match self.name_field {
                 "title" => one_line(entry.get("title").unwrap_or_default()),
-                other => opening(entry.get(other).unwrap_or_default()),
+                other => title_from(entry.get(other).unwrap_or_default()),
             },
             category: text("category"),
             description: text("description"),

@@ -15,7 +15,7 @@ use app_rules::{Moment, Money, UserId, fold, fold_code};
 use jiff::Timestamp;
 use uuid::Uuid;
 
-use super::lots::{self, Lot, is_nothing, missing_column};
+use super::lots::{self, Lot, is_placeholder, missing_column};
 use crate::columns::Field;
 use crate::columns::Kind::{Amount, Exact};
 use crate::plain_text::{one_line, plain_text};
@@ -138,17 +138,17 @@ pub fn money_columns(table: &Table) -> Vec<String> {
         let mut words = name.split(|letter: char| !letter.is_alphanumeric());
         let is_quantity = name.contains("quantit") || name.contains("qty");
         let is_neutral = |cell: &str| {
-            cell.is_empty() || is_nothing(cell) || cell == if is_quantity { "1" } else { "0" }
+            cell.is_empty() || is_placeholder(cell) || cell == if is_quantity { "1" } else { "0" }
         };
         let is_amount = |cell: &str| {
             let has_unit = cell.ends_with('%') || !amount::signs_in(cell).is_empty();
             has_unit && cell.len() <= 20 && cell.contains(|it: char| it.is_ascii_digit())
         };
-        let is_named_so = table.layout.misspelt.contains(heading)
+        let has_money_heading = table.layout.misspelt.contains(heading)
             || MONEY_STEMS.iter().any(|stem| name.contains(stem))
             || words.any(|word| MONEY_WORDS.contains(&word));
         !cells().all(is_neutral)
-            && (is_named_so || cells().all(|cell| is_neutral(cell) || is_amount(cell)))
+            && (has_money_heading || cells().all(|cell| is_neutral(cell) || is_amount(cell)))
     };
     table
         .layout
@@ -159,7 +159,7 @@ pub fn money_columns(table: &Table) -> Vec<String> {
         .collect()
 }
 
-/// A time as sales have it.
+/// Converts a timestamp to the grid's type.
 #[must_use]
 pub fn moment(time: Timestamp) -> Moment {
     Moment::from_millis(u64::try_from(time.as_millisecond()).unwrap_or(0))
@@ -248,17 +248,17 @@ impl Lot {
         self.cells
             .get(name)
             .map(String::as_str)
-            .filter(|cell| !is_nothing(cell))
+            .filter(|cell| !is_placeholder(cell))
     }
 
     fn parsed<T>(
         &self,
         name: &str,
         read: fn(&str) -> Result<T, String>,
-        mistakes: &mut Vec<Mistake>,
+        errors: &mut Vec<Mistake>,
     ) -> Option<T> {
-        let noted = |reason| mistakes.push(Mistake::at(self.line, name, reason));
-        read(self.value(name)?).map_err(noted).ok()
+        let report = |reason| errors.push(Mistake::at(self.line, name, reason));
+        read(self.value(name)?).map_err(report).ok()
     }
 
     const fn money(&self, minor: i64) -> Money {
@@ -268,8 +268,8 @@ impl Lot {
         }
     }
 
-    fn flat_rate(&self, name: &str, mistakes: &mut Vec<Mistake>) -> Option<Vec<PremiumTier>> {
-        let (from, percent) = (self.money(0), self.parsed(name, percent_cell, mistakes)?);
+    fn flat_rate(&self, name: &str, errors: &mut Vec<Mistake>) -> Option<Vec<PremiumTier>> {
+        let (from, percent) = (self.money(0), self.parsed(name, percent_cell, errors)?);
         Some(vec![PremiumTier { from, percent }])
     }
 
@@ -287,7 +287,7 @@ impl Lot {
         code.or(name).map(one_line)
     }
 
-    fn edit(&self, is_new: bool, mistakes: &mut Vec<Mistake>) -> LotEdit {
+    fn edit(&self, is_new: bool, errors: &mut Vec<Mistake>) -> LotEdit {
         let money = |minor: Option<i64>| minor.map(|minor| self.money(minor));
         let text = |name| {
             self.value(name)
@@ -301,7 +301,7 @@ impl Lot {
             label: self.number.clone(),
             title: Some(self.name.clone()).filter(|name| has("title") && !name.is_empty()),
             start: money(self.starting_price.filter(|_| has("starting_price"))),
-            closing: self.parsed("closing", closing, mistakes),
+            closing: self.parsed("closing", closing, errors),
             description: text("description"),
             condition: text("condition"),
             category: text("category"),
@@ -312,15 +312,15 @@ impl Lot {
             seller: self.user(),
             consignor: self.consignor(),
             shipping: money(self.shipping),
-            premium: self.flat_rate("premium", mistakes),
+            premium: self.flat_rate("premium", errors),
             fee: money(self.fee),
-            tax: self.parsed("tax", percent_cell, mistakes),
-            tax_rule: self.parsed("tax_rule", tax_rule, mistakes),
-            hammer_tax: self.parsed("hammer_tax", tax_rate, mistakes),
-            premium_tax: self.parsed("premium_tax", tax_rate, mistakes),
-            commission_tax: self.parsed("commission_tax", tax_rate, mistakes),
+            tax: self.parsed("tax", percent_cell, errors),
+            tax_rule: self.parsed("tax_rule", tax_rule, errors),
+            hammer_tax: self.parsed("hammer_tax", tax_rate, errors),
+            premium_tax: self.parsed("premium_tax", tax_rate, errors),
+            commission_tax: self.parsed("commission_tax", tax_rate, errors),
             ends_at: self.end.map(moment),
-            ring: self.parsed("ring", ring, mistakes),
+            ring: self.parsed("ring", ring, errors),
             ..LotEdit::default()
         };
         // Without a closing in the file, only the sale knows whether an existing lot is live.
@@ -328,20 +328,20 @@ impl Lot {
         if edit.ring.take_if(|_| is_not_live).is_some() {
             let reason =
                 "only a live lot has a ring: write live in the column closing, or empty this cell";
-            mistakes.push(Mistake::at(self.line, "ring", reason));
+            errors.push(Mistake::at(self.line, "ring", reason));
         }
         let is_removed = |field: &&LotField| {
             let cell = self.cells.get(field.as_str());
             let is_zero_reserve = **field == LotField::Reserve && self.reserve.is_none();
             !is_new
                 && field.is_optional()
-                && cell.is_some_and(|cell| is_nothing(cell) || is_zero_reserve)
+                && cell.is_some_and(|cell| is_placeholder(cell) || is_zero_reserve)
         };
         edit.clear = LotField::ALL.iter().filter(is_removed).copied().collect();
         edit
     }
 
-    fn consignor_details(&self, mistakes: &mut Vec<Mistake>) -> ConsignorDetails {
+    fn consignor_details(&self, errors: &mut Vec<Mistake>) -> ConsignorDetails {
         let name = self.value("consignor_name").map(one_line);
         let holder = name
             .clone()
@@ -358,15 +358,15 @@ impl Lot {
             address: self.value("consignor_address").map(plain_text),
             mail: mail.map(|mail| read_address(&mail).unwrap_or(mail)),
             bank: self.value("consignor_iban").map(one_line).map(bank),
-            commission: self.flat_rate("commission", mistakes),
+            commission: self.flat_rate("commission", errors),
             ..ConsignorDetails::default()
         };
-        self.check_details(&details, mistakes);
+        self.check_details(&details, errors);
         details
     }
 
-    /// Checks each detail by itself, so that all mistakes are found, each with its column.
-    fn check_details(&self, details: &ConsignorDetails, mistakes: &mut Vec<Mistake>) {
+    /// Checks each detail by itself, so that all errors are found, each with its column.
+    fn check_details(&self, details: &ConsignorDetails, errors: &mut Vec<Mistake>) {
         type Select = fn(&mut ConsignorDetails, &ConsignorDetails);
         let parts: [(&str, Select); 5] = [
             ("consignor_name", |one, all| one.name.clone_from(&all.name)),
@@ -386,7 +386,7 @@ impl Lot {
             let mut one = ConsignorDetails::default();
             select(&mut one, details);
             if let Err(rejection) = check_consignor(&one, self.currency) {
-                mistakes.push(Mistake::at(self.line, name, rejection.to_string()));
+                errors.push(Mistake::at(self.line, name, rejection.to_string()));
             }
         }
     }
@@ -436,10 +436,10 @@ fn merge(known: &mut ConsignorDetails, more: ConsignorDetails) -> Result<(), &'s
     )
 }
 
-fn consignors(lots: &[Lot], mistakes: &mut Vec<Mistake>) -> Vec<ConsignorEdit> {
+fn consignors(lots: &[Lot], errors: &mut Vec<Mistake>) -> Vec<ConsignorEdit> {
     let (mut all, mut places) = (Vec::<ConsignorEdit>::new(), BTreeMap::new());
     for lot in lots {
-        let details = lot.consignor_details(mistakes);
+        let details = lot.consignor_details(errors);
         if details == ConsignorDetails::default() {
             continue;
         }
@@ -448,7 +448,7 @@ fn consignors(lots: &[Lot], mistakes: &mut Vec<Mistake>) -> Vec<ConsignorEdit> {
             .or_else(|| lot.user().map(|user| user.to_string()))
         else {
             let reason = "the row has a consignor's details or commission, but no consignor";
-            mistakes.push(Mistake::at(lot.line, "consignor", reason));
+            errors.push(Mistake::at(lot.line, "consignor", reason));
             continue;
         };
         let place = *places.entry(fold_code(&code)).or_insert(all.len());
@@ -464,40 +464,40 @@ fn consignors(lots: &[Lot], mistakes: &mut Vec<Mistake>) -> Vec<ConsignorEdit> {
             Some(Ok(())) => {}
             Some(Err(name)) => {
                 let reason = format!("an earlier row has another one for the consignor {code}");
-                mistakes.push(Mistake::at(lot.line, name, reason));
+                errors.push(Mistake::at(lot.line, name, reason));
             }
         }
     }
     all
 }
 
-/// The mistakes of a lot that the sale does not have yet.
-fn check_new(table: &Table, lot: &Lot, edit: &LotEdit, mistakes: &mut Vec<Mistake>) {
+/// The errors of a lot that the sale does not have yet.
+fn check_new(table: &Table, lot: &Lot, edit: &LotEdit, errors: &mut Vec<Mistake>) {
     for (name, is_missing) in [
         ("title", edit.title.is_none()),
         ("starting_price", edit.start.is_none()),
     ] {
         let column = missing_column(table, name);
         match (is_missing, table.layout.heading(name)) {
-            (true, None) if !mistakes.contains(&column) => mistakes.push(column),
+            (true, None) if !errors.contains(&column) => errors.push(column),
             (true, Some(_)) if name == "title" => {
-                mistakes.push(Mistake::at(lot.line, name, "must not be empty"))
+                errors.push(Mistake::at(lot.line, name, "must not be empty"))
             }
             (true, Some(_)) => {
                 let reason = "must not be empty; --starting-price gives one to lots without";
-                mistakes.push(Mistake::at(lot.line, name, reason));
+                errors.push(Mistake::at(lot.line, name, reason));
             }
             _ => {}
         }
     }
     if let Some(Err(rejection)) = new_lot(edit).map(|new| check_lot(&new, lot.currency)) {
-        mistakes.push(Mistake::of_line(lot.line, rejection.to_string()));
+        errors.push(Mistake::of_line(lot.line, rejection.to_string()));
     }
 }
 
-/// The edits that bring a table into a sale, or all its mistakes. `known` has the labels of the sale's lots, in catalogue order.
+/// The edits that bring a table into a sale, or all its errors. `known` has the labels of the sale's lots, in catalogue order.
 pub fn edits(table: &Table, lots: &[Lot], known: &[String]) -> Result<SaleEdits, Vec<Mistake>> {
-    let mut mistakes = Vec::new();
+    let mut errors = Vec::new();
     let places: BTreeMap<String, usize> = known
         .iter()
         .map(|label| label_key(label))
@@ -515,27 +515,27 @@ pub fn edits(table: &Table, lots: &[Lot], known: &[String]) -> Result<SaleEdits,
         let (first, own) = (lots[0].currency, lot.currency);
         if own != first {
             let reason = format!("{own}, and the first lot is in {first}: a sale has one currency");
-            mistakes.push(Mistake::at(lot.line, "currency", reason));
+            errors.push(Mistake::at(lot.line, "currency", reason));
         }
         let place = places.get(&label_key(&lot.number));
-        let mut edit = lot.edit(place.is_none(), &mut mistakes);
+        let mut edit = lot.edit(place.is_none(), &mut errors);
         // A lot ends together with the one that it is put after, so those behind the sale's last lot name none.
         let is_inside = place.map_or(above.is_some(), |place| *place < known.len());
         let before = std::mem::replace(&mut above, is_inside.then(|| lot.number.clone()));
         if place.is_none() {
             edit.after = before;
-            check_new(table, lot, &edit, &mut mistakes);
+            check_new(table, lot, &edit, &mut errors);
         }
         edits.push(edit);
     }
-    let consignors = consignors(lots, &mut mistakes);
-    mistakes.sort_by_key(|mistake| mistake.line);
+    let consignors = consignors(lots, &mut errors);
+    errors.sort_by_key(|mistake| mistake.line);
     unless(
         SaleEdits {
             lots: edits,
             consignors,
         },
-        table.with_addresses(mistakes),
+        table.with_addresses(errors),
     )
 }
 

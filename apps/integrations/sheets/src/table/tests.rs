@@ -18,8 +18,8 @@ fn table(bytes: &[u8]) -> Result<Table, Vec<Mistake>> {
 fn cells_that_a_spreadsheet_has_spoilt_are_rejected_in_used_columns() {
     let text =
         "lot;title;price;lookup\n4,08178E+19;A;5;\n2;#NV;5;\n3;C;####;\n4E5;#1 hit;5;#REF!\n";
-    let mistakes = table(text.as_bytes()).expect_err("spoilt");
-    let places: Vec<_> = mistakes.iter().map(|it| (it.line, &*it.place)).collect();
+    let errors = table(text.as_bytes()).expect_err("spoilt");
+    let places: Vec<_> = errors.iter().map(|it| (it.line, &*it.place)).collect();
     assert_eq!(places, [(2, "lot"), (3, "title"), (4, "starting_price")]);
 }
 

@@ -210,8 +210,8 @@ pub(crate) struct Visible {
     pub(crate) rows: Vec<Row>,
     /// The sheet's column of the rows' first cell.
     pub(crate) first_column: usize,
-    /// The places of the hidden columns.
-    pub(crate) hidden_places: Vec<usize>,
+    /// The indexes of the hidden columns.
+    pub(crate) hidden_indexes: Vec<usize>,
     /// The lines of the hidden rows with content, from 1.
     pub(crate) hidden_lines: Vec<u64>,
 }
@@ -342,7 +342,7 @@ impl Sheet {
         Ok(Visible {
             rows,
             first_column,
-            hidden_places: (0..width - first_column).filter(is_hidden).collect(),
+            hidden_indexes: (0..width - first_column).filter(is_hidden).collect(),
             hidden_lines,
         })
     }

@@ -34,7 +34,7 @@ fn imported(bytes: &[u8], format: Format<'_>, map: &[String]) -> Result<Json, Ve
         let edits = sale::edits(&table, &lots, &[])?;
         Ok(json!({"lots": edits.lots, "consignors": edits.consignors, "notes": table.notes}))
     });
-    read.map_err(|mistakes| mistakes.iter().map(ToString::to_string).collect())
+    read.map_err(|errors| errors.iter().map(ToString::to_string).collect())
 }
 
 fn plain(bytes: &[u8]) -> Result<Json, Vec<String>> {
@@ -63,11 +63,11 @@ fn column(read: &Json, pointer: &str) -> Json {
 }
 
 fn assert_rejected(read: Result<Json, Vec<String>>, parts: &[&str]) {
-    let mistakes = read.expect_err(parts[0]);
-    assert_eq!(mistakes.len(), 1, "{mistakes:?}");
+    let errors = read.expect_err(parts[0]);
+    assert_eq!(errors.len(), 1, "{errors:?}");
     assert!(
-        parts.iter().all(|part| mistakes[0].contains(part)),
-        "{parts:?} in {mistakes:?}"
+        parts.iter().all(|part| errors[0].contains(part)),
+        "{parts:?} in {errors:?}"
     );
 }
 
@@ -79,7 +79,7 @@ fn a_merged_cell_applies_to_each_of_its_rows() {
         &[&first, &[Empty, Empty], &[Text("old"), Empty], &[]],
     );
     lots.merges = vec![[1, 3, 3, 3], [1, 2, 4, 4]];
-    let found = read(lots.clone()).expect("right");
+    let found = read(lots.clone()).expect("valid");
     assert_eq!(
         column(&found, "/consignor"),
         json!(["C1", "C1", "C1", null])
@@ -90,7 +90,7 @@ fn a_merged_cell_applies_to_each_of_its_rows() {
     );
 
     lots.hidden_rows = vec![1];
-    let found = read(lots).expect("right");
+    let found = read(lots).expect("valid");
     assert_eq!(column(&found, "/consignor"), json!(["C1", "C1", null]));
 }
 
@@ -100,7 +100,7 @@ fn a_lot_may_take_several_rows_with_merged_cells_and_so_may_the_headings() {
     lots.rows.insert(1, vec![Empty; 4]);
     lots.rows.push(vec![Empty, Empty, Empty, Text("Chipped")]);
     lots.merges = vec![[0, 1, 0, 0], [0, 1, 3, 3], [2, 3, 0, 0], [2, 3, 1, 1]];
-    let found = read(lots).expect("right");
+    let found = read(lots).expect("valid");
     assert_eq!(column(&found, "/description"), json!(["Blue\nChipped"]));
 }
 
@@ -138,7 +138,7 @@ fn numbers_are_read_as_their_cells_show_them() {
         Empty,
         Number(15.0, "[$EUR] 0", "EUR 15"),
     ]);
-    let found = read(lots).expect("right");
+    let found = read(lots).expect("valid");
     assert_eq!(column(&found, "/label"), json!(["1.1", "1.10", "1.125"]));
     assert_eq!(
         column(&found, "/premium/0/percent"),
@@ -226,7 +226,7 @@ fn hidden_rows_and_sheets_are_left_out_with_a_note() {
         ..sheet(&[], &[&[]])
     };
     let sheets = [old, lots];
-    let found = read_with(&sheets, Format::default(), &[]).expect("right");
+    let found = read_with(&sheets, Format::default(), &[]).expect("valid");
     assert_eq!(column(&found, "/label"), json!(["1", "3"]));
     let notes = [
         "left out, hidden sheets, which only --sheet selects: Old",
@@ -330,7 +330,7 @@ fn a_formula_may_return_nothing_but_a_placeholder_is_no_result() {
         xls(&[calculated]),
     ] {
         assert_eq!(
-            column(&plain(&file).expect("right"), "/reserve"),
+            column(&plain(&file).expect("valid"), "/reserve"),
             json!([null])
         );
     }
@@ -342,7 +342,7 @@ fn a_comment_is_no_part_of_its_cell() {
     let cell = format!(
         "<table:table-cell>{comment}<text:p>1<text:s/><text:span>25&#48;</text:span></text:p></table:table-cell>"
     );
-    let found = plain(&ods_with(&cell, "")).expect("right");
+    let found = plain(&ods_with(&cell, "")).expect("valid");
     assert_eq!(column(&found, "/reserve/amount"), json!(["1250.00"]));
 }
 
@@ -357,7 +357,7 @@ fn huge_empty_ranges_cost_nothing() {
         ods_with(spanned, padding),
     ] {
         assert_eq!(
-            column(&plain(&file).expect("right"), "/reserve/amount"),
+            column(&plain(&file).expect("valid"), "/reserve/amount"),
             json!(["50.00"])
         );
     }

@@ -29,18 +29,18 @@ const BIFF5: u16 = 0x0500;
 /// The type and the content of each record.
 fn records(mut stream: &[u8]) -> impl Iterator<Item = (u16, &[u8])> {
     std::iter::from_fn(move || {
-        let (kind, length) = (word(stream, 0)?, word(stream, 2)?);
+        let (kind, length) = (u16_at(stream, 0)?, u16_at(stream, 2)?);
         let (data, rest) = stream[4..].split_at_checked(length.into())?;
         stream = rest;
         Some((kind, data))
     })
 }
 
-fn word(data: &[u8], at: usize) -> Option<u16> {
+fn u16_at(data: &[u8], at: usize) -> Option<u16> {
     Some(u16::from_le_bytes(*data.get(at..)?.first_chunk()?))
 }
 
-fn long(data: &[u8], at: usize) -> Option<usize> {
+fn u32_at(data: &[u8], at: usize) -> Option<usize> {
     Some(u32::from_le_bytes(*data.get(at..)?.first_chunk()?) as usize)
 }
 
@@ -64,14 +64,14 @@ impl Globals {
         let mut all = records(stream).peekable();
         while let Some((kind, data)) = all.next() {
             match kind {
-                BOF => is_biff5 = word(data, 0)? == BIFF5,
+                BOF => is_biff5 = u16_at(data, 0)? == BIFF5,
                 FORMAT => drop(
                     globals
                         .codes
-                        .insert(word(data, 0)?, format_code(data, is_biff5)?),
+                        .insert(u16_at(data, 0)?, format_code(data, is_biff5)?),
                 ),
-                XF => globals.styles.push(word(data, 2)?),
-                BOUND_SHEET => globals.offsets.push(long(data, 0)?),
+                XF => globals.styles.push(u16_at(data, 2)?),
+                BOUND_SHEET => globals.offsets.push(u32_at(data, 0)?),
                 SST => {
                     let more = std::iter::from_fn(|| all.next_if(|(kind, _)| *kind == CONTINUE));
                     globals.text_lengths = text_lengths(data.get(8..)?, more.map(|(_, it)| it));
@@ -116,13 +116,13 @@ fn text_lengths<'a>(mut data: &'a [u8], mut more: impl Iterator<Item = &'a [u8]>
         while data.is_empty() {
             data = more.next()?;
         }
-        let (length, flags) = (word(data, 0)?, *data.get(2)?);
+        let (length, flags) = (u16_at(data, 0)?, *data.get(2)?);
         let (mut at, mut extra) = (3, 0);
         if flags & 8 != 0 {
-            (at, extra) = (at + 2, 4 * usize::from(word(data, at)?));
+            (at, extra) = (at + 2, 4 * usize::from(u16_at(data, at)?));
         }
         if flags & 4 != 0 {
-            (at, extra) = (at + 4, extra + long(data, at)?);
+            (at, extra) = (at + 4, extra + u32_at(data, at)?);
         }
         data = data.get(at..)?;
         let (mut left, mut width) = (usize::from(length), 1 + usize::from(flags & 1));
@@ -175,17 +175,17 @@ impl Outline {
     }
 
     fn take(&mut self, kind: u16, data: &[u8], globals: &Globals) -> Option<()> {
-        let position = || Some((u32::from(word(data, 0)?), u32::from(word(data, 2)?)));
+        let position = || Some((u32::from(u16_at(data, 0)?), u32::from(u16_at(data, 2)?)));
         match kind {
-            NUMBER | RK => drop(self.styles.insert(position()?, word(data, 4)?)),
+            NUMBER | RK => drop(self.styles.insert(position()?, u16_at(data, 4)?)),
             MUL_RK => {
                 let (row, first) = position()?;
                 for (column, number) in (first..).zip(data.get(4..)?.as_chunks::<6>().0) {
-                    self.styles.insert((row, column), word(number, 0)?);
+                    self.styles.insert((row, column), u16_at(number, 0)?);
                 }
             }
             FORMULA => {
-                self.styles.insert(position()?, word(data, 4)?);
+                self.styles.insert(position()?, u16_at(data, 4)?);
                 match data.get(6..14)? {
                     [3, .., 0xFF, 0xFF] => drop(self.empty_formulas.insert(position()?)),
                     _ => self.is_calculated = true,
@@ -193,10 +193,10 @@ impl Outline {
             }
             INDEX => self.is_calculated = true,
             LABEL_SST => {
-                self.shared_chars += u64::from(*globals.text_lengths.get(long(data, 6)?)?);
+                self.shared_chars += u64::from(*globals.text_lengths.get(u32_at(data, 6)?)?);
             }
-            ROW if word(data, 12)? & 0x20 != 0 => self.hidden_rows.push(position()?.0),
-            COL_INFO if word(data, 8)? & 1 != 0 || word(data, 4)? == 0 => {
+            ROW if u16_at(data, 12)? & 0x20 != 0 => self.hidden_rows.push(position()?.0),
+            COL_INFO if u16_at(data, 8)? & 1 != 0 || u16_at(data, 4)? == 0 => {
                 self.hidden_columns.push(position()?);
             }
             _ => {}

@@ -50,11 +50,11 @@ impl Element<'_> {
 
 /// The position of a file in an archive. Programs differ in the case and the slashes of names.
 pub(super) fn find(archive: &Archive<'_>, path: &str) -> Result<usize, String> {
-    let is_it = |name: &str| name.replace('\\', "/").eq_ignore_ascii_case(path);
+    let is_match = |name: &str| name.replace('\\', "/").eq_ignore_ascii_case(path);
     let similar = || {
         archive
             .file_names()
-            .position(|it| it.is_ok_and(|it| is_it(&it)))
+            .position(|it| it.is_ok_and(|it| is_match(&it)))
     };
     let index = archive.index_for_name(path).or_else(similar);
     index.ok_or_else(|| unreadable(format!("{path} is missing")))

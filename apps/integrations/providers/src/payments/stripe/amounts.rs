@@ -2,8 +2,8 @@
 
 use app_rules::{Currency, Money};
 
-/// The least that can be charged, in the smallest unit; of currencies that are not here Stripe names none.
-const LEAST: [(&str, i64); 23] = [
+/// Stripe's minimum charge, in minor units. It documents none for other currencies.
+const MINIMUM_CHARGES: [(&str, i64); 23] = [
     ("AED", 200),
     ("AUD", 50),
     ("BRL", 50),
@@ -74,12 +74,14 @@ pub(super) fn check_price(money: Money) -> Result<(), String> {
 /// It is rounded up: the grid books the exact total, and must not credit a wallet or a seller with money that never arrived.
 pub(super) fn to_charge(money: Money) -> Result<i64, String> {
     let (minor, currency) = (rounded_up(money), money.currency);
-    let least = LEAST.iter().find(|(code, _)| *code == currency.code());
-    if let Some((_, least)) = least.filter(|(_, least)| minor < *least) {
+    let minimum = MINIMUM_CHARGES
+        .iter()
+        .find(|(code, _)| *code == currency.code());
+    if let Some((_, minimum)) = minimum.filter(|(_, minimum)| minor < *minimum) {
         return Err(format!(
             "{} cannot be charged: it is less than {}",
             text(minor, currency),
-            text(*least, currency)
+            text(*minimum, currency)
         ));
     }
     Ok(minor * units(currency))
@@ -87,7 +89,7 @@ pub(super) fn to_charge(money: Money) -> Result<i64, String> {
 
 /// The amount to refund, rounded up. `left` is the rest of the payment after `earlier` refunds, which may have been rounded
 /// up too: the last refund is then smaller by that surplus.
-pub(super) fn to_send_back(money: Money, left: Option<i64>, earlier: i64) -> i64 {
+pub(super) fn to_refund(money: Money, left: Option<i64>, earlier: i64) -> i64 {
     let (exact, currency) = (money.minor * units(money.currency), money.currency);
     let rounded = rounded_up(money) * units(currency);
     let surplus_max = earlier * (step(currency) - 1);
@@ -138,24 +140,24 @@ mod tests {
     }
 
     #[test]
-    fn money_goes_back_in_the_buyers_favour_but_never_more_than_was_paid() {
+    fn refunds_are_rounded_up_but_never_exceed_the_payment() {
         let half = money("KWD", 2_625);
-        assert_eq!(to_send_back(half, None, 0), 2_630);
-        assert_eq!(to_send_back(half, Some(2_630), 0), 2_630);
-        assert_eq!(to_send_back(money("ISK", 5), Some(500), 0), 500);
-        // Too much stays too much: Stripe is to say so.
-        assert_eq!(to_send_back(half, Some(2_620), 0), 2_630);
-        assert_eq!(to_send_back(money("EUR", 500), Some(499), 9), 500);
+        assert_eq!(to_refund(half, None, 0), 2_630);
+        assert_eq!(to_refund(half, Some(2_630), 0), 2_630);
+        assert_eq!(to_refund(money("ISK", 5), Some(500), 0), 500);
+        // An excessive refund is sent unchanged, for Stripe to reject.
+        assert_eq!(to_refund(half, Some(2_620), 0), 2_630);
+        assert_eq!(to_refund(money("EUR", 500), Some(499), 9), 500);
     }
 
     #[test]
     fn a_total_in_dinars_is_rounded_up_and_can_be_refunded_whole_or_in_parts() {
         let total = money("KWD", 61_875);
         assert_eq!(to_charge(total), Ok(61_880));
-        assert_eq!(to_send_back(total, Some(61_880), 0), 61_880);
+        assert_eq!(to_refund(total, Some(61_880), 0), 61_880);
         let mut left = to_charge(money("KWD", 3 * 1_111)).expect("charged");
         for earlier in 0..3 {
-            left -= to_send_back(money("KWD", 1_111), Some(left), earlier);
+            left -= to_refund(money("KWD", 1_111), Some(left), earlier);
         }
         assert_eq!(left, 0);
     }

@@ -18,9 +18,11 @@ use serde::de::DeserializeOwned;
 use serde_json::Value;
 use uuid::Uuid;
 
-use crate::net::budget::{Budget, Limits, Urgency};
-use crate::net::service::{RequestError, Service, unknown};
-use crate::payments::providers::{HOLD_MARK, HoldEnd, NewPayment, Page, PaymentIds, PaymentStatus};
+use crate::net::budget::{Budget, Limits, RequestPriority};
+use crate::net::service::{RequestError, Service, unknown_status};
+use crate::payments::providers::{
+    CheckoutPage, HOLD_MARK, HoldEnd, NewPayment, PaymentIds, PaymentStatus,
+};
 
 /// The pinned API version. Each account has its own default, and later versions lack `payment_method_types`.
 const VERSION: &str = "2025-09-30.clover";
@@ -35,7 +37,7 @@ const LIMITS: Limits = Limits {
     endpoint: 25.0,
 };
 /// The rate limits of test accounts.
-const LIMITS_OF_TESTS: Limits = Limits {
+const TEST_LIMITS: Limits = Limits {
     account: 25.0,
     ..LIMITS
 };
@@ -51,7 +53,7 @@ const CARD: &str = "card";
 pub(crate) struct Stripe {
     service: Service,
     /// The payment methods offered when seats cannot wait for a bank's confirmation.
-    ways: Vec<String>,
+    payment_methods: Vec<String>,
 }
 
 #[derive(Debug, Deserialize)]
@@ -93,7 +95,9 @@ impl Session {
             ("open", "unpaid") => PaymentStatus::Open,
             ("complete", "unpaid") => PaymentStatus::Promised,
             ("expired", "unpaid") => PaymentStatus::Lapsed,
-            (status, paid) => return Err(unknown("a session", &format!("{status}, {paid}"))),
+            (status, paid) => {
+                return Err(unknown_status("a session", &format!("{status}, {paid}")));
+            }
         })
     }
 
@@ -110,20 +114,20 @@ fn reason(answer: &Value) -> Option<&str> {
 }
 
 impl Stripe {
-    pub(crate) fn new(url: &str, key: &str, ways: &[String]) -> std::io::Result<Self> {
-        let is_of_tests = key.starts_with("sk_test_") || key.starts_with("rk_test_");
-        let limits = if is_of_tests { LIMITS_OF_TESTS } else { LIMITS };
+    pub(crate) fn new(url: &str, key: &str, payment_methods: &[String]) -> std::io::Result<Self> {
+        let is_test_key = key.starts_with("sk_test_") || key.starts_with("rk_test_");
+        let limits = if is_test_key { TEST_LIMITS } else { LIMITS };
         let service = Service::new(url, Some(format!("Bearer {key}")), reason)?;
         Ok(Self {
-            service: service.within(limits),
-            ways: ways.to_vec(),
+            service: service.with_limits(limits),
+            payment_methods: payment_methods.to_vec(),
         })
     }
 
-    pub(crate) fn at(&self, urgency: Urgency) -> Self {
+    pub(crate) fn with_priority(&self, priority: RequestPriority) -> Self {
         Self {
-            service: self.service.at(urgency),
-            ways: self.ways.clone(),
+            service: self.service.with_priority(priority),
+            payment_methods: self.payment_methods.clone(),
         }
     }
 
@@ -163,7 +167,7 @@ impl Stripe {
         let done = self.service.call(endpoint, request, body).await;
         match done {
             // An earlier attempt had other parameters, from another build or other settings. Retry later, under the next key.
-            Err(RequestError::Refused { why, answer })
+            Err(RequestError::Rejected { why, answer })
                 if answer["error"]["type"] == "idempotency_error" =>
             {
                 Err(RequestError::Retryable(why))
@@ -197,30 +201,33 @@ impl Stripe {
         Ok(all)
     }
 
-    pub(crate) async fn open(&self, opening: &NewPayment<'_>) -> Result<Page, RequestError> {
+    pub(crate) async fn open(
+        &self,
+        new_payment: &NewPayment<'_>,
+    ) -> Result<CheckoutPage, RequestError> {
         let now_ms = u64::try_from(jiff::Timestamp::now().as_millisecond()).unwrap_or_default();
-        let until_ms = opening
+        let until_ms = new_payment
             .until
             .map(|until| until.as_millis() + SESSION_MS_MORE);
         let until_ms = until_ms.filter(|until_ms| *until_ms < now_ms + SESSION_MS_MAX);
-        let back = opening.return_url.to_owned();
-        let (entity, payment_id) = (opening.ids.entity, opening.ids.payment_id);
-        let amount = amounts::to_charge(opening.money).map_err(RequestError::refused)?;
+        let return_url = new_payment.return_url.to_owned();
+        let (entity, payment_id) = (new_payment.ids.entity, new_payment.ids.payment_id);
+        let amount = amounts::to_charge(new_payment.money).map_err(RequestError::rejected)?;
         let hold_mark = format!("metadata[{HOLD_MARK}]");
         let mut fields = vec![
             ("mode", "payment".to_owned()),
-            ("success_url", back.clone()),
-            ("cancel_url", back),
+            ("success_url", return_url.clone()),
+            ("cancel_url", return_url),
             ("client_reference_id", payment_id.to_string()),
             ("line_items[0][quantity]", "1".to_owned()),
             (
                 "line_items[0][price_data][currency]",
-                amounts::code(opening.money.currency),
+                amounts::code(new_payment.money.currency),
             ),
             ("line_items[0][price_data][unit_amount]", amount.to_string()),
             (
                 "line_items[0][price_data][product_data][name]",
-                opening.what.to_owned(),
+                new_payment.what.to_owned(),
             ),
             ("metadata[entity]", entity.to_string()),
             ("metadata[payment_id]", payment_id.to_string()),
@@ -231,25 +238,25 @@ impl Stripe {
                 payment_id.to_string(),
             ),
         ];
-        if opening.is_hold && self.ways.iter().any(|way| way == CARD) {
+        if new_payment.is_hold && self.payment_methods.iter().any(|method| method == CARD) {
             fields.extend([
                 ("payment_method_types[]", CARD.to_owned()),
                 ("payment_intent_data[capture_method]", "manual".to_owned()),
                 (&hold_mark, CARD.to_owned()),
             ]);
-        } else if !opening.may_take_days {
+        } else if !new_payment.may_take_days {
             // Without a list, Stripe offers all methods that are enabled in the account.
-            let ways = self.ways.iter();
-            fields.extend(ways.map(|way| ("payment_method_types[]", way.clone())));
+            let payment_methods = self.payment_methods.iter();
+            fields.extend(payment_methods.map(|method| ("payment_method_types[]", method.clone())));
         }
         fields.extend(until_ms.map(|until_ms| ("expires_at", (until_ms / 1_000).to_string())));
         let session: Session = self
-            .post("open", "checkout/sessions", opening.ids.key, &fields)
+            .post("open", "checkout/sessions", new_payment.ids.key, &fields)
             .await?;
         let url = session
             .url
             .ok_or_else(|| RequestError::Retryable("a session without a page".to_owned()))?;
-        Ok(Page {
+        Ok(CheckoutPage {
             reference: session.id,
             url,
         })
@@ -277,7 +284,7 @@ impl Stripe {
             // Vouchers and bank transfers need a further step from the user, outside the checkout.
             "processing" | "requires_action" => PaymentStatus::Promised,
             "requires_payment_method" | "canceled" => PaymentStatus::Declined,
-            state => return Err(unknown("a payment intent", state)),
+            state => return Err(unknown_status("a payment intent", state)),
         })
     }
 
@@ -306,7 +313,7 @@ impl Stripe {
         end: HoldEnd,
     ) -> Result<(), RequestError> {
         let intent = self.session(reference).await?.payment_intent;
-        let intent = intent.ok_or_else(|| RequestError::refused("no card holds anything"))?;
+        let intent = intent.ok_or_else(|| RequestError::rejected("no card holds anything"))?;
         let what = match end {
             HoldEnd::Capture => "capture",
             HoldEnd::Release => "cancel",
@@ -322,7 +329,7 @@ impl Stripe {
         let key = Uuid::new_v4().to_string();
         match self.post::<Session>("expire", &path, &key, &[]).await {
             // The session is no longer open. Its status is queried next.
-            Ok(_) | Err(RequestError::Refused { .. }) => Ok(()),
+            Ok(_) | Err(RequestError::Rejected { .. }) => Ok(()),
             Err(error) => Err(error),
         }
     }

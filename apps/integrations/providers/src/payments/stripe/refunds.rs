@@ -5,7 +5,7 @@ use serde::Deserialize;
 use serde_json::Value;
 use uuid::Uuid;
 
-use super::{List, PAGES_MAX, Session, Stripe, amounts, unknown};
+use super::{List, PAGES_MAX, Session, Stripe, amounts, unknown_status};
 use crate::net::service::RequestError;
 use crate::payments::providers::{Change, NewRefund, PaymentOwner, RefundStatus};
 
@@ -40,7 +40,7 @@ impl Refund {
             Some("succeeded") | None => SentBackState::Sent,
             Some("pending" | "requires_action") => SentBackState::WithBank,
             Some("failed" | "canceled") => SentBackState::Failed,
-            Some(state) => return Err(unknown("a refund", state)),
+            Some(state) => return Err(unknown_status("a refund", state)),
         })
     }
 
@@ -65,7 +65,7 @@ impl Dispute {
             | "warning_under_review" => DisputeState::Open,
             "won" | "warning_closed" | "prevented" => DisputeState::Won,
             "lost" => DisputeState::Lost,
-            state => return Err(unknown("a dispute", state)),
+            state => return Err(unknown_status("a dispute", state)),
         })
     }
 }
@@ -87,46 +87,47 @@ impl Stripe {
 
     pub(crate) async fn send_refund(
         &self,
-        returning: &NewRefund<'_>,
+        new_refund: &NewRefund<'_>,
     ) -> Result<RefundStatus, RequestError> {
-        let ids = returning.ids;
-        let session = self.session(returning.reference).await?;
+        let ids = new_refund.ids;
+        let session = self.session(new_refund.reference).await?;
         let intent = session.payment_intent;
-        let intent = intent.ok_or_else(|| RequestError::refused("nobody has paid"))?;
-        let known = self.refunds_of(&intent).await?;
-        let (mut gone, mut earlier, mut own_failed) = (0, 0, false);
-        for refund in &known {
+        let intent = intent.ok_or_else(|| RequestError::rejected("nobody has paid"))?;
+        let existing = self.refunds_of(&intent).await?;
+        let (mut refunded, mut earlier, mut own_failed) = (0, 0, false);
+        for refund in &existing {
             let state = refund.state()?;
-            let is_it = refund.refund_id() == Some(returning.refund_id);
+            let is_same_refund = refund.refund_id() == Some(new_refund.refund_id);
             if state == SentBackState::Failed {
                 // A failure counts only for the job that caused it. Another job is a new attempt.
-                own_failed |= is_it && refund.metadata["errand"] == ids.job_key.to_string();
+                own_failed |=
+                    is_same_refund && refund.metadata["errand"] == ids.job_key.to_string();
                 continue;
             }
-            if is_it {
+            if is_same_refund {
                 return Ok(state.into());
             }
-            gone += refund.amount;
+            refunded += refund.amount;
             earlier += 1;
         }
         if own_failed {
-            return Ok(RefundStatus::Refused);
+            return Ok(RefundStatus::Rejected);
         }
-        let left = session.amount_total.map(|total| total - gone);
-        let amount = amounts::to_send_back(returning.money, left, earlier);
+        let left = session.amount_total.map(|total| total - refunded);
+        let amount = amounts::to_refund(new_refund.money, left, earlier);
         let fields = [
             ("payment_intent", intent),
             ("amount", amount.to_string()),
             ("reason", "requested_by_customer".to_owned()),
-            ("metadata[refund_id]", returning.refund_id.to_string()),
+            ("metadata[refund_id]", new_refund.refund_id.to_string()),
             ("metadata[errand]", ids.job_key.to_string()),
             ("metadata[entity]", ids.entity.to_string()),
             ("metadata[payment_id]", ids.payment_id.to_string()),
         ];
-        let made: Result<Refund, _> = self.post("refund", "refunds", ids.key, &fields).await;
-        match made {
+        let created: Result<Refund, _> = self.post("refund", "refunds", ids.key, &fields).await;
+        match created {
             Ok(refund) => Ok(refund.state()?.into()),
-            Err(RequestError::Refused { answer, .. }) if is_without_funds(&answer) => {
+            Err(RequestError::Rejected { answer, .. }) if is_without_funds(&answer) => {
                 Ok(RefundStatus::NoFunds)
             }
             Err(error) => Err(error),
@@ -137,12 +138,12 @@ impl Stripe {
     pub(crate) async fn refunds(&self, reference: &str) -> Result<Vec<SentBack>, RequestError> {
         let session = self.session(reference).await?;
         match &session.payment_intent {
-            Some(intent) => self.sent_back(&session, intent).await,
+            Some(intent) => self.session_refunds(&session, intent).await,
             None => Ok(Vec::new()),
         }
     }
 
-    async fn sent_back(
+    async fn session_refunds(
         &self,
         session: &Session,
         intent: &str,
@@ -160,13 +161,13 @@ impl Stripe {
         refunds.collect()
     }
 
-    pub(crate) async fn gone(&self, reference: &str) -> Result<Gone, RequestError> {
+    pub(crate) async fn refunds_and_disputes(&self, reference: &str) -> Result<Gone, RequestError> {
         let session = self.session(reference).await?;
         let Some(intent) = &session.payment_intent else {
             return Ok(Gone::default());
         };
         let currency = session.currency()?;
-        let refunds = self.sent_back(&session, intent).await?;
+        let refunds = self.session_refunds(&session, intent).await?;
         let filter = format!("payment_intent={intent}");
         let disputes = self.disputes(&filter).await?.into_iter();
         let disputes = disputes.map(|dispute| {
@@ -200,7 +201,7 @@ impl Stripe {
         let all = refunds.chain(disputes);
         let all = all.filter_map(|(id, status, intent)| {
             Some(Change {
-                what: format!("{id} {}", status.unwrap_or_default()),
+                id: format!("{id} {}", status.unwrap_or_default()),
                 payment: intent?,
             })
         });
@@ -220,6 +221,6 @@ impl Stripe {
         let path = format!("checkout/sessions?payment_intent={intent}&limit=1");
         let found: List<Session> = self.get("sessions", &path).await?;
         let session = found.data.first();
-        Ok(session.and_then(|session| PaymentOwner::named_by(&session.metadata)))
+        Ok(session.and_then(|session| PaymentOwner::from_metadata(&session.metadata)))
     }
 }

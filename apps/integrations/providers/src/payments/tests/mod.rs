@@ -25,7 +25,7 @@ use uuid::Uuid;
 
 use crate::payments::providers::{Attempt, PaymentDomain, PaymentOwner, Providers};
 
-/// A request that came: method and address, body, and the headers that count.
+/// A request to the mock. `line` is its method and URI.
 #[derive(Clone, Debug)]
 struct ReceivedRequest {
     line: String,
@@ -36,8 +36,8 @@ struct ReceivedRequest {
 
 #[derive(Default)]
 struct Service {
-    answers: Mutex<VecDeque<(u16, Value)>>,
-    came: Mutex<Vec<ReceivedRequest>>,
+    responses: Mutex<VecDeque<(u16, Value)>>,
+    requests: Mutex<Vec<ReceivedRequest>>,
 }
 
 async fn serve(
@@ -51,33 +51,33 @@ async fn serve(
         let value = headers.get(name).and_then(|value| value.to_str().ok());
         value.unwrap_or_default().to_owned()
     };
-    service.came.lock().push(ReceivedRequest {
+    service.requests.lock().push(ReceivedRequest {
         line: format!("{method} {uri}"),
         body: String::from_utf8_lossy(&body).into_owned(),
         authorization: header("authorization"),
         key: header("idempotency-key") + &header("idempotence-key"),
     });
-    let answer = service.answers.lock().pop_front();
+    let answer = service.responses.lock().pop_front();
     let (status, body) = answer.unwrap_or((599, json!({"error": "an unexpected request"})));
     let status = StatusCode::from_u16(status).expect("a status");
-    // A page, where it is no JSON.
+    // A string is sent as it is, to imitate an HTML page.
     let body = body.as_str().map_or(body.to_string(), str::to_owned);
     (status, [("retry-after", "0")], body)
 }
 
 /// A local mock service, and providers that are configured to use it.
-struct Scene {
+struct Fixture {
     service: Arc<Service>,
     providers: Providers,
     _folder: tempfile::TempDir,
 }
 
-impl Scene {
+impl Fixture {
     async fn new() -> Self {
         Self::with(None, |_| ()).await
     }
 
-    /// A scene whose shop issues receipts, with further settings.
+    /// A fixture whose shop issues receipts, with further settings.
     async fn with(
         receipts: Option<ReceiptSettings>,
         set: impl FnOnce(&mut PaymentSettings),
@@ -126,43 +126,46 @@ impl Scene {
     async fn attempt(
         &self,
         task: &Task,
-        answers: &[(u16, Value)],
+        responses: &[(u16, Value)],
     ) -> (Attempt, Vec<ReceivedRequest>) {
-        self.attempt_again(task, 0, answers).await
+        self.attempt_again(task, 0, responses).await
     }
 
     async fn attempt_again(
         &self,
         task: &Task,
         failures: u32,
-        answers: &[(u16, Value)],
+        responses: &[(u16, Value)],
     ) -> (Attempt, Vec<ReceivedRequest>) {
-        let this = JobAttempt {
+        let job = JobAttempt {
             failures,
-            ..a_try(2)
+            ..job_attempt(2)
         };
-        let asking = self.providers.attempt(this, task);
-        self.exchange(answers, asking).await
+        let call = self.providers.attempt(job, task);
+        self.exchange(responses, call).await
     }
 
     /// Runs a call against these responses, and returns the requests that were sent.
     async fn exchange<T: Debug>(
         &self,
-        answers: &[(u16, Value)],
-        asking: impl Future<Output = T>,
+        responses: &[(u16, Value)],
+        call: impl Future<Output = T>,
     ) -> (T, Vec<ReceivedRequest>) {
-        self.service.answers.lock().extend(answers.iter().cloned());
-        let done = asking.await;
-        let left = std::mem::take(&mut *self.service.answers.lock());
+        self.service
+            .responses
+            .lock()
+            .extend(responses.iter().cloned());
+        let done = call.await;
+        let left = std::mem::take(&mut *self.service.responses.lock());
         assert!(
             left.is_empty(),
             "{done:?}, and these requests never came: {left:?}"
         );
-        (done, std::mem::take(&mut *self.service.came.lock()))
+        (done, std::mem::take(&mut *self.service.requests.lock()))
     }
 }
 
-fn a_try(job_key: u128) -> JobAttempt {
+fn job_attempt(job_key: u128) -> JobAttempt {
     JobAttempt {
         entity: Uuid::from_u128(1),
         key: Uuid::from_u128(job_key),
@@ -171,7 +174,7 @@ fn a_try(job_key: u128) -> JobAttempt {
     }
 }
 
-/// The owner of the payment with the IDs of [`a_try`] and [`open`].
+/// The owner of the payment with the IDs of [`job_attempt`] and [`open`].
 fn ours() -> PaymentOwner {
     PaymentOwner {
         entity: Uuid::from_u128(1),
@@ -259,23 +262,26 @@ fn look(reference: &str) -> Task {
     }
 }
 
-fn lines(came: &[ReceivedRequest]) -> Vec<&str> {
-    came.iter().map(|came| came.line.as_str()).collect()
+fn lines(requests: &[ReceivedRequest]) -> Vec<&str> {
+    requests
+        .iter()
+        .map(|requests| requests.line.as_str())
+        .collect()
 }
 
 #[tokio::test]
 async fn a_currency_that_no_provider_accepts_is_declined() {
-    let scene = Scene::new().await;
-    let (attempt, came) = scene.attempt(&open("JPY"), &[]).await;
+    let fixture = Fixture::new().await;
+    let (attempt, requests) = fixture.attempt(&open("JPY"), &[]).await;
     assert_eq!(
-        (attempt, came.len()),
+        (attempt, requests.len()),
         (Attempt::Done(TaskResult::Declined), 0)
     );
 }
 
 #[tokio::test]
 async fn an_invalid_response_never_completes_a_job() {
-    let scene = Scene::new().await;
+    let fixture = Fixture::new().await;
     let page = json!("<html><title>404 Not Found</title></html>");
     for (reference, state) in [
         (
@@ -284,20 +290,20 @@ async fn an_invalid_response_never_completes_a_job() {
         ),
         ("yookassa:p1", json!({"id": "p1", "status": "frozen"})),
     ] {
-        for answers in [[(200, page.clone())], [(404, page.clone())], [(200, state)]] {
-            let (attempt, _) = scene.attempt(&look(reference), &answers).await;
+        for responses in [[(200, page.clone())], [(404, page.clone())], [(200, state)]] {
+            let (attempt, _) = fixture.attempt(&look(reference), &responses).await;
             assert!(
                 matches!(attempt, Attempt::Failed(_)),
-                "{answers:?}: {attempt:?}"
+                "{responses:?}: {attempt:?}"
             );
         }
     }
 }
 
 #[tokio::test]
-async fn a_payment_of_a_provider_that_has_gone_is_for_an_operator() {
-    let scene = Scene::new().await;
-    let (attempt, came) = scene.attempt(&look("another:1"), &[]).await;
-    assert!(matches!(attempt, Attempt::Refused(_)), "{attempt:?}");
-    assert!(came.is_empty());
+async fn a_payment_of_a_removed_provider_is_left_to_an_operator() {
+    let fixture = Fixture::new().await;
+    let (attempt, requests) = fixture.attempt(&look("another:1"), &[]).await;
+    assert!(matches!(attempt, Attempt::Rejected(_)), "{attempt:?}");
+    assert!(requests.is_empty());
 }

@@ -4,8 +4,8 @@ use app_rules::payments::payment::{DisputeState, SentBackState};
 
 use super::*;
 
-pub(super) async fn scene() -> Scene {
-    Scene::with(None, |settings| {
+pub(super) async fn fixture() -> Fixture {
+    Fixture::with(None, |settings| {
         settings.stripe = None;
         settings.yookassa = None;
         settings.provider_url = Some(String::new());
@@ -21,7 +21,7 @@ pub(super) fn payment_response(state: &str) -> (u16, Value) {
 
 #[tokio::test]
 async fn each_state_of_a_refund_is_understood() {
-    let scene = scene().await;
+    let fixture = fixture().await;
     for (state, expected) in [
         ("paid", done(TaskResult::Paid)),
         ("with_bank", done(TaskResult::WithBank)),
@@ -29,12 +29,12 @@ async fn each_state_of_a_refund_is_understood() {
         ("declined", done(TaskResult::Declined)),
         ("open", Attempt::NotYet),
     ] {
-        let (attempt, _) = scene
+        let (attempt, _) = fixture
             .attempt(&refund("p1", "EUR"), &[payment_response(state)])
             .await;
         assert_eq!(attempt, expected, "{state}");
     }
-    let (attempt, _) = scene
+    let (attempt, _) = fixture
         .attempt(&watch("p1", 9_000), &[payment_response("processing")])
         .await;
     assert_eq!(attempt, done(TaskResult::Promised));
@@ -42,12 +42,12 @@ async fn each_state_of_a_refund_is_understood() {
 
 #[tokio::test]
 async fn refunds_and_disputes_come_with_the_payment() {
-    let scene = scene().await;
+    let fixture = fixture().await;
     let (_, mut paid) = payment_response("paid");
     paid["currency"] = "EUR".into();
     paid["refunds"] = json!([{"reference": "b1", "amount": "50.00", "state": "failed"}]);
     paid["disputes"] = json!([{"reference": "d1", "amount": "120.50", "state": "lost"}]);
-    let (attempt, _) = scene.attempt(&review("p1"), &[(200, paid)]).await;
+    let (attempt, _) = fixture.attempt(&review("p1"), &[(200, paid)]).await;
     let Attempt::Done(TaskResult::Reviewed(gone)) = attempt else {
         panic!("{attempt:?}");
     };
@@ -64,31 +64,31 @@ async fn refunds_and_disputes_come_with_the_payment() {
 
 #[tokio::test]
 async fn many_concurrent_webhooks_cause_two_reads_of_the_list() {
-    let scene = scene().await;
+    let fixture = fixture().await;
     let object = json!({"object": "refund", "payment_intent": "p1"});
     let webhook = json!({"type": "refund.failed", "data": {"object": object}});
     let changes = json!({"payments": [metadata()]});
-    let asking = async {
-        let first = scene.providers.affected_payments("stripe", &webhook);
-        let others = (0..50).map(|_| scene.providers.affected_payments("stripe", &webhook));
+    let call = async {
+        let first = fixture.providers.affected_payments("stripe", &webhook);
+        let others = (0..50).map(|_| fixture.providers.affected_payments("stripe", &webhook));
         let others = futures_util::future::join_all(others);
         tokio::join!(first, others)
     };
     // The second request covers changes made while the first was read.
-    let answers = [(200, changes), (200, json!({"payments": []}))];
-    let (concerned, came) = scene.exchange(&answers, asking).await;
-    assert_eq!(concerned.0, Some(vec![ours()]));
-    assert!(concerned.1.iter().all(|other| *other == Some(Vec::new())));
+    let responses = [(200, changes), (200, json!({"payments": []}))];
+    let (affected, requests) = fixture.exchange(&responses, call).await;
+    assert_eq!(affected.0, Some(vec![ours()]));
+    assert!(affected.1.iter().all(|other| *other == Some(Vec::new())));
     assert!(
-        came[0].line.starts_with("GET /changes?since="),
+        requests[0].line.starts_with("GET /changes?since="),
         "{}",
-        came[0].line
+        requests[0].line
     );
 
-    // Released ones have no such list, and their web servers a page for that.
+    // Providers of the released protocol lack this list, and may respond with an HTML page.
     for missing in [json!({}), json!("<h1>Not Found</h1>")] {
-        let asking = scene.providers.affected_payments("stripe", &webhook);
-        let (concerned, _) = scene.exchange(&[(404, missing)], asking).await;
-        assert_eq!(concerned, Some(Vec::new()));
+        let call = fixture.providers.affected_payments("stripe", &webhook);
+        let (affected, _) = fixture.exchange(&[(404, missing)], call).await;
+        assert_eq!(affected, Some(Vec::new()));
     }
 }

@@ -32,7 +32,7 @@ pub(super) fn intent(status: &str) -> (u16, Value) {
 }
 
 /// A refund, with the key of the outbox job that ordered it, if any.
-fn sent_back(id: &str, status: &str, job_key: Option<u128>) -> Value {
+fn refund_object(id: &str, status: &str, job_key: Option<u128>) -> Value {
     let metadata = job_key.map_or(
         json!({}),
         |job_key| json!({"refund_id": Uuid::from_u128(4), "errand": Uuid::from_u128(job_key)}),
@@ -45,8 +45,8 @@ fn sent_back(id: &str, status: &str, job_key: Option<u128>) -> Value {
 
 #[tokio::test]
 async fn stripe_opens_a_session_for_the_ordered_items() {
-    let scene = Scene::new().await;
-    let (attempt, came) = scene
+    let fixture = Fixture::new().await;
+    let (attempt, requests) = fixture
         .attempt(&open("EUR"), &[session("open", "unpaid")])
         .await;
     let opened = TaskResult::Opened {
@@ -55,9 +55,9 @@ async fn stripe_opens_a_session_for_the_ordered_items() {
         url: "https://checkout.stripe.com/c/pay/cs_test_a1".to_owned(),
     };
     assert_eq!(attempt, Attempt::Done(opened));
-    assert_eq!(lines(&came), ["POST /v1/checkout/sessions"]);
-    assert_eq!(came[0].authorization, "Bearer sk_test_1");
-    let sent: Vec<(String, String)> = form_urlencoded::parse(came[0].body.as_bytes())
+    assert_eq!(lines(&requests), ["POST /v1/checkout/sessions"]);
+    assert_eq!(requests[0].authorization, "Bearer sk_test_1");
+    let sent: Vec<(String, String)> = form_urlencoded::parse(requests[0].body.as_bytes())
         .into_owned()
         .collect();
     let field = |name: &str| {
@@ -99,61 +99,66 @@ async fn stripe_opens_a_session_for_the_ordered_items() {
     let now_ms = jiff::Timestamp::now().as_millisecond().unsigned_abs();
     let until = Timestamp::from_millis(now_ms + 600_000);
     let timely = open_until("EUR", Some(until));
-    let (_, came) = scene.attempt(&timely, &[(500, json!({}))]).await;
+    let (_, requests) = fixture.attempt(&timely, &[(500, json!({}))]).await;
     let at_s = until.as_millis() / 1_000 + 31 * 60;
     assert!(
-        came[0].body.ends_with(&format!("expires_at={at_s}")),
+        requests[0].body.ends_with(&format!("expires_at={at_s}")),
         "{}",
-        came[0].body
+        requests[0].body
     );
 }
 
 #[tokio::test]
 async fn any_payment_method_is_allowed_if_the_seats_can_wait() {
-    let scene = Scene::new().await;
+    let fixture = Fixture::new().await;
     let mut task = open("EUR");
     if let Task::Open { may_take_days, .. } = &mut task {
         *may_take_days = true;
     }
-    let (_, came) = scene.attempt(&task, &[session("open", "unpaid")]).await;
+    let (_, requests) = fixture.attempt(&task, &[session("open", "unpaid")]).await;
     assert!(
-        !came[0].body.contains("payment_method_types"),
+        !requests[0].body.contains("payment_method_types"),
         "{}",
-        came[0].body
+        requests[0].body
     );
 }
 
 #[tokio::test]
 async fn each_status_of_a_stripe_session_is_mapped() {
-    let scene = Scene::new().await;
+    let fixture = Fixture::new().await;
     for (status, payment_status, expected) in [
         ("open", "unpaid", Attempt::NotYet),
         ("complete", "paid", done(TaskResult::Paid)),
         ("expired", "unpaid", done(TaskResult::Lapsed)),
     ] {
-        let answers = [session(status, payment_status)];
-        let (attempt, came) = scene.attempt(&watch(REFERENCE, 9_000), &answers).await;
+        let responses = [session(status, payment_status)];
+        let (attempt, requests) = fixture.attempt(&watch(REFERENCE, 9_000), &responses).await;
         assert_eq!(attempt, expected, "{status} {payment_status}");
-        assert_eq!(lines(&came), ["GET /v1/checkout/sessions/cs_test_a1"]);
+        assert_eq!(lines(&requests), ["GET /v1/checkout/sessions/cs_test_a1"]);
     }
     // The page is overdue, so the grid closes it. The user may pay at that moment.
     let not_open = (
         400,
         stripe_error("invalid_request_error", "resource_missing"),
     );
-    let answers = [
+    let responses = [
         session("open", "unpaid"),
         not_open.clone(),
         session("complete", "paid"),
     ];
-    let (attempt, came) = scene.attempt(&watch(REFERENCE, 500), &answers).await;
+    let (attempt, requests) = fixture.attempt(&watch(REFERENCE, 500), &responses).await;
     assert_eq!(attempt, done(TaskResult::Paid));
-    assert_eq!(came[1].line, "POST /v1/checkout/sessions/cs_test_a1/expire");
+    assert_eq!(
+        requests[1].line,
+        "POST /v1/checkout/sessions/cs_test_a1/expire"
+    );
 
-    let answers = [session("expired", "unpaid"), session("expired", "unpaid")];
-    let (attempt, first) = scene.attempt(&close(REFERENCE), &answers).await;
+    let responses = [session("expired", "unpaid"), session("expired", "unpaid")];
+    let (attempt, first) = fixture.attempt(&close(REFERENCE), &responses).await;
     assert_eq!(attempt, done(TaskResult::Lapsed));
-    let (_, again) = scene.attempt(&close(REFERENCE), &[(500, json!({}))]).await;
+    let (_, again) = fixture
+        .attempt(&close(REFERENCE), &[(500, json!({}))])
+        .await;
     assert_ne!(
         first[0].key, again[0].key,
         "a stored error is repeated for a day"
@@ -162,7 +167,7 @@ async fn each_status_of_a_stripe_session_is_mapped() {
 
 #[tokio::test]
 async fn a_delayed_bank_payment_is_reported_once() {
-    let scene = Scene::new().await;
+    let fixture = Fixture::new().await;
     let complete = session("complete", "unpaid");
     let promised = |until| {
         let mut task = watch(REFERENCE, until);
@@ -193,16 +198,16 @@ async fn a_delayed_bank_payment_is_reported_once() {
         // The `Watch` job reports that.
         (look(REFERENCE), "processing", done(TaskResult::NotYet)),
     ] {
-        let answers = [complete.clone(), intent(status)];
-        let (attempt, came) = scene.attempt(&task, &answers).await;
+        let responses = [complete.clone(), intent(status)];
+        let (attempt, requests) = fixture.attempt(&task, &responses).await;
         assert_eq!(attempt, expected, "{task:?} {status}");
-        assert_eq!(came[1].line, "GET /v1/payment_intents/pi_1");
+        assert_eq!(requests[1].line, "GET /v1/payment_intents/pi_1");
     }
 }
 
 #[tokio::test]
 async fn errors_of_stripe_are_final_or_tried_again() {
-    let scene = Scene::new().await;
+    let fixture = Fixture::new().await;
     for (status, kind, code, is_final) in [
         (
             400,
@@ -210,7 +215,7 @@ async fn errors_of_stripe_are_final_or_tried_again() {
             "parameter_invalid_integer",
             true,
         ),
-        // An earlier try was in other words.
+        // An earlier attempt had different parameters.
         (400, "idempotency_error", "", false),
         (401, "invalid_request_error", "", false),
         (402, "card_error", "card_declined", true),
@@ -221,18 +226,18 @@ async fn errors_of_stripe_are_final_or_tried_again() {
         (500, "api_error", "", false),
         (503, "api_error", "", false),
     ] {
-        let answers = [(status, stripe_error(kind, code))];
-        let (attempt, _) = scene.attempt(&open("EUR"), &answers).await;
+        let responses = [(status, stripe_error(kind, code))];
+        let (attempt, _) = fixture.attempt(&open("EUR"), &responses).await;
         match attempt {
             Attempt::Done(TaskResult::Declined) => assert!(is_final, "{status}"),
             Attempt::Failed(why) => assert!(!is_final && why.contains("No such thing"), "{why}"),
             other => panic!("{status}: {other:?}"),
         }
     }
-    let (_, first) = scene
+    let (_, first) = fixture
         .attempt_again(&open("EUR"), 2, &[(500, json!({}))])
         .await;
-    let (_, later) = scene
+    let (_, later) = fixture
         .attempt_again(&open("EUR"), 3, &[(500, json!({}))])
         .await;
     assert_ne!(
@@ -243,33 +248,33 @@ async fn errors_of_stripe_are_final_or_tried_again() {
 
 #[tokio::test]
 async fn a_request_that_stripe_rate_limits_is_retried_and_is_no_failure() {
-    let scene = Scene::new().await;
+    let fixture = Fixture::new().await;
     let busy = (429, stripe_error("invalid_request_error", "rate_limit"));
-    let answers = [busy.clone(), busy.clone(), session("complete", "paid")];
-    let (attempt, came) = scene.attempt(&look(REFERENCE), &answers).await;
-    assert_eq!((attempt, came.len()), (done(TaskResult::Paid), 3));
-    let answers = vec![busy; 5];
-    let (attempt, _) = scene.attempt(&open("EUR"), &answers).await;
+    let responses = [busy.clone(), busy.clone(), session("complete", "paid")];
+    let (attempt, requests) = fixture.attempt(&look(REFERENCE), &responses).await;
+    assert_eq!((attempt, requests.len()), (done(TaskResult::Paid), 3));
+    let responses = vec![busy; 5];
+    let (attempt, _) = fixture.attempt(&open("EUR"), &responses).await;
     assert_eq!(attempt, Attempt::Busy);
 }
 
 #[tokio::test]
-async fn stripe_sends_money_back_once() {
-    let scene = Scene::new().await;
+async fn stripe_refunds_once() {
+    let fixture = Fixture::new().await;
     let task = refund(REFERENCE, "EUR");
     let paid = session("complete", "paid");
-    let others = list(&json!([sent_back("re_0", "succeeded", None)]));
-    let made = (200, sent_back("re_1", "pending", Some(2)));
-    let (attempt, came) = scene.attempt(&task, &[paid.clone(), others, made]).await;
+    let others = list(&json!([refund_object("re_0", "succeeded", None)]));
+    let made = (200, refund_object("re_1", "pending", Some(2)));
+    let (attempt, requests) = fixture.attempt(&task, &[paid.clone(), others, made]).await;
     assert_eq!(attempt, done(TaskResult::WithBank));
     assert_eq!(
-        came[1].line,
+        requests[1].line,
         "GET /v1/refunds?limit=100&payment_intent=pi_1"
     );
     assert!(
-        came[2].body.contains("payment_intent=pi_1&amount=5000"),
+        requests[2].body.contains("payment_intent=pi_1&amount=5000"),
         "{}",
-        came[2].body
+        requests[2].body
     );
     for (status, job_key, expected) in [
         // An earlier attempt succeeded, and its response was lost.
@@ -278,63 +283,67 @@ async fn stripe_sends_money_back_once() {
         ("succeeded", 9, TaskResult::Paid),
         ("pending", 9, TaskResult::WithBank),
     ] {
-        let known = list(&json!([sent_back("re_1", status, Some(job_key))]));
-        let (attempt, _) = scene.attempt(&task, &[paid.clone(), known]).await;
+        let known = list(&json!([refund_object("re_1", status, Some(job_key))]));
+        let (attempt, _) = fixture.attempt(&task, &[paid.clone(), known]).await;
         assert_eq!(attempt, done(expected), "{status} of {job_key}");
     }
     // Staff send it again after it has failed.
-    let known = list(&json!([sent_back("re_1", "failed", Some(9))]));
-    let made = (200, sent_back("re_2", "succeeded", Some(2)));
-    let (attempt, came) = scene.attempt(&task, &[paid.clone(), known, made]).await;
-    assert_eq!((attempt, came.len()), (done(TaskResult::Paid), 3));
+    let known = list(&json!([refund_object("re_1", "failed", Some(9))]));
+    let made = (200, refund_object("re_2", "succeeded", Some(2)));
+    let (attempt, requests) = fixture.attempt(&task, &[paid.clone(), known, made]).await;
+    assert_eq!((attempt, requests.len()), (done(TaskResult::Paid), 3));
     for (code, expected) in [
         ("charge_already_refunded", TaskResult::Declined),
         ("insufficient_funds", TaskResult::NoFunds),
     ] {
         let refused = (400, stripe_error("invalid_request_error", code));
-        let answers = [paid.clone(), list(&json!([])), refused];
-        let (attempt, _) = scene.attempt(&task, &answers).await;
+        let responses = [paid.clone(), list(&json!([])), refused];
+        let (attempt, _) = fixture.attempt(&task, &responses).await;
         assert_eq!(attempt, done(expected), "{code}");
     }
 }
 
 #[tokio::test]
-async fn half_of_a_dinar_goes_back_rounded_up() {
-    let scene = Scene::new().await;
+async fn a_refund_in_dinars_is_rounded_up() {
+    let fixture = Fixture::new().await;
     let mut task = refund(REFERENCE, "KWD");
     if let Task::Refund { money, .. } = &mut task {
         money.minor = 2_625;
     }
     let (_, mut paid) = session("complete", "paid");
     paid["amount_total"] = 5_250.into();
-    let made = (200, sent_back("re_1", "succeeded", Some(2)));
-    let answers = [(200, paid), list(&json!([])), made];
-    let (attempt, came) = scene.attempt(&task, &answers).await;
+    let made = (200, refund_object("re_1", "succeeded", Some(2)));
+    let responses = [(200, paid), list(&json!([])), made];
+    let (attempt, requests) = fixture.attempt(&task, &responses).await;
     assert_eq!(attempt, done(TaskResult::Paid));
-    assert!(came[2].body.contains("&amount=2630&"), "{}", came[2].body);
-    let too_fine = scene.providers.can_charge(money("KWD", 5_255));
+    assert!(
+        requests[2].body.contains("&amount=2630&"),
+        "{}",
+        requests[2].body
+    );
+    let too_fine = fixture.providers.can_charge(money("KWD", 5_255));
     assert!(too_fine.is_err_and(|why| why.contains("5.250 KWD")));
     // No configured provider takes this currency.
-    assert_eq!(scene.providers.can_charge(money("JPY", 1)), Ok(()));
+    assert_eq!(fixture.providers.can_charge(money("JPY", 1)), Ok(()));
 }
 
 #[tokio::test]
 async fn a_review_reports_refunds_from_any_source() {
-    let scene = Scene::new().await;
+    let fixture = Fixture::new().await;
     let (_, mut paid) = session("complete", "paid");
     paid["currency"] = "eur".into();
     let refunds = list(&json!([
-        sent_back("re_3", "succeeded", None),
-        sent_back("re_2", "pending", Some(9)),
-        sent_back("re_1", "failed", Some(8)),
+        refund_object("re_3", "succeeded", None),
+        refund_object("re_2", "pending", Some(9)),
+        refund_object("re_1", "failed", Some(8)),
     ]));
     let dispute = json!({"id": "dp_1", "amount": 12_050, "status": "warning_needs_response", "payment_intent": "pi_1"});
-    let answers = [
+    let responses = [
         (200, paid.clone()),
         refunds.clone(),
         list(&json!([dispute])),
     ];
-    let (attempt, came) = scene.attempt(&review(REFERENCE), &answers).await;
+    let (attempt, requests) = fixture.attempt(&review(REFERENCE), &responses).await;
     let refund = |reference: &str, refund_id, state| SentBack {
         reference: reference.to_owned(),
         refund_id,
@@ -355,14 +364,14 @@ async fn a_review_reports_refunds_from_any_source() {
     };
     assert_eq!(attempt, done(TaskResult::Reviewed(gone)));
     assert_eq!(
-        came[2].line,
+        requests[2].line,
         "GET /v1/disputes?limit=100&payment_intent=pi_1"
     );
-    let answers = [(200, paid.clone()), refunds];
-    let (attempt, _) = scene.attempt(&follow(REFERENCE), &answers).await;
+    let responses = [(200, paid.clone()), refunds];
+    let (attempt, _) = fixture.attempt(&follow(REFERENCE), &responses).await;
     assert_eq!(attempt, Attempt::NotYet);
-    let failed = list(&json!([sent_back("re_2", "failed", Some(9))]));
-    let (attempt, _) = scene
+    let failed = list(&json!([refund_object("re_2", "failed", Some(9))]));
+    let (attempt, _) = fixture
         .attempt(&follow(REFERENCE), &[(200, paid), failed])
         .await;
     assert_eq!(attempt, done(TaskResult::Declined));
@@ -370,68 +379,68 @@ async fn a_review_reports_refunds_from_any_source() {
 
 #[tokio::test]
 async fn the_owner_of_a_webhook_without_metadata_is_looked_up_once() {
-    let scene = Scene::new().await;
+    let fixture = Fixture::new().await;
     let (_, mut known) = session("complete", "paid");
     known["metadata"] = metadata();
     let webhook = |kind: &str, payment: &str| {
         let object = json!({"object": "charge", "payment_intent": payment, "metadata": {}});
         json!({"id": "evt_1", "type": kind, "data": {"object": object}})
     };
-    let concerned = async |webhook: Value, answers: &[(u16, Value)]| {
-        let asking = scene.providers.affected_payments("stripe", &webhook);
-        let (concerned, came) = scene.exchange(answers, asking).await;
-        (concerned, came.len())
+    let affected = async |webhook: Value, responses: &[(u16, Value)]| {
+        let call = fixture.providers.affected_payments("stripe", &webhook);
+        let (affected, requests) = fixture.exchange(responses, call).await;
+        (affected, requests.len())
     };
     // In the wrong order: it is lost before it is opened.
     let closed = webhook("charge.dispute.closed", "pi_1");
-    let found = concerned(closed, &[list(&json!([known]))]).await;
+    let found = affected(closed, &[list(&json!([known]))]).await;
     assert_eq!(found, (Some(vec![ours()]), 1));
     let created = webhook("charge.dispute.created", "pi_1");
-    assert_eq!(concerned(created, &[]).await, (Some(vec![ours()]), 0));
+    assert_eq!(affected(created, &[]).await, (Some(vec![ours()]), 0));
     // A refund that the grid ordered itself is not reported.
-    let own = list(&json!([sent_back("re_1", "succeeded", Some(2))]));
+    let own = list(&json!([refund_object("re_1", "succeeded", Some(2))]));
     let refunded = webhook("charge.refunded", "pi_1");
     assert_eq!(
-        concerned(refunded.clone(), &[own]).await,
+        affected(refunded.clone(), &[own]).await,
         (Some(Vec::new()), 1)
     );
-    let foreign = list(&json!([sent_back("re_1", "succeeded", None)]));
-    let found = concerned(refunded, &[foreign]).await;
+    let foreign = list(&json!([refund_object("re_1", "succeeded", None)]));
+    let found = affected(refunded, &[foreign]).await;
     assert_eq!(found, (Some(vec![ours()]), 1));
-    // Another house's, with the same account.
+    // Another operator's payment in the same account.
     let other = webhook("charge.dispute.created", "pi_2");
-    let found = concerned(other.clone(), &[list(&json!([]))]).await;
+    let found = affected(other.clone(), &[list(&json!([]))]).await;
     assert_eq!(found, (Some(Vec::new()), 1));
-    assert_eq!(concerned(other, &[]).await, (Some(Vec::new()), 0));
-    // Stripe is to bring them again.
+    assert_eq!(affected(other, &[]).await, (Some(Vec::new()), 0));
+    // After a failed lookup, Stripe must resend the webhook.
     let away = webhook("charge.dispute.created", "pi_3");
-    assert_eq!(concerned(away, &[(500, json!({}))]).await, (None, 1));
+    assert_eq!(affected(away, &[(500, json!({}))]).await, (None, 1));
 }
 
 #[tokio::test]
 async fn lists_are_read_page_by_page() {
-    let scene = Scene::new().await;
-    let Some((known, _)) = scene.providers.by_reference(REFERENCE) else {
+    let fixture = Fixture::new().await;
+    let Some((known, _)) = fixture.providers.by_reference(REFERENCE) else {
         panic!("it is configured");
     };
     let Provider::Stripe(stripe) = &known.provider else {
         panic!("another provider");
     };
     let (_, mut first) = list(&json!([
-        sent_back("re_4", "succeeded", Some(2)),
-        sent_back("re_3", "failed", Some(2)),
+        refund_object("re_4", "succeeded", Some(2)),
+        refund_object("re_3", "failed", Some(2)),
     ]));
     first["has_more"] = true.into();
-    let second = list(&json!([sent_back("re_2", "succeeded", None)]));
+    let second = list(&json!([refund_object("re_2", "succeeded", None)]));
     let dispute =
         json!({"id": "dp_1", "amount": 5_000, "status": "lost", "payment_intent": "pi_2"});
-    let answers = [(200, first), second, list(&json!([dispute]))];
-    let (changes, came) = scene.exchange(&answers, stripe.changes(77)).await;
+    let responses = [(200, first), second, list(&json!([dispute]))];
+    let (changes, requests) = fixture.exchange(&responses, stripe.changes(77)).await;
     let changes = changes.expect("read");
-    let changes: Vec<_> = changes.iter().map(|change| change.what.as_str()).collect();
+    let changes: Vec<_> = changes.iter().map(|change| change.id.as_str()).collect();
     assert_eq!(changes, ["re_3 failed", "re_2 succeeded", "dp_1 lost"]);
     assert_eq!(
-        lines(&came),
+        lines(&requests),
         [
             "GET /v1/refunds?limit=100&created%5Bgte%5D=77",
             "GET /v1/refunds?limit=100&created%5Bgte%5D=77&starting_after=re_3",
@@ -442,13 +451,15 @@ async fn lists_are_read_page_by_page() {
         session("complete", "paid").1,
         session("complete", "odd").1
     ]));
-    let (statuses, came) = scene.exchange(&[sessions], stripe.list_statuses(77)).await;
+    let (statuses, requests) = fixture
+        .exchange(&[sessions], stripe.list_statuses(77))
+        .await;
     assert_eq!(
         statuses,
         Ok(vec![("cs_test_a1".to_owned(), PaymentStatus::Paid)])
     );
     assert_eq!(
-        lines(&came),
+        lines(&requests),
         ["GET /v1/checkout/sessions?limit=100&status=complete&created%5Bgte%5D=77"]
     );
 }

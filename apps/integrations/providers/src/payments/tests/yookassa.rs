@@ -12,7 +12,7 @@ fn list(items: &Value) -> (u16, Value) {
 }
 
 /// A refund, with the key of the outbox job that ordered it, if any.
-fn sent_back(status: &str, job_key: Option<u128>, reason: Option<&str>) -> Value {
+fn refund_object(status: &str, job_key: Option<u128>, reason: Option<&str>) -> Value {
     let mut refund = json!({
         "id": "r1", "status": status, "payment_id": "p1", "amount": {"value": "50.00", "currency": "RUB"},
     });
@@ -40,8 +40,8 @@ pub(super) fn payment(status: &str, reason: Option<&str>) -> (u16, Value) {
 
 #[tokio::test]
 async fn yookassa_takes_a_payment() {
-    let scene = Scene::new().await;
-    let (attempt, came) = scene
+    let fixture = Fixture::new().await;
+    let (attempt, requests) = fixture
         .attempt(&open("RUB"), &[payment("pending", None)])
         .await;
     let opened = TaskResult::Opened {
@@ -50,11 +50,11 @@ async fn yookassa_takes_a_payment() {
         url: "https://yoomoney.ru/checkout/1".to_owned(),
     };
     assert_eq!(attempt, Attempt::Done(opened));
-    assert_eq!(lines(&came), ["POST /v3/payments"]);
+    assert_eq!(lines(&requests), ["POST /v3/payments"]);
     // 4711:sk_test_1
-    assert_eq!(came[0].authorization, "Basic NDcxMTpza190ZXN0XzE=");
-    assert!(came[0].key.len() <= 64, "{}", came[0].key);
-    let sent: Value = serde_json::from_str(&came[0].body).expect("JSON");
+    assert_eq!(requests[0].authorization, "Basic NDcxMTpza190ZXN0XzE=");
+    assert!(requests[0].key.len() <= 64, "{}", requests[0].key);
+    let sent: Value = serde_json::from_str(&requests[0].body).expect("JSON");
     assert_eq!(
         sent["amount"],
         json!({"value": "120.50", "currency": "RUB"})
@@ -79,18 +79,18 @@ async fn yookassa_takes_a_payment() {
         ),
     ] {
         let reference = "yookassa:23d93cac-000f-5000-8000-126628f15141";
-        let answers = [payment(status, reason)];
-        let (attempt, _) = scene.attempt(&watch(reference, 9_000), &answers).await;
+        let responses = [payment(status, reason)];
+        let (attempt, _) = fixture.attempt(&watch(reference, 9_000), &responses).await;
         assert_eq!(attempt, expected, "{status}");
     }
 }
 
 #[tokio::test]
 async fn errors_of_yookassa_are_final_or_tried_again() {
-    let scene = Scene::new().await;
+    let fixture = Fixture::new().await;
     let error = |code: &str| json!({"type": "error", "id": "ab5a11cd", "code": code, "description": "Wrong", "parameter": "amount"});
     for (status, code, is_final) in [
-        // It is still at work.
+        // The request is still being processed.
         (202, "processing", false),
         (400, "invalid_request", true),
         (401, "invalid_credentials", false),
@@ -98,7 +98,9 @@ async fn errors_of_yookassa_are_final_or_tried_again() {
         (404, "not_found", true),
         (500, "internal_server_error", false),
     ] {
-        let (attempt, _) = scene.attempt(&open("RUB"), &[(status, error(code))]).await;
+        let (attempt, _) = fixture
+            .attempt(&open("RUB"), &[(status, error(code))])
+            .await;
         let was_final = attempt == Attempt::Done(TaskResult::Declined);
         assert_eq!(was_final, is_final, "{status}: {attempt:?}");
     }
@@ -106,54 +108,56 @@ async fn errors_of_yookassa_are_final_or_tried_again() {
 
 #[tokio::test]
 async fn a_page_that_cannot_be_closed_is_left() {
-    let scene = Scene::new().await;
+    let fixture = Fixture::new().await;
     let open = payment("pending", None);
-    let answers = [open.clone(), open.clone()];
-    let (attempt, _) = scene.attempt(&watch(REFERENCE, 500), &answers).await;
+    let responses = [open.clone(), open.clone()];
+    let (attempt, _) = fixture.attempt(&watch(REFERENCE, 500), &responses).await;
     assert_eq!(attempt, done(TaskResult::Left));
-    let (attempt, came) = scene.attempt(&close(REFERENCE), &[open]).await;
+    let (attempt, requests) = fixture.attempt(&close(REFERENCE), &[open]).await;
     assert_eq!(attempt, done(TaskResult::Left));
-    assert_eq!(lines(&came), ["GET /v3/payments/p1"]);
+    assert_eq!(lines(&requests), ["GET /v3/payments/p1"]);
 }
 
 #[tokio::test]
-async fn yookassa_sends_money_back_once() {
-    let scene = Scene::new().await;
+async fn yookassa_refunds_once() {
+    let fixture = Fixture::new().await;
     let task = refund(REFERENCE, "RUB");
-    let made = sent_back("succeeded", Some(2), None);
-    let answers = [list(&json!([])), (200, made.clone())];
-    let (attempt, came) = scene.attempt(&task, &answers).await;
+    let made = refund_object("succeeded", Some(2), None);
+    let responses = [list(&json!([])), (200, made.clone())];
+    let (attempt, requests) = fixture.attempt(&task, &responses).await;
     assert_eq!(attempt, done(TaskResult::Paid));
     assert_eq!(
-        lines(&came),
+        lines(&requests),
         [
             "GET /v3/refunds?payment_id=p1&limit=100",
             "POST /v3/refunds"
         ]
     );
-    let sent: Value = serde_json::from_str(&came[1].body).expect("JSON");
+    let sent: Value = serde_json::from_str(&requests[1].body).expect("JSON");
     assert_eq!(sent["amount"]["value"], "50.00");
     assert_eq!(sent["description"], made["description"]);
-    let (attempt, came) = scene.attempt(&task, &[list(&json!([made.clone()]))]).await;
-    assert_eq!((attempt, came.len()), (done(TaskResult::Paid), 1));
+    let (attempt, requests) = fixture
+        .attempt(&task, &[list(&json!([made.clone()]))])
+        .await;
+    assert_eq!((attempt, requests.len()), (done(TaskResult::Paid), 1));
 
     // The refund exceeds the shop's takings of that day. The same job gets that result, and another job makes a new attempt.
-    let none = |job_key| sent_back("canceled", Some(job_key), Some("insufficient_funds"));
-    let answers = [list(&json!([])), (200, none(2))];
-    let (attempt, _) = scene.attempt(&task, &answers).await;
+    let none = |job_key| refund_object("canceled", Some(job_key), Some("insufficient_funds"));
+    let responses = [list(&json!([])), (200, none(2))];
+    let (attempt, _) = fixture.attempt(&task, &responses).await;
     assert_eq!(attempt, done(TaskResult::NoFunds));
-    let (attempt, _) = scene.attempt(&task, &[list(&json!([none(2)]))]).await;
+    let (attempt, _) = fixture.attempt(&task, &[list(&json!([none(2)]))]).await;
     assert_eq!(attempt, done(TaskResult::NoFunds));
-    let answers = [list(&json!([none(9)])), (200, made)];
-    let (attempt, _) = scene.attempt(&task, &answers).await;
+    let responses = [list(&json!([none(9)])), (200, made)];
+    let (attempt, _) = fixture.attempt(&task, &responses).await;
     assert_eq!(attempt, done(TaskResult::Paid));
 }
 
 #[tokio::test]
-async fn refunds_of_the_shops_own_page_are_found() {
-    let scene = Scene::new().await;
-    let foreign = sent_back("succeeded", None, None);
-    let (attempt, _) = scene
+async fn refunds_from_the_dashboard_are_found() {
+    let fixture = Fixture::new().await;
+    let foreign = refund_object("succeeded", None, None);
+    let (attempt, _) = fixture
         .attempt(&review(REFERENCE), &[list(&json!([foreign]))])
         .await;
     let Attempt::Done(TaskResult::Reviewed(gone)) = attempt else {
@@ -167,10 +171,10 @@ async fn refunds_of_the_shops_own_page_are_found() {
     let (_, mut known) = payment("succeeded", None);
     known["metadata"] = metadata();
     let webhook = json!({"type": "notification", "event": "refund.succeeded", "object": foreign});
-    let asking = scene.providers.affected_payments("yookassa", &webhook);
-    let (concerned, came) = scene.exchange(&[(200, known)], asking).await;
-    assert_eq!(concerned, Some(vec![ours()]));
-    assert_eq!(lines(&came), ["GET /v3/payments/p1"]);
+    let call = fixture.providers.affected_payments("yookassa", &webhook);
+    let (affected, requests) = fixture.exchange(&[(200, known)], call).await;
+    assert_eq!(affected, Some(vec![ours()]));
+    assert_eq!(lines(&requests), ["GET /v3/payments/p1"]);
 }
 
 fn receipts(payment_mode: &str) -> Option<ReceiptSettings> {
@@ -184,7 +188,7 @@ fn receipts(payment_mode: &str) -> Option<ReceiptSettings> {
 
 #[tokio::test]
 async fn receipts_have_the_buyers_address_and_add_up() {
-    let scene = Scene::with(receipts("full_prepayment"), |_| ()).await;
+    let fixture = Fixture::with(receipts("full_prepayment"), |_| ()).await;
     let seat = |what: &str, minor| Item {
         what: what.to_owned(),
         money: money("RUB", minor),
@@ -196,18 +200,19 @@ async fn receipts_have_the_buyers_address_and_add_up() {
         *buyer = Some(buyer_id);
         items.clone_from(&seats);
     }
-    assert_eq!(scene.providers.addressee(&task, None), Some(buyer_id));
-    let (attempt, _) = scene.attempt(&task, &[]).await;
+    assert_eq!(fixture.providers.addressee(&task, None), Some(buyer_id));
+    let (attempt, _) = fixture.attempt(&task, &[]).await;
     assert_eq!(attempt, done(TaskResult::Declined), "without an address");
 
     let address = Some("ann@example.com");
-    let asking = scene
-        .providers
-        .attempt_for(a_try(2), (PaymentDomain::Order, &task), address);
-    let (attempt, came) = scene.exchange(&[payment("pending", None)], asking).await;
+    let call =
+        fixture
+            .providers
+            .attempt_for(job_attempt(2), (PaymentDomain::Order, &task), address);
+    let (attempt, requests) = fixture.exchange(&[payment("pending", None)], call).await;
     let owes = |attempt| matches!(attempt, Attempt::Done(TaskResult::Opened { receipt_due, .. }) if receipt_due);
     assert!(owes(attempt), "a second one when it takes place");
-    let sent: Value = serde_json::from_str(&came[0].body).expect("JSON");
+    let sent: Value = serde_json::from_str(&requests[0].body).expect("JSON");
     let line = |what: &str, value: &str, mode: &str| {
         json!({
             "description": what, "quantity": 1, "amount": {"value": value, "currency": "RUB"},
@@ -222,7 +227,7 @@ async fn receipts_have_the_buyers_address_and_add_up() {
     let receipt =
         json!({"customer": {"email": "ann@example.com"}, "items": lines_of, "tax_system_code": 2});
     assert_eq!(sent["receipt"], receipt);
-    assert!(came[0].key.len() <= 64, "{}", came[0].key);
+    assert!(requests[0].key.len() <= 64, "{}", requests[0].key);
 
     let second = Task::Receipt {
         payment_id: Uuid::from_u128(3),
@@ -231,25 +236,26 @@ async fn receipts_have_the_buyers_address_and_add_up() {
         money: money("RUB", 12_050),
         items: seats,
     };
-    let asking = scene
-        .providers
-        .attempt_for(a_try(5), (PaymentDomain::Order, &second), address);
+    let call =
+        fixture
+            .providers
+            .attempt_for(job_attempt(5), (PaymentDomain::Order, &second), address);
     let taken = (200, json!({"id": "rt-1", "status": "pending"}));
-    let (attempt, came) = scene.exchange(&[taken], asking).await;
+    let (attempt, requests) = fixture.exchange(&[taken], call).await;
     assert_eq!(
-        (attempt, lines(&came)),
+        (attempt, lines(&requests)),
         (done(TaskResult::Paid), vec!["POST /v3/receipts"])
     );
-    let sent: Value = serde_json::from_str(&came[0].body).expect("JSON");
+    let sent: Value = serde_json::from_str(&requests[0].body).expect("JSON");
     assert_eq!(sent["items"][1], line("A-1-2", "70.50", "full_payment"));
     let settled = json!([{"type": "prepayment", "amount": {"value": "120.50", "currency": "RUB"}}]);
     assert_eq!(sent["settlements"], settled);
 
     for settings in [None, receipts("full_payment")] {
-        let scene = Scene::with(settings, |_| ()).await;
-        let (attempt, came) = scene.attempt(&second, &[]).await;
+        let fixture = Fixture::with(settings, |_| ()).await;
+        let (attempt, requests) = fixture.attempt(&second, &[]).await;
         assert_eq!(
-            (attempt, came.len()),
+            (attempt, requests.len()),
             (done(TaskResult::Paid), 0),
             "none is due"
         );

@@ -22,10 +22,10 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use uuid::Uuid;
 
-use crate::net::budget::{Budget, Limits, Urgency};
-use crate::net::service::{RequestError, Service, unknown};
+use crate::net::budget::{Budget, Limits, RequestPriority};
+use crate::net::service::{RequestError, Service, unknown_status};
 use crate::payments::providers::{
-    Change, HOLD_MARK, HoldEnd, NewPayment, NewRefund, Page, PaymentIds, PaymentOwner,
+    Change, CheckoutPage, HOLD_MARK, HoldEnd, NewPayment, NewRefund, PaymentIds, PaymentOwner,
     PaymentStatus, RefundStatus,
 };
 
@@ -40,7 +40,7 @@ const LIMITS: Limits = Limits {
 const PAGES_MAX: usize = 100;
 /// The same limit for the list of open payments, which is polled repeatedly.
 const POLLED_PAGES_MAX: usize = 20;
-/// The way of paying that holds money long enough.
+/// The only payment method whose holds last long enough.
 const CARD: &str = "bank_card";
 
 /// The client of one YooKassa shop.
@@ -128,7 +128,7 @@ impl Payment {
                 PaymentStatus::Lapsed
             }
             ("canceled", _) => PaymentStatus::Declined,
-            (state, _) => return Err(unknown("a payment", state)),
+            (state, _) => return Err(unknown_status("a payment", state)),
         })
     }
 }
@@ -139,7 +139,7 @@ impl Refund {
             "succeeded" => SentBackState::Sent,
             "pending" => SentBackState::WithBank,
             "canceled" => SentBackState::Failed,
-            state => return Err(unknown("a refund", state)),
+            state => return Err(unknown_status("a refund", state)),
         })
     }
 
@@ -148,12 +148,12 @@ impl Refund {
         Uuid::try_parse(self.description.split_whitespace().next()?).ok()
     }
 
-    fn is_of(&self, job_key: Uuid) -> bool {
+    fn was_sent_by(&self, job_key: Uuid) -> bool {
         let word = self.description.split_whitespace().nth(1);
         word == Some(job_key.to_string().as_str())
     }
 
-    fn back(&self) -> Result<RefundStatus, RequestError> {
+    fn refund_status(&self) -> Result<RefundStatus, RequestError> {
         let why = self.cancellation_details["reason"].as_str();
         Ok(match (self.state()?, why) {
             (SentBackState::Failed, Some("insufficient_funds")) => RefundStatus::NoFunds,
@@ -161,7 +161,7 @@ impl Refund {
         })
     }
 
-    /// Whether the grid may not know of it.
+    /// Whether the grid may not know about this refund yet.
     fn is_update(&self) -> bool {
         self.refund_id().is_none()
             || !matches!(self.state(), Ok(state) if state != SentBackState::Failed)
@@ -186,15 +186,15 @@ impl YooKassa {
         let login = STANDARD.encode(format!("{}:{secret}", settings.shop_id));
         let service = Service::new(&settings.api_url, Some(format!("Basic {login}")), reason)?;
         Ok(Self {
-            service: service.within(LIMITS),
+            service: service.with_limits(LIMITS),
             way: settings.way.clone(),
             receipts: settings.receipts.clone(),
         })
     }
 
-    pub(crate) fn at(&self, urgency: Urgency) -> Self {
+    pub(crate) fn with_priority(&self, priority: RequestPriority) -> Self {
         Self {
-            service: self.service.at(urgency),
+            service: self.service.with_priority(priority),
             ..self.clone()
         }
     }
@@ -208,7 +208,7 @@ impl YooKassa {
     }
 
     /// Whether the shop issues receipts, and so needs the buyer's address.
-    pub(crate) fn gives_receipts(&self) -> bool {
+    pub(crate) fn issues_receipts(&self) -> bool {
         self.receipts.is_some()
     }
 
@@ -260,33 +260,40 @@ impl YooKassa {
         Ok(all)
     }
 
-    pub(crate) async fn open(&self, opening: &NewPayment<'_>) -> Result<Page, RequestError> {
-        let ids = opening.ids;
-        let what: String = opening.what.chars().take(DESCRIPTION_CHARS_MAX).collect();
+    pub(crate) async fn open(
+        &self,
+        new_payment: &NewPayment<'_>,
+    ) -> Result<CheckoutPage, RequestError> {
+        let ids = new_payment.ids;
+        let what: String = new_payment
+            .what
+            .chars()
+            .take(DESCRIPTION_CHARS_MAX)
+            .collect();
         let mut body = json!({
-            "amount": Amount::from(opening.money),
+            "amount": Amount::from(new_payment.money),
             "capture": true,
-            "confirmation": {"type": "redirect", "return_url": opening.return_url},
+            "confirmation": {"type": "redirect", "return_url": new_payment.return_url},
             "description": what,
             "metadata": {"entity": ids.entity, "payment_id": ids.payment_id},
         });
-        if opening.is_hold && self.way.as_ref().is_none_or(|way| way == CARD) {
+        if new_payment.is_hold && self.way.as_ref().is_none_or(|way| way == CARD) {
             body["capture"] = false.into();
             body["payment_method_data"] = json!({"type": CARD});
             body["metadata"][HOLD_MARK] = CARD.into();
-        } else if let Some(way) = self.way.as_ref().filter(|_| !opening.may_take_days) {
+        } else if let Some(way) = self.way.as_ref().filter(|_| !new_payment.may_take_days) {
             body["payment_method_data"] = json!({"type": way});
         }
-        let of = (opening.items, opening.what, opening.money);
+        let purchase = (new_payment.items, new_payment.what, new_payment.money);
         if let Some(settings) = &self.receipts {
-            let address = opening.address.ok_or_else(without_address)?;
-            body["receipt"] = receipts::receipt(settings, address, of);
+            let address = new_payment.address.ok_or_else(without_address)?;
+            body["receipt"] = receipts::receipt(settings, address, purchase);
         }
         let payment: Payment = self.post("open", "payments", ids.key, &body).await?;
         let url = payment.confirmation["confirmation_url"].as_str();
         let url =
             url.ok_or_else(|| RequestError::Retryable("a payment without a page".to_owned()))?;
-        Ok(Page {
+        Ok(CheckoutPage {
             url: url.to_owned(),
             reference: payment.id,
         })
@@ -319,7 +326,7 @@ impl YooKassa {
         &self,
         since_s: i64,
     ) -> Result<Vec<(String, PaymentStatus)>, RequestError> {
-        let filter = format!("created_at.gte={}", moment(since_s));
+        let filter = format!("created_at.gte={}", format_time(since_s));
         let payments = self.list("payments", &filter, POLLED_PAGES_MAX).await?;
         // A payment with an unknown status is left to be polled singly.
         let payments = payments.into_iter().filter_map(|payment: Payment| {
@@ -336,7 +343,7 @@ impl YooKassa {
 
     pub(crate) async fn send_refund(
         &self,
-        returning: &NewRefund<'_>,
+        new_refund: &NewRefund<'_>,
     ) -> Result<RefundStatus, RequestError> {
         let NewRefund {
             ids,
@@ -344,26 +351,26 @@ impl YooKassa {
             refund_id,
             money,
             ..
-        } = *returning;
-        let known = self.refunds_of(reference).await?;
-        let known = known
+        } = *new_refund;
+        let existing = self.refunds_of(reference).await?;
+        let existing = existing
             .iter()
             .filter(|one| one.refund_id() == Some(refund_id));
         let mut own_failed = None;
-        for refund in known {
-            match refund.back()? {
+        for refund in existing {
+            match refund.refund_status()? {
                 // For a different job this is no result: that job makes a new attempt.
-                back @ (RefundStatus::Refused | RefundStatus::NoFunds)
-                    if refund.is_of(ids.job_key) =>
+                refund_status @ (RefundStatus::Rejected | RefundStatus::NoFunds)
+                    if refund.was_sent_by(ids.job_key) =>
                 {
-                    own_failed = Some(back);
+                    own_failed = Some(refund_status);
                 }
-                RefundStatus::Refused | RefundStatus::NoFunds => {}
-                back => return Ok(back),
+                RefundStatus::Rejected | RefundStatus::NoFunds => {}
+                refund_status => return Ok(refund_status),
             }
         }
-        if let Some(back) = own_failed {
-            return Ok(back);
+        if let Some(refund_status) = own_failed {
+            return Ok(refund_status);
         }
         let mut body = json!({
             "payment_id": reference,
@@ -371,15 +378,15 @@ impl YooKassa {
             "description": format!("{refund_id} {}", ids.job_key),
         });
         // A full refund needs no receipt: YooKassa uses the payment's.
-        if let (Some(settings), Some(address)) = (&self.receipts, returning.address) {
-            let of = (returning.items, "Refund", money);
-            body["receipt"] = receipts::receipt(settings, address, of);
+        if let (Some(settings), Some(address)) = (&self.receipts, new_refund.address) {
+            let purchase = (new_refund.items, "Refund", money);
+            body["receipt"] = receipts::receipt(settings, address, purchase);
         }
         let refund: Refund = self.post("refund", "refunds", ids.key, &body).await?;
-        refund.back()
+        refund.refund_status()
     }
 
-    /// All refunds of a payment, and each try of one.
+    /// All refunds of a payment, including each attempt.
     pub(crate) async fn refunds(&self, reference: &str) -> Result<Vec<SentBack>, RequestError> {
         let refunds = self.refunds_of(reference).await?.into_iter();
         let refunds = refunds.map(|refund| {
@@ -394,7 +401,7 @@ impl YooKassa {
     }
 
     /// Issues the final receipt for a prepaid service. Returns whether the cash register accepted it.
-    pub(crate) async fn settle(
+    pub(crate) async fn issue_final_receipt(
         &self,
         (ids, reference): (PaymentIds<'_>, &str),
         (money, items): (Money, &[Item]),
@@ -405,28 +412,28 @@ impl YooKassa {
             return Ok(true);
         };
         let address = address.ok_or_else(without_address)?;
-        let body = receipts::second(settings, address, (reference, items, money));
+        let body = receipts::final_receipt(settings, address, (reference, items, money));
         let receipt: Receipt = self.post("receipt", "receipts", ids.key, &body).await?;
         match receipt.status.as_str() {
             "pending" | "succeeded" => Ok(true),
             "canceled" => Ok(false),
-            state => Err(unknown("a receipt", state)),
+            state => Err(unknown_status("a receipt", state)),
         }
     }
 
     /// The changes since a time in seconds that the grid may have missed.
     pub(crate) async fn changes(&self, since_s: i64) -> Result<Vec<Change>, RequestError> {
-        let filter = format!("created_at.gte={}", moment(since_s));
+        let filter = format!("created_at.gte={}", format_time(since_s));
         let refunds: Vec<Refund> = self.list("refunds", &filter, PAGES_MAX).await?;
         let refunds = refunds.into_iter().filter(Refund::is_update);
         let refunds = refunds.map(|refund| Change {
-            what: format!("{} {}", refund.id, refund.status),
+            id: format!("{} {}", refund.id, refund.status),
             payment: refund.payment_id,
         });
         Ok(refunds.collect())
     }
 
-    /// Whether something has happened to a payment that the grid may not know of.
+    /// Whether a payment has changes that the grid may not know about.
     pub(crate) async fn has_updates_for(&self, reference: &str) -> Result<bool, RequestError> {
         Ok(self
             .refunds_of(reference)
@@ -441,17 +448,17 @@ impl YooKassa {
         reference: &str,
     ) -> Result<Option<PaymentOwner>, RequestError> {
         let payment = self.payment(reference).await?;
-        Ok(PaymentOwner::named_by(&payment.metadata))
+        Ok(PaymentOwner::from_metadata(&payment.metadata))
     }
 }
 
 fn without_address() -> RequestError {
     let text = "the shop gives fiscal receipts (payments.yookassa.receipts), and the buyer has given no mail address";
-    RequestError::refused(text)
+    RequestError::rejected(text)
 }
 
-/// A time in seconds, as lists are filtered by it.
-fn moment(at_s: i64) -> String {
+/// Formats a Unix time for a list's filter.
+fn format_time(at_s: i64) -> String {
     let at = jiff::Timestamp::from_second(at_s).unwrap_or_default();
     at.to_string()
 }

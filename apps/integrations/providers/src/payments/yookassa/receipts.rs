@@ -36,7 +36,7 @@ fn shares(items: &[Item], what: &str, total: Money) -> Vec<(String, Money)> {
 
 /// At most [`ITEMS_MAX`] lines, each with a description, a quantity and a unit price. If the items are too many, there is a
 /// line for each price; if the prices are too many as well, one for the total.
-fn fitted((items, what, total): (&[Item], &str, Money)) -> Vec<(String, usize, Money)> {
+fn grouped_lines((items, what, total): (&[Item], &str, Money)) -> Vec<(String, usize, Money)> {
     let shares = shares(items, what, total);
     if shares.len() <= ITEMS_MAX {
         let shares = shares.into_iter();
@@ -54,20 +54,22 @@ fn fitted((items, what, total): (&[Item], &str, Money)) -> Vec<(String, usize, M
 }
 
 fn lines(settings: &ReceiptSettings, sold: (&[Item], &str, Money), mode: &str) -> Vec<Value> {
-    let lines = fitted(sold).into_iter().map(|(what, quantity, money)| {
-        json!({
-            "description": what.chars().take(ITEM_CHARS_MAX).collect::<String>(),
-            "quantity": quantity,
-            "amount": Amount::from(money),
-            "vat_code": settings.vat_code,
-            "payment_subject": settings.payment_subject,
-            "payment_mode": mode,
-        })
-    });
+    let lines = grouped_lines(sold)
+        .into_iter()
+        .map(|(what, quantity, money)| {
+            json!({
+                "description": what.chars().take(ITEM_CHARS_MAX).collect::<String>(),
+                "quantity": quantity,
+                "amount": Amount::from(money),
+                "vat_code": settings.vat_code,
+                "payment_subject": settings.payment_subject,
+                "payment_mode": mode,
+            })
+        });
     lines.collect()
 }
 
-/// The receipt of a payment, or of money that goes back.
+/// The receipt of a payment or a refund.
 pub(super) fn receipt(
     settings: &ReceiptSettings,
     address: &str,
@@ -84,7 +86,7 @@ pub(super) fn receipt(
 }
 
 /// The second receipt for a prepaid purchase, which is issued when it is delivered.
-pub(super) fn second(
+pub(super) fn final_receipt(
     settings: &ReceiptSettings,
     address: &str,
     (payment, items, total): (&str, &[Item], Money),
@@ -122,7 +124,7 @@ mod tests {
                 money: rubles(*minor),
             };
             let items: Vec<_> = prices.iter().map(item).collect();
-            let lines = fitted((&items, "Jazz", rubles(total))).into_iter();
+            let lines = grouped_lines((&items, "Jazz", rubles(total))).into_iter();
             let lines = lines.map(|(_, count, money)| (count, money.minor));
             lines.collect::<Vec<_>>()
         };
@@ -144,16 +146,20 @@ mod tests {
             item("A-1-2", 10_000),
             item("A-1-3", 10_000),
         ];
-        let of = |total| {
+        let purchase = |total| {
             let shares = shares(&items, "Jazz", rubles(total));
             shares
                 .iter()
                 .map(|(_, money)| money.minor)
                 .collect::<Vec<_>>()
         };
-        assert_eq!(of(30_000), [10_000, 10_000, 10_000]);
-        assert_eq!(of(10_000), [3_333, 3_333, 3_334], "a wallet pays the rest");
-        assert_eq!(of(1), [1], "nothing is sold for nothing");
+        assert_eq!(purchase(30_000), [10_000, 10_000, 10_000]);
+        assert_eq!(
+            purchase(10_000),
+            [3_333, 3_333, 3_334],
+            "a wallet pays the rest"
+        );
+        assert_eq!(purchase(1), [1], "items with a zero share are dropped");
         assert_eq!(
             shares(&[], "Jazz", rubles(5)),
             [("Jazz".to_owned(), rubles(5))]

@@ -1,4 +1,4 @@
-//! As much of RFC 5321 as a mailer needs to hand a mail over.
+//! A minimal SMTP server (RFC 5321).
 
 use std::io;
 use std::time::Duration;
@@ -11,23 +11,26 @@ const LINE_BYTES_MAX: u64 = 8_192;
 /// The largest mail, in bytes.
 const MAIL_BYTES_MAX: usize = 20 << 20;
 /// The idle timeout of a connection.
-const SILENCE_MAX: Duration = Duration::from_secs(60);
+const IDLE_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// An SMTP server for tests, which hands each email to `keep` until the program ends.
-pub async fn serve(listener: TcpListener, keep: impl Fn(Vec<u8>) + Clone + Send + Sync + 'static) {
+/// An SMTP server for tests, which hands each email to `on_email` until the program ends.
+pub async fn serve(
+    listener: TcpListener,
+    on_email: impl Fn(Vec<u8>) + Clone + Send + Sync + 'static,
+) {
     while let Ok((stream, _)) = listener.accept().await {
-        let keep = keep.clone();
+        let on_email = on_email.clone();
         tokio::spawn(async move {
-            if let Err(error) = talk(stream, keep).await {
+            if let Err(error) = run_session(stream, on_email).await {
                 tracing::debug!(%error, "an SMTP client has disconnected");
             }
         });
     }
 }
 
-async fn talk(stream: TcpStream, keep: impl Fn(Vec<u8>)) -> io::Result<()> {
+async fn run_session(stream: TcpStream, on_email: impl Fn(Vec<u8>)) -> io::Result<()> {
     let mut stream = BufReader::new(stream);
-    say(&mut stream, "220 sandbox").await?;
+    reply(&mut stream, "220 sandbox").await?;
     loop {
         let line = line(&mut stream).await?;
         let text = String::from_utf8_lossy(&line).to_ascii_uppercase();
@@ -37,21 +40,21 @@ async fn talk(stream: TcpStream, keep: impl Fn(Vec<u8>)) -> io::Result<()> {
                 let sizes = format!(
                     "250-sandbox\r\n250-8BITMIME\r\n250-SMTPUTF8\r\n250 SIZE {MAIL_BYTES_MAX}"
                 );
-                say(&mut stream, &sizes).await?;
+                reply(&mut stream, &sizes).await?;
             }
-            "HELO" | "MAIL" | "RCPT" | "RSET" | "NOOP" => say(&mut stream, "250 OK").await?,
+            "HELO" | "MAIL" | "RCPT" | "RSET" | "NOOP" => reply(&mut stream, "250 OK").await?,
             "DATA" => {
-                say(&mut stream, "354 Go on").await?;
-                keep(mail(&mut stream).await?);
-                say(&mut stream, "250 Kept").await?;
+                reply(&mut stream, "354 Go on").await?;
+                on_email(mail(&mut stream).await?);
+                reply(&mut stream, "250 Kept").await?;
             }
-            "QUIT" => return say(&mut stream, "221 Bye").await,
-            _ => say(&mut stream, "502 Not here").await?,
+            "QUIT" => return reply(&mut stream, "221 Bye").await,
+            _ => reply(&mut stream, "502 Not here").await?,
         }
     }
 }
 
-async fn say(stream: &mut BufReader<TcpStream>, text: &str) -> io::Result<()> {
+async fn reply(stream: &mut BufReader<TcpStream>, text: &str) -> io::Result<()> {
     stream.write_all(format!("{text}\r\n").as_bytes()).await
 }
 
@@ -59,14 +62,14 @@ async fn line(stream: &mut BufReader<TcpStream>) -> io::Result<Vec<u8>> {
     let mut line = Vec::new();
     let mut some = (&mut *stream).take(LINE_BYTES_MAX);
     let reading = some.read_until(b'\n', &mut line);
-    tokio::time::timeout(SILENCE_MAX, reading).await??;
+    tokio::time::timeout(IDLE_TIMEOUT, reading).await??;
     match line.ends_with(b"\n") {
         true => Ok(line),
         false => Err(io::ErrorKind::UnexpectedEof.into()),
     }
 }
 
-/// Everything up to the line with a single dot. Lines that begin with one have another before it.
+/// Reads a message up to the line with a single dot, and undoes dot-stuffing.
 async fn mail(stream: &mut BufReader<TcpStream>) -> io::Result<Vec<u8>> {
     let mut mail = Vec::new();
     loop {

@@ -32,8 +32,8 @@ fn euros(amount: &str) -> Value {
 }
 
 fn places(text: &str) -> Vec<(u64, String)> {
-    let mistakes = read(text, &[]).expect_err("wrong");
-    mistakes
+    let errors = read(text, &[]).expect_err("wrong");
+    errors
         .into_iter()
         .map(|one| (one.line, one.place))
         .collect()
@@ -44,7 +44,7 @@ fn the_columns_of_a_sale_are_read_as_people_write_them() {
     let text = "Lot;Title;Start Price;Condition;Section;Shipping;VAT;Tax rule;Closing;VAT on premium\n\
                 12a;Jug;1.250,00;Chipped;Day 1;12,50 €;8,875 %;Margin scheme;Silent;incl. 19%\n\
                 13;Map;5;;;free;;;;\n14;Bed;5;;;n/a;;;;\n";
-    let lots = read(text, &[]).expect("right").lots;
+    let lots = read(text, &[]).expect("valid").lots;
     let expected = json!({
         "label": "12a", "title": "Jug", "start": euros("1250.00"), "condition": "Chipped",
         "section": "Day 1", "shipping": euros("12.50"), "tax": "8.875", "tax_rule": "margin",
@@ -64,7 +64,7 @@ fn an_existing_lot_gets_only_the_cells_that_have_a_value() {
         {"label": "9", "clear": ["reserve"]},
     ]);
     assert_eq!(
-        json!(read(text, &["7", "8 A", "9"]).expect("right").lots),
+        json!(read(text, &["7", "8 A", "9"]).expect("valid").lots),
         expected
     );
 }
@@ -72,7 +72,7 @@ fn an_existing_lot_gets_only_the_cells_that_have_a_value() {
 #[test]
 fn new_lots_keep_their_position_in_the_file() {
     let text = "lot,title,starting_price\n1,A,5\n1a,B,5\n1b,C,5\n2,D,5\n3,E,5\n";
-    let lots = read(text, &["01", "02"]).expect("right").lots;
+    let lots = read(text, &["01", "02"]).expect("valid").lots;
     let after: Vec<_> = lots.iter().map(|lot| lot.after.as_deref()).collect();
     assert_eq!(after, [None, Some("1"), Some("1a"), None, None]);
 }
@@ -84,7 +84,7 @@ fn consignors_are_collected_from_their_rows() {
         &format!("{head}1,A,5,C1,Eva Roth,12%\n2,B,5,c1,,\n3,C,5,C2,,\n"),
         &[],
     )
-    .expect("right");
+    .expect("valid");
     let details =
         json!({"name": "Eva Roth", "commission": [{"from": euros("0.00"), "percent": "12"}]});
     assert_eq!(
@@ -139,7 +139,7 @@ fn unused_columns_that_may_affect_money_are_found_by_heading_and_by_content() {
 fn live_lots_get_their_rings_and_existing_lots_keep_theirs() {
     let text = "lot,title,starting_price,Bidding type,Ring No.\n\
                 1,A,5,Live,2\n2,B,5,Webcast,Ring 8\n3,C,5,live,\n4,,,,3\n5,,,timed,-\n6,F,,,\n";
-    let lots = read(text, &["4", "5", "6"]).expect("right").lots;
+    let lots = read(text, &["4", "5", "6"]).expect("valid").lots;
     let found = lots
         .iter()
         .map(|lot| json!([lot.closing, lot.ring, lot.clear]));
@@ -165,9 +165,9 @@ fn a_bad_ring_is_named_with_its_cause() {
     ];
     for (cells, cause) in cases {
         let text = format!("lot,title,starting_price,closing,ring\n1,A,5,{cells}\n");
-        let mistakes = read(&text, &[]).expect_err("wrong");
-        assert_eq!(mistakes.len(), 1, "{mistakes:?}");
-        assert_eq!((mistakes[0].line, mistakes[0].place.as_str()), (2, "ring"));
-        assert!(mistakes[0].reason.contains(cause), "{mistakes:?}");
+        let errors = read(&text, &[]).expect_err("wrong");
+        assert_eq!(errors.len(), 1, "{errors:?}");
+        assert_eq!((errors[0].line, errors[0].place.as_str()), (2, "ring"));
+        assert!(errors[0].reason.contains(cause), "{errors:?}");
     }
 }
