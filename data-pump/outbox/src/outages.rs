@@ -26,7 +26,6 @@ pub struct OutsideService {
     pub name: String,
     /// Its host and port, as configured.
     pub host: String,
-    /// The current outage, if any.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub trouble: Option<Outage>,
 }
@@ -41,7 +40,6 @@ pub struct Outage {
     pub error: String,
 }
 
-/// A service whose outages are tracked.
 #[derive(Clone, Debug)]
 pub struct MonitoredService {
     pub name: &'static str,
@@ -246,7 +244,6 @@ impl Outages {
             .all(|failing| failing.last_at.elapsed() >= pause)
     }
 
-    /// The current outage, if any.
     fn current(&self) -> Option<Outage> {
         self.0.lock().current()
     }

@@ -49,7 +49,6 @@ pub struct Ceremony {
     pub origin: String,
 }
 
-/// Why a response is rejected.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum PasskeyError {
     /// A part is too large, truncated or invalid.

@@ -17,7 +17,6 @@ pub(crate) struct JpegLimits {
     pub(crate) bytes: usize,
 }
 
-/// A file, with its size in pixels.
 #[derive(Debug)]
 pub struct Jpeg {
     pub width: u32,

@@ -19,7 +19,6 @@ use ring::digest::{SHA256, digest};
 
 pub use encoder::{Jpeg, jpeg};
 
-/// The longest file, in bytes.
 pub const FILE_BYTES_MAX: usize = 25_000_000;
 /// The limits of the large JPEG. Together with the small one it must fit into one request from a gateway, 512 KiB.
 const LARGE: encoder::JpegLimits = encoder::JpegLimits {

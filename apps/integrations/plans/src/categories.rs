@@ -13,7 +13,6 @@ use crate::words::{ACCESSIBLE, COMPANION, HELD_BACK, POOR_VIEW, words};
 pub(crate) const PRICE_SEPARATOR: &str = " at ";
 /// Equal to the limit of a hall's prices.
 const CATEGORIES_MAX: usize = SECTIONS_MAX;
-/// The longest name of a category, in bytes.
 const NAME_BYTES_MAX: usize = 200;
 /// The most categories that an error lists.
 const LISTED_MAX: usize = 20;

@@ -7,7 +7,7 @@ use app_rules::ticketing::box_office::{HYPHEN, LABEL_BYTES_MAX, SEATS_MAX, SECTI
 use sheets::plain_text::one_line;
 
 use crate::categories::{Categories, Marks};
-use crate::geometry::Position;
+use crate::geometry::Vec2;
 
 /// The section of a hall without sections.
 pub(crate) const ONLY_SECTION: &str = "Hall";
@@ -37,7 +37,7 @@ pub(crate) struct Seat {
     pub(crate) name: String,
     pub(crate) category: usize,
     pub(crate) marks: Marks,
-    pub(crate) at: Option<Position>,
+    pub(crate) at: Option<Vec2>,
     pub(crate) aisle_after: bool,
 }
 
@@ -60,9 +60,9 @@ pub(crate) struct Row {
     pub(crate) is_counted: bool,
     pub(crate) rank: Option<u32>,
     pub(crate) floor: Option<String>,
-    pub(crate) outline: Vec<Position>,
+    pub(crate) outline: Vec<Vec2>,
     /// The focal point of the row's zone, which takes precedence over that of its floor.
-    pub(crate) focus: Option<Position>,
+    pub(crate) focus: Option<Vec2>,
 }
 
 #[derive(Debug)]
@@ -77,7 +77,7 @@ pub(crate) struct Section {
 #[derive(Debug)]
 pub(crate) struct Landmark {
     pub(crate) label: String,
-    pub(crate) outline: Vec<Position>,
+    pub(crate) outline: Vec<Vec2>,
     pub(crate) floor: Option<String>,
     /// Whether the plan marks it as the stage, regardless of its label.
     pub(crate) is_stage: bool,
@@ -92,7 +92,7 @@ pub(crate) struct Draft {
     pub(crate) sections: Vec<Section>,
     pub(crate) landmarks: Vec<Landmark>,
     /// The focal points, with their floors.
-    pub(crate) focuses: Vec<(Option<String>, Position)>,
+    pub(crate) focuses: Vec<(Option<String>, Vec2)>,
     pub(crate) notes: Vec<String>,
     /// For each kind of guess or omission: its first examples, and whether there are more.
     examples: BTreeMap<&'static str, (Vec<String>, bool)>,
@@ -113,7 +113,6 @@ pub(crate) fn truncated(name: &str) -> &str {
     name[..name.floor_char_boundary(LABEL_BYTES_MAX)].trim_end()
 }
 
-/// Validates the name of a row or a seat.
 pub(crate) fn check_name(name: &str) -> Result<(), String> {
     let hyphens = name.bytes().filter(|byte| *byte == b'-').count();
     match name.len() + hyphens * (HYPHEN.len() - 1) {

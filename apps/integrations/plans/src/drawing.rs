@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use app_rules::ticketing::box_office::NAME_BYTES_MAX;
 
 use crate::draft::{Draft, Kind, Landmark, Row};
-use crate::geometry::{Position, bounds, median, middle, ring};
+use crate::geometry::{Vec2, bounds, median, middle, ring};
 
 /// The distance between adjacent seats in a hall's coordinates.
 const PITCH: f64 = 30.;
@@ -24,17 +24,17 @@ const MAIN_FLOOR: &str = "Main";
 /// Equal to the limit of an event.
 const LANDMARKS_MAX: usize = 200;
 
-fn positions(row: &Row) -> impl Iterator<Item = Position> {
+fn positions(row: &Row) -> impl Iterator<Item = Vec2> {
     row.seats.iter().filter_map(|seat| seat.at)
 }
 
-fn gaps(positions: &[Position]) -> impl Iterator<Item = f64> {
+fn gaps(positions: &[Vec2]) -> impl Iterator<Item = f64> {
     positions.windows(2).map(|pair| pair[0].distance(pair[1]))
 }
 
 /// The distances between adjacent seats, except for seats at the same position.
 fn nonzero_gaps(row: &Row) -> Vec<f64> {
-    let positions: Vec<Position> = positions(row).collect();
+    let positions: Vec<Vec2> = positions(row).collect();
     gaps(&positions).filter(|gap| *gap > 0.).collect()
 }
 
@@ -64,10 +64,9 @@ pub(crate) fn measure(draft: &mut Draft) -> Result<(), String> {
 /// Sorts a row's seats along its axis if that shortens the path through them. Files list seats in any order, but a
 /// horseshoe that is already in order must stay as it is.
 fn sort_seats(row: &mut Row) {
-    let mut positions: Vec<Position> = positions(row).collect();
-    let farthest = |from: Position| {
-        let by_distance =
-            |a: &Position, b: &Position| from.distance(*a).total_cmp(&from.distance(*b));
+    let mut positions: Vec<Vec2> = positions(row).collect();
+    let farthest = |from: Vec2| {
+        let by_distance = |a: &Vec2, b: &Vec2| from.distance(*a).total_cmp(&from.distance(*b));
         positions
             .iter()
             .copied()
@@ -76,7 +75,7 @@ fn sort_seats(row: &mut Row) {
     };
     let end = farthest(positions.first().copied().unwrap_or_default());
     let axis = end - farthest(end);
-    let along = |a: &Position, b: &Position| axis.dot(*a).total_cmp(&axis.dot(*b));
+    let along = |a: &Vec2, b: &Vec2| axis.dot(*a).total_cmp(&axis.dot(*b));
     let before: f64 = gaps(&positions).sum();
     positions.sort_by(along);
     if gaps(&positions).sum::<f64>() < before * 0.99 {
@@ -94,7 +93,7 @@ fn find_aisles(row: &mut Row, pitch: f64) {
         pitch * AISLE
     };
     let usual = median(own).unwrap_or(pitch).min(most);
-    let positions: Vec<Position> = positions(row).collect();
+    let positions: Vec<Vec2> = positions(row).collect();
     for (seat, gap) in row.seats.iter_mut().zip(gaps(&positions)) {
         seat.aisle_after = gap > usual * AISLE;
     }
@@ -106,7 +105,7 @@ fn spread(table: &mut Row, pitch: f64) {
         return;
     };
     if table.seats.len() > 1 && nonzero_gaps(table).is_empty() {
-        let radii = (most - least + Position::new(pitch, pitch)) * 0.5;
+        let radii = (most - least + Vec2::new(pitch, pitch)) * 0.5;
         let places = ring(radii, table.seats.len());
         let centre = middle(&table.outline).unwrap_or_default();
         for (seat, place) in table.seats.iter_mut().zip(places) {
@@ -143,18 +142,18 @@ fn limit_landmarks(draft: &mut Draft) {
 /// Scales the drawing, and moves it to one seat's pitch from the origin.
 fn scale(draft: &mut Draft, factor: f64) -> Result<(), String> {
     let rows = draft.sections.iter_mut().flat_map(|it| &mut it.rows);
-    let mut focuses: Vec<&mut Position> = draft.focuses.iter_mut().map(|(_, pos)| pos).collect();
+    let mut focuses: Vec<&mut Vec2> = draft.focuses.iter_mut().map(|(_, pos)| pos).collect();
     let of_rows = rows.flat_map(|row| {
         focuses.extend(&mut row.focus);
         let seats = row.seats.iter_mut().filter_map(|seat| seat.at.as_mut());
         seats.chain(&mut row.outline)
     });
     let of_landmarks = draft.landmarks.iter_mut().flat_map(|it| &mut it.outline);
-    let mut positions: Vec<&mut Position> = of_rows.chain(of_landmarks).collect();
+    let mut positions: Vec<&mut Vec2> = of_rows.chain(of_landmarks).collect();
     let (least, _) = bounds(positions.iter().map(|pos| **pos)).unwrap_or_default();
     positions.extend(focuses);
     for pos in positions {
-        *pos = (*pos - least) * factor + Position::new(PITCH, PITCH);
+        *pos = (*pos - least) * factor + Vec2::new(PITCH, PITCH);
         if !(pos.x.abs() < EXTENT_MAX && pos.y.abs() < EXTENT_MAX) {
             return Err("an object is drawn miles from the seats: move it nearer".to_owned());
         }

@@ -11,7 +11,6 @@ use sheets::{Mistake, unless};
 use crate::draft::{Draft, ERRORS_MAX, clean_label};
 use crate::plan::Format;
 
-/// The longest label that is read, in bytes.
 const LABEL_BYTES_MAX: usize = 2_000;
 
 /// A text in one line; empty for null.

@@ -10,12 +10,12 @@ use serde::Deserialize;
 const ROUND_CORNERS: usize = 24;
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Deserialize)]
-pub(crate) struct Position {
+pub(crate) struct Vec2 {
     pub(crate) x: f64,
     pub(crate) y: f64,
 }
 
-impl Position {
+impl Vec2 {
     pub(crate) const fn new(x: f64, y: f64) -> Self {
         Self { x, y }
     }
@@ -39,13 +39,13 @@ impl Position {
     }
 }
 
-impl From<Point> for Position {
+impl From<Point> for Vec2 {
     fn from([x, y]: Point) -> Self {
         Self::new(x.into(), y.into())
     }
 }
 
-impl Add for Position {
+impl Add for Vec2 {
     type Output = Self;
 
     fn add(self, other: Self) -> Self {
@@ -53,7 +53,7 @@ impl Add for Position {
     }
 }
 
-impl Sub for Position {
+impl Sub for Vec2 {
     type Output = Self;
 
     fn sub(self, other: Self) -> Self {
@@ -61,7 +61,7 @@ impl Sub for Position {
     }
 }
 
-impl Mul<f64> for Position {
+impl Mul<f64> for Vec2 {
     type Output = Self;
 
     fn mul(self, factor: f64) -> Self {
@@ -70,29 +70,29 @@ impl Mul<f64> for Position {
 }
 
 /// Centred on the origin.
-pub(crate) fn rectangle(size: Position) -> Vec<Position> {
+pub(crate) fn rectangle(size: Vec2) -> Vec<Vec2> {
     let corners = [(-0.5, -0.5), (0.5, -0.5), (0.5, 0.5), (-0.5, 0.5)];
     corners
-        .map(|(x, y)| Position::new(size.x * x, size.y * y))
+        .map(|(x, y)| Vec2::new(size.x * x, size.y * y))
         .into()
 }
 
 /// `count` points around the origin, at equal angles.
-pub(crate) fn ring(radii: Position, count: usize) -> Vec<Position> {
+pub(crate) fn ring(radii: Vec2, count: usize) -> Vec<Vec2> {
     let at = |place: usize| {
         let (sin, cos) = (TAU * place as f64 / count as f64).sin_cos();
-        Position::new(radii.x * sin, -radii.y * cos)
+        Vec2::new(radii.x * sin, -radii.y * cos)
     };
     (0..count).map(at).collect()
 }
 
 /// Centred on the origin.
-pub(crate) fn ellipse(radii: Position) -> Vec<Position> {
+pub(crate) fn ellipse(radii: Vec2) -> Vec<Vec2> {
     ring(radii, ROUND_CORNERS)
 }
 
 /// Rotates an outline around the origin, moves it by `to`, and thins it to [`CORNERS_MAX`] corners.
-pub(crate) fn transformed(outline: &[Position], degrees: f64, to: Position) -> Vec<Position> {
+pub(crate) fn transformed(outline: &[Vec2], degrees: f64, to: Vec2) -> Vec<Vec2> {
     let corners = outline
         .iter()
         .step_by(outline.len().div_ceil(CORNERS_MAX).max(1));
@@ -100,24 +100,22 @@ pub(crate) fn transformed(outline: &[Position], degrees: f64, to: Position) -> V
 }
 
 /// The top left and bottom right corners of the bounding box.
-pub(crate) fn bounds(
-    positions: impl IntoIterator<Item = Position>,
-) -> Option<(Position, Position)> {
+pub(crate) fn bounds(positions: impl IntoIterator<Item = Vec2>) -> Option<(Vec2, Vec2)> {
     let boxes = positions.into_iter().map(|pos| (pos, pos));
     boxes.reduce(|(top_left, bottom_right), (pos, _)| {
         (
-            Position::new(top_left.x.min(pos.x), top_left.y.min(pos.y)),
-            Position::new(bottom_right.x.max(pos.x), bottom_right.y.max(pos.y)),
+            Vec2::new(top_left.x.min(pos.x), top_left.y.min(pos.y)),
+            Vec2::new(bottom_right.x.max(pos.x), bottom_right.y.max(pos.y)),
         )
     })
 }
 
-pub(crate) fn middle(outline: &[Position]) -> Option<Position> {
+pub(crate) fn middle(outline: &[Vec2]) -> Option<Vec2> {
     bounds(outline.iter().copied()).map(|(top_left, bottom_right)| (top_left + bottom_right) * 0.5)
 }
 
 /// The distance to the nearest edge of an outline.
-pub(crate) fn distance_to(outline: &[Position], pos: Position) -> Option<f64> {
+pub(crate) fn distance_to(outline: &[Vec2], pos: Vec2) -> Option<f64> {
     let edges = outline.iter().zip(outline.iter().cycle().skip(1));
     let distances = edges.map(|(from, to)| {
         let edge = *to - *from;

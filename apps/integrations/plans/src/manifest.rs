@@ -11,7 +11,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use app_rules::ticketing::box_office::SEATS_MAX;
-use sheets::amount::{self, DecimalConvention, ParsedAmount};
+use sheets::amount::{self, Notation, ParsedAmount};
 use sheets::columns::{self, Columns, Field};
 use sheets::plain_text::strip_zero_fraction;
 use sheets::table::{self, Table};
@@ -220,7 +220,7 @@ struct Hall<'a> {
     /// The currency signs in the heading of the price column.
     signs: Vec<&'a str>,
     /// The decimal sign that the prices imply.
-    decimal_convention: DecimalConvention,
+    notation: Notation,
     /// The categories that the lines of a section name.
     categories: BTreeMap<usize, BTreeSet<usize>>,
     /// The first spelling of each section, by its name in lower case without spaces.
@@ -273,9 +273,9 @@ impl<'a> Hall<'a> {
             overridden_codes: &overridden - &split.collect::<BTreeSet<_>>(),
             has_sections,
             signs,
-            decimal_convention: match options.decimal {
-                Some(sign) => DecimalConvention::Known(sign),
-                None => amount::decimal_convention(&prices, table.usual_decimal),
+            notation: match options.decimal {
+                Some(sign) => Notation::Known(sign),
+                None => amount::notation(&prices, table.usual_decimal),
             },
             categories: BTreeMap::new(),
             sections: BTreeMap::new(),
@@ -333,8 +333,8 @@ impl<'a> Hall<'a> {
                 "the heading says {sign}, and the hall is in {currency}"
             ));
         }
-        let minor = amount::read(price, currency)
-            .and_then(|read| read.minor(self.decimal_convention, currency));
+        let minor =
+            amount::read(price, currency).and_then(|read| read.minor(self.notation, currency));
         let minor = minor.map_err(|error| format!("{}: {error}", truncated(price)))?;
         categories
             .at_price(base_category, minor, currency)

@@ -11,7 +11,7 @@ use sheets::located::{Document, Fields, Located};
 use sheets::{Mistake, amount};
 
 use crate::draft::{Draft, Kind, Landmark, Row, STANDING_ROW, Seat, check_name};
-use crate::geometry::Position;
+use crate::geometry::Vec2;
 
 const SECTION_FIELDS: &[&str] = &["name", "price", "rank", "standing", "capacity", "rows"];
 const ROW_FIELDS: &[&str] = &[
@@ -100,7 +100,7 @@ impl<'a> Reader<'a> {
             let landmarks = self.document.typed::<Vec<show::Landmark>>(&value);
             let landmarks = landmarks.into_iter().flatten().map(|landmark| Landmark {
                 label: landmark.label,
-                outline: landmark.outline.into_iter().map(Position::from).collect(),
+                outline: landmark.outline.into_iter().map(Vec2::from).collect(),
                 floor: landmark.floor,
                 is_stage: false,
             });
@@ -331,7 +331,7 @@ impl<'a> Reader<'a> {
             let points: Vec<Point> = self.document.typed(&value)?;
             let is_valid = points.is_empty() || is_valid(points.len());
             let points = self.check(&value, is_valid.then_some(points).ok_or(rule.to_owned()))?;
-            Some(points.into_iter().map(Position::from).collect::<Vec<_>>())
+            Some(points.into_iter().map(Vec2::from).collect::<Vec<_>>())
         };
         let (seats, most) = (row.seats.len(), format!("at most {CORNERS_MAX} corners"));
         let points = positions(

@@ -6,7 +6,7 @@ use sheets::Mistake;
 
 use crate::categories::{self, Marks};
 use crate::draft::{self, Draft, Kind, Seat};
-use crate::geometry::Position;
+use crate::geometry::Vec2;
 use crate::plan::{Category, Format, Landmark, Plan, Row, RowPrice, Seats, Section};
 
 /// The price of seats whose category has none yet.
@@ -18,7 +18,7 @@ struct PriceList<'a> {
     prices: Vec<Option<String>>,
 }
 
-fn points(positions: &[Position]) -> Vec<[i32; 2]> {
+fn points(positions: &[Vec2]) -> Vec<[i32; 2]> {
     positions.iter().map(|pos| pos.point()).collect()
 }
 
@@ -169,7 +169,7 @@ impl PriceList<'_> {
             seats,
         });
         let last = row.seats.last().map(|seat| &seat.name);
-        let positions: Option<Vec<Position>> = row.seats.iter().map(|seat| seat.at).collect();
+        let positions: Option<Vec<Vec2>> = row.seats.iter().map(|seat| seat.at).collect();
         Row {
             name: row.name.clone(),
             seats: match row.is_counted {

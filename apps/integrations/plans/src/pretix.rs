@@ -5,7 +5,7 @@ use sheets::Mistake;
 
 use crate::draft::{self, Draft, EMPTY_SECTIONS, Landmark, ONLY_SECTION};
 use crate::fields::{DraftBuilder, Label, parse};
-use crate::geometry::{Position, ellipse, rectangle, transformed};
+use crate::geometry::{Vec2, ellipse, rectangle, transformed};
 use crate::plan::Format;
 
 /// The name of a row without a number, as in halls whose seats are numbered consecutively.
@@ -31,7 +31,7 @@ struct Zone {
     #[serde(default)]
     name: Label,
     #[serde(default)]
-    position: Position,
+    position: Vec2,
     #[serde(default)]
     rows: Vec<Row>,
     #[serde(default)]
@@ -43,14 +43,14 @@ struct Row {
     #[serde(default)]
     row_number: Label,
     #[serde(default)]
-    position: Position,
+    position: Vec2,
     seats: Vec<Seat>,
 }
 
 #[derive(Deserialize)]
 struct Seat {
     seat_number: Label,
-    position: Position,
+    position: Vec2,
     #[serde(default)]
     category: Label,
 }
@@ -59,11 +59,11 @@ struct Seat {
 #[serde(default)]
 struct Area {
     shape: Label,
-    position: Position,
+    position: Vec2,
     rotation: f64,
     rectangle: Option<Size>,
     circle: Option<Round<f64>>,
-    ellipse: Option<Round<Position>>,
+    ellipse: Option<Round<Vec2>>,
     polygon: Option<Polygon>,
     text: Option<Text>,
 }
@@ -81,26 +81,26 @@ struct Round<T> {
 
 #[derive(Deserialize)]
 struct Polygon {
-    points: Vec<Position>,
+    points: Vec<Vec2>,
 }
 
 #[derive(Deserialize)]
 struct Text {
     text: Label,
     #[serde(default)]
-    position: Position,
+    position: Vec2,
 }
 
 impl Area {
     /// Relative to the area's position.
-    fn outline(&self) -> Option<Vec<Position>> {
+    fn outline(&self) -> Option<Vec<Vec2>> {
         Some(match self.shape.0.as_str() {
             "rectangle" => {
                 let size = self.rectangle.as_ref()?;
-                let size = Position::new(size.width, size.height);
+                let size = Vec2::new(size.width, size.height);
                 transformed(&rectangle(size), 0., size * 0.5)
             }
-            "circle" => ellipse(Position::new(1., 1.) * self.circle.as_ref()?.radius),
+            "circle" => ellipse(Vec2::new(1., 1.) * self.circle.as_ref()?.radius),
             "ellipse" => ellipse(self.ellipse.as_ref()?.radius),
             "polygon" => self.polygon.as_ref()?.points.clone(),
             _ => vec![self.text.as_ref()?.position],

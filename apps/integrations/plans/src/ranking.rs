@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use app_rules::fold;
 
 use crate::draft::{Draft, Landmark, Row, Section};
-use crate::geometry::{Position, distance_to, middle};
+use crate::geometry::{Vec2, distance_to, middle};
 use crate::words::{ROW, STAGE, words};
 
 /// Sections rank alike if their distances differ by less than this: half a seat, because mirror images are drawn by hand.
@@ -78,7 +78,7 @@ pub(crate) fn by_drawing(draft: &mut Draft) {
     draft.sections = ranked(sections, SECTION_TOLERANCE, |section| &mut section.rank);
 }
 
-fn distance(row: &Row, focus: Position) -> f64 {
+fn distance(row: &Row, focus: Vec2) -> f64 {
     let seats = row.seats.iter().filter_map(|seat| seat.at);
     let nearest = seats.map(|at| at.distance(focus)).min_by(f64::total_cmp);
     nearest

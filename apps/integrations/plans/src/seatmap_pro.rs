@@ -9,16 +9,16 @@ use sheets::Mistake;
 
 use crate::draft::{self, Draft, Kind, Landmark, STANDING_ROW, truncated};
 use crate::fields::{DraftBuilder, Label, parse};
-use crate::geometry::{Position, ellipse, rectangle, transformed};
+use crate::geometry::{Vec2, ellipse, rectangle, transformed};
 use crate::plan::Format;
 
 // The editor's defaults, in its pixels.
 const PITCH: f64 = 28.;
 const BLOCK_MARGIN: f64 = 19.;
 const ARC_DEGREES: f64 = 90.;
-const AREA_SIZE: Position = Position::new(250., 250.);
-const STAGE_SIZE: Position = Position::new(600., 120.);
-const LABEL_SIZE: Position = Position::new(200., 200.);
+const AREA_SIZE: Vec2 = Vec2::new(250., 250.);
+const STAGE_SIZE: Vec2 = Vec2::new(600., 120.);
+const LABEL_SIZE: Vec2 = Vec2::new(200., 200.);
 
 /// The digits of Roman numerals from 0 to 9, by the signs for one, five and ten.
 const ROMAN_DIGITS: [&str; 10] = ["", "0", "00", "000", "01", "1", "10", "100", "1000", "02"];
@@ -49,7 +49,7 @@ struct Section {
     name: Label,
     #[serde(rename = "type")]
     kind: Label,
-    position: Option<Position>,
+    position: Option<Vec2>,
     rows: u32,
     seats_per_row: u32,
     spacing: Spacing,
@@ -63,7 +63,7 @@ struct Section {
     width: Option<f64>,
     height: Option<f64>,
     angle: Option<f64>,
-    points: Vec<Position>,
+    points: Vec<Vec2>,
     /// Not a field of the editor: the organiser may add it.
     capacity: Option<u64>,
 }
@@ -188,14 +188,14 @@ impl Numbering {
 }
 
 impl Section {
-    fn size(&self, default_size: Position) -> Position {
-        Position::new(
+    fn size(&self, default_size: Vec2) -> Vec2 {
+        Vec2::new(
             self.width.unwrap_or(default_size.x),
             self.height.unwrap_or(default_size.y),
         )
     }
 
-    fn outline(&self, default_size: Position) -> Vec<Position> {
+    fn outline(&self, default_size: Vec2) -> Vec<Vec2> {
         let (size, corner) = (self.size(default_size), self.position.unwrap_or_default());
         let (angle, centre) = (self.angle.unwrap_or(0.), corner + size * 0.5);
         match (self.kind.0.as_str(), self.shape.0.as_str()) {
@@ -206,7 +206,7 @@ impl Section {
         }
     }
 
-    fn pos(&self, row: u32, seat: u32) -> Position {
+    fn pos(&self, row: u32, seat: u32) -> Vec2 {
         let (row, seat) = (f64::from(row), f64::from(seat));
         let pos = if self.kind.0 == "arc" {
             let (sweep, last) = (
@@ -219,13 +219,13 @@ impl Section {
                 seat / f64::from(last)
             };
             let radius = self.radius + row * self.row_spacing.unwrap_or(PITCH);
-            Position::new(0., radius).rotated(sweep * (along - 0.5))
+            Vec2::new(0., radius).rotated(sweep * (along - 0.5))
         } else {
             let (across, down) = (
                 self.spacing.x.unwrap_or(PITCH),
                 self.spacing.y.unwrap_or(PITCH),
             );
-            Position::new(BLOCK_MARGIN + seat * across, BLOCK_MARGIN + row * down)
+            Vec2::new(BLOCK_MARGIN + seat * across, BLOCK_MARGIN + row * down)
         };
         pos + self.position.unwrap_or_default()
     }

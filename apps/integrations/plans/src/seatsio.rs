@@ -10,7 +10,7 @@ use crate::draft::{
     self, Draft, EMPTY_SECTIONS, Kind, Landmark, ONLY_SECTION, STANDING_ROW, truncated,
 };
 use crate::fields::{DraftBuilder, Label, parse};
-use crate::geometry::{Position, bounds, ellipse, middle, rectangle, transformed};
+use crate::geometry::{Vec2, bounds, ellipse, middle, rectangle, transformed};
 use crate::plan::Format;
 
 /// The sections for objects outside any section.
@@ -49,7 +49,7 @@ struct Zones {
 #[serde(default, rename_all = "camelCase")]
 struct Zone {
     key: Label,
-    focal_point: Option<Position>,
+    focal_point: Option<Vec2>,
 }
 
 #[derive(Default, Deserialize)]
@@ -65,7 +65,7 @@ struct Category {
 struct Drawing {
     floor_name: Label,
     floor_display_name: Label,
-    focal_point: Option<Position>,
+    focal_point: Option<Vec2>,
     rows: Option<Vec<Object>>,
     tables: Option<Vec<Object>>,
     booths: Option<Vec<Object>>,
@@ -91,7 +91,7 @@ struct Object {
     capacity: Option<u64>,
     #[serde(rename = "bookAsAWhole")]
     is_booked_whole: Option<bool>,
-    center: Option<Position>,
+    center: Option<Vec2>,
     center_x: Option<f64>,
     center_y: Option<f64>,
     rotation_angle: Option<f64>,
@@ -100,8 +100,8 @@ struct Object {
     #[serde(alias = "radius1")]
     radius: Option<f64>,
     radius2: Option<f64>,
-    points: Option<Vec<Position>>,
-    top_left: Option<Position>,
+    points: Option<Vec<Vec2>>,
+    top_left: Option<Vec2>,
     sub_chart: Option<Box<Drawing>>,
 }
 
@@ -132,13 +132,13 @@ struct DrawingContext<'a> {
     /// Whether displayed labels take precedence over internal ones.
     as_displayed: bool,
     /// The focal points of zones, by their keys.
-    zones: &'a BTreeMap<&'a str, Position>,
-    focus: Option<Position>,
+    zones: &'a BTreeMap<&'a str, Vec2>,
+    focus: Option<Vec2>,
     section_scale: f64,
     floor: Option<&'a str>,
     section: Option<&'a str>,
     category: &'a str,
-    origin: Position,
+    origin: Vec2,
     scale: f64,
 }
 
@@ -193,7 +193,7 @@ impl Chart {
                 floor: (floors.len() > 1).then(|| truncated(&name)),
                 section: None,
                 category: NO_CATEGORY,
-                origin: Position::default(),
+                origin: Vec2::default(),
                 scale: 1.,
             };
             let focus = floor.focal_point.map(|focus| (context.floor(), focus));
@@ -213,7 +213,7 @@ impl<'a> DrawingContext<'a> {
         self.floor.map(str::to_owned)
     }
 
-    fn pos(&self, pos: Position) -> Position {
+    fn pos(&self, pos: Vec2) -> Vec2 {
         self.origin + pos * self.scale
     }
 
@@ -232,7 +232,7 @@ impl<'a> DrawingContext<'a> {
         listed.or(label.non_empty())
     }
 
-    fn focus_of(&self, object: &Object) -> Option<Position> {
+    fn focus_of(&self, object: &Object) -> Option<Vec2> {
         self.zones
             .get(object.zone.0.as_str())
             .copied()
@@ -257,16 +257,16 @@ impl<'a> DrawingContext<'a> {
         }
     }
 
-    fn outline(&self, object: &Object) -> Vec<Position> {
+    fn outline(&self, object: &Object) -> Vec<Vec2> {
         let declared = object.center_x.zip(object.center_y);
-        let centre = object.center.or(declared.map(|(x, y)| Position::new(x, y)));
+        let centre = object.center.or(declared.map(|(x, y)| Vec2::new(x, y)));
         let about_centre = match (object.radius, object.width.zip(object.height)) {
-            (Some(radius), _) => ellipse(Position::new(radius, object.radius2.unwrap_or(radius))),
-            (None, Some((width, height))) => rectangle(Position::new(width, height)),
-            (None, None) => vec![Position::default()],
+            (Some(radius), _) => ellipse(Vec2::new(radius, object.radius2.unwrap_or(radius))),
+            (None, Some((width, height))) => rectangle(Vec2::new(width, height)),
+            (None, None) => vec![Vec2::default()],
         };
         let outline = match (&object.points, centre) {
-            (Some(points), _) if !points.is_empty() => transformed(points, 0., Position::default()),
+            (Some(points), _) if !points.is_empty() => transformed(points, 0., Vec2::default()),
             (_, Some(centre)) => {
                 transformed(&about_centre, object.rotation_angle.unwrap_or(0.), centre)
             }
@@ -338,7 +338,7 @@ impl<'a> DrawingContext<'a> {
                     poor_view: seat.restricted_view == Some(true),
                     ..Marks::default()
                 },
-                at: Some(self.pos(Position::new(seat.x, seat.y))),
+                at: Some(self.pos(Vec2::new(seat.x, seat.y))),
                 aisle_after: false,
             })
         });

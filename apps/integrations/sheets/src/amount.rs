@@ -81,7 +81,6 @@ const APPROXIMATION_WORDS: [&str; 10] = [
     "etwa",
 ];
 
-/// The decimal separator.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum DecimalSign {
     /// 1,250.50
@@ -92,7 +91,7 @@ pub enum DecimalSign {
 
 /// The known or likely decimal sign of a file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum DecimalConvention {
+pub enum Notation {
     /// Implied by other amounts, or given as an option.
     Known(DecimalSign),
     /// No amount implies a sign, and this one is usual for the file's format.
@@ -116,7 +115,6 @@ pub enum ParsedAmount {
     },
 }
 
-/// Why a text is not an amount.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum NotAnAmount {
     /// No number, negative, or not in the currency's units.
@@ -152,7 +150,7 @@ pub fn strip_approximation(text: &str) -> &str {
 
 /// Parses a single amount, as on a command line.
 pub fn typed(text: &str, currency: Currency) -> Result<i64, NotAnAmount> {
-    read(text, currency)?.minor(DecimalConvention::Usual(DecimalSign::Point), currency)
+    read(text, currency)?.minor(Notation::Usual(DecimalSign::Point), currency)
 }
 
 /// Parses an amount without the context of its file.
@@ -345,11 +343,7 @@ fn ungrouped(text: &str, separator: char) -> Option<String> {
 
 impl ParsedAmount {
     /// The amount in minor units, given the file's decimal sign.
-    pub fn minor(
-        &self,
-        decimal_convention: DecimalConvention,
-        currency: Currency,
-    ) -> Result<i64, NotAnAmount> {
+    pub fn minor(&self, notation: Notation, currency: Currency) -> Result<i64, NotAnAmount> {
         let (sign, decimal, thousands) = match *self {
             Self::Exact(minor, _) => return Ok(minor),
             Self::Ambiguous {
@@ -360,11 +354,11 @@ impl ParsedAmount {
         };
         // Three decimals are usual where the currency has three, and nowhere else.
         let has_three = currency.minor_digits() == 3;
-        match decimal_convention {
-            DecimalConvention::Known(known) if known == sign => Ok(decimal?),
-            DecimalConvention::Known(_) => Ok(thousands),
-            DecimalConvention::Usual(usual) if usual == sign && has_three => Ok(decimal?),
-            DecimalConvention::Usual(usual) if usual != sign && !has_three => Ok(thousands),
+        match notation {
+            Notation::Known(known) if known == sign => Ok(decimal?),
+            Notation::Known(_) => Ok(thousands),
+            Notation::Usual(usual) if usual == sign && has_three => Ok(decimal?),
+            Notation::Usual(usual) if usual != sign && !has_three => Ok(thousands),
             _ => {
                 let [thousands, decimal] = [Ok(thousands), decimal].map(|minor| match minor {
                     Ok(minor) => currency.format_amount(minor),
@@ -377,22 +371,22 @@ impl ParsedAmount {
 }
 
 /// The decimal sign that a file's amounts imply.
-pub fn decimal_convention<'a>(
+pub fn notation<'a>(
     parsed_amounts: impl IntoIterator<Item = &'a ParsedAmount>,
     usual: DecimalSign,
-) -> DecimalConvention {
-    let mut decimal_convention = DecimalConvention::Usual(usual);
+) -> Notation {
+    let mut notation = Notation::Usual(usual);
     for reading in parsed_amounts {
         let ParsedAmount::Exact(_, Some(shown)) = *reading else {
             continue;
         };
-        decimal_convention = match decimal_convention {
-            DecimalConvention::Usual(_) => DecimalConvention::Known(shown),
-            DecimalConvention::Known(known) if known == shown => decimal_convention,
-            _ => DecimalConvention::Mixed,
+        notation = match notation {
+            Notation::Usual(_) => Notation::Known(shown),
+            Notation::Known(known) if known == shown => notation,
+            _ => Notation::Mixed,
         };
     }
-    decimal_convention
+    notation
 }
 
 #[cfg(test)]
@@ -466,7 +460,7 @@ mod tests {
                 .iter()
                 .map(|text| read(text, dinar).expect("a number"));
             let parsed_amounts: Vec<ParsedAmount> = parsed_amounts.collect();
-            parsed_amounts[0].minor(decimal_convention(&parsed_amounts, Point), dinar)
+            parsed_amounts[0].minor(notation(&parsed_amounts, Point), dinar)
         };
         assert_eq!(decide(&["35,200", "1 250,500"]), Ok(35_200));
         assert_eq!(decide(&["35,200", "1250.500"]), Ok(35_200_000));
@@ -474,13 +468,7 @@ mod tests {
         assert!(decide(&["35,200", "12.500"]).is_err());
         let euro = currency("EUR");
         let thousands = read("1.250", euro).expect("a number");
-        assert_eq!(
-            thousands.minor(DecimalConvention::Usual(Comma), euro),
-            Ok(125_000)
-        );
-        assert_eq!(
-            thousands.minor(DecimalConvention::Known(Point), euro),
-            Ok(125)
-        );
+        assert_eq!(thousands.minor(Notation::Usual(Comma), euro), Ok(125_000));
+        assert_eq!(thousands.minor(Notation::Known(Point), euro), Ok(125));
     }
 }

@@ -78,7 +78,6 @@ pub struct Columns {
 #[derive(Debug)]
 pub struct Layout {
     places: BTreeMap<&'static str, Vec<usize>>,
-    /// The headings of all columns.
     pub headings: Vec<String>,
     /// The index after the last column of a field that is not repeated.
     pub(crate) end: usize,

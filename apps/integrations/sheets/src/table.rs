@@ -40,7 +40,6 @@ const WORKBOOK_MAGIC_NUMBERS: [&[u8]; 2] = [b"PK\x03\x04", b"\xd0\xcf\x11\xe0"];
 pub struct Format<'a> {
     /// The encoding of a text without a byte order mark.
     pub encoding: Option<&'static Encoding>,
-    /// The sheet of a workbook.
     pub sheet: Option<&'a str>,
     /// Whether a server reads the file for a client. It then takes only small workbooks, and no `.xls`.
     pub is_upload: bool,

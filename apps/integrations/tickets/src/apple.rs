@@ -69,7 +69,6 @@ impl PassService {
 /// The settings for the push notification that makes phones update their passes.
 #[derive(Clone)]
 pub struct ApplePush {
-    /// The URL of Apple's push service.
     pub url: String,
     /// The pass type.
     pub topic: String,

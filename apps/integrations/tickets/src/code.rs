@@ -16,7 +16,6 @@ const CODE_VERSION: u8 = 1;
 const SIGNATURE_BYTES: usize = 64;
 const SEAT_START: usize = 1 + 16 + 16;
 
-/// Signs ticket codes.
 pub struct TicketSigner {
     key: SigningKey,
 }

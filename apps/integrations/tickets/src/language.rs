@@ -19,7 +19,6 @@ pub enum Place<'a> {
     Standing { section: &'a str },
 }
 
-/// The language of a ticket.
 #[derive(Debug, PartialEq, Eq)]
 pub struct Language {
     pub(crate) tag: &'static str,

@@ -179,10 +179,8 @@ pub trait TicketFormat: Sync {
 /// The PDF, which is also attached to emails.
 pub static PAGE: &dyn TicketFormat = &page::PdfPage;
 
-/// The iCalendar entry.
 pub static CALENDAR: &dyn TicketFormat = &calendar::CalendarEntry;
 
-/// The Apple Wallet pass.
 pub static APPLE: &dyn TicketFormat = &apple::ApplePass;
 
 /// The link that adds a ticket to Google Wallet.

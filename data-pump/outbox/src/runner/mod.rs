@@ -34,7 +34,6 @@ use schedule::{ErrorUpdate, JobId, JobProfile, JobState, NextAttempt};
 const FAILURES_MAX: u32 = 64;
 /// The interval of full scans of the outbox, which pick up leader changes and jobs that an operator has retried.
 const SCAN_INTERVAL: Duration = Duration::from_secs(1);
-/// The timeout for committing a job's outcome to the log.
 const COMMIT_TIMEOUT: Duration = Duration::from_secs(5);
 /// The delay of a job whose service is rate limiting.
 const BUSY_PAUSE: Duration = Duration::from_secs(1);
@@ -64,13 +63,10 @@ impl Outbox {
     }
 
     pub fn services(&self) -> OutsideServices {
-        let receivers = self
-            .webhooks
-            .as_ref()
-            .map(|sender| sender.failing_receivers.clone());
+        let receivers = self.webhooks.as_ref().map(|sender| sender.failing.clone());
         OutsideServices {
             monitored: self.runner.services(),
-            failing_receivers: receivers.unwrap_or_default(),
+            failing: receivers.unwrap_or_default(),
         }
     }
 

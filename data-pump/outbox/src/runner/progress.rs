@@ -66,7 +66,7 @@ impl Progress {
 pub struct OutsideServices {
     pub(crate) monitored: Vec<MonitoredService>,
     /// Webhook receivers are listed only while they fail.
-    pub(crate) failing_receivers: FailingReceivers,
+    pub(crate) failing: FailingReceivers,
 }
 
 impl OutsideServices {
@@ -74,6 +74,6 @@ impl OutsideServices {
     #[must_use]
     pub fn read(&self) -> Vec<OutsideService> {
         let monitored = self.monitored.iter().map(MonitoredService::read);
-        monitored.chain(self.failing_receivers.read()).collect()
+        monitored.chain(self.failing.read()).collect()
     }
 }

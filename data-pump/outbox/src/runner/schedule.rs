@@ -17,7 +17,6 @@ const RETRY_MS_MAX: u64 = 60_000;
 /// A job's partition and number.
 pub(crate) type JobId = (PartitionId, u64);
 
-/// The state of an unfinished job.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct JobState {
     /// The number of consecutive failed attempts.
@@ -277,7 +276,6 @@ impl Schedule {
         blocked.map(|job| job.profile.kind)
     }
 
-    /// Removes a finished job.
     pub(crate) fn end(&mut self, job_id: JobId) {
         let Some(ScheduledJob { at, profile, .. }) = self.jobs.remove(&job_id) else {
             return;

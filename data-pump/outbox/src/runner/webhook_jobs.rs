@@ -80,7 +80,7 @@ impl<'a> RunningJob<'a> {
             let outcome = match self.webhooks {
                 None => rejected("this node sends no webhooks"),
                 Some(sender) if webhook.url.is_empty() => {
-                    sender.failing_receivers.end(self.attempt.key);
+                    sender.failing.end(self.attempt.key);
                     rejected("an operator has turned the webhook off")
                 }
                 Some(sender) => sender.attempt(self.attempt, self.job.at, webhook).await,

@@ -40,7 +40,6 @@ impl FailingReceivers {
         }
     }
 
-    /// Removes a finished job.
     pub(crate) fn end(&self, job_key: Uuid) {
         self.0.lock().remove(&job_key);
     }

@@ -66,7 +66,6 @@ const FINAL: [StatusCode; 4] = [
     StatusCode::UNPROCESSABLE_ENTITY,
 ];
 
-/// The result of a delivery attempt.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum DeliveryOutcome {
     /// The webhook was delivered or given up.
@@ -75,7 +74,6 @@ pub(crate) enum DeliveryOutcome {
     Again(Duration, String),
 }
 
-/// Why a delivery failed.
 #[derive(Debug)]
 struct DeliveryFailure {
     status: Option<StatusCode>,
@@ -110,13 +108,12 @@ impl DeliveryFailure {
     }
 }
 
-/// Delivers outgoing webhooks.
 #[derive(Clone)]
 pub struct WebhookSender {
     guard: AddressGuard,
     secrets: Secrets,
     tls: TlsConnector,
-    pub(crate) failing_receivers: FailingReceivers,
+    pub(crate) failing: FailingReceivers,
     /// The timeout of one delivery.
     timeout: Duration,
 }
@@ -147,7 +144,7 @@ impl WebhookSender {
             guard: AddressGuard::new(settings),
             secrets,
             tls: connector(tls::system_roots().unwrap_or_else(|_| RootCertStore::empty())),
-            failing_receivers: FailingReceivers::default(),
+            failing: FailingReceivers::default(),
             timeout: RESPONSE_TIMEOUT,
         }
     }
@@ -179,12 +176,12 @@ impl WebhookSender {
         };
         match next {
             DeliveryOutcome::Finished(outcome) => {
-                self.failing_receivers.end(job_attempt.key);
+                self.failing.end(job_attempt.key);
                 finish(webhook, outcome)
             }
             DeliveryOutcome::Again(pause, why) => {
                 let took = began.elapsed().min(self.timeout);
-                self.failing_receivers
+                self.failing
                     .record(job_attempt.key, &receiver.host, took, &why);
                 DeliveryOutcome::Again(pause, format!("{}: {why}", receiver.host))
             }

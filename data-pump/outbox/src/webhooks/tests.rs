@@ -147,14 +147,11 @@ async fn each_attempt_has_a_new_signature_and_the_same_id() {
     let first = attempt_at(&sender, url.clone(), (1_700_000_000, 0)).await;
     let reason = "127.0.0.1: it answers 503 Service Unavailable".to_owned();
     assert_eq!(first, DeliveryOutcome::Again(PAUSE, reason));
-    let failing_receivers = sender.failing_receivers.read();
-    assert_eq!(
-        (failing_receivers.len(), failing_receivers[0].host.as_str()),
-        (1, "127.0.0.1")
-    );
+    let failing = sender.failing.read();
+    assert_eq!((failing.len(), failing[0].host.as_str()), (1, "127.0.0.1"));
     let second = attempt_at(&sender, url, (1_700_000_005, 1)).await;
     assert_eq!(second, delivered(204));
-    assert_eq!(sender.failing_receivers.read(), []);
+    assert_eq!(sender.failing.read(), []);
 
     let requests = requests.lock();
     let secret = sender.secrets.of(Uuid::from_u128(1));

@@ -18,7 +18,6 @@ const TEXT_BYTES_MAX: usize = 3993;
 /// The delimiter after the plaintext of the last record.
 pub(crate) const END: u8 = 2;
 
-/// Why a message cannot be encrypted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum PushError {
     #[error("these are not the keys of a push subscription: subscribe again")]

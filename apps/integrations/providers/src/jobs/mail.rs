@@ -19,7 +19,6 @@ use crate::payments::providers::Attempt;
 const QUOTA_RETRY_DELAY: Duration = Duration::from_secs(86_400);
 /// After this many ms of daily retries, the email is left to an operator.
 const QUOTA_RETRY_MS_MAX: u64 = 7 * 86_400_000;
-/// The timeout for querying a recipient.
 const QUERY_TIMEOUT: Duration = Duration::from_secs(5);
 
 async fn query_domain(

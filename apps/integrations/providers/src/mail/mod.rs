@@ -346,7 +346,6 @@ impl Mailer {
     }
 }
 
-/// The error for a server that times out.
 fn timeout_error() -> String {
     format!(
         "it takes the connection and says nothing for {} s",
@@ -376,7 +375,6 @@ fn address(text: &str) -> Option<Address> {
     Address::new(local, domain).ok()
 }
 
-/// Renders the plain text as HTML.
 fn to_html(text: &str) -> String {
     let paragraphs = paragraphs(text);
     format!(

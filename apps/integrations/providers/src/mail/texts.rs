@@ -26,7 +26,6 @@ pub const BUILT_IN: [(&str, &str); 5] = [
 /// the same language, or else of the default language.
 const LAST_REQUIRED: MailKind = MailKind::EventCancelled;
 
-/// Why the texts cannot be used.
 #[derive(Debug, thiserror::Error)]
 pub enum TextError {
     #[error("{}: {error}", path.display())]

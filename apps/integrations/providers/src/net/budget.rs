@@ -16,14 +16,13 @@ const GROWTH_S: f64 = 20.0;
 const RATE_MIN: f64 = 1.0;
 /// The most concurrent requests, which providers limit too.
 const IN_FLIGHT_MAX: usize = 64;
-/// The retry delay when too many requests are in flight.
 const IN_FLIGHT_RETRY_DELAY: Duration = Duration::from_millis(5);
 /// The longest sleep of a queued request, after which the budget may have grown.
 const SLEEP_MAX: Duration = Duration::from_millis(250);
 
 /// A request's priority, highest first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum RequestPriority {
+pub(crate) enum Urgency {
     /// A buyer is back from paying.
     BuyerReturned,
     /// Opens the checkout page that a buyer waits for.
@@ -113,7 +112,7 @@ impl TokenBucket {
 }
 
 /// A queued request: its endpoint, its priority and its order of arrival.
-type Rank = (&'static str, RequestPriority, u64);
+type Rank = (&'static str, Urgency, u64);
 
 #[derive(Debug)]
 struct Limiter {
@@ -139,9 +138,9 @@ impl Limiter {
         }
     }
 
-    fn enqueue(&mut self, endpoint: &'static str, priority: RequestPriority) -> Rank {
+    fn enqueue(&mut self, endpoint: &'static str, urgency: Urgency) -> Rank {
         self.arrivals += 1;
-        let rank = (endpoint, priority, self.arrivals);
+        let rank = (endpoint, urgency, self.arrivals);
         self.waiting.insert(rank);
         rank
     }
@@ -154,15 +153,15 @@ impl Limiter {
 
     /// Admits a request if it is its turn, or returns its minimum wait.
     fn try_admit(&mut self, rank: Rank, now: Instant) -> Option<Duration> {
-        let (endpoint, priority, _) = rank;
+        let (endpoint, urgency, _) = rank;
         if self.in_flight >= IN_FLIGHT_MAX {
             return Some(IN_FLIGHT_RETRY_DELAY);
         }
-        let first = (endpoint, RequestPriority::BuyerReturned, 0);
+        let first = (endpoint, Urgency::BuyerReturned, 0);
         let before = self.waiting.range(first..rank).count();
         let wait = self.endpoint(endpoint, now).wait(before, now);
         // Background requests leave room for urgent ones.
-        let is_background = priority >= RequestPriority::BulkPoll;
+        let is_background = urgency >= Urgency::BulkPoll;
         let reserved = usize::from(is_background && self.account.rate > 2.0 / BURST_S);
         let wait = wait.max(self.account.wait(reserved, now));
         if !wait.is_zero() {
@@ -222,12 +221,8 @@ impl Budget {
     }
 
     /// Waits until a request to an endpoint may be sent.
-    pub(crate) async fn acquire(
-        &self,
-        endpoint: &'static str,
-        priority: RequestPriority,
-    ) -> Permit<'_> {
-        let rank = self.0.lock().enqueue(endpoint, priority);
+    pub(crate) async fn acquire(&self, endpoint: &'static str, urgency: Urgency) -> Permit<'_> {
+        let rank = self.0.lock().enqueue(endpoint, urgency);
         let waiting = QueuedRequest(self, rank);
         loop {
             let wait = self.0.lock().try_admit(waiting.1, Instant::now());
@@ -296,7 +291,7 @@ mod tests {
         let mut limiter = Limiter::new(STRIPE, start);
         limiter.nodes = 5.0;
         let mut ranks: VecDeque<_> = (0..1_000)
-            .map(|_| limiter.enqueue("session", RequestPriority::BuyerReturned))
+            .map(|_| limiter.enqueue("session", Urgency::BuyerReturned))
             .collect();
         let first = admitted_within(&mut limiter, &mut ranks, start, 1_000);
         assert!((5..=9).contains(&first), "{first}: 5 a second, and a burst");
@@ -322,12 +317,12 @@ mod tests {
         let now = Instant::now();
         let mut limiter = Limiter::new(STRIPE, now);
         let refunds: Vec<_> = (0..200)
-            .map(|_| limiter.enqueue("refund", RequestPriority::Refund))
+            .map(|_| limiter.enqueue("refund", Urgency::Refund))
             .collect();
         let mut later: Vec<_> = (0..20)
-            .map(|_| limiter.enqueue("session", RequestPriority::Watch))
+            .map(|_| limiter.enqueue("session", Urgency::Watch))
             .collect();
-        let buyer = limiter.enqueue("session", RequestPriority::BuyerReturned);
+        let buyer = limiter.enqueue("session", Urgency::BuyerReturned);
         for rank in refunds {
             limiter.try_admit(rank, now);
         }
@@ -335,7 +330,7 @@ mod tests {
         assert_eq!(limiter.try_admit(buyer, now), None, "beside 200 refunds");
         later.retain(|rank| limiter.try_admit(*rank, now).is_some());
         assert_eq!(later.len(), 9, "the rest of half a second's room");
-        let another = limiter.enqueue("session", RequestPriority::BuyerReturned);
+        let another = limiter.enqueue("session", Urgency::BuyerReturned);
         let waits = |limiter: &mut Limiter, rank| limiter.try_admit(rank, now).expect("no room");
         assert!(waits(&mut limiter, another) < waits(&mut limiter, later[0]));
     }
@@ -346,10 +341,10 @@ mod tests {
             account: 2.0,
             endpoint: 2.0,
         });
-        let permit = budget.acquire("refund", RequestPriority::Refund).await;
+        let permit = budget.acquire("refund", Urgency::Refund).await;
         assert!(budget.is_busy("refund"));
         assert!(!budget.is_busy("session"));
-        let second = budget.acquire("refund", RequestPriority::Refund);
+        let second = budget.acquire("refund", Urgency::Refund);
         tokio::select! {
             biased;
             _ = second => panic!("there is no room"),

@@ -12,11 +12,9 @@ use outbox::{outages, retry_after};
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
-use crate::net::budget::{Budget, Limits, RequestPriority};
+use crate::net::budget::{Budget, Limits, Urgency};
 
-/// The timeout of a request.
 pub(crate) const RESPONSE_TIMEOUT: Duration = Duration::from_secs(10);
-/// The longest response, in bytes.
 const RESPONSE_BYTES_MAX: usize = 1 << 22;
 /// A service's error message is cut to this many characters.
 const REASON_CHARS_MAX: usize = 200;
@@ -27,7 +25,6 @@ const THROTTLE_PAUSE: Duration = Duration::from_secs(1);
 /// The longest such pause.
 const THROTTLE_PAUSE_MAX: Duration = Duration::from_secs(300);
 
-/// Why a request failed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum RequestError {
     /// The service rejected the request, and a retry would not help.
@@ -64,7 +61,6 @@ impl From<String> for Retry {
     }
 }
 
-/// The error for a status that this build does not know.
 pub(crate) fn unknown_status(what: &str, state: &str) -> RequestError {
     RequestError::Retryable(format!("{what} in a state that is not known: {state}"))
 }
@@ -91,7 +87,7 @@ pub(crate) struct Service {
     client: BoundedClient,
     /// The rate limit, shared by all clones.
     budget: Option<Arc<Budget>>,
-    priority: RequestPriority,
+    urgency: Urgency,
 }
 
 /// Omits the credentials.
@@ -119,20 +115,19 @@ impl Service {
             reason,
             client: BoundedClient::new(url, None, limits)?,
             budget: None,
-            priority: RequestPriority::Open,
+            urgency: Urgency::Open,
         })
     }
 
-    /// Applies the service's rate limits.
     pub(crate) fn with_limits(mut self, limits: Limits) -> Self {
         self.budget = Some(Arc::new(Budget::new(limits)));
         self
     }
 
     /// A handle to the same service whose requests have this priority.
-    pub(crate) fn with_priority(&self, priority: RequestPriority) -> Self {
+    pub(crate) fn with_urgency(&self, urgency: Urgency) -> Self {
         Self {
-            priority,
+            urgency,
             ..self.clone()
         }
     }
@@ -146,17 +141,14 @@ impl Service {
         outages::host(&self.url)
     }
 
-    /// Starts a `GET` request to a path of the service.
     pub(crate) fn get(&self, path: &str) -> Builder {
         self.authorised(Request::get(format!("{}{path}", self.url)))
     }
 
-    /// Starts a `POST` request to a path of the service.
     pub(crate) fn post(&self, path: &str) -> Builder {
         self.authorised(Request::post(format!("{}{path}", self.url)))
     }
 
-    /// Starts a `PATCH` request to a path of the service.
     pub(crate) fn patch(&self, path: &str) -> Builder {
         self.authorised(Request::patch(format!("{}{path}", self.url)))
     }
@@ -250,7 +242,7 @@ impl Service {
             return Ok((response.status(), response.into_body()));
         };
         for _ in 0..TRIES_WHEN_BUSY {
-            let permit = budget.acquire(endpoint, self.priority).await;
+            let permit = budget.acquire(endpoint, self.urgency).await;
             let response = self
                 .exchange(request.clone())
                 .await

@@ -15,7 +15,6 @@ use uuid::Uuid;
 
 use crate::net::service::Retry;
 
-/// The data needed to update an event's saved passes.
 #[derive(Clone, Debug, Default)]
 pub struct SavedPasses {
     /// The event as Google should store it.

@@ -27,7 +27,6 @@ const NEXT_POLL_TIMEOUT: Duration = Duration::from_secs(5);
 #[derive(Clone, Copy, Debug)]
 struct OpenPayment {
     since: Timestamp,
-    /// The number of waiters.
     waiting: usize,
     /// The status, once the payment is no longer open.
     status: Option<PaymentStatus>,
@@ -46,7 +45,6 @@ pub(crate) struct OpenPayments {
     state: Mutex<State>,
     /// The number of the last finished poll.
     polls_finished: watch::Sender<u64>,
-    /// Signals the first waiter.
     first_waiter: Notify,
     /// Requests a poll before the next scheduled one.
     poll_now: Notify,

@@ -6,14 +6,13 @@ use axum::http::StatusCode;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
-use crate::net::budget::{Budget, Limits, RequestPriority};
+use crate::net::budget::{Budget, Limits, Urgency};
 use crate::net::service::{RequestError, Service};
 use crate::payments::providers::{
     CheckoutPage, HoldEnd, NewPayment, NewRefund, PaymentIds, PaymentOwner, PaymentStatus,
     RefundStatus,
 };
 
-/// The request that opens a payment.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct PaymentRequest {
     /// The idempotency key.
@@ -41,12 +40,10 @@ pub(crate) struct RefundRequest {
     pub(crate) amount: String,
 }
 
-/// A payment as the provider has it.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct PaymentResponse {
     pub(crate) reference: String,
     pub(crate) state: State,
-    /// The payment page.
     #[serde(default)]
     pub(crate) url: String,
     /// The currency of the refunds and disputes.
@@ -59,7 +56,6 @@ pub(crate) struct PaymentResponse {
     pub(crate) disputes: Vec<DisputeResponse>,
 }
 
-/// A refund as the provider has it.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct RefundResponse {
     /// The provider's ID of the refund.
@@ -94,7 +90,6 @@ pub(crate) struct ChangedPayment {
     pub(crate) payment_id: Uuid,
 }
 
-/// The status of a payment or refund.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum State {
@@ -167,8 +162,8 @@ impl Plain {
         Ok(Self(service.with_limits(LIMITS)))
     }
 
-    pub(crate) fn with_priority(&self, priority: RequestPriority) -> Self {
-        Self(self.0.with_priority(priority))
+    pub(crate) fn with_urgency(&self, urgency: Urgency) -> Self {
+        Self(self.0.with_urgency(urgency))
     }
 
     pub(crate) fn budget(&self) -> Option<&Budget> {

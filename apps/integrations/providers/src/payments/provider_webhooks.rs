@@ -12,7 +12,7 @@ use serde_json::Value;
 use tokio::sync::Semaphore;
 use uuid::Uuid;
 
-use crate::net::budget::RequestPriority;
+use crate::net::budget::Urgency;
 use crate::net::service::RequestError;
 use crate::payments::plain::Plain;
 use crate::payments::providers::{ConfiguredProvider, PaymentOwner, Provider, Providers};
@@ -28,7 +28,6 @@ const FIND_TIMEOUT: Duration = Duration::from_secs(8);
 /// How far back the first request for changes goes, in seconds, if a provider's webhooks name no payment.
 const CHANGES_S: i64 = 3_600;
 
-/// The results of earlier lookups.
 #[derive(Debug)]
 pub(crate) struct LookupCache {
     permits: Semaphore,
@@ -47,7 +46,6 @@ impl Default for LookupCache {
     }
 }
 
-/// The subject of a webhook.
 #[derive(Debug, PartialEq, Eq)]
 enum Subject<'a> {
     /// The webhook reports nothing new.
@@ -124,7 +122,7 @@ impl ConfiguredProvider {
         if let Some(cached) = self.lookups.owners.lock().get(payment) {
             return Ok(*cached);
         }
-        let response = match &self.provider.with_priority(RequestPriority::Review) {
+        let response = match &self.provider.with_urgency(Urgency::Review) {
             Provider::Plain(_) => Ok(None),
             Provider::Stripe(provider) => provider.owner_of(payment).await,
             Provider::YooKassa(provider) => provider.owner_of(payment).await,
@@ -142,7 +140,7 @@ impl ConfiguredProvider {
     }
 
     async fn has_updates_for(&self, payment: &str) -> Result<bool, RequestError> {
-        let response = match &self.provider.with_priority(RequestPriority::Review) {
+        let response = match &self.provider.with_urgency(Urgency::Review) {
             Provider::Plain(_) => Ok(true),
             _ if !is_valid_reference(payment) => Ok(false),
             Provider::Stripe(provider) => provider.has_updates_for(payment).await,
@@ -165,7 +163,7 @@ impl ConfiguredProvider {
         // Overlaps by a second, because times are rounded to seconds.
         let since_s = last.map_or(now_s - CHANGES_S, |(_, at_s)| at_s - 1);
         let changed = provider
-            .with_priority(RequestPriority::Review)
+            .with_urgency(Urgency::Review)
             .changes(since_s)
             .await?;
         *last = Some((now, now_s));
@@ -200,26 +198,19 @@ impl Providers {
         webhook: &Value,
     ) -> Option<Vec<PaymentOwner>> {
         let subject = Subject::of(webhook);
-        let configured = self
-            .all
-            .iter()
-            .find(|configured| configured.name == provider);
+        let entry = self.all.iter().find(|entry| entry.name == provider);
         // The operator's own provider may use Stripe's format.
-        let configured = configured.or_else(|| {
-            self.all
-                .iter()
-                .find(|configured| configured.name.is_empty())
-        });
-        let Some(configured) = configured else {
+        let entry = entry.or_else(|| self.all.iter().find(|entry| entry.name.is_empty()));
+        let Some(entry) = entry else {
             return Some(match subject {
                 Subject::Ours(owner) => vec![owner],
                 _ => Vec::new(),
             });
         };
         let began = Instant::now();
-        let finding = tokio::time::timeout(FIND_TIMEOUT, configured.affected_payments(subject));
+        let finding = tokio::time::timeout(FIND_TIMEOUT, entry.affected_payments(subject));
         let found = finding.await.ok()?;
-        configured.record("news", began, &found);
+        entry.record("news", began, &found);
         found.ok()
     }
 }

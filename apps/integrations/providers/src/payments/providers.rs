@@ -13,7 +13,7 @@ use outbox::outages::{MonitoredService, Outages, RequestOutcome};
 use serde_json::Value;
 use uuid::Uuid;
 
-use crate::net::budget::{Budget, RequestPriority};
+use crate::net::budget::{Budget, Urgency};
 use crate::net::service::{RESPONSE_TIMEOUT, RequestError};
 use crate::payments::open_payments::OpenPayments;
 use crate::payments::plain::Plain;
@@ -53,7 +53,6 @@ pub(crate) enum PaymentStatus {
     Lapsed,
 }
 
-/// How a card hold ends.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum HoldEnd {
     Capture,
@@ -83,7 +82,6 @@ impl From<SentBackState> for RefundStatus {
     }
 }
 
-/// A provider's checkout page.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct CheckoutPage {
     /// The provider's ID of the payment.
@@ -108,7 +106,6 @@ pub(crate) struct NewPayment<'a> {
     pub(crate) return_url: &'a str,
 }
 
-/// The domain that a payment belongs to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum PaymentDomain {
     Wallet,
@@ -175,7 +172,7 @@ pub(crate) enum Provider {
 }
 
 /// Evaluates the same expression for any kind of provider.
-macro_rules! with_provider {
+macro_rules! dispatch {
     ($provider:expr, $one:ident => $result:expr) => {
         match $provider {
             $crate::payments::providers::Provider::Plain($one) => $result,
@@ -184,20 +181,20 @@ macro_rules! with_provider {
         }
     };
 }
-pub(crate) use with_provider;
+pub(crate) use dispatch;
 
 impl Provider {
     /// A handle to the same provider whose requests have this priority.
-    pub(crate) fn with_priority(&self, priority: RequestPriority) -> Self {
+    pub(crate) fn with_urgency(&self, urgency: Urgency) -> Self {
         match self {
-            Self::Plain(provider) => Self::Plain(provider.with_priority(priority)),
-            Self::Stripe(provider) => Self::Stripe(provider.with_priority(priority)),
-            Self::YooKassa(provider) => Self::YooKassa(provider.with_priority(priority)),
+            Self::Plain(provider) => Self::Plain(provider.with_urgency(urgency)),
+            Self::Stripe(provider) => Self::Stripe(provider.with_urgency(urgency)),
+            Self::YooKassa(provider) => Self::YooKassa(provider.with_urgency(urgency)),
         }
     }
 
     fn budget(&self) -> Option<&Budget> {
-        with_provider!(self, provider => provider.budget())
+        dispatch!(self, provider => provider.budget())
     }
 
     /// Whether the rate limit allows querying one payment without waiting.
@@ -262,8 +259,8 @@ impl ConfiguredProvider {
     /// Probes the provider with the cheapest request, to detect that it has recovered.
     async fn probe(&self) {
         let (began, now_s) = (Instant::now(), jiff::Timestamp::now().as_second());
-        let provider = &self.provider.with_priority(RequestPriority::Review);
-        let result = with_provider!(provider, api => api.changes(now_s).await.map(drop));
+        let provider = &self.provider.with_urgency(Urgency::Review);
+        let result = dispatch!(provider, api => api.changes(now_s).await.map(drop));
         self.outages
             .record_probe(self.display_name(), took(began), outcome_of(&result));
     }
@@ -328,18 +325,18 @@ impl Providers {
             let key = key(&settings.secret_key_file)?;
             let stripe = Stripe::new(&settings.api_url, &key, &settings.ways);
             let stripe = Provider::Stripe(stripe.map_err(ProviderError::NoRootCertificates)?);
-            let configured =
+            let entry =
                 ConfiguredProvider::new("stripe", currencies(&settings.currencies)?, stripe);
-            all.push(configured.with_polling(settings.webhook_secret_file.is_some()));
+            all.push(entry.with_polling(settings.webhook_secret_file.is_some()));
         }
         if let Some(settings) = &settings.yookassa {
             let secret = key(&settings.secret_key_file)?;
             let yookassa =
                 YooKassa::new(settings, &secret).map_err(ProviderError::NoRootCertificates)?;
             let yookassa = Provider::YooKassa(yookassa);
-            let configured =
+            let entry =
                 ConfiguredProvider::new("yookassa", currencies(&settings.currencies)?, yookassa);
-            all.push(configured.with_polling(false));
+            all.push(entry.with_polling(false));
         }
         if let Some(url) = &settings.provider_url {
             let plain = Plain::new(url).map_err(ProviderError::NoRootCertificates)?;
@@ -356,9 +353,9 @@ impl Providers {
     }
 
     pub(crate) fn for_currency(&self, currency: Currency) -> Option<&ConfiguredProvider> {
-        self.all.iter().find(|configured| {
-            configured.currencies.is_empty() || configured.currencies.contains(&currency)
-        })
+        self.all
+            .iter()
+            .find(|entry| entry.currencies.is_empty() || entry.currencies.contains(&currency))
     }
 
     /// Splits a payment reference into its provider and that provider's own ID.
@@ -367,8 +364,8 @@ impl Providers {
         reference: &'a str,
     ) -> Option<(&ConfiguredProvider, &'a str)> {
         let (name, own) = reference.split_once(':').unwrap_or(("", reference));
-        let configured = self.all.iter().find(|configured| configured.name == name)?;
-        Some((configured, own))
+        let entry = self.all.iter().find(|entry| entry.name == name)?;
+        Some((entry, own))
     }
 
     /// Checks that a price can be charged. A currency that no provider accepts passes, since it is paid elsewhere.
@@ -384,40 +381,36 @@ impl Providers {
 
     /// Divides the providers' rate limits among this many nodes and gateways, including this one.
     pub(crate) fn share_among(&self, nodes: usize) {
-        for budget in self
-            .all
-            .iter()
-            .filter_map(|configured| configured.provider.budget())
-        {
+        for budget in self.all.iter().filter_map(|entry| entry.provider.budget()) {
             budget.share_among(nodes);
         }
     }
 
     /// The providers, for health reports.
     pub(crate) fn monitored(&self) -> impl Iterator<Item = MonitoredService> {
-        self.all.iter().map(|configured| MonitoredService {
-            name: configured.display_name(),
-            host: with_provider!(&configured.provider, api => api.host()),
-            outages: Arc::clone(&configured.outages),
+        self.all.iter().map(|entry| MonitoredService {
+            name: entry.display_name(),
+            host: dispatch!(&entry.provider, api => api.host()),
+            outages: Arc::clone(&entry.outages),
         })
     }
 
     /// Probes the providers that were failing and have had no requests since.
     pub(crate) async fn probe_idle(&self) {
-        for configured in &self.all {
-            if configured.outages.needs_probe() {
-                configured.probe().await;
+        for entry in &self.all {
+            if entry.outages.needs_probe() {
+                entry.probe().await;
             }
         }
     }
 
     /// Polls each provider's list of payments, for as long as a job is waiting for one of them.
     pub(crate) async fn poll_open_payments(&self) {
-        let polling = self.all.iter().map(|configured| async move {
-            let Some(open_payments) = &configured.open_payments else {
+        let polling = self.all.iter().map(|entry| async move {
+            let Some(open_payments) = &entry.open_payments else {
                 return;
             };
-            let provider = &configured.provider.with_priority(RequestPriority::BulkPoll);
+            let provider = &entry.provider.with_urgency(Urgency::BulkPoll);
             let list = |since_s| async move {
                 let began = Instant::now();
                 let list = match provider {
@@ -425,7 +418,7 @@ impl Providers {
                     Provider::Stripe(provider) => provider.list_statuses(since_s).await,
                     Provider::YooKassa(provider) => provider.list_statuses(since_s).await,
                 };
-                configured.record("list", began, &list);
+                entry.record("list", began, &list);
                 list
             };
             open_payments.poll(list).await;

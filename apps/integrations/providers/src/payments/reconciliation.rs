@@ -13,7 +13,7 @@ use grid::{CommandRequest, GridClient};
 use grid_core::IdempotencyKey;
 use uuid::Uuid;
 
-use crate::net::budget::RequestPriority;
+use crate::net::budget::Urgency;
 use crate::net::service::RequestError;
 use crate::payments::providers::{Change, ConfiguredProvider, PaymentOwner, Provider, Providers};
 
@@ -27,7 +27,6 @@ const LOOKBACK_S: i64 = 40 * 86_400;
 const REPORTED_MAX: usize = 100_000;
 /// The pause between refreshes, which spreads their load.
 const PAUSE: Duration = Duration::from_millis(50);
-/// The timeout for refreshing one payment.
 const REFRESH_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The changes at a provider that this node has reported to the grid.
@@ -43,16 +42,16 @@ pub(crate) async fn run(client: &GridClient<Unit>, providers: &Providers) {
     let mut all: Vec<_> = providers
         .all
         .iter()
-        .map(|configured| (configured, ReportedChanges::default(), None::<Instant>))
+        .map(|entry| (entry, ReportedChanges::default(), None::<Instant>))
         .collect();
     loop {
         tokio::time::sleep(CHECK_INTERVAL).await;
-        for (configured, reported, done_at) in &mut all {
+        for (entry, reported, done_at) in &mut all {
             let is_due = done_at.is_none_or(|at| at.elapsed() >= DAY);
             if is_due && is_leader(client) {
                 let began = Instant::now();
-                let done = reconcile(client, configured, reported).await;
-                configured.record("changes", began, &done);
+                let done = reconcile(client, entry, reported).await;
+                entry.record("changes", began, &done);
                 *done_at = done.ok().map(|()| Instant::now());
             }
         }
@@ -67,12 +66,12 @@ fn is_leader(client: &GridClient<Unit>) -> bool {
 
 async fn reconcile(
     client: &GridClient<Unit>,
-    configured: &ConfiguredProvider,
+    entry: &ConfiguredProvider,
     reported: &mut ReportedChanges,
 ) -> Result<(), RequestError> {
     let now_s = jiff::Timestamp::now().as_second();
     let since_s = now_s - LOOKBACK_S;
-    let changes = match &configured.provider.with_priority(RequestPriority::Review) {
+    let changes = match &entry.provider.with_urgency(Urgency::Review) {
         Provider::Plain(provider) => {
             let since_s = reported.until_s.unwrap_or(since_s);
             for owner in provider.changes(since_s).await? {
@@ -88,7 +87,7 @@ async fn reconcile(
         if reported.changes.contains(&id) {
             continue;
         }
-        if let Some(owner) = configured.owner_of(&payment).await? {
+        if let Some(owner) = entry.owner_of(&payment).await? {
             refresh_payment(client, owner).await?;
         }
         if reported.changes.len() >= REPORTED_MAX {

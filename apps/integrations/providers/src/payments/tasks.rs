@@ -8,11 +8,11 @@ use grid_core::Timestamp;
 use outbox::JobAttempt;
 use uuid::Uuid;
 
-use crate::net::budget::RequestPriority;
+use crate::net::budget::Urgency;
 use crate::net::service::RequestError;
 use crate::payments::providers::{
     Attempt, CheckoutPage, ConfiguredProvider, HoldEnd, NewPayment, NewRefund, PaymentDomain,
-    PaymentIds, PaymentStatus, Provider, Providers, RefundStatus, with_provider,
+    PaymentIds, PaymentStatus, Provider, Providers, RefundStatus, dispatch,
 };
 
 /// The attempts that share one idempotency key. Some providers repeat an error for as long as they know the key; by then the effect of
@@ -23,12 +23,9 @@ const BULK_POLL_MS: u64 = 30 * 60_000;
 /// How long a watch waits for the list before it checks whether its job is still needed.
 const WAIT_MAX: Duration = Duration::from_secs(10);
 
-/// The result of waiting for a payment.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum WaitOutcome {
-    /// The payment has ended.
     Done(TaskResult),
-    /// The payment is still open.
     Open,
     /// The payment's status needs a request of its own.
     PollSingly,
@@ -81,7 +78,7 @@ fn latest_attempts(tries: Vec<SentBack>) -> Vec<SentBack> {
 impl ConfiguredProvider {
     /// Closes a payment page if possible, and returns the payment's status.
     async fn end(&self, reference: &str) -> Result<TaskResult, RequestError> {
-        let provider = &self.provider.with_priority(RequestPriority::End);
+        let provider = &self.provider.with_urgency(Urgency::End);
         match provider {
             Provider::Plain(provider) => provider.close(reference).await?,
             Provider::Stripe(provider) => provider.close(reference).await?,
@@ -89,7 +86,7 @@ impl ConfiguredProvider {
             Provider::YooKassa(_) => {}
         }
         // The user may have paid at that moment.
-        let status = with_provider!(provider, api => api.status(reference).await)?;
+        let status = dispatch!(provider, api => api.status(reference).await)?;
         Ok(status.result().unwrap_or(TaskResult::Left))
     }
 
@@ -100,13 +97,12 @@ impl ConfiguredProvider {
         (ids, reference): (PaymentIds<'_>, &str),
         end: HoldEnd,
     ) -> Result<Option<TaskResult>, RequestError> {
-        let provider = &self.provider.with_priority(RequestPriority::Refund);
-        let response = match with_provider!(provider, api => api.end_hold((ids, reference), end).await)
-        {
+        let provider = &self.provider.with_urgency(Urgency::Refund);
+        let response = match dispatch!(provider, api => api.end_hold((ids, reference), end).await) {
             response @ (Ok(()) | Err(RequestError::Rejected { .. })) => response,
             Err(error) => return Err(error),
         };
-        match with_provider!(provider, api => api.status(reference).await)? {
+        match dispatch!(provider, api => api.status(reference).await)? {
             PaymentStatus::Paid => Ok(Some(TaskResult::Paid)),
             PaymentStatus::Declined | PaymentStatus::Lapsed => Ok(Some(TaskResult::Lapsed)),
             PaymentStatus::Open | PaymentStatus::Promised | PaymentStatus::Held => {
@@ -121,11 +117,11 @@ impl ConfiguredProvider {
         is_promised: bool,
         is_expired: bool,
     ) -> Result<Option<TaskResult>, RequestError> {
-        let provider = &self.provider.with_priority(match is_expired {
-            true => RequestPriority::End,
-            false => RequestPriority::Watch,
+        let provider = &self.provider.with_urgency(match is_expired {
+            true => Urgency::End,
+            false => Urgency::Watch,
         });
-        match with_provider!(provider, api => api.status(reference).await)? {
+        match dispatch!(provider, api => api.status(reference).await)? {
             PaymentStatus::Open if is_expired => self.end(reference).await.map(Some),
             PaymentStatus::Promised if !is_promised => Ok(Some(TaskResult::Promised)),
             // The deadline has passed, but a pending bank payment cannot be cancelled.
@@ -135,7 +131,7 @@ impl ConfiguredProvider {
     }
 
     async fn check_on_return(&self, reference: &str) -> Result<Option<TaskResult>, RequestError> {
-        let provider = &self.provider.with_priority(RequestPriority::BuyerReturned);
+        let provider = &self.provider.with_urgency(Urgency::BuyerReturned);
         // When many buyers return at once, one list serves them all.
         let listed = match &self.open_payments {
             Some(open_payments) if !provider.has_room() => {
@@ -147,7 +143,7 @@ impl ConfiguredProvider {
         if listed.is_some() {
             return Ok(listed);
         }
-        let status = with_provider!(provider, api => api.status(reference).await)?;
+        let status = dispatch!(provider, api => api.status(reference).await)?;
         Ok(Some(status.result().unwrap_or(TaskResult::NotYet)))
     }
 
@@ -156,8 +152,8 @@ impl ConfiguredProvider {
         reference: &str,
         refund_id: Uuid,
     ) -> Result<Option<TaskResult>, RequestError> {
-        let provider = &self.provider.with_priority(RequestPriority::Review);
-        let refunds = with_provider!(provider, api => api.refunds(reference).await)?;
+        let provider = &self.provider.with_urgency(Urgency::Review);
+        let refunds = dispatch!(provider, api => api.refunds(reference).await)?;
         let mut refunds = latest_attempts(refunds).into_iter();
         let refund = refunds.find(|refund| refund.refund_id == Some(refund_id));
         match refund.map(|refund| refund.state) {
@@ -170,7 +166,7 @@ impl ConfiguredProvider {
     }
 
     async fn review(&self, reference: &str) -> Result<Gone, RequestError> {
-        let gone = match &self.provider.with_priority(RequestPriority::Review) {
+        let gone = match &self.provider.with_urgency(Urgency::Review) {
             Provider::Plain(provider) => provider.refunds_and_disputes(reference).await?,
             Provider::Stripe(provider) => provider.refunds_and_disputes(reference).await?,
             Provider::YooKassa(provider) => Gone {
@@ -227,8 +223,8 @@ impl ConfiguredProvider {
                     address,
                     return_url,
                 };
-                let provider = &self.provider.with_priority(RequestPriority::Open);
-                let page = with_provider!(provider, api => api.open(&new_payment).await)?;
+                let provider = &self.provider.with_urgency(Urgency::Open);
+                let page = dispatch!(provider, api => api.open(&new_payment).await)?;
                 let CheckoutPage { reference, url } = page;
                 let reference = match self.name {
                     "" => reference,
@@ -268,8 +264,8 @@ impl ConfiguredProvider {
                     items,
                     address,
                 };
-                let provider = &self.provider.with_priority(RequestPriority::Refund);
-                let status = with_provider!(provider, api => api.send_refund(&new_refund).await)?;
+                let provider = &self.provider.with_urgency(Urgency::Refund);
+                let status = dispatch!(provider, api => api.send_refund(&new_refund).await)?;
                 Ok(status.result())
             }
             Task::Follow { refund_id, .. } => self.poll_refund(reference, *refund_id).await,
@@ -278,7 +274,7 @@ impl ConfiguredProvider {
                 Ok(Some(TaskResult::Reviewed(gone)))
             }
             Task::Receipt { money, items, .. } => {
-                let is_issued = match &self.provider.with_priority(RequestPriority::Refund) {
+                let is_issued = match &self.provider.with_urgency(Urgency::Refund) {
                     Provider::YooKassa(provider) => {
                         provider
                             .issue_final_receipt((ids, reference), (*money, items), address)
@@ -338,14 +334,11 @@ impl Providers {
                 Attempt::Rejected(text.to_owned())
             });
         }
-        let configured = match task {
+        let entry = match task {
             Task::Open { money, .. } => self.for_currency(money.currency),
-            _ => self
-                .all
-                .iter()
-                .find(|configured| configured.name.is_empty()),
+            _ => self.all.iter().find(|entry| entry.name.is_empty()),
         };
-        configured.map(|configured| (configured, "")).ok_or_else(|| {
+        entry.map(|entry| (entry, "")).ok_or_else(|| {
             tracing::warn!(payment = %task.payment_id(), "no configured provider accepts this payment; see [payments]");
             Attempt::Done(TaskResult::Declined)
         })
@@ -353,8 +346,8 @@ impl Providers {
 
     /// The user whose email address a task needs for a receipt. `owner` is the wallet's owner, for a task of a wallet.
     pub(crate) fn addressee(&self, task: &Task, owner: Option<UserId>) -> Option<UserId> {
-        let (configured, _) = self.provider_of(task).ok()?;
-        let Provider::YooKassa(provider) = &configured.provider else {
+        let (entry, _) = self.provider_of(task).ok()?;
+        let Provider::YooKassa(provider) = &entry.provider else {
             return None;
         };
         let buyer = match task {
@@ -397,7 +390,7 @@ impl Providers {
         (domain, task): (PaymentDomain, &Task),
         address: Option<&str>,
     ) -> Attempt {
-        let (configured, reference) = match self.provider_of(task) {
+        let (entry, reference) = match self.provider_of(task) {
             Ok(found) => found,
             Err(attempt) => return attempt,
         };
@@ -411,10 +404,8 @@ impl Providers {
         let return_url = self.return_url_for((domain, job.entity), task);
         let to = (return_url.as_str(), address);
         let began = Instant::now();
-        let done = configured
-            .run_task((task, reference), (ids, job.now), to)
-            .await;
-        configured.record(request_kind(task), began, &done);
+        let done = entry.run_task((task, reference), (ids, job.now), to).await;
+        entry.record(request_kind(task), began, &done);
         match done {
             Ok(Some(result)) => Attempt::Done(result),
             Ok(None) => Attempt::NotYet,
@@ -437,7 +428,7 @@ impl Providers {
     /// Whether the open payments of a task's provider are polled in bulk.
     pub(crate) fn polls_in_bulk(&self, task: &Task) -> bool {
         let found = self.provider_of(task);
-        found.is_ok_and(|(configured, _)| configured.open_payments.is_some())
+        found.is_ok_and(|(entry, _)| entry.open_payments.is_some())
     }
 
     /// Waits for a payment to end, at a provider whose open payments are polled together. `since` is the start of its polling.
@@ -455,13 +446,13 @@ impl Providers {
         else {
             return WaitOutcome::PollSingly;
         };
-        let Some((configured, reference)) = self.by_reference(reference) else {
+        let Some((entry, reference)) = self.by_reference(reference) else {
             return WaitOutcome::PollSingly;
         };
         let left = until.map_or(WAIT_MAX, |until| {
             Duration::from_millis(until.millis_since(now))
         });
-        let (Some(open_payments), false) = (&configured.open_payments, left.is_zero()) else {
+        let (Some(open_payments), false) = (&entry.open_payments, left.is_zero()) else {
             return WaitOutcome::PollSingly;
         };
         if now.millis_since(since) > BULK_POLL_MS {

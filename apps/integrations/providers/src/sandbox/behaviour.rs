@@ -34,7 +34,6 @@ pub struct Behaviour {
     pub fails_percent: u8,
     /// The duration of a simulated outage.
     pub away_ms: u64,
-    /// Whether refunds are rejected.
     pub refuses_refunds: bool,
     /// The receiver of webhooks.
     pub news: Option<WebhookEndpoint>,
@@ -139,7 +138,6 @@ impl Requests {
     }
 }
 
-/// The planned outcome of a payment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct PlannedOutcome {
     pub(super) after_ms: u64,

@@ -51,7 +51,6 @@ impl<T: Copy> ScheduledState<T> {
     }
 }
 
-/// A payment in the ledger.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(super) struct StoredPayment {
     pub(super) payment_id: Uuid,
@@ -89,7 +88,6 @@ pub(super) struct StoredPayment {
 /// A refund, which may be pending or failed.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(super) struct StoredRefund {
-    /// The sandbox's ID.
     #[serde(default)]
     pub(super) reference: String,
     /// The grid's ID; absent for a refund made outside the grid.
@@ -257,7 +255,6 @@ impl Ledger {
         Ok((reference, stored, true))
     }
 
-    /// The current state of a payment.
     pub(super) fn get(&self, reference: &str) -> Option<StoredPayment> {
         let stored = self.payments.get(reference)?;
         Some(stored.clone().with_due_states(now_ms()))

@@ -52,7 +52,6 @@ struct Provider {
     behaviour: Mutex<Behaviour>,
 }
 
-/// A running sandbox.
 #[derive(Debug)]
 pub struct Sandbox {
     /// The base URL, such as `http://127.0.0.1:40123`.
@@ -334,7 +333,6 @@ async fn release(
     Ok(provider.payment_response(&reference, &stored, stored.state))
 }
 
-/// A payment with its reference.
 #[derive(Serialize)]
 struct Entry<'a> {
     reference: &'a str,

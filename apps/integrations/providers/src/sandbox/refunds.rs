@@ -18,7 +18,6 @@ use super::Provider;
 use super::book::{ScheduledState, StoredDispute, StoredPayment, StoredRefund, now_ms};
 use crate::payments::plain::{ChangedPayment, Changes, RefundRequest, State};
 
-/// An action in the provider's dashboard.
 #[derive(Debug, Default, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub(super) struct DashboardAction {
@@ -120,7 +119,6 @@ pub(super) async fn dispute(
     Ok(provider.payment_response(&reference, &stored, stored.state))
 }
 
-/// The query of `GET /changes`.
 #[derive(Debug, Deserialize)]
 pub(super) struct ChangesQuery {
     #[serde(default)]

@@ -10,7 +10,7 @@ use app_rules::auctions::saleroom::label_key;
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
 
-use crate::amount::{self, DecimalConvention, DecimalSign, NotAnAmount, ParsedAmount};
+use crate::amount::{self, DecimalSign, NotAnAmount, Notation, ParsedAmount};
 use crate::columns::Field;
 use crate::columns::Kind::{Amount, Exact, Time};
 use crate::plain_text::{one_line, plain_text, strip_zero_fraction, title_from};
@@ -190,9 +190,9 @@ pub fn read(
     let mut reader = Reader::new(table, defaults, name_field);
     let parsed_amounts = entries.iter().flat_map(|entry| reader.amounts(entry));
     let parsed_amounts: Vec<ParsedAmount> = parsed_amounts.collect();
-    reader.decimal_convention = match defaults.decimal {
-        Some(sign) => DecimalConvention::Known(sign),
-        None => amount::decimal_convention(&parsed_amounts, table.usual_decimal),
+    reader.notation = match defaults.decimal {
+        Some(sign) => Notation::Known(sign),
+        None => amount::notation(&parsed_amounts, table.usual_decimal),
     };
     let mut lots = Vec::with_capacity(entries.len());
     for entry in &entries {
@@ -352,7 +352,7 @@ struct Reader<'a> {
     currency: Currency,
     /// The currencies that the headings of amounts name.
     signs: Vec<&'a str>,
-    decimal_convention: DecimalConvention,
+    notation: Notation,
 }
 
 impl<'a> Reader<'a> {
@@ -365,7 +365,7 @@ impl<'a> Reader<'a> {
             name_field,
             currency: defaults.currency.or(from_heading).unwrap_or_else(euro),
             signs,
-            decimal_convention: DecimalConvention::Usual(table.usual_decimal),
+            notation: Notation::Usual(table.usual_decimal),
         }
     }
 
@@ -396,8 +396,8 @@ impl<'a> Reader<'a> {
                 "the heading says {sign}, and the lot is in {currency}"
             ));
         }
-        let minor = amount::read(text, currency)
-            .and_then(|read| read.minor(self.decimal_convention, currency));
+        let minor =
+            amount::read(text, currency).and_then(|read| read.minor(self.notation, currency));
         minor.map_err(|error| match error {
             NotAnAmount::Ambiguous(..) => {
                 format!("{text} {error}, or say --decimal point or --decimal comma")

@@ -14,9 +14,7 @@ const CELL_BYTES: u64 = 24;
 const ROW_BYTES: u64 = 96;
 /// The memory of a parsed format, in bytes per byte of its code.
 const FORMAT_BYTES: u64 = 64;
-/// The most columns of a sheet.
 const COLUMNS_MAX: usize = 2_048;
-/// The most sheets of a workbook.
 pub(super) const SHEETS_MAX: usize = 1_000;
 
 pub(super) fn unreadable(error: impl std::fmt::Display) -> String {
@@ -113,7 +111,6 @@ impl Workbook {
     }
 }
 
-/// The content of a cell.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Cell {
     /// Empty for a number, whose text is made when it is needed.

@@ -18,7 +18,7 @@ use serde::de::DeserializeOwned;
 use serde_json::Value;
 use uuid::Uuid;
 
-use crate::net::budget::{Budget, Limits, RequestPriority};
+use crate::net::budget::{Budget, Limits, Urgency};
 use crate::net::service::{RequestError, Service, unknown_status};
 use crate::payments::providers::{
     CheckoutPage, HOLD_MARK, HoldEnd, NewPayment, PaymentIds, PaymentStatus,
@@ -124,9 +124,9 @@ impl Stripe {
         })
     }
 
-    pub(crate) fn with_priority(&self, priority: RequestPriority) -> Self {
+    pub(crate) fn with_urgency(&self, urgency: Urgency) -> Self {
         Self {
-            service: self.service.with_priority(priority),
+            service: self.service.with_urgency(urgency),
             payment_methods: self.payment_methods.clone(),
         }
     }

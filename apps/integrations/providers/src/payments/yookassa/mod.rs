@@ -22,14 +22,13 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use uuid::Uuid;
 
-use crate::net::budget::{Budget, Limits, RequestPriority};
+use crate::net::budget::{Budget, Limits, Urgency};
 use crate::net::service::{RequestError, Service, unknown_status};
 use crate::payments::providers::{
     Change, CheckoutPage, HOLD_MARK, HoldEnd, NewPayment, NewRefund, PaymentIds, PaymentOwner,
     PaymentStatus, RefundStatus,
 };
 
-/// The longest description, in characters.
 const DESCRIPTION_CHARS_MAX: usize = 128;
 /// The request rates, per second. YooKassa documents no limit, and responds with an error if they are too high.
 const LIMITS: Limits = Limits {
@@ -192,9 +191,9 @@ impl YooKassa {
         })
     }
 
-    pub(crate) fn with_priority(&self, priority: RequestPriority) -> Self {
+    pub(crate) fn with_urgency(&self, urgency: Urgency) -> Self {
         Self {
-            service: self.service.with_priority(priority),
+            service: self.service.with_urgency(urgency),
             ..self.clone()
         }
     }

@@ -11,7 +11,6 @@ use serde_json::{Value, json};
 
 use super::Amount;
 
-/// The longest name of an item, in characters.
 const ITEM_CHARS_MAX: usize = 128;
 /// The most items of a receipt that YooKassa issues itself. Third-party tills take 100.
 const ITEMS_MAX: usize = 80;

@@ -8,9 +8,7 @@ use tokio::net::{TcpListener, TcpStream};
 
 /// The longest line, in bytes: more than the standard's thousand.
 const LINE_BYTES_MAX: u64 = 8_192;
-/// The largest mail, in bytes.
 const MAIL_BYTES_MAX: usize = 20 << 20;
-/// The idle timeout of a connection.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// An SMTP server for tests, which hands each email to `on_email` until the program ends.
