@@ -3,6 +3,7 @@
 //! sqlx has a derive macro for the mapping, but using it compiles sqlx and its dependencies a second time.
 
 /// Declares a struct and implements `FromRow` for it.
+#[macro_export]
 macro_rules! read_by_name {
     (
         $(#[$attribute:meta])*
@@ -23,15 +24,15 @@ macro_rules! read_by_name {
     };
 }
 
-pub(crate) fn partition_number(partition: u32) -> i32 {
+pub fn partition_number(partition: u32) -> i32 {
     i32::try_from(partition).unwrap_or(i32::MAX)
 }
 
-pub(crate) fn log_index(index: u64) -> i64 {
+pub fn log_index(index: u64) -> i64 {
     i64::try_from(index).unwrap_or(i64::MAX)
 }
 
 /// The inverse of `log_index`.
-pub(crate) fn index_of(column: i64) -> u64 {
+pub fn index_of(column: i64) -> u64 {
     u64::try_from(column).unwrap_or(0)
 }

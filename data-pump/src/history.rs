@@ -1,4 +1,4 @@
-//! Reads the full history of one auction, event, sale with lots or entity of a deployed unit from the database.
+//! Reads the full history of one entity from the database.
 //!
 //! ```text
 //!   changes ─────────────┐
@@ -15,12 +15,8 @@
 //!
 //! This module never writes. It does not reconstruct the messages that clients received: that is the gateway's job.
 
-#[cfg(test)]
-mod tests;
-
 use std::ops::ControlFlow;
 
-use app_rules::Change;
 use async_recursion::async_recursion;
 use futures_util::TryStreamExt;
 use grid_core::{PartitionId, Timestamp};
@@ -75,7 +71,7 @@ pub struct HistoryReach {
 
 /// A change event read from the database, with its log position.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct StoredChange {
+pub struct StoredChange<C> {
     /// Index of the log entry.
     pub index: u64,
     /// Position among the entry's changes, from 0.
@@ -83,10 +79,10 @@ pub struct StoredChange {
     /// Timestamp of the log entry.
     pub at: Timestamp,
     /// The decoded change event.
-    pub change: Change,
+    pub change: C,
 }
 
-/// The history of one auction, event or sale, as of the time when it was opened.
+/// The history of one entity, as of the time when it was opened.
 #[derive(Debug)]
 pub struct StoredHistory {
     connection: PgConnection,
@@ -97,7 +93,9 @@ pub struct StoredHistory {
     is_of_unit: bool,
 }
 
-async fn connect(database_url: &str) -> Result<PgConnection, HistoryError> {
+/// Begins the transaction in which a history is located and read.
+#[async_recursion]
+pub async fn connect(database_url: &str) -> Result<PgConnection, HistoryError> {
     let address = Address::parse(database_url)?;
     let mut connection = address.connect("spacegrid-replay").await?;
     connection.execute(SESSION).await?;
@@ -122,66 +120,23 @@ impl HistoryReach {
 }
 
 impl StoredHistory {
-    /// Opens an entity's history. Returns `None` if the database has no data for the entity.
-    ///
-    /// # Errors
-    /// See [`HistoryError`].
-    #[async_recursion]
-    pub async fn open(database_url: &str, entity: Uuid) -> Result<Option<Self>, HistoryError> {
-        let mut connection = connect(database_url).await?;
-        let found: Option<(Uuid, i32, i64)> = sqlx::query_as(
-            "SELECT c.grid_id, c.partition, c.applied_index FROM pump_checkpoint c WHERE c.partition = (
-                 SELECT partition FROM auctions WHERE auction_id = $1
-                 UNION SELECT partition FROM events WHERE event_id = $1
-                 UNION SELECT partition FROM records WHERE kind = 'sale' AND entity = $1
-                 UNION SELECT partition FROM dead_letter WHERE entity = $1
-                 UNION SELECT partition FROM dead_letter_dropped WHERE entity = $1 AND reason <> 'left_out'
-                 LIMIT 1)",
-        )
-        .bind(entity)
-        .fetch_optional(&mut connection)
-        .await?;
-        let Some(checkpoint) = found else {
-            return Ok(None);
-        };
-        // An entity has no changes before its creation. An auction has none after its end, unless its row has a later version. If
-        // the creation or the end is dead-lettered, that side of the range is unbounded. The kinds match the index
-        // `changes_lives`.
-        let (begin, end): (Option<i64>, Option<i64>) = sqlx::query_as(
-            "SELECT min(log_index) FILTER (WHERE kind IN ('event_created', 'auction_created')),
-                    max(greatest(log_index, (SELECT version FROM auctions WHERE auction_id = $1)))
-                    FILTER (WHERE kind IN ('auction_ended', 'auction_cancelled'))
-             FROM changes WHERE entity = $1
-             AND kind IN ('event_created', 'auction_created', 'auction_ended', 'auction_cancelled')",
-        )
-        .bind(entity)
-        .fetch_one(&mut connection)
-        .await?;
-        // The kinds match the indexes `changes_saleroom`, `changes_sale_office` and `changes_live`.
-        // An auction has such changes after its end, for its invoice.
-        let (first, last): (Option<i64>, Option<i64>) = sqlx::query_as(
-            "SELECT min(log_index), max(log_index) FROM changes WHERE entity = $1
-             AND (kind IN ('sale_set', 'sale_changed', 'lot_listed', 'lot_opened', 'lot_step', 'promoter_drew',
-                          'paddle_changed', 'invoice_changed', 'lot_settled')
-                  OR kind IN ('sale_corrected', 'statement_issued', 'seller_paid')
-                  OR kind IN ('clerk_acted', 'live_bid_recorded', 'ring_changed', 'video_recorded'))",
-        )
-        .bind(entity)
-        .fetch_one(&mut connection)
-        .await?;
-        Ok(Some(Self {
+    /// `checkpoint` has the grid, partition and applied index. The entity has no changes outside the log indexes `life`.
+    pub fn new(
+        connection: PgConnection,
+        entity: Uuid,
+        checkpoint: (Uuid, i32, i64),
+        life: (i64, i64),
+    ) -> Self {
+        Self {
             connection,
             entity,
             reach: HistoryReach::from_checkpoint(checkpoint),
-            life: (
-                begin.or(first).unwrap_or(0),
-                end.max(last).unwrap_or(i64::MAX),
-            ),
+            life,
             is_of_unit: false,
-        }))
+        }
     }
 
-    /// Like [`Self::open`], for the entity of a deployed unit with this partition key. The entity may have been deleted.
+    /// Opens the history of a deployed unit's entity, which may have been deleted. `None` if the database has none.
     ///
     /// # Errors
     /// See [`HistoryError`].
@@ -202,11 +157,8 @@ impl StoredHistory {
         .fetch_optional(&mut connection)
         .await?;
         Ok(found.map(|checkpoint| Self {
-            connection,
-            entity,
-            reach: HistoryReach::from_checkpoint(checkpoint),
-            life: (0, i64::MAX),
             is_of_unit: true,
+            ..Self::new(connection, entity, checkpoint, (0, i64::MAX))
         }))
     }
 
@@ -220,9 +172,10 @@ impl StoredHistory {
     ///
     /// # Errors
     /// See [`HistoryError`].
-    pub async fn read(
+    pub async fn read<C>(
         mut self,
-        mut take: impl FnMut(StoredChange) -> ControlFlow<()>,
+        decode: impl Fn(&str) -> serde_json::Result<C>,
+        mut take: impl FnMut(StoredChange<C>) -> ControlFlow<()>,
     ) -> Result<(), HistoryError> {
         let kinds = if self.is_of_unit { OF_UNITS } else { "" };
         // A `seat_sold_twice` dead letter is only a note: its change is also in `changes`.
@@ -242,11 +195,10 @@ impl StoredHistory {
         .bind(self.life.1)
         .fetch(&mut self.connection);
         while let Some((log_index, seq, at_ms, payload)) = rows.try_next().await? {
-            let change =
-                serde_json::from_str(&payload).map_err(|source| HistoryError::Unreadable {
-                    place: format!("{}:{log_index}:{seq}", self.reach.partition),
-                    source,
-                })?;
+            let change = decode(&payload).map_err(|source| HistoryError::Unreadable {
+                place: format!("{}:{log_index}:{seq}", self.reach.partition),
+                source,
+            })?;
             let change = StoredChange {
                 index: u64::try_from(log_index).unwrap_or(0),
                 seq: u32::try_from(seq).unwrap_or(0),

@@ -6,7 +6,7 @@
 //!                            └◄── reopen at the checkpoint ◄─────── any outcome but a clean commit
 //! ```
 //!
-//! [`pump`] is the engine, and [`projections`] maps changes to the tables of each area. [`database`] connects to a server or
+//! [`pump`] is the engine, and an [`Application`] maps changes to rows. [`database`] connects to a server or
 //! starts one.
 //!
 //! Invariants:
@@ -19,9 +19,16 @@
 //!
 //! The pump makes no business decisions, and commands do not wait for it.
 
-#[macro_use]
-mod columns;
+#![allow(missing_docs, reason = "only this workspace uses the crate")]
 
+// The test fixtures are also compiled in the applications' crate.
+#[cfg(test)]
+extern crate self as data_pump;
+
+#[macro_use]
+pub mod columns;
+
+mod application;
 pub mod archive;
 pub mod audit;
 pub mod bare_rate;
@@ -29,9 +36,25 @@ pub mod database;
 pub mod export;
 pub mod history;
 pub mod line_files;
-mod projections;
+mod no_apps;
+pub mod projections;
 pub mod pump;
 pub mod reports;
 pub mod schema;
 mod unit_views;
 pub mod verify;
+
+pub use application::{Application, Schema, SqlFile};
+
+/// For tests that write an application's changes without a grid.
+#[doc(hidden)]
+pub mod internals {
+    pub use crate::archive::left_out::drop_changes;
+    pub use crate::archive::log_archiver::LogArchiver;
+    pub use crate::audit::signing::Signing;
+    pub use crate::projections::rows::WriteOutcome;
+    pub use crate::pump::connections::Connections;
+    pub use crate::pump::service_stats::{Gateway, write as write_request_stats};
+    pub use crate::pump::transaction::WritePosition;
+    pub use crate::schema::months::maintain_months;
+}

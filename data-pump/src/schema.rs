@@ -13,9 +13,10 @@ mod tests;
 use async_recursion::async_recursion;
 use sqlx::{Connection, PgConnection};
 
-use crate::database::{DatabaseError, SERVER_MAJOR_MIN, Verdict, explain, judge};
+use crate::application::Application;
+use crate::database::{Address, DatabaseError, SERVER_MAJOR_MIN, Verdict, explain, judge};
 use crate::reports::{LOCK_VIEWS, RoleState, ensure_role, grant_views, install_views};
-use migrations::MIGRATOR;
+pub use migrations::migrator;
 
 /// A migration may run for any length of time. Its wait for a lock is limited, because other sessions queue behind it.
 const MIGRATION_TIMEOUTS: &str = "SET statement_timeout = 0; SET lock_timeout = '60s'";
@@ -36,6 +37,13 @@ pub enum SchemaError {
     /// next attempt reruns the migration.
     #[error("migration {} of the tables did not end: {}", .1, explain(.0))]
     Unfinished(#[source] sqlx::Error, i64),
+    /// The database was created with the other value of `cluster.apps`.
+    #[error(
+        "the database was created by a grid with cluster.apps = {has_apps}, and this grid has {}; give this grid a new, \
+         empty database, or start the grid that the database belongs to",
+        !has_apps
+    )]
+    OtherKind { has_apps: bool },
     /// The server is too old. Upgrade it.
     #[error("PostgreSQL {found} is too old; {SERVER_MAJOR_MIN} or newer is needed")]
     TooOld {
@@ -51,7 +59,7 @@ impl SchemaError {
         match self {
             Self::Database(_) => true,
             Self::Unfinished(error, _) => judge(error) == Verdict::Retry,
-            Self::Migration(_) | Self::TooOld { .. } => false,
+            Self::Migration(_) | Self::OtherKind { .. } | Self::TooOld { .. } => false,
         }
     }
 }
@@ -61,7 +69,10 @@ impl SchemaError {
 /// # Errors
 /// See [`SchemaError`]. No step is left half applied. Close the connection after an error: it may hold the migration lock.
 #[async_recursion]
-pub async fn migrate(connection: &mut PgConnection) -> Result<RoleState, SchemaError> {
+pub async fn migrate(
+    application: &dyn Application,
+    connection: &mut PgConnection,
+) -> Result<RoleState, SchemaError> {
     let version: String = sqlx::query_scalar("SHOW server_version")
         .fetch_one(&mut *connection)
         .await?;
@@ -70,10 +81,10 @@ pub async fn migrate(connection: &mut PgConnection) -> Result<RoleState, SchemaE
     {
         return Err(SchemaError::TooOld { found });
     }
-    if !has_all_migrations(connection).await? {
-        make_tables(connection).await?;
+    if !has_all_migrations(application, connection).await? {
+        make_tables(application, connection).await?;
     }
-    let state = create_views(connection).await?;
+    let state = create_views(application, connection).await?;
     match &state {
         RoleState::Ready => {}
         RoleState::Missing { statement } => tracing::warn!(
@@ -89,8 +100,30 @@ pub async fn migrate(connection: &mut PgConnection) -> Result<RoleState, SchemaE
     Ok(state)
 }
 
+/// Whether the database and its log archive belong to a grid with the applications; `None` before the first migration.
+#[async_recursion]
+pub async fn has_apps(database_url: &str) -> Result<Option<bool>, sqlx::Error> {
+    let address = Address::parse(database_url)?;
+    let mut connection = address.connect("spacegrid-look").await?;
+    let has_apps = read_has_apps(&mut connection).await?;
+    connection.close().await?;
+    Ok(has_apps)
+}
+
+async fn read_has_apps(connection: &mut PgConnection) -> Result<Option<bool>, sqlx::Error> {
+    sqlx::query_scalar(
+        "SELECT CASE WHEN to_regclass('grid_without_apps') IS NOT NULL THEN false
+                     WHEN to_regclass('pump_checkpoint') IS NOT NULL THEN true END",
+    )
+    .fetch_one(connection)
+    .await
+}
+
 /// Whether all migrations are applied. This is true at nearly every start, and then no lock is needed.
-async fn has_all_migrations(connection: &mut PgConnection) -> Result<bool, sqlx::Error> {
+async fn has_all_migrations(
+    application: &dyn Application,
+    connection: &mut PgConnection,
+) -> Result<bool, sqlx::Error> {
     let has_any: bool = sqlx::query_scalar("SELECT to_regclass('_sqlx_migrations') IS NOT NULL")
         .fetch_one(&mut *connection)
         .await?;
@@ -101,7 +134,8 @@ async fn has_all_migrations(connection: &mut PgConnection) -> Result<bool, sqlx:
         sqlx::query_as("SELECT version, checksum FROM _sqlx_migrations WHERE success ORDER BY 1")
             .fetch_all(connection)
             .await?;
-    let known = MIGRATOR
+    let migrator = migrator(application);
+    let known = migrator
         .iter()
         .map(|known| (known.version, &*known.checksum));
     Ok(known.eq(applied
@@ -109,7 +143,10 @@ async fn has_all_migrations(connection: &mut PgConnection) -> Result<bool, sqlx:
         .map(|(version, sum)| (*version, sum.as_slice()))))
 }
 
-async fn make_tables(connection: &mut PgConnection) -> Result<(), SchemaError> {
+async fn make_tables(
+    application: &dyn Application,
+    connection: &mut PgConnection,
+) -> Result<(), SchemaError> {
     let (statement_timeout, lock_timeout): (String, String) = sqlx::query_as(
         "SELECT current_setting('statement_timeout'), current_setting('lock_timeout')",
     )
@@ -125,8 +162,15 @@ async fn make_tables(connection: &mut PgConnection) -> Result<(), SchemaError> {
         tracing::debug!(%error, "the server will not abort a migration whose node disconnects");
     }
     let lock = migration_lock::take(connection).await?;
+    if let Some(has_apps) = read_has_apps(connection).await?
+        && has_apps != application.has_apps()
+    {
+        lock.end(connection).await?;
+        return Err(SchemaError::OtherKind { has_apps });
+    }
     tracing::info!("the database's tables are brought up to date");
-    let migrated = MIGRATOR.run_direct(None, &mut *connection, false).await;
+    let migrator = migrator(application);
+    let migrated = migrator.run_direct(None, &mut *connection, false).await;
     migrated.map_err(|error| match error {
         sqlx::migrate::MigrateError::Execute(error) => SchemaError::Database(error),
         sqlx::migrate::MigrateError::ExecuteMigration(error, version) => {
@@ -145,26 +189,15 @@ async fn make_tables(connection: &mut PgConnection) -> Result<(), SchemaError> {
     Ok(())
 }
 
-async fn create_views(connection: &mut PgConnection) -> Result<RoleState, sqlx::Error> {
+async fn create_views(
+    application: &dyn Application,
+    connection: &mut PgConnection,
+) -> Result<RoleState, sqlx::Error> {
     let has_role = ensure_role(connection).await?;
-    install_views(connection).await?;
+    install_views(application, connection).await?;
     let mut transaction = connection.begin().await?;
     sqlx::raw_sql(LOCK_VIEWS).execute(&mut *transaction).await?;
-    let state = grant_views(&mut transaction, has_role).await?;
+    let state = grant_views(application, &mut transaction, has_role).await?;
     transaction.commit().await?;
     Ok(state)
-}
-
-/// Migrates up to `version`, as an older build would. Creates no report views.
-#[cfg(test)]
-pub(crate) async fn migrate_to(
-    connection: &mut PgConnection,
-    version: i64,
-) -> Result<(), sqlx::migrate::MigrateError> {
-    let older = MIGRATOR
-        .iter()
-        .filter(|migration| migration.version <= version);
-    sqlx::migrate::Migrator::with_migrations(older.cloned().collect())
-        .run_direct(None, &mut *connection, false)
-        .await
 }

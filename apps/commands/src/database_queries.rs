@@ -6,6 +6,8 @@ use anyhow::Context as _;
 use app_checks::database_query::{
     ComparisonResult, DatabaseQuery, Places, WrittenOrder, WrittenSale,
 };
+use app_sql::resync::EntityKind;
+use app_sql::verify;
 use cli_platform::commands::sql::database;
 use cli_platform::common::cause::Cause;
 use cli_platform::comparison::{await_written, database as unreadable};
@@ -15,7 +17,7 @@ use cli_shared::failure::{ErrorReport, Failure, error_report};
 use cli_shared::output::Output;
 use data_pump::bare_rate;
 use data_pump::database::{Hidden, PrivateServer};
-use data_pump::pump::{EntityKind, PumpOperator};
+use data_pump::pump::PumpOperator;
 use data_pump::verify::{DatabaseError, Verifier};
 use serde::Serialize;
 use serde_json::{Value, json};
@@ -82,7 +84,7 @@ impl QueryHandler<'_> {
             }
             DatabaseQuery::Orders { event_id } => {
                 let (_, verifier) = self.verifier().await?;
-                let rows = read(verifier.orders(event_id).await)?;
+                let rows = read(verify::orders(verifier, event_id).await)?;
                 let orders = rows.into_iter().map(|row| WrittenOrder {
                     order_id: row.order_id,
                     stage: row.stage,
@@ -96,7 +98,7 @@ impl QueryHandler<'_> {
                 let sale = (EntityKind::Event, event_id);
                 let differences = self.compare(sale, patience).await?;
                 let (_, verifier) = self.verifier().await?;
-                let count = count(read(verifier.seat_counts(event_id).await)?.held);
+                let count = count(read(verify::seat_counts(verifier, event_id).await)?.held);
                 done(ComparisonResult { differences, count })
             }
             DatabaseQuery::Bids {
@@ -106,7 +108,7 @@ impl QueryHandler<'_> {
                 let auction = (EntityKind::Auction, auction_id);
                 let differences = self.compare(auction, patience).await?;
                 let (_, verifier) = self.verifier().await?;
-                let written = read(verifier.auction(auction_id).await)?;
+                let written = read(verify::auction(verifier, auction_id).await)?;
                 let count = written.map_or(0, |auction| count(auction.bids));
                 done(ComparisonResult { differences, count })
             }
@@ -162,7 +164,7 @@ impl QueryHandler<'_> {
     async fn verifier(&mut self) -> anyhow::Result<(&Api, &mut Verifier)> {
         let verifier = match self.verifier.take() {
             Some(verifier) => verifier,
-            None => read(Verifier::connect_when_there(&self.url()?).await)?,
+            None => read(Verifier::connect_lazily(&self.url()?).await)?,
         };
         Ok((&self.api, self.verifier.insert(verifier)))
     }
@@ -185,9 +187,9 @@ impl QueryHandler<'_> {
         let sale = (EntityKind::Event, event_id);
         let differences = self.compare(sale, patience).await?;
         let (_, verifier) = self.verifier().await?;
-        let sold_twice = count(read(verifier.seats_sold_twice(event_id).await)?);
-        let tickets = read(verifier.tickets(event_id).await)?;
-        let totals = read(verifier.sale_totals(event_id).await)?;
+        let sold_twice = count(read(verify::seats_sold_twice(verifier, event_id).await)?);
+        let tickets = read(verify::tickets(verifier, event_id).await)?;
+        let totals = read(verify::sale_totals(verifier, event_id).await)?;
         Ok(WrittenSale {
             differences,
             tickets: tickets.iter().map(|ticket| ticket.ticket_id).collect(),

@@ -3,6 +3,8 @@
 mod accounts;
 mod archive;
 mod auctions;
+#[cfg(test)]
+mod chart_tests;
 mod cli;
 mod comparison;
 mod database_queries;
@@ -18,21 +20,27 @@ mod ticketing;
 mod up;
 mod video;
 
+use std::path::Path;
+
 use app_rules::Unit;
 use clap::ArgMatches;
 use cli_platform::application::{AppCommand, Application, NodeServices, Task};
+use cli_platform::commands::audit::proof::ProofArgs;
 use cli_platform::commands::sql::replay::ReplayArgs;
 use cli_platform::commands::up::extension::{Extension, Startup};
 use cli_platform::comparison::{ComparedCounts, Entities, Totals, Verification};
 use cli_platform::doctor::Finding;
 use cli_shared::api::Api;
 use cli_shared::context::Context;
+use data_pump::audit::Subject;
+use data_pump::history::{HistoryError, StoredHistory};
+use data_pump::pump::{StartTasks, Uploader};
+use data_pump::verify::{DatabaseError, Verifier, WrittenRecord};
 use futures_util::TryFutureExt as _;
 use gateway::Gateway;
 use grid::{GridClient, NodeStatus};
 use grid_config::Settings;
 use outbox::Progress;
-use processing_unit::UnitKind;
 use serde_json::Value;
 use uuid::Uuid;
 
@@ -41,8 +49,16 @@ use uuid::Uuid;
 pub struct Apps;
 
 impl Application for Apps {
-    fn kind(&self) -> &'static dyn UnitKind {
-        &app_rules::WithApps
+    fn sql(&self) -> &'static dyn data_pump::Application {
+        &app_sql::Apps
+    }
+
+    fn pump_tasks(&self) -> Option<StartTasks> {
+        Some(app_sql::start_tasks)
+    }
+
+    fn uploader(&self, gateway: &Gateway, directory: &Path) -> Option<Uploader> {
+        Some(server::purchase_uploader(gateway, directory))
     }
 
     fn extend_command_line(&self, grid: clap::Command) -> clap::Command {
@@ -86,11 +102,36 @@ impl Application for Apps {
     }
 
     fn verify_totals<'a>(&self, run: &'a mut Verification<'_>) -> Task<'a, Option<Totals>> {
-        Box::pin(comparison::money::verify(run).map_ok(Some))
+        Box::pin(comparison::money::check(run).map_ok(Some))
+    }
+
+    fn verify_archive<'a>(&self, run: &'a mut Verification<'_>) -> Task<'a, ()> {
+        Box::pin(comparison::find_lost_packs(run))
+    }
+
+    fn scan_records<'a>(
+        &self,
+        verifier: &'a mut Verifier,
+        partition: u32,
+        requests: Vec<Uuid>,
+        visit: &'a mut (dyn FnMut(WrittenRecord) + Send),
+    ) -> Task<'a, (), DatabaseError> {
+        Box::pin(app_sql::verify::scan_records(
+            verifier, partition, requests, visit,
+        ))
     }
 
     fn entities<'a>(&self, api: &'a Api, only: Option<Uuid>) -> Task<'a, Entities> {
         Box::pin(comparison::entities::list(api, only))
+    }
+
+    fn proof_subject(&self, args: &ProofArgs) -> Option<Subject> {
+        let bid = args.bid.map(app_sql::audit::bid);
+        bid.or(args.ticket.map(app_sql::audit::ticket))
+    }
+
+    fn history<'a>(&self, url: &'a str, id: Uuid) -> Task<'a, Option<StoredHistory>, HistoryError> {
+        Box::pin(app_sql::history::open(url, id))
     }
 
     fn replay<'a>(&self, context: &'a Context, args: &'a ReplayArgs) -> Task<'a, ()> {

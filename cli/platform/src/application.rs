@@ -1,6 +1,7 @@
 //! The seam between the platform's commands and the applications.
 
 use std::fmt::Debug;
+use std::path::Path;
 use std::sync::Arc;
 
 use app_rules::Unit;
@@ -9,6 +10,10 @@ use cli_shared::api::Api;
 use cli_shared::context::Context;
 use cli_shared::data_dir::SECRET_BYTES;
 use cli_shared::failure::Failure;
+use data_pump::audit::Subject;
+use data_pump::history::{HistoryError, StoredHistory};
+use data_pump::pump::{StartTasks, Uploader};
+use data_pump::verify::{DatabaseError, Verifier, WrittenRecord};
 use futures_util::future::{LocalBoxFuture, err, ok};
 use gateway::Gateway;
 use grid::{GridClient, NodeStatus};
@@ -18,12 +23,13 @@ use processing_unit::{NoApps, UnitKind};
 use serde_json::Value;
 use uuid::Uuid;
 
+use crate::commands::audit::proof::ProofArgs;
 use crate::commands::sql::replay::ReplayArgs;
 use crate::commands::up::extension::{Extension, Startup};
 use crate::comparison::{ComparedCounts, Entities, Totals, Verification};
 use crate::doctor::Finding;
 
-pub type Task<'a, T> = LocalBoxFuture<'a, anyhow::Result<T>>;
+pub type Task<'a, T, E = anyhow::Error> = LocalBoxFuture<'a, Result<T, E>>;
 
 /// The parts that the binary was built with.
 #[derive(Clone, Copy, Debug)]
@@ -35,10 +41,46 @@ pub struct Build {
     pub features: &'static [(&'static str, bool)],
 }
 
+impl Build {
+    /// The code for a grid with or without the applications.
+    pub(crate) fn select(self, has_apps: bool) -> Result<&'static dyn Application, Failure> {
+        match (has_apps, self.has_apps()) {
+(false, _) => Ok(&NoApps),
+(true, true) => Ok(self.apps),
+(true, false) => Err(Failure::Usage("this grid has the applications, and this build lacks them; use a build with the feature `apps`".to_owned())),
+}
+    }
+
+    pub(crate) fn has_apps(self) -> bool {
+        self.apps.sql().has_apps()
+    }
+
+    /// The code for the grid that wrote a database. If that is empty or unusable, the caller's own query reports why.
+    pub(crate) async fn for_database(self, url: &str) -> Result<&'static dyn Application, Failure> {
+        match data_pump::schema::has_apps(url).await {
+            Ok(Some(has_apps)) => self.select(has_apps),
+            Ok(None) | Err(_) => Ok(self.apps),
+        }
+    }
+}
+
 /// The applications' additions to the platform's commands. The defaults add nothing.
 pub trait Application: Debug + Send + Sync {
-    fn kind(&self) -> &'static dyn UnitKind {
+    fn sql(&self) -> &'static dyn data_pump::Application {
         &NoApps
+    }
+
+    fn kind(&self) -> &'static dyn UnitKind {
+        self.sql().kind()
+    }
+
+    fn pump_tasks(&self) -> Option<StartTasks> {
+        None
+    }
+
+    /// Takes a gateway's own records to the database, through files in the process's directory.
+    fn uploader(&self, _gateway: &Gateway, _directory: &Path) -> Option<Uploader> {
+        None
     }
 
     fn extend_command_line(&self, grid: clap::Command) -> clap::Command {
@@ -92,12 +134,42 @@ pub trait Application: Debug + Send + Sync {
         Box::pin(ok(None))
     }
 
+    /// For `grid verify`: checks that the database has every archived entity.
+    fn verify_archive<'a>(&self, _run: &'a mut Verification<'_>) -> Task<'a, ()> {
+        Box::pin(ok(()))
+    }
+
+    /// Visits a partition's records in SQL, except the archived ones. `requests` are the support requests still in memory.
+    fn scan_records<'a>(
+        &self,
+        verifier: &'a mut Verifier,
+        partition: u32,
+        _requests: Vec<Uuid>,
+        visit: &'a mut (dyn FnMut(WrittenRecord) + Send),
+    ) -> Task<'a, (), DatabaseError> {
+        Box::pin(verifier.scan_records(partition, visit))
+    }
+
     /// For `grid pump resync`: lists the entities that have tables of their own.
     fn entities<'a>(&self, _api: &'a Api, only: Option<Uuid>) -> Task<'a, Entities> {
         match only {
             Some(_) => Box::pin(err(needs_apps("--entity").into())),
             None => Box::pin(ok(Entities::default())),
         }
+    }
+
+    /// The subject of `grid audit proof` without `--change`.
+    fn proof_subject(&self, _args: &ProofArgs) -> Option<Subject> {
+        None
+    }
+
+    /// Opens the history of an entity that belongs to no deployed unit.
+    fn history<'a>(
+        &self,
+        _url: &'a str,
+        _id: Uuid,
+    ) -> Task<'a, Option<StoredHistory>, HistoryError> {
+        Box::pin(ok(None))
     }
 
     /// Runs `grid replay` for an entity that belongs to no deployed unit.

@@ -47,10 +47,10 @@ async fn dispatch(
         Command::Partition(command) => cluster::partition::run(&context, command).await,
         Command::Pump(command) => pump::run(build, &context, command).await,
         Command::Export(command) => export::run(&context, command).await,
-        Command::Audit(command) => audit::run(&context, command).await,
+        Command::Audit(command) => audit::run(build, &context, command).await,
         Command::Snapshot(command) => storage::snapshot::run(&context, command).await,
         Command::Backup(command) => storage::backup::run(context, command).await,
-        Command::Restore(args) => storage::restore::run(context, args).await,
+        Command::Restore(args) => storage::restore::run(build, context, args).await,
         Command::Certs(command) => security::certs::run(&context, command),
         Command::Token(command) => security::token::run(&context, command),
         Command::Unit(command) => units::run(&context, command).await,
@@ -58,9 +58,9 @@ async fn dispatch(
         Command::Outbox(command) | Command::Errands(command) => {
             operations::outbox::run(&context, command).await
         }
-        Command::Report(args) => sql::report::run(&context, args).await,
+        Command::Report(args) => sql::report::run(build, &context, args).await,
         Command::Replay(args) => match args.unit_entity() {
-            Some(entity) => sql::replay::of_unit(&context, &args, entity).await,
+            Some(entity) => sql::replay::of_unit(build.apps, &context, &args, entity).await,
             None => build.apps.replay(&context, &args).await,
         },
         Command::Load(_) => tools::load::hand_over(build.features),

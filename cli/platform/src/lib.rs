@@ -13,7 +13,7 @@
 #![allow(missing_docs, reason = "only this workspace uses the crate")]
 
 pub mod application;
-mod chart;
+pub mod chart;
 pub mod cli;
 pub mod commands;
 pub mod common;

@@ -1,13 +1,11 @@
 //! Replays the archive to find a consistent [`Cut`], or to list the messages that a cut tears.
 
-use app_rules::domains::Notice;
-use app_rules::{Named, Unit};
 use async_recursion::async_recursion;
 use bytes::Bytes;
 use grid_core::relay::messages::{MessageQueues, SentMessage};
-use grid_core::{Delivery, Entry, PartitionId, PartitionState, SlotLayout, codec};
+use grid_core::{Delivery, Entry, Partition, PartitionId, SlotLayout, codec};
 use serde::Serialize;
-use serde_json::value::{RawValue, to_raw_value};
+use serde_json::value::RawValue;
 use tokio::sync::mpsc;
 use uuid::Uuid;
 
@@ -16,6 +14,7 @@ use super::error::ArchiveError;
 use super::reader::ArchiveReader;
 use super::rebuild::{Observer, RebuiltPartition, replay};
 use super::target::Target;
+use crate::application::Application;
 use crate::columns::{index_of, log_index, partition_number};
 
 /// A cross-partition message of which a restored grid has only one half.
@@ -40,10 +39,9 @@ pub struct TornMessage {
 }
 
 impl TornMessage {
-    fn new(tear: &Tear, sent: &SentMessage) -> Self {
+    fn new(application: &dyn Application, tear: &Tear, sent: &SentMessage) -> Self {
         // A body is the content of a `Named` value, without the length in front.
-        let framed = codec::encode(&sent.letter.body);
-        let notice = framed.and_then(|framed| codec::decode::<Named<Notice>>(&framed));
+        let framed = codec::encode(&sent.letter.body).ok();
         Self {
             kind: tear.kind,
             sender: tear.sender,
@@ -52,9 +50,7 @@ impl TornMessage {
             sent_at_ms: sent.at.as_millis(),
             from: sent.letter.from,
             to: sent.letter.to,
-            content: notice
-                .ok()
-                .and_then(|Named(notice)| to_raw_value(&notice).ok()),
+            content: framed.and_then(|framed| application.message_json(&framed)),
         }
     }
 }
@@ -82,6 +78,7 @@ impl Observer for LastWithin {
 
 /// Finds the messages of the tears in which one partition is ahead.
 struct Lister {
+    application: &'static dyn Application,
     layout: SlotLayout,
     /// Each `after_number` advances past the messages that are done, because a batch may be in the log twice.
     tears: Vec<Tear>,
@@ -109,7 +106,7 @@ impl Observer for Lister {
                 if is_torn
                     && self
                         .found
-                        .blocking_send(TornMessage::new(tear, &sent))
+                        .blocking_send(TornMessage::new(self.application, tear, &sent))
                         .is_err()
                 {
                     return;
@@ -224,7 +221,7 @@ impl ArchiveReader {
         partition: PartitionId,
         tears: &[Tear],
         (floor, mut upto): (u64, u64),
-    ) -> Result<Option<(PartitionState<Unit>, u64)>, ArchiveError> {
+    ) -> Result<Option<(Box<dyn Partition>, u64)>, ArchiveError> {
         loop {
             let state = match self.begin(partition, Target::entry(upto)).await {
                 Err(ArchiveError::TooEarly { .. }) => return Ok(None),
@@ -263,6 +260,7 @@ impl ArchiveReader {
                 continue;
             }
             let lister = Lister {
+                application: self.application,
                 layout,
                 tears,
                 found: found.clone(),

@@ -6,9 +6,9 @@
 
 use std::sync::Arc;
 
-use app_rules::Unit;
 use grid::GridClient;
 use grid_core::PartitionId;
+use processing_unit::Platform;
 use sqlx::PgConnection;
 use uuid::Uuid;
 
@@ -47,7 +47,7 @@ impl DrainedPlaces {
     pub(crate) async fn mark(
         self: Arc<Self>,
         connection: &mut PgConnection,
-        client: &GridClient<Unit>,
+        client: &GridClient<Platform>,
         grid_id: Uuid,
     ) -> Result<(), sqlx::Error> {
         let places = match self.places.lock() {

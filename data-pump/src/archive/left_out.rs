@@ -8,9 +8,8 @@ use std::io::BufReader;
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use app_rules::Unit;
-use grid::backup::read_snapshot;
-use grid_core::{PartitionId, PartitionState};
+use grid::backup::read_snapshot_as;
+use grid_core::{Partition, PartitionId, SpaceKind};
 use sqlx::PgConnection;
 use uuid::Uuid;
 
@@ -19,8 +18,8 @@ use super::error::ArchiveError;
 use super::log_archiver::stamps;
 use super::reader::read_blocks;
 use super::seal::KeyRing;
+use crate::application::Application;
 use crate::columns::{log_index, partition_number};
-use crate::projections::undo;
 
 /// The end of a partition's log that a restore leaves out.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -37,35 +36,38 @@ impl LeftOut {
     /// `by` is the operator, and `grid_id` the new grid.
     pub(super) async fn remove(
         &self,
+        application: &dyn Application,
         connection: &mut PgConnection,
         keys: &Arc<KeyRing>,
         (by, grid_id): (&str, Uuid),
     ) -> Result<(), ArchiveError> {
-        let state = self.state(grid_id).await?;
-        self.blank_blocks(connection, keys, grid_id, &state).await?;
+        let state = self.state(application.kind().space(), grid_id).await?;
+        self.blank_blocks(connection, keys, grid_id, &*state)
+            .await?;
         let (partition, kept) = (
             partition_number(self.partition.0),
             log_index(self.kept_index),
         );
         let why = format!("left out by the restore that created grid {grid_id}");
-        undo::drop_changes(connection, partition, kept, (by, &why)).await?;
-        Ok(undo::revert_rows(connection, partition, kept, state.space()).await?)
+        drop_changes(connection, partition, kept, (by, &why)).await?;
+        let reverting = application.revert_rows(connection, partition, kept, state);
+        Ok(reverting.await?)
     }
 
-    async fn state(&self, grid_id: Uuid) -> Result<PartitionState<Unit>, ArchiveError> {
+    async fn state(
+        &self,
+        space: &'static dyn SpaceKind,
+        grid_id: Uuid,
+    ) -> Result<Box<dyn Partition>, ArchiveError> {
         let Self {
             partition,
             kept_index: index,
             snapshot,
         } = self.clone();
         let reading = tokio::task::spawn_blocking(move || {
-            let input = BufReader::new(File::open(&snapshot)?);
-            read_snapshot::<Unit>(
-                input,
-                &snapshot.to_string_lossy(),
-                grid_id.as_u128(),
-                partition,
-            )
+            let mut input = BufReader::new(File::open(&snapshot)?);
+            let name = snapshot.to_string_lossy();
+            read_snapshot_as(space, &mut input, &name, grid_id.as_u128(), partition)
         });
         let read = reading.await.map_err(|_| ArchiveError::Ended(partition))?;
         read.map_err(|error| ArchiveError::Base {
@@ -81,7 +83,7 @@ impl LeftOut {
         connection: &mut PgConnection,
         keys: &Arc<KeyRing>,
         grid_id: Uuid,
-        state: &PartitionState<Unit>,
+        state: &dyn Partition,
     ) -> Result<(), ArchiveError> {
         let (partition, end) = (self.partition, state.applied_index());
         let seal = keys.newest_seal(grid_id).ok_or(ArchiveError::CannotSeal)?;
@@ -130,4 +132,38 @@ impl LeftOut {
         }
         Ok(())
     }
+}
+
+/// Moves the changes after the index `kept` to `dead_letter_dropped`, where the audit trail still finds them.
+pub async fn drop_changes(
+    connection: &mut PgConnection,
+    partition: i32,
+    kept: i64,
+    (by, why): (&str, &str),
+) -> Result<(), sqlx::Error> {
+    // A `seat_sold_twice` dead letter is only a note: its change is also in `changes`.
+    sqlx::query(
+        "WITH written AS (DELETE FROM changes WHERE partition = $1 AND log_index > $2 RETURNING *),
+              waiting AS (DELETE FROM dead_letter WHERE partition = $1 AND log_index > $2 RETURNING *)
+         INSERT INTO dead_letter_dropped (log_index, seq, at, kind, entity, payload,
+                                          partition, reason, error, attempts, parked_at, dropped_by, drop_reason)
+         SELECT *, $1, 'left_out', '', 0, now(), $3, $4
+         FROM (SELECT log_index, seq, at, kind, entity, payload::text FROM written
+               UNION ALL SELECT log_index, seq, at, kind, entity, payload FROM waiting) AS moved
+         ON CONFLICT DO NOTHING",
+    )
+    .bind(partition)
+    .bind(kept)
+    .bind(by)
+    .bind(why)
+    .execute(&mut *connection)
+    .await?;
+    for statement in [
+        "UPDATE dead_letter_dropped SET reason = 'left_out' WHERE partition = $1 AND log_index > $2 AND reason <> 'left_out'",
+        "UPDATE pump_checkpoint SET parked = (SELECT count(*) FROM dead_letter WHERE partition = $1 AND log_index <= $2)
+         WHERE partition = $1",
+    ] {
+        sqlx::query(statement).bind(partition).bind(kept).execute(&mut *connection).await?;
+    }
+    Ok(())
 }

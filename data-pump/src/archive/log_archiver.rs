@@ -4,9 +4,9 @@
 //! database was reverted to an earlier state. The entries are then skipped, which leaves a gap in the archive, and the archiver
 //! stores a snapshot after the gap.
 
-use app_rules::Unit;
 use grid::{GridClient, LoggedEntry};
 use grid_core::{Entry, PartitionId, StateHash, Timestamp};
+use processing_unit::Platform;
 use sqlx::PgConnection;
 
 use super::block::{self, BLOCK_ENTRIES_MAX, BLOCK_ENTRY_BYTES, Range};
@@ -15,9 +15,9 @@ use crate::columns::{log_index, partition_number};
 
 /// The source of the entries that one transaction archives.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct LogArchiver<'a> {
+pub struct LogArchiver<'a> {
     /// The client that reads the log, and the encryption key. `None` disables archiving.
-    from: Option<(&'a GridClient<Unit>, &'a Seal)>,
+    from: Option<(&'a GridClient<Platform>, &'a Seal)>,
     /// A log index and the state hash after it, from the change feed.
     hash: Option<(u64, StateHash)>,
 }
@@ -35,14 +35,14 @@ pub(super) struct BlockWriter<'a> {
 
 impl<'a> LogArchiver<'a> {
     /// A transaction that archives nothing.
-    pub(crate) const NONE: LogArchiver<'static> = LogArchiver {
+    pub const NONE: LogArchiver<'static> = LogArchiver {
         from: None,
         hash: None,
     };
 
     /// Reads the entries from the log of `client`'s node.
     pub(crate) fn new(
-        client: &'a GridClient<Unit>,
+        client: &'a GridClient<Platform>,
         seal: &'a Seal,
         hash: Option<(u64, StateHash)>,
     ) -> Self {

@@ -26,8 +26,8 @@ mod consistency;
 mod cut;
 mod drain_mark;
 mod error;
-mod left_out;
-mod log_archiver;
+pub(crate) mod left_out;
+pub(crate) mod log_archiver;
 mod reader;
 mod rebuild;
 mod seal;
@@ -49,8 +49,7 @@ pub use reader::{
     ArchiveReach, ArchiveReader, ArchivedBase, ArchivedBlock, PartitionReach, PartitionReadiness,
 };
 pub use rebuild::{Progress, RebuiltPartition, rebuild};
-pub(crate) use seal::Seal;
-pub use seal::{ArchiveKey, KeyId, SealError};
+pub use seal::{ArchiveKey, KeyId, Seal, SealError};
 pub use takeover::{RestoreRecord, TakeOver};
 pub use target::Target;
 pub(crate) use target::keys_used;

@@ -5,11 +5,10 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use app_rules::Unit;
 use async_recursion::async_recursion;
 use grid::LoggedEntry;
-use grid::backup::read_snapshot;
-use grid_core::{PartitionId, PartitionState, StateHash, Timestamp};
+use grid::backup::read_snapshot_as;
+use grid_core::{Partition, PartitionId, StateHash, Timestamp};
 use serde::Serialize;
 use sqlx::{Connection, PgConnection};
 use uuid::Uuid;
@@ -19,6 +18,7 @@ use super::chunks::Chunks;
 use super::error::ArchiveError;
 use super::seal::{ArchiveKey, KeyRing};
 use super::target::{Target, key_ring, keys_used};
+use crate::application::Application;
 use crate::columns::{index_of, log_index, partition_number};
 use crate::database::{Address, within};
 
@@ -33,6 +33,7 @@ const CHUNKS_AHEAD_MAX: usize = 4;
 
 /// A connection to a database with an archive.
 pub struct ArchiveReader {
+    pub(super) application: &'static dyn Application,
     pub(super) connection: PgConnection,
     pub(super) keys: Arc<KeyRing>,
     on_read: Box<dyn Fn(u64) + Send + Sync>,
@@ -238,7 +239,11 @@ impl ArchiveReader {
     /// # Errors
     /// [`ArchiveError::Database`], or [`ArchiveError::NoArchive`] if no pump of this build has created the archive's tables.
     #[async_recursion]
-    pub async fn connect(database_url: &str, keys: Vec<ArchiveKey>) -> Result<Self, ArchiveError> {
+    pub async fn connect(
+        application: &'static dyn Application,
+        database_url: &str,
+        keys: Vec<ArchiveKey>,
+    ) -> Result<Self, ArchiveError> {
         let address = Address::parse(database_url)?;
         let mut connection = address.connect("spacegrid-archive").await?;
         let has_archive: bool = sqlx::query_scalar("SELECT to_regclass('log_archive') IS NOT NULL")
@@ -249,6 +254,7 @@ impl ArchiveReader {
         }
         let keys = key_ring(&mut connection, keys).await?;
         Ok(Self {
+            application,
             connection,
             keys: Arc::new(keys),
             on_read: Box::new(|_| {}),
@@ -420,15 +426,15 @@ impl ArchiveReader {
         &mut self,
         partition: PartitionId,
         base: ArchivedBase,
-    ) -> Result<PartitionState<Unit>, ArchiveError> {
+    ) -> Result<Box<dyn Partition>, ArchiveError> {
         let (sender, mut receiver) = tokio::sync::mpsc::channel(CHUNKS_AHEAD_MAX);
-        let keys = Arc::clone(&self.keys);
+        let (space, keys) = (self.application.kind().space(), Arc::clone(&self.keys));
         let reading = tokio::task::spawn_blocking(move || {
             let grid_id = base.grid_id.as_u128();
             let name = format!("state at {}", base.index);
             let chunks = std::iter::from_fn(|| receiver.blocking_recv());
-            let chunks = Chunks::new((partition, base.index), chunks, keys);
-            read_snapshot::<Unit>(chunks, &name, grid_id, partition)
+            let mut chunks = Chunks::new((partition, base.index), chunks, keys);
+            read_snapshot_as(space, &mut chunks, &name, grid_id, partition)
         });
         // The decoder reports a missing chunk as a truncated snapshot, and closes the channel when it fails.
         let mut number = 0;
@@ -481,7 +487,7 @@ impl ArchiveReader {
         &mut self,
         partition: PartitionId,
         target: Target,
-    ) -> Result<PartitionState<Unit>, ArchiveError> {
+    ) -> Result<Box<dyn Partition>, ArchiveError> {
         if let Some(base) = self.base_before(partition, target).await? {
             return self.state(partition, base).await;
         }
@@ -493,7 +499,7 @@ impl ArchiveReader {
         .await?;
         let is_empty = beginning.is_none() && target.upto_index == 0;
         if is_empty || beginning.is_some_and(|first| first <= 1) {
-            return Ok(PartitionState::new(partition));
+            return Ok(self.application.kind().space().begin(partition));
         }
         let earliest: Option<(i64, i64)> = sqlx::query_as(
             "SELECT log_index, (extract(epoch FROM at) * 1000)::bigint FROM log_snapshots

@@ -3,19 +3,15 @@
 //! The next page of blocks is read from the database while a blocking thread applies the current page. The running state hash is
 //! compared with the archived hash in every block that has one.
 
-use std::any::Any;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
-use app_rules::Unit;
 use bytes::Bytes;
 use grid_core::relay::messages::MessageQueues;
-use grid_core::{Entry, Partition, PartitionId, PartitionState, Space, StateHash};
+use grid_core::{Entry, Partition, PartitionId, StateHash};
 
 use super::reader::{ArchiveReader, ArchivedBlock};
 use super::target::Target;
 use super::{ArchiveError, BlockError};
-
-const OF_UNIT: &str = "`Unit::kind` makes states of `Unit`";
 
 /// The progress of a rebuild.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -29,10 +25,9 @@ pub struct Progress {
 }
 
 /// The result of rebuilding a partition.
-#[derive(Debug)]
 pub struct RebuiltPartition {
     /// The partition's state at the target.
-    pub state: PartitionState<Unit>,
+    pub state: Box<dyn Partition>,
     /// Log index of the snapshot that the rebuild started from; 0 if it started at the beginning of the log.
     pub base_index: u64,
     /// The last log index at which the running hash was verified against the hash that the grid archived.
@@ -79,7 +74,7 @@ pub async fn rebuild(
 /// Applies the archived entries after `state`, up to `target`.
 pub(super) async fn replay<O: Observer>(
     reader: &mut ArchiveReader,
-    state: PartitionState<Unit>,
+    state: Box<dyn Partition>,
     target: Target,
     observer: O,
     mut on_progress: impl FnMut(Progress),
@@ -94,7 +89,7 @@ pub(super) async fn replay<O: Observer>(
             index: base_index,
             ..Progress::default()
         },
-        state: erase(state),
+        state,
         target,
     };
     let mut page = Vec::new();
@@ -130,25 +125,12 @@ pub(super) async fn replay<O: Observer>(
         .check_invariants()
         .map_err(|what| ArchiveError::Broken { partition, what })?;
     let rebuilt = RebuiltPartition {
-        state: unerase(replay.state),
+        state: replay.state,
         base_index,
         proven_index: replay.proven_index,
         progress: replay.progress,
     };
     Ok((rebuilt, replay.observer))
-}
-
-/// Moves `state` into a box whose vtable `processing-unit` has made. A plain cast to `dyn Partition`, or a direct call of
-/// `PartitionState::apply`, would compile the codecs of all commands and changes again in this crate.
-fn erase(state: PartitionState<Unit>) -> Box<dyn Partition> {
-    let mut erased = Unit::kind().begin(state.partition());
-    let place: &mut dyn Any = &mut *erased;
-    *place.downcast_mut().expect(OF_UNIT) = state;
-    erased
-}
-
-fn unerase(state: Box<dyn Partition>) -> PartitionState<Unit> {
-    *(state as Box<dyn Any>).downcast().expect(OF_UNIT)
 }
 
 impl<O: Observer> Replay<O> {

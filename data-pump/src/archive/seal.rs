@@ -88,7 +88,7 @@ impl ArchiveKey {
 
 /// Encrypts the parts that one grid archives.
 #[derive(Clone, Debug)]
-pub(crate) struct Seal {
+pub struct Seal {
     key: ArchiveKey,
     grid_id: Uuid,
     /// Previous keys, used only for decryption.
@@ -116,7 +116,7 @@ impl Seal {
 
     /// Encrypts the concatenation of `content`. Decryption requires the same `place`. Returns `None` if the system's random
     /// number generator fails.
-    pub(crate) fn seal(&self, place: &[u8], content: &[&[u8]]) -> Option<Vec<u8>> {
+    pub fn seal(&self, place: &[u8], content: &[&[u8]]) -> Option<Vec<u8>> {
         let bytes: usize = content.iter().map(|piece| piece.len()).sum();
         let mut sealed = Vec::with_capacity(HEADER_BYTES + bytes + AES_256_GCM.tag_len());
         sealed.push(SEALED);
@@ -138,7 +138,7 @@ impl Seal {
     ///
     /// # Errors
     /// See [`SealError`].
-    pub(crate) fn open(&self, place: &[u8], sealed: &[u8]) -> Result<Vec<u8>, SealError> {
+    pub fn open(&self, place: &[u8], sealed: &[u8]) -> Result<Vec<u8>, SealError> {
         let grid = sealed.get(GRID).and_then(|id| Uuid::from_slice(id).ok());
         let keys = self.earlier.iter().chain([&self.key]).cloned().collect();
         KeyRing::new(keys, grid.into_iter().collect()).open(place, sealed)

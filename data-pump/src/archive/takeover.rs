@@ -58,7 +58,7 @@ impl ArchiveReader {
         take_over: TakeOver,
     ) -> Result<(), ArchiveError> {
         if take_over == TakeOver::Continue && !record.left_out.is_empty() {
-            crate::schema::migrate(&mut self.connection).await?;
+            crate::schema::migrate(self.application, &mut self.connection).await?;
         }
         let mut transaction = self.connection.begin().await?;
         if take_over == TakeOver::Continue {
@@ -108,8 +108,9 @@ impl ArchiveReader {
                 let kept_index = left_out.map_or(*index, |it| it.kept_index);
                 forget_snapshots_after(&mut transaction, *partition, kept_index).await?;
                 if let Some(left_out) = left_out {
+                    let restore = (record.by.as_str(), record.to_grid);
                     left_out
-                        .remove(&mut transaction, &self.keys, (&record.by, record.to_grid))
+                        .remove(self.application, &mut transaction, &self.keys, restore)
                         .await?;
                 }
             }

@@ -4,12 +4,15 @@
 mod cuts;
 mod sealed;
 
-use app_rules::Unit;
 use bytes::Bytes;
 use grid::LoggedEntry;
 use grid_core::snapshot::SnapshotSummary;
-use grid_core::{CommandRecord, Entry, IdempotencyKey, PartitionId, PartitionState, StateHash};
-use grid_core::{Timestamp, codec};
+use grid_core::{
+    CommandRecord, Entry, IdempotencyKey, Partition, PartitionId, PartitionState, Space as _,
+    StateHash, Timestamp, codec,
+};
+use processing_unit::messages::Issued;
+use processing_unit::{Actor, Command, NoApps, Platform, UserId, suspension};
 use sqlx::{Connection, PgConnection};
 use uuid::Uuid;
 
@@ -18,10 +21,12 @@ use super::block::Range;
 use super::block::tests::unsealed;
 use super::drain_mark::{DrainedPlaces, unmark_drained};
 use super::log_archiver::BlockWriter;
-use super::{ArchiveError, ArchiveKey, ArchiveReader, PartitionReadiness};
-use super::{RestoreRecord, Seal, TakeOver, Target, rebuild};
+use super::{
+    ArchiveError, ArchiveKey, ArchiveReader, PartitionReadiness, RestoreRecord, Seal, TakeOver,
+    Target, rebuild,
+};
 use crate::columns::log_index;
-use crate::pump::tests::fixtures::{GRID, START_MS, TestDatabase, number, opens};
+use crate::pump::tests::fixtures::{GRID, START_MS, TestDatabase, number, open};
 
 const PARTITION: PartitionId = PartitionId(0);
 
@@ -30,18 +35,18 @@ fn key(ticket_key: u8) -> ArchiveKey {
     ArchiveKey::of(&[ticket_key; 32])
 }
 
-/// A log with one entry per second, each releasing a hold that does not exist. Every seventh entry is blank.
+/// A log with one entry per second, each resuming an entity that is not suspended. Every seventh entry is blank.
 fn log(last: u64) -> Vec<LoggedEntry> {
-    let command =
-        app_rules::Command::BoxOffice(app_rules::ticketing::box_office::Command::Release {
-            event_id: app_rules::EventId(Uuid::from_u128(5)),
-            hold_id: app_rules::HoldId(Uuid::from_u128(6)),
-            buyer: app_rules::UserId(Uuid::from_u128(7)),
-        });
+    let entity = Uuid::from_u128(5);
+    let command = Command::new(Issued {
+        by: Actor::new(UserId(Uuid::from_u128(7)), true),
+        command: suspension::Command::Resume { entity }.into(),
+    });
     let body = codec::encode(&command).expect("plain");
     (0..=last)
         .map(|index| {
             let mut entry = Entry::tick(at(index), u128::from(index));
+            entry.rules = Platform::RULES;
             entry.commands.push(CommandRecord {
                 key: IdempotencyKey(u128::from(index)),
                 fingerprint: 0,
@@ -61,7 +66,7 @@ fn at(index: u64) -> Timestamp {
 }
 
 /// Applies a log. Returns the state hash after each entry, and the final state.
-fn states(log: &[LoggedEntry]) -> (Vec<StateHash>, PartitionState<Unit>) {
+fn states(log: &[LoggedEntry]) -> (Vec<StateHash>, PartitionState<Platform>) {
     let mut state = PartitionState::new(PARTITION);
     let mut hashes = Vec::new();
     for entry in log {
@@ -79,7 +84,7 @@ struct Archive {
     connection: PgConnection,
     log: Vec<LoggedEntry>,
     hashes: Vec<StateHash>,
-    state: PartitionState<Unit>,
+    state: PartitionState<Platform>,
     /// Encrypts the parts written. `None` writes them unencrypted, as earlier builds did.
     seal: Option<Seal>,
 }
@@ -157,7 +162,7 @@ impl Archive {
 
     async fn reader_with(&self, ticket_keys: &[u8]) -> ArchiveReader {
         let keys = ticket_keys.iter().copied().map(key).collect();
-        ArchiveReader::connect(&self.database.database.url, keys)
+        ArchiveReader::connect(&NoApps, &self.database.database.url, keys)
             .await
             .expect("an archive")
     }
@@ -206,6 +211,17 @@ impl Archive {
         assert!(!finished.expect("asked"), "a deposed leader's");
         let finished = bases::finish(connection, owner, summary, chunks).await;
         assert!(finished.expect("asked"));
+    }
+}
+
+/// Whether the grid's pump may open partition 0 for a term.
+async fn opens(connection: &mut PgConnection, epoch: i64) -> bool {
+    open(connection, epoch).await.is_ok()
+}
+
+impl std::fmt::Debug for super::RebuiltPartition {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        self.progress.fmt(f)
     }
 }
 
@@ -258,8 +274,8 @@ async fn the_whole_state_is_rebuilt_and_its_hash_verified() {
         pages.push(progress);
     });
     let rebuilt = rebuilt.await.expect("rebuilt");
-    let digest = |state: &PartitionState<Unit>| state.view().digest().expect("encodes");
-    assert_eq!(digest(&rebuilt.state), digest(&archive.state));
+    let digest = |state: &dyn Partition| state.view().digest().expect("encodes");
+    assert_eq!(digest(&*rebuilt.state), digest(&archive.state));
     assert_eq!(rebuilt.proven_index, 60);
     assert_eq!(rebuilt.progress.entries, 61);
     assert_eq!(pages.last(), Some(&rebuilt.progress));

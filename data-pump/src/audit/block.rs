@@ -17,11 +17,11 @@ const LINK: &[u8] = &[2];
 
 /// The current end of a partition's hash chain.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Head {
+pub struct Head {
     /// Number of blocks so far, which is also the last block's number.
     pub(crate) blocks: i64,
     /// Number of changes so far.
-    pub(crate) leaves: i64,
+    pub leaves: i64,
     /// The last block's chain hash.
     pub(crate) chain: Hash,
 }

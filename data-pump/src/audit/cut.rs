@@ -71,7 +71,7 @@ pub(crate) async fn read_cut(
 
 /// Why a cut could not be written.
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum CutError {
+pub enum CutError {
     #[error("{0}")]
     Database(#[from] sqlx::Error),
     /// The trail has signed roots, and this node has no key to sign the cut.

@@ -21,7 +21,7 @@ mod key;
 mod merkle;
 mod proof;
 mod prover;
-mod signing;
+pub(crate) mod signing;
 mod statement;
 mod tables;
 mod verify;

@@ -22,10 +22,8 @@ const PATH_MAX: usize = 64;
 /// Selects the change to prove.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Subject {
-    /// A bid, by its ID.
-    Bid(Uuid),
-    /// The sale of a ticket, by the ticket's ID.
-    Ticket(Uuid),
+    /// The change that wrote a row. `query` selects its partition, log index and `seq`, given `id` as `$1`.
+    Row { query: &'static str, id: Uuid },
     /// Any change, by its log position.
     Change(ChangePlace),
 }
@@ -76,7 +74,6 @@ impl ProofError {
 /// The change that a proof covers. The fields are those of [`AuditedChange`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-#[expect(missing_docs, reason = "as in Fact")]
 pub struct ProofChange {
     pub partition: i32,
     pub log_index: i64,
@@ -91,7 +88,6 @@ pub struct ProofChange {
 /// The JSON form of a signed root. The fields are those of [`Statement`], with hashes in hexadecimal.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-#[expect(missing_docs, reason = "as in Statement")]
 pub struct ProofRoot {
     pub grid_id: Uuid,
     pub partition: i32,

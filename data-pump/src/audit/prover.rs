@@ -166,16 +166,7 @@ async fn find(
 ) -> Result<Option<ChangePlace>, sqlx::Error> {
     let query = match subject {
         Subject::Change(place) => return Ok(Some(place)),
-        Subject::Bid(bid) => sqlx::query_as(
-            "SELECT a.partition, b.log_index, b.seq FROM bids b JOIN auctions a USING (auction_id)
-             WHERE b.bid_id = $1",
-        )
-        .bind(bid),
-        Subject::Ticket(ticket) => sqlx::query_as(
-            "SELECT e.partition, t.log_index, t.seq FROM tickets t JOIN events e USING (event_id)
-             WHERE t.ticket_id = $1",
-        )
-        .bind(ticket),
+        Subject::Row { query, id } => sqlx::query_as(query).bind(id),
     };
     let found: Option<(i32, i64, i32)> = query.fetch_optional(connection).await?;
     Ok(found.map(|(partition, log_index, seq)| ChangePlace {

@@ -28,23 +28,19 @@ pub enum SignError {
 
 /// Parameters for signing one partition's changes.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Signing<'a> {
-    pub(crate) grid_id: Uuid,
-    pub(crate) partition: i32,
+pub struct Signing<'a> {
+    pub grid_id: Uuid,
+    pub partition: i32,
     /// The head before the first block.
-    pub(crate) genesis: Head,
-    pub(crate) key: &'a AuditKey,
+    pub genesis: Head,
+    pub key: &'a AuditKey,
     /// A root is closed once it covers this many changes. A block is never split, so a root may cover more.
-    pub(crate) leaves_max: i64,
+    pub leaves_max: i64,
 }
 
 impl Signing<'_> {
     /// Signs all blocks up to `head`, the pump's in-memory end of the chain. Returns the number of roots written.
-    pub(crate) async fn sign(
-        &self,
-        connection: &mut PgConnection,
-        head: &Head,
-    ) -> Result<u64, SignError> {
+    pub async fn sign(&self, connection: &mut PgConnection, head: &Head) -> Result<u64, SignError> {
         let mut reached = self.genesis;
         let (mut number, mut previous) = (0, [0; 32]);
         if let Some((newest, _, root)) = newest_root(connection, self.partition).await? {

@@ -32,8 +32,6 @@ mod socket;
 mod sqlstate;
 mod supervisor;
 #[cfg(test)]
-pub(crate) mod template_cluster;
-#[cfg(test)]
 mod tests;
 mod timeouts;
 
@@ -138,6 +136,11 @@ impl Database {
             Running::Embedded(server) => blocking(move || server.stop()).await,
         }
     }
+}
+
+/// The version of the newest PostgreSQL on this machine.
+pub fn installed_version() -> Option<String> {
+    Some(binaries::installed().into_iter().next()?.version)
 }
 
 /// Finds or starts a database.

@@ -5,7 +5,6 @@
 use std::sync::OnceLock;
 use std::time::Duration;
 
-use app_rules::Change;
 use async_recursion::async_recursion;
 use futures_util::TryStreamExt;
 use grid_core::{Cursor, PartitionId, Timestamp};
@@ -184,13 +183,13 @@ async fn read_page(
             seq: u32::try_from(seq).unwrap_or(0),
         };
         // The decoder's message could quote personal data.
-        let change: Change = serde_json::from_str(&payload).map_err(|_| {
+        let change = encoder.application.decode_change(&payload).map_err(|_| {
             ExportError::Database(format!(
                 "the change {cursor} cannot be decoded; it was edited, or a newer build wrote it"
             ))
         })?;
         let at = Timestamp::from_millis(u64::try_from(at_ms).unwrap_or(0));
-        if let Some(message) = encoder.encode((cursor, at), &change)? {
+        if let Some(message) = encoder.encode((cursor, at), &*change)? {
             bytes += message.body.len();
             page.messages.push(message);
         }

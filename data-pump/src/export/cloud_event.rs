@@ -4,18 +4,18 @@
 
 use std::fmt;
 
-use app_rules::domains::DomainChange;
-use app_rules::units::{self, Audience};
-use app_rules::{Change, Moment};
 use bytes::Bytes;
 use grid_core::{Cursor, Timestamp};
+use processing_unit::units::{self, Audience};
+use processing_unit::{AnyChange, Moment};
 use serde::Serialize;
 use uuid::Uuid;
 
-use super::builtin;
 use super::error::ExportError;
 use super::selection::Selection;
 use super::status::Gap;
+use crate::application::Application;
+use crate::pump::wall_clock_ms;
 
 /// The event that informs consumers of lost events. It needs no selection.
 const GAP_TYPE: &str = "export.gap";
@@ -74,6 +74,7 @@ struct CloudEvent<'a, D> {
 /// Selects and encodes the events of one grid.
 #[derive(Debug)]
 pub(super) struct Encoder {
+    pub(super) application: &'static dyn Application,
     pub(super) grid_id: Uuid,
     pub(super) subject_prefix: String,
     pub(super) selection: Selection,
@@ -92,14 +93,12 @@ impl Encoder {
     pub(super) fn encode(
         &self,
         place: (Cursor, Timestamp),
-        change: &Change,
+        change: &dyn AnyChange,
     ) -> Result<Option<Message>, ExportError> {
         if place.1.as_millis() < self.since_ms {
             return Ok(None);
         }
-        if let Change::Domain(change) = change
-            && let DomainChange::Units(units::Change::Event(event)) = &*change.0
-        {
+        if let Some(units::Change::Event(event)) = change.of_units() {
             let of = &event.of;
             let name = format!("unit.{}.{}.{}", of.unit, of.entity, event.name);
             if event.audience != Audience::Exported || !self.selection.has(&name) {
@@ -109,7 +108,8 @@ impl Encoder {
             let message = self.message(place, &name, Some((&address, of.key)), &event.data);
             return message.map(Some);
         }
-        let selected = builtin::exportable(change).filter(|(name, ..)| self.selection.has(name));
+        let exportable = self.application.exportable(change);
+        let selected = exportable.filter(|(name, ..)| self.selection.has(name));
         let message = selected.map(|(name, entity, data)| {
             self.message(place, name, Some((&entity.to_string(), entity)), data)
         });
@@ -118,7 +118,7 @@ impl Encoder {
 
     /// The event that stands for a gap. Its `cursor` is the end of the gap's last entry, which no change event has.
     pub(super) fn gap(&self, cursor: Cursor, gap: Gap) -> Result<Message, ExportError> {
-        let now = Timestamp::from_millis(super::status::now_ms());
+        let now = Timestamp::from_millis(wall_clock_ms());
         self.message((cursor, now), GAP_TYPE, None, gap)
     }
 

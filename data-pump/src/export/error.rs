@@ -10,13 +10,12 @@ use uuid::Uuid;
 pub enum SetupError {
     /// An entry of `export.events` selects nothing.
     #[error(
-        "export.events: {choice:?} names no exportable event. Choose from {}, and unit.UNIT.TYPE.EVENT; \
-         a final `*` selects a group, as in ticketing.* or unit.parking.*",
-        super::builtin::TYPES.join(", ")
+        "export.events: {choice:?} names no exportable event. Choose from {}",
+        choices(types)
     )]
     UnknownEvent {
-        /// The entry.
         choice: String,
+        types: &'static [&'static str],
     },
     /// A file with a credential or a certificate is unusable.
     #[error("{setting}: {} cannot be read: {source}", path.display())]
@@ -31,6 +30,15 @@ pub enum SetupError {
     /// The operating system could not create the exporter's thread.
     #[error("cannot start the exporter's thread: {0}")]
     Thread(#[source] std::io::Error),
+}
+
+fn choices(types: &[&str]) -> String {
+    const UNITS: &str = "unit.UNIT.TYPE.EVENT; a final `*` selects a group, as in";
+    let list = types.join(", ");
+    match list.split_once('.') {
+        Some((group, _)) => format!("{list}, and {UNITS} {group}.* or unit.parking.*"),
+        None => format!("{UNITS} unit.parking.*"),
+    }
 }
 
 /// Why a partition's export was interrupted. The exporter retries after every error.

@@ -12,11 +12,10 @@
 //! - The stream has each selected event once, in its partition's order. The broker enforces this (see [`publisher`]), so the
 //!   guarantee depends neither on the duplicate window nor on a leader knowing that it was deposed.
 //! - The exporter retains no log and buffers one page of events per partition. Commands and the pump never wait for it.
-//! - Only [`builtin`] and a unit's own declaration make data exportable.
+//! - Only [`Application::exportable`] and a unit's own declaration make data exportable.
 
 mod backlog;
 mod broker;
-mod builtin;
 mod checkpoint;
 mod cloud_event;
 mod error;
@@ -28,11 +27,12 @@ mod status;
 use std::sync::Arc;
 use std::time::Duration;
 
-use app_rules::Unit;
 use grid::GridClient;
 use grid_config::ExportSettings;
+use processing_unit::Platform;
 use tokio::sync::watch;
 
+use crate::application::Application;
 use crate::pump::thread::PumpThread;
 use backlog::Backlog;
 use broker::Broker;
@@ -50,9 +50,9 @@ const LAG_INTERVAL: Duration = Duration::from_secs(1);
 ///
 /// # Errors
 /// [`SetupError`].
-pub fn check(settings: &ExportSettings) -> Result<(), SetupError> {
+pub fn check(application: &dyn Application, settings: &ExportSettings) -> Result<(), SetupError> {
     if settings.is_enabled() {
-        Selection::parse(&settings.events)?;
+        Selection::parse(application.export_types(), &settings.events)?;
         broker::connect_options(settings)?;
     }
     Ok(())
@@ -60,7 +60,7 @@ pub fn check(settings: &ExportSettings) -> Result<(), SetupError> {
 
 /// The parts that all partitions of a node use.
 struct Shared {
-    client: GridClient<Unit>,
+    client: GridClient<Platform>,
     encoder: Encoder,
     broker: Broker,
     backlog: Backlog,
@@ -80,16 +80,18 @@ impl Exporter {
     /// # Errors
     /// [`SetupError`].
     pub fn start(
-        client: GridClient<Unit>,
+        application: &'static dyn Application,
+        client: GridClient<Platform>,
         settings: &ExportSettings,
         expects_database: bool,
     ) -> Result<Self, SetupError> {
         let grid_id = uuid::Uuid::from_u128(client.grid_id());
         let shared = Arc::new(Shared {
             encoder: Encoder {
+                application,
                 grid_id,
                 subject_prefix: settings.subject_prefix.clone(),
-                selection: Selection::parse(&settings.events)?,
+                selection: Selection::parse(application.export_types(), &settings.events)?,
                 since_ms: settings.since_ms(),
             },
             broker: Broker::new(settings.clone()),
@@ -129,7 +131,7 @@ impl Exporter {
     }
 }
 
-async fn measure_lag(client: GridClient<Unit>, partitions: Arc<[watch::Sender<Progress>]>) {
+async fn measure_lag(client: GridClient<Platform>, partitions: Arc<[watch::Sender<Progress>]>) {
     loop {
         for progress in partitions.iter() {
             progress.send_modify(|progress| progress.measure(&client));

@@ -6,9 +6,8 @@ use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
 
-use app_rules::Change;
 use async_recursion::async_recursion;
-use grid::{FeedError, FeedSlice};
+use grid::{ErasedSlice, FeedError};
 use grid_core::{Cursor, PartitionId};
 use tokio::sync::watch;
 use tokio::time::Instant;
@@ -169,12 +168,13 @@ impl Session<'_> {
         if position == applied {
             self.advance(position).await?;
         }
+        let space = self.exporter.shared.encoder.application.kind().space();
         // A replay for the exporter must not delay one for the pump.
         let mut feed = client.follow_in_background(partition, position);
         loop {
             let is_saved = self.store.has(&self.checkpoint);
             let slice = tokio::select! {
-                slice = feed.next() => Some(slice),
+                slice = feed.next_erased(space) => Some(slice),
                 () = tokio::time::sleep_until(self.save_at), if !is_saved => None,
             };
             match slice {
@@ -185,19 +185,19 @@ impl Session<'_> {
         }
     }
 
-    async fn publish_slice(&mut self, slice: &FeedSlice<Change>) -> Result<(), ExportError> {
+    async fn publish_slice(&mut self, slice: &ErasedSlice) -> Result<(), ExportError> {
         let (encoder, partition) = (&self.exporter.shared.encoder, self.exporter.partition);
         self.is_new = false;
         let mut messages = Vec::new();
         for batch in &slice.batches {
-            for (seq, change) in (0..).zip(&batch.changes) {
+            for (seq, change) in (0..).zip(encoder.application.kind().changes(&**batch)) {
                 let cursor = Cursor {
                     partition,
-                    index: batch.index,
+                    index: batch.index(),
                     seq,
                 };
                 if cursor > self.checkpoint.position {
-                    messages.extend(encoder.encode((cursor, batch.at), change)?);
+                    messages.extend(encoder.encode((cursor, batch.at()), change)?);
                 }
                 if messages.len() == BURST_MAX {
                     self.publish(&std::mem::take(&mut messages)).await?;
@@ -206,7 +206,7 @@ impl Session<'_> {
         }
         self.publish(&messages).await?;
         if let Some(batch) = slice.batches.last() {
-            self.complete_at(batch.at.as_millis());
+            self.complete_at(batch.at().as_millis());
         }
         self.advance(Cursor::after_entry(partition, slice.upto_index))
             .await
@@ -245,12 +245,14 @@ impl Session<'_> {
     /// The lowest index after which the feed can be read, by binary search.
     async fn log_start(&self) -> Result<u64, ExportError> {
         let (client, partition) = (&self.exporter.shared.client, self.exporter.partition);
+        let space = self.exporter.shared.encoder.application.kind().space();
         let mut low = self.checkpoint.position.index;
         let mut high = client.applied_index(partition).ok_or(FeedError::Stopped)?;
         while low < high {
             let middle = low.midpoint(high);
             let from = Cursor::after_entry(partition, middle);
-            match client.follow_in_background(partition, from).next().await {
+            let mut feed = client.follow_in_background(partition, from);
+            match feed.next_erased(space).await {
                 Ok(_) => high = middle,
                 Err(FeedError::CursorTooOld) => low = middle + 1,
                 Err(error) => return Err(error.into()),

@@ -1,8 +1,7 @@
 //! The setting `export.events`: which event types are exported.
 
-use app_rules::units::check_name;
+use processing_unit::units::check_name;
 
-use super::builtin::TYPES;
 use super::error::SetupError;
 
 /// A unit's event type has the unit's name, the entity type and the event's name.
@@ -30,11 +29,14 @@ fn fits_a_unit(choice: &str) -> bool {
 }
 
 impl Selection {
-    pub(super) fn parse(choices: &[String]) -> Result<Self, SetupError> {
+    pub(super) fn parse(
+        types: &'static [&'static str],
+        choices: &[String],
+    ) -> Result<Self, SetupError> {
         let is_known =
-            |choice: &str| fits_a_unit(choice) || TYPES.iter().any(|one| selects(choice, one));
+            |choice: &str| fits_a_unit(choice) || types.iter().any(|one| selects(choice, one));
         match choices.iter().find(|choice| !is_known(choice)).cloned() {
-            Some(choice) => Err(SetupError::UnknownEvent { choice }),
+            Some(choice) => Err(SetupError::UnknownEvent { choice, types }),
             None => Ok(Self(choices.to_vec())),
         }
     }
@@ -49,7 +51,10 @@ mod tests {
     use super::*;
 
     fn parse(choice: &str) -> Result<Selection, SetupError> {
-        Selection::parse(&[choice.to_owned()])
+        Selection::parse(
+            &["ticketing.seats_sold", "auction.bid_placed"],
+            &[choice.to_owned()],
+        )
     }
 
     #[test]

@@ -1,14 +1,14 @@
 //! The status and the lag of each partition's export.
 
 use std::fmt;
-use std::time::{SystemTime, UNIX_EPOCH};
 
-use app_rules::Unit;
 use grid::GridClient;
 use grid_core::PartitionId;
+use processing_unit::Platform;
 use serde::{Deserialize, Serialize};
 
 use super::checkpoint::Checkpoint;
+use crate::pump::wall_clock_ms;
 
 /// What a partition's exporter is doing.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -63,11 +63,6 @@ pub struct ExportStatus {
     pub last_error: Option<String>,
 }
 
-pub(super) fn now_ms() -> u64 {
-    let now = SystemTime::now().duration_since(UNIX_EPOCH);
-    now.map_or(0, |now| u64::try_from(now.as_millis()).unwrap_or(u64::MAX))
-}
-
 /// The state that a partition's task shares with the status and the metrics.
 #[derive(Debug)]
 pub(super) struct Progress {
@@ -86,13 +81,13 @@ impl Progress {
             partition,
             state: None,
             checkpoint: None,
-            complete_at_ms: now_ms(),
+            complete_at_ms: wall_clock_ms(),
             last_error: None,
         }
     }
 
     /// `None` while another node leads.
-    pub(super) fn status(&self, client: &GridClient<Unit>) -> Option<ExportStatus> {
+    pub(super) fn status(&self, client: &GridClient<Platform>) -> Option<ExportStatus> {
         let state = self.state?;
         let position = self.checkpoint.map(|checkpoint| checkpoint.position);
         // A position inside an entry does not cover that entry.
@@ -108,7 +103,7 @@ impl Progress {
             behind_entries,
             behind_ms: match (state, behind_entries) {
                 (ExportState::Running, Some(0)) => 0,
-                _ => now_ms().saturating_sub(self.complete_at_ms),
+                _ => wall_clock_ms().saturating_sub(self.complete_at_ms),
             },
             last_gap: self.checkpoint.and_then(|checkpoint| checkpoint.last_gap),
             last_error: self.last_error.clone(),
@@ -116,10 +111,10 @@ impl Progress {
     }
 
     /// Publishes the lag, which is 0 while another node leads.
-    pub(super) fn measure(&mut self, client: &GridClient<Unit>) {
+    pub(super) fn measure(&mut self, client: &GridClient<Platform>) {
         let behind_ms = self.status(client).map_or(0, |status| status.behind_ms);
         if behind_ms == 0 {
-            self.complete_at_ms = now_ms();
+            self.complete_at_ms = wall_clock_ms();
         }
         metrics::gauge!("pump_export_lag_seconds", "partition" => self.partition.to_string())
             .set(behind_ms as f64 / 1_000.0);

@@ -17,12 +17,12 @@ use sqlx::error::BoxDynError;
 use sqlx::postgres::{PgArguments, PgRow};
 use sqlx::{Arguments, AssertSqlSafe, Encode, FromRow, PgConnection, Postgres, Type, TypeInfo};
 
-use super::rows::Millis;
+use super::values::Millis;
 
 /// How an insert treats rows that already exist.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Route {
-    /// The fastest route. An existing row in `changes` is an error.
+pub enum InsertMode {
+    /// The fastest mode. An existing row in `changes` is an error.
     Fast,
     /// Existing rows are left unchanged.
     Tolerant,
@@ -32,7 +32,7 @@ pub(crate) enum Route {
 
 /// How a statement treats a column of an existing row.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum OnConflict {
+pub enum OnConflict {
     /// The column is part of the key that identifies the row.
     Key,
     /// The column gets the new value.
@@ -53,7 +53,7 @@ struct Column {
 }
 
 /// The columns of a statement, gathered one by one from `rows`.
-pub(crate) struct Columns<I> {
+pub struct Columns<I> {
     rows: I,
     columns: Vec<Column>,
     /// The arguments of `UNNEST`: each array's name and its typed parameter.
@@ -63,7 +63,7 @@ pub(crate) struct Columns<I> {
 
 impl<I: ExactSizeIterator + Clone> Columns<I> {
     /// Returns `None` if there are no rows, so that no statement is sent.
-    pub(crate) fn of(rows: impl IntoIterator<IntoIter = I>) -> Option<Self> {
+    pub fn of(rows: impl IntoIterator<IntoIter = I>) -> Option<Self> {
         let rows = rows.into_iter();
         (rows.len() > 0).then(|| Self {
             rows,
@@ -74,7 +74,7 @@ impl<I: ExactSizeIterator + Clone> Columns<I> {
     }
 
     /// Adds a column whose SQL type follows from its Rust type.
-    pub(crate) fn column<'q, T>(self, name: &'static str, value: impl Fn(I::Item) -> T) -> Self
+    pub fn column<'q, T>(self, name: &'static str, value: impl Fn(I::Item) -> T) -> Self
     where
         Vec<T>: Encode<'q, Postgres> + Type<Postgres>,
     {
@@ -82,7 +82,7 @@ impl<I: ExactSizeIterator + Clone> Columns<I> {
     }
 
     /// Adds a key column.
-    pub(crate) fn key<'q, T>(self, name: &'static str, value: impl Fn(I::Item) -> T) -> Self
+    pub fn key<'q, T>(self, name: &'static str, value: impl Fn(I::Item) -> T) -> Self
     where
         Vec<T>: Encode<'q, Postgres> + Type<Postgres>,
     {
@@ -90,7 +90,7 @@ impl<I: ExactSizeIterator + Clone> Columns<I> {
     }
 
     /// Adds a `timestamptz` column, which is bound as milliseconds.
-    pub(crate) fn time<T>(self, name: &'static str, value: impl Fn(I::Item) -> T) -> Self
+    pub fn time<T>(self, name: &'static str, value: impl Fn(I::Item) -> T) -> Self
     where
         T: Into<Option<Millis>>,
     {
@@ -99,7 +99,7 @@ impl<I: ExactSizeIterator + Clone> Columns<I> {
     }
 
     /// Adds a `jsonb` column, which is bound as text.
-    pub(crate) fn json<'a, T>(self, name: &'static str, value: impl Fn(I::Item) -> T) -> Self
+    pub fn json<'a, T>(self, name: &'static str, value: impl Fn(I::Item) -> T) -> Self
     where
         T: Into<Option<&'a str>>,
     {
@@ -108,27 +108,27 @@ impl<I: ExactSizeIterator + Clone> Columns<I> {
     }
 
     /// Adds an `inet` column, which is bound as text.
-    pub(crate) fn address(self, name: &'static str, value: impl Fn(I::Item) -> IpAddr) -> Self {
+    pub fn address(self, name: &'static str, value: impl Fn(I::Item) -> IpAddr) -> Self {
         let address = format!("u.{name}::inet");
         self.array(name, |row| value(row).to_string())
             .sql(name, address)
     }
 
     /// Adds the column `partition`, which is bound once for all rows.
-    pub(crate) fn partition(mut self, partition: i32) -> Self {
+    pub fn partition(mut self, partition: i32) -> Self {
         let parameter = self.bind(partition);
         self.sql("partition", parameter)
     }
 
     /// Adds a column that an SQL expression computes, without a bound value.
-    pub(crate) fn sql(mut self, name: &'static str, value: impl Into<String>) -> Self {
+    pub fn sql(mut self, name: &'static str, value: impl Into<String>) -> Self {
         let (value, over) = (Some(value.into()), OnConflict::Always);
         self.columns.push(Column { name, value, over });
         self
     }
 
     /// Adds columns that an insert leaves at their defaults, and that a replace resets to their defaults.
-    pub(crate) fn defaults(mut self, names: &[&'static str]) -> Self {
+    pub fn defaults(mut self, names: &[&'static str]) -> Self {
         self.columns.extend(names.iter().map(|name| Column {
             name,
             value: None,
@@ -138,7 +138,7 @@ impl<I: ExactSizeIterator + Clone> Columns<I> {
     }
 
     /// Sets the conflict policy of the last added column. The default is [`OnConflict::Always`].
-    pub(crate) fn on_conflict(mut self, over: OnConflict) -> Self {
+    pub fn on_conflict(mut self, over: OnConflict) -> Self {
         if let Some(last) = self.columns.last_mut() {
             last.over = over;
         }
@@ -165,16 +165,16 @@ impl<I: ExactSizeIterator + Clone> Columns<I> {
         format!("${number}::{}", T::type_info().name())
     }
 
-    /// Inserts the rows. Existing rows are left unchanged, except with [`Route::Replace`].
-    pub(crate) fn insert(self, table: &str, route: Route) -> Statement {
-        match route {
-            Route::Replace => self.replace(table, ""),
-            Route::Fast | Route::Tolerant => self.insert_or(table, "DO NOTHING"),
+    /// Inserts the rows. Existing rows are left unchanged, except with [`InsertMode::Replace`].
+    pub fn insert(self, table: &str, mode: InsertMode) -> Statement {
+        match mode {
+            InsertMode::Replace => self.replace(table, ""),
+            InsertMode::Fast | InsertMode::Tolerant => self.insert_or(table, "DO NOTHING"),
         }
     }
 
     /// Upserts the rows. `condition` is empty, or a `WHERE` clause that limits which existing rows are overwritten.
-    pub(crate) fn replace(self, table: &str, condition: &str) -> Statement {
+    pub fn replace(self, table: &str, condition: &str) -> Statement {
         let keys = list(self.keys(), ", ");
         let set = self.assignments(|column| Some(format!("EXCLUDED.{}", column.name)));
         self.insert_or(table, &format!("({keys}) DO UPDATE SET {set} {condition}"))
@@ -192,7 +192,7 @@ impl<I: ExactSizeIterator + Clone> Columns<I> {
     }
 
     /// Updates the rows, except those with a later `version`.
-    pub(crate) fn update(self, table: &str) -> Statement {
+    pub fn update(self, table: &str) -> Statement {
         let found = list(self.keys().map(|key| format!("t.{key} = u.{key}")), " AND ");
         let set = self.assignments(|column| column.value.clone());
         self.within(|rows| {
@@ -203,7 +203,7 @@ impl<I: ExactSizeIterator + Clone> Columns<I> {
     }
 
     /// Builds a custom statement around the `UNNEST` expression. Times in that expression are still milliseconds.
-    pub(crate) fn within(self, sql: impl FnOnce(&str) -> String) -> Statement {
+    pub fn within(self, sql: impl FnOnce(&str) -> String) -> Statement {
         let names = list(self.arrays.iter().map(|(name, _)| *name), ", ");
         let arrays = list(self.arrays.iter().map(|(_, array)| array.as_str()), ", ");
         Statement {
@@ -240,13 +240,13 @@ fn list<T: std::borrow::Borrow<str>>(parts: impl Iterator<Item = T>, between: &s
 }
 
 /// SQL text with its bound values.
-pub(crate) struct Statement {
+pub struct Statement {
     sql: String,
     arguments: Result<PgArguments, BoxDynError>,
 }
 
 /// Runs a statement, if there is one, and returns how many rows it wrote.
-pub(crate) async fn execute(
+pub async fn execute(
     connection: &mut PgConnection,
     statement: Option<Statement>,
 ) -> Result<u64, sqlx::Error> {
@@ -258,7 +258,7 @@ pub(crate) async fn execute(
 }
 
 /// Runs a statement, if there is one, and returns the rows that it found.
-pub(crate) async fn fetch<T: for<'r> FromRow<'r, PgRow> + Send + Unpin>(
+pub async fn fetch<T: for<'r> FromRow<'r, PgRow> + Send + Unpin>(
     connection: &mut PgConnection,
     statement: Option<Statement>,
 ) -> Result<Vec<T>, sqlx::Error> {
@@ -273,7 +273,7 @@ pub(crate) async fn fetch<T: for<'r> FromRow<'r, PgRow> + Send + Unpin>(
 mod tests {
     use super::*;
 
-    fn text(rows: &[(i32, Option<Millis>)], route: Option<Route>) -> Option<String> {
+    fn text(rows: &[(i32, Option<Millis>)], mode: Option<InsertMode>) -> Option<String> {
         let columns = Columns::of(rows)?
             .partition(3)
             .on_conflict(OnConflict::Never)
@@ -282,8 +282,8 @@ mod tests {
             .on_conflict(OnConflict::IfKnown)
             .sql("state", "'new'")
             .defaults(&["owner"]);
-        let statement = match route {
-            Some(route) => columns.insert("things", route),
+        let statement = match mode {
+            Some(mode) => columns.insert("things", mode),
             None => columns.update("things"),
         };
         Some(statement.sql.trim_end().to_owned())
@@ -297,10 +297,10 @@ mod tests {
             "INSERT INTO things AS t (partition, id, at, state) \
              SELECT $1::INT4, u.id, {at}, 'new' FROM {rows} ON CONFLICT"
         );
-        let of = |route| text(&[(1, None)], route).expect("there are rows");
-        assert_eq!(of(Some(Route::Fast)), format!("{insert} DO NOTHING"));
+        let of = |mode| text(&[(1, None)], mode).expect("there are rows");
+        assert_eq!(of(Some(InsertMode::Fast)), format!("{insert} DO NOTHING"));
         assert_eq!(
-            of(Some(Route::Replace)),
+            of(Some(InsertMode::Replace)),
             format!(
                 "{insert} (id) DO UPDATE SET at = coalesce(EXCLUDED.at, t.at), \
                  state = EXCLUDED.state, owner = EXCLUDED.owner"

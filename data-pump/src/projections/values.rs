@@ -2,52 +2,76 @@
 
 use std::borrow::Cow;
 
-use app_rules::Change;
 use grid_core::Timestamp;
+use grid_core::erased::Batch;
+use processing_unit::{AnyChange, UnitKind};
 
-use super::rows::Millis;
 use crate::audit::canonical_json;
+
+/// A time, in milliseconds since the Unix epoch, within what the database can hold.
+pub type Millis = i64;
 
 /// The end of the year 9999. Later times are clamped to this, because the database's range of timestamps is limited.
 const TIME_MAX: Millis = 253_402_300_799_999;
 
 /// A change with its log position.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct PlacedChange<'a> {
-    pub(crate) log_index: u64,
-    pub(crate) seq: u32,
-    pub(crate) at: Timestamp,
-    pub(crate) change: &'a Change,
+pub struct PlacedChange<'a> {
+    pub log_index: u64,
+    pub seq: u32,
+    pub at: Timestamp,
+    pub change: &'a dyn AnyChange,
 }
 
-pub(super) fn version(placed: &PlacedChange<'_>) -> i64 {
+/// The changes of a log entry, with their log positions.
+pub fn placed<'a>(
+    kind: &'static dyn UnitKind,
+    batch: &'a dyn Batch,
+) -> impl Iterator<Item = PlacedChange<'a>> {
+    let (log_index, at) = (batch.index(), batch.at());
+    let numbered = (0..).zip(kind.changes(batch));
+    numbered.map(move |(seq, change)| PlacedChange {
+        log_index,
+        seq,
+        at,
+        change,
+    })
+}
+
+#[inline]
+pub fn version(placed: &PlacedChange<'_>) -> i64 {
     i64::try_from(placed.log_index).unwrap_or(i64::MAX)
 }
 
-pub(super) fn millis(time: Timestamp) -> Millis {
+#[inline]
+pub fn millis(time: Timestamp) -> Millis {
     Millis::try_from(time.as_millis()).map_or(TIME_MAX, |millis| millis.min(TIME_MAX))
 }
 
-/// Only for numbers that the grid counts itself, such as seat indexes and bids, whose limits are far below 2^31. A number
+/// Only for numbers that the grid counts itself, whose limits are far below 2^31. A number
 /// that a client chooses needs a column that holds its whole type, and `into()`.
-pub(super) fn int(number: u32) -> i32 {
+#[inline]
+pub fn int(number: u32) -> i32 {
     i32::try_from(number).unwrap_or(i32::MAX)
 }
 
-pub(super) fn count(number: usize) -> i32 {
+#[inline]
+pub fn count(number: usize) -> i32 {
     i32::try_from(number).unwrap_or(i32::MAX)
 }
 
-pub(super) fn digits(number: u32) -> i16 {
+#[inline]
+pub fn digits(number: u32) -> i16 {
     i16::try_from(number).unwrap_or(i16::MAX)
 }
 
 /// Replaces NUL characters, which PostgreSQL cannot store, with U+FFFD.
-pub(super) fn text(text: &str) -> String {
-    without_nul(text).into_owned()
+pub fn text(text: &str) -> String {
+    stored_text(text).into_owned()
 }
 
-pub(crate) fn without_nul(text: &str) -> Cow<'_, str> {
+/// Like [`text`], but copies only if necessary.
+pub fn stored_text(text: &str) -> Cow<'_, str> {
     if text.contains('\0') {
         Cow::Owned(text.replace('\0', "\u{fffd}"))
     } else {
@@ -56,7 +80,7 @@ pub(crate) fn without_nul(text: &str) -> Cow<'_, str> {
 }
 
 /// Serialises a value to canonical JSON without NUL characters. The value can be deserialised from it.
-pub(super) fn json<T: serde::Serialize>(value: &T) -> String {
+pub fn json<T: serde::Serialize>(value: &T) -> String {
     stored_json(&serde_json::to_string(value).unwrap_or_else(|_| "null".to_owned()))
 }
 

@@ -9,7 +9,7 @@ use std::time::Duration;
 use sqlx::PgConnection;
 
 use super::error::{WriteError, WriterFailure};
-use super::shared::{Shared, acquire};
+use super::shared::{PumpContext, acquire};
 use super::transaction::WritePosition;
 use crate::columns::{log_index, partition_number};
 use crate::database::within;
@@ -24,7 +24,7 @@ pub(super) const POLL_TIMEOUT: Duration = Duration::from_secs(20);
 /// # Errors
 /// The error that a write at the same position would return.
 pub(super) async fn check_checkpoint(
-    shared: &Shared,
+    shared: &PumpContext,
     place: &WritePosition,
 ) -> Result<(), WriterFailure> {
     let mut lease = acquire(shared).await?;

@@ -12,7 +12,7 @@ use std::time::{Duration, Instant};
 use grid_core::Timestamp;
 use sqlx::PgConnection;
 
-use super::shared::{Shared, acquire};
+use super::shared::{PumpContext, acquire};
 
 /// The polling interval while the grid's clock is suspect.
 const SUSPECT_CLOCK_INTERVAL: Duration = Duration::from_secs(1);
@@ -52,9 +52,9 @@ impl ServerLocation {
 }
 
 /// Reports the database's time to the grid until the pump stops.
-pub(super) async fn report_time(shared: Arc<Shared>) {
+pub(super) async fn report_time(shared: Arc<PumpContext>) {
     // A private database is in the data directory, so it shares this node's clock.
-    let is_private = shared.steps_back || shared.connections.is_single();
+    let is_private = shared.shares_machine || shared.connections.is_single();
     if is_private || !shared.settings.heed_database_clock {
         return;
     }
@@ -73,7 +73,7 @@ pub(super) async fn report_time(shared: Arc<Shared>) {
 }
 
 /// Returns whether the database responded.
-async fn report_once(shared: &Shared) -> bool {
+async fn report_once(shared: &PumpContext) -> bool {
     let Ok(mut lease) = acquire(shared).await else {
         return false;
     };

@@ -22,7 +22,7 @@ pub(super) const PUMP_APPLICATION: &str = "spacegrid-pump";
 /// How long a writer waits for a free connection.
 pub(super) const ACQUIRE_WAIT: Duration = Duration::from_secs(10);
 /// The timeout for one transaction, after which its connection is discarded.
-pub(super) const WRITE_WAIT: Duration = Duration::from_secs(90);
+pub const WRITE_WAIT: Duration = Duration::from_secs(90);
 /// The timeout for configuring a new session.
 const SESSION_WAIT: Duration = Duration::from_secs(10);
 /// How long an idle connection is kept.
@@ -43,7 +43,7 @@ pub(super) const SESSION: &str = "SET jit = off; SET enable_hashjoin = off; SET 
 
 /// The connection pool.
 #[derive(Debug)]
-pub(super) struct Connections {
+pub struct Connections {
     address: Address,
     /// Whether the database serves only one connection at a time.
     is_single: bool,
@@ -64,7 +64,7 @@ struct OpenConnection {
 
 /// A connection checked out of the pool.
 #[derive(Debug)]
-pub(super) struct Lease<'a> {
+pub struct Lease<'a> {
     // Drop order matters: the connection must close before its permit is released.
     open: OpenConnection,
     place: SemaphorePermit<'a>,
@@ -72,11 +72,7 @@ pub(super) struct Lease<'a> {
 }
 
 impl Connections {
-    pub(super) fn new(
-        url: &str,
-        is_single: bool,
-        connections_max: u32,
-    ) -> Result<Arc<Self>, sqlx::Error> {
+    pub fn new(url: &str, is_single: bool, connections_max: u32) -> Result<Arc<Self>, sqlx::Error> {
         let places = match is_single {
             true => 1,
             false => usize::try_from(connections_max)
@@ -98,7 +94,7 @@ impl Connections {
     }
 
     /// Returns a connection to a writable server as soon as one is free.
-    pub(super) async fn acquire(&self) -> Result<Lease<'_>, sqlx::Error> {
+    pub async fn acquire(&self) -> Result<Lease<'_>, sqlx::Error> {
         let turn = WaiterGuard::new(&self.waiting);
         let place = match self.is_single {
             // No timeout is needed: waiters are served in order, and leases are short.
@@ -172,7 +168,7 @@ impl Connections {
     }
 
     /// Closes the pool and its idle connections. Later calls to `acquire` fail.
-    pub(super) async fn close(&self) {
+    pub async fn close(&self) {
         self.places.close();
         let idle = std::mem::take(&mut *self.idle());
         for open in idle {
@@ -199,7 +195,7 @@ impl Drop for WaiterGuard<'_> {
 
 impl Lease<'_> {
     /// Releases a connection that the next writer can reuse.
-    pub(super) async fn release(self) {
+    pub async fn release(self) {
         let Self {
             mut open,
             place,

@@ -82,7 +82,7 @@ read_by_name! {
         pub pause_reason: Option<String>,
         /// When a refill from the grid's memory was requested; `None` if no refill is pending.
         pub refill_asked_at_ms: Option<i64>,
-        /// How many of the `refill_total` auctions, bids and seats have been written.
+        /// How many of the `refill_total` rows have been written.
         pub refill_done: i64,
         pub refill_total: i64,
         /// Changes up to this log index may be missing, because a refill skipped a gap; 0 if there was no gap.
@@ -93,7 +93,7 @@ read_by_name! {
 /// A database connection for operator commands.
 #[derive(Debug)]
 pub struct PumpOperator {
-    pub(super) connection: PgConnection,
+    pub connection: PgConnection,
 }
 
 impl PumpOperator {

@@ -12,11 +12,11 @@ use sqlx::{PgConnection, PgTransaction};
 use uuid::Uuid;
 
 use super::error::WriteError;
+use crate::application::Application;
 use crate::columns::{log_index, partition_number};
 use crate::database::sqlstate;
-use crate::projections::planner::{PlacedChange, change_row, entity};
-use crate::projections::rows::WriteOutcome;
-use crate::projections::statements::Applied;
+use crate::projections::rows::{Applied, WriteOutcome};
+use crate::projections::values::PlacedChange;
 
 /// Why a change is dead-lettered.
 pub(super) struct DeadLetterCause<'a> {
@@ -29,6 +29,7 @@ pub(super) struct DeadLetterCause<'a> {
 
 /// A transaction's view of a partition's dead-lettered entities.
 pub(super) struct DeadLettering {
+    application: &'static dyn Application,
     partition: u32,
     entities: BTreeSet<Uuid>,
     /// Rows in `dead_letter` before this transaction, and those that it added.
@@ -40,6 +41,7 @@ pub(super) struct DeadLettering {
 impl DeadLettering {
     /// Reads which entities of these changes are dead-lettered. Skips the query if the partition has no dead letters.
     pub(super) async fn open(
+        application: &'static dyn Application,
         transaction: &mut PgTransaction<'_>,
         partition: u32,
         dead_lettered: u64,
@@ -48,8 +50,8 @@ impl DeadLettering {
     ) -> Result<Self, sqlx::Error> {
         let mut entities = BTreeSet::new();
         if dead_lettered > 0 && !changes.is_empty() {
-            let wanted: BTreeSet<Uuid> =
-                changes.iter().map(|placed| entity(placed.change)).collect();
+            let entity = |placed: &PlacedChange<'_>| application.kind_and_entity(placed.change).1;
+            let wanted: BTreeSet<Uuid> = changes.iter().map(entity).collect();
             let wanted: Vec<Uuid> = wanted.into_iter().collect();
             let found: Vec<Uuid> = sqlx::query_scalar(
                 "SELECT DISTINCT entity FROM dead_letter
@@ -62,12 +64,17 @@ impl DeadLettering {
             entities.extend(found);
         }
         Ok(Self {
+            application,
             partition,
             entities,
             before: dead_lettered,
             added: 0,
             max,
         })
+    }
+
+    fn entity(&self, placed: &PlacedChange<'_>) -> Uuid {
+        self.application.kind_and_entity(placed.change).1
     }
 
     /// Splits changes into writable ones and those blocked by a dead-lettered change. Both lists keep log order.
@@ -81,7 +88,7 @@ impl DeadLettering {
         changes
             .iter()
             .copied()
-            .partition(|placed| !self.entities.contains(&entity(placed.change)))
+            .partition(|placed| !self.entities.contains(&self.entity(placed)))
     }
 
     /// Dead-letters a change that the database rejected, and blocks its entity's later changes.
@@ -98,7 +105,7 @@ impl DeadLettering {
             error: &text,
         };
         self.dead_letter(connection, change, &why).await?;
-        self.entities.insert(entity(change.change));
+        self.entities.insert(self.entity(change));
         Ok(())
     }
 
@@ -119,7 +126,7 @@ impl DeadLettering {
         Ok(())
     }
 
-    /// Adds the row counts to `written`, and dead-letters changes that sold a seat that already had a ticket.
+    /// Adds the row counts to `written`, and dead-letters changes with conflicts, under the released name of that reason.
     pub(super) async fn note(
         &mut self,
         connection: &mut PgConnection,
@@ -132,15 +139,10 @@ impl DeadLettering {
         let mut conflicts = applied.conflicts.iter().peekable();
         while let Some(first) = conflicts.next() {
             let place = (first.log_index, first.seq);
-            let mut text = format!(
-                "seat {} has ticket {}, not {}",
-                first.seat_index, first.other_ticket_id, first.ticket_id
-            );
+            let mut text = first.description.clone();
             while let Some(next) = conflicts.next_if(|next| (next.log_index, next.seq) == place) {
-                text.push_str(&format!(
-                    "; seat {} has ticket {}, not {}",
-                    next.seat_index, next.other_ticket_id, next.ticket_id
-                ));
+                text.push_str("; ");
+                text.push_str(&next.description);
             }
             let change = changes.iter().find(|change| {
                 (log_index(change.log_index), i64::from(change.seq))
@@ -171,7 +173,7 @@ impl DeadLettering {
                 error: why.error.to_owned(),
             });
         }
-        let row = change_row(change);
+        let row = self.application.change_row(change);
         if why.reason != "behind" {
             tracing::error!(
                 partition = self.partition,

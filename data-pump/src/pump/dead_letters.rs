@@ -7,9 +7,9 @@
 use std::fmt;
 use std::str::FromStr;
 
-use app_rules::Change;
 use async_recursion::async_recursion;
 use grid_core::Timestamp;
+use processing_unit::AnyChange;
 use serde::Serialize;
 use sqlx::{Connection, PgTransaction};
 use uuid::Uuid;
@@ -17,11 +17,13 @@ use uuid::Uuid;
 use super::control::{OperatorError, PumpOperator};
 use super::dead_letter_tracker::DeadLettering;
 use super::error::WriteError;
+use crate::application::Application;
 use crate::columns::{log_index, partition_number};
 use crate::database::{Verdict, judge, sqlstate};
-use crate::projections::planner::{PlacedChange, plan};
-use crate::projections::rows::{UNIT_RECORD_KINDS, WriteOutcome};
-use crate::projections::statements::{self, Route};
+use crate::projections::records::UNIT_RECORD_KINDS;
+use crate::projections::rows::WriteOutcome;
+use crate::projections::statement_builder::InsertMode;
+use crate::projections::values::PlacedChange;
 
 /// The most changes in one retry transaction. The partition's pump is blocked while it runs.
 const RETRY_CHANGES_MAX: i64 = 500;
@@ -145,7 +147,7 @@ struct DeadLetterRow {
     log_index: u64,
     seq: u32,
     at: Timestamp,
-    change: Result<Change, String>,
+    change: Result<Box<dyn AnyChange>, String>,
 }
 
 impl DeadLetterRow {
@@ -154,7 +156,7 @@ impl DeadLetterRow {
             log_index: self.log_index,
             seq: self.seq,
             at: self.at,
-            change: self.change.as_ref().ok()?,
+            change: self.change.as_deref().ok()?,
         })
     }
 }
@@ -249,11 +251,12 @@ impl PumpOperator {
     #[async_recursion]
     pub async fn retry(
         &mut self,
+        application: &'static dyn Application,
         entity: &DeadLetteredEntity,
     ) -> Result<RetryOutcome, OperatorError> {
         let mut written = 0;
         let refused = loop {
-            match self.retry_some(entity).await? {
+            match self.retry_some(application, entity).await? {
                 Step::Wrote(0) => break None,
                 Step::Wrote(some) => written += some,
                 Step::Stopped(some, refused) => {
@@ -279,20 +282,31 @@ impl PumpOperator {
         })
     }
 
-    async fn retry_some(&mut self, entity: &DeadLetteredEntity) -> Result<Step, OperatorError> {
+    async fn retry_some(
+        &mut self,
+        application: &'static dyn Application,
+        entity: &DeadLetteredEntity,
+    ) -> Result<Step, OperatorError> {
         let mut transaction = self.connection.begin().await?;
         let dead_lettered = lock(&mut transaction, entity.partition).await?;
-        let queued = read_dead_letters(&mut transaction, entity).await?;
+        let queued = read_dead_letters(application, &mut transaction, entity).await?;
         let all: Option<Vec<PlacedChange<'_>>> = queued.iter().map(DeadLetterRow::placed).collect();
         let written = match &all {
             Some(all) if !all.is_empty() => {
-                write(&mut transaction, entity.partition, dead_lettered, all).await?
+                write(
+                    application,
+                    &mut transaction,
+                    entity.partition,
+                    dead_lettered,
+                    all,
+                )
+                .await?
             }
             _ => Ok(()),
         };
         let step = match (all, written) {
             (Some(all), Ok(())) => Step::Wrote(all.len() as u64),
-            _ => one_by_one(&mut transaction, entity.partition, &queued).await?,
+            _ => one_by_one(application, &mut transaction, entity.partition, &queued).await?,
         };
         recount(&mut transaction, entity.partition).await?;
         transaction.commit().await?;
@@ -392,6 +406,7 @@ async fn recount(transaction: &mut PgTransaction<'_>, partition: i32) -> Result<
 }
 
 async fn read_dead_letters(
+    application: &'static dyn Application,
     transaction: &mut PgTransaction<'_>,
     entity: &DeadLetteredEntity,
 ) -> Result<Vec<DeadLetterRow>, sqlx::Error> {
@@ -411,7 +426,8 @@ async fn read_dead_letters(
             log_index: u64::try_from(log_index).unwrap_or(0),
             seq: u32::try_from(seq).unwrap_or(0),
             at: Timestamp::from_millis(u64::try_from(at_ms).unwrap_or(0)),
-            change: serde_json::from_str(&payload)
+            change: application
+                .decode_change(&payload)
                 .map_err(|error| format!("its JSON cannot be read back: {error}")),
         });
     Ok(queued.collect())
@@ -419,6 +435,7 @@ async fn read_dead_letters(
 
 /// Atomically removes changes from `dead_letter` and writes them. The inner error is the database's rejection.
 async fn write(
+    application: &'static dyn Application,
     transaction: &mut PgTransaction<'_>,
     partition: i32,
     dead_lettered: u64,
@@ -443,14 +460,24 @@ async fn write(
             .bind(partition)
             .fetch_optional(&mut *attempt)
             .await?;
-    let mut rows = plan(changes);
-    rows.records
+    let mut rows = application.plan(changes);
+    rows.records_mut()
         .retain(|key, row| Some(row.version) > gap_end || !UNIT_RECORD_KINDS.contains(&key.kind));
-    match statements::apply(&mut attempt, partition, &rows, Route::Tolerant).await {
+    match rows
+        .write(&mut attempt, partition, InsertMode::Tolerant)
+        .await
+    {
         Ok(applied) => {
-            // Record a seat sold twice, as the original write would have done.
-            let mut dead_lettering =
-                DeadLettering::open(&mut attempt, number, dead_lettered, u64::MAX, &[]).await?;
+            // Record conflicts, as the original write would have done.
+            let mut dead_lettering = DeadLettering::open(
+                application,
+                &mut attempt,
+                number,
+                dead_lettered,
+                u64::MAX,
+                &[],
+            )
+            .await?;
             let noted = dead_lettering
                 .note(&mut attempt, changes, applied, &mut WriteOutcome::default())
                 .await;
@@ -473,6 +500,7 @@ async fn write(
 
 /// Writes dead-lettered changes one at a time. Stops at the first rejection and records it.
 async fn one_by_one(
+    application: &'static dyn Application,
     transaction: &mut PgTransaction<'_>,
     partition: i32,
     queued: &[DeadLetterRow],
@@ -481,7 +509,15 @@ async fn one_by_one(
     for queued_row in queued {
         let (code, error) = match (&queued_row.change, queued_row.placed()) {
             (Ok(_), Some(placed)) => {
-                match write(transaction, partition, 0, std::slice::from_ref(&placed)).await? {
+                match write(
+                    application,
+                    transaction,
+                    partition,
+                    0,
+                    std::slice::from_ref(&placed),
+                )
+                .await?
+                {
                     Ok(()) => {
                         written += 1;
                         continue;

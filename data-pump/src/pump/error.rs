@@ -114,7 +114,7 @@ impl WriteError {
 
 /// Why a writer stopped writing.
 #[derive(Debug, thiserror::Error)]
-pub(super) enum WriterFailure {
+pub enum WriterFailure {
     #[error(transparent)]
     Write(#[from] WriteError),
     #[error(transparent)]

@@ -75,7 +75,8 @@ impl WriterErrorKind {
             WriterFailure::Write(WriteError::NoConnection { .. }) | WriterFailure::TimedOut => {
                 Self::DatabaseUnreachable
             }
-            WriterFailure::Write(WriteError::ForeignGrid { .. }) => Self::ForeignDatabase,
+            WriterFailure::Write(WriteError::ForeignGrid { .. })
+            | WriterFailure::Schema(SchemaError::OtherKind { .. }) => Self::ForeignDatabase,
             WriterFailure::Write(WriteError::FillRefused { .. }) => Self::DatabaseRefuses,
             WriterFailure::Schema(SchemaError::Migration(_) | SchemaError::TooOld { .. }) => {
                 Self::DatabaseRefuses

@@ -1,6 +1,6 @@
 //! The pump engine: writes every change of the partitions that this node leads to PostgreSQL.
 //!
-//! Each partition's [`partition_writer`] reads the feed, the [`planner`](crate::projections::planner) turns changes into rows, and
+//! Each partition's [`partition_writer`] reads the feed, the [`Application`] turns changes into rows, and
 //! one [`transaction`] writes the rows together with the checkpoint. A writer is active only on the partition's leader. The Raft
 //! term in the checkpoint fences off late writes of a deposed leader.
 //!
@@ -11,33 +11,29 @@ pub(crate) mod backoff;
 mod checkpoint_poll;
 mod claim;
 mod clock;
-mod connections;
+pub(crate) mod connections;
 mod control;
 mod dead_letter_tracker;
 mod dead_letters;
-mod ended;
 mod error;
 mod error_kind;
 mod months;
 mod pacing;
-mod pack_copies;
-mod pack_copy_store;
 mod partition_writer;
 mod pause;
 mod pending;
 mod position_report;
-mod purchases;
 mod reader;
 mod refill;
-mod resync;
 pub(crate) mod service_stats;
 mod shared;
 mod signing;
 mod snapshot_archiver;
 mod status;
+mod tasks;
 pub(crate) mod thread;
 mod trail;
-mod transaction;
+pub(crate) mod transaction;
 mod view_keeper;
 
 #[cfg(test)]
@@ -48,32 +44,33 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize};
 use std::time::Duration;
 
-use app_rules::Unit;
 use async_recursion::async_recursion;
 use grid::GridClient;
 use grid_config::{ObjectiveSettings, PumpSettings};
+use processing_unit::Platform;
 use tokio::sync::{Mutex, Notify, watch};
 use tokio::task::{JoinHandle, JoinSet};
 use uuid::Uuid;
 
+use crate::application::Application;
 use crate::archive::{ArchiveKey, Seal};
 use crate::audit::{AuditKey, from_hex};
 use connections::Connections;
+pub use connections::WRITE_WAIT;
 pub use control::{OperatorError, PartitionControl, PumpOperator};
 pub use dead_letters::{
     ChangePlace, DeadLetterFilter, DeadLetteredChange, DeadLetteredEntity, Dropped, RejectedChange,
     RetryOutcome,
 };
-pub use error::WriteError;
+pub use error::{WriteError, WriterFailure};
 pub use error_kind::WriterErrorKind;
-use pack_copies::Copies;
 use partition_writer::PartitionWriter;
-pub use purchases::Purchase;
-pub use resync::{EntityKind, ResyncOutcome};
-pub use service_stats::deposits::ServedReporter;
-pub use service_stats::hours::ServedRequests;
-use shared::Shared;
+pub use service_stats::deposits::StatsReporter;
+pub use service_stats::hours::RequestStats;
+pub use service_stats::{DatabaseRoute, Uploader};
+pub use shared::{PumpContext, wall_clock_ms};
 pub use status::{FenceOutcomes, WriterState, WriterStatus};
+pub use tasks::{ApplicationTasks, StartTasks};
 use thread::PumpThread;
 #[cfg(test)]
 pub(crate) use transaction::WritePosition;
@@ -88,8 +85,10 @@ const LAG_INTERVAL: Duration = Duration::from_secs(1);
 /// The configuration for [`Pump::start`].
 #[derive(Debug)]
 pub struct PumpOptions {
+    pub application: &'static dyn Application,
+    pub start_tasks: Option<StartTasks>,
     /// The grid to read.
-    pub client: GridClient<Unit>,
+    pub client: GridClient<Platform>,
     /// The grid's ID. The pump does not write to a database that holds another grid's data.
     pub grid_id: Uuid,
     /// The URL of the target database, which need not be reachable yet.
@@ -98,7 +97,7 @@ pub struct PumpOptions {
     pub single_connection: bool,
     /// Whether the database shares this machine with the nodes. If so, writers throttle themselves while client latency is high
     /// (see [`pacing`]).
-    pub steps_back: bool,
+    pub shares_machine: bool,
     /// Batch sizes, intervals and connection limits.
     pub settings: PumpSettings,
     /// The directory for this node's copies of newly archived entities. It is created on first use.
@@ -123,7 +122,8 @@ pub enum PumpError {
 /// A running pump.
 #[derive(Debug)]
 pub struct Pump {
-    shared: Arc<Shared>,
+    tasks: Option<Arc<dyn ApplicationTasks>>,
+    shared: Arc<PumpContext>,
     stop: watch::Sender<bool>,
     writers: JoinSet<()>,
     reporter: JoinHandle<()>,
@@ -134,7 +134,7 @@ pub struct Pump {
 
 #[derive(Clone, Debug)]
 struct Statuses {
-    client: GridClient<Unit>,
+    client: GridClient<Platform>,
     writers: Arc<Vec<watch::Receiver<WriterStatus>>>,
 }
 
@@ -156,20 +156,17 @@ impl Pump {
         let earlier_keys = read_earlier_keys(&options.settings.earlier_ticket_key_files);
         let (stop, stopped) = watch::channel(false);
         let layout = options.client.layout();
-        let shared = Arc::new(Shared {
+        let shared = Arc::new(PumpContext {
             client: options.client.clone(),
             grid_id: options.grid_id,
             connections: Arc::clone(&connections),
             is_schema_ready: Mutex::new(false),
             is_migrating: AtomicBool::new(false),
-            steps_back: options.steps_back,
+            shares_machine: options.shares_machine,
             held: Arc::default(),
             drained: Arc::default(),
             seal: Seal::new(options.archive_key, options.grid_id).after(earlier_keys),
-            copies: Copies::new(
-                options.copies_directory,
-                options.settings.pack_copies_bytes_max,
-            ),
+            application: options.application,
             settings: options.settings,
             audit_key: options.audit_key,
             stop: stopped,
@@ -186,12 +183,15 @@ impl Pump {
         }
         writers.spawn(months::run(Arc::clone(&shared)));
         writers.spawn(view_keeper::run(Arc::clone(&shared)));
+        let tasks = options
+            .start_tasks
+            .map(|start| start(Arc::clone(&shared), options.copies_directory, &mut writers));
         let deposits = options.client.deposits();
         writers.spawn(service_stats::deposits::store_deposits(
             Arc::clone(&shared),
+            tasks.clone(),
             deposits,
         ));
-        ended::spawn_tasks(&shared, &mut writers);
         let statuses = Statuses {
             client: options.client,
             writers: Arc::new(receivers),
@@ -201,6 +201,7 @@ impl Pump {
         writers.spawn(clock::report_time(Arc::clone(&shared)));
         drop(entered);
         Ok(Self {
+            tasks,
             shared,
             stop,
             writers,
@@ -213,26 +214,22 @@ impl Pump {
 
     /// Starts recording the request statistics of this node's gateway, for the report `slo_by_day`. `read` returns the totals
     /// since the gateway started, always with the same kinds, order and bucket bounds. Call this only once.
-    pub fn keep_served(
+    pub fn record_request_stats(
         &mut self,
         objectives: ObjectiveSettings,
-        read: impl Fn() -> Vec<ServedRequests> + Send + Sync + 'static,
+        read: impl Fn() -> Vec<RequestStats> + Send + Sync + 'static,
     ) {
-        let way = service_stats::DatabaseRoute::Pump(Arc::clone(&self.shared));
-        let keeping = service_stats::keep_served(way, self.shared.stop.clone(), objectives, read);
+        let way = DatabaseRoute::Pump(Arc::clone(&self.shared));
+        let keeping =
+            service_stats::record_request_stats(way, self.shared.stop.clone(), objectives, read);
         self.writers.spawn_on(keeping, self.thread.handle());
     }
 
-    /// Starts writing the purchase log of this node's gateway. Records are spooled in `folder` while the database is unavailable.
-    /// `take` returns the records since its previous call. Call this only once.
-    pub fn keep_purchases(
-        &mut self,
-        folder: PathBuf,
-        take: impl Fn() -> Vec<Purchase> + Send + Sync + 'static,
-    ) {
-        let way = service_stats::DatabaseRoute::Pump(Arc::clone(&self.shared));
-        let keeping = purchases::keep_purchases(way, self.shared.stop.clone(), folder, take);
-        self.writers.spawn_on(keeping, self.thread.handle());
+    /// Runs the uploader of this node's gateway until the pump stops.
+    pub fn spawn_uploader(&mut self, uploader: Uploader) {
+        let route = DatabaseRoute::Pump(Arc::clone(&self.shared));
+        let task = uploader(route, self.shared.stop.clone());
+        self.writers.spawn_on(task, self.thread.handle());
     }
 
     /// Returns the status of every writer, in partition order.
@@ -251,7 +248,9 @@ impl Pump {
     /// this before a drained node stops or is removed.
     #[async_recursion]
     pub async fn hand_over(&self) {
-        ended::hand_over_copies(&self.shared).await;
+        if let Some(tasks) = &self.tasks {
+            tasks.hand_over().await;
+        }
     }
 
     /// Gives the writers a few seconds to flush pending changes, then closes the connections.
@@ -281,7 +280,7 @@ impl Pump {
 /// A pump whose writers have stopped.
 #[derive(Debug)]
 pub struct Drained {
-    shared: Arc<Shared>,
+    shared: Arc<PumpContext>,
     connections: Arc<Connections>,
     /// Drives the connections' I/O until they are closed.
     thread: PumpThread,
@@ -312,7 +311,7 @@ impl Drained {
 
 impl Statuses {
     fn read(&self) -> Vec<WriterStatus> {
-        let now_ms = partition_writer::wall_clock_ms();
+        let now_ms = wall_clock_ms();
         let mut statuses = Vec::with_capacity(self.writers.len());
         for writer in self.writers.iter() {
             let mut status = writer.borrow().clone();

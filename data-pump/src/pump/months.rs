@@ -1,12 +1,12 @@
 //! The periodic task that maintains the [monthly tables](crate::schema::months) of `changes`, and deletes expired rows from
-//! `served_requests` and `purchases`.
+//! `served_requests` and the application's tables.
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use sqlx::PgConnection;
 
-use super::shared::{Shared, acquire};
+use super::shared::{PumpContext, acquire};
 use crate::audit::cut::CutError;
 use crate::schema::months::maintain_months;
 
@@ -16,13 +16,12 @@ const RUN_INTERVAL: Duration = Duration::from_secs(3_600);
 const RETRY_INTERVAL: Duration = Duration::from_secs(30);
 /// The timeout for one run. Finding the end of a month scans its whole table.
 const RUN_TIMEOUT: Duration = Duration::from_secs(600);
-/// Statements that delete request statistics and purchase records older than `$1` days.
+/// Deletes request statistics older than `$1` days.
 pub(super) const SERVED: &str =
     "DELETE FROM served_requests WHERE hour < now() - $1 * interval '1 day'";
-const PURCHASES: &str = "DELETE FROM purchases WHERE at < now() - $1 * interval '1 day'";
 
 /// Runs maintenance periodically until the pump stops.
-pub(super) async fn run(shared: Arc<Shared>) {
+pub(super) async fn run(shared: Arc<PumpContext>) {
     let mut stop = shared.stop.clone();
     loop {
         let pause = match run_once(&shared).await {
@@ -36,7 +35,7 @@ pub(super) async fn run(shared: Arc<Shared>) {
     }
 }
 
-/// Deletes rows older than `retention_days` with one of the statements above. Zero keeps all rows.
+/// Deletes rows older than `retention_days` with a statement like [`SERVED`]. Zero keeps all rows.
 pub(super) async fn delete_old(
     connection: &mut PgConnection,
     statement: &'static str,
@@ -53,7 +52,7 @@ pub(super) async fn delete_old(
 }
 
 /// Runs maintenance once. Returns false if it must be retried soon.
-async fn run_once(shared: &Shared) -> bool {
+async fn run_once(shared: &PumpContext) -> bool {
     if !shared.has_schema() {
         return false;
     }
@@ -64,7 +63,9 @@ async fn run_once(shared: &Shared) -> bool {
     let maintenance = async {
         let settings = &shared.settings;
         delete_old(&mut lease, SERVED, settings.retention_service_days).await?;
-        delete_old(&mut lease, PURCHASES, settings.retention_purchases_days).await?;
+        if let Some((statement, days)) = shared.application.retention(settings) {
+            delete_old(&mut lease, statement, days).await?;
+        }
         maintain_months(&mut lease, days, shared.audit_key.as_ref()).await
     };
     match tokio::time::timeout(RUN_TIMEOUT, maintenance).await {

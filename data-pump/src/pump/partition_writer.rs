@@ -12,17 +12,16 @@
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
-use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
+use std::time::{Duration, Instant};
 
 use grid::Leadership;
 use grid_core::{Cursor, PartitionId};
 use sqlx::PgConnection;
 use tokio::sync::watch;
-use tokio::time::error::Elapsed;
 
 use super::backoff::Backoff;
 use super::checkpoint_poll::{POLL_INTERVAL, check_checkpoint};
-use super::connections::{Lease, WRITE_WAIT};
+use super::connections::WRITE_WAIT;
 use super::error::{End, WriteError, WriterFailure};
 use super::error_kind::{WriterErrorKind, access_error};
 use super::pacing::{HELD_CHANGES_MAX, PacingInput, Waits, WriterBacklog};
@@ -30,7 +29,7 @@ use super::pause::wait_while_paused;
 use super::pending::Pending;
 use super::position_report::Report;
 use super::reader::{Reader, read_while};
-use super::shared::{Shared, acquire};
+use super::shared::{PumpContext, acquire, settle, wall_clock_ms};
 use super::signing::RootSchedule;
 use super::status::WriterStatus;
 use super::transaction::WritePosition;
@@ -53,7 +52,7 @@ const SINGLE_FLUSH_INTERVAL: Duration = Duration::from_millis(200);
 
 /// The task that writes one partition's changes.
 pub(super) struct PartitionWriter {
-    pub(super) shared: Arc<Shared>,
+    pub(super) shared: Arc<PumpContext>,
     pub(super) partition: PartitionId,
     pub(super) status: watch::Sender<WriterStatus>,
     metrics: WriterMetrics,
@@ -72,7 +71,7 @@ struct WriterMetrics {
 
 impl PartitionWriter {
     pub(super) fn new(
-        shared: Arc<Shared>,
+        shared: Arc<PumpContext>,
         partition: PartitionId,
         status: watch::Sender<WriterStatus>,
     ) -> Self {
@@ -201,7 +200,7 @@ impl PartitionWriter {
             return self.refill(place, term, leadership, stop).await;
         }
         let from = Cursor::after_entry(self.partition, place.applied_index);
-        let mut reader = Reader::new(self.shared.client.follow(self.partition, Some(from)));
+        let mut reader = Reader::new(&self.shared, from);
         let mut pending = Pending::new(place.applied_index);
         let mut roots = RootSchedule::new(&self.shared, &self.status);
         let mut checkpoint_at = Instant::now();
@@ -398,16 +397,22 @@ impl PartitionWriter {
         let mut unwritten = pending.changes;
         let mut held = WriterBacklog::new(Arc::clone(&shared.held));
         let mut changes_max = shared.settings.batch_changes_max;
-        if shared.steps_back {
+        if shared.shares_machine {
             let behind = pending.oldest_at_ms().map_or(Duration::ZERO, age);
             changes_max = self.waits().transaction_changes(behind, changes_max);
         }
         let mut runs = pending.runs(place.applied_index, changes_max);
-        while let Some((changes, new_index)) = runs.next_run() {
+        while let Some((changes, new_index)) = runs.next_run(shared.application.kind()) {
             let mut lease = acquire(&shared).await?;
             let started = Instant::now();
             let archiver = shared.log_archiver(runs.last_hash());
-            let write = place.write(&mut lease, &changes, new_index, &archiver);
+            let write = place.write(
+                shared.application,
+                &mut lease,
+                &changes,
+                new_index,
+                &archiver,
+            );
             let write = tokio::time::timeout(WRITE_WAIT, write);
             let ahead_max = shared.settings.batch_changes_max;
             let (written, read) = read_while(write, reader, &mut ahead, ahead_max).await;
@@ -428,7 +433,7 @@ impl PartitionWriter {
             let oldest_at_ms = runs.oldest_at_ms().or(ahead.oldest_at_ms());
             self.status
                 .send_modify(|status| status.oldest_unwritten_at_ms = oldest_at_ms);
-            if shared.steps_back {
+            if shared.shares_machine {
                 let behind = oldest_at_ms.map_or(Duration::ZERO, age);
                 let ahead_max = match held.set(unwritten + ahead.changes) {
                     HELD_CHANGES_MAX.. => 0,
@@ -530,26 +535,4 @@ async fn rest(
 /// How long ago a log entry was stamped.
 fn age(at_ms: u64) -> Duration {
     Duration::from_millis(wall_clock_ms().saturating_sub(at_ms))
-}
-
-/// Milliseconds since the Unix epoch.
-pub(super) fn wall_clock_ms() -> u64 {
-    let now = SystemTime::now().duration_since(UNIX_EPOCH);
-    now.map_or(0, |now| u64::try_from(now.as_millis()).unwrap_or(u64::MAX))
-}
-
-/// Releases the connection after a successful write, and discards it after an error or a timeout.
-pub(super) async fn settle<T>(
-    lease: Lease<'_>,
-    written: Result<Result<T, WriteError>, Elapsed>,
-) -> Result<T, WriterFailure> {
-    let outcome = match written {
-        Ok(written) => written.map_err(WriterFailure::from),
-        Err(_) => Err(WriterFailure::TimedOut),
-    };
-    match outcome {
-        Ok(_) => lease.release().await,
-        Err(_) => lease.discard(),
-    }
-    outcome
 }

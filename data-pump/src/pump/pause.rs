@@ -11,7 +11,7 @@ use tokio::sync::watch;
 
 use super::checkpoint_poll::POLL_TIMEOUT;
 use super::error::{End, WriteError, WriterFailure};
-use super::shared::{Shared, acquire};
+use super::shared::{PumpContext, acquire};
 use super::status::WriterStatus;
 use super::transaction::is_paused;
 use crate::database::within;
@@ -21,7 +21,7 @@ const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Waits until an operator resumes the partition, this node loses leadership, or the pump stops.
 pub(super) async fn wait_while_paused(
-    shared: &Shared,
+    shared: &PumpContext,
     partition: PartitionId,
     status: &watch::Sender<WriterStatus>,
     term: u64,

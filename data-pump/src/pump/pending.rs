@@ -1,14 +1,15 @@
 //! Buffers the changes that a partition writer has read but not written, and splits them into transactions.
 
-use app_rules::Change;
-use grid::FeedSlice;
-use grid_core::{ChangeBatch, StateHash};
+use grid::ErasedSlice;
+use grid_core::StateHash;
+use grid_core::erased::Batch;
+use processing_unit::UnitKind;
 
-use crate::projections::planner::{PlacedChange, placed};
+use crate::projections::values::{PlacedChange, placed};
 
 /// Unwritten changes: usually one feed slice, at most several small ones.
 pub(super) struct Pending {
-    slices: Vec<FeedSlice<Change>>,
+    slices: Vec<ErasedSlice>,
     /// The number of changes in all slices.
     pub(super) changes: usize,
     /// Every entry up to this index was read.
@@ -24,9 +25,9 @@ impl Pending {
         }
     }
 
-    pub(super) fn add(&mut self, slice: FeedSlice<Change>) {
+    pub(super) fn add(&mut self, slice: ErasedSlice) {
         self.upto_index = self.upto_index.max(slice.upto_index);
-        let changes: usize = slice.batches.iter().map(|batch| batch.changes.len()).sum();
+        let changes: usize = slice.batches.iter().map(|batch| batch.count()).sum();
         self.changes += changes;
         if changes > 0 {
             self.slices.push(slice);
@@ -40,7 +41,7 @@ impl Pending {
         self.changes = 0;
         let last = self.upto_index;
         for mut slice in slices {
-            slice.batches.retain(|batch| batch.index <= upto_index);
+            slice.batches.retain(|batch| batch.index() <= upto_index);
             slice.upto_index = slice.upto_index.min(upto_index);
             self.add(slice);
         }
@@ -49,7 +50,7 @@ impl Pending {
 
     pub(super) fn oldest_at_ms(&self) -> Option<u64> {
         let first = self.slices.first()?.batches.first()?;
-        Some(first.at.as_millis())
+        Some(first.at().as_millis())
     }
 
     /// The pending entries after `applied_index`, in runs of whole entries.
@@ -59,7 +60,7 @@ impl Pending {
             .iter()
             .flat_map(|slice| &slice.batches)
             .map(|batch| &**batch)
-            .filter(|batch| batch.index > applied_index)
+            .filter(|batch| batch.index() > applied_index)
             .collect();
         Runs {
             entries,
@@ -73,7 +74,7 @@ impl Pending {
 
 /// Splits pending entries into runs, one per transaction. An entry is never split, even if it exceeds `changes_max`.
 pub(super) struct Runs<'a> {
-    entries: Vec<&'a ChangeBatch<Change>>,
+    entries: Vec<&'a dyn Batch>,
     next: usize,
     upto_index: u64,
     changes_max: usize,
@@ -83,28 +84,31 @@ pub(super) struct Runs<'a> {
 impl<'a> Runs<'a> {
     /// The timestamp of the first entry that has not been returned yet.
     pub(super) fn oldest_at_ms(&self) -> Option<u64> {
-        Some(self.entries.get(self.next)?.at.as_millis())
+        Some(self.entries.get(self.next)?.at().as_millis())
     }
 
     /// The index and running state hash of the last entry returned.
     pub(super) fn last_hash(&self) -> Option<(u64, StateHash)> {
         let last = self.entries.get(self.next.checked_sub(1)?)?;
-        Some((last.index, last.hash))
+        Some((last.index(), last.hash()))
     }
 
     /// Returns the next run and its new checkpoint index. That is the index of the run's last entry or, for the final run, the
     /// last index read.
-    pub(super) fn next_run(&mut self) -> Option<(Vec<PlacedChange<'a>>, u64)> {
+    pub(super) fn next_run(
+        &mut self,
+        kind: &'static dyn UnitKind,
+    ) -> Option<(Vec<PlacedChange<'a>>, u64)> {
         if self.is_done {
             return None;
         }
         let mut run: Vec<PlacedChange<'a>> = Vec::new();
         while let Some(entry) = self.entries.get(self.next) {
-            if !run.is_empty() && run.len() + entry.changes.len() > self.changes_max {
-                let last = self.entries[self.next - 1].index;
+            if !run.is_empty() && run.len() + entry.count() > self.changes_max {
+                let last = self.entries[self.next - 1].index();
                 return Some((run, last));
             }
-            run.extend(placed(entry));
+            run.extend(placed(kind, *entry));
             self.next += 1;
         }
         self.is_done = true;
@@ -116,18 +120,15 @@ impl<'a> Runs<'a> {
 mod tests {
     use std::sync::Arc;
 
-    use app_rules::AuctionId;
-    use app_rules::auctions::auction;
-    use grid_core::Timestamp;
-    use uuid::Uuid;
+    use grid_core::{ChangeBatch, Timestamp};
+    use processing_unit::NoApps;
 
     use super::*;
+    use crate::pump::tests::units::stored;
 
-    fn slice(entries: &[(u64, usize)], upto_index: u64) -> FeedSlice<Change> {
-        let change = Change::Auction(auction::Change::AuctionCancelled {
-            auction_id: AuctionId(Uuid::nil()),
-        });
-        FeedSlice {
+    fn slice(entries: &[(u64, usize)], upto_index: u64) -> ErasedSlice {
+        let change = stored("a", None);
+        ErasedSlice {
             batches: entries
                 .iter()
                 .map(|&(index, changes)| {
@@ -136,7 +137,7 @@ mod tests {
                         at: Timestamp::from_millis(index),
                         hash: StateHash::default(),
                         changes: vec![change.clone(); changes],
-                    })
+                    }) as _
                 })
                 .collect(),
             upto_index,
@@ -146,7 +147,7 @@ mod tests {
     fn cut(pending: &Pending, applied_index: u64, max: usize) -> Vec<(Vec<u64>, u64)> {
         let mut runs = pending.runs(applied_index, max);
         let mut cut = Vec::new();
-        while let Some((run, index)) = runs.next_run() {
+        while let Some((run, index)) = runs.next_run(&NoApps) {
             let mut entries: Vec<u64> = run.iter().map(|change| change.log_index).collect();
             entries.dedup();
             cut.push((entries, index));

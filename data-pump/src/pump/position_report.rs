@@ -7,9 +7,9 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant, SystemTime};
 
-use app_rules::Unit;
 use grid::GridClient;
 use grid_core::PartitionId;
+use processing_unit::Platform;
 use tokio::task::JoinHandle;
 
 /// The minimum interval between reports.
@@ -54,7 +54,7 @@ impl Report {
     }
 
     /// Sends a report in the background if one is due.
-    pub(super) fn send(&mut self, client: &GridClient<Unit>, partition: PartitionId) {
+    pub(super) fn send(&mut self, client: &GridClient<Platform>, partition: PartitionId) {
         let unreported = self.unreported();
         let is_due = unreported >= REPORT_ENTRIES
             || self.at.is_none_or(|at| at.elapsed() >= REPORT_INTERVAL);

@@ -6,35 +6,41 @@
 use std::future::Future;
 use std::pin::Pin;
 
-use app_rules::{Change, Unit};
-use grid::{Feed, FeedError, FeedSlice};
+use grid::{ErasedSlice, Feed, FeedError};
+use grid_core::{Cursor, SpaceKind};
+use processing_unit::Platform;
 
 use super::pending::Pending;
+use super::shared::PumpContext;
 
-type Slice = Result<FeedSlice<Change>, FeedError>;
+type Slice = Result<ErasedSlice, FeedError>;
 
 /// Holds one read at a time. The next read starts only when it is polled.
 pub(super) struct Reader {
-    read: Pin<Box<dyn Future<Output = (Feed<Unit>, Slice)> + Send>>,
+    space: &'static dyn SpaceKind,
+    read: Pin<Box<dyn Future<Output = (Feed<Platform>, Slice)> + Send>>,
 }
 
 impl Reader {
-    pub(super) fn new(feed: Feed<Unit>) -> Self {
+    pub(super) fn new(shared: &PumpContext, from: Cursor) -> Self {
+        let space = shared.application.kind().space();
+        let feed = shared.client.follow(from.partition, Some(from));
         Self {
-            read: Box::pin(read(feed)),
+            space,
+            read: Box::pin(read(space, feed)),
         }
     }
 
     /// Returns the next slice. Cancellation-safe.
     pub(super) async fn next(&mut self) -> Slice {
         let (feed, slice) = (&mut self.read).await;
-        self.read = Box::pin(read(feed));
+        self.read = Box::pin(read(self.space, feed));
         slice
     }
 }
 
-async fn read(mut feed: Feed<Unit>) -> (Feed<Unit>, Slice) {
-    let slice = feed.next().await;
+async fn read(space: &dyn SpaceKind, mut feed: Feed<Platform>) -> (Feed<Platform>, Slice) {
+    let slice = feed.next_erased(space).await;
     (feed, slice)
 }
 

@@ -2,18 +2,22 @@
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use std::time::{SystemTime, UNIX_EPOCH};
 
-use app_rules::Unit;
+use futures_util::future::BoxFuture;
 use grid::GridClient;
 use grid_config::PumpSettings;
 use grid_core::StateHash;
+use processing_unit::Platform;
+use sqlx::PgConnection;
 use tokio::sync::{Mutex, Notify, watch};
+use tokio::time::error::Elapsed;
 use uuid::Uuid;
 
 use super::connections::{ACQUIRE_WAIT, Connections, Lease, WRITE_WAIT};
-use super::error::WriteError;
+use super::error::{WriteError, WriterFailure};
 use super::pacing::NodeBacklog;
-use super::pack_copies::Copies;
+use crate::application::Application;
 use crate::archive::{DrainedPlaces, LogArchiver, Seal};
 use crate::audit::AuditKey;
 use crate::database::within;
@@ -22,24 +26,24 @@ use crate::schema::{self, SchemaError};
 
 /// One instance per pump, used by all its tasks.
 #[derive(Debug)]
-pub(super) struct Shared {
-    pub(super) client: GridClient<Unit>,
-    pub(super) grid_id: Uuid,
+pub struct PumpContext {
+    pub client: GridClient<Platform>,
+    pub grid_id: Uuid,
     pub(super) connections: Arc<Connections>,
     /// Whether tables and views exist. The lock is held during a migration, which may take hours.
     pub(super) is_schema_ready: Mutex<bool>,
     /// Whether a migration is currently running.
     pub(super) is_migrating: AtomicBool,
     /// Whether writers throttle themselves while client latency is high.
-    pub(super) steps_back: bool,
+    pub(super) shares_machine: bool,
     /// Counts the changes that writers buffer while they rest.
     pub(super) held: Arc<NodeBacklog>,
-    pub(super) settings: PumpSettings,
+    pub settings: PumpSettings,
     /// The final positions of the writers that flushed everything at shutdown.
     pub(super) drained: Arc<DrainedPlaces>,
     /// Encrypts the archived log.
-    pub(super) seal: Seal,
-    pub(super) copies: Copies,
+    pub seal: Seal,
+    pub(super) application: &'static dyn Application,
     /// Signs the audit trail's roots.
     pub(super) audit_key: Option<AuditKey>,
     pub(super) stop: watch::Receiver<bool>,
@@ -51,14 +55,33 @@ pub(super) struct Shared {
     pub(super) units_changed: Notify,
 }
 
-impl Shared {
+impl PumpContext {
     /// Runs `task` until it ends or the pump stops.
-    pub(super) async fn until_stopped(&self, task: impl Future<Output = ()>) {
+    pub async fn until_stopped(&self, task: impl Future<Output = ()>) {
         let mut stop = self.stop.clone();
         tokio::select! {
             _ = stop.wait_for(|stop| *stop) => {}
             () = task => {}
         }
+    }
+
+    /// Runs `work` on one of the pump's connections, once the schema exists.
+    pub async fn with_connection<T>(
+        self: &Arc<Self>,
+        work: impl AsyncFnOnce(&mut PgConnection) -> Result<T, sqlx::Error>,
+    ) -> Result<T, WriterFailure> {
+        let mut lease = self.migrated_connection().await?;
+        let done = tokio::time::timeout(WRITE_WAIT, work(&mut lease)).await;
+        settle(lease, done.map(|done| done.map_err(WriteError::of))).await
+    }
+
+    pub(super) fn migrated_connection(
+        self: &Arc<Self>,
+    ) -> BoxFuture<'_, Result<Lease<'_>, WriterFailure>> {
+        Box::pin(async move {
+            self.make_schema().await?;
+            Ok(acquire(self).await?)
+        })
     }
 
     /// Creates or migrates tables and views, once. There is no timeout while the server responds, because indexing years of
@@ -105,7 +128,7 @@ impl Shared {
     async fn make_schema_over(&self, lease: &mut Lease<'_>) -> Result<(), SchemaError> {
         self.connections.refuse_pooler(lease).await?;
         self.is_migrating.store(true, Ordering::Relaxed);
-        schema::migrate(lease).await?;
+        schema::migrate(self.application, lease).await?;
         if let Err(error) = make_first_months(lease).await {
             tracing::warn!(%error, "cannot create the monthly tables, and will retry");
         }
@@ -136,10 +159,32 @@ impl Shared {
 }
 
 /// Acquires a connection for one transaction.
-pub(super) async fn acquire(shared: &Shared) -> Result<Lease<'_>, WriteError> {
+pub(super) async fn acquire(shared: &PumpContext) -> Result<Lease<'_>, WriteError> {
     match shared.connections.acquire().await {
         Ok(lease) => Ok(lease),
         Err(sqlx::Error::PoolTimedOut) => Err(WriteError::NoConnection { wait: ACQUIRE_WAIT }),
         Err(error) => Err(error.into()),
     }
+}
+
+/// Releases the connection after a successful write, and discards it after an error or a timeout.
+pub(super) async fn settle<T>(
+    lease: Lease<'_>,
+    written: Result<Result<T, WriteError>, Elapsed>,
+) -> Result<T, WriterFailure> {
+    let outcome = match written {
+        Ok(written) => written.map_err(WriterFailure::from),
+        Err(_) => Err(WriterFailure::TimedOut),
+    };
+    match outcome {
+        Ok(_) => lease.release().await,
+        Err(_) => lease.discard(),
+    }
+    outcome
+}
+
+/// Milliseconds since the Unix epoch.
+pub fn wall_clock_ms() -> u64 {
+    let now = SystemTime::now().duration_since(UNIX_EPOCH);
+    now.map_or(0, |now| u64::try_from(now.as_millis()).unwrap_or(u64::MAX))
 }

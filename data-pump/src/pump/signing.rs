@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 use tokio::sync::watch;
 
 use super::connections::WRITE_WAIT;
-use super::shared::{Shared, acquire};
+use super::shared::{PumpContext, acquire};
 use super::status::WriterStatus;
 use super::transaction::WritePosition;
 use crate::audit::{SignError, Signing};
@@ -26,7 +26,7 @@ pub(super) struct RootSchedule {
 
 impl RootSchedule {
     /// The first root is due after one interval, so that a new leader does not sign a root for only a few changes.
-    pub(super) fn new(shared: &Shared, status: &watch::Sender<WriterStatus>) -> Self {
+    pub(super) fn new(shared: &PumpContext, status: &watch::Sender<WriterStatus>) -> Self {
         status.send_modify(|status| status.roots_unsigned = shared.audit_key.is_none());
         let interval = Duration::from_secs(shared.settings.audit_root_interval_s);
         Self {
@@ -38,7 +38,7 @@ impl RootSchedule {
     }
 
     /// Waits until a root is due. Never completes if there is nothing to sign.
-    pub(super) async fn due(&self, shared: &Shared, place: &WritePosition) {
+    pub(super) async fn due(&self, shared: &PumpContext, place: &WritePosition) {
         let leaves = place.trail.head.leaves;
         let has_unsigned = leaves > 0 && self.signed_leaves != Some(leaves);
         if shared.audit_key.is_none() || !has_unsigned {
@@ -57,7 +57,7 @@ impl RootSchedule {
     /// Signs roots over all unsigned changes.
     pub(super) async fn sign(
         &mut self,
-        shared: &Shared,
+        shared: &PumpContext,
         place: &WritePosition,
         status: &watch::Sender<WriterStatus>,
     ) {

@@ -10,14 +10,14 @@
 use std::collections::BTreeMap;
 use std::fs::File;
 use std::sync::Arc;
-use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
+use std::time::{Duration, Instant};
 
 use grid::backup::{BackupError, summarize_snapshot};
 use grid_core::{PartitionId, Timestamp};
 
 use super::connections::WRITE_WAIT;
 use super::error::WriteError;
-use super::shared::{Shared, acquire};
+use super::shared::{PumpContext, acquire, wall_clock_ms};
 use crate::archive::bases::{self, BasePolicy, Owner, chunk_place};
 use crate::archive::chunks::next_chunk;
 use crate::archive::{Target, keys_used};
@@ -54,7 +54,7 @@ impl From<std::io::Error> for TurnError {
 }
 
 /// Archives snapshots and deletes expired data until the pump stops.
-pub(super) async fn run(shared: Arc<Shared>) {
+pub(super) async fn run(shared: Arc<PumpContext>) {
     let mut stop = shared.stop.clone();
     if !shared.settings.archive {
         return;
@@ -85,7 +85,7 @@ pub(super) async fn run(shared: Arc<Shared>) {
 }
 
 /// Marks the partitions whose writers have written everything.
-pub(super) async fn mark_drained(shared: &Shared) -> Result<(), WriteError> {
+pub(super) async fn mark_drained(shared: &PumpContext) -> Result<(), WriteError> {
     if shared.drained.is_empty() {
         return Ok(());
     }
@@ -99,7 +99,7 @@ pub(super) async fn mark_drained(shared: &Shared) -> Result<(), WriteError> {
 }
 
 /// This node's fencing identity for a partition; `None` if it is not the leader.
-fn owner(shared: &Shared, partition: PartitionId) -> Option<Owner> {
+fn owner(shared: &PumpContext, partition: PartitionId) -> Option<Owner> {
     let leadership = shared.client.leadership(partition).ok()?;
     let leadership = leadership.borrow();
     leadership.is_local.then(|| Owner {
@@ -112,7 +112,7 @@ fn owner(shared: &Shared, partition: PartitionId) -> Option<Owner> {
 /// Archives and prunes one partition, if this node leads it. `readable` maps each partition to the term in which this node
 /// verified that its key decrypts the archive.
 async fn turn(
-    shared: &Shared,
+    shared: &PumpContext,
     partition: PartitionId,
     prunes: bool,
     readable: &mut BTreeMap<PartitionId, i64>,
@@ -125,8 +125,7 @@ async fn turn(
         return Ok(());
     }
     let keep_ms = shared.settings.archive_keep_hours.saturating_mul(3_600_000);
-    let now_ms = SystemTime::now().duration_since(UNIX_EPOCH);
-    let now_ms = now_ms.map_or(0, |now| u64::try_from(now.as_millis()).unwrap_or(u64::MAX));
+    let now_ms = wall_clock_ms();
     let policy = BasePolicy {
         entry_bytes_max: shared.settings.archive_state_every_bytes,
         blocks_max: BLOCKS_MAX,
@@ -169,7 +168,11 @@ async fn turn(
 }
 
 /// Writes the partition's newest snapshot, one at or after `index_min`, to the database.
-async fn archive_state(shared: &Shared, owner: Owner, index_min: u64) -> Result<(), TurnError> {
+async fn archive_state(
+    shared: &PumpContext,
+    owner: Owner,
+    index_min: u64,
+) -> Result<(), TurnError> {
     let partition = owner.partition;
     let client = &shared.client;
     let newest = client.newest_snapshot(partition);

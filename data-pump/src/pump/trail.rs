@@ -9,14 +9,14 @@ use uuid::Uuid;
 
 use crate::audit::block::{Block, Head};
 use crate::audit::{AuditedChange, Hash};
-use crate::projections::rows::ChangeRow;
+use crate::projections::changes::ChangeRow;
 
 /// The state of a partition's hash chain after the writer's last commit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Trail {
+pub struct Trail {
     /// The head before the first block.
-    pub(crate) genesis: Head,
-    pub(crate) head: Head,
+    pub genesis: Head,
+    pub head: Head,
 }
 
 read_by_name! {

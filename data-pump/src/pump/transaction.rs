@@ -21,31 +21,32 @@ use super::claim::{check_owner, claim};
 use super::dead_letter_tracker::DeadLettering;
 use super::error::WriteError;
 use super::trail::{Link, StoredTrail, Trail};
+use crate::application::Application;
 use crate::archive::LogArchiver;
 use crate::columns::{log_index, partition_number};
 use crate::database::{Verdict, judge};
-use crate::projections::planner::{PlacedChange, plan};
 use crate::projections::rows::WriteOutcome;
-use crate::projections::statements::{self, Route};
+use crate::projections::statement_builder::InsertMode;
+use crate::projections::values::PlacedChange;
 
 /// The default limit of dead-lettered changes per partition.
 pub(super) const DEAD_LETTERS_MAX: u64 = 100_000;
 
 /// A writer's copy of the partition's checkpoint: the owning grid and term, and the last written log index.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct WritePosition {
-    pub(crate) grid_id: Uuid,
+pub struct WritePosition {
+    pub grid_id: Uuid,
     pub(super) partition: u32,
     pub(super) epoch: i64,
-    pub(crate) applied_index: u64,
+    pub applied_index: u64,
     /// Whether an operator has paused the partition, which blocks all writes.
-    pub(super) is_paused: bool,
+    pub is_paused: bool,
     /// Whether a refill from memory was requested. It runs before any other write.
     pub(super) is_refill_asked: bool,
     /// The most changes that may be dead-lettered.
-    pub(super) dead_letters_max: u64,
+    pub dead_letters_max: u64,
     /// The state of the partition's audit chain.
-    pub(crate) trail: Trail,
+    pub trail: Trail,
 }
 
 /// The checkpoint row, as read when claiming it.
@@ -90,7 +91,7 @@ async fn take(
 
 impl WritePosition {
     /// Claims the partition for the leader of term `epoch`, and reads its checkpoint.
-    pub(crate) async fn open(
+    pub async fn open(
         connection: &mut PgConnection,
         grid_id: Uuid,
         partition: u32,
@@ -123,28 +124,39 @@ impl WritePosition {
 
     /// Writes the changes of whole entries, archives the entries, and moves the checkpoint to `new_index`, in one transaction.
     /// `self` advances only after the database has confirmed the commit.
-    pub(crate) async fn write(
+    pub async fn write(
         &mut self,
+        application: &'static dyn Application,
         connection: &mut PgConnection,
         changes: &[PlacedChange<'_>],
         new_index: u64,
         archiver: &LogArchiver<'_>,
     ) -> Result<WriteOutcome, WriteError> {
         let mut written = WriteOutcome::default();
-        let mut rows = plan(changes);
+        let mut rows = application.plan(changes);
         let link = self
             .trail
-            .next(partition_number(self.partition), &rows.changes);
+            .next(partition_number(self.partition), rows.changes());
         let mut transaction = connection.begin().await?;
         let mut dead_lettering = self
-            .fence(&mut transaction, changes, new_index, &link, archiver)
+            .fence(
+                application,
+                &mut transaction,
+                changes,
+                new_index,
+                &link,
+                archiver,
+            )
             .await?;
         let (free, behind) = dead_lettering.split(changes);
         if !behind.is_empty() {
-            rows = plan(&free);
+            rows = application.plan(&free);
         }
         let partition = partition_number(self.partition);
-        match statements::apply(&mut transaction, partition, &rows, Route::Fast).await {
+        match rows
+            .write(&mut transaction, partition, InsertMode::Fast)
+            .await
+        {
             Ok(applied) => {
                 dead_lettering
                     .note(&mut transaction, &free, applied, &mut written)
@@ -157,7 +169,14 @@ impl WritePosition {
             Err(error) if judge(&error) == Verdict::DeadLetter => {
                 transaction.rollback().await?;
                 written = self
-                    .write_by_bisection(connection, changes, new_index, &link, archiver)
+                    .write_by_bisection(
+                        application,
+                        connection,
+                        changes,
+                        new_index,
+                        &link,
+                        archiver,
+                    )
                     .await?;
             }
             Err(error) => return Err(WriteError::of(error)),
@@ -171,6 +190,7 @@ impl WritePosition {
     /// dead-letters it together with its entity's later changes.
     async fn write_by_bisection(
         &self,
+        application: &'static dyn Application,
         connection: &mut PgConnection,
         changes: &[PlacedChange<'_>],
         new_index: u64,
@@ -181,7 +201,14 @@ impl WritePosition {
         let mut written = WriteOutcome::default();
         let mut transaction = connection.begin().await?;
         let mut dead_lettering = self
-            .fence(&mut transaction, changes, new_index, link, archiver)
+            .fence(
+                application,
+                &mut transaction,
+                changes,
+                new_index,
+                link,
+                archiver,
+            )
             .await?;
         let mut parts = vec![changes.to_vec()];
         while let Some(part) = parts.pop() {
@@ -192,8 +219,11 @@ impl WritePosition {
                 continue;
             }
             let mut attempt = transaction.begin().await?;
-            let rows = plan(&free);
-            match statements::apply(&mut attempt, partition, &rows, Route::Tolerant).await {
+            let rows = application.plan(&free);
+            match rows
+                .write(&mut attempt, partition, InsertMode::Tolerant)
+                .await
+            {
                 Ok(applied) => {
                     dead_lettering
                         .note(&mut attempt, &free, applied, &mut written)
@@ -224,6 +254,7 @@ impl WritePosition {
     /// dead-lettered.
     async fn fence(
         &self,
+        application: &'static dyn Application,
         transaction: &mut PgTransaction<'_>,
         changes: &[PlacedChange<'_>],
         new_index: u64,
@@ -237,6 +268,7 @@ impl WritePosition {
             .await
             .map_err(WriteError::of)?;
         let dead_lettering = DeadLettering::open(
+            application,
             transaction,
             self.partition,
             dead_lettered,

@@ -12,11 +12,10 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use app_rules::domains::DomainChange;
-use app_rules::{Change, Named, units};
+use processing_unit::{AnyChange, units};
 
 use super::connections::WRITE_WAIT;
-use super::shared::Shared;
+use super::shared::PumpContext;
 use crate::database::within;
 use crate::reports::install_views;
 use crate::unit_views::{self, StepError};
@@ -27,12 +26,11 @@ const CHECK_INTERVAL: Duration = Duration::from_secs(30);
 const FIRST_RETRY_PAUSE: Duration = Duration::from_millis(250);
 
 /// Whether the change completes a deployment, a rollback or a removal.
-pub(super) fn affects_views(change: &Change) -> bool {
-    matches!(change, Change::Domain(Named(change))
-        if matches!(**change, DomainChange::Units(units::Change::Deployed(_))))
+pub(super) fn affects_views(change: &dyn AnyChange) -> bool {
+    matches!(change.of_units(), Some(units::Change::Deployed(_)))
 }
 
-pub(super) async fn run(shared: Arc<Shared>) {
+pub(super) async fn run(shared: Arc<PumpContext>) {
     let keeping = async {
         let (mut pause, mut retry_pause) = (CHECK_INTERVAL, FIRST_RETRY_PAUSE);
         let mut logged = BTreeSet::new();
@@ -63,14 +61,14 @@ pub(super) async fn run(shared: Arc<Shared>) {
 
 /// Applies all steps, and returns whether each succeeded. `logged` holds the previous run's failures, which are not logged again.
 async fn reconcile(
-    shared: &Shared,
+    shared: &PumpContext,
     logged: &mut BTreeSet<(String, String)>,
 ) -> Result<bool, sqlx::Error> {
     let mut lease = shared.connections.acquire().await?;
     let steps = within(WRITE_WAIT, unit_views::plan(&mut lease)).await?;
     let mut failures = BTreeSet::new();
     if shared.reports_may_wait.load(Ordering::Relaxed) {
-        failures.extend(within(WRITE_WAIT, install_views(&mut lease)).await?);
+        failures.extend(within(WRITE_WAIT, install_views(shared.application, &mut lease)).await?);
         shared
             .reports_may_wait
             .store(!failures.is_empty(), Ordering::Relaxed);

@@ -8,9 +8,10 @@
 
 use sqlx::{AssertSqlSafe, PgConnection};
 
-use super::catalogue::REPORTS;
 use super::role::{REPORT_ROLE, role_exists};
+use crate::application::{Application, SqlFile};
 use crate::database::sqlstate;
+use crate::sql_files;
 
 /// Precedes each statement whose wait for a lock would make new readers queue behind it.
 pub(crate) const YIELD_TO_READERS: &str = "SET LOCAL lock_timeout = '20ms'";
@@ -21,25 +22,8 @@ const INVALID_TABLE_DEFINITION: &str = "42P16";
 /// SQLSTATEs that leave a view unchanged: other objects depend on it, or it is in use.
 const VIEW_STAYS: [&str; 2] = ["2BP01", "55P03"];
 
-macro_rules! base_views {
-    ($($name:literal),+ $(,)?) => {
-        &[$(($name, include_str!(concat!("../../reports/base/", $name, ".sql")))),+]
-    };
-}
-
-/// Each view's name and SQL, after the views that it reads. The report role cannot read them. Reports depend on them, so their
-/// columns can only be appended to.
-const BASE_VIEWS: &[(&str, &str)] = base_views![
-    "chosen_time_zone",
-    "event_statuses",
-    "hold_origins",
-    "paid_orders",
-    "ticket_purchases",
-    "lot_bids",
-    "sale_tax_entries",
-    "sale_corrections",
-    "seller_payouts",
-];
+/// The report role cannot read base views.
+const BASE_VIEWS: &[SqlFile] = sql_files!["reports/base": "chosen_time_zone"];
 
 /// Whether a view was installed from this SQL; `None` if it does not exist. Takes no lock on the view.
 pub(super) async fn is_current(
@@ -64,17 +48,18 @@ fn fingerprint(sql: &str) -> String {
 /// Installs the missing and outdated views. Returns those that must wait for another attempt, each with the reason.
 ///
 /// Close the connection after an error or a cancellation: it may be in a transaction.
-pub(crate) async fn install_views(
+pub async fn install_views(
+    application: &dyn Application,
     connection: &mut PgConnection,
 ) -> Result<Vec<(String, String)>, sqlx::Error> {
     let has_role = role_exists(connection).await?;
     let mut views = Vec::new();
-    for (name, sql) in BASE_VIEWS {
+    for (name, sql) in BASE_VIEWS.iter().chain(application.schema().base_views) {
         views.push(((*name).to_owned(), *sql, false));
     }
     views.extend(
-        REPORTS
-            .iter()
+        application
+            .reports()
             .map(|report| (report.view(), report.sql, has_role)),
     );
     let mut waiting = Vec::new();

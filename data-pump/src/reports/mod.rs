@@ -6,25 +6,23 @@
 //!                            └► query: rows as text, or CSV that is safe from formula injection
 //! ```
 //!
-//! A view's file also has the comments on the view and its columns, which `psql` shows. Columns named `event_id`, `auction_id` and
-//! `sale_id` have the same meaning in every view. Logic that several reports share is in the views of `reports/base/`.
+//! A view's file also has the comments on the view and its columns, which `psql` shows. Logic that several reports share
+//! is in the views of `reports/base/`.
 //!
 //! Reports are not cached or precomputed. Each is a plain view, and so as fresh as the tables.
 
-mod catalogue;
+pub(crate) mod catalogue;
 mod install;
-mod person;
 mod plain_csv;
 mod query;
 mod role;
-#[cfg(test)]
-pub(crate) mod tests;
 
-pub use catalogue::{Chart, REPORTS, Report};
-pub(crate) use install::{LOCK_VIEWS, YIELD_TO_READERS, install_views};
-pub use person::of_person;
+pub use catalogue::{Chart, Report};
+pub use install::install_views;
+pub(crate) use install::{LOCK_VIEWS, YIELD_TO_READERS};
 pub use query::{
-    ColumnKind, REPORT_ROWS_MAX, ReportColumn, ReportError, ReportTable, Selection, run, write_csv,
+    ColumnKind, REPORT_ROWS_MAX, ReportColumn, ReportError, ReportTable, Selection, connect, run,
+    statement, write_csv,
 };
 pub use role::{REPORT_ROLE, RoleState};
 pub(crate) use role::{ensure_role, grant_views, role_exists};

@@ -14,9 +14,10 @@ use sqlx::{
 };
 use uuid::Uuid;
 
-use super::catalogue::{REPORTS, Report};
+use super::catalogue::Report;
 use super::install::is_current;
 use super::plain_csv::PlainCsv;
+use crate::application::Application;
 use crate::database::{Address, explain};
 
 /// The most rows in a [`ReportTable`]. For more, use CSV or query the view directly.
@@ -49,8 +50,8 @@ impl Selection {
     ///
     /// # Errors
     /// [`ReportError::Unknown`], [`ReportError::FilterNotTaken`].
-    pub fn check(&self, name: &str) -> Result<(), ReportError> {
-        statement(name, self, None).map(|_| ())
+    pub fn check(&self, application: &dyn Application, name: &str) -> Result<(), ReportError> {
+        statement(application, name, self, None).map(|_| ())
     }
 }
 
@@ -97,8 +98,11 @@ impl ReportTable {
 #[derive(Debug, thiserror::Error)]
 pub enum ReportError {
     /// No report has this name. The message lists the valid names.
-    #[error("there is no report `{0}`; there are: {names}", names = names())]
-    Unknown(String),
+    #[error("there is no report `{name}`; there are: {}", known.join(", "))]
+    Unknown {
+        name: String,
+        known: Vec<&'static str>,
+    },
     /// The report does not support this filter. The message lists the supported filters.
     #[error("the report `{}` cannot be narrowed by {filter}: {}", .report.name, takes(.report))]
     FilterNotTaken {
@@ -135,11 +139,6 @@ impl ReportError {
     }
 }
 
-fn names() -> String {
-    let names: Vec<&str> = REPORTS.iter().map(|report| report.name).collect();
-    names.join(", ")
-}
-
 fn takes(report: &Report) -> String {
     let filters = [
         (report.by_event, "an event"),
@@ -159,12 +158,17 @@ fn takes(report: &Report) -> String {
 }
 
 /// Looks up a report, and builds its `SELECT` with the filters.
-fn statement(
+pub fn statement(
+    application: &dyn Application,
     name: &str,
     selection: &Selection,
     limit: Option<u32>,
 ) -> Result<(&'static Report, String), ReportError> {
-    let report = Report::named(name).ok_or_else(|| ReportError::Unknown(name.to_owned()))?;
+    let unknown = || ReportError::Unknown {
+        name: name.to_owned(),
+        known: application.reports().map(|report| report.name).collect(),
+    };
+    let report = application.report(name).ok_or_else(unknown)?;
     let refused = |filter| ReportError::FilterNotTaken { report, filter };
     let mut conditions = Vec::new();
     if let Some(event_id) = selection.event_id {
@@ -208,7 +212,9 @@ fn statement(
     Ok((report, sql))
 }
 
-pub(super) async fn connect(database_url: &str) -> Result<PgConnection, sqlx::Error> {
+/// Opens a read-only session in UTC.
+#[async_recursion]
+pub async fn connect(database_url: &str) -> Result<PgConnection, sqlx::Error> {
     let address = Address::parse(database_url)?;
     let mut connection = address.connect("spacegrid-report").await?;
     connection.execute(SESSION).await?;
@@ -256,6 +262,7 @@ fn unreadable(report: &Report, error: sqlx::Error) -> ReportError {
 /// See [`ReportError`].
 #[async_recursion]
 pub async fn run(
+    application: &dyn Application,
     database_url: &str,
     name: &str,
     selection: &Selection,
@@ -265,7 +272,7 @@ pub async fn run(
         .unwrap_or(REPORT_ROWS_MAX)
         .min(REPORT_ROWS_MAX);
     // Fetch one extra row to detect truncation.
-    let (report, sql) = statement(name, selection, Some(limit + 1))?;
+    let (report, sql) = statement(application, name, selection, Some(limit + 1))?;
     let mut connection = connect_for(database_url, report, selection).await?;
     let table = read(&mut connection, sql, limit)
         .await
@@ -324,12 +331,13 @@ async fn read(
 /// See [`ReportError`].
 #[async_recursion]
 pub async fn write_csv(
+    application: &dyn Application,
     database_url: &str,
     name: &str,
     selection: &Selection,
     out: &mut (dyn io::Write + Send),
 ) -> Result<(), ReportError> {
-    let (report, sql) = statement(name, selection, selection.limit)?;
+    let (report, sql) = statement(application, name, selection, selection.limit)?;
     let mut connection = connect_for(database_url, report, selection).await?;
     let copy = format!("COPY ({sql}) TO STDOUT (FORMAT csv, HEADER)");
     let mut chunks = connection
@@ -348,51 +356,4 @@ pub async fn write_csv(
     plain.finish()?;
     connection.close().await?;
     Ok(())
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_selection_becomes_conditions() {
-        let selection = Selection {
-            event_id: Some(Uuid::from_u128(5)),
-            since_ms: Some(1_000),
-            ..Selection::default()
-        };
-        let (_, sql) = statement("purchase_log", &selection, Some(7)).expect("taken");
-        assert_eq!(
-            sql,
-            "SELECT * FROM report_purchase_log \
-             WHERE event_id = '00000000-0000-0000-0000-000000000005'::uuid \
-             AND sold_at >= 'epoch'::timestamptz + 1000::bigint * interval '1 millisecond' LIMIT 7"
-        );
-    }
-
-    #[test]
-    fn an_unsupported_filter_is_rejected_with_the_supported_ones() {
-        let by_auction = Selection {
-            auction_id: Some(Uuid::from_u128(1)),
-            ..Selection::default()
-        };
-        let refused = |name, selection: &Selection| match statement(name, selection, None) {
-            Err(error) => error.to_string(),
-            Ok((_, sql)) => panic!("taken: {sql}"),
-        };
-        assert_eq!(
-            refused("purchase_log", &by_auction),
-            "the report `purchase_log` cannot be narrowed by an auction: it takes an event and a time"
-        );
-        assert_eq!(
-            refused("pump_lag", &by_auction),
-            "the report `pump_lag` cannot be narrowed by an auction: it has no filters"
-        );
-        let since = Selection {
-            since_ms: Some(1),
-            ..Selection::default()
-        };
-        assert!(refused("sales_by_event", &since).ends_with("it takes an event"));
-        assert!(refused("nothing", &since).contains("there are: sales_by_event, "));
-    }
 }

@@ -5,7 +5,7 @@
 
 use sqlx::{AssertSqlSafe, Connection, PgConnection};
 
-use super::catalogue::REPORTS;
+use crate::application::Application;
 
 /// Name of the read-only database role for reports.
 pub const REPORT_ROLE: &str = "grid_report";
@@ -79,6 +79,7 @@ pub(crate) async fn role_exists(connection: &mut PgConnection) -> Result<bool, s
 
 /// Grants the role read access to the report views, and checks that it cannot create tables.
 pub(crate) async fn grant_views(
+    application: &dyn Application,
     connection: &mut PgConnection,
     is_there: bool,
 ) -> Result<RoleState, sqlx::Error> {
@@ -87,7 +88,7 @@ pub(crate) async fn grant_views(
             statement: create_statement(),
         });
     }
-    let views: Vec<String> = REPORTS.iter().map(super::Report::view).collect();
+    let views: Vec<String> = application.reports().map(super::Report::view).collect();
     // A new report may still wait for a base view.
     let existing =
         "SELECT name FROM unnest($1::text[]) AS name WHERE to_regclass(name) IS NOT NULL";
@@ -96,11 +97,13 @@ pub(crate) async fn grant_views(
         .fetch_all(&mut *connection)
         .await?;
     // Names are resolved through the search path, as in the migrations.
-    let granted = format!(
-        "GRANT SELECT ON {}, deployed_units, unit_events TO {REPORT_ROLE};
-         GRANT EXECUTE ON FUNCTION major_units(bigint, smallint) TO {REPORT_ROLE}",
+    let mut granted = format!(
+        "GRANT SELECT ON {}, deployed_units, unit_events TO {REPORT_ROLE}",
         views.join(", ")
     );
+    for function in application.schema().report_functions {
+        granted += &format!("; GRANT EXECUTE ON FUNCTION {function} TO {REPORT_ROLE}");
+    }
     sqlx::raw_sql(AssertSqlSafe(granted))
         .execute(&mut *connection)
         .await?;

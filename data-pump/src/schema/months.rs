@@ -7,8 +7,7 @@
 //! The first months are created with the schema, before any row is written. Rows without a monthly table go to `changes_default`,
 //! and moving them later gets more expensive the longer it takes to lock that table.
 //!
-//! Only `changes` is partitioned by month, because it grows with all activity. `bids` and `tickets` have one row per bid or seat,
-//! and are kept. Their keys, which rule out a second ticket for a seat, do not include the time.
+//! Only `changes` is partitioned by month, because it grows with all activity. The other tables have keys without a time.
 
 use sqlx::{AssertSqlSafe, Connection, PgConnection};
 
@@ -28,11 +27,11 @@ const DAY_MS: i64 = 86_400_000;
 
 /// The result of one maintenance run.
 #[derive(Debug, Default, PartialEq, Eq)]
-pub(crate) struct MonthChanges {
+pub struct MonthChanges {
     /// The number of tables created.
-    pub(crate) made: u64,
+    pub made: u64,
     /// The names of the dropped tables.
-    pub(crate) dropped: Vec<String>,
+    pub dropped: Vec<String>,
 }
 
 /// Creates the first monthly tables, unless `changes_default` already has rows. Moving those could exceed a partition writer's
@@ -84,7 +83,7 @@ async fn make_months(connection: &mut PgConnection) -> Result<u64, sqlx::Error> 
 }
 
 /// Creates the upcoming months, and drops those that ended at least `retention_days` ago. Zero keeps all months.
-pub(crate) async fn maintain_months(
+pub async fn maintain_months(
     connection: &mut PgConnection,
     retention_days: u32,
     key: Option<&AuditKey>,

@@ -1,19 +1,16 @@
 //! Tests of migrations, including concurrent first starts on one database.
 
+use processing_unit::NoApps;
 use sqlx::migrate::Migrate;
 use sqlx::{AssertSqlSafe, Connection, PgConnection};
 
 use crate::pump::tests::fixtures::{TestDatabase, number};
-use crate::schema::{SchemaError, migrate, migrate_to};
+use crate::schema::{SchemaError, migrate};
 
 /// Number of concurrent first starts.
 const STARTS: usize = 4;
 /// Number of times that the race is run, each on a new database.
 const RACES: usize = 3;
-/// The migration before the one that changes the table `auctions`.
-const BEFORE_ESTIMATES: i64 = 11;
-/// The migration before the one that widens `events.max_seats_per_buyer`.
-const BEFORE_SEAT_LIMITS: i64 = 33;
 
 /// How many migrations this build has.
 async fn known() -> i64 {
@@ -49,7 +46,7 @@ async fn of_first_starts_that_race_one_migrates_and_the_others_find_it_done() {
             let url = url.clone();
             starts.spawn(async move {
                 let mut connection = PgConnection::connect(&url).await.expect("answers");
-                migrate(&mut connection).await.expect("migrated");
+                migrate(&NoApps, &mut connection).await.expect("migrated");
                 // A node that waited for the lock must find all migrations applied.
                 applied(&mut connection).await
             });
@@ -60,7 +57,7 @@ async fn of_first_starts_that_race_one_migrates_and_the_others_find_it_done() {
             tokio::spawn(async move {
                 let mut connection = PgConnection::connect(&url).await.expect("answers");
                 // The task is aborted before it can return a result.
-                let _ = migrate(&mut connection).await;
+                let _ = migrate(&NoApps, &mut connection).await;
             })
         };
         tokio::task::yield_now().await;
@@ -87,7 +84,9 @@ async fn a_newer_builds_database_is_left_alone() {
     .execute(&mut connection)
     .await
     .expect("written");
-    let error = migrate(&mut connection).await.expect_err("refused");
+    let error = migrate(&NoApps, &mut connection)
+        .await
+        .expect_err("refused");
     assert!(matches!(error, SchemaError::Migration(_)), "{error}");
     assert!(!error.is_retryable(), "{error}");
 }
@@ -100,82 +99,6 @@ async fn an_abandoned_migration_lock_does_not_block_a_start() {
     let mut gone = database.connect().await;
     gone.lock().await.expect("the driver's own lock");
     let mut connection = database.connect().await;
-    migrate(&mut connection).await.expect("migrated");
+    migrate(&NoApps, &mut connection).await.expect("migrated");
     gone.ping().await.expect_err("its session is ended");
-}
-
-#[tokio::test]
-async fn a_migration_may_take_longer_than_other_statements() {
-    let Some(database) = TestDatabase::start_empty().await else {
-        return;
-    };
-    let mut reader = database.connect().await;
-    migrate_to(&mut reader, BEFORE_ESTIMATES)
-        .await
-        .expect("an older build's");
-    let mut reading = reader.begin().await.expect("begun");
-    sqlx::raw_sql("LOCK TABLE auctions IN ACCESS SHARE MODE")
-        .execute(&mut *reading)
-        .await
-        .expect("locked");
-    let mut connection = database.connect().await;
-    sqlx::raw_sql("SET statement_timeout = '500ms'")
-        .execute(&mut connection)
-        .await
-        .expect("set");
-    let migrating = tokio::spawn(async move {
-        migrate(&mut connection).await.expect("migrated");
-        sqlx::query_scalar("SHOW statement_timeout")
-            .fetch_one(&mut connection)
-            .await
-            .expect("a setting")
-    });
-    let waits = "SELECT count(*) FROM pg_stat_activity
-         WHERE wait_event_type = 'Lock' AND clock_timestamp() - query_start > interval '700 ms'";
-    let mut looker = database.connect().await;
-    while number(&mut looker, waits).await == 0 {
-        assert!(!migrating.is_finished(), "it waits for the table");
-        tokio::time::sleep(std::time::Duration::from_millis(20)).await;
-    }
-    reading.rollback().await.expect("done");
-    let timeout: String = migrating.await.expect("no panic");
-    assert_eq!(timeout, "500ms", "as before for everything else");
-}
-
-#[tokio::test]
-async fn a_migration_that_the_database_refuses_is_no_other_builds_schema() {
-    let Some(database) = TestDatabase::start_empty().await else {
-        return;
-    };
-    let mut connection = database.connect().await;
-    migrate_to(&mut connection, BEFORE_ESTIMATES)
-        .await
-        .expect("an older build's");
-    sqlx::raw_sql("ALTER TABLE auctions ADD COLUMN estimate_low integer")
-        .execute(&mut connection)
-        .await
-        .expect("somebody's own");
-    let error = migrate(&mut connection).await.expect_err("refused");
-    assert!(matches!(error, SchemaError::Unfinished(_, 12)), "{error}");
-    assert!(!error.to_string().contains("this build"), "{error}");
-}
-
-#[tokio::test]
-async fn an_operators_view_of_the_seat_limit_does_not_stop_the_migration() {
-    let Some(database) = TestDatabase::start_empty().await else {
-        return;
-    };
-    let mut connection = database.connect().await;
-    migrate_to(&mut connection, BEFORE_SEAT_LIMITS)
-        .await
-        .expect("an older build's");
-    sqlx::raw_sql("CREATE VIEW my_events AS SELECT * FROM events")
-        .execute(&mut connection)
-        .await
-        .expect("created");
-    migrate(&mut connection).await.expect("migrated");
-    assert_eq!(
-        number(&mut connection, "SELECT count(*) FROM my_events").await,
-        0
-    );
 }

@@ -17,8 +17,8 @@ mod tests;
 use std::collections::BTreeMap;
 use std::fmt;
 
-use app_rules::units::Deployment;
-use app_rules::units::manifest::Manifest;
+use processing_unit::units::Deployment;
+use processing_unit::units::manifest::Manifest;
 use sqlx::{AssertSqlSafe, Connection, PgConnection};
 
 use crate::audit::sha256;

@@ -168,7 +168,9 @@ impl Rig {
         self.await_written().await;
         let mut verifier = Verifier::connect(&self.live_url()).await.expect("answers");
         let event_id: Uuid = self.event_id.parse().expect("an id");
-        let totals = verifier.sale_totals(event_id).await.expect("read");
+        let totals = app_sql::verify::sale_totals(&mut verifier, event_id)
+            .await
+            .expect("read");
         assert!(totals.is_whole(), "{totals:?}");
         assert_eq!(totals.holds, self.holds);
         assert_eq!(verifier.torn_entries().await.expect("read"), 0);

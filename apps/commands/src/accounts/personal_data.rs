@@ -5,10 +5,10 @@
 
 use std::collections::BTreeSet;
 
+use app_sql::reports;
 use cli_shared::api::Api;
 use cli_shared::context::Context;
 use cli_shared::failure::Failure;
-use data_pump::reports;
 use serde::Deserialize;
 use serde_json::{Value, json};
 use uuid::Uuid;
@@ -116,7 +116,7 @@ impl Collector {
             self.missing.insert(NO_DATABASE.to_owned());
             return Ok(Value::Null);
         };
-        let rows = reports::of_person(url, user).await;
+        let rows = reports::personal_data(url, user).await;
         let rows = rows.map_err(|error| {
             Failure::Database(format!("the user's rows cannot be read: {error}"))
         })?;

@@ -1,15 +1,15 @@
 //! Lists the entities that exist both in the grid and in SQL, for comparison.
 
 use anyhow::Context as _;
+use app_sql::resync::{EntityKind, ResyncOutcome, rebuild_entity};
 use cli_platform::application::Task;
-use cli_platform::comparison::{ComparedCounts, Entities, Entity, Fields, database};
+use cli_platform::comparison::{ComparedCounts, Entities, Entity, Fields, RebuildCounts, database};
 use cli_platform::status::cluster::ClusterStatus;
 use cli_shared::api::Api;
 use cli_shared::failure::Failure;
-use data_pump::pump::{EntityKind, OperatorError, PumpOperator, ResyncOutcome};
+use data_pump::pump::{OperatorError, PumpOperator};
 use data_pump::verify::Verifier;
 use futures_util::TryFutureExt as _;
-use futures_util::future::LocalBoxFuture;
 use serde::Deserialize;
 use uuid::Uuid;
 
@@ -112,7 +112,8 @@ impl Entity for AppEntity {
     fn rebuild<'a>(
         &self,
         operator: &'a mut PumpOperator,
-    ) -> LocalBoxFuture<'a, Result<ResyncOutcome, OperatorError>> {
-        Box::pin(operator.remake(self.0, self.1))
+    ) -> Task<'a, RebuildCounts, OperatorError> {
+        let counts = |ResyncOutcome { changes, rows }| RebuildCounts { changes, rows };
+        Box::pin(rebuild_entity(operator, self.0, self.1).map_ok(counts))
     }
 }

@@ -4,14 +4,15 @@ pub(crate) mod entities;
 mod fields;
 pub(crate) mod money;
 
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
+use app_sql::resync::EntityKind;
+use app_sql::verify;
 use cli_platform::comparison::{
     ComparedCounts, Differences, EXAMPLES_MAX, RETRY_PAUSE, Verification, database, different,
     untimed,
 };
 use cli_shared::api::{Api, Money};
-use data_pump::pump::EntityKind;
 use data_pump::verify::Verifier;
 use serde::Deserialize;
 use uuid::Uuid;
@@ -21,6 +22,10 @@ use fields::{in_grid, in_sql};
 
 /// After this many lines, entities that differ are only counted.
 const DIFFERENCES_MAX: usize = 1_000;
+const LOST_PACKS_MAX: i64 = 100;
+
+/// How long the nodes get to write lost packs again from their copies.
+const PACK_REPAIR_WAIT: Duration = Duration::from_secs(4);
 
 #[derive(Debug, Deserialize)]
 struct BidView {
@@ -128,6 +133,23 @@ pub(crate) async fn compare_entities(run: &mut Verification<'_>) -> anyhow::Resu
         differences.push(format!("{unlisted} more events, auctions and items differ"));
     }
     Ok(compared)
+}
+
+pub(crate) async fn find_lost_packs(run: &mut Verification<'_>) -> anyhow::Result<()> {
+    let verifier = &mut run.verifier;
+    let repaired_by = run.deadline.min(Instant::now() + PACK_REPAIR_WAIT);
+    let mut lost = verify::lost_packs(verifier, LOST_PACKS_MAX).await;
+    while lost.as_ref().is_ok_and(|lost| !lost.is_empty()) && Instant::now() < repaired_by {
+        verifier.pause().await;
+        tokio::time::sleep(RETRY_PAUSE).await;
+        lost = verify::lost_packs(verifier, LOST_PACKS_MAX).await;
+    }
+    for entity in lost.map_err(|error| database(&error))? {
+        run.differences.push(format!(
+            "{entity} is archived, and its pack is lost: restore the tables `packs` and `pack_holdings` from a backup"
+        ));
+    }
+    Ok(())
 }
 
 #[cfg(test)]

@@ -2,8 +2,9 @@
 
 use std::time::Instant;
 
+use app_sql::verify::{self, WrittenMoney};
 use cli_platform::comparison::{EXAMPLES_MAX, RETRY_PAUSE, Totals, Verification, database};
-use data_pump::verify::{DatabaseError, Verifier, WrittenMoney};
+use data_pump::verify::{DatabaseError, Verifier};
 use serde::Serialize;
 
 /// The result of the balance check.
@@ -14,7 +15,7 @@ struct Sums {
     currencies: Vec<WrittenMoney>,
 }
 
-pub(crate) async fn verify(run: &mut Verification<'_>) -> anyhow::Result<Totals> {
+pub(crate) async fn check(run: &mut Verification<'_>) -> anyhow::Result<Totals> {
     let added = add_up(&mut run.verifier, run.deadline).await;
     let (sums, wrong) = added.map_err(|error| database(&error))?;
     run.differences.extend(wrong);
@@ -32,14 +33,14 @@ async fn add_up(
 ) -> Result<(Sums, Vec<String>), DatabaseError> {
     let has_gap = verifier.has_gap().await?;
     let sales = loop {
-        let sales = verifier.sales_off(EXAMPLES_MAX as i64).await?;
+        let sales = verify::unbalanced_sales(verifier, EXAMPLES_MAX as i64).await?;
         if sales.is_empty() || has_gap || Instant::now() > deadline {
             break sales;
         }
         verifier.pause().await;
         tokio::time::sleep(RETRY_PAUSE).await;
     };
-    let currencies = verifier.money().await?;
+    let currencies = verify::money(verifier).await?;
     let wrong = currencies
         .iter()
         .filter(|of| !of.is_zero || of.wallets_off > 0);

@@ -3,9 +3,8 @@
 use app_rules::auctions::saleroom::Change as SaleChange;
 use app_rules::domains::DomainChange;
 use app_rules::{Change, Named};
-use cli_shared::failure::Failure;
 
-use super::{Entry, Renderer};
+use super::Entry;
 
 /// `None` unless the change belongs to a sale with lots.
 pub(crate) fn of_sale(change: &Change) -> Option<&SaleChange> {
@@ -19,7 +18,7 @@ pub(crate) fn of_sale(change: &Change) -> Option<&SaleChange> {
 }
 
 /// Keeps the changes that concern this lot or the whole sale. Returns whether this entry lists the lot.
-fn narrow_to(entry: &mut Entry, lot: u32) -> bool {
+pub(super) fn narrow_to(entry: &mut Entry, lot: u32) -> bool {
     let mut is_listed = false;
     entry.changes.retain(|(_, change)| match of_sale(change) {
         Some(SaleChange::Set(_) | SaleChange::Changed(_) | SaleChange::Paddle(_)) => true,
@@ -45,27 +44,4 @@ fn narrow_to(entry: &mut Entry, lot: u32) -> bool {
         | None => false,
     });
     is_listed
-}
-
-pub(super) struct OneLot {
-    pub(super) inner: Box<dyn Renderer>,
-    pub(super) lot: u32,
-    /// Whether a later entry must still list the lot.
-    pub(super) expects_listing: bool,
-}
-
-impl Renderer for OneLot {
-    fn entry(&mut self, entry: &Entry, is_shown: bool) -> anyhow::Result<()> {
-        let mut entry = entry.clone();
-        self.expects_listing &= !narrow_to(&mut entry, self.lot);
-        self.inner.entry(&entry, is_shown)
-    }
-
-    fn finish(&mut self) -> anyhow::Result<u64> {
-        if self.expects_listing {
-            let text = "--lot: the entity is not a sale, or has no lot with that number";
-            return Err(Failure::Usage(text.to_owned()).into());
-        }
-        self.inner.finish()
-    }
 }

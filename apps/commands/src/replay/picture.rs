@@ -44,7 +44,7 @@ impl<W: Write> Picture<W> {
     }
 }
 
-impl<W: Write> Renderer for Picture<W> {
+impl<W: Write> Renderer<Change> for Picture<W> {
     fn entry(&mut self, entry: &Entry, is_shown: bool) -> anyhow::Result<()> {
         use app_rules::auctions::auction::Change as A;
         use app_rules::ticketing::box_office::Change as B;

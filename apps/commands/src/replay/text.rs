@@ -113,7 +113,7 @@ impl<W: Write> Text<W> {
     }
 }
 
-impl<W: Write> Renderer for Text<W> {
+impl<W: Write> Renderer<Change> for Text<W> {
     fn entry(&mut self, entry: &Entry, is_shown: bool) -> anyhow::Result<()> {
         for (_, change) in &entry.changes {
             let line = self.line(entry, change)?;

@@ -2,7 +2,7 @@
 
 use std::io::Write;
 
-use app_rules::UserId;
+use app_rules::{Change, UserId};
 use gateway::EventReplay;
 
 use super::{Entry, Renderer};
@@ -25,7 +25,7 @@ impl<W: Write> Wire<W> {
     }
 }
 
-impl<W: Write> Renderer for Wire<W> {
+impl<W: Write> Renderer<Change> for Wire<W> {
     fn entry(&mut self, entry: &Entry, is_shown: bool) -> anyhow::Result<()> {
         let changes = entry.changes.iter().map(|(seq, change)| (*seq, change));
         let place = (entry.partition, entry.index);

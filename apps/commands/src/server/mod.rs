@@ -3,13 +3,17 @@
 pub(crate) mod gauges;
 mod payment_providers;
 
+use std::path::Path;
 use std::sync::Arc;
 
 use anyhow::Context as _;
 use app_providers::{AppJobRunner, Mailer, PassUpdater, Providers, PushSender, SavedPasses};
+use app_sql::purchases::{self, Purchase};
 use cli_platform::application::NodeServices;
+use cli_platform::commands::server::node_pump::PURCHASES;
 use cli_shared::data_dir::SECRET_BYTES;
 use cli_shared::failure::Failure;
+use data_pump::pump::Uploader;
 use gateway::{Gateway, IntroducesEvents};
 use grid_config::Settings;
 use outbox::JobRunner;
@@ -79,4 +83,24 @@ fn pass_updater(gateway: &Gateway) -> PassUpdater {
 fn enable_wallet_registration(gateway: &Gateway) {
     let introduce = |class| Box::pin(app_providers::register_google_event(class)) as _;
     gateway.introduces_events(IntroducesEvents(Box::new(introduce)));
+}
+
+/// Converts the gateway's purchase records to the pump's types.
+pub(crate) fn purchase_uploader(gateway: &Gateway, directory: &Path) -> Uploader {
+    let take = gateway.purchases();
+    let take = Box::new(move || {
+        let notes = take().into_iter();
+        let notes = notes.map(|note| Purchase {
+            at_ms: note.at_ms,
+            operation: note.operation.to_owned(),
+            person: note.person,
+            address: note.address,
+            event_id: note.event_id,
+            subject: note.subject,
+            outcome: note.outcome.to_owned(),
+            times: note.times,
+        });
+        notes.collect()
+    });
+    purchases::uploader(directory.join(PURCHASES), take)
 }

@@ -59,7 +59,7 @@ async fn missing_in_sql(url: &str, event_id: Uuid, ledger: &[Purchase]) -> anyho
         event_id: Some(event_id),
         ..Selection::default()
     };
-    let table = reports::run(url, "purchase_log", &selection).await?;
+    let table = reports::run(&app_sql::Apps, url, "purchase_log", &selection).await?;
     let column = table.column("hold_id").unwrap_or_default();
     let mut tickets: BTreeMap<Uuid, usize> = BTreeMap::new();
     for hold_id in table

@@ -1,13 +1,13 @@
 //! The subcommands of `grid`, grouped by subject. Each defines its arguments and a `run` function.
 
-pub(crate) mod audit;
+pub mod audit;
 pub mod cluster;
 pub(crate) mod export;
 pub(crate) mod operations;
 pub(crate) mod pump;
 pub(crate) mod scale;
 pub(crate) mod security;
-pub(crate) mod server;
+pub mod server;
 pub mod sql;
 pub(crate) mod storage;
 pub(crate) mod tools;

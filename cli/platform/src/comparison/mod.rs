@@ -12,9 +12,8 @@ use cli_shared::api::Api;
 use cli_shared::failure::Failure;
 use cli_shared::output::Output;
 use data_pump::database::explain;
-use data_pump::pump::{OperatorError, PumpOperator, ResyncOutcome};
+use data_pump::pump::{OperatorError, PumpOperator};
 use data_pump::verify::{DatabaseError, Verifier};
-use futures_util::future::LocalBoxFuture;
 use serde::Serialize;
 use uuid::Uuid;
 
@@ -148,10 +147,15 @@ pub trait Entity {
     fn in_sql<'a>(&self, verifier: &'a mut Verifier) -> Task<'a, Fields>;
 
     /// Rebuilds the entity's rows from its change events.
-    fn rebuild<'a>(
-        &self,
-        operator: &'a mut PumpOperator,
-    ) -> LocalBoxFuture<'a, Result<ResyncOutcome, OperatorError>>;
+    fn rebuild<'a>(&self, operator: &'a mut PumpOperator)
+    -> Task<'a, RebuildCounts, OperatorError>;
+}
+
+/// The changes that a rebuild replayed, and the rows that it wrote.
+#[derive(Clone, Copy, Debug, Serialize)]
+pub struct RebuildCounts {
+    pub changes: u64,
+    pub rows: u64,
 }
 
 /// Entities with their counts, which a grid without applications lacks.

@@ -15,6 +15,7 @@ use serde_json::value::RawValue;
 use uuid::Uuid;
 
 use super::{EXAMPLES_MAX, Fields, RETRY_PAUSE, database, untimed};
+use crate::application::Application;
 use crate::status::cluster::ClusterStatus;
 
 /// The longest part of a record that a message quotes. A unit's value can have 64 KiB.
@@ -50,6 +51,7 @@ async fn scan_grid(api: &Api, partition: u32, visit: Visitor<'_>) -> anyhow::Res
 }
 
 async fn scan_sql(
+    apps: &dyn Application,
     verifier: &mut Verifier,
     partition: u32,
     requests: Vec<Uuid>,
@@ -57,8 +59,8 @@ async fn scan_sql(
 ) -> anyhow::Result<()> {
     let mut visit_row =
         |row: WrittenRecord| visit_canonical(visit, (row.kind, row.entity, row.part), &row.data);
-    let scanned = verifier
-        .scan_records(partition, requests, &mut visit_row)
+    let scanned = apps
+        .scan_records(verifier, partition, requests, &mut visit_row)
         .await;
     Ok(scanned.map_err(|error| database(&error))?)
 }
@@ -82,11 +84,12 @@ pub(crate) async fn units_in_grid(api: &Api, partition: u32) -> anyhow::Result<F
 
 /// Like [`units_in_grid`], in SQL.
 pub(crate) async fn units_in_sql(
+    apps: &dyn Application,
     verifier: &mut Verifier,
     partition: u32,
 ) -> anyhow::Result<Fields> {
     let mut fields = Fields::new();
-    scan_sql(verifier, partition, Vec::new(), &mut |key, json| {
+    scan_sql(apps, verifier, partition, Vec::new(), &mut |key, json| {
         fields.extend(unit_field(key, json))
     })
     .await?;
@@ -109,6 +112,7 @@ pub(crate) fn abridged(json: &str) -> String {
 
 /// Compares the records of all partitions, retrying until they match or the deadline passes. Returns the differences.
 pub(crate) async fn compare_records(
+    apps: &dyn Application,
     output: Output,
     api: &Api,
     verifier: &mut Verifier,
@@ -118,15 +122,16 @@ pub(crate) async fn compare_records(
     let bar = output.bar(partitions.len() as u64, "records, by partition");
     let mut all = Vec::new();
     for partition in partitions {
-        let mut unequal = untimed(deadline, unequal_buckets(api, verifier, partition)).await?;
+        let mut unequal =
+            untimed(deadline, unequal_buckets(apps, api, verifier, partition)).await?;
         while !unequal.is_empty() && Instant::now() < *deadline {
             verifier.pause().await;
             tokio::time::sleep(RETRY_PAUSE).await;
             // A bucket needs to match only once, so that writes to other records do not keep the comparison from ending.
-            unequal = &unequal & &unequal_buckets(api, verifier, partition).await?;
+            unequal = &unequal & &unequal_buckets(apps, api, verifier, partition).await?;
         }
         if !unequal.is_empty() {
-            all.extend(describe(api, verifier, partition, &unequal).await?);
+            all.extend(describe(apps, api, verifier, partition, &unequal).await?);
         }
         bar.inc(1);
     }
@@ -143,6 +148,7 @@ fn bucket_of(key: &Key) -> usize {
 }
 
 async fn unequal_buckets(
+    apps: &dyn Application,
     api: &Api,
     verifier: &mut Verifier,
     partition: u32,
@@ -153,7 +159,7 @@ async fn unequal_buckets(
         *sum = sum.wrapping_add(hash((key, json)));
     };
     let requests = scan_grid(api, partition, &mut |key, json| add(&mut grid, key, json)).await?;
-    scan_sql(verifier, partition, requests, &mut |key, json| {
+    scan_sql(apps, verifier, partition, requests, &mut |key, json| {
         add(&mut sql, key, json)
     })
     .await?;
@@ -164,6 +170,7 @@ async fn unequal_buckets(
 
 /// Names the differences in the first few of the unequal buckets.
 async fn describe(
+    apps: &dyn Application,
     api: &Api,
     verifier: &mut Verifier,
     partition: u32,
@@ -176,7 +183,7 @@ async fn describe(
         grid.extend(select(key, json))
     })
     .await?;
-    scan_sql(verifier, partition, requests, &mut |key, json| {
+    scan_sql(apps, verifier, partition, requests, &mut |key, json| {
         sql.extend(select(key, json))
     })
     .await?;

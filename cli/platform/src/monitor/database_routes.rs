@@ -10,7 +10,7 @@ use axum::extract::{Path, Query, State};
 use axum::http::header;
 use axum::response::IntoResponse;
 use data_pump::pump::{DeadLetterFilter, PumpOperator};
-use data_pump::reports::{self, ColumnKind, REPORTS, Report, ReportError, Selection};
+use data_pump::reports::{self, ColumnKind, ReportError, Selection};
 use gateway::AdminError;
 use serde::Deserialize;
 use serde_json::{Value, json};
@@ -37,7 +37,7 @@ pub(super) struct Filter {
     since_ms: Option<i64>,
 }
 
-fn selection(name: &str, filters: Filters) -> Result<Selection, AdminError> {
+fn selection(monitor: &Monitor, name: &str, filters: Filters) -> Result<Selection, AdminError> {
     let Query(filter) = filters.map_err(|error| AdminError::BadRequest(error.body_text()))?;
     let selection = Selection {
         event_id: filter.event,
@@ -46,13 +46,15 @@ fn selection(name: &str, filters: Filters) -> Result<Selection, AdminError> {
         since_ms: filter.since_ms,
         ..Selection::default()
     };
-    selection.check(name).map_err(report_error)?;
+    selection
+        .check(monitor.apps.sql(), name)
+        .map_err(report_error)?;
     Ok(selection)
 }
 
 fn report_error(error: ReportError) -> AdminError {
     match error {
-        ReportError::Unknown(_) => AdminError::NotFound(error.to_string()),
+        ReportError::Unknown { .. } => AdminError::NotFound(error.to_string()),
         ReportError::FilterNotTaken { .. } => AdminError::BadRequest(error.to_string()),
         ReportError::Output(error) => AdminError::BadRequest(error.to_string()),
         _ => AdminError::Unavailable(format!("the report cannot be read: {error}")),
@@ -83,8 +85,8 @@ async fn limited<T>(
     })?
 }
 
-pub(super) async fn list_reports() -> Json<Value> {
-    let described = REPORTS.iter().map(|report| {
+pub(super) async fn list_reports(State(monitor): Shared) -> Json<Value> {
+    let described = monitor.apps.sql().reports().map(|report| {
         let filters = [
             ("event", report.by_event),
             ("auction", report.by_auction),
@@ -105,13 +107,17 @@ pub(super) async fn report(
     Path(name): Path<String>,
     filters: Filters,
 ) -> Result<Json<Value>, AdminError> {
-    let mut selection = selection(&name, filters)?;
-    let charted = Report::named(&name).filter(|report| report.chart.is_some());
+    let mut selection = selection(&monitor, &name, filters)?;
+    let charted = monitor
+        .apps
+        .sql()
+        .report(&name)
+        .filter(|report| report.chart.is_some());
     // A chart needs all rows.
     selection.limit = charted.is_none().then_some(TABLE_ROWS_MAX);
     let url = database_url(&monitor)?;
     let reading = async {
-        reports::run(url, &name, &selection)
+        reports::run(monitor.apps.sql(), url, &name, &selection)
             .await
             .map_err(report_error)
     };
@@ -156,10 +162,13 @@ pub(super) async fn report_csv(
     Path(name): Path<String>,
     filters: Filters,
 ) -> Result<impl IntoResponse, AdminError> {
-    let (selection, url) = (selection(&name, filters)?, database_url(&monitor)?);
+    let (selection, url) = (
+        selection(&monitor, &name, filters)?,
+        database_url(&monitor)?,
+    );
     let mut file = CsvFile(Vec::new());
     let writing = async {
-        reports::write_csv(url, &name, &selection, &mut file)
+        reports::write_csv(monitor.apps.sql(), url, &name, &selection, &mut file)
             .await
             .map_err(report_error)
     };
@@ -213,7 +222,12 @@ pub(super) async fn retry(
             .map_err(unusable)?;
         let mut outcomes = Vec::new();
         for entity in &entities {
-            outcomes.push(operator.retry(entity).await.map_err(unusable)?);
+            outcomes.push(
+                operator
+                    .retry(monitor.apps.sql(), entity)
+                    .await
+                    .map_err(unusable)?,
+            );
         }
         operator.close().await;
         Ok(outcomes)

@@ -6,16 +6,15 @@
 use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
-use app_rules::Unit;
 use cli_shared::api::random_uuid;
 use cli_shared::context::Context;
 use cli_shared::data_dir::{DataDir, GridFile, NodeEntry, UpLock};
 use cli_shared::failure::Failure;
 use grid::backup::{
-    Planting, founding_holders, plant_policy, plant_snapshot, plant_state, remove_planted,
+    Planting, founding_holders, plant_partition, plant_policy, plant_snapshot, remove_planted,
 };
 use grid::elastic::Policy;
-use grid_core::{PartitionId, PartitionState};
+use grid_core::{Partition, PartitionId};
 use uuid::Uuid;
 
 use crate::supervise::free_ports;
@@ -117,7 +116,7 @@ impl NewGrid {
     }
 
     /// Installs a state on every node that will hold its partition, and returns one of the files. Blocking.
-    pub(crate) fn plant_state(&self, state: &PartitionState<Unit>) -> anyhow::Result<PathBuf> {
+    pub(crate) fn plant_state(&self, state: &dyn Partition) -> anyhow::Result<PathBuf> {
         let partition = state.partition();
         let holders = self.holders(partition);
         let planting = self.planting(partition, self.grid_id, &holders);
@@ -126,7 +125,7 @@ impl NewGrid {
             let node_dir = self.data_dir.node(*node);
             let planted = match &first {
                 Some(source) => plant_snapshot(source, &node_dir, planting),
-                None => plant_state(state, &node_dir, planting).map(|path| first = Some(path)),
+                None => plant_partition(state, &node_dir, planting).map(|path| first = Some(path)),
             };
             planted.map_err(|error| Failure::DataDirectory(error.to_string()))?;
         }

@@ -29,6 +29,7 @@ use grid_core::{PartitionId, Timestamp};
 use serde::Serialize;
 use uuid::Uuid;
 
+use crate::application::Build;
 use crate::common::cause::Cause;
 use crate::recovery::new_grid::NewGrid;
 use crate::recovery::restore_keys::{RestoreKeys, write_all};
@@ -229,13 +230,18 @@ fn check_until(reach: &ArchiveReach, until: jiff::Timestamp) -> Result<(), Failu
 }
 
 pub(crate) async fn restore(
+    build: Build,
     context: &mut Context,
     options: &DatabaseRestoreOptions,
 ) -> anyhow::Result<RestoredGrid> {
     let started = Instant::now();
     let keys = options.keys.read()?;
     let archive_keys = options.keys.archive_keys()?;
-    let connecting = ArchiveReader::connect(&options.database_url, archive_keys.clone());
+    let connecting = ArchiveReader::connect(
+        build.apps.sql(),
+        &options.database_url,
+        archive_keys.clone(),
+    );
     let mut reader = connecting.await.map_err(Cause::failure)?;
     if options.until.is_none() {
         reader.wait_for_pumps().await.map_err(Cause::failure)?;
@@ -257,6 +263,7 @@ pub(crate) async fn restore(
         })?;
     }
     reader.close().await;
+    let apps = build.for_database(&options.database_url).await?;
     let config = options.config.as_deref();
     let new = Arc::new(NewGrid::begin(
         context,
@@ -265,6 +272,7 @@ pub(crate) async fn restore(
         config,
     )?);
     let restorer = Restorer {
+        sql: apps.sql(),
         database_url: options.database_url.clone(),
         archive_keys,
         new,

@@ -81,6 +81,7 @@ pub(super) struct Job {
 /// The source and the destination of a restore.
 #[derive(Clone)]
 pub(super) struct Restorer {
+    pub(super) sql: &'static dyn data_pump::Application,
     pub(super) database_url: String,
     pub(super) archive_keys: Vec<ArchiveKey>,
     pub(super) new: Arc<NewGrid>,
@@ -90,7 +91,8 @@ pub(super) struct Restorer {
 impl Restorer {
     /// Each step has its own connection, because an idle one may not outlive a long replay.
     async fn connect(&self) -> Result<ArchiveReader, Failure> {
-        let connecting = ArchiveReader::connect(&self.database_url, self.archive_keys.clone());
+        let connecting =
+            ArchiveReader::connect(self.sql, &self.database_url, self.archive_keys.clone());
         connecting.await.map_err(Cause::failure)
     }
 
@@ -162,7 +164,7 @@ impl Restorer {
             reader.rebuild_with_history(job.partition, self.new.partitions, job.target);
         let (rebuilt, history) = rebuilding.await.map_err(Cause::failure)?;
         reader.close().await;
-        let (mut state, new) = (Box::new(rebuilt.state), self.new);
+        let (mut state, new) = (rebuilt.state, self.new);
         let (index, at, state_hash) = (
             state.applied_index(),
             at(state.clock()),
@@ -185,7 +187,7 @@ impl Restorer {
             return Ok(None);
         }
         let planting = tokio::task::spawn_blocking(move || {
-            let planted = new.plant_state(&state);
+            let planted = new.plant_state(&*state);
             drop((state, new, turn));
             planted
         });

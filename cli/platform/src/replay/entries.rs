@@ -2,18 +2,18 @@
 
 use std::ops::ControlFlow;
 
-use app_rules::Change;
 use grid_core::{PartitionId, Timestamp};
+use processing_unit::AnyChange;
 
 /// The change events of one log entry for the replayed entity.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Entry {
+pub struct Entry<C = Box<dyn AnyChange>> {
     pub partition: PartitionId,
     /// The log index.
     pub index: u64,
     pub at: Timestamp,
     /// Each change event with its sequence number among all of the entry's changes.
-    pub changes: Vec<(u32, Change)>,
+    pub changes: Vec<(u32, C)>,
 }
 
 /// Collects change events and emits complete entries.
@@ -48,7 +48,7 @@ impl<'a> Entries<'a> {
         &mut self,
         (partition, index, seq): (PartitionId, u64, u32),
         at: Timestamp,
-        change: Change,
+        change: Box<dyn AnyChange>,
     ) -> ControlFlow<()> {
         if self.last.is_some_and(|last| (index, seq) <= last) {
             return ControlFlow::Continue(());
@@ -99,16 +99,13 @@ impl<'a> Entries<'a> {
 
 #[cfg(test)]
 mod tests {
-    use app_rules::AuctionId;
-    use app_rules::auctions::auction;
-    use uuid::Uuid;
+    use processing_unit::{Change, suspension};
 
     use super::*;
 
-    fn change() -> Change {
-        Change::Auction(auction::Change::AuctionCancelled {
-            auction_id: AuctionId(Uuid::nil()),
-        })
+    fn change() -> Box<dyn AnyChange> {
+        let key = String::new();
+        Box::new(Change::from(suspension::Change::CommandSkipped { key }))
     }
 
     fn entries(places: &[(u64, u32)], enough: usize) -> Vec<(u64, usize)> {

@@ -15,9 +15,9 @@ pub(crate) use source::{HistorySources, SourceChoice};
 pub(crate) use unit::{UnitFormat, UnitHistory};
 
 /// Renders a history's entries, in log order.
-pub trait Renderer {
+pub trait Renderer<C = Box<dyn processing_unit::AnyChange>> {
     /// Processes the next entry. Without `is_shown`, the entry precedes the requested range and only updates the renderer's state.
-    fn entry(&mut self, entry: &Entry, is_shown: bool) -> anyhow::Result<()>;
+    fn entry(&mut self, entry: &Entry<C>, is_shown: bool) -> anyhow::Result<()>;
 
     /// Completes the output, and returns the number of steps rendered.
     fn finish(&mut self) -> anyhow::Result<u64>;

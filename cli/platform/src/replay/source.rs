@@ -18,6 +18,7 @@ use uuid::Uuid;
 
 use super::Entry;
 use super::entries::Entries;
+use crate::application::Application;
 
 /// The timeout for the next chunk of a response. The node may have to load a snapshot first.
 const PIECE_TIMEOUT: Duration = Duration::from_secs(120);
@@ -39,6 +40,7 @@ pub(crate) enum SourceChoice {
 
 #[derive(Debug)]
 pub(crate) struct HistorySources {
+    pub(crate) apps: &'static dyn Application,
     pub(crate) database_url: Option<String>,
     /// Whether the database was requested explicitly, which makes its failure an error.
     pub(crate) needs_database: bool,
@@ -110,7 +112,7 @@ impl HistorySources {
         let Some(url) = &self.database_url else {
             return Ok(None);
         };
-        match read_stored(url, (id, self.is_of_unit), bar, entries).await {
+        match read_stored(self.apps, url, (id, self.is_of_unit), bar, entries).await {
             Ok(Some(reach)) => Ok(Some(reach)),
             Ok(None) => {
                 summary
@@ -182,6 +184,7 @@ impl HistorySources {
 }
 
 async fn read_stored(
+    apps: &dyn Application,
     url: &str,
     (id, is_of_unit): (Uuid, bool),
     bar: &ProgressBar,
@@ -189,15 +192,16 @@ async fn read_stored(
 ) -> Result<Option<HistoryReach>, HistoryError> {
     let history = match is_of_unit {
         true => StoredHistory::open_of_unit(url, id).await?,
-        false => StoredHistory::open(url, id).await?,
+        false => apps.history(url, id).await?,
     };
     let Some(history) = history else {
         return Ok(None);
     };
     let reach = history.reach();
     bar.set_length(reach.upto_index);
+    let decode = |json: &str| apps.sql().decode_change(json);
     history
-        .read(|stored| {
+        .read(decode, |stored| {
             bar.set_position(stored.index);
             let place = (reach.partition, stored.index, stored.seq);
             entries.push(place, stored.at, stored.change)
@@ -300,7 +304,10 @@ impl LogReader {
                         change,
                     } = *change;
                     let at = Timestamp::from_millis(at_ms);
-                    if entries.push((partition, index, seq), at, change).is_break() {
+                    if entries
+                        .push((partition, index, seq), at, Box::new(change))
+                        .is_break()
+                    {
                         return Interruption::Final(Ok(()));
                     }
                 }
@@ -446,6 +453,7 @@ mod tests {
             Ok(ControlFlow::Continue(()))
         };
         let sources = HistorySources {
+            apps: &processing_unit::NoApps,
             database_url: None,
             needs_database: false,
             api: Some(api),

@@ -5,11 +5,10 @@
 
 use std::io::Write;
 
-use app_rules::domains::DomainChange;
-use app_rules::{Change, Named};
 use cli_shared::output::plain;
 use data_pump::audit::canonical_json;
 use grid_core::Cursor;
+use processing_unit::AnyChange;
 use processing_unit::units::{self, Address, Audience, Event, Json, Row};
 use serde_json::Value;
 
@@ -95,14 +94,8 @@ impl<W: Write> UnitHistory<W> {
         )
     }
 
-    fn line(&self, entry: &Entry, seq: u32, change: &Change) -> Option<String> {
-        let Change::Domain(Named(change)) = change else {
-            return None;
-        };
-        let DomainChange::Units(change) = &**change else {
-            return None;
-        };
-        let text = match (change, self.format) {
+    fn line(&self, entry: &Entry, seq: u32, change: &dyn AnyChange) -> Option<String> {
+        let text = match (change.of_units()?, self.format) {
             (units::Change::Event(event), UnitFormat::Messages) => {
                 let was_sent = event.audience != Audience::Private;
                 return was_sent.then(|| self.message(entry, seq, event));
@@ -128,7 +121,7 @@ impl<W: Write> UnitHistory<W> {
 impl<W: Write> Renderer for UnitHistory<W> {
     fn entry(&mut self, entry: &Entry, is_shown: bool) -> anyhow::Result<()> {
         for (seq, change) in entry.changes.iter().filter(|_| is_shown) {
-            let Some(line) = self.line(entry, *seq, change) else {
+            let Some(line) = self.line(entry, *seq, &**change) else {
                 continue;
             };
             if self.lines == 0

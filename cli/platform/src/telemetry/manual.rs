@@ -94,6 +94,8 @@ fn the_catalogue_lists_exactly_the_recorded_metrics() {
         "data-pump",
         "cli/platform",
         "apps/commands",
+        "apps/sql",
+        "apps/sql/projections",
         "data-pump/outbox",
         "apps/integrations/providers",
         "apps/integrations/tickets",

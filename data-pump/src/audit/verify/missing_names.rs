@@ -8,8 +8,9 @@ use super::finding::{Fault, Finding};
 /// Maximum number of findings to look up, because each lookup may scan a whole table.
 const NAMED_MAX: usize = 4;
 
-/// Fills in the kind and entity of the first missing changes, if a row of `bids` or `tickets` still refers to them.
+/// Fills in the kind and entity of the first missing changes, if `query` finds a row that still refers to them.
 pub(super) async fn name_missing(
+    query: &'static str,
     connection: &mut PgConnection,
     partition: i32,
     findings: &mut [Finding],
@@ -20,19 +21,12 @@ pub(super) async fn name_missing(
         .take(NAMED_MAX);
     for finding in missing {
         let (log_index, seq) = finding.order;
-        let found: Option<(String, Uuid)> = sqlx::query_as(
-            "SELECT 'bid_placed', auction_id FROM bids JOIN auctions a USING (auction_id)
-             WHERE a.partition = $1 AND log_index = $2 AND seq = $3
-             UNION ALL
-             SELECT 'seats_sold', event_id FROM tickets JOIN events e USING (event_id)
-             WHERE e.partition = $1 AND log_index = $2 AND seq = $3
-             LIMIT 1",
-        )
-        .bind(partition)
-        .bind(log_index)
-        .bind(seq)
-        .fetch_optional(&mut *connection)
-        .await?;
+        let found: Option<(String, Uuid)> = sqlx::query_as(query)
+            .bind(partition)
+            .bind(log_index)
+            .bind(seq)
+            .fetch_optional(&mut *connection)
+            .await?;
         if let Some((kind, entity)) = found {
             finding.kind = Some(kind);
             finding.entity = Some(entity);

@@ -10,9 +10,8 @@ mod partition;
 mod roots;
 mod rows;
 
-use std::sync::Arc;
-use std::sync::Mutex;
 use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::{Arc, Mutex};
 
 use async_recursion::async_recursion;
 use grid_core::PartitionId;
@@ -21,15 +20,15 @@ use sqlx::{Connection, PgConnection};
 use tokio::task::JoinSet;
 use uuid::Uuid;
 
-use finding::Findings;
-pub use finding::{Fault, Finding};
-
 use super::hash::Hash;
 use super::key::AuditPublicKey;
 use super::statement::SignedRoot;
 use super::tables::newest_root;
+use crate::application::Application;
 use crate::archive::{ArchiveError, ArchiveKey, ArchiveReader};
 use crate::database::{Address, explain};
+use finding::Findings;
+pub use finding::{Fault, Finding};
 
 /// Maximum number of partitions that are verified concurrently.
 const WORKERS_MAX: usize = 4;
@@ -113,7 +112,6 @@ pub struct RootName {
 /// A range of log indexes whose changes were never written to the database. The tables were refilled from the grid's memory,
 /// which holds current state, not history.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
-#[expect(missing_docs, reason = "plain names")]
 pub struct Gap {
     pub first_index: i64,
     pub last_index: i64,
@@ -185,6 +183,7 @@ pub struct PartitionReport {
 /// # Errors
 /// See [`AuditError`]. Tampering is reported as a finding, not as an error.
 pub async fn verify(
+    application: &'static dyn Application,
     database_url: &str,
     options: VerifyOptions,
     progress: impl Fn(Progress) + Send + Sync + 'static,
@@ -214,6 +213,7 @@ pub async fn verify(
     connection.close().await?;
 
     let shared = Arc::new(Work {
+        application,
         address,
         next: AtomicUsize::new(0),
         reports: Mutex::new(Vec::with_capacity(partitions.len())),
@@ -262,8 +262,8 @@ async fn check_archive(
     work: Arc<Work>,
     reports: &mut [PartitionReport],
 ) -> Result<(), ArchiveError> {
-    let mut reader =
-        ArchiveReader::connect(database_url, work.options.archive_keys.clone()).await?;
+    let keys = work.options.archive_keys.clone();
+    let mut reader = ArchiveReader::connect(work.application, database_url, keys).await?;
     let mut total = 0;
     for partition in &work.partitions {
         total += reader
@@ -304,6 +304,7 @@ pub enum Progress {
 
 /// State shared by the worker tasks.
 struct Work {
+    application: &'static dyn Application,
     address: Address,
     partitions: Vec<i32>,
     next: AtomicUsize,
@@ -335,11 +336,15 @@ impl Work {
                 None => self.address.connect(APPLICATION).await?,
             };
             let open = connection.insert(open);
-            let report =
-                partition::verify_partition(open, partition, &self.keys, &self.options, &|facts| {
-                    (self.progress)(Progress::Facts(facts))
-                })
-                .await?;
+            let report = partition::verify_partition(
+                self.application,
+                open,
+                partition,
+                &self.keys,
+                &self.options,
+                &|facts| (self.progress)(Progress::Facts(facts)),
+            )
+            .await?;
             self.reports().push(report);
         }
         if let Some(connection) = connection {

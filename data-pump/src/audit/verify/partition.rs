@@ -11,6 +11,7 @@ use super::missing_names::name_missing;
 use super::roots::Roots;
 use super::rows::{ChangePosition, Comparison};
 use super::{Gap, PartitionReport, RootName, VerifyOptions};
+use crate::application::Application;
 use crate::audit::block::Head;
 use crate::audit::cut::{Cut, read_cut};
 use crate::audit::hash::Hash;
@@ -36,6 +37,7 @@ read_by_name! {
 
 /// Verifies a partition. `progress` receives the number of changes in each block that is read.
 pub(super) async fn verify_partition(
+    application: &'static dyn Application,
     connection: &mut PgConnection,
     partition: i32,
     keys: &[AuditPublicKey],
@@ -44,7 +46,7 @@ pub(super) async fn verify_partition(
 ) -> Result<PartitionReport, sqlx::Error> {
     let mut transaction = connection.begin().await?;
     sqlx::raw_sql(SESSION).execute(&mut *transaction).await?;
-    let mut walk = Walk::start(&mut transaction, partition, keys, options).await?;
+    let mut walk = Walk::start(application, &mut transaction, partition, keys, options).await?;
     loop {
         let page = blocks_after(&mut transaction, partition, walk.head.blocks).await?;
         if page.is_empty() {
@@ -100,6 +102,7 @@ async fn cut_of(
 }
 
 struct Walk<'a> {
+    application: &'static dyn Application,
     partition: i32,
     checkpoint: Option<Checkpoint>,
     /// The chain's head after the last block read. Its hash is valid only if `is_chained` is set.
@@ -122,6 +125,7 @@ struct Walk<'a> {
 
 impl<'a> Walk<'a> {
     async fn start(
+        application: &'static dyn Application,
         connection: &mut PgConnection,
         partition: i32,
         keys: &'a [AuditPublicKey],
@@ -189,7 +193,8 @@ impl<'a> Walk<'a> {
             earlier_facts,
             gaps: Vec::new(),
             blocks: 0,
-            comparison: Comparison::new(partition, dropped_index, has_dead_letters),
+            application,
+            comparison: Comparison::new(application, partition, dropped_index, has_dead_letters),
             roots: Roots::new(
                 (grid_id, first_grid),
                 partition,
@@ -324,7 +329,9 @@ impl<'a> Walk<'a> {
         let compared = self.comparison.finish(&mut self.findings);
         let findings_in_all = self.findings.in_all;
         let mut findings = self.findings.sorted();
-        name_missing(connection, self.partition, &mut findings).await?;
+        if let Some(query) = self.application.schema().missing_change_query {
+            name_missing(query, connection, self.partition, &mut findings).await?;
+        }
         let left_out: i64 = sqlx::query_scalar(
             "SELECT count(*) FROM dead_letter_dropped WHERE partition = $1 AND log_index > $2 AND reason = 'left_out'",
         )

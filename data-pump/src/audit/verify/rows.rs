@@ -6,17 +6,16 @@
 
 use std::collections::BTreeMap;
 
-use app_rules::Change;
 use futures_util::TryStreamExt;
 use sqlx::PgConnection;
 use uuid::Uuid;
 
 use super::finding::{Fault, Finding, Findings};
+use crate::application::Application;
 use crate::audit::canonical::canonical_json;
 use crate::audit::change::AuditedChange;
 use crate::audit::hash::Hash;
 use crate::audit::tables::Micros;
-use crate::projections::planner::kind_and_entity;
 
 /// Maximum number of holes, and of strays, that are kept for matching.
 const KEPT_MAX: usize = 64;
@@ -87,6 +86,7 @@ pub(super) struct ComparisonTotals {
 /// Compares rows with hashes, for one partition.
 #[derive(Debug)]
 pub(super) struct Comparison {
+    application: &'static dyn Application,
     partition: i32,
     /// Retention may have dropped changes up to this log index.
     expired_index: i64,
@@ -98,8 +98,14 @@ pub(super) struct Comparison {
 }
 
 impl Comparison {
-    pub(super) fn new(partition: i32, expired_index: i64, has_dead_letters: bool) -> Self {
+    pub(super) fn new(
+        application: &'static dyn Application,
+        partition: i32,
+        expired_index: i64,
+        has_dead_letters: bool,
+    ) -> Self {
         Self {
+            application,
             partition,
             expired_index,
             has_dead_letters,
@@ -309,10 +315,10 @@ impl Comparison {
         let Some(payload) = canonical_json(&row.payload) else {
             return "column payload is not in the pump's format".to_owned();
         };
-        let Ok(change) = serde_json::from_str::<Change>(&row.payload) else {
+        let Ok(change) = self.application.decode_change(&row.payload) else {
             return "column payload is no change that this build knows".to_owned();
         };
-        let (kind, entity) = kind_and_entity(&change);
+        let (kind, entity) = self.application.kind_and_entity(&*change);
         let corrected = Row {
             kind: kind.to_owned(),
             entity,

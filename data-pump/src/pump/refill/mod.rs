@@ -14,9 +14,6 @@
 //! A refill does not invent history. `changes` lacks the changes in a gap, the audit trail records the gap in a signed block, and
 //! unknown times stay null.
 
-mod state_rows;
-#[cfg(test)]
-mod tests;
 mod write;
 
 use std::fs::File;
@@ -24,20 +21,18 @@ use std::io::BufReader;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use app_rules::Unit;
-use grid::backup::read_snapshot;
+use grid::backup::read_snapshot_as;
 use grid::{FeedError, Leadership};
-use grid_core::{Cursor, PartitionId, PartitionState};
+use grid_core::{Cursor, Partition, PartitionId};
 use tokio::sync::watch;
 
 use super::connections::WRITE_WAIT;
 use super::error::{End, WriterFailure};
-use super::partition_writer::{PartitionWriter, settle};
+use super::partition_writer::PartitionWriter;
 use super::pending::Pending;
 use super::reader::Reader;
-use super::shared::{Shared, acquire};
+use super::shared::{PumpContext, acquire, settle};
 use super::transaction::WritePosition;
-use state_rows::StateRows;
 
 /// The timeout for taking the snapshot.
 const SNAPSHOT_WAIT: Duration = Duration::from_secs(60);
@@ -61,12 +56,12 @@ impl PartitionWriter {
             _ = stop.wait_for(|stop| *stop) => return Ok(End::Stopped),
             state = snapshot(&self.shared, partition) => state?,
         };
-        let mut state_rows = StateRows::new(state);
-        if state_rows.index() < place.applied_index {
+        let index = state.applied_index();
+        let mut state_rows = self.shared.application.refill(state);
+        if index < place.applied_index {
             return Err(WriterFailure::DatabaseAhead);
         }
-        self.advance_to(&mut place, state_rows.index(), stop)
-            .await?;
+        self.advance_to(&mut place, index, stop).await?;
         let total = state_rows.total();
         let shared = Arc::clone(&self.shared);
         if let Some(end) = interrupted(term, leadership, stop) {
@@ -84,7 +79,7 @@ impl PartitionWriter {
             let filling = place.fill(&mut lease, &batch, total);
             let filled = tokio::time::timeout(WRITE_WAIT, filling).await;
             settle(lease, filled).await?;
-            if shared.steps_back {
+            if shared.shares_machine {
                 tokio::time::sleep(started.elapsed()).await;
             }
         }
@@ -108,7 +103,7 @@ impl PartitionWriter {
         stop: &mut watch::Receiver<bool>,
     ) -> Result<(), WriterFailure> {
         let from = Cursor::after_entry(self.partition, place.applied_index);
-        let mut reader = Reader::new(self.shared.client.follow(self.partition, Some(from)));
+        let mut reader = Reader::new(&self.shared, from);
         let mut pending = Pending::new(place.applied_index);
         while place.applied_index < index && !*stop.borrow() {
             if pending.upto_index <= place.applied_index {
@@ -159,9 +154,9 @@ fn interrupted(
 
 /// Takes a snapshot of the partition on this node and loads its state.
 async fn snapshot(
-    shared: &Shared,
+    shared: &PumpContext,
     partition: PartitionId,
-) -> Result<PartitionState<Unit>, WriterFailure> {
+) -> Result<Box<dyn Partition>, WriterFailure> {
     let failed = |error: &dyn std::fmt::Display| WriterFailure::Snapshot(error.to_string());
     let client = &shared.client;
     let deadline = Instant::now() + SNAPSHOT_WAIT;
@@ -173,14 +168,11 @@ async fn snapshot(
         .newest_snapshot(partition)
         .ok_or_else(|| failed(&"there is none"))?;
     let grid_id = shared.grid_id.as_u128();
+    let space = shared.application.kind().space();
     let reading = tokio::task::spawn_blocking(move || {
         let name = path.display().to_string();
-        read_snapshot::<Unit>(
-            BufReader::new(File::open(&path)?),
-            &name,
-            grid_id,
-            partition,
-        )
+        let mut input = BufReader::new(File::open(&path)?);
+        read_snapshot_as(space, &mut input, &name, grid_id, partition)
     });
     let read = reading.await.map_err(|error| failed(&error))?;
     read.map_err(|error| failed(&error))

@@ -5,33 +5,17 @@ use sqlx::{Connection, PgConnection, PgTransaction};
 
 use super::super::error::WriteError;
 use super::super::transaction::{WritePosition, fence_error};
-use super::state_rows::Batch;
 use crate::archive::LogArchiver;
 use crate::columns::{log_index, partition_number};
 use crate::database::{Verdict, judge, sqlstate};
-use crate::projections::rows::UNIT_RECORD_KINDS;
-use crate::projections::statements::{self, Route};
+use crate::projections::records::UNIT_RECORD_KINDS;
+use crate::projections::rows::RefillBatch;
+use crate::projections::statement_builder::InsertMode;
 
 const MARK_PROGRESS: &str =
     "UPDATE pump_checkpoint SET refill_done = $5, refill_total = $6, updated_at = now()
      WHERE partition = $1 AND grid_id = $2 AND epoch = $3 AND applied_index = $4
            AND paused_at IS NULL AND refill_asked_at IS NOT NULL";
-/// Deletes the bids of auctions `$1` that the grid does not have at log index `$2`.
-const OTHERS_OF_AUCTIONS: [&str; 1] =
-    ["DELETE FROM bids WHERE auction_id = ANY($1) AND version < $2"];
-/// The equivalent for the holds and tickets of events. A hold that was open at the start of the gap has ended, but the time and
-/// cause are unknown. It is marked `released`, with a null time.
-const OTHERS_OF_EVENTS: [&str; 3] = [
-    "UPDATE holds SET state = 'released', closed_at = NULL, version = $2
-     WHERE event_id = ANY($1) AND state = 'held' AND version < $2",
-    "DELETE FROM holds WHERE event_id = ANY($1) AND state = 'confirmed' AND version < $2",
-    "DELETE FROM tickets t
-     WHERE t.event_id = ANY($1)
-           AND NOT EXISTS (SELECT FROM seats s
-                           WHERE s.event_id = t.event_id AND s.seat_index = t.seat_index
-                                 AND s.ticket_id = t.ticket_id AND s.version <= $2)",
-];
-
 /// Makes all of a partition's unit records older than log index `$2`. A refill then overwrites even those with an edited version.
 const AGE_UNIT_RECORDS: &str = "UPDATE records SET version = $2 - 1
      WHERE partition = $1 AND version >= $2 AND kind = ANY($3)";
@@ -107,21 +91,20 @@ impl WritePosition {
     pub(super) async fn fill(
         &self,
         connection: &mut PgConnection,
-        batch: &Batch,
+        batch: &RefillBatch,
         total: u64,
     ) -> Result<(), WriteError> {
         let mut transaction = connection.begin().await?;
         self.mark(&mut transaction, MARK_PROGRESS, (batch.rows_done, total))
             .await?;
         let partition = partition_number(self.partition);
-        statements::apply(&mut transaction, partition, &batch.rows, Route::Replace)
+        batch
+            .rows
+            .write(&mut transaction, partition, InsertMode::Replace)
             .await
             .map_err(refused)?;
-        let of_auctions = OTHERS_OF_AUCTIONS.map(|statement| (statement, &batch.auctions));
-        let of_events = OTHERS_OF_EVENTS.map(|statement| (statement, &batch.events));
-        let others = of_auctions.into_iter().chain(of_events);
-        for (statement, entities) in others.filter(|(_, entities)| !entities.is_empty()) {
-            sqlx::query(statement)
+        for (statement, entities) in &batch.cleanups {
+            sqlx::query(*statement)
                 .bind(entities)
                 .bind(log_index(self.applied_index))
                 .execute(&mut *transaction)

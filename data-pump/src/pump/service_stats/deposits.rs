@@ -4,24 +4,22 @@
 //! A gateway that gets no acknowledgement retries a minute later with the updated totals, so an outage of nodes or the database
 //! loses nothing. The node validates the data: a public-facing process is the least trusted, and no input may break the report.
 
-use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
-use app_rules::Unit;
 use async_recursion::async_recursion;
 use grid::{Deposit, RoutingClient};
 use grid_config::ObjectiveSettings;
+use processing_unit::Platform;
 use serde::{Deserialize, Serialize};
 use tokio::sync::{mpsc, watch};
 use tokio::task::JoinHandle;
 
-use super::hours::{HOUR_MS, HOURS_MAX, ServedRequests};
-use super::{DatabaseRoute, Gateway, keep_served, write_rows};
+use super::hours::{HOUR_MS, HOURS_MAX, RequestStats};
+use super::{DatabaseRoute, Gateway, Uploader, record_request_stats, write_rows};
 use crate::pump::connections::WRITE_WAIT;
-use crate::pump::partition_writer::wall_clock_ms;
-use crate::pump::purchases::{Purchase, Records, keep_purchases, write_records};
-use crate::pump::shared::Shared;
+use crate::pump::shared::{PumpContext, wall_clock_ms};
+use crate::pump::tasks::ApplicationTasks;
 
 /// The timeout for one node to write one hour's statistics.
 const DEPOSIT_WAIT: Duration = Duration::from_secs(10);
@@ -40,7 +38,7 @@ struct ServedHour {
     started_ms: u64,
     objectives: ObjectiveSettings,
     begins_ms: u64,
-    kinds: Vec<ServedRequests>,
+    kinds: Vec<RequestStats>,
 }
 
 impl ServedHour {
@@ -71,10 +69,10 @@ impl ServedHour {
 
 /// Sends this gateway's rows to the nodes, one hour at a time. Returns whether all were written.
 pub(crate) async fn deposit(
-    client: &RoutingClient<Unit>,
+    client: &RoutingClient<Platform>,
     started_ms: u64,
     objectives: &ObjectiveSettings,
-    rows: &[(u64, ServedRequests)],
+    rows: &[(u64, RequestStats)],
 ) -> bool {
     for rows in rows.chunk_by(|one, next| one.0 == next.0) {
         let Some((begins_ms, _)) = rows.first() else {
@@ -97,21 +95,19 @@ pub(crate) async fn deposit(
     true
 }
 
-/// Writes the statistics and purchase records that gateways send to this node, one at a time, until the pump stops.
+/// Writes the statistics and other uploads that gateways send to this node, one at a time, until the pump stops.
 pub(in crate::pump) async fn store_deposits(
-    shared: Arc<Shared>,
+    shared: Arc<PumpContext>,
+    tasks: Option<Arc<dyn ApplicationTasks>>,
     mut deposits: mpsc::Receiver<Deposit>,
 ) {
-    let mut stop = shared.stop.clone();
     let keeping = async {
         while let Some(deposit) = deposits.recv().await {
-            if let Ok(records) = serde_json::from_slice::<Records>(&deposit.payload) {
-                match records.are_plausible() {
-                    true => keep_records(&shared, &records, deposit).await,
-                    false => tracing::warn!("a gateway's purchase records are invalid"),
-                }
-                continue;
-            }
+            let unclaimed = match &tasks {
+                Some(tasks) => tasks.store_deposit(deposit).await,
+                None => Some(deposit),
+            };
+            let Some(deposit) = unclaimed else { continue };
             let hour = serde_json::from_slice::<ServedHour>(&deposit.payload).ok();
             let Some(hour) = hour.filter(|hour| hour.is_plausible(wall_clock_ms())) else {
                 let gateway = deposit.gateway;
@@ -134,55 +130,35 @@ pub(in crate::pump) async fn store_deposits(
             }
         }
     };
-    tokio::select! {
-        _ = stop.wait_for(|stop| *stop) => {}
-        () = keeping => {}
-    }
-}
-
-async fn keep_records(shared: &Arc<Shared>, records: &Records, deposit: Deposit) {
-    match write_records(shared, records).await {
-        Ok(()) => deposit.kept(),
-        Err(error) => tracing::debug!(%error, "cannot write a gateway's purchase records yet"),
-    }
+    shared.until_stopped(keeping).await;
 }
 
 /// Reports a standalone gateway's request statistics to the database through the nodes.
 #[derive(Debug)]
-pub struct ServedReporter {
+pub struct StatsReporter {
     stop: watch::Sender<bool>,
     tasks: Vec<JoinHandle<()>>,
 }
 
-impl ServedReporter {
+impl StatsReporter {
     /// Starts reporting for a gateway that has just started. `read` is as in
-    /// [`Pump::keep_served`](crate::pump::Pump::keep_served). Must be called inside a tokio runtime.
+    /// [`Pump::record_request_stats`](crate::pump::Pump::record_request_stats). Must be called inside a tokio runtime.
     #[must_use]
     pub fn start(
-        client: RoutingClient<Unit>,
+        client: RoutingClient<Platform>,
         objectives: ObjectiveSettings,
-        read: impl Fn() -> Vec<ServedRequests> + Send + Sync + 'static,
+        read: impl Fn() -> Vec<RequestStats> + Send + Sync + 'static,
     ) -> Self {
         let (stop, stopped) = watch::channel(false);
-        let keeping = keep_served(DatabaseRoute::Nodes(client), stopped, objectives, read);
+        let keeping = record_request_stats(DatabaseRoute::Nodes(client), stopped, objectives, read);
         let tasks = vec![tokio::spawn(keeping)];
         Self { stop, tasks }
     }
 
-    /// Also sends the purchase log; see [`Pump::keep_purchases`](crate::pump::Pump::keep_purchases).
-    pub fn keep_purchases(
-        &mut self,
-        client: RoutingClient<Unit>,
-        folder: PathBuf,
-        take: impl Fn() -> Vec<Purchase> + Send + Sync + 'static,
-    ) {
-        let keeping = keep_purchases(
-            DatabaseRoute::Nodes(client),
-            self.stop.subscribe(),
-            folder,
-            take,
-        );
-        self.tasks.push(tokio::spawn(keeping));
+    /// Also runs an application's uploader.
+    pub fn spawn_uploader(&mut self, client: RoutingClient<Platform>, uploader: Uploader) {
+        let task = uploader(DatabaseRoute::Nodes(client), self.stop.subscribe());
+        self.tasks.push(tokio::spawn(task));
     }
 
     /// Sends the remaining data, for at most two seconds. Call this after the gateway has stopped, while the connection to the
@@ -209,7 +185,7 @@ mod tests {
             started_ms: NOW_MS,
             objectives: ObjectiveSettings::default(),
             begins_ms: NOW_MS,
-            kinds: vec![ServedRequests {
+            kinds: vec![RequestStats {
                 kind: "place_bid".to_owned(),
                 failed: 1,
                 answered: vec![(10, 3), (60_000, 1)],

@@ -19,7 +19,7 @@ pub(crate) const HOUR_MS: u64 = 3_600_000;
 
 /// The outcome counts for one kind of request.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct ServedRequests {
+pub struct RequestStats {
     /// The request kind, in lower case, such as `place_bid`.
     pub kind: String,
     /// The number of requests that failed with a server error.
@@ -28,7 +28,7 @@ pub struct ServedRequests {
     pub answered: Vec<(u32, u64)>,
 }
 
-impl ServedRequests {
+impl RequestStats {
     /// The total number of requests.
     pub(crate) fn requests(&self) -> u64 {
         let answered = self.answered.iter().map(|(_, sum)| *sum);
@@ -57,8 +57,8 @@ impl ServedRequests {
 struct Hour {
     begins_ms: u64,
     /// The totals at the start of the hour and at the latest reading. Both list the same kinds in the same order.
-    from: Vec<ServedRequests>,
-    upto: Vec<ServedRequests>,
+    from: Vec<RequestStats>,
+    upto: Vec<RequestStats>,
     is_written: bool,
 }
 
@@ -85,7 +85,7 @@ impl ServedHours {
 
     /// Records the current totals. The increase since the previous reading counts towards the hour of that reading. Returns the
     /// number of unwritten hours that were dropped.
-    pub(crate) fn read(&mut self, now_ms: u64, sums: Vec<ServedRequests>) -> u64 {
+    pub(crate) fn read(&mut self, now_ms: u64, sums: Vec<RequestStats>) -> u64 {
         let begins_ms = now_ms - now_ms % HOUR_MS;
         let Some(running) = self.hours.back_mut() else {
             return 0;
@@ -113,7 +113,7 @@ impl ServedHours {
 
     /// The unwritten rows: the start of the hour in milliseconds since the Unix epoch, and the counts of one request kind. Kinds
     /// without requests are omitted.
-    pub(crate) fn unwritten(&self) -> impl Iterator<Item = (u64, ServedRequests)> {
+    pub(crate) fn unwritten(&self) -> impl Iterator<Item = (u64, RequestStats)> {
         let hours = self.hours.iter().filter(|hour| !hour.is_written);
         hours.flat_map(|hour| {
             let kinds = hour.upto.iter().enumerate();
@@ -139,14 +139,14 @@ mod tests {
 
     const MINUTE_MS: u64 = 60_000;
 
-    fn sums(failed: u64, fast: u64, slow: u64) -> Vec<ServedRequests> {
+    fn sums(failed: u64, fast: u64, slow: u64) -> Vec<RequestStats> {
         vec![
-            ServedRequests {
+            RequestStats {
                 kind: "place_bid".to_owned(),
                 failed,
                 answered: vec![(10, fast), (250, slow)],
             },
-            ServedRequests {
+            RequestStats {
                 kind: "hold_seats".to_owned(),
                 failed: 0,
                 answered: vec![(10, 0), (250, 0)],

@@ -16,9 +16,10 @@ pub(crate) mod hours;
 use std::sync::Arc;
 use std::time::Duration;
 
-use app_rules::Unit;
+use futures_util::future::BoxFuture;
 use grid::RoutingClient;
 use grid_config::{ObjectiveSettings, Percent};
+use processing_unit::Platform;
 use sqlx::{Connection, PgConnection};
 use tokio::sync::watch;
 use uuid::Uuid;
@@ -26,10 +27,9 @@ use uuid::Uuid;
 use super::claim::check_owner;
 use super::connections::WRITE_WAIT;
 use super::error::{WriteError, WriterFailure};
-use super::partition_writer::{settle, wall_clock_ms};
-use super::shared::{Shared, acquire};
+use super::shared::{PumpContext, settle, wall_clock_ms};
 use deposits::deposit;
-use hours::{ServedHours, ServedRequests};
+use hours::{RequestStats, ServedHours};
 
 /// How often the totals are read and written, aligned to full minutes.
 const PERIOD_MS: u64 = 60_000;
@@ -39,20 +39,24 @@ const LAST_WAIT: Duration = Duration::from_secs(2);
 
 /// Identifies the gateway process that the totals belong to.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Gateway {
+pub struct Gateway {
     /// The ID of the gateway's node, or a standalone gateway's own ID.
-    pub(crate) node: u64,
+    pub node: u64,
     /// The start time, in milliseconds since the Unix epoch.
-    pub(crate) started_ms: u64,
+    pub started_ms: u64,
 }
 
 /// How a gateway's data reaches the database.
-pub(super) enum DatabaseRoute {
+pub enum DatabaseRoute {
     /// Through this node's pump.
-    Pump(Arc<Shared>),
+    Pump(Arc<PumpContext>),
     /// Through the pump of any node.
-    Nodes(RoutingClient<Unit>),
+    Nodes(RoutingClient<Platform>),
 }
+
+/// Makes a task that sends an application's data from a gateway to the database, until the receiver signals a stop.
+pub type Uploader =
+    Box<dyn FnOnce(DatabaseRoute, watch::Receiver<bool>) -> BoxFuture<'static, ()> + Send + Sync>;
 
 impl DatabaseRoute {
     /// Returns whether all rows were written.
@@ -60,7 +64,7 @@ impl DatabaseRoute {
         &self,
         started_ms: u64,
         objectives: &ObjectiveSettings,
-        rows: &[(u64, ServedRequests)],
+        rows: &[(u64, RequestStats)],
     ) -> bool {
         match self {
             Self::Pump(shared) => {
@@ -78,11 +82,11 @@ impl DatabaseRoute {
 }
 
 /// Writes the statistics every minute until `stop`, then flushes the rest.
-pub(super) async fn keep_served(
+pub(super) async fn record_request_stats(
     way: DatabaseRoute,
     mut stop: watch::Receiver<bool>,
     objectives: ObjectiveSettings,
-    read: impl Fn() -> Vec<ServedRequests>,
+    read: impl Fn() -> Vec<RequestStats>,
 ) {
     let started_ms = wall_clock_ms();
     let mut hours = ServedHours::new(started_ms);
@@ -120,25 +124,24 @@ pub(super) async fn keep_served(
 
 /// Writes with one of the pump's connections.
 pub(super) async fn write_rows(
-    shared: &Arc<Shared>,
+    shared: &Arc<PumpContext>,
     gateway: Gateway,
     objectives: &ObjectiveSettings,
-    rows: &[(u64, ServedRequests)],
+    rows: &[(u64, RequestStats)],
 ) -> Result<(), WriterFailure> {
-    shared.make_schema().await?;
-    let mut lease = acquire(shared).await?;
+    let mut lease = shared.migrated_connection().await?;
     let writing = write(&mut lease, shared.grid_id, gateway, objectives, rows);
     let written = tokio::time::timeout(WRITE_WAIT, writing).await;
     settle(lease, written).await
 }
 
 /// Upserts one gateway's hourly rows. An existing row is replaced only by one with more requests.
-pub(crate) async fn write(
+pub async fn write(
     connection: &mut PgConnection,
     grid_id: Uuid,
     gateway: Gateway,
     objectives: &ObjectiveSettings,
-    rows: &[(u64, ServedRequests)],
+    rows: &[(u64, RequestStats)],
 ) -> Result<(), WriteError> {
     let mut transaction = connection.begin().await?;
     check_owner(&mut transaction, grid_id).await?;

@@ -1,9 +1,11 @@
 //! Tests of the pump engine against a real database, and the fixtures that all tests of this crate share.
 
 mod connections;
-mod dead_letters;
 pub(crate) mod fixtures;
-mod months;
 mod service_stats;
+mod template_cluster;
 pub(crate) mod units;
-mod writer;
+
+use processing_unit::{Change, NoApps};
+
+const APPLICATION: &dyn crate::Application = &NoApps;

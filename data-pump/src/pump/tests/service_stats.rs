@@ -3,17 +3,19 @@
 use grid_config::ObjectiveSettings;
 use sqlx::PgConnection;
 
-use super::fixtures::{GRID, TestDatabase, entry, id, item_created, number, open, write as pump};
+use super::fixtures::{
+    GRID, NINE_MS, TestDatabase, entry, id, number, open, served, write as pump,
+};
+use super::units::stored;
 use crate::pump::error::WriteError;
 use crate::pump::months::{SERVED, delete_old};
-use crate::pump::service_stats::hours::ServedRequests;
+use crate::pump::service_stats::hours::RequestStats;
 use crate::pump::service_stats::{Gateway, write};
-use crate::reports::tests::fixtures::{NINE_MS, served};
 
 async fn written(
     connection: &mut PgConnection,
     grid: uuid::Uuid,
-    rows: &[(u64, ServedRequests)],
+    rows: &[(u64, RequestStats)],
 ) -> Result<(), WriteError> {
     let gateway = Gateway {
         node: 1,
@@ -55,7 +57,7 @@ async fn an_hour_written_again_counts_once() {
     pump(
         &mut place,
         &mut connection,
-        &[entry(1, vec![item_created(2, "chair")])],
+        &[entry(1, vec![stored("a", Some("1"))])],
     )
     .await
     .expect("written");

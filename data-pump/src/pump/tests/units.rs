@@ -1,7 +1,7 @@
 //! Deleting the records of deployed units: in batches, and in retries of dead letters.
 
-use app_rules::Change;
-use app_rules::units::{self, Address, Deployment, Json, Row};
+use processing_unit::units::{self, Address, Deployment, Json, Row};
+use processing_unit::{Change, NoApps};
 use serde_json::{Value, json};
 use sqlx::{Executor, PgConnection};
 
@@ -108,7 +108,7 @@ async fn the_last_change_of_a_key_wins_however_it_reaches_the_database() {
         let mut operator = operator.expect("connected");
         let blocked = operator.dead_lettered_entities(DeadLetterFilter::default());
         let blocked = blocked.await.expect("listed");
-        let retried = operator.retry(&blocked[0]).await.expect("retried");
+        let retried = operator.retry(&NoApps, &blocked[0]).await.expect("retried");
         assert_eq!((retried.written, retried.left), (9, 0));
         assert_eq!(texts(sql, ROWS).await, expected);
     }

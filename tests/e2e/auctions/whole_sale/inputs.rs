@@ -104,7 +104,7 @@ impl Inputs {
         let hex = std::fs::read_to_string(data_dir.join("ticket.key")).expect("written");
         let byte = |at: usize| u8::from_str_radix(&hex[2 * at..][..2], 16).expect("hexadecimal");
         let key = ArchiveKey::of(&std::array::from_fn(byte));
-        let archive = ArchiveReader::connect(database_url, vec![key]).await;
+        let archive = ArchiveReader::connect(&app_sql::Apps, database_url, vec![key]).await;
         let layout = SlotLayout::new(partitions).expect("in range");
         let logs = layout.iter().map(|partition| Log {
             state: PartitionState::new(partition),

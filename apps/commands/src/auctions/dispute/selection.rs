@@ -11,7 +11,7 @@ use app_rules::auctions::saleroom::{
     label_key,
 };
 use cli_shared::failure::Failure;
-use data_pump::history::{HistoryError, StoredHistory};
+use data_pump::history::HistoryError;
 use data_pump::pump::ChangePlace;
 use grid_core::Timestamp;
 use uuid::Uuid;
@@ -64,7 +64,7 @@ async fn read_sale(
 ) -> Result<(Vec<Logged>, Timestamp), Failure> {
     let unreadable =
         |error: HistoryError| Failure::Database(format!("the history cannot be read: {error}"));
-    let history = StoredHistory::open(url, sale_id).await;
+    let history = app_sql::history::open(url, sale_id).await;
     let history = history.map_err(unreadable)?.ok_or_else(|| {
         not_found(format!(
             "the database has no sale {sale_id}; the pump may not have written it yet"
@@ -72,7 +72,7 @@ async fn read_sale(
     })?;
     let partition = history.reach().partition.0;
     let (mut wanted, mut latest) = (Vec::new(), Timestamp::default());
-    let reading = history.read(|stored| {
+    let reading = history.read(app_sql::decode_change, |stored| {
         latest = stored.at;
         if let Some(change) = of_sale(&stored.change).filter(|change| is_wanted(change)) {
             wanted.push(Logged {

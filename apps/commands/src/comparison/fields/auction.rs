@@ -1,7 +1,8 @@
 //! The comparable fields of an auction, its bids and its bidders.
 
+use app_sql::verify::{self, WrittenAuction};
 use cli_shared::api::{Api, Money};
-use data_pump::verify::{DatabaseError, Verifier, WrittenAuction};
+use data_pump::verify::{DatabaseError, Verifier};
 use jiff::Timestamp;
 use serde::Deserialize;
 use serde_json::Value;
@@ -148,11 +149,11 @@ pub(super) async fn in_sql(
     verifier: &mut Verifier,
     auction_id: Uuid,
 ) -> Result<Fields, DatabaseError> {
-    let Some(written) = verifier.auction(auction_id).await? else {
+    let Some(written) = verify::auction(verifier, auction_id).await? else {
         return Ok(Fields::new());
     };
     let mut fields = terms(written);
-    for row in verifier.bids(auction_id).await? {
+    for row in verify::bids(verifier, auction_id).await? {
         let (of, at) = (alias_of(row.alias.cast_unsigned()), time(row.at_ms));
         bid(&mut fields, row.bid_id, &of, row.amount, &at, row.withdrawn);
         bidder(&mut fields, row.bid_id, row.bidder);

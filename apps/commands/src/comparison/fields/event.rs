@@ -3,8 +3,9 @@
 use std::collections::BTreeMap;
 
 use app_checks::seat_map::SeatMap;
+use app_sql::verify::{self, WrittenEvent, WrittenSeat};
 use cli_shared::api::Api;
-use data_pump::verify::{DatabaseError, Verifier, WrittenEvent, WrittenSeat, as_written};
+use data_pump::verify::{DatabaseError, Verifier, stored_text};
 use serde::Deserialize;
 use uuid::Uuid;
 
@@ -89,7 +90,7 @@ struct Holder {
 fn seat(fields: &mut Fields, index: usize, state: &str, label: &str, price: i64) {
     fields.insert(
         format!("seat {index:06}"),
-        format!("{} for {price}, {state}", as_written(label)),
+        format!("{} for {price}, {state}", stored_text(label)),
     );
 }
 
@@ -110,7 +111,7 @@ fn hold(
 ) {
     let end = match (expires_at, payment_reference) {
         (Some(expires_at), _) => format!("until {expires_at}"),
-        (None, reference) => format!("paid with {:?}", as_written(reference.unwrap_or_default())),
+        (None, reference) => format!("paid with {:?}", stored_text(reference.unwrap_or_default())),
     };
     fields.insert(
         format!("hold {hold_id}"),
@@ -184,8 +185,8 @@ pub(super) async fn in_sql(
     verifier: &mut Verifier,
     event_id: Uuid,
 ) -> Result<Fields, DatabaseError> {
-    let written = verifier.event(event_id).await?;
-    let seats = verifier.seats(event_id).await?;
+    let written = verify::event(verifier, event_id).await?;
+    let seats = verify::seats(verifier, event_id).await?;
     let not_for_sale = seats.iter().filter(|row| row.kept.is_some()).count();
     let fields = written.map(|written| Event::from(written).into_fields(not_for_sale));
     let mut fields = fields.unwrap_or_default();
@@ -197,7 +198,7 @@ pub(super) async fn in_sql(
             holder_of_seat(&mut fields, index, hold_id, buyer);
         }
     }
-    for row in verifier.holds(event_id).await? {
+    for row in verify::holds(verifier, event_id).await? {
         hold(
             &mut fields,
             (row.hold_id, row.buyer),
@@ -206,7 +207,7 @@ pub(super) async fn in_sql(
             row.payment_reference.as_deref(),
         );
     }
-    for sold in verifier.tickets(event_id).await? {
+    for sold in verify::tickets(verifier, event_id).await? {
         let seat = u32::try_from(sold.seat_index).unwrap_or(u32::MAX);
         ticket(&mut fields, seat, sold.ticket_id, sold.buyer, sold.price);
     }

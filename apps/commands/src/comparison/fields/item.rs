@@ -1,7 +1,8 @@
 //! The comparable fields of an item.
 
+use app_sql::verify::{self, WrittenItem};
 use cli_shared::api::Api;
-use data_pump::verify::{DatabaseError, Verifier, WrittenItem};
+use data_pump::verify::{DatabaseError, Verifier};
 use serde::Deserialize;
 use uuid::Uuid;
 
@@ -49,6 +50,6 @@ pub(super) async fn in_sql(
     verifier: &mut Verifier,
     item_id: Uuid,
 ) -> Result<Fields, DatabaseError> {
-    let written = verifier.item(item_id).await?;
+    let written = verify::item(verifier, item_id).await?;
     Ok(written.map_or(Fields::new(), |written| Item::from(written).into_fields()))
 }

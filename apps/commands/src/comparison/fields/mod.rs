@@ -8,10 +8,10 @@ mod event;
 mod hall;
 mod item;
 
+use app_sql::resync::EntityKind;
 use cli_platform::comparison::{Fields, NONE};
 use cli_shared::api::Api;
-use data_pump::pump::EntityKind;
-use data_pump::verify::{DatabaseError, Verifier, as_written};
+use data_pump::verify::{DatabaseError, Verifier, stored_text};
 use jiff::Timestamp;
 use uuid::Uuid;
 
@@ -41,7 +41,7 @@ pub(crate) async fn in_sql(
 fn named<const N: usize>(fields: [(&str, String); N]) -> Fields {
     let fields = fields.into_iter();
     fields
-        .map(|(name, value)| (name.to_owned(), as_written(&value).into_owned()))
+        .map(|(name, value)| (name.to_owned(), stored_text(&value).into_owned()))
         .collect()
 }
 

@@ -5,7 +5,7 @@
 
 mod check;
 mod key;
-mod proof;
+pub mod proof;
 mod root;
 mod verify;
 
@@ -16,6 +16,7 @@ use cli_shared::context::Context;
 use cli_shared::failure::Failure;
 use data_pump::audit::{AuditError, AuditKey, AuditPublicKey, ProofError};
 
+use crate::application::Build;
 use crate::common::cause::Cause;
 use crate::security::keys::Keys as _;
 
@@ -105,11 +106,15 @@ fn time(at_ms: i64) -> String {
         .map_or_else(|_| format!("{at_ms} ms"), |time| time.to_string())
 }
 
-pub(crate) async fn run(context: &Context, command: AuditCommand) -> anyhow::Result<()> {
+pub(crate) async fn run(
+    build: Build,
+    context: &Context,
+    command: AuditCommand,
+) -> anyhow::Result<()> {
     match command {
-        AuditCommand::Verify(args) => verify::run(context, args).await,
+        AuditCommand::Verify(args) => verify::run(build, context, args).await,
         AuditCommand::Root(args) => root::run(context, &args).await,
-        AuditCommand::Proof(args) => proof::run(context, &args).await,
+        AuditCommand::Proof(args) => proof::run(build, context, &args).await,
         AuditCommand::Check(args) => check::run(context, &args),
         AuditCommand::Key => key::run(context),
     }

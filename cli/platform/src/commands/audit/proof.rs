@@ -5,26 +5,26 @@ use std::path::PathBuf;
 use anyhow::Context as _;
 use clap::{ArgGroup, Args};
 use cli_shared::context::Context;
-use cli_shared::failure::Failure;
 use data_pump::audit::{Subject, prove};
 use data_pump::pump::ChangePlace;
 use serde_json::json;
 use uuid::Uuid;
 
 use super::time;
+use crate::application::{Build, needs_apps};
 use crate::commands::sql::database::DatabaseArgs;
 use crate::common::cause::Cause;
 
 /// `grid audit proof`
 #[derive(Debug, Args)]
 #[command(group(ArgGroup::new("what").required(true).args(["bid", "ticket", "change"])))]
-pub(crate) struct ProofArgs {
+pub struct ProofArgs {
     /// Prove this bid
     #[arg(long, value_name = "UUID")]
-    bid: Option<Uuid>,
+    pub bid: Option<Uuid>,
     /// Prove the sale of this ticket
     #[arg(long, value_name = "UUID")]
-    ticket: Option<Uuid>,
+    pub ticket: Option<Uuid>,
     /// Prove the change at this position: PARTITION:INDEX:SEQ
     #[arg(long, value_name = "POSITION")]
     change: Option<ChangePlace>,
@@ -35,16 +35,13 @@ pub(crate) struct ProofArgs {
     database: DatabaseArgs,
 }
 
-pub(super) async fn run(context: &Context, args: &ProofArgs) -> anyhow::Result<()> {
-    let subject = match (args.bid, args.ticket, args.change) {
-        (Some(bid), _, _) => Subject::Bid(bid),
-        (None, Some(ticket), _) => Subject::Ticket(ticket),
-        (None, None, Some(change)) => Subject::Change(change),
-        (None, None, None) => {
-            return Err(Failure::Usage("name a bid, a ticket or a change".to_owned()).into());
-        }
-    };
+pub(super) async fn run(build: Build, context: &Context, args: &ProofArgs) -> anyhow::Result<()> {
     let url = args.database.url(context)?;
+    let subject = match args.change {
+        Some(change) => Some(Subject::Change(change)),
+        None => build.for_database(&url).await?.proof_subject(args),
+    };
+    let subject = subject.ok_or_else(|| needs_apps("a proof of a bid or a ticket"))?;
     let proof = prove(&url, subject).await.map_err(Cause::failure)?;
     let mut text = serde_json::to_string_pretty(&proof)?;
     text.push('\n');

@@ -12,6 +12,7 @@ use data_pump::audit::{
 
 use super::KeyArgs;
 use super::root::RootsDocument;
+use crate::application::Build;
 use crate::commands::sql::database::DatabaseArgs;
 use crate::common::cause::Cause;
 use crate::security::keys::Keys as _;
@@ -35,7 +36,7 @@ pub(crate) struct VerifyArgs {
     database: DatabaseArgs,
 }
 
-pub(super) async fn run(context: &Context, args: VerifyArgs) -> anyhow::Result<()> {
+pub(super) async fn run(build: Build, context: &Context, args: VerifyArgs) -> anyhow::Result<()> {
     let url = args.database.url(context)?;
     let mut options = VerifyOptions {
         partition: args.partition,
@@ -51,7 +52,8 @@ pub(super) async fn run(context: &Context, args: VerifyArgs) -> anyhow::Result<(
     }
     let bar = context.output.bar(0, "changes");
     let shown = bar.clone();
-    let report = verify(&url, options, move |progress| match progress {
+    let sql = build.for_database(&url).await?.sql();
+    let report = verify(sql, &url, options, move |progress| match progress {
         Progress::Total(changes) => shown.set_length(changes),
         Progress::Facts(read) | Progress::ArchiveBytes(read) => shown.inc(read),
         Progress::ArchiveTotal(bytes) => {

@@ -18,10 +18,6 @@ use crate::comparison::{
 };
 use crate::status::cluster::ClusterStatus;
 
-const LOST_PACKS_MAX: i64 = 100;
-/// How long the nodes get to write lost packs again from their copies.
-const PACK_REPAIR_WAIT: Duration = Duration::from_secs(4);
-
 /// `grid verify`
 #[derive(Debug, Args)]
 pub(crate) struct VerifyArgs {
@@ -175,33 +171,19 @@ async fn compare_database(
         differences,
     };
     let compared = apps.verify_entities(&mut run).await?;
-    let records = compare_records(run.output, api, &mut run.verifier, &mut run.deadline).await?;
+    let records =
+        compare_records(apps, run.output, api, &mut run.verifier, &mut run.deadline).await?;
     run.differences.extend(records);
     let sums = apps.verify_totals(&mut run).await?;
-    let (mut verifier, deadline) = (run.verifier, run.deadline);
-    for dead_letter in verifier
-        .dead_letters(100)
-        .await
-        .map_err(|error| database(&error))?
-    {
-        differences.push(format!(
+    let dead_letters = run.verifier.dead_letters(100).await;
+    for dead_letter in dead_letters.map_err(|error| database(&error))? {
+        run.differences.push(format!(
             "a change is dead-lettered: {dead_letter}, {} ({})",
             dead_letter.reason, dead_letter.error
         ));
     }
-    let repaired_by = deadline.min(Instant::now() + PACK_REPAIR_WAIT);
-    let mut lost = verifier.lost_packs(LOST_PACKS_MAX).await;
-    while lost.as_ref().is_ok_and(|lost| !lost.is_empty()) && Instant::now() < repaired_by {
-        verifier.pause().await;
-        tokio::time::sleep(RETRY_PAUSE).await;
-        lost = verifier.lost_packs(LOST_PACKS_MAX).await;
-    }
-    for entity in lost.map_err(|error| database(&error))? {
-        differences.push(format!(
-            "{entity} is archived, and its pack is lost: restore the tables `packs` and `pack_holdings` from a backup"
-        ));
-    }
-    verifier.pause().await;
+    apps.verify_archive(&mut run).await?;
+    run.verifier.pause().await;
     Ok((compared, sums))
 }
 

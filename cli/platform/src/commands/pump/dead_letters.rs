@@ -17,6 +17,7 @@ use serde_json::value::RawValue;
 use uuid::Uuid;
 
 use super::operator;
+use crate::application::Build;
 use crate::commands::sql::database::DatabaseArgs;
 use crate::common::cause::Cause;
 
@@ -105,11 +106,15 @@ struct List {
     changes: Vec<DeadLetteredChange>,
 }
 
-pub(super) async fn run(context: &Context, command: DlqCommand) -> anyhow::Result<()> {
+pub(super) async fn run(
+    build: Build,
+    context: &Context,
+    command: DlqCommand,
+) -> anyhow::Result<()> {
     match command {
         DlqCommand::List(args) => list(context, &args).await,
         DlqCommand::Show(args) => show(context, &args).await,
-        DlqCommand::Retry(args) => retry(context, &args).await,
+        DlqCommand::Retry(args) => retry(build, context, &args).await,
         DlqCommand::Drop(args) => drop_changes(context, &args).await,
     }
 }
@@ -198,7 +203,8 @@ async fn show(context: &Context, args: &ShowArgs) -> anyhow::Result<()> {
     })
 }
 
-async fn retry(context: &Context, args: &RetryArgs) -> anyhow::Result<()> {
+async fn retry(build: Build, context: &Context, args: &RetryArgs) -> anyhow::Result<()> {
+    let apps = build.for_database(&args.database.url(context)?).await?;
     let mut operator = operator(&args.database, context).await?;
     let filter = DeadLetterFilter {
         partition: None,
@@ -214,7 +220,12 @@ async fn retry(context: &Context, args: &RetryArgs) -> anyhow::Result<()> {
     let bar = context.output.bar(entities.len() as u64, "entities");
     let mut retried: Vec<RetryOutcome> = Vec::with_capacity(entities.len());
     for entity in &entities {
-        retried.push(operator.retry(entity).await.map_err(Cause::failure)?);
+        retried.push(
+            operator
+                .retry(apps.sql(), entity)
+                .await
+                .map_err(Cause::failure)?,
+        );
         bar.inc(1);
     }
     bar.finish_and_clear();

@@ -68,6 +68,6 @@ pub(crate) async fn run(
         PumpCommand::Pause(args) => pauses::pause(context, &args).await,
         PumpCommand::Resume(args) => pauses::resume(context, &args).await,
         PumpCommand::Resync(args) => resync::run(build, context, &args).await,
-        PumpCommand::Dlq(command) => dead_letters::run(context, command).await,
+        PumpCommand::Dlq(command) => dead_letters::run(build, context, command).await,
     }
 }

@@ -19,7 +19,7 @@ use cli_shared::api::Api;
 use cli_shared::context::Context;
 use cli_shared::failure::Failure;
 use cli_shared::output::table;
-use data_pump::pump::{DeadLetterFilter, OperatorError, PumpOperator, ResyncOutcome};
+use data_pump::pump::{DeadLetterFilter, OperatorError, PumpOperator};
 use data_pump::verify::Verifier;
 use grid_core::SlotLayout;
 use serde::Serialize;
@@ -32,8 +32,8 @@ use crate::commands::sql::database::DatabaseArgs;
 use crate::common::cause::Cause;
 use crate::comparison::records::{units_in_grid, units_in_sql};
 use crate::comparison::{
-    ComparedCounts, Differences, EXAMPLES_MAX, Entity, Fields, await_written, database,
-    describe_scope, different,
+    ComparedCounts, Differences, EXAMPLES_MAX, Entity, Fields, RebuildCounts, await_written,
+    database, describe_scope, different,
 };
 use crate::status::cluster::ClusterStatus;
 
@@ -77,7 +77,7 @@ struct Difference {
     #[serde(rename = "parked")]
     dead_lettered: bool,
     /// The result of rebuilding the entity's rows from its changes, if that was done.
-    remade: Option<ResyncOutcome>,
+    remade: Option<RebuildCounts>,
     /// Whether the partition's tables were refilled from the grid's memory.
     filled: bool,
     /// Number of fields that still differ after the repair; `None` without a repair.
@@ -137,6 +137,7 @@ impl EntityComparison {
 }
 
 struct Comparison<'a> {
+    apps: &'a dyn Application,
     context: &'a Context,
     api: Api,
     verifier: Verifier,
@@ -154,6 +155,7 @@ struct Comparison<'a> {
 pub(super) async fn run(build: Build, context: &Context, args: &ResyncArgs) -> anyhow::Result<()> {
     let url = args.database.url(context)?;
     let mut comparison = Comparison {
+        apps: build.apps,
         context,
         api: context.api()?,
         verifier: Verifier::connect(&url)
@@ -166,7 +168,7 @@ pub(super) async fn run(build: Build, context: &Context, args: &ResyncArgs) -> a
         filled: BTreeSet::new(),
         late_fills: Vec::new(),
     };
-    let document = comparison.run(build.apps).await?;
+    let document = comparison.run().await?;
     comparison.verifier.pause().await;
     comparison.release().await;
     context.output.result(&document, || text(&document))?;
@@ -174,8 +176,8 @@ pub(super) async fn run(build: Build, context: &Context, args: &ResyncArgs) -> a
 }
 
 impl Comparison<'_> {
-    async fn run(&mut self, apps: &dyn Application) -> anyhow::Result<Document> {
-        let (wanted, compared) = apps.entities(&self.api, self.args.entity).await?;
+    async fn run(&mut self) -> anyhow::Result<Document> {
+        let (wanted, compared) = self.apps.entities(&self.api, self.args.entity).await?;
         let mut document = Document {
             ok: true,
             fills: self.fill().await?,
@@ -403,7 +405,7 @@ impl Comparison<'_> {
         let verifier = &mut self.verifier;
         match subject {
             Subject::Entity(entity) => entity.in_sql(verifier).await,
-            Subject::Units(partition) => units_in_sql(verifier, partition).await,
+            Subject::Units(partition) => units_in_sql(self.apps, verifier, partition).await,
         }
     }
 }

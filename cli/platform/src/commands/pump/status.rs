@@ -124,7 +124,8 @@ async fn read_database(
 
 /// The range of each partition's log archive; empty if there is no archive.
 async fn read_archive(url: &str) -> Vec<PartitionReach> {
-    let Ok(mut reader) = ArchiveReader::connect(url, Vec::new()).await else {
+    let Ok(mut reader) = ArchiveReader::connect(&processing_unit::NoApps, url, Vec::new()).await
+    else {
         return Vec::new();
     };
     let reach = reader.reach().await;

@@ -15,7 +15,7 @@ use cli_shared::api::random_uuid;
 use cli_shared::context::Context;
 use cli_shared::data_dir::SECRET_BYTES;
 use cli_shared::failure::Failure;
-use data_pump::pump::ServedReporter;
+use data_pump::pump::StatsReporter;
 use gateway::{Gateway, GatewayOptions, Home, Mode};
 use grid::{ConnectError, ConnectOptions, GridConnection, RoutingClient};
 use grid_config::{IdentityMode, Settings, is_gateway_url};
@@ -23,7 +23,7 @@ use serde_json::json;
 use uuid::Uuid;
 
 use super::gateway_tls;
-use super::node_pump::{PURCHASES, purchases, served};
+use super::node_pump::{PURCHASES, served};
 use super::process::{ControlInputs, StopReason, listen, lock, share_secret};
 use super::shared_keys::{SharedKeys, refuse_foreign};
 use crate::application::Build;
@@ -159,10 +159,11 @@ async fn run_until_end(
         telemetry.serve(&gateway, of_process, None);
         build.apps.configure_standalone(&gateway, &settings)?;
         let objectives = settings.gateway.objectives.clone();
-        let client = connection.client();
-        let mut reporter = ServedReporter::start(client, objectives, served(&gateway));
-        let client = connection.client();
-        reporter.keep_purchases(client, directory.join(PURCHASES), purchases(&gateway));
+        let client = connection.client().for_space();
+        let mut reporter = StatsReporter::start(client, objectives, served(&gateway));
+        if let Some(uploader) = build.apps.uploader(&gateway, &directory) {
+            reporter.spawn_uploader(connection.client().for_space(), uploader);
+        }
         while !gateway.is_ready() {
             tokio::time::sleep(READY_PAUSE).await;
         }

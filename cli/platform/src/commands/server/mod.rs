@@ -5,7 +5,7 @@ pub(crate) mod gateway_tls;
 pub(crate) mod node;
 pub(crate) mod node_args;
 mod node_database;
-pub(crate) mod node_pump;
+pub mod node_pump;
 pub(crate) mod outbox_runner;
 pub(crate) mod process;
 pub(crate) mod pump_checkpoints;

@@ -21,7 +21,7 @@ use tokio_util::task::AbortOnDropHandle;
 use super::gateway_tls;
 pub(crate) use super::node_args::NodeArgs;
 use super::node_database;
-use super::node_pump::{NodePump, PURCHASES, attach_pump, purchases, served, start_exporter};
+use super::node_pump::{NodePump, PURCHASES, attach_pump, served, start_exporter};
 use super::outbox_runner::OutboxRunner;
 use super::process::{ControlInputs, StopReason, listen, lock, share_secret};
 use super::pump_checkpoints;
@@ -92,7 +92,7 @@ async fn run_until_end(
         requests.instructions = Some(watcher.instructions);
         watcher.started
     });
-    let (mut settings, ignored) = settings(&args)?;
+    let (mut settings, ignored) = settings(build, &args)?;
     grid::align_timers(Duration::from_millis(
         settings.cluster.heartbeat_interval_ms,
     ));
@@ -145,7 +145,13 @@ async fn run_until_end(
     attach(&node.client(), &gateway, &settings.gateway.identity);
     ignored.report(&node.client());
     let _recording = record_instance(&args, &node.client());
-    let mut pump = prepare_pump(&args, &settings, (node.client(), &gateway), pump_keys);
+    let mut pump = prepare_pump(
+        build.apps,
+        &args,
+        &settings,
+        (node.client(), &gateway),
+        pump_keys,
+    );
     attach_pump(&node.client(), !args.no_database, Vec::new);
     attach_setup(&node.client(), setup);
     if let Some(url) = &database_url {
@@ -248,13 +254,15 @@ fn attach_setup(client: &GridClient<Unit>, setup: Setup) {
 
 /// Prepares the pump, which starts once its database is known.
 fn prepare_pump(
+    apps: &'static dyn Application,
     args: &NodeArgs,
     settings: &Settings,
     (client, gateway): (GridClient<Unit>, &Gateway),
     (archive_key, audit_key): (ArchiveKey, Option<AuditKey>),
 ) -> NodePump {
     NodePump {
-        exporter: start_exporter(&client, &settings.export, !args.no_database),
+        apps,
+        exporter: start_exporter(apps, &client, &settings.export, !args.no_database),
         client,
         grid_id: args.grid_id,
         settings: settings.pump.clone(),
@@ -262,7 +270,10 @@ fn prepare_pump(
         audit_key,
         objectives: settings.gateway.objectives.clone(),
         served: Some(served(gateway)),
-        purchases: (!args.no_database).then(|| purchases(gateway)),
+        uploader: match args.no_database {
+            true => None,
+            false => apps.uploader(gateway, &args.node_dir),
+        },
         directory: args.node_dir.clone(),
         running: None,
         database: std::sync::Arc::default(),
@@ -286,10 +297,10 @@ fn outcome(end: StopReason, was_removed: bool, node_id: u64) -> anyhow::Result<(
 }
 
 /// The configuration with the command line's overrides, and the settings that cannot take effect.
-fn settings(args: &NodeArgs) -> Result<(Settings, IgnoredSettings), Failure> {
+fn settings(build: Build, args: &NodeArgs) -> Result<(Settings, IgnoredSettings), Failure> {
     let configured = grid_config::load(args.config.as_deref())
         .map_err(|error| Failure::Usage(error.to_string()))?;
-    data_pump::export::check(&configured.export)
+    data_pump::export::check(build.apps.sql(), &configured.export)
         .map_err(|error| Failure::Usage(error.to_string()))?;
     let mut settings = configured.clone();
     // The partition count of an existing grid is fixed. The node reports a damaged directory when it starts.

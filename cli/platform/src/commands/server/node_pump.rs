@@ -7,24 +7,26 @@ use app_rules::Unit;
 use data_pump::archive::ArchiveKey;
 use data_pump::audit::AuditKey;
 use data_pump::export::Exporter;
-use data_pump::pump::{Pump, PumpOptions, Purchase, ServedRequests, WriterStatus};
+use data_pump::pump::{Pump, PumpOptions, RequestStats, Uploader, WriterStatus};
 use gateway::Gateway;
 use grid::GridClient;
 use grid_config::{ExportSettings, ObjectiveSettings, PumpSettings};
 use uuid::Uuid;
 
 use super::pump_checkpoints;
+use crate::application::Application;
 use crate::commands::export::ATTACHED_EXPORT;
 use crate::status::cluster::{ATTACHED_PUMP, AttachedPump};
 use crate::supervise::DatabaseAddress;
 
 /// The folder, in a node's or gateway's directory, that buffers purchase records until they are written to the database.
-pub(crate) const PURCHASES: &str = "purchases";
+pub const PURCHASES: &str = "purchases";
 /// The folder, in a node's directory, with the copies of newly archived entities.
 const PACK_COPIES: &str = "packs";
 
 /// A node's pump and its inputs. The pump starts once the database is known.
 pub(crate) struct NodePump {
+    pub(crate) apps: &'static dyn Application,
     pub(crate) client: GridClient<Unit>,
     pub(crate) grid_id: Uuid,
     pub(crate) settings: PumpSettings,
@@ -35,7 +37,7 @@ pub(crate) struct NodePump {
     /// Moved into the pump when it starts.
     pub(crate) served: Option<RequestTotals>,
     /// Moved into the pump when it starts.
-    pub(crate) purchases: Option<Purchases>,
+    pub(crate) uploader: Option<Uploader>,
     /// The node's directory.
     pub(crate) directory: PathBuf,
     pub(crate) running: Option<Pump>,
@@ -65,11 +67,13 @@ impl NodePump {
             exporter.use_database(&database.url);
         }
         let started = Pump::start(PumpOptions {
-            client: self.client.clone(),
+            application: self.apps.sql(),
+            start_tasks: self.apps.pump_tasks(),
+            client: self.client.for_space(),
             grid_id: self.grid_id,
             database_url: database.url,
             single_connection: database.single_connection,
-            steps_back: database.is_private,
+            shares_machine: database.is_private,
             settings: self.settings.clone(),
             copies_directory: self.directory.join(PACK_COPIES),
             archive_key: self.archive_key.clone(),
@@ -78,10 +82,10 @@ impl NodePump {
         match started {
             Ok(mut pump) => {
                 if let Some(served) = self.served.take() {
-                    pump.keep_served(self.objectives.clone(), served);
+                    pump.record_request_stats(self.objectives.clone(), served);
                 }
-                if let Some(purchases) = self.purchases.take() {
-                    pump.keep_purchases(self.directory.join(PURCHASES), purchases);
+                if let Some(uploader) = self.uploader.take() {
+                    pump.spawn_uploader(uploader);
                 }
                 attach_pump(&self.client, true, pump.status_reader());
                 self.running = Some(pump);
@@ -94,6 +98,7 @@ impl NodePump {
 
 /// Starts the exporter if a broker is configured, and adds its status to the node's.
 pub(crate) fn start_exporter(
+    apps: &dyn Application,
     client: &GridClient<Unit>,
     settings: &ExportSettings,
     expects_database: bool,
@@ -101,7 +106,7 @@ pub(crate) fn start_exporter(
     if !settings.is_enabled() {
         return None;
     }
-    let exporter = Exporter::start(client.clone(), settings, expects_database)
+    let exporter = Exporter::start(apps.sql(), client.for_space(), settings, expects_database)
         .inspect_err(|error| tracing::error!(%error, "the node runs without its exporter"))
         .ok()?;
     let statuses = exporter.status_reader();
@@ -112,41 +117,19 @@ pub(crate) fn start_exporter(
 }
 
 /// Returns a gateway's request totals.
-pub(crate) type RequestTotals = Box<dyn Fn() -> Vec<ServedRequests> + Send + Sync>;
+pub(crate) type RequestTotals = Box<dyn Fn() -> Vec<RequestStats> + Send + Sync>;
 
 /// Converts the gateway's request totals to the pump's types.
 pub(crate) fn served(gateway: &Gateway) -> RequestTotals {
     let served = gateway.served();
     Box::new(move || {
         let served = served().into_iter();
-        let served = served.map(|of_kind| ServedRequests {
+        let served = served.map(|of_kind| RequestStats {
             kind: of_kind.kind.to_owned(),
             failed: of_kind.failed,
             answered: of_kind.answered,
         });
         served.collect()
-    })
-}
-
-/// Drains the purchase records that a gateway has collected.
-pub(crate) type Purchases = Box<dyn Fn() -> Vec<Purchase> + Send + Sync>;
-
-/// Converts the gateway's purchase records to the pump's types.
-pub(crate) fn purchases(gateway: &Gateway) -> Purchases {
-    let take = gateway.purchases();
-    Box::new(move || {
-        let notes = take().into_iter();
-        let notes = notes.map(|note| Purchase {
-            at_ms: note.at_ms,
-            operation: note.operation.to_owned(),
-            person: note.person,
-            address: note.address,
-            event_id: note.event_id,
-            subject: note.subject,
-            outcome: note.outcome.to_owned(),
-            times: note.times,
-        });
-        notes.collect()
     })
 }
 

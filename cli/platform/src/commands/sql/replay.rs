@@ -17,6 +17,7 @@ use serde_json::json;
 use uuid::Uuid;
 
 use super::database;
+use crate::application::Application;
 use crate::common::moment::Moment;
 use crate::replay::{Entry, HistorySources, Renderer, SourceChoice, UnitFormat, UnitHistory};
 
@@ -166,6 +167,7 @@ impl ReplayArgs {
 }
 
 pub(crate) async fn of_unit(
+    apps: &'static dyn Application,
     context: &Context,
     args: &ReplayArgs,
     entity: &Address,
@@ -178,20 +180,21 @@ pub(crate) async fn of_unit(
         };
         Box::new(UnitHistory::new(entity.clone(), format, out)) as _
     };
-    run(context, args, &renderer).await
+    run(apps, context, args, &renderer).await
 }
 
 /// Creates the renderer for a format and a destination.
 pub type NewRenderer<'a> = &'a dyn Fn(Format, Box<dyn Write>) -> Box<dyn Renderer>;
 
 pub async fn run(
+    apps: &'static dyn Application,
     context: &Context,
     args: &ReplayArgs,
     renderer: NewRenderer<'_>,
 ) -> anyhow::Result<()> {
     let format = Format::of(context, args)?;
     let part = TimeRange::of(args)?;
-    let sources = sources(context, args)?;
+    let sources = sources(apps, context, args)?;
     let out = Destination::open(args.out.as_deref())?;
     let mut renderer = renderer(format, out.writer()?);
     let bar = if out.is_terminal() {
@@ -261,7 +264,11 @@ fn is_broken_pipe(error: &anyhow::Error) -> bool {
         .is_some_and(|error| error.kind() == std::io::ErrorKind::BrokenPipe)
 }
 
-fn sources(context: &Context, args: &ReplayArgs) -> anyhow::Result<HistorySources> {
+fn sources(
+    apps: &'static dyn Application,
+    context: &Context,
+    args: &ReplayArgs,
+) -> anyhow::Result<HistorySources> {
     let database_url = match args.from {
         SourceChoice::Grid => None,
         SourceChoice::Both | SourceChoice::Database => {
@@ -279,6 +286,7 @@ fn sources(context: &Context, args: &ReplayArgs) -> anyhow::Result<HistorySource
         return Err(database::unknown().into());
     }
     Ok(HistorySources {
+        apps,
         needs_database: api.is_none() || args.database_url.is_some(),
         database_url,
         api,

@@ -4,22 +4,26 @@ use std::path::{Path, PathBuf};
 use std::str::FromStr;
 use std::time::{Duration, Instant};
 
+use anyhow::Context as _;
 use clap::Args;
 use cli_shared::context::Context;
 use cli_shared::failure::Failure;
 use cli_shared::output::table;
 use cli_shared::writers::Writers;
 use comfy_table::CellAlignment;
+use data_pump::Application;
 use data_pump::database::owner;
 use data_pump::reports::{
-    self, ColumnKind, REPORT_ROWS_MAX, REPORTS, Report, ReportError, ReportTable, Selection,
+    self, ColumnKind, REPORT_ROWS_MAX, Report, ReportError, ReportTable, Selection,
 };
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
+use processing_unit::NoApps;
 use serde_json::{Map, Value, json};
 use uuid::Uuid;
 
 use super::database;
+use crate::application::{Build, needs_apps};
 use crate::chart::{self, ChartError};
 use crate::common::moment::Moment;
 
@@ -78,16 +82,17 @@ fn named_zone(name: &str) -> Result<TimeZone, &'static str> {
 }
 
 /// Runs the named report, or lists all reports.
-pub(crate) async fn run(context: &Context, args: ReportArgs) -> anyhow::Result<()> {
+pub(crate) async fn run(build: Build, context: &Context, args: ReportArgs) -> anyhow::Result<()> {
+    let sql = build.apps.sql();
     let Some(name) = &args.name else {
-        return list(context);
+        return list(sql, context);
     };
     if context.output.json && args.csv {
         let text = "--json and --csv: choose one";
         return Err(Failure::Usage(text.to_owned()).into());
     }
     let chart = match &args.chart {
-        Some(file) => Some((file.as_path(), drawable(name, file)?)),
+        Some(file) => Some((file.as_path(), drawable(sql, name, file)?)),
         None => None,
     };
     let zone = args.time_zone.unwrap_or(TimeZone::UTC);
@@ -104,7 +109,7 @@ pub(crate) async fn run(context: &Context, args: ReportArgs) -> anyhow::Result<(
         limit: args.limit,
     };
     // Reject invalid filters before connecting to the database.
-    selection.check(name).map_err(failure)?;
+    selection.check(sql, name).map_err(failure)?;
     let Some(url) = context.database_url(args.database_url.as_deref())? else {
         return Err(database::unknown().into());
     };
@@ -117,9 +122,12 @@ pub(crate) async fn run(context: &Context, args: ReportArgs) -> anyhow::Result<(
     if let Some(warning) = writers.and_then(|writers| writers.warning()) {
         tracing::warn!("{warning}");
     }
+    if NoApps.report(name).is_none() && !build.for_database(&url).await?.sql().has_apps() {
+        return Err(needs_apps(&format!("the report {name}")).into());
+    }
     if args.csv {
         let mut out = std::io::stdout();
-        return match reports::write_csv(&url, name, &selection, &mut out).await {
+        return match reports::write_csv(sql, &url, name, &selection, &mut out).await {
             // The reader closed the pipe, which is not an error.
             Err(ReportError::Output(error)) if error.kind() == std::io::ErrorKind::BrokenPipe => {
                 Ok(())
@@ -128,7 +136,7 @@ pub(crate) async fn run(context: &Context, args: ReportArgs) -> anyhow::Result<(
         };
     }
     if let Some((file, report)) = chart {
-        let rows = reports::run(&url, name, &selection)
+        let rows = reports::run(sql, &url, name, &selection)
             .await
             .map_err(failure)?;
         return draw(context, report, &rows, file);
@@ -139,7 +147,7 @@ pub(crate) async fn run(context: &Context, args: ReportArgs) -> anyhow::Result<(
         return Err(Failure::Usage(text).into());
     }
     selection.limit = Some(limit);
-    let rows = reports::run(&url, name, &selection)
+    let rows = reports::run(sql, &url, name, &selection)
         .await
         .map_err(failure)?;
     show(context, name, &rows, writers)
@@ -165,7 +173,9 @@ async fn freshness(context: &Context, url: &str) -> Option<Writers> {
 fn failure(error: ReportError) -> anyhow::Error {
     let text = error.to_string();
     match error {
-        ReportError::Unknown(_) | ReportError::FilterNotTaken { .. } => Failure::Usage(text).into(),
+        ReportError::Unknown { .. } | ReportError::FilterNotTaken { .. } => {
+            Failure::Usage(text).into()
+        }
         ReportError::NotThere(_) | ReportError::Forbidden(_) | ReportError::Database(_) => {
             Failure::Database(format!("the report cannot be read: {text}")).into()
         }
@@ -230,10 +240,13 @@ fn object(rows: &ReportTable, row: &[Option<String>]) -> Value {
 }
 
 /// Looks up the report, and checks that it has a chart and that the file's type suits it.
-fn drawable(name: &str, file: &Path) -> anyhow::Result<&'static Report> {
-    let Some(report) = Report::named(name) else {
-        return Err(failure(ReportError::Unknown(name.to_owned())));
-    };
+fn drawable(
+    sql: &'static dyn Application,
+    name: &str,
+    file: &Path,
+) -> anyhow::Result<&'static Report> {
+    Selection::default().check(sql, name).map_err(failure)?;
+    let report = sql.report(name).context("no such report")?;
     if report.chart.is_none() {
         return Err(Failure::Usage(ChartError::NoPicture(report.name).to_string()).into());
     }
@@ -269,7 +282,7 @@ fn draw(
     })
 }
 
-fn list(context: &Context) -> anyhow::Result<()> {
+fn list(sql: &dyn Application, context: &Context) -> anyhow::Result<()> {
     let options = |report: &Report| {
         [
             (report.by_event, "--event"),
@@ -282,8 +295,8 @@ fn list(context: &Context) -> anyhow::Result<()> {
         .filter_map(|(is_taken, option)| is_taken.then_some(option))
         .collect::<Vec<_>>()
     };
-    let names: Vec<Value> = REPORTS
-        .iter()
+    let names: Vec<Value> = sql
+        .reports()
         .map(|report| {
             json!({
                 "name": report.name, "description": report.description, "view": report.view(),
@@ -293,7 +306,7 @@ fn list(context: &Context) -> anyhow::Result<()> {
         .collect();
     context.output.result(&json!({ "reports": names }), || {
         let mut rows = table(["report", "shows", "takes"]);
-        for report in REPORTS {
+        for report in sql.reports() {
             rows.add_row([report.name, report.description, &options(report).join(" ")]);
         }
         format!(

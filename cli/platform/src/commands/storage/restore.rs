@@ -7,6 +7,7 @@ use cli_shared::context::Context;
 use cli_shared::failure::Failure;
 use cli_shared::output::{grouped, table};
 
+use crate::application::Build;
 use crate::recovery::outbox_hold::RESTORE_NOTICE;
 use crate::recovery::restore::{DatabaseRestoreOptions, RestoredGrid, restore};
 use crate::recovery::restore_keys::RestoreKeys;
@@ -44,7 +45,11 @@ pub(crate) struct RestoreArgs {
     ticket_key: Option<PathBuf>,
 }
 
-pub(crate) async fn run(mut context: Context, args: RestoreArgs) -> anyhow::Result<()> {
+pub(crate) async fn run(
+    build: Build,
+    mut context: Context,
+    args: RestoreArgs,
+) -> anyhow::Result<()> {
     let Some(database_url) = context.database_url(args.database_url.as_deref())? else {
         let text = "no database is given: name it with --database-url or DATABASE_URL";
         return Err(Failure::Usage(text.to_owned()).into());
@@ -62,7 +67,7 @@ pub(crate) async fn run(mut context: Context, args: RestoreArgs) -> anyhow::Resu
         },
         by: context.user.to_string(),
     };
-    let restored = restore(&mut context, &options).await?;
+    let restored = restore(build, &mut context, &options).await?;
     let restored = &restored;
     context.output.result(restored, || text(restored))
 }

@@ -120,7 +120,7 @@ pub(crate) async fn run(
     let mut saved = saved_options::recall(&context, &mut args, known.as_ref())?;
     let settings = grid_config::load(args.config.as_deref())
         .map_err(|error| Failure::Usage(error.to_string()))?;
-    data_pump::export::check(&settings.export)
+    data_pump::export::check(build.apps.sql(), &settings.export)
         .map_err(|error| Failure::Usage(error.to_string()))?;
     if let Some(url) = args.database_url.as_ref().filter(|_| is_new) {
         refuse_foreign_database(&context, url).await?;

@@ -1,0 +1,93 @@
+//! Hands the applications' SQL code to the pump.
+
+use std::any::Any;
+
+use app_projections::planner;
+use app_rules::domains::Notice;
+use app_rules::{Named, Unit, WithApps};
+use data_pump::projections::changes::ChangeRow;
+use data_pump::projections::rows::{Refill, Rows};
+use data_pump::projections::values::PlacedChange;
+use data_pump::{Application, Schema};
+use futures_util::future::BoxFuture;
+use grid_config::PumpSettings;
+use grid_core::{Partition, PartitionState, codec};
+use processing_unit::{AnyChange, UnitKind};
+use serde_json::Value;
+use serde_json::value::{RawValue, to_raw_value};
+use sqlx::PgConnection;
+use uuid::Uuid;
+
+use crate::history::decode_change;
+use crate::refill::StateRows;
+use crate::schema::SCHEMA;
+use crate::{export, purchases, undo};
+
+#[derive(Debug)]
+pub struct Apps;
+
+impl Application for Apps {
+    fn kind(&self) -> &'static dyn UnitKind {
+        &WithApps
+    }
+
+    fn has_apps(&self) -> bool {
+        true
+    }
+
+    fn schema(&self) -> &'static Schema {
+        &SCHEMA
+    }
+
+    fn decode_change(&self, json: &str) -> serde_json::Result<Box<dyn AnyChange>> {
+        Ok(Box::new(decode_change(json)?))
+    }
+
+    fn kind_and_entity(&self, change: &dyn AnyChange) -> (&'static str, Uuid) {
+        planner::kind_and_entity(change)
+    }
+
+    fn change_row(&self, placed: &PlacedChange<'_>) -> ChangeRow {
+        planner::change_row(placed)
+    }
+
+    fn plan(&self, changes: &[PlacedChange<'_>]) -> Box<dyn Rows> {
+        Box::new(planner::plan(changes))
+    }
+
+    fn refill(&self, state: Box<dyn Partition>) -> Box<dyn Refill> {
+        Box::new(StateRows::new(*typed_state(state)))
+    }
+
+    fn revert_rows<'a>(
+        &self,
+        connection: &'a mut PgConnection,
+        partition: i32,
+        kept: i64,
+        state: Box<dyn Partition>,
+    ) -> BoxFuture<'a, sqlx::Result<()>> {
+        let state = typed_state(state);
+        Box::pin(async move { undo::revert_rows(connection, partition, kept, state.space()).await })
+    }
+
+    fn message_json(&self, encoded: &[u8]) -> Option<Box<RawValue>> {
+        let Named::<Notice>(notice) = codec::decode(encoded).ok()?;
+        to_raw_value(&notice).ok()
+    }
+
+    fn retention(&self, settings: &PumpSettings) -> Option<(&'static str, u32)> {
+        Some((purchases::DELETE_EXPIRED, settings.retention_purchases_days))
+    }
+
+    fn export_types(&self) -> &'static [&'static str] {
+        export::TYPES
+    }
+
+    fn exportable(&self, change: &dyn AnyChange) -> Option<(&'static str, Uuid, Value)> {
+        export::exportable(planner::typed(change))
+    }
+}
+
+fn typed_state(state: Box<dyn Any>) -> Box<PartitionState<Unit>> {
+    state.downcast().expect("a state of the applications")
+}

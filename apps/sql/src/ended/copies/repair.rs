@@ -1,0 +1,188 @@
+//! Writes packs that the database has lost, and deletes expired copies.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use app_rules::LEVEL_LEAN;
+use app_rules::archive::ended::{Answer, Away, Query};
+use app_rules::archive::inquiry::{CopyId, CopyRequest, Finding};
+use futures_util::StreamExt as _;
+use futures_util::stream::FuturesUnordered;
+
+use super::super::encryption::{self, Part};
+use super::super::error::PackError;
+use super::super::pack_export::query_grid;
+use super::super::tables::{self, PackRow};
+use super::{BACKED_UP_AFTER, age, replication, request};
+use crate::ended::pack_copies::{POLL_INTERVAL, RECHECK_INTERVAL, RETRY_INTERVAL};
+use crate::ended::pack_copy_store::Store;
+use crate::ended::shared::Shared;
+
+/// How long a reader waits for a lost pack.
+const REPAIR_WAIT: Duration = Duration::from_secs(5);
+/// A copy is stored before its entities are evicted. For this long, a pack that the grid does not use may still come into use.
+const EVICTION_TIME_MAX: Duration = Duration::from_secs(600);
+
+pub(super) async fn run(shared: &Arc<Shared>) {
+    let mut last_instance = String::new();
+    let mut next_checks: BTreeMap<CopyId, Instant> = BTreeMap::new();
+    loop {
+        tokio::time::sleep(POLL_INTERVAL).await;
+        let copies = shared.copies.wait_for_any().await;
+        // The partition writers report a database that is down or belongs to another grid.
+        let Ok(Some(instance)) = tables::instance(shared).await else {
+            continue;
+        };
+        let now = Instant::now();
+        next_checks.retain(|_, at| *at > now && instance == last_instance);
+        last_instance = instance;
+        let mut failed_partitions = BTreeSet::new();
+        for copy in copies {
+            if next_checks.contains_key(&copy) || failed_partitions.contains(&copy.partition) {
+                continue;
+            }
+            let pause = check(shared, copy).await.unwrap_or_else(|error| {
+                tracing::warn!(%error, partition = %copy.partition, "cannot check that the database has its new packs, and will retry");
+                // The partition's other copies would probably wait for the same timeout.
+                failed_partitions.insert(copy.partition);
+                RETRY_INTERVAL
+            });
+            next_checks.insert(copy, Instant::now() + pause);
+        }
+    }
+}
+
+/// Repairs the database from a copy, and then deletes the copy if it has expired. Returns the time until its next check.
+async fn check(shared: &Arc<Shared>, copy: CopyId) -> Result<Duration, PackError> {
+    let copies = &shared.copies;
+    let _repairing = copies.repairing.lock().await;
+    let repaired = repair(shared, copy).await;
+    if let Err(PackError::Disk(_) | PackError::Lost(_)) = repaired {
+        copies
+            .with_store(move |store| store.remove_if_damaged(copy))
+            .await?;
+    }
+    let has_all = repaired?;
+    let lifetime = BACKED_UP_AFTER.saturating_sub(age(copy));
+    if lifetime.is_zero() {
+        copies.with_store(move |store| store.remove(copy)).await?;
+    }
+    Ok(match !has_all && age(copy) < EVICTION_TIME_MAX {
+        true => RETRY_INTERVAL,
+        false => lifetime.min(RECHECK_INTERVAL),
+    })
+}
+
+/// Writes the missing packs that the grid uses. Returns whether the database now has all packs of the copy.
+async fn repair(shared: &Arc<Shared>, copy: CopyId) -> Result<bool, PackError> {
+    let index = shared
+        .copies
+        .with_store(move |store| store.index(copy))
+        .await?;
+    let packs: Vec<Away> = index.iter().map(|(pack, _)| *pack).collect();
+    let missing = tables::missing(shared, &packs).await?;
+    let mut rows = Vec::new();
+    for (pack, range) in index {
+        if missing.contains(&pack.entity) && is_in_use(shared, pack).await? {
+            rows.push(read_rows(shared, copy, pack, range).await?);
+        }
+    }
+    if !rows.is_empty() {
+        tables::write(shared, &rows, Duration::ZERO).await?;
+        tracing::warn!(partition = %copy.partition, packs = rows.len(), "the database had lost archived entities; they are written again");
+        // No backup has the new rows, so their 25 hours start again. A recent copy covers nearly all of that time.
+        if age(copy) > EVICTION_TIME_MAX
+            && let Err(error) = replication::create(shared, copy.partition, &rows).await
+        {
+            tracing::warn!(
+                error,
+                "the rewritten packs have no new copy; back the database up"
+            );
+        }
+    }
+    Ok(rows.len() == missing.len())
+}
+
+async fn is_in_use(shared: &Shared, Away { entity, digest }: Away) -> Result<bool, PackError> {
+    // Lower levels lack the query. They archive only events and auctions, whose replaced packs are never deleted.
+    if shared.client.feature_level() < LEVEL_LEAN {
+        return Ok(true);
+    }
+    let partition = shared.client.layout().partition_of(entity);
+    let (current, _) = query_grid(shared, partition, Query::Current { entity }).await?;
+    Ok(current == Answer::Current(Some(digest)))
+}
+
+async fn read_rows(
+    shared: &Shared,
+    copy: CopyId,
+    pack: Away,
+    range: Range<u64>,
+) -> Result<PackRow, PackError> {
+    let encrypted = shared
+        .copies
+        .with_store(move |store| store.read(copy, range))
+        .await?;
+    let seal = shared.pump.seal.clone();
+    let building = tokio::task::spawn_blocking(move || {
+        let bytes = encryption::open(&seal, (pack, Part::Whole), &encrypted)?;
+        drop(encrypted);
+        encryption::rows(&seal, pack.entity, &bytes)
+    });
+    building
+        .await
+        .ok()
+        .flatten()
+        .ok_or(PackError::Lost(pack.entity))
+}
+
+/// Repairs the database at once from this node's copy of a pack.
+pub(super) async fn repair_pack(shared: &Arc<Shared>, pack: Away) -> Result<Finding, PackError> {
+    let partition = shared.client.layout().partition_of(pack.entity);
+    let find = move |store: &mut Store| {
+        let mut copies = store
+            .list()?
+            .into_iter()
+            .filter(|copy| copy.partition == partition);
+        // The periodic check reports unreadable copies.
+        Ok(copies.rfind(|copy| {
+            store
+                .index(*copy)
+                .is_ok_and(|index| index.iter().any(|(other, _)| *other == pack))
+        }))
+    };
+    let Some(copy) = shared.copies.with_store(find).await? else {
+        return Ok(Finding::Lost);
+    };
+    if tables::instance(shared).await?.is_none() {
+        return Ok(Finding::Later);
+    }
+    check(shared, copy).await.map(|_| Finding::Kept)
+}
+
+/// Has a replica write a pack that a reader has missed in the database.
+///
+/// # Errors
+/// [`PackError::Lost`] if no reachable replica has a copy.
+pub(in crate::ended) async fn request_repair(shared: &Shared, pack: Away) -> Result<(), PackError> {
+    let deadline = Instant::now() + REPAIR_WAIT;
+    let holders = shared
+        .client
+        .holders(shared.client.layout().partition_of(pack.entity));
+    let send_to = |node| request(shared, node, CopyRequest::Repair(pack), deadline);
+    let mut responses: FuturesUnordered<_> = holders.into_iter().map(send_to).collect();
+    let mut is_pending = false;
+    while let Some(response) = responses.next().await {
+        match response {
+            Some(Finding::Kept) => return Ok(()),
+            Some(Finding::Later) => is_pending = true,
+            _ => {}
+        }
+    }
+    Err(match is_pending || Instant::now() >= deadline {
+        true => PackError::Other("a lost pack is being written again: retry in a moment"),
+        false => PackError::Lost(pack.entity),
+    })
+}

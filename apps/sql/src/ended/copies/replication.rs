@@ -1,0 +1,211 @@
+//! Sends copies to the nodes that hold their partition, also to those that get it later.
+
+use std::collections::BTreeMap;
+use std::io;
+use std::time::{Duration, Instant};
+
+use app_rules::LEVEL_CONTAINMENT;
+use app_rules::archive::inquiry::{CopyId, CopyRequest, Finding};
+use data_pump::pump::wall_clock_ms;
+use futures_util::StreamExt as _;
+use futures_util::future::join_all;
+use futures_util::stream::FuturesUnordered;
+use grid::NodeId;
+use grid_core::PartitionId;
+
+use super::super::tables::PackRow;
+use super::{BACKED_UP_AFTER, age, request};
+use crate::ended::pack_copies::{POLL_INTERVAL, RECHECK_INTERVAL};
+use crate::ended::pack_copy_store::{self, Store};
+use crate::ended::shared::Shared;
+
+/// Half the limit of an inquiry.
+const PIECE_BYTES: u64 = 256 << 10;
+/// The timeout of one piece. The last one includes verifying and syncing the file.
+const PIECE_WAIT: Duration = Duration::from_secs(30);
+/// Fits into the time limit of a node's shutdown.
+const HAND_OVER_WAIT: Duration = Duration::from_secs(4);
+const HAND_OVER_PAUSE: Duration = Duration::from_millis(100);
+
+/// Stores a copy of one partition's packs on this node and on a majority of the replicas. The others get it in the background.
+///
+/// # Errors
+/// The reason, for the operator.
+pub(in crate::ended) async fn create(
+    shared: &Shared,
+    partition: PartitionId,
+    rows: &[PackRow],
+) -> Result<(), String> {
+    let failed = |node, error| format!("node {node} cannot store a copy: {error}");
+    let local = |error| failed(shared.client.node_id(), error);
+    let packs: Vec<_> = rows.iter().map(|row| (row.pack, &row.whole[..])).collect();
+    let (copy, bytes) =
+        pack_copy_store::encode(partition, wall_clock_ms(), &packs).map_err(local)?;
+    append(shared, copy, 0, bytes).await.map_err(local)?;
+    let holders = shared.client.holders(partition);
+    let mut missing = holders.len() / 2 + 1;
+    let send_to = |node| async move { (node, send(shared, copy, node).await) };
+    let mut sending: FuturesUnordered<_> = holders.into_iter().map(send_to).collect();
+    let mut reason = "its partition has no replicas: see `grid status`".to_owned();
+    while missing > 0
+        && let Some((node, sent)) = sending.next().await
+    {
+        match sent {
+            Ok(()) => missing -= 1,
+            Err(error) => reason = failed(node, error),
+        }
+    }
+    // Nodes of an older build store no copies, and archiving must work during an upgrade.
+    if missing == 0 || shared.client.feature_level() < LEVEL_CONTAINMENT {
+        return Ok(());
+    }
+    shared
+        .copies
+        .with_store(move |store| store.remove(copy))
+        .await
+        .map_err(local)?;
+    Err(reason)
+}
+
+/// See [`Store::append`]. Copies stay well clear of the disk's reserve, at which the node would reject writes.
+pub(super) async fn append(
+    shared: &Shared,
+    copy: CopyId,
+    offset: u64,
+    piece: Vec<u8>,
+) -> io::Result<u64> {
+    let disk = (offset == 0 && !piece.is_empty()).then(|| shared.client.status().wal);
+    let free_bytes = disk.and_then(|disk| {
+        Some(
+            disk.disk_free_bytes?
+                .saturating_sub(disk.disk_reserve_bytes.saturating_mul(2)),
+        )
+    });
+    let append =
+        move |store: &mut Store| store.append(copy, offset, &piece, free_bytes.unwrap_or(u64::MAX));
+    let next = shared.copies.with_store(append).await?;
+    shared.copies.written.send_replace(());
+    Ok(next)
+}
+
+/// Returns once the node has synced the copy.
+async fn send(shared: &Shared, copy: CopyId, node: NodeId) -> io::Result<()> {
+    let copies = &shared.copies;
+    let map = shared.client.cluster_map().borrow().clone();
+    // A node that returns with an empty disk has a new incarnation.
+    let incarnation = map.and_then(|map| Some(map.nodes.get(&node)?.incarnation));
+    let confirmation = (copy, node, incarnation.unwrap_or_default());
+    if node == shared.client.node_id() || copies.confirmed.lock().await.contains(&confirmation) {
+        return Ok(());
+    }
+    let mut offset = send_piece(shared, copy, node, 0, Vec::new()).await?;
+    while offset < copy.length {
+        let end = copy.length.min(offset + PIECE_BYTES);
+        let piece = copies
+            .with_store(move |store| store.read(copy, offset..end))
+            .await;
+        let may_reveal_damage = piece.is_err() || end == copy.length;
+        let next = async { send_piece(shared, copy, node, offset, piece?).await }.await;
+        if next.is_err() && may_reveal_damage {
+            copies
+                .with_store(move |store| store.remove_if_damaged(copy))
+                .await?;
+        }
+        offset = next?;
+        if offset < end {
+            return Err(io::Error::other("the transfer was interrupted: try again"));
+        }
+    }
+    copies.confirmed.lock().await.insert(confirmation);
+    Ok(())
+}
+
+/// Returns the offset that the node needs next.
+async fn send_piece(
+    shared: &Shared,
+    copy: CopyId,
+    node: NodeId,
+    offset: u64,
+    piece: Vec<u8>,
+) -> io::Result<u64> {
+    let append = CopyRequest::Append {
+        copy,
+        offset,
+        piece: piece.into(),
+    };
+    match request(shared, node, append, Instant::now() + PIECE_WAIT).await {
+        Some(Finding::Appended(next)) => next.map_err(io::Error::other),
+        _ => Err(io::Error::other(
+            "its pump does not respond: see `grid status`",
+        )),
+    }
+}
+
+/// Sends the copies to all their replicas. Returns the first error of each node that still lacks one.
+async fn send_all(shared: &Shared, copies: &[CopyId]) -> BTreeMap<NodeId, String> {
+    let mut by_node: BTreeMap<NodeId, Vec<CopyId>> = BTreeMap::new();
+    for copy in copies {
+        for node in shared.client.holders(copy.partition) {
+            by_node.entry(node).or_default().push(*copy);
+        }
+    }
+    let sending = by_node.into_iter().map(|(node, copies)| async move {
+        for copy in copies {
+            if let Err(error) = send(shared, copy, node).await {
+                return Some((node, error.to_string()));
+            }
+        }
+        None
+    });
+    join_all(sending).await.into_iter().flatten().collect()
+}
+
+fn is_holder(shared: &Shared, copy: CopyId) -> bool {
+    shared
+        .client
+        .holders(copy.partition)
+        .contains(&shared.client.node_id())
+}
+
+pub(super) async fn run(shared: &Shared) {
+    let (mut cleared_at, mut reported) = (Instant::now(), BTreeMap::new());
+    let mut map = shared.client.cluster_map();
+    loop {
+        let mut copies = shared.copies.wait_for_any().await;
+        // Otherwise the replicas would send each other the expired copies that they have just deleted.
+        copies.retain(|copy| age(*copy) < BACKED_UP_AFTER || !is_holder(shared, *copy));
+        if cleared_at.elapsed() > RECHECK_INTERVAL {
+            cleared_at = Instant::now();
+            shared.copies.confirmed.lock().await.clear();
+        }
+        let errors = send_all(shared, &copies).await;
+        if !errors.is_empty() && errors != reported {
+            tracing::warn!(
+                ?errors,
+                "some nodes lack copies of archived entities; sending is retried"
+            );
+        }
+        reported = errors;
+        let _ = tokio::time::timeout(POLL_INTERVAL, map.changed()).await;
+    }
+}
+
+/// Finishes sending the copies of partitions that this node no longer holds.
+pub(in crate::ended) async fn hand_over(shared: &Shared) {
+    let sending = async {
+        let mut copies = shared.copies.with_store(Store::list).await?;
+        copies.retain(|copy| !is_holder(shared, *copy));
+        while !send_all(shared, &copies).await.is_empty() {
+            tokio::time::sleep(HAND_OVER_PAUSE).await;
+        }
+        io::Result::Ok(())
+    };
+    if !matches!(
+        tokio::time::timeout(HAND_OVER_WAIT, sending).await,
+        Ok(Ok(()))
+    ) {
+        tracing::warn!(
+            "some replicas may lack this node's copies of archived entities; back the database up"
+        );
+    }
+}

@@ -1,0 +1,274 @@
+//! Answers queries about archived entities, one at a time, with a small LRU cache of unpacked packs.
+
+use std::collections::VecDeque;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use app_rules::archive::ended::{Away, Kind};
+use app_rules::archive::inquiry::{Finding, Holding, Listed, Listing, SaleListing, SaleScope};
+use app_rules::auctions::saleroom::{self, FindLots, FoundLots, LookFrom, QueryKind, Search};
+use app_rules::{Answer, Named, Query, Unit, Unpacked, UserId, domains};
+use data_pump::pump::wall_clock_ms;
+use grid_core::{Space as _, Timestamp};
+
+use super::encryption::{self, Part};
+use super::error::PackError;
+use super::reload::{fetch, reload_entity};
+use super::shared::Shared;
+use super::{desks, tables};
+
+/// The most packs in the cache.
+const UNPACKED_MAX: usize = 16;
+/// The most pack bytes in the cache, except that the newest pack always stays. Unpacked, they take about five times as much.
+const UNPACKED_BYTES_MAX: usize = 8 << 20;
+/// How long one list may keep the node's only reader busy.
+const SEARCH_TIME_MAX: Duration = Duration::from_secs(5);
+/// The most sales that one search for lots unpacks: the latest that have all its words.
+const SALES_SEARCHED_MAX: u32 = 16;
+/// A search for lots starts no further sale after this long. Its caller waits little longer.
+const LOT_SEARCH_TIME_MAX: Duration = Duration::from_secs(1);
+/// A user's list takes no further sale at this encoded size, since one answer must fit a frame.
+const OWN_SALES_BYTES_MAX: usize = 8 << 20;
+
+struct CachedPack {
+    pack: Away,
+    bytes: usize,
+    unpacked: Unpacked,
+}
+
+/// Serves queries from archived packs, and caches the unpacked ones.
+pub(super) struct Reader {
+    shared: Arc<Shared>,
+    /// Most recently used first.
+    known: VecDeque<CachedPack>,
+}
+
+impl Reader {
+    pub(super) const fn new(shared: Arc<Shared>) -> Self {
+        let known = VecDeque::new();
+        Self { shared, known }
+    }
+
+    /// Empties the cache.
+    pub(super) fn forget(&mut self) {
+        self.known.clear();
+    }
+
+    async fn take(&mut self, pack: Away) -> Result<CachedPack, PackError> {
+        let mut known = self.take_cached_or_fetch(pack).await?;
+        if let Some(desk_id) = known.unpacked.desk_id() {
+            known
+                .unpacked
+                .configure(desks::excerpt(&self.shared, desk_id, None).await?);
+        }
+        Ok(known)
+    }
+
+    async fn take_cached_or_fetch(&mut self, pack: Away) -> Result<CachedPack, PackError> {
+        let place = self.known.iter().position(|known| known.pack == pack);
+        if let Some(known) = place.and_then(|place| self.known.remove(place)) {
+            return Ok(known);
+        }
+        let packed = fetch(&self.shared, pack).await?;
+        let bytes = packed.len();
+        let unpacking = tokio::task::spawn_blocking(move || Unpacked::new(pack.entity, &packed));
+        match unpacking.await {
+            Ok(Ok(unpacked)) => Ok(CachedPack {
+                pack,
+                bytes,
+                unpacked,
+            }),
+            _ => Err(PackError::Other("a pack is of a newer build")),
+        }
+    }
+
+    fn keep(&mut self, known: CachedPack) {
+        let mut bytes = known.bytes;
+        let fitting = self.known.iter().take_while(|older| {
+            bytes += older.bytes;
+            bytes <= UNPACKED_BYTES_MAX
+        });
+        let fitting = fitting.count();
+        self.known.truncate(fitting.min(UNPACKED_MAX - 1));
+        self.known.push_front(known);
+    }
+
+    /// Answers a query as the grid would have.
+    pub(super) async fn query(&mut self, pack: Away, query: &Query) -> Result<Finding, PackError> {
+        if let Some(finding) = desks::answer_over_packs(&self.shared, query).await? {
+            return Ok(finding);
+        }
+        let known = self.take(pack).await?;
+        let answer = known.unpacked.query(query);
+        self.keep(known);
+        Ok(Finding::Answer(Box::new(answer)))
+    }
+
+    /// Loads a pack back into the grid for a command, unless the command would be rejected.
+    pub(super) async fn reload_for_command(
+        &mut self,
+        pack: Away,
+        command: &[u8],
+    ) -> Result<Finding, PackError> {
+        let command = Unit::wire_codec().decode_command(command);
+        let command = command.map_err(|_| PackError::Other("a command is of a newer build"))?;
+        let known = self.take(pack).await?;
+        let (rules, now) = (self.shared.client.feature_level(), wall_clock_ms());
+        match known
+            .unpacked
+            .check_rejected(command, rules, Timestamp::from_millis(now))
+        {
+            Some((reply, unpacked)) => {
+                self.keep(CachedPack { unpacked, ..known });
+                Ok(Finding::Refusal(Box::new(reply)))
+            }
+            None => reload_entity(&self.shared, pack)
+                .await
+                .map(|()| Finding::Back),
+        }
+    }
+
+    /// A page of archived entities. Candidates that SQL could not filter are filtered here, so a page may take several queries.
+    pub(super) async fn list(&self, listing: &Listing) -> Result<Finding, PackError> {
+        let limit = listing.limit.clamp(1, tables::ROWS_MAX);
+        let deadline = Instant::now() + SEARCH_TIME_MAX;
+        let (mut page, mut after, mut batch) = (Vec::new(), listing.after, limit);
+        while Instant::now() < deadline {
+            let candidates = tables::listed(&self.shared, listing, (after, batch)).await?;
+            for candidate in &candidates {
+                let listed = Named(self.read(&candidate.listed, Part::Listed, Listed::decode)?);
+                if candidate.is_filtered || matches_filter(listing, &listed.0) {
+                    page.push(listed);
+                }
+                if page.len() == limit as usize {
+                    return Ok(Finding::Listed(page));
+                }
+                after = Some(candidate.listed.0.entity);
+            }
+            if candidates.len() < batch as usize {
+                return Ok(Finding::Listed(page));
+            }
+            batch = tables::ROWS_MAX;
+        }
+        // The caller would mistake a short page for the end of the list.
+        Err(PackError::Other("the search of the archive takes too long"))
+    }
+
+    pub(super) async fn sales(&self, listing: SaleListing) -> Result<Finding, PackError> {
+        let rows = tables::sales(&self.shared, listing, &[]).await?;
+        let listed = rows
+            .iter()
+            .map(|row| self.read(row, Part::Listed, Listed::decode).map(Named));
+        listed.collect::<Result<_, _>>().map(Finding::Listed)
+    }
+
+    /// Searches the lots of the latest matching sales. The result is marked as partial if more sales match.
+    pub(super) async fn find_lots(&mut self, asked: &FindLots) -> Result<Finding, PackError> {
+        let mut search =
+            Search::new(asked).map_err(|_| PackError::Other("a search exceeds its limits"))?;
+        let deadline = Instant::now() + LOT_SEARCH_TIME_MAX;
+        let listing = SaleListing {
+            scope: SaleScope::Public,
+            after: None,
+            limit: SALES_SEARCHED_MAX + 1,
+        };
+        let sales = tables::sales(&self.shared, listing, &search.required_words()).await?;
+        let mut is_partial = false;
+        for (searched, (pack, _)) in (0..).zip(sales) {
+            is_partial = searched == SALES_SEARCHED_MAX || Instant::now() > deadline;
+            if is_partial {
+                break;
+            }
+            let known = self.take(pack).await?;
+            let mut next = Some(LookFrom::Sale(pack.entity, 0));
+            while let Some(from @ LookFrom::Sale(..)) = next.take() {
+                let query = saleroom::Query::from(QueryKind::Find {
+                    asked: Box::new(asked.clone()),
+                    from,
+                });
+                if let Answer::Domain(Named(domains::Answer::Saleroom(saleroom::Answer::Found(
+                    part,
+                    further,
+                )))) = known.unpacked.query(&Query::Domain(Named(query.into())))
+                {
+                    search.merge(part);
+                    next = further;
+                }
+                tokio::task::yield_now().await;
+            }
+            self.keep(known);
+        }
+        Ok(Finding::Lots(Named(FoundLots {
+            is_partial,
+            ..search.part()
+        })))
+    }
+
+    /// A user's first `limit` rows of each list. The rest is cut here, since one answer must fit a frame.
+    pub(super) async fn holdings(
+        &self,
+        person: UserId,
+        kind: Kind,
+        limit: u32,
+    ) -> Result<Finding, PackError> {
+        let rows = tables::holdings(&self.shared, (person, kind), limit).await?;
+        let [mut tickets, mut orders, mut bids, mut requests] = [limit as usize; 4];
+        let mut bytes = 0;
+        let mut holdings = Vec::with_capacity(rows.len());
+        for row in &rows {
+            if kind == Kind::Sale && bytes >= OWN_SALES_BYTES_MAX {
+                break;
+            }
+            let (mut holding, length) = self.read(row, Part::Of(person), |bytes| {
+                Ok((Holding::decode(bytes)?, bytes.len()))
+            })?;
+            bytes += length;
+            // Gateways list an event's tickets in this order.
+            holding.tickets.sort_by_key(|own| own.ticket.ticket_id);
+            truncate(&mut holding.tickets, &mut tickets);
+            truncate(&mut holding.orders, &mut orders);
+            truncate(&mut holding.bids, &mut bids);
+            truncate(&mut holding.requests, &mut requests);
+            holdings.push(Named(holding));
+        }
+        Ok(Finding::Holdings(holdings))
+    }
+
+    fn read<T>(
+        &self,
+        (pack, sealed): &tables::Sealed,
+        part: Part,
+        decode: fn(&[u8]) -> Result<T, grid_core::CodecError>,
+    ) -> Result<T, PackError> {
+        encryption::open(&self.shared.pump.seal, (*pack, part), sealed)
+            .and_then(|bytes| decode(&bytes).ok())
+            .ok_or(PackError::Lost(pack.entity))
+    }
+}
+
+fn truncate<T>(items: &mut Vec<T>, room: &mut usize) {
+    items.truncate(*room);
+    *room -= items.len();
+}
+
+/// The same filter as for the entities in memory.
+fn matches_filter(listing: &Listing, listed: &Listed) -> bool {
+    let normal = match listed {
+        Listed::Event(..) => app_rules::fold,
+        _ => str::to_lowercase,
+    };
+    let wanted = normal(listing.text.as_deref().unwrap_or_default());
+    let has_text = |text: &String| normal(text).contains(&wanted);
+    match listed {
+        Listed::Event(event, _) => [&event.name, &event.artist, &event.venue]
+            .into_iter()
+            .any(has_text),
+        Listed::Sale(_) | Listed::Requests(_) => false,
+        Listed::Auction(auction) => {
+            let category = listing.category.as_ref();
+            has_text(&auction.terms.title)
+                && category.is_none_or(|category| *category == auction.terms.category)
+                && listing.status.is_none_or(|status| status == auction.status)
+        }
+    }
+}

@@ -1,0 +1,128 @@
+//! Loads a pack back into the grid's memory, for a command that changes it, a message that waits for it, or personal data that has
+//! expired.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use app_rules::Unit;
+use app_rules::archive::ended::{Away, Command, Digest, Done, PIECE_BYTES_MAX, Query};
+use app_rules::archive::inquiry::Listed;
+use data_pump::pump::wall_clock_ms;
+use grid_core::Timestamp;
+
+use super::commands::execute_command;
+use super::copies::request_repair;
+use super::encryption::{self, Part};
+use super::error::PackError;
+use super::pack_export::query_grid;
+use super::shared::Shared;
+use super::tables;
+
+/// How often a node checks for packs that need reloading, and the delay after a failed reload.
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
+const RETRY_PAUSE: Duration = Duration::from_secs(15);
+/// The most expired packs of a partition that one check reloads, so that waiting messages get their turn in between.
+const EXPIRED_AT_A_TIME_MAX: usize = 64;
+
+/// Reads and decrypts a pack, and verifies its digest.
+pub(super) async fn fetch(shared: &Arc<Shared>, pack: Away) -> Result<Vec<u8>, PackError> {
+    let lost = || PackError::Lost(pack.entity);
+    let mut sealed = tables::whole(shared, pack).await?;
+    if sealed.is_none() {
+        request_repair(shared, pack).await?;
+        sealed = tables::whole(shared, pack).await?;
+    }
+    let sealed = sealed.ok_or_else(lost)?;
+    let bytes = encryption::open(&shared.pump.seal, (pack, Part::Whole), &sealed);
+    let bytes = bytes.filter(|bytes| Digest::of(bytes) == pack.digest);
+    bytes.ok_or_else(lost)
+}
+
+/// Reads and decrypts a pack's summary.
+pub(super) async fn fetch_summary(shared: &Arc<Shared>, pack: Away) -> Result<Listed, PackError> {
+    let mut sealed = tables::summary(shared, pack).await?;
+    if sealed.is_none() {
+        request_repair(shared, pack).await?;
+        sealed = tables::summary(shared, pack).await?;
+    }
+    let bytes = sealed
+        .and_then(|sealed| encryption::open(&shared.pump.seal, (pack, Part::Listed), &sealed));
+    bytes
+        .and_then(|bytes| Listed::decode(&bytes).ok())
+        .ok_or(PackError::Lost(pack.entity))
+}
+
+/// Returns once the entity is in memory. If the database is newer than the pack and lacks the entity's rows, they are refilled.
+pub(super) async fn reload_entity(shared: &Arc<Shared>, pack: Away) -> Result<(), PackError> {
+    let bytes = fetch(shared, pack).await?;
+    let listed = fetch_summary(shared, pack).await?;
+    let mut offset = 0;
+    // Another task may have sent some pieces, or still be sending. The grid's reply gives the next offset.
+    for _ in 0..=bytes.len().div_ceil(PIECE_BYTES_MAX) {
+        let rest = bytes.get(offset as usize..).unwrap_or_default();
+        let piece = rest[..rest.len().min(PIECE_BYTES_MAX)].to_vec().into();
+        let length = bytes.len() as u64;
+        let bring = Command::Bring {
+            pack,
+            length,
+            offset,
+            piece,
+        };
+        match execute_command(shared, bring).await? {
+            Done::Coming { offset: next } if next >= length => {
+                // The replicas decode a large pack in the background, and the next, empty piece must not wait for that in `apply`.
+                let (entity, layout) = (pack.entity, shared.client.layout());
+                query_grid(
+                    shared,
+                    layout.partition_of(entity),
+                    Query::Decoded { entity },
+                )
+                .await?;
+                offset = next;
+            }
+            Done::Coming { offset: next } => offset = next,
+            Done::Back => {
+                // The reload has succeeded even if this fails, and `grid pump resync --repair` makes the same repair.
+                if let Err(error) = tables::refill_if_missing(shared, pack.entity, &listed).await {
+                    tracing::warn!(%error, entity = %pack.entity, "SQL may lack the rows of an entity that is back from the archive");
+                }
+                return Ok(());
+            }
+            Done::Left | Done::Preparing => break,
+        }
+    }
+    Err(PackError::Other("the grid rejected the pack"))
+}
+
+/// Reloads the packs that messages, job results or retention deadlines wait for, in the partitions that this node leads. Runs
+/// until the pump stops.
+pub(super) async fn reload_requested(shared: Arc<Shared>) {
+    let looking = async {
+        loop {
+            let mut pause = POLL_INTERVAL;
+            for pack in wanted(&shared) {
+                if let Err(trouble) = reload_entity(&shared, pack).await {
+                    let entity = pack.entity;
+                    tracing::warn!(%trouble, %entity, "cannot reload an archived entity");
+                    pause = RETRY_PAUSE;
+                }
+            }
+            tokio::time::sleep(pause).await;
+        }
+    };
+    shared.pump.until_stopped(looking).await;
+}
+
+fn wanted(shared: &Shared) -> Vec<Away> {
+    let now = Timestamp::from_millis(wall_clock_ms());
+    let of_unit = |unit: &Unit| {
+        let ended = &unit.domains().ended;
+        ended
+            .wanted()
+            .chain(ended.expired(now).take(EXPIRED_AT_A_TIME_MAX))
+            .collect::<Vec<_>>()
+    };
+    let partitions = shared.client.local_partitions();
+    let led = partitions.filter_map(|partition| shared.client.look_at_led(partition, of_unit));
+    led.flatten().collect()
+}

@@ -1,0 +1,9 @@
+//! The applications' reports. Columns named `event_id`, `auction_id` and `sale_id` have the same meaning in every view.
+
+mod catalogue;
+mod person;
+#[cfg(test)]
+mod tests;
+
+pub(crate) use catalogue::REPORTS;
+pub use person::personal_data;

@@ -1,0 +1,102 @@
+//! The seam between the pump and the space that it writes. `no_apps` implements it for the platform alone.
+
+use std::fmt::Debug;
+use std::iter::Chain;
+use std::slice::Iter;
+
+use futures_util::future::BoxFuture;
+use grid_config::PumpSettings;
+use grid_core::Partition;
+use processing_unit::{AnyChange, UnitKind};
+use serde_json::Value;
+use serde_json::value::RawValue;
+use sqlx::PgConnection;
+use uuid::Uuid;
+
+use crate::projections::changes::ChangeRow;
+use crate::projections::rows::{Refill, Rows};
+use crate::projections::values::PlacedChange;
+use crate::reports::catalogue::{PLATFORM_REPORTS, Report};
+
+/// A file's name without `.sql`, and its text.
+pub type SqlFile = (&'static str, &'static str);
+
+/// Embeds files from a folder of the calling crate. The macro of sqlx would compile sqlx and its dependencies a second time.
+#[macro_export]
+macro_rules! sql_files {
+    ($folder:literal: $($name:literal),+ $(,)?) => {
+        &[$(($name, include_str!(concat!(env!("CARGO_MANIFEST_DIR"), "/", $folder, "/", $name, ".sql")))),+]
+    };
+}
+
+/// An application's additions to the platform's schema.
+pub struct Schema {
+    /// Numbered in one sequence with the platform's. A file with the name of a platform migration is appended to it.
+    pub migrations: &'static [SqlFile],
+    /// Each after the views that it reads. Reports depend on them, so their columns can only be appended to.
+    pub base_views: &'static [SqlFile],
+    pub reports: &'static [Report],
+    /// The signatures of the functions that the report role may call.
+    pub report_functions: &'static [&'static str],
+    /// Selects the kind and entity of the change at partition `$1`, log index `$2` and `seq` `$3` from the rows that it wrote.
+    pub missing_change_query: Option<&'static str>,
+}
+
+/// Maps a space to SQL. Methods may panic on the changes and states of another space.
+pub trait Application: Debug + Send + Sync {
+    fn kind(&self) -> &'static dyn UnitKind;
+
+    /// The value of `cluster.apps` in the grids that run this space.
+    fn has_apps(&self) -> bool;
+
+    fn schema(&self) -> &'static Schema;
+
+    /// The inverse of [`ChangeRow::payload`].
+    fn decode_change(&self, json: &str) -> serde_json::Result<Box<dyn AnyChange>>;
+
+    /// An entity's changes are written in order.
+    fn kind_and_entity(&self, change: &dyn AnyChange) -> (&'static str, Uuid);
+
+    fn change_row(&self, placed: &PlacedChange<'_>) -> ChangeRow;
+
+    /// Planning a run of changes in several parts must have the same effect as planning it whole.
+    fn plan(&self, changes: &[PlacedChange<'_>]) -> Box<dyn Rows>;
+
+    fn refill(&self, state: Box<dyn Partition>) -> Box<dyn Refill>;
+
+    /// Takes the tables back to `state`, at the log index `kept`. The later changes are already in `dead_letter_dropped`.
+    fn revert_rows<'a>(
+        &self,
+        connection: &'a mut PgConnection,
+        partition: i32,
+        kept: i64,
+        state: Box<dyn Partition>,
+    ) -> BoxFuture<'a, sqlx::Result<()>>;
+
+    /// Decodes the body of a cross-partition message for an operator.
+    fn message_json(&self, encoded: &[u8]) -> Option<Box<RawValue>>;
+
+    /// A statement that deletes rows older than `$1` days, with that number.
+    fn retention(&self, _: &PumpSettings) -> Option<(&'static str, u32)> {
+        None
+    }
+
+    /// All event types that [`Self::exportable`] returns.
+    fn export_types(&self) -> &'static [&'static str] {
+        &[]
+    }
+
+    /// The event type, entity and payload of a change that may be exported, apart from the events of units.
+    fn exportable(&self, _: &dyn AnyChange) -> Option<(&'static str, Uuid, Value)> {
+        None
+    }
+
+    /// All reports, in the order in which they are listed to users.
+    fn reports(&self) -> Chain<Iter<'static, Report>, Iter<'static, Report>> {
+        self.schema().reports.iter().chain(PLATFORM_REPORTS)
+    }
+
+    fn report(&self, name: &str) -> Option<&'static Report> {
+        self.reports().find(|report| report.name == name)
+    }
+}

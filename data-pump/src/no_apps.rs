@@ -1,0 +1,184 @@
+//! The [`Application`] of a grid without applications: changes, and the records of deployed units.
+
+use futures_util::future::BoxFuture;
+use grid_core::{Partition, Slot, codec};
+use processing_unit::domain::message;
+use processing_unit::domain::records::RecordPage;
+use processing_unit::messages::{Notice, Record};
+use processing_unit::{AnyChange, Change, Named, NoApps, UnitKind, units};
+use serde::Serialize;
+use serde_json::value::{RawValue, to_raw_value};
+use sqlx::PgConnection;
+use uuid::Uuid;
+
+use crate::application::{Application, Schema};
+use crate::columns::log_index;
+use crate::projections::changes::{self, ChangeRow};
+use crate::projections::records::{self, RecordRow, RecordRows};
+use crate::projections::rows::{Applied, Refill, RefillBatch, Rows};
+use crate::projections::statement_builder::{InsertMode, execute};
+use crate::projections::values::{PlacedChange, json, version};
+use crate::sql_files;
+
+const REVERT_ROWS_MAX: usize = 500;
+
+impl Application for NoApps {
+    fn kind(&self) -> &'static dyn UnitKind {
+        &Self
+    }
+
+    fn has_apps(&self) -> bool {
+        false
+    }
+
+    fn schema(&self) -> &'static Schema {
+        &Schema {
+            migrations: sql_files!["migrations": "0000_no_apps"],
+            base_views: &[],
+            reports: &[],
+            report_functions: &[],
+            missing_change_query: None,
+        }
+    }
+
+    fn decode_change(&self, json: &str) -> serde_json::Result<Box<dyn AnyChange>> {
+        Ok(Box::new(serde_json::from_str::<Change>(json)?))
+    }
+
+    fn kind_and_entity(&self, change: &dyn AnyChange) -> (&'static str, Uuid) {
+        let Change::Domain(Named(change)) = typed(change);
+        let kind = change.kind();
+        (kind.name, kind.entity)
+    }
+
+    fn change_row(&self, placed: &PlacedChange<'_>) -> ChangeRow {
+        let payload = json(typed(placed.change));
+        ChangeRow::new(placed, self.kind_and_entity(placed.change), payload)
+    }
+
+    fn plan(&self, changes: &[PlacedChange<'_>]) -> Box<dyn Rows> {
+        let mut rows = PlatformRows::default();
+        for placed in changes {
+            rows.changes.push(self.change_row(placed));
+            match placed.change.of_units() {
+                Some(units::Change::Stored(row)) => rows.add(row, version(placed)),
+                Some(units::Change::Deployed(deployment)) => rows.add(deployment, version(placed)),
+                _ => {}
+            }
+        }
+        Box::new(rows)
+    }
+
+    fn refill(&self, state: Box<dyn Partition>) -> Box<dyn Refill> {
+        let next = Slot::new(0);
+        Box::new(UnitRecords { state, next })
+    }
+
+    /// The state has all records, so it replaces them.
+    fn revert_rows<'a>(
+        &self,
+        connection: &'a mut PgConnection,
+        partition: i32,
+        kept: i64,
+        state: Box<dyn Partition>,
+    ) -> BoxFuture<'a, sqlx::Result<()>> {
+        let mut refill = self.refill(state);
+        Box::pin(async move {
+            sqlx::query("DELETE FROM records WHERE partition = $1 AND version > $2")
+                .bind(partition)
+                .bind(kept)
+                .execute(&mut *connection)
+                .await?;
+            while let Some(RefillBatch { rows, .. }) = refill.next_batch(REVERT_ROWS_MAX) {
+                rows.write(connection, partition, InsertMode::Replace)
+                    .await?;
+            }
+            Ok(())
+        })
+    }
+
+    fn message_json(&self, encoded: &[u8]) -> Option<Box<RawValue>> {
+        let Named::<Notice>(notice) = codec::decode(encoded).ok()?;
+        to_raw_value(&notice).ok()
+    }
+}
+
+fn typed(change: &dyn AnyChange) -> &Change {
+    change.downcast().expect("a change of the platform")
+}
+
+#[derive(Default)]
+struct PlatformRows {
+    changes: Vec<ChangeRow>,
+    records: RecordRows,
+}
+
+impl PlatformRows {
+    fn add(&mut self, record: &(impl message::Record + Serialize), version: i64) {
+        let data = (!record.is_deleted()).then(|| json(&record.data()));
+        self.records
+            .insert(record.key(), RecordRow { data, version });
+    }
+}
+
+impl Rows for PlatformRows {
+    fn changes(&self) -> &[ChangeRow] {
+        &self.changes
+    }
+
+    fn records_mut(&mut self) -> &mut RecordRows {
+        &mut self.records
+    }
+
+    fn write<'a>(
+        &'a self,
+        connection: &'a mut PgConnection,
+        partition: i32,
+        mode: InsertMode,
+    ) -> BoxFuture<'a, sqlx::Result<Applied>> {
+        Box::pin(async move {
+            let mut applied = Applied::default();
+            applied.rows += changes::write(connection, partition, &self.changes, mode).await?;
+            applied.rows += execute(connection, records::upserts(partition, &self.records)).await?;
+            applied.rows += execute(connection, records::deletions(&self.records)).await?;
+            Ok(applied)
+        })
+    }
+}
+
+struct UnitRecords {
+    state: Box<dyn Partition>,
+    next: Option<Slot>,
+}
+
+impl Refill for UnitRecords {
+    /// Records do not count as progress.
+    fn total(&self) -> u64 {
+        0
+    }
+
+    fn next_batch(&mut self, rows_max: usize) -> Option<RefillBatch> {
+        self.next?;
+        let units = NoApps.units(&*self.state).expect("a state of the platform");
+        let mut page = RecordPage::new(0, u64::MAX);
+        while let Some(slot) = self.next
+            && page.records.len() < rows_max
+        {
+            units.records(slot, &mut page);
+            self.next = Slot::new(slot.number() + 1);
+        }
+        let mut rows = PlatformRows::default();
+        let version = log_index(self.state.applied_index());
+        for record in &page.records {
+            match record {
+                Record::UnitRow(row) => rows.add(row, version),
+                Record::Deployment(deployment) => rows.add(deployment, version),
+            }
+        }
+        Some(RefillBatch {
+            rows: Box::new(rows),
+            cleanups: Vec::new(),
+            rows_done: 0,
+        })
+    }
+}
