@@ -45,7 +45,6 @@ pub enum HistoryError {
     Unreadable {
         /// `partition:log_index:seq`.
         place: String,
-        /// The decoding error.
         source: serde_json::Error,
     },
 }
@@ -63,7 +62,6 @@ impl HistoryError {
 pub struct HistoryReach {
     /// The grid that wrote the history.
     pub grid_id: Uuid,
-    /// The partition that owns the entity.
     pub partition: PartitionId,
     /// The database has every change up to this log index.
     pub upto_index: u64,
@@ -78,7 +76,6 @@ pub struct StoredChange<C> {
     pub seq: u32,
     /// Timestamp of the log entry.
     pub at: Timestamp,
-    /// The decoded change event.
     pub change: C,
 }
 
@@ -137,9 +134,6 @@ impl StoredHistory {
     }
 
     /// Opens the history of a deployed unit's entity, which may have been deleted. `None` if the database has none.
-    ///
-    /// # Errors
-    /// See [`HistoryError`].
     #[async_recursion]
     pub async fn open_of_unit(
         database_url: &str,
@@ -169,9 +163,6 @@ impl StoredHistory {
     }
 
     /// Calls `take` with each change in log order, until `take` breaks.
-    ///
-    /// # Errors
-    /// See [`HistoryError`].
     pub async fn read<C>(
         mut self,
         decode: impl Fn(&str) -> serde_json::Result<C>,

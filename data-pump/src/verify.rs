@@ -33,7 +33,6 @@ read_by_name! {
     /// A partition's checkpoint in the database.
     #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
     pub struct WrittenCheckpoint {
-        /// The partition's number.
         pub partition: i32,
         /// Every change up to this log index is in the database.
         pub applied_index: i64,

@@ -12,9 +12,6 @@ pub fn decode_change(json: &str) -> serde_json::Result<Change> {
 }
 
 /// Opens an entity's history. Returns `None` if the database has no data for the entity.
-///
-/// # Errors
-/// See [`HistoryError`].
 #[async_recursion]
 pub async fn open(database_url: &str, entity: Uuid) -> Result<Option<StoredHistory>, HistoryError> {
     let mut connection = connect(database_url).await?;

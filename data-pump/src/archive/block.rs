@@ -121,9 +121,6 @@ pub(crate) fn bytes_of(entry: &LoggedEntry) -> usize {
 }
 
 /// Decodes a stored block, encrypted or not, into its entries.
-///
-/// # Errors
-/// See [`BlockError`].
 pub(crate) fn decode(
     range: Range,
     block: &[u8],

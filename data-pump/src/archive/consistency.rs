@@ -22,9 +22,7 @@ use crate::columns::{index_of, log_index, partition_number};
 pub struct TornMessage {
     /// The missing half.
     pub kind: TearKind,
-    /// The sending partition.
     pub sender: PartitionId,
-    /// The receiving partition.
     pub receiver: PartitionId,
     /// The number among the sender's messages.
     pub number: u64,
@@ -134,9 +132,6 @@ fn delivered(entry: Option<&Bytes>, sender: PartitionId, last: u64) -> Vec<SentM
 
 impl ArchiveReader {
     /// Like [`rebuild`](super::rebuild()), and also returns the partition's part of a [`Cut`].
-    ///
-    /// # Errors
-    /// See [`ArchiveError`].
     #[async_recursion]
     pub async fn rebuild_with_history(
         &mut self,
@@ -152,9 +147,6 @@ impl ArchiveReader {
 
     /// Moves `cut` back to the greatest consistent cut. A tear stays if it is older than an earlier restore, or than a gap in
     /// the archive.
-    ///
-    /// # Errors
-    /// See [`ArchiveError`].
     #[async_recursion]
     pub async fn make_consistent(&mut self, cut: &mut Cut) -> Result<(), ArchiveError> {
         let mut floors = Vec::new();
@@ -242,9 +234,6 @@ impl ArchiveReader {
     }
 
     /// Sends every message that `cut` tears to `found`. Returns `false` if the archive no longer has all of them.
-    ///
-    /// # Errors
-    /// See [`ArchiveError`].
     #[async_recursion]
     pub async fn list_torn(
         &mut self,

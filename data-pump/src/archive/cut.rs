@@ -138,9 +138,7 @@ pub enum TearKind {
 /// The torn messages from one partition to another.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 pub struct Tear {
-    /// The sending partition.
     pub sender: PartitionId,
-    /// The receiving partition.
     pub receiver: PartitionId,
     /// The missing half.
     pub kind: TearKind,

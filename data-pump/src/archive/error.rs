@@ -24,7 +24,6 @@ pub enum ArchiveError {
         "partition {partition} has no archived state at or before {wanted}, and its log does not begin there; {earliest}"
     )]
     TooEarly {
-        /// The affected partition.
         partition: PartitionId,
         /// The requested target, formatted for display.
         wanted: String,
@@ -36,7 +35,6 @@ pub enum ArchiveError {
         "partition {partition}: the entries from {first_missing} to {last_missing} are not in the archive"
     )]
     Gap {
-        /// The affected partition.
         partition: PartitionId,
         /// Log index of the first missing entry.
         first_missing: u64,
@@ -48,7 +46,6 @@ pub enum ArchiveError {
         "the archive of partition {partition} is sealed with the key {key}, which was not provided"
     )]
     NoKey {
-        /// The affected partition.
         partition: PartitionId,
         /// ID of the missing key.
         key: KeyId,
@@ -58,19 +55,16 @@ pub enum ArchiveError {
         "partition {partition}: the block of entries {first_index} to {last_index} cannot be used: {source}"
     )]
     Block {
-        /// The affected partition.
         partition: PartitionId,
         /// Log index of the block's first entry.
         first_index: u64,
         /// Log index of the block's last entry.
         last_index: u64,
-        /// Why decoding failed.
         source: BlockError,
     },
     /// A snapshot is damaged, or a newer build wrote it. Restore the database from its own backup.
     #[error("partition {partition}: the state archived at entry {index} cannot be used: {what}")]
     Base {
-        /// The affected partition.
         partition: PartitionId,
         /// The snapshot's log index.
         index: u64,
@@ -83,7 +77,6 @@ pub enum ArchiveError {
         "partition {partition}: applying entry {index} gives a state that differs from the grid's"
     )]
     Differs {
-        /// The affected partition.
         partition: PartitionId,
         /// Log index at which the mismatch was detected.
         index: u64,
@@ -91,7 +84,6 @@ pub enum ArchiveError {
     /// An entry cannot be applied. Use the build that wrote it.
     #[error("partition {partition}: {source}")]
     Apply {
-        /// The affected partition.
         partition: PartitionId,
         /// Why applying the entry failed.
         source: grid_core::ApplyError,
@@ -102,7 +94,6 @@ pub enum ArchiveError {
          wrote the entry or a fixed one, or to an earlier time with --until"
     )]
     Panicked {
-        /// The affected partition.
         partition: PartitionId,
         /// The entry's log index.
         index: u64,
@@ -122,7 +113,6 @@ pub enum ArchiveError {
     /// The rebuilt state violates a domain invariant.
     #[error("partition {partition}: the state violates an invariant: {what}")]
     Broken {
-        /// The affected partition.
         partition: PartitionId,
         /// The violated invariant.
         what: String,

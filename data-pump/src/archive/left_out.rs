@@ -24,7 +24,6 @@ use crate::columns::{log_index, partition_number};
 /// The end of a partition's log that a restore leaves out.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LeftOut {
-    /// The affected partition.
     pub partition: PartitionId,
     /// The last entry that stays.
     pub kept_index: u64,

@@ -53,7 +53,6 @@ pub struct ArchiveReach {
 /// The extent of one partition's archive. Times are in milliseconds since the Unix epoch.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct PartitionReach {
-    /// The partition described.
     pub partition: PartitionId,
     /// The pump's checkpoint: all changes up to this log index are in the tables.
     pub applied_index: u64,
@@ -269,9 +268,6 @@ impl ArchiveReader {
     }
 
     /// The stored bytes that a rebuild up to `target` reads; without a target, those of the partition's whole archive.
-    ///
-    /// # Errors
-    /// [`ArchiveError::Database`].
     #[async_recursion]
     pub async fn stored_bytes(
         &mut self,
@@ -344,9 +340,6 @@ impl ArchiveReader {
 
     /// Waits for the pumps' open transactions, which lock their checkpoints. The commit of a node that was just killed can still
     /// succeed, and would move a checkpoint after it was read.
-    ///
-    /// # Errors
-    /// [`ArchiveError::Database`].
     #[async_recursion]
     pub async fn wait_for_pumps(&mut self) -> Result<(), ArchiveError> {
         let query = sqlx::query("SELECT FROM pump_checkpoint ORDER BY partition FOR SHARE");
@@ -378,9 +371,6 @@ impl ArchiveReader {
     }
 
     /// Finds the partition's newest archived snapshot at or before `target`.
-    ///
-    /// # Errors
-    /// [`ArchiveError::Database`].
     #[async_recursion]
     pub async fn base_before(
         &mut self,
@@ -463,9 +453,6 @@ impl ArchiveReader {
 
     /// Reads the next page of blocks with entries after `after_index`, in order. The page is empty at the end of the archive. The
     /// first block may start before that index or after a gap, so the caller must check the indexes.
-    ///
-    /// # Errors
-    /// [`ArchiveError::Database`].
     #[async_recursion]
     pub async fn blocks(
         &mut self,

@@ -135,9 +135,6 @@ impl Seal {
 
     /// Decrypts a part with the current key or a previous one. Accepts any grid ID, because a restored grid reads the parts that
     /// its predecessor wrote.
-    ///
-    /// # Errors
-    /// See [`SealError`].
     pub fn open(&self, place: &[u8], sealed: &[u8]) -> Result<Vec<u8>, SealError> {
         let grid = sealed.get(GRID).and_then(|id| Uuid::from_slice(id).ok());
         let keys = self.earlier.iter().chain([&self.key]).cloned().collect();
@@ -187,9 +184,6 @@ impl KeyRing {
     }
 
     /// Decrypts a part, and checks that one of the database's grids wrote it.
-    ///
-    /// # Errors
-    /// See [`SealError`].
     pub(super) fn open(&self, place: &[u8], sealed: &[u8]) -> Result<Vec<u8>, SealError> {
         let (header, content) = sealed
             .split_at_checked(HEADER_BYTES)

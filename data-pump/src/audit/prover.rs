@@ -17,9 +17,6 @@ use crate::database::Address;
 use crate::pump::ChangePlace;
 
 /// Builds one inclusion proof.
-///
-/// # Errors
-/// See [`ProofError`].
 #[async_recursion]
 pub async fn prove(database_url: &str, subject: Subject) -> Result<Proof, ProofError> {
     let mut prover = Prover::connect(database_url).await?;
@@ -45,10 +42,6 @@ struct RootTree {
 }
 
 impl Prover {
-    /// Connects to the database.
-    ///
-    /// # Errors
-    /// [`ProofError::Database`].
     #[async_recursion]
     pub async fn connect(database_url: &str) -> Result<Self, ProofError> {
         let address = Address::parse(database_url)?;
@@ -58,18 +51,11 @@ impl Prover {
         })
     }
 
-    /// Closes the connection.
-    ///
-    /// # Errors
-    /// [`ProofError::Database`].
     pub async fn close(self) -> Result<(), ProofError> {
         Ok(self.connection.close().await?)
     }
 
     /// Builds a proof, and checks it against the key that signed it.
-    ///
-    /// # Errors
-    /// See [`ProofError`].
     #[async_recursion]
     pub async fn prove(&mut self, subject: Subject) -> Result<Proof, ProofError> {
         let connection = &mut self.connection;

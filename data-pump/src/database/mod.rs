@@ -147,9 +147,6 @@ pub fn installed_version() -> Option<String> {
 ///
 /// An external database that is currently unreachable is not an error: the grid serves requests without it, and the pump waits
 /// for it.
-///
-/// # Errors
-/// See [`DatabaseError`].
 #[async_recursion]
 pub async fn provide(options: DatabaseOptions) -> Result<Database, DatabaseError> {
     if options.choice == DatabaseChoice::Automatic {

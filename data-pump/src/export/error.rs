@@ -22,9 +22,7 @@ pub enum SetupError {
     File {
         /// The setting that names the file.
         setting: &'static str,
-        /// The file.
         path: PathBuf,
-        /// The operating system's error.
         source: std::io::Error,
     },
     /// The operating system could not create the exporter's thread.

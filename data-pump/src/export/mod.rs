@@ -47,9 +47,6 @@ pub use status::{ExportState, ExportStatus, Gap};
 const LAG_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Checks what the settings' own validation cannot: the chosen events, and the files with credentials.
-///
-/// # Errors
-/// [`SetupError`].
 pub fn check(application: &dyn Application, settings: &ExportSettings) -> Result<(), SetupError> {
     if settings.is_enabled() {
         Selection::parse(application.export_types(), &settings.events)?;
@@ -76,9 +73,6 @@ pub struct Exporter {
 impl Exporter {
     /// Starts a task for every partition and returns immediately. The broker need not be reachable. If the node
     /// `expects_database`, events that have left the log wait for [`Self::use_database`]; otherwise they are a gap.
-    ///
-    /// # Errors
-    /// [`SetupError`].
     pub fn start(
         application: &'static dyn Application,
         client: GridClient<Platform>,

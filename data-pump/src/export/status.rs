@@ -38,16 +38,13 @@ impl fmt::Display for ExportState {
 /// A range of log entries whose events the stream may lack for good.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Gap {
-    /// The first entry.
     pub first_index: u64,
-    /// The last entry.
     pub last_index: u64,
 }
 
 /// The export of one partition, as its leader reports it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ExportStatus {
-    /// The partition's number.
     pub partition: u32,
     /// What the exporter is doing.
     pub state: ExportState,

@@ -46,7 +46,6 @@ pub enum OperatorError {
     Unreadable {
         /// `partition:log_index:seq`.
         place: String,
-        /// The JSON decoding error.
         source: serde_json::Error,
     },
 }
@@ -98,9 +97,6 @@ pub struct PumpOperator {
 
 impl PumpOperator {
     /// Connects to the database and checks that it has the pump's tables.
-    ///
-    /// # Errors
-    /// See [`OperatorError`].
     #[async_recursion]
     pub async fn connect(database_url: &str) -> Result<Self, OperatorError> {
         let address = Address::parse(database_url)?;
@@ -151,9 +147,6 @@ impl PumpOperator {
 
     /// Terminates the database sessions of all pumps and waits until they are gone. Pumps can reconnect afterwards. Used to
     /// simulate a database outage in measurements.
-    ///
-    /// # Errors
-    /// See [`Self::partitions`].
     #[async_recursion]
     pub async fn end_pump_sessions(&mut self) -> Result<(), OperatorError> {
         loop {
@@ -171,9 +164,6 @@ impl PumpOperator {
     }
 
     /// Pauses the pump of one partition, or of all. Returns the newly paused partitions. An existing pause is left unchanged.
-    ///
-    /// # Errors
-    /// See [`Self::partitions`].
     #[async_recursion]
     pub async fn pause(
         &mut self,
@@ -196,9 +186,6 @@ impl PumpOperator {
     }
 
     /// Resumes the pump of one partition, or of all. Returns the partitions that were paused.
-    ///
-    /// # Errors
-    /// See [`Self::partitions`].
     #[async_recursion]
     pub async fn resume(&mut self, partition: Option<u32>) -> Result<Vec<i32>, OperatorError> {
         let mut resumed: Vec<i32> = sqlx::query_scalar(
@@ -215,9 +202,6 @@ impl PumpOperator {
 
     /// Requests a refill of the partitions' tables from the grid's memory. Their pumps write nothing else until it completes.
     /// Returns the partitions that had no refill pending.
-    ///
-    /// # Errors
-    /// See [`Self::partitions`].
     #[async_recursion]
     pub async fn refill(&mut self, partitions: &[u32]) -> Result<Vec<i32>, OperatorError> {
         let partitions: Vec<i32> = partitions.iter().copied().map(partition_number).collect();

@@ -107,9 +107,7 @@ read_by_name! {
     /// An entity with dead-lettered changes.
     #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
     pub struct DeadLetteredEntity {
-        /// The partition that owns the entity.
         pub partition: i32,
-        /// The entity's ID.
         pub entity: Uuid,
         /// How many of its changes are dead-lettered.
         pub changes: i64,
@@ -119,9 +117,7 @@ read_by_name! {
 /// The result of retrying an entity's dead-lettered changes.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct RetryOutcome {
-    /// The partition that owns the entity.
     pub partition: i32,
-    /// The entity's ID.
     pub entity: Uuid,
     /// The number of changes that the retry wrote.
     pub written: u64,
@@ -138,7 +134,6 @@ pub struct RejectedChange {
     pub place: String,
     /// The SQLSTATE code, if the database sent one.
     pub sqlstate: Option<String>,
-    /// The error message.
     pub error: String,
 }
 
@@ -171,9 +166,6 @@ enum Step {
 
 impl PumpOperator {
     /// Returns up to `limit` dead-lettered changes, in log order.
-    ///
-    /// # Errors
-    /// [`OperatorError::Database`].
     #[async_recursion]
     pub async fn dead_lettered(
         &mut self,
@@ -198,9 +190,6 @@ impl PumpOperator {
     }
 
     /// Returns the dead-lettered change at a log position.
-    ///
-    /// # Errors
-    /// See [`OperatorError`].
     #[async_recursion]
     pub async fn dead_lettered_at(
         &mut self,
@@ -222,9 +211,6 @@ impl PumpOperator {
     }
 
     /// Returns the entities that are blocked by dead-lettered changes and can be retried.
-    ///
-    /// # Errors
-    /// [`OperatorError::Database`].
     #[async_recursion]
     pub async fn dead_lettered_entities(
         &mut self,
@@ -315,9 +301,6 @@ impl PumpOperator {
 
     /// Drops dead-lettered changes: moves them to `dead_letter_dropped`, with the operator's name and reason. Returns their
     /// count.
-    ///
-    /// # Errors
-    /// See [`OperatorError`].
     #[async_recursion]
     pub async fn drop_dead_letters(
         &mut self,

@@ -22,14 +22,10 @@ pub enum WriteError {
     },
     /// The checkpoint changed since this writer's last write: another pump wrote, or the database was restored. Reopen.
     #[error("the checkpoint of partition {partition} has moved")]
-    CheckpointMoved {
-        /// The affected partition.
-        partition: u32,
-    },
+    CheckpointMoved { partition: u32 },
     /// A newer leader's pump owns the partition. Wait until this node leads again.
     #[error("partition {partition} is written by the leader of term {epoch}")]
     Deposed {
-        /// The affected partition.
         partition: u32,
         /// The owner's term.
         epoch: i64,
@@ -49,9 +45,7 @@ pub enum WriteError {
          aside, and the pump goes on by itself once that is put right"
     )]
     Schema {
-        /// The SQLSTATE code.
         sqlstate: String,
-        /// The database's error.
         source: sqlx::Error,
     },
     /// The dead-letter limit is reached. Fix the cause, then retry or drop the changes. The pump then resumes automatically.
@@ -60,7 +54,6 @@ pub enum WriteError {
          the last was refused with: {error}; see `grid pump dlq list`"
     )]
     TooManyDeadLetters {
-        /// The affected partition.
         partition: u32,
         /// The limit, from `pump.parked_changes_max`.
         max: u64,
@@ -74,17 +67,12 @@ pub enum WriteError {
          goes on by itself once that is put right"
     )]
     FillRefused {
-        /// The SQLSTATE code.
         sqlstate: String,
-        /// The database's error.
         source: sqlx::Error,
     },
     /// An operator has paused the partition's pump. Wait until it is resumed.
     #[error("the pump of partition {partition} is paused")]
-    Paused {
-        /// The paused partition.
-        partition: u32,
-    },
+    Paused { partition: u32 },
 }
 
 impl WriteError {

@@ -141,9 +141,6 @@ struct Statuses {
 impl Pump {
     /// Starts a writer for every partition and returns immediately. The writers connect and create the schema in the background,
     /// and wait if the database is unavailable.
-    ///
-    /// # Errors
-    /// [`PumpError`].
     pub fn start(options: PumpOptions) -> Result<Self, PumpError> {
         let thread = PumpThread::start().map_err(PumpError::Thread)?;
         let entered = thread.handle().enter();

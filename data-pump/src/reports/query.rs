@@ -71,7 +71,6 @@ pub enum ColumnKind {
 pub struct ReportColumn {
     /// The column's name in the view.
     pub name: String,
-    /// The column's type.
     pub kind: ColumnKind,
 }
 
@@ -106,7 +105,6 @@ pub enum ReportError {
     /// The report does not support this filter. The message lists the supported filters.
     #[error("the report `{}` cannot be narrowed by {filter}: {}", .report.name, takes(.report))]
     FilterNotTaken {
-        /// The requested report.
         report: &'static Report,
         /// The unsupported filter: an event, an auction, a sale or a time.
         filter: &'static str,
@@ -257,9 +255,6 @@ fn unreadable(report: &Report, error: sqlx::Error) -> ReportError {
 }
 
 /// Runs a report and returns at most [`Selection::limit`] rows, and at most [`REPORT_ROWS_MAX`].
-///
-/// # Errors
-/// See [`ReportError`].
 #[async_recursion]
 pub async fn run(
     application: &dyn Application,
@@ -326,9 +321,6 @@ async fn read(
 
 /// Streams a report as CSV with a header line, in the format of PostgreSQL's `COPY`. Only [`Selection::limit`] limits the rows.
 /// `NULL` is an empty field. Text that a spreadsheet would treat as a formula is prefixed with an apostrophe.
-///
-/// # Errors
-/// See [`ReportError`].
 #[async_recursion]
 pub async fn write_csv(
     application: &dyn Application,

@@ -59,7 +59,6 @@ read_by_name! {
     /// A row of `bids`.
     #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
     pub struct WrittenBid {
-        /// The bid's ID.
         pub bid_id: Uuid,
         /// The user who placed the bid.
         pub bidder: Uuid,

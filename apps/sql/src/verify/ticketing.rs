@@ -50,7 +50,6 @@ read_by_name! {
     /// A row of `holds` that is active or paid.
     #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
     pub struct WrittenHold {
-        /// The hold's ID.
         pub hold_id: Uuid,
         /// The user who created the hold.
         pub buyer: Uuid,

@@ -133,7 +133,6 @@ pub struct Seam {
 /// The result of verifying one partition.
 #[derive(Clone, Debug, Serialize)]
 pub struct PartitionReport {
-    /// The partition's number.
     pub partition: i32,
     /// Start of the verified range of log indexes, exclusive.
     pub from_index: i64,
