@@ -26,7 +26,7 @@ const HOUR_MS: u64 = 3_600_000;
 const DAY_MS: u64 = 24 * HOUR_MS;
 /// The most codes that one address gets in an hour, from all senders together.
 pub const CODES_AN_HOUR_MAX: usize = 8;
-/// And in a day.
+/// The most codes that one address gets in a day.
 pub const CODES_A_DAY_MAX: usize = 24;
 
 /// When codes were sent to an address, the oldest first.
@@ -52,7 +52,7 @@ impl MailboxSpace {
     /// Counts a code.
     ///
     /// # Errors
-    /// [`Rejection::TooManyCodes`]: nothing may be sent there for now.
+    /// [`Rejection::TooManyCodes`]: the address has reached its rate limit.
     pub(crate) fn count(
         &mut self,
         context: Context,
@@ -60,9 +60,9 @@ impl MailboxSpace {
         CountCode { mailbox }: CountCode,
     ) -> Result<Counted, Rejection> {
         let now = context.now();
-        let known = self.slots.get_mut(Slot::of(mailbox));
-        known.retain(|_, one| one.0.sent_within(DAY_MS, now) > 0);
-        let Named(history) = Arc::make_mut(known.entry(mailbox).or_default());
+        let slot = self.slots.get_mut(Slot::of(mailbox));
+        slot.retain(|_, one| one.0.sent_within(DAY_MS, now) > 0);
+        let Named(history) = Arc::make_mut(slot.entry(mailbox).or_default());
         let is_full = history.sent_within(HOUR_MS, now) >= CODES_AN_HOUR_MAX
             || history.sent_within(DAY_MS, now) >= CODES_A_DAY_MAX;
         if is_full {

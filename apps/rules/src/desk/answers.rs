@@ -24,7 +24,6 @@ pub const MESSAGES_LISTED_MAX: usize = 50;
 pub const WEBHOOKS_LISTED_MAX: usize = 50;
 
 impl DeskSpace {
-    /// Answers a query.
     #[must_use]
     pub(crate) fn query(&self, query: &Query) -> Answer {
         let (staff_query, by) = match query {
@@ -53,24 +52,25 @@ impl DeskSpace {
                 by,
             } => (staff_query, *by),
         };
-        let nothing = Desk::default();
+        let empty = Desk::default();
         let desk_id = query.entity(by.user);
-        let desk = self.desk(desk_id).unwrap_or(&nothing);
-        let role = desk.rules.role(by);
+        let desk = self.desk(desk_id).unwrap_or(&empty);
+        let role = desk.config.role(by);
         match staff_query {
             StaffQuery::Request(staff_query) => {
-                Answer::Request(request_now(desk, by, *staff_query).map(Box::new))
+                Answer::Request(request_view(desk, by, *staff_query).map(Box::new))
             }
-            StaffQuery::Desk(staff_query) if role.is_some() => Answer::Desk(Box::new(desk_now(
+            StaffQuery::Desk(staff_query) if role.is_some() => Answer::Desk(Box::new(desk_view(
                 (desk, self.index(desk_id)),
                 by.user,
                 *staff_query,
             ))),
             StaffQuery::Signals(staff_query) if role == Some(DeskRole::Lead) => {
                 let receivers = desk.receivers.iter();
-                let wanted =
-                    receivers.filter(|known| staff_query.receiver.is_none_or(|id| known.id == id));
-                let receivers = wanted.map(|known| receiver_now(known, staff_query.before));
+                let selected = receivers
+                    .filter(|receiver| staff_query.receiver.is_none_or(|id| receiver.id == id));
+                let receivers =
+                    selected.map(|receiver| receiver_view(receiver, staff_query.before));
                 Answer::Signals(DeskWebhooks {
                     receivers: receivers.collect(),
                 })
@@ -79,7 +79,7 @@ impl DeskSpace {
                 Answer::Requests(requests(desk, by.user, *staff_query))
             }
             StaffQuery::Figures(staff_query) if role == Some(DeskRole::Lead) => Answer::Figures(
-                figures(&desk.rules, *staff_query, &samples(desk, *staff_query)),
+                figures(&desk.config, *staff_query, &samples(desk, *staff_query)),
             ),
             StaffQuery::Desk(_)
             | StaffQuery::Signals(_)
@@ -89,8 +89,12 @@ impl DeskSpace {
     }
 }
 
-fn desk_now((desk, index): (&Desk, Option<&DeskIndex>), user: UserId, query: DeskQuery) -> DeskNow {
-    let held = |user: UserId| index.and_then(|index| index.held.get(&Some(user)));
+fn desk_view(
+    (desk, index): (&Desk, Option<&DeskIndex>),
+    user: UserId,
+    query: DeskQuery,
+) -> DeskNow {
+    let assigned = |user: UserId| index.and_then(|index| index.assigned.get(&Some(user)));
     let page = |numbers: Option<&BTreeSet<u32>>, after: Option<u32>| {
         let from = after.unwrap_or(0).saturating_add(1);
         let numbers = numbers
@@ -109,20 +113,23 @@ fn desk_now((desk, index): (&Desk, Option<&DeskIndex>), user: UserId, query: Des
         let next = last.map(|line| line.request.number);
         (lines, next)
     };
-    let (mine, mine_next) = page(held(user).map(|held| &held.requests), query.mine_after);
+    let (mine, mine_next) = page(
+        assigned(user).map(|assigned| &assigned.requests),
+        query.mine_after,
+    );
     let unanswered = index.map(|index| &index.unanswered);
     let (waiting, waiting_next) = page(unanswered, query.waiting_after);
-    let staff = desk.rules.staff.iter().map(|(user, member)| StaffNow {
+    let staff = desk.config.staff.iter().map(|(user, member)| StaffNow {
         user: *user,
         name: member.name.clone(),
         profile_name: None,
         role: member.role,
         is_present: member.until.is_some(),
-        load: held(*user).map_or(0, |held| held.load),
-        requests: held(*user).map_or(0, |held| held.requests.len() as u32),
+        load: assigned(*user).map_or(0, |assigned| assigned.load),
+        requests: assigned(*user).map_or(0, |assigned| assigned.requests.len() as u32),
     });
     DeskNow {
-        settings: desk.rules.settings(),
+        settings: desk.config.settings(),
         staff: staff.collect(),
         mine,
         mine_next,
@@ -132,9 +139,9 @@ fn desk_now((desk, index): (&Desk, Option<&DeskIndex>), user: UserId, query: Des
     }
 }
 
-fn request_now(desk: &Desk, by: Actor, query: RequestQuery) -> Option<RequestNow> {
+fn request_view(desk: &Desk, by: Actor, query: RequestQuery) -> Option<RequestNow> {
     let (stored, reader) = desk.seen_by(by, query.request_id).ok()?;
-    let answers = reader == ChatSide::Desk;
+    let is_staff = reader == ChatSide::Desk;
     let after = query.after.unwrap_or(0);
     let later = stored
         .chat
@@ -146,24 +153,24 @@ fn request_now(desk: &Desk, by: Actor, query: RequestQuery) -> Option<RequestNow
             number,
             at: chat_message.at,
             from: chat_message.side,
-            by: chat_message.by.filter(|_| answers),
-            name: chat_message.by.and_then(|user| desk.rules.name_of(user)),
+            by: chat_message.by.filter(|_| is_staff),
+            name: chat_message.by.and_then(|user| desk.config.name_of(user)),
             text: chat_message.text.to_string(),
         });
     let messages: Vec<_> = page.collect();
     let last = messages.last().map(|message| message.number);
     Some(RequestNow {
-        request: stored.own(),
+        request: stored.client_view(),
         subject: stored.chat.subject.to_string(),
         next: last.filter(|last| *last < stored.chat.position(reader).last),
         messages,
-        desk: answers.then_some(stored.request),
+        desk: is_staff.then_some(stored.request),
         client_name: None,
     })
 }
 
-fn receiver_now(known: &ReceiverState, before: Option<u64>) -> ReceiverNow {
-    let webhooks = known.signals.iter().rev().map(|webhook| &webhook.now);
+fn receiver_view(receiver: &ReceiverState, before: Option<u64>) -> ReceiverNow {
+    let webhooks = receiver.signals.iter().rev().map(|webhook| &webhook.now);
     let mut earlier = webhooks.filter(|now| before.is_none_or(|before| now.number < before));
     let webhooks: Vec<_> = earlier
         .by_ref()
@@ -172,9 +179,9 @@ fn receiver_now(known: &ReceiverState, before: Option<u64>) -> ReceiverNow {
         .collect();
     let last = webhooks.last().filter(|_| earlier.next().is_some());
     ReceiverNow {
-        receiver: known.id,
-        name: known.name.clone(),
-        url: known.url.clone(),
+        receiver: receiver.id,
+        name: receiver.name.clone(),
+        url: receiver.url.clone(),
         next: last.map(|last| last.number),
         signals: webhooks,
     }

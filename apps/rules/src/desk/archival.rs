@@ -59,7 +59,7 @@ impl Packed {
     pub(crate) fn own_views(&self) -> impl Iterator<Item = (UserId, OwnRequest)> {
         self.requests()
             .rev()
-            .map(|stored| (stored.request.client, stored.own()))
+            .map(|stored| (stored.request.client, stored.client_view()))
     }
 
     pub(crate) fn recall_copies(&self, context: Context) {
@@ -85,7 +85,7 @@ fn ended_requests_in(desk: &Desk, block: u32) -> impl Iterator<Item = &StoredReq
         .filter(|stored| stored.request.status.is_over())
 }
 
-/// Only the deadline of its texts records when a request ended. Once they are deleted, its last activity stands in.
+/// Only the deadline of its texts records when a request ended. Once they are deleted, the time of its last activity is used.
 fn ended_at(stored: &StoredRequest) -> Timestamp {
     let active_at = stored.request.solved_at.unwrap_or(stored.written_at);
     stored.due.map_or(active_at.0, |due| due - TEXTS_KEPT_MS)
@@ -114,13 +114,13 @@ impl DeskSpace {
     }
 
     /// The desk and the block that a pack ID names.
-    fn block_named(&self, id: Uuid) -> Option<(Uuid, &Desk, u32)> {
+    fn block_of_pack(&self, id: Uuid) -> Option<(Uuid, &Desk, u32)> {
         let mut desks = self.slots.get(Slot::of(id))?.desks.iter();
         desks.find_map(|(desk_id, desk)| Some((*desk_id, &**desk, pack_id::part_in(id, *desk_id)?)))
     }
 
     pub(crate) fn pack(&self, id: Uuid) -> Option<Packed> {
-        let (desk_id, desk, block) = self.block_named(id)?;
+        let (desk_id, desk, block) = self.block_of_pack(id)?;
         let requests: Vec<_> = ended_requests_in(desk, block).cloned().map(Named).collect();
         (!requests.is_empty()).then_some(Packed {
             desk_id,
@@ -131,7 +131,7 @@ impl DeskSpace {
 
     pub(crate) fn has_archived(&self, pack: Away) -> bool {
         let block = self
-            .block_named(pack.entity)
+            .block_of_pack(pack.entity)
             .and_then(|(_, desk, block)| desk.archived.get(&block));
         block.is_some_and(|block| block.pack == pack)
     }
@@ -155,8 +155,8 @@ impl DeskSpace {
             desk.requests
                 .retain_in(packed.block, |stored| !stored.request.status.is_over());
             desk.archived.insert(packed.block, Arc::new(block));
-            desk.rules.archived_blocks += 1;
-            desk.rules.archived_requests += packed.requests.len() as u32;
+            desk.config.archived_blocks += 1;
+            desk.config.archived_requests += packed.requests.len() as u32;
         });
     }
 
@@ -164,8 +164,8 @@ impl DeskSpace {
         self.change(packed.desk_id, |desk, index| {
             // A pump unpacks into an empty space, which has archived nothing.
             if desk.archived.remove(&packed.block).is_some() {
-                desk.rules.archived_blocks -= 1;
-                desk.rules.archived_requests -= packed.requests.len() as u32;
+                desk.config.archived_blocks -= 1;
+                desk.config.archived_requests -= packed.requests.len() as u32;
             }
             for Named(stored) in packed.requests {
                 index.add(&stored);
@@ -176,7 +176,7 @@ impl DeskSpace {
 
     /// Gives a pump's copy of a desk the current staff and settings.
     pub(crate) fn configure(&mut self, excerpt: DeskExcerpt) {
-        self.change(excerpt.desk_id, |desk, _| desk.rules = excerpt.config);
+        self.change(excerpt.desk_id, |desk, _| desk.config = excerpt.config);
     }
 
     /// The pack that has the request with this ID's number, if that request is archived.
@@ -195,7 +195,7 @@ impl DeskSpace {
         match query {
             StaffQuery::Request(query) => self.away_request(desk_id, query.request_id),
             StaffQuery::Requests(_) | StaffQuery::Figures(_)
-                if desk.rules.role(by) == Some(DeskRole::Lead) =>
+                if desk.config.role(by) == Some(DeskRole::Lead) =>
             {
                 DeskExcerpt::of(desk_id, desk, Some(&(*query, by.user))).next_pack()
             }

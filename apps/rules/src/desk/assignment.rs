@@ -24,7 +24,7 @@ use grid_core::Timestamp;
 use super::index::{DeskIndex, MemberLoad};
 use super::request::Why;
 use super::state::{Desk, StoredRequest};
-use super::work::{PAUSE_MS, Work};
+use super::work::{DeskWriter, RETRY_DELAY_MS};
 use crate::ids::UserId;
 
 /// Requests that a round reassigns in one batch. With the pause, that is 1,000 per second.
@@ -45,12 +45,11 @@ pub(super) enum Due {
     /// An agent's presence expires.
     Away(UserId),
     /// An assignee has not replied in time.
-    PassOn(u32),
+    Reassign(u32),
     /// A solved request is closed.
     Close(u32),
-    /// A request's texts are deleted.
-    Fade(u32),
-    Round,
+    DeleteTexts(u32),
+    Rebalance,
 }
 
 impl<'a> IndexedDesk<'a> {
@@ -58,12 +57,12 @@ impl<'a> IndexedDesk<'a> {
         Self { desk, index }
     }
 
-    pub(super) fn held(self, user: UserId) -> Option<&'a MemberLoad> {
-        self.index.held.get(&Some(user))
+    pub(super) fn assigned(self, user: UserId) -> Option<&'a MemberLoad> {
+        self.index.assigned.get(&Some(user))
     }
 
     pub(super) fn load(self, user: UserId) -> u32 {
-        self.held(user).map_or(0, |held| held.load)
+        self.assigned(user).map_or(0, |assigned| assigned.load)
     }
 
     fn client(self, number: u32) -> Option<UserId> {
@@ -73,65 +72,67 @@ impl<'a> IndexedDesk<'a> {
 
     /// The next agent to assign to, other than those in `excluded`.
     fn least_loaded(self, excluded: &[Option<UserId>]) -> Option<UserId> {
-        let staff = self.desk.rules.staff.iter();
+        let staff = self.desk.config.staff.iter();
         let present = staff.filter(|(_, member)| member.until.is_some());
-        let may = present.filter(|(user, _)| !excluded.contains(&Some(**user)));
-        let next = may.min_by_key(|(user, member)| (self.load(**user), member.given, **user));
+        let eligible = present.filter(|(user, _)| !excluded.contains(&Some(**user)));
+        let next = eligible.min_by_key(|(user, member)| (self.load(**user), member.given, **user));
         next.map(|(user, _)| *user)
     }
 
     /// The oldest request that has no present assignee and that a present agent may take.
     pub(super) fn next_unattended(self) -> Option<u32> {
-        let mut present = self.desk.rules.present();
+        let mut present = self.desk.config.present();
         let (first, _) = present.next()?;
-        let only = match present.next() {
+        let only_agent = match present.next() {
             None => Some(first),
             Some(_) => None,
         };
         // A user has few requests of their own, so the search is short.
-        let can_go = |number: &u32| only.is_none() || self.client(*number) != only;
+        let is_assignable =
+            |number: &u32| only_agent.is_none() || self.client(*number) != only_agent;
         let is_unattended =
-            |user: &Option<UserId>| user.is_none_or(|user| !self.desk.rules.is_present(user));
-        let held = self
+            |user: &Option<UserId>| user.is_none_or(|user| !self.desk.config.is_present(user));
+        let assigned = self
             .index
-            .held
+            .assigned
             .iter()
             .filter(|(user, _)| is_unattended(user));
-        let oldest = held.filter_map(|(_, held)| held.requests.iter().copied().find(can_go));
+        let oldest = assigned
+            .filter_map(|(_, assigned)| assigned.requests.iter().copied().find(is_assignable));
         oldest.min()
     }
 
     /// A request whose reassignment evens out the loads, and its new assignee.
     fn next_move(self) -> Option<(u32, UserId)> {
         let to = self.least_loaded(&[])?;
-        let least = self.load(to);
-        let moves = self.desk.rules.present().filter_map(|(from, _)| {
-            let held = self.held(from)?;
-            let mut movable = held.movable.iter();
+        let lowest_load = self.load(to);
+        let moves = self.desk.config.present().filter_map(|(from, _)| {
+            let assigned = self.assigned(from)?;
+            let mut movable = assigned.movable.iter();
             let (weight, Reverse(number)) =
                 movable.find(|(_, Reverse(number))| self.client(*number) != Some(to))?;
             // Otherwise the two agents would only swap loads.
-            let is_worth_it = held.load > least + u32::from(*weight);
-            is_worth_it.then_some((held.load, Reverse(from), *number))
+            let evens_out = assigned.load > lowest_load + u32::from(*weight);
+            evens_out.then_some((assigned.load, Reverse(from), *number))
         });
         moves.max().map(|(.., number)| (number, to))
     }
 
     /// The next timed action and its time.
     pub(super) fn next_due(self) -> Option<(Timestamp, Due)> {
-        let rules = &self.desk.rules;
-        let away = rules
+        let config = &self.desk.config;
+        let away = config
             .present()
             .map(|(user, until)| (until, Due::Away(user)));
-        let timeout_ms = u64::from(rules.answer_within_minutes) * MINUTE_MS;
+        let timeout_ms = u64::from(config.answer_within_minutes) * MINUTE_MS;
         // With only one agent present, a request cannot be reassigned.
-        let has_others = rules.present().nth(1).is_some();
-        let not_begun = self.index.not_begun.first().filter(|_| has_others);
+        let has_others = config.present().nth(1).is_some();
+        let awaiting_reply = self.index.awaiting_reply.first().filter(|_| has_others);
         let rest = [
-            not_begun.map(|(since, number)| (*since + timeout_ms, Due::PassOn(*number))),
+            awaiting_reply.map(|(since, number)| (*since + timeout_ms, Due::Reassign(*number))),
             first(&self.index.closing, Due::Close),
-            first(&self.index.text_expiries, Due::Fade),
-            rules.round_at.map(|at| (at, Due::Round)),
+            first(&self.index.text_expiries, Due::DeleteTexts),
+            config.round_at.map(|at| (at, Due::Rebalance)),
         ];
         away.chain(rest.into_iter().flatten()).min()
     }
@@ -141,7 +142,7 @@ fn first(set: &BTreeSet<(Timestamp, u32)>, due: fn(u32) -> Due) -> Option<(Times
     set.first().map(|(at, number)| (*at, due(*number)))
 }
 
-impl Work<'_, '_> {
+impl DeskWriter<'_, '_> {
     pub(super) fn indexed(&self) -> IndexedDesk<'_> {
         IndexedDesk::new(self.desk, self.index)
     }
@@ -149,11 +150,11 @@ impl Work<'_, '_> {
     /// Assigns a request. `by` is the user who chose the assignee, or `None` for an automatic assignment.
     pub(super) fn assign_to(&mut self, stored: &mut StoredRequest, to: UserId, by: Option<UserId>) {
         let load = self.indexed().load(to);
-        let rules = &mut self.desk.rules;
-        let present = rules.present().count() as u32;
-        rules.given += 1;
-        if let Some(member) = rules.staff.get_mut(&to) {
-            member.given = rules.given;
+        let config = &mut self.desk.config;
+        let present = config.present().count() as u32;
+        config.given += 1;
+        if let Some(member) = config.staff.get_mut(&to) {
+            member.given = config.given;
         }
         stored.is_begun = false;
         stored.request.assigned_to = Some(to);
@@ -162,10 +163,11 @@ impl Work<'_, '_> {
     }
 
     /// Ensures that an open request is assigned to a present agent, if there is one.
-    pub(super) fn place(&mut self, stored: &mut StoredRequest) {
-        let rules = &self.desk.rules;
+    pub(super) fn ensure_assigned(&mut self, stored: &mut StoredRequest) {
+        let config = &self.desk.config;
         let assignee = stored.request.assigned_to;
-        if !stored.request.status.is_open() || assignee.is_some_and(|user| rules.is_present(user)) {
+        if !stored.request.status.is_open() || assignee.is_some_and(|user| config.is_present(user))
+        {
             return;
         }
         if let Some(to) = self.indexed().least_loaded(&[Some(stored.request.client)]) {
@@ -188,14 +190,14 @@ impl Work<'_, '_> {
     }
 
     /// Schedules a rebalancing round, to run after the other due actions.
-    pub(super) fn begin_round(&mut self) {
+    pub(super) fn schedule_rebalance(&mut self) {
         let now = self.context.now();
-        self.desk.rules.round_at.get_or_insert(now);
+        self.desk.config.round_at.get_or_insert(now);
     }
 
     /// Reassigns a batch of requests: first those without a present assignee, then those that even out the loads.
     pub(super) fn reassign_batch(&mut self) {
-        self.desk.rules.round_at = None;
+        self.desk.config.round_at = None;
         for _ in 0..REASSIGN_BATCH_SIZE {
             if let Some(number) = self.indexed().next_unattended() {
                 if let Some(stored) = self.desk.by_number(number).cloned() {
@@ -210,6 +212,6 @@ impl Work<'_, '_> {
                 return self.send_waiting();
             }
         }
-        self.desk.rules.round_at = Some(self.context.now() + PAUSE_MS);
+        self.desk.config.round_at = Some(self.context.now() + RETRY_DELAY_MS);
     }
 }

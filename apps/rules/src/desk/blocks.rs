@@ -27,7 +27,7 @@ impl<T> Default for Blocks<T> {
     }
 }
 
-fn place_of<T>(block: &[(u32, T)], number: u32) -> Result<usize, usize> {
+fn index_of<T>(block: &[(u32, T)], number: u32) -> Result<usize, usize> {
     block.binary_search_by_key(&number, |(known, _)| *known)
 }
 
@@ -38,16 +38,16 @@ impl<T: Clone> Blocks<T> {
 
     pub(super) fn get(&self, number: u32) -> Option<&T> {
         let block = self.by_block.get(&block_of(number))?;
-        Some(&block[place_of(block, number).ok()?].1)
+        Some(&block[index_of(block, number).ok()?].1)
     }
 
     /// Returns the value that was replaced.
     pub(super) fn insert(&mut self, number: u32, value: T) -> Option<T> {
         let block = Arc::make_mut(self.by_block.entry(block_of(number)).or_default());
-        match place_of(block, number) {
-            Ok(place) => Some(std::mem::replace(&mut block[place].1, value)),
-            Err(place) => {
-                block.insert(place, (number, value));
+        match index_of(block, number) {
+            Ok(index) => Some(std::mem::replace(&mut block[index].1, value)),
+            Err(index) => {
+                block.insert(index, (number, value));
                 self.len += 1;
                 None
             }

@@ -12,9 +12,8 @@ use crate::ids::UserId;
 use crate::moment::Moment;
 
 /// The same text from the same user within this time can be a duplicate (a double click, or a retry after a lost response), in ms.
-const REPEATED_MS: u64 = 10_000;
+const DUPLICATE_WINDOW_MS: u64 = 10_000;
 
-/// A stored message or note.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct StoredChatMessage {
     pub(super) side: ChatSide,
@@ -29,6 +28,7 @@ pub(super) struct StoredChatMessage {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Chat {
     pub(super) subject: Arc<str>,
+    /// The messages and notes, oldest first.
     pub(super) said: Vec<StoredChatMessage>,
     /// The last message that each side has read, in that side's numbering.
     read_by_client: u32,
@@ -87,8 +87,8 @@ impl Chat {
     pub(super) fn is_repeated(&self, new: &StoredChatMessage) -> bool {
         let last = self.said.iter().rfind(|message| message.side == new.side);
         last.is_some_and(|last| {
-            let is_soon = new.at.0.millis_since(last.at.0) < REPEATED_MS;
-            is_soon && last.by == new.by && last.text == new.text
+            let is_recent = new.at.0.millis_since(last.at.0) < DUPLICATE_WINDOW_MS;
+            is_recent && last.by == new.by && last.text == new.text
         })
     }
 }
@@ -141,9 +141,9 @@ mod tests {
         }
         assert_eq!(subject("one\ntwo").as_deref(), Ok("one two"));
         for empty in ["", " \r\n\t", "\0"] {
-            message(empty).expect_err("nothing to read");
+            message(empty).expect_err("empty after normalising");
         }
-        message(&"ü".repeat(MESSAGE_BYTES_MAX / 2)).expect("as long as it may be");
+        message(&"ü".repeat(MESSAGE_BYTES_MAX / 2)).expect("exactly at the limit");
         let rejection = message(&"x".repeat(MESSAGE_BYTES_MAX + 1)).expect_err("too long");
         assert_eq!(
             rejection.to_string(),

@@ -7,11 +7,11 @@ use uuid::Uuid;
 use super::chat::{StoredChatMessage, message};
 use super::messages::{Done, MESSAGES_MAX, MarkRead, Rejection};
 use super::request::{ChatSide, RequestStatus};
-use super::work::Work;
+use super::work::DeskWriter;
 use crate::feature_level::LEVEL_TERMS;
 use crate::ids::Actor;
 
-impl Work<'_, '_> {
+impl DeskWriter<'_, '_> {
     /// Adds a message to a request, or an internal note if `is_note`.
     pub(super) fn write(
         &mut self,
@@ -48,11 +48,11 @@ impl Work<'_, '_> {
         if stored.request.status.is_over() {
             return Err(Rejection::RequestEnded {});
         }
-        let same = match is_note {
+        let count = match is_note {
             true => stored.request.notes,
             false => stored.request.messages,
         };
-        if same as usize >= MESSAGES_MAX {
+        if count as usize >= MESSAGES_MAX {
             return Err(Rejection::ChatFull {});
         }
         let client = (side == ChatSide::Client).then_some(by.user);
@@ -62,7 +62,7 @@ impl Work<'_, '_> {
             ChatSide::Client if stored.request.status != RequestStatus::New => {
                 self.change_status(&mut stored, RequestStatus::Open);
             }
-            ChatSide::Desk => self.answer(&mut stored, by.user),
+            ChatSide::Desk => self.record_reply(&mut stored, by.user),
             ChatSide::Client | ChatSide::Note => {}
         }
         let position = stored.chat.position(reader);

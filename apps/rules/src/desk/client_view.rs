@@ -22,18 +22,18 @@ const REQUESTS_LISTED_MAX: usize = 100;
 
 impl DeskSpace {
     /// Stores the current state of one of a user's requests.
-    pub(super) fn keep_own(&mut self, context: Context, user: UserId, own: OwnRequest) {
-        let person = self.person(user);
-        let requests = &mut person.requests;
-        let mut known = requests.iter_mut().rev();
-        let known = known.find(|known| known.request_id == own.request_id);
+    pub(super) fn update_copy(&mut self, context: Context, user: UserId, own: OwnRequest) {
+        let entry = self.entry(user);
+        let requests = &mut entry.requests;
+        let mut copy = requests.iter_mut().rev();
+        let copy = copy.find(|copy| copy.request_id == own.request_id);
         // Notify only of the first unread reply.
-        let is_answered = own.unread > 0 && known.as_ref().is_none_or(|known| known.unread == 0);
-        match known {
-            Some(known) => *known = own,
+        let is_answered = own.unread > 0 && copy.as_ref().is_none_or(|copy| copy.unread == 0);
+        match copy {
+            Some(copy) => *copy = own,
             None => {
                 if requests.len() >= REQUESTS_LISTED_MAX {
-                    let ended = requests.iter().position(|known| !known.status.is_open());
+                    let ended = requests.iter().position(|copy| !copy.status.is_open());
                     requests.remove(ended.unwrap_or(0));
                 }
                 requests.push_back(own);
@@ -59,23 +59,21 @@ impl DeskSpace {
         desk_id: Uuid,
         stored_at: Moment,
     ) {
-        let person = self.person(user);
+        let entry = self.entry(user);
         // The user was erased while the desk's message was in transit.
-        let is_late = person.forgotten_at.is_some_and(|at| stored_at.0 <= at);
-        if person.desks.insert(desk_id) && is_late {
+        let is_late = entry.forgotten_at.is_some_and(|at| stored_at.0 <= at);
+        if entry.desks.insert(desk_id) && is_late {
             write(context, (user.0, desk_id), Notice::Forget {});
         }
     }
 
     /// Drops the copy of an archived request, and the user's entry if erasure does not need it.
-    pub(super) fn drop_own(&mut self, user: UserId, request_id: Uuid) {
-        let person = self.person(user);
-        person
-            .requests
-            .retain(|known| known.request_id != request_id);
-        person.requests.shrink_to_fit();
-        let has_other_desks = person.desks.iter().any(|desk_id| *desk_id != DESK_ID);
-        if person.requests.is_empty() && !has_other_desks && person.forgotten_at.is_none() {
+    pub(super) fn drop_copy(&mut self, user: UserId, request_id: Uuid) {
+        let entry = self.entry(user);
+        entry.requests.retain(|copy| copy.request_id != request_id);
+        entry.requests.shrink_to_fit();
+        let has_other_desks = entry.desks.iter().any(|desk_id| *desk_id != DESK_ID);
+        if entry.requests.is_empty() && !has_other_desks && entry.forgotten_at.is_none() {
             let slot = self.slots.get_mut(Slot::of(user.0));
             remove_and_free(&mut slot.people, &user);
             if slot.people.is_empty() && slot.desks.is_empty() {
@@ -85,11 +83,11 @@ impl DeskSpace {
     }
 
     /// Restores the copy of a reloaded request, if the list has room.
-    pub(super) fn restore_own(&mut self, user: UserId, own: OwnRequest) {
-        let requests = &mut self.person(user).requests;
+    pub(super) fn restore_copy(&mut self, user: UserId, own: OwnRequest) {
+        let requests = &mut self.entry(user).requests;
         if requests.len() < REQUESTS_LISTED_MAX {
             let is_newer =
-                |known: &OwnRequest| (known.filed_at, known.number) > (own.filed_at, own.number);
+                |copy: &OwnRequest| (copy.filed_at, copy.number) > (own.filed_at, own.number);
             let place = requests.iter().position(is_newer);
             requests.insert(place.unwrap_or(requests.len()), own);
         }
@@ -100,9 +98,9 @@ impl DeskSpace {
         if context.feature_level() < LEVEL_DESK {
             return;
         }
-        let person = self.person(user);
-        person.forgotten_at = Some(context.now());
-        let mut desks = person.desks.clone();
+        let entry = self.entry(user);
+        entry.forgotten_at = Some(context.now());
+        let mut desks = entry.desks.clone();
         // The user keeps no trace of their archived requests at the default desk.
         desks.extend((context.feature_level() >= LEVEL_LEAN).then_some(DESK_ID));
         for desk_id in desks {
@@ -114,12 +112,12 @@ impl DeskSpace {
     #[must_use]
     pub fn own(&self, user: UserId) -> Vec<OwnRequest> {
         let slot = self.slots.get(Slot::of(user.0));
-        let person = slot.and_then(|slot| slot.people.get(&user));
-        let requests = person.into_iter().flat_map(|person| &person.0.requests);
+        let entry = slot.and_then(|slot| slot.people.get(&user));
+        let requests = entry.into_iter().flat_map(|entry| &entry.0.requests);
         requests.rev().copied().collect()
     }
 
-    fn person(&mut self, user: UserId) -> &mut OwnRequests {
+    fn entry(&mut self, user: UserId) -> &mut OwnRequests {
         let slot = self.slots.get_mut(Slot::of(user.0));
         &mut Arc::make_mut(slot.people.entry(user).or_default()).0
     }

@@ -66,11 +66,13 @@ impl DeskExcerpt {
                 )
             }
             Some(&(StaffQuery::Figures(query), _)) => {
-                let oldest = desk.filed().saturating_sub(REQUESTS_COUNTED_MAX as u32);
+                let oldest = desk
+                    .filed_count()
+                    .saturating_sub(REQUESTS_COUNTED_MAX as u32);
                 let is_recent =
                     |block: &ArchivedBlock| days_ago(block.last_filed_at, query).is_some();
                 let (packs, samples) = (
-                    packs_between(oldest, desk.filed(), &is_recent),
+                    packs_between(oldest, desk.filed_count(), &is_recent),
                     samples(desk, query),
                 );
                 (
@@ -85,7 +87,7 @@ impl DeskExcerpt {
         };
         Self {
             desk_id,
-            config: desk.rules.clone(),
+            config: desk.config.clone(),
             partial,
             packs,
         }

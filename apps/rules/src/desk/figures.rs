@@ -81,13 +81,13 @@ pub(super) fn samples(desk: &Desk, query: FiguresQuery) -> Vec<Sample> {
 }
 
 /// The 50th and 90th percentiles, by nearest rank.
-fn times(mut all: Vec<u32>) -> Option<Times> {
-    all.sort_unstable();
-    let within = |hundredths: usize| {
-        let rank = (all.len() * hundredths).div_ceil(100);
-        all.get(rank.checked_sub(1)?).copied()
+fn percentiles(mut seconds: Vec<u32>) -> Option<Times> {
+    seconds.sort_unstable();
+    let percentile = |percent: usize| {
+        let rank = (seconds.len() * percent).div_ceil(100);
+        seconds.get(rank.checked_sub(1)?).copied()
     };
-    let (p50, p90) = (within(50)?, within(90)?);
+    let (p50, p90) = (percentile(50)?, percentile(90)?);
     Some(Times { p50, p90 })
 }
 
@@ -114,15 +114,15 @@ pub(super) fn figures(config: &DeskConfig, query: FiguresQuery, recent: &[Sample
         filed: tally.filed,
         answered: tally.answered_s.len() as u32,
         solved: tally.solved_s.len() as u32,
-        first_answer_s: times(tally.answered_s),
-        solution_s: times(tally.solved_s),
+        first_answer_s: percentiles(tally.answered_s),
+        solution_s: percentiles(tally.solved_s),
     });
     let staff = staff.into_iter().map(|(user, tally)| StaffFigures {
         user,
         name: config.name_of(user),
         answered: tally.answered_s.len() as u32,
         solved: tally.solved_s.len() as u32,
-        first_answer_s: times(tally.answered_s),
+        first_answer_s: percentiles(tally.answered_s),
     });
     DeskFigures {
         days: days.collect(),

@@ -13,11 +13,11 @@ use crate::ids::UserId;
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(super) struct DeskIndex {
     /// Each member's open requests. `None` has those that were never assigned.
-    pub(super) held: BTreeMap<Option<UserId>, MemberLoad>,
+    pub(super) assigned: BTreeMap<Option<UserId>, MemberLoad>,
     /// Open requests whose clients are waiting for an answer.
     pub(super) unanswered: BTreeSet<u32>,
-    /// The assigned, unanswered requests whose member has not begun to answer, by the time since which the member could have.
-    pub(super) not_begun: BTreeSet<(Timestamp, u32)>,
+    /// The assigned, unanswered requests whose assignee has not replied yet, by the start of the reply timeout.
+    pub(super) awaiting_reply: BTreeSet<(Timestamp, u32)>,
     /// Solved requests, by the time at which they are closed.
     pub(super) closing: BTreeSet<(Timestamp, u32)>,
     /// Ended requests, by the time at which their texts are deleted.
@@ -40,18 +40,17 @@ pub(super) struct MemberLoad {
     pub(super) movable: BTreeSet<(u8, Reverse<u32>)>,
 }
 
-/// Whether to insert into a set or remove from it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum SetOperation {
-    In,
-    Out,
+    Insert,
+    Remove,
 }
 
 impl SetOperation {
-    fn put<T: Ord>(self, set: &mut BTreeSet<T>, one: T) {
+    fn apply<T: Ord>(self, set: &mut BTreeSet<T>, value: T) {
         match self {
-            Self::In => set.insert(one),
-            Self::Out => set.remove(&one),
+            Self::Insert => set.insert(value),
+            Self::Remove => set.remove(&value),
         };
     }
 }
@@ -72,62 +71,62 @@ impl DeskIndex {
     }
 
     pub(super) fn add(&mut self, stored: &StoredRequest) {
-        self.put(SetOperation::In, stored);
+        self.apply(SetOperation::Insert, stored);
         self.text_bytes += stored.text_size();
         if !stored.request.status.is_over() {
             self.open_text_bytes += stored.text_size();
         }
         if stored.request.status.is_open() {
-            self.held_mut(stored).load += u32::from(stored.request.weight);
+            self.member_load_mut(stored).load += u32::from(stored.request.weight);
         }
     }
 
     /// Removes a request's old state, before its new state is added.
     pub(super) fn remove(&mut self, stored: &StoredRequest) {
-        self.put(SetOperation::Out, stored);
+        self.apply(SetOperation::Remove, stored);
         self.text_bytes -= stored.text_size();
         if !stored.request.status.is_over() {
             self.open_text_bytes -= stored.text_size();
         }
         if stored.request.status.is_open() {
-            let held = self.held_mut(stored);
-            held.load -= u32::from(stored.request.weight);
-            if held.requests.is_empty() {
-                self.held.remove(&stored.request.assigned_to);
+            let assigned = self.member_load_mut(stored);
+            assigned.load -= u32::from(stored.request.weight);
+            if assigned.requests.is_empty() {
+                self.assigned.remove(&stored.request.assigned_to);
             }
         }
     }
 
-    fn held_mut(&mut self, stored: &StoredRequest) -> &mut MemberLoad {
-        self.held.entry(stored.request.assigned_to).or_default()
+    fn member_load_mut(&mut self, stored: &StoredRequest) -> &mut MemberLoad {
+        self.assigned.entry(stored.request.assigned_to).or_default()
     }
 
-    fn put(&mut self, way: SetOperation, stored: &StoredRequest) {
+    fn apply(&mut self, operation: SetOperation, stored: &StoredRequest) {
         let request = &stored.request;
         let number = request.number;
         if !stored.chat.said.is_empty() {
-            way.put(&mut self.with_texts, (request.client, number));
+            operation.apply(&mut self.with_texts, (request.client, number));
         }
         match (request.status, stored.due) {
-            (RequestStatus::Solved, Some(due)) => way.put(&mut self.closing, (due, number)),
+            (RequestStatus::Solved, Some(due)) => operation.apply(&mut self.closing, (due, number)),
             (status, Some(due)) if status.is_over() => {
-                way.put(&mut self.text_expiries, (due, number))
+                operation.apply(&mut self.text_expiries, (due, number))
             }
             _ => {}
         }
         if !request.status.is_open() {
             return;
         }
-        let held = self.held_mut(stored);
-        way.put(&mut held.requests, number);
-        let is_chosen = request.why.is_some_and(|why| why.by.is_some());
-        if !stored.is_begun && !is_chosen {
-            way.put(&mut held.movable, (request.weight, Reverse(number)));
+        let assigned = self.member_load_mut(stored);
+        operation.apply(&mut assigned.requests, number);
+        let is_manual = request.why.is_some_and(|why| why.by.is_some());
+        if !stored.is_begun && !is_manual {
+            operation.apply(&mut assigned.movable, (request.weight, Reverse(number)));
         }
         if let Some(since) = request.waits_since {
-            way.put(&mut self.unanswered, number);
+            operation.apply(&mut self.unanswered, number);
             if let Some(at) = request.assigned_at.filter(|_| !stored.is_begun) {
-                way.put(&mut self.not_begun, (at.max(since).0, number));
+                operation.apply(&mut self.awaiting_reply, (at.max(since).0, number));
             }
         }
     }

@@ -18,7 +18,7 @@ use super::messages::{
 use super::request::{AboutKind, ChatSide, DeskRequest, RequestStatus};
 use super::retention::TEXTS_KEPT_MS;
 use super::state::StoredRequest;
-use super::work::{PAUSE_MS, Work};
+use super::work::{DeskWriter, RETRY_DELAY_MS};
 use crate::feature_level::LEVEL_TERMS;
 use crate::ids::{Actor, UserId};
 
@@ -26,9 +26,8 @@ const HOUR_MS: u64 = 3_600_000;
 /// Maximum requests of a desk in memory, because restoring a snapshot reads them all at once. Archived requests do not count.
 pub const REQUESTS_MAX: usize = 250_000;
 
-impl Work<'_, '_> {
-    /// Files a new request.
-    pub(super) fn file(
+impl DeskWriter<'_, '_> {
+    pub(super) fn file_request(
         &mut self,
         client: UserId,
         command: &FileRequest,
@@ -36,7 +35,7 @@ impl Work<'_, '_> {
         let now = self.context.now();
         let number = self
             .desk
-            .filed()
+            .filed_count()
             .checked_add(1)
             .ok_or(Rejection::DeskFull {})?;
         let chat_message = StoredChatMessage {
@@ -49,7 +48,7 @@ impl Work<'_, '_> {
         let own = self.index.with_texts_of(client);
         let own = own.filter_map(|number| self.desk.by_number(number));
         let own: Vec<&StoredRequest> = own.collect();
-        let is_same = |stored: &&&StoredRequest| {
+        let is_duplicate = |stored: &&&StoredRequest| {
             let is_open = stored.request.status.is_open();
             let is_same_matter = self.context.feature_level() < LEVEL_TERMS
                 || (stored.request.about == command.about && stored.request.messages == 1);
@@ -58,8 +57,8 @@ impl Work<'_, '_> {
                 && stored.chat.subject == subject
                 && stored.chat.is_repeated(&chat_message)
         };
-        if let Some(same) = own.last().filter(is_same) {
-            return Ok(Done::Own(same.own()));
+        if let Some(duplicate) = own.last().filter(is_duplicate) {
+            return Ok(Done::Own(duplicate.client_view()));
         }
         let open = own.iter().filter(|stored| stored.request.status.is_open());
         if open.count() >= REQUESTS_OPEN_MAX {
@@ -71,7 +70,7 @@ impl Work<'_, '_> {
         let bytes = chat_message.text.len() + subject.len();
         self.make_room(Some(client), bytes)?;
         let kind = command.about.map_or(AboutKind::Other, |about| about.kind);
-        let weight = self.desk.rules.weights.get(&kind);
+        let weight = self.desk.config.weights.get(&kind);
         let id = self.context.mint_id().as_u128();
         let request = DeskRequest {
             request_id: Uuid::from_u128(id >> 32 << 32 | u128::from(number)),
@@ -102,7 +101,7 @@ impl Work<'_, '_> {
             due: None,
         };
         stored.add_message(chat_message);
-        let own = stored.own();
+        let own = stored.client_view();
         self.store(stored);
         Ok(Done::Own(own))
     }
@@ -115,13 +114,13 @@ impl Work<'_, '_> {
         if stored.request.status.is_open() {
             self.change_status(&mut stored, RequestStatus::Cancelled);
         }
-        let own = stored.own();
+        let own = stored.client_view();
         self.store(stored);
         Ok(Done::Own(own))
     }
 
     pub(super) fn set_status(&mut self, by: Actor, command: SetStatus) -> Result<Done, Rejection> {
-        let mut stored = self.desk.answered_by(by, command.request_id)?;
+        let mut stored = self.desk.for_staff(by, command.request_id)?;
         if matches!(
             command.status,
             RequestStatus::New | RequestStatus::Cancelled
@@ -140,13 +139,13 @@ impl Work<'_, '_> {
 
     /// Assigns a request manually.
     pub(super) fn assign(&mut self, by: Actor, command: Assign) -> Result<Done, Rejection> {
-        let mut stored = self.desk.answered_by(by, command.request_id)?;
+        let mut stored = self.desk.for_staff(by, command.request_id)?;
         let to = command.to.unwrap_or(by.user);
         let assignee = stored.request.assigned_to;
         let is_taken = stored.is_begun || stored.request.why.is_some_and(|why| why.by.is_some());
-        if self.desk.rules.role(by) != Some(DeskRole::Lead) {
-            let is_others = |user: &UserId| *user != to && self.desk.rules.is_present(*user);
-            match assignee.filter(is_others).filter(|_| is_taken) {
+        if self.desk.config.role(by) != Some(DeskRole::Lead) {
+            let is_colleague = |user: &UserId| *user != to && self.desk.config.is_present(*user);
+            match assignee.filter(is_colleague).filter(|_| is_taken) {
                 _ if to != by.user => return Err(Rejection::NotLead {}),
                 Some(by) => return Err(Rejection::AlreadyTaken { by }),
                 None => {}
@@ -158,7 +157,7 @@ impl Work<'_, '_> {
         if to == stored.request.client {
             return Err(Rejection::Invalid("to: not its client".to_owned()));
         }
-        if !self.desk.rules.is_present(to) {
+        if !self.desk.config.is_present(to) {
             return Err(Rejection::NotPresent {});
         }
         if assignee != Some(to) || !is_taken {
@@ -183,7 +182,7 @@ impl Work<'_, '_> {
         };
         stored.due = match status {
             RequestStatus::Solved => {
-                let hours = self.desk.rules.close_after_hours;
+                let hours = self.desk.config.close_after_hours;
                 Some(now + u64::from(hours) * HOUR_MS)
             }
             status if status.is_over() => Some(now + TEXTS_KEPT_MS),
@@ -192,7 +191,7 @@ impl Work<'_, '_> {
     }
 
     /// Records a reply to the client. A present agent who starts the conversation becomes the assignee.
-    pub(super) fn answer(&mut self, stored: &mut StoredRequest, by: UserId) {
+    pub(super) fn record_reply(&mut self, stored: &mut StoredRequest, by: UserId) {
         let now = self.context.now();
         stored.request.answered_at.get_or_insert(now.into());
         stored.request.waits_since = None;
@@ -203,7 +202,7 @@ impl Work<'_, '_> {
             stored.request.status = RequestStatus::Open;
         }
         let is_assignee = stored.request.assigned_to == Some(by);
-        if !is_assignee && !stored.is_begun && self.desk.rules.is_present(by) {
+        if !is_assignee && !stored.is_begun && self.desk.config.is_present(by) {
             self.assign_to(stored, by, Some(by));
         }
         stored.is_begun |= stored.request.assigned_to == Some(by);
@@ -217,10 +216,9 @@ impl Work<'_, '_> {
         }
     }
 
-    /// Postpones a request's timer briefly.
     pub(super) fn postpone_timer(&mut self, number: u32) {
         if let Some(mut stored) = self.desk.by_number(number).cloned() {
-            stored.due = Some(self.context.now() + PAUSE_MS);
+            stored.due = Some(self.context.now() + RETRY_DELAY_MS);
             self.store(stored);
         }
     }

@@ -1,4 +1,4 @@
-//! A desk's commands, replies and change events; `questions` has its queries. These types are also the clients' wire format.
+//! A desk's commands, replies and change events; `queries` has its queries. These types are also the clients' wire format.
 
 use std::collections::BTreeMap;
 
@@ -10,6 +10,7 @@ pub use super::queries::*;
 pub use super::receivers::{WEBHOOKS_KEPT_MAX, WebhookKind, WebhookStage, WebhookStatus};
 pub use super::request::*;
 pub use super::settings::*;
+use crate::common::named::is_default;
 use crate::common::requests::commands;
 use crate::domain::message::{self, ChangeKind, RecordKey, rejections};
 use crate::feature_level::{LEVEL_DESK, LEVEL_LEAN, LEVEL_REPAIRS};
@@ -174,20 +175,12 @@ pub struct RefundRequest {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub tickets: Option<Vec<TicketId>>,
     /// Whether to refund into the buyer's wallet instead of the original payment method.
-    #[serde(default, skip_serializing_if = "is_false")]
+    #[serde(default, skip_serializing_if = "is_default")]
     pub to_wallet: bool,
     /// Earlier user IDs of the client's account. The gateway overwrites this field, and fills it since feature level 17.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(skip)]
     pub client_moved_in: Vec<UserId>,
-}
-
-#[expect(
-    clippy::trivially_copy_pass_by_ref,
-    reason = "serde passes a reference"
-)]
-const fn is_false(value: &bool) -> bool {
-    !*value
 }
 
 /// Change a desk's settings. Omitted fields are unchanged. A manager creates another desk by passing a new ID.
@@ -288,21 +281,21 @@ impl DeskCommand {
 
 impl message::Command for DeskCommand {
     fn entity(&self, _: UserId) -> Uuid {
-        let named = match self {
-            Self::File(order) => order.desk_id,
-            Self::Cancel(order) => order.desk_id,
-            Self::Write(order) => order.desk_id,
-            Self::Note(order) => order.desk_id,
-            Self::MarkRead(order) => order.desk_id,
-            Self::BePresent(order) => order.desk_id,
-            Self::SetStatus(order) => order.desk_id,
-            Self::Assign(order) => order.desk_id,
-            Self::Refund(order) => order.desk_id,
-            Self::SetDesk(order) => order.desk_id,
-            Self::SetReceivers(order) => order.desk_id,
-            Self::SendAgain(order) => order.desk_id,
+        let desk_id = match self {
+            Self::File(command) => command.desk_id,
+            Self::Cancel(command) => command.desk_id,
+            Self::Write(command) => command.desk_id,
+            Self::Note(command) => command.desk_id,
+            Self::MarkRead(command) => command.desk_id,
+            Self::BePresent(command) => command.desk_id,
+            Self::SetStatus(command) => command.desk_id,
+            Self::Assign(command) => command.desk_id,
+            Self::Refund(command) => command.desk_id,
+            Self::SetDesk(command) => command.desk_id,
+            Self::SetReceivers(command) => command.desk_id,
+            Self::SendAgain(command) => command.desk_id,
         };
-        named.unwrap_or(DESK_ID)
+        desk_id.unwrap_or(DESK_ID)
     }
 
     fn since(&self) -> u16 {
@@ -435,8 +428,8 @@ impl message::ChangeEvent for Change {
         let desk = |desk_id| (TOPIC, desk_id);
         match self {
             Self::Changed(RequestChanged { request }) => {
-                let but = Some(request.client);
-                ChangeKind::for_staff("request_changed", desk(request.desk_id), but)
+                let except = Some(request.client);
+                ChangeKind::for_staff("request_changed", desk(request.desk_id), except)
             }
             Self::OwnChanged(changed) => ChangeKind::personal("own_request_changed", changed.user),
             Self::Present(changed) => {

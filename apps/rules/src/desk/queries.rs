@@ -28,7 +28,7 @@ pub enum Query {
         #[serde(with = "crate::ids::with_roles")]
         by: Actor,
     },
-    /// How full a desk is. Gateways ask it from feature level 17 on, to keep room for customers and staff.
+    /// How full a desk is. Gateways query it from feature level 17 on, to keep room for customers and staff.
     Usage {
         /// The desk; one that does not exist is empty.
         desk_id: Uuid,
@@ -55,7 +55,7 @@ pub enum StaffQuery {
 
 impl message::Query for Query {
     fn entity(&self, _: UserId) -> Uuid {
-        let named = match self {
+        let desk_id = match self {
             Self::Own { user } => Some(user.0),
             Self::Usage { desk_id } | Self::Excerpt { desk_id, .. } => Some(*desk_id),
             Self::Staffed { asked: query, .. } => match query {
@@ -66,12 +66,12 @@ impl message::Query for Query {
                 StaffQuery::Figures(query) => query.desk_id,
             },
         };
-        named.unwrap_or(DESK_ID)
+        desk_id.unwrap_or(DESK_ID)
     }
 
-    fn set_caller(&mut self, asker: Actor) {
+    fn set_caller(&mut self, caller: Actor) {
         if let Self::Staffed { by, .. } = self {
-            *by = asker;
+            *by = caller;
         }
     }
 }
@@ -82,8 +82,7 @@ macro_rules! staff_queries {
             type Wrapper = Query;
 
             fn wrapped(self) -> Query {
-                let nobody = Actor::new(UserId(Uuid::nil()), false);
-                Query::Staffed { asked: StaffQuery::$Name(self), by: nobody }
+                Query::Staffed { asked: StaffQuery::$Name(self), by: Actor::NOBODY }
             }
         })*
     };

@@ -1,4 +1,4 @@
-//! A webhook receiver and its queue of signals, which are delivered in order, one at a time.
+//! A webhook receiver and its queue of webhooks, which are delivered in order, one at a time.
 
 use std::collections::VecDeque;
 use std::fmt::Write as _;
@@ -13,13 +13,13 @@ use crate::LEVEL_ACCESS;
 use crate::desk::webhook::{Webhook, WebhookOutcome};
 use crate::moment::Moment;
 
-/// How many signals a receiver keeps. Older ones are dropped, even if they were not sent.
+/// How many webhooks a receiver keeps. Older ones are dropped, even if they were not sent.
 pub const WEBHOOKS_KEPT_MAX: usize = 10_000;
 /// The stored length of the reason for a failed delivery.
 const REASON_BYTES_MAX: usize = 300;
 /// The HTTP status by which a receiver asks for no more webhooks (Standard Webhooks).
 const GONE: u16 = 410;
-/// Shown with the signal that disabled its receiver.
+/// Shown with the webhook that disabled its receiver.
 const DISABLED: &str = "it answers 410 Gone, so later signals wait: send this one again, or save the receivers, to resume";
 
 /// The change of status that a webhook reports.
@@ -100,28 +100,27 @@ pub struct WebhookStatus {
     pub reason: Option<String>,
 }
 
-/// A signal with its request body.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct QueuedWebhook {
     pub(super) now: WebhookStatus,
     body: Arc<str>,
 }
 
-/// A receiver and its recent signals.
+/// A receiver and its recent webhooks.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct ReceiverState {
     pub(super) id: Uuid,
     pub(super) name: String,
     pub(super) url: String,
-    /// The number of the newest signal.
+    /// The number of the newest webhook.
     told: u64,
-    /// The signal that is being sent. The next one waits for it, even if it has been dropped from `signals` for its age.
+    /// The webhook that is being sent. The next one waits for it, even if it has been dropped from `signals` for its age.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     under_way: Option<u64>,
-    /// Set by a 410. Signals are still queued, but none is sent.
+    /// Set by a 410. Webhooks are still queued, but none is sent.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(super) is_disabled: bool,
-    /// The oldest first.
+    /// The webhooks, oldest first.
     pub(super) signals: VecDeque<QueuedWebhook>,
 }
 
@@ -138,8 +137,8 @@ impl ReceiverState {
         }
     }
 
-    /// Changes the URL. The signal that was under way is sent again, to the new URL.
-    pub(super) fn move_to(&mut self, url: String) {
+    /// Changes the URL. The webhook that was in flight is sent again, to the new URL.
+    pub(super) fn set_url(&mut self, url: String) {
         self.url = url;
         self.under_way = None;
     }
@@ -165,7 +164,7 @@ impl ReceiverState {
         self.signals.push_back(QueuedWebhook { now, body });
     }
 
-    /// The next signal to send, unless one is under way or the receiver is disabled.
+    /// The next webhook to send, unless one is in flight or the receiver is disabled.
     pub(super) fn next(&self) -> Option<Webhook> {
         if self.under_way.is_some() || self.is_disabled {
             return None;
@@ -182,22 +181,22 @@ impl ReceiverState {
         })
     }
 
-    pub(super) fn begin(&mut self, number: u64) {
+    pub(super) fn mark_in_flight(&mut self, number: u64) {
         self.under_way = Some(number);
     }
 
-    /// Records a signal's outcome, which is `None` if an operator dropped the job. Returns whether it was the signal under way.
+    /// Records a delivery's outcome, which is `None` if an operator dropped the job. Returns whether it was the one in flight.
     pub(super) fn finish(
         &mut self,
         number: u64,
         mut outcome: Option<WebhookOutcome>,
-        rules: u16,
+        feature_level: u16,
     ) -> bool {
         if self.under_way != Some(number) {
             return false;
         }
         self.under_way = None;
-        if rules >= LEVEL_ACCESS
+        if feature_level >= LEVEL_ACCESS
             && let Some(WebhookOutcome::Refused {
                 status: Some(GONE),
                 reason,
@@ -219,7 +218,7 @@ impl ReceiverState {
         true
     }
 
-    /// Queues a failed signal again, and enables the receiver.
+    /// Queues a failed webhook again, and enables the receiver.
     pub(super) fn retry(&mut self, number: u64) -> Option<WebhookStatus> {
         let now = &mut self.webhook_mut(number)?.now;
         if now.stage != WebhookStage::GivenUp {

@@ -7,7 +7,7 @@ use super::chat::StoredChatMessage;
 use super::messages::{Done, MESSAGES_MAX, REFUNDS_MAX, RefundRequest, Rejection};
 use super::request::{ChatSide, RequestStatus};
 use super::state::StoredRequest;
-use super::work::Work;
+use super::work::DeskWriter;
 use crate::feature_level::{LEVEL_ACCESS, LEVEL_BUDGETS};
 use crate::ids::Actor;
 use crate::messages::write;
@@ -16,12 +16,12 @@ use crate::ticketing::order::desk_refunds::{
 };
 use crate::ticketing::order::messages::{ForRequest, RefundDetail, RefundStage};
 
-impl Work<'_, '_> {
-    /// Sends a refund order to the event.
+impl DeskWriter<'_, '_> {
+    /// Sends a refund request to the event.
     pub(super) fn refund(&mut self, by: Actor, command: RefundRequest) -> Result<Done, Rejection> {
-        let stored = self.desk.answered_by(by, command.request_id)?;
-        let names_any = command.tickets.as_ref().is_some_and(|ids| !ids.is_empty());
-        if command.order_id.is_none() && !names_any {
+        let stored = self.desk.for_staff(by, command.request_id)?;
+        let has_tickets = command.tickets.as_ref().is_some_and(|ids| !ids.is_empty());
+        if command.order_id.is_none() && !has_tickets {
             return Err(Rejection::Invalid("order_id: or some tickets".to_owned()));
         }
         if stored.request.refunds.len() >= REFUNDS_MAX {
@@ -62,21 +62,21 @@ impl Work<'_, '_> {
             }
             RefundOutcome::Stands(refund) => {
                 let refunds = &mut stored.request.refunds;
-                let place = refunds
+                let index = refunds
                     .iter()
                     .position(|known| known.order_id == refund.order_id);
-                let before = place.map(|place| refunds.swap_remove(place));
+                let before = index.map(|index| refunds.swap_remove(index));
                 refunds.push(refund);
                 let has_failed = |refund: &RequestRefund| refund.stage == RefundStage::Failed;
                 let had_failed = before.as_ref().is_some_and(has_failed);
                 let is_done = refunds.iter().all(RequestRefund::is_on_its_way);
                 if has_failed(&refund) && !had_failed {
-                    let why = match refund.detail {
+                    let reason = match refund.detail {
                         Some(RefundDetail::CameBack) => "the buyer's bank sent it back",
                         _ => "it could not be sent",
                     };
                     let (money, order_id) = (refund.money, refund.order_id);
-                    let text = format!("{money} of order {order_id} did not go back: {why}.");
+                    let text = format!("{money} of order {order_id} did not go back: {reason}.");
                     self.reopen(&mut stored, &text);
                 } else if is_done && stored.request.status.is_open() {
                     self.change_status(&mut stored, RequestStatus::Solved);
@@ -87,12 +87,12 @@ impl Work<'_, '_> {
     }
 
     /// Reopens a request, also one that has ended, and adds a note with the reason.
-    fn reopen(&self, stored: &mut StoredRequest, why: &str) {
+    fn reopen(&self, stored: &mut StoredRequest, reason: &str) {
         let note = StoredChatMessage {
             side: ChatSide::Note,
             at: self.context.now().into(),
             by: None,
-            text: why.into(),
+            text: reason.into(),
         };
         // Refunds work on a full desk and can be repeated, so their notes need a limit of their own.
         let has_room =

@@ -23,7 +23,7 @@ impl RequestsQuery {
     /// The number at which the page starts.
     pub(super) fn newest(&self, desk: &Desk) -> u32 {
         let before = self.before.map(|before| before.saturating_sub(1));
-        desk.filed().min(before.unwrap_or(u32::MAX))
+        desk.filed_count().min(before.unwrap_or(u32::MAX))
     }
 }
 

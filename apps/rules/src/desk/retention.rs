@@ -7,7 +7,7 @@ use grid_core::Timestamp;
 use super::messages::Rejection;
 use super::request::RequestStatus;
 use super::state::{MESSAGE_OVERHEAD_BYTES, StoredRequest};
-use super::work::Work;
+use super::work::DeskWriter;
 use crate::ids::UserId;
 
 /// How long the texts of an ended request are kept, in ms.
@@ -21,8 +21,7 @@ pub const TEXT_BYTES_OF_PERSON_MAX: u64 = 1 << 20;
 /// Maximum bytes of text per desk. Restoring a snapshot reads them all at once.
 pub const TEXT_BYTES_MAX: u64 = 64 << 20;
 
-impl Work<'_, '_> {
-    /// Deletes the texts of a request.
+impl DeskWriter<'_, '_> {
     pub(super) fn delete_texts(&mut self, number: u32) {
         if let Some(mut stored) = self.desk.by_number(number).cloned() {
             stored.chat = Arc::default();
@@ -47,7 +46,7 @@ impl Work<'_, '_> {
                     .map_or(0, StoredRequest::text_size)
             };
             let (mut count, mut sum) = (own.len(), own.iter().map(size).sum::<u64>() + bytes);
-            let mut going = Vec::new();
+            let mut to_delete = Vec::new();
             for number in own {
                 if count < TEXTS_OF_PERSON_MAX && sum <= TEXT_BYTES_OF_PERSON_MAX {
                     break;
@@ -55,13 +54,13 @@ impl Work<'_, '_> {
                 let stored = self.desk.by_number(number);
                 if let Some(stored) = stored.filter(|stored| stored.request.status.is_over()) {
                     (count, sum) = (count - 1, sum - stored.text_size());
-                    going.push(number);
+                    to_delete.push(number);
                 }
             }
             if sum > TEXT_BYTES_OF_PERSON_MAX {
                 return Err(Rejection::TooMuchText {});
             }
-            for number in going {
+            for number in to_delete {
                 self.delete_texts(number);
             }
         }

@@ -10,7 +10,7 @@ use super::assignment::{Due, IndexedDesk};
 use super::index::DeskIndex;
 use super::messages::{DESK_ID, DeskCommand, Done, Notice, Rejection};
 use super::state::{Desk, DeskSlot};
-use super::work::Work;
+use super::work::DeskWriter;
 use crate::common::deadlines::{Deadlines, scheduled_by};
 use crate::common::slots::{SlotState as _, SlotsView, bytes_in, ids_in};
 use crate::common::weight::{times, weigh};
@@ -47,7 +47,7 @@ impl DeskSpace {
             return 0;
         };
         let webhooks = desk.receivers.iter().map(|receiver| receiver.signals.len());
-        weigh(&desk.rules)
+        weigh(&desk.config)
             + index.text_bytes
             + times(desk.requests.len(), REQUEST_BYTES)
             + times(webhooks.sum(), WEBHOOK_BYTES)
@@ -65,16 +65,16 @@ impl DeskSpace {
     ) -> Result<Done, Rejection> {
         let desk_id = command.entity(by.user);
         let is_new = self.desk(desk_id).is_none();
-        let opens = by.is_manager && matches!(command, DeskCommand::SetDesk(_));
-        if is_new && desk_id != DESK_ID && !opens {
+        let creates = by.is_manager && matches!(command, DeskCommand::SetDesk(_));
+        if is_new && desk_id != DESK_ID && !creates {
             return Err(Rejection::NoDesk {});
         }
         // Presence is accepted even under overload: a member whose presence expired would lose all their conversations.
-        let writes = !matches!(command, DeskCommand::BePresent(_));
-        if writes && !context.may_request() {
+        let sends_messages = !matches!(command, DeskCommand::BePresent(_));
+        if sends_messages && !context.may_request() {
             return Err(Rejection::Busy {});
         }
-        let done = self.work(context, desk_id, |work| work.execute(by, command));
+        let done = self.write(context, desk_id, |writer| writer.execute(by, command));
         if is_new && done.is_err() {
             self.slots.get_mut(Slot::of(desk_id)).desks.remove(&desk_id);
             self.indexes.remove(&desk_id);
@@ -85,9 +85,9 @@ impl DeskSpace {
     /// Handles a cross-partition message between a user and a desk.
     pub(crate) fn deliver(&mut self, context: Context, message: &PartitionMessage, notice: Notice) {
         match notice {
-            Notice::Changed(own) => self.keep_own(context, UserId(message.to), own),
-            Notice::Archived { request_id } => self.drop_own(UserId(message.to), request_id),
-            Notice::Returned(own) => self.restore_own(UserId(message.to), own),
+            Notice::Changed(own) => self.update_copy(context, UserId(message.to), own),
+            Notice::Archived { request_id } => self.drop_copy(UserId(message.to), request_id),
+            Notice::Returned(own) => self.restore_copy(UserId(message.to), own),
             Notice::StaffNamed { at } => {
                 self.remember_desk(context, UserId(message.to), message.from, at)
             }
@@ -104,10 +104,12 @@ impl DeskSpace {
     }
 
     fn erase_staff_name(&mut self, context: Context, desk_id: Uuid, user: UserId) {
-        let name = self.desk(desk_id).and_then(|desk| desk.rules.name_of(user));
+        let name = self
+            .desk(desk_id)
+            .and_then(|desk| desk.config.name_of(user));
         if name.is_some() && context.feature_level() >= LEVEL_REPAIRS {
-            self.work(context, desk_id, |work| {
-                if let Some(member) = work.desk.rules.staff.get_mut(&user) {
+            self.write(context, desk_id, |writer| {
+                if let Some(member) = writer.desk.config.staff.get_mut(&user) {
                     member.name = None;
                 }
             });
@@ -123,7 +125,7 @@ impl DeskSpace {
         at: Timestamp,
     ) {
         if self.desk(desk_id).is_some() {
-            self.work(context, desk_id, |work| work.forget(client, at));
+            self.write(context, desk_id, |writer| writer.forget(client, at));
         }
     }
 
@@ -134,7 +136,9 @@ impl DeskSpace {
         message: &PartitionMessage,
         update: DeskRefundUpdate,
     ) {
-        self.work(context, message.to, |work| work.on_refund_update(update));
+        self.write(context, message.to, |writer| {
+            writer.on_refund_update(update)
+        });
     }
 
     /// Records the outcome of a webhook delivery, which is `None` if an operator dropped the job.
@@ -145,8 +149,8 @@ impl DeskSpace {
         webhook: &Webhook,
         outcome: Option<&WebhookOutcome>,
     ) {
-        self.work(context, job.entity, |work| {
-            work.finish_webhook(webhook, outcome.cloned())
+        self.write(context, job.entity, |writer| {
+            writer.finish_webhook(webhook, outcome.cloned())
         });
     }
 
@@ -155,9 +159,9 @@ impl DeskSpace {
         let Some((_, desk_id)) = self.due.first().copied() else {
             return;
         };
-        self.work(context, desk_id, |work| {
-            if let Some((_, due)) = work.indexed().next_due() {
-                work.fire(due);
+        self.write(context, desk_id, |writer| {
+            if let Some((_, due)) = writer.indexed().next_due() {
+                writer.fire(due);
             }
         });
     }
@@ -171,14 +175,14 @@ impl DeskSpace {
         self.indexes.get(&desk_id)
     }
 
-    fn work<T>(
+    fn write<T>(
         &mut self,
         context: Context,
         desk_id: Uuid,
-        action: impl FnOnce(&mut Work<'_, '_>) -> T,
+        action: impl FnOnce(&mut DeskWriter<'_, '_>) -> T,
     ) -> T {
         self.change(desk_id, |desk, index| {
-            action(&mut Work {
+            action(&mut DeskWriter {
                 desk_id,
                 desk,
                 index,
@@ -252,14 +256,16 @@ impl Domain for DeskSpace {
         let mut due = Deadlines::default();
         let slots = self.slots.iter();
         for (desk_id, desk) in slots.flat_map(|(_, slot)| &slot.desks) {
-            let wrong = |problem: &str| Err(format!("desk {desk_id}: {problem}"));
+            let violation = |problem: &str| Err(format!("desk {desk_id}: {problem}"));
             let index = DeskIndex::new(desk);
             if self.indexes.get(desk_id) != Some(&index) {
-                return wrong("the index differs from a recount");
+                return violation("the index differs from a recount");
             }
             let indexed = IndexedDesk::new(desk, &index);
-            if desk.rules.round_at.is_none() && indexed.next_unattended().is_some() {
-                return wrong("a request has no present assignee although an agent is available");
+            if desk.config.round_at.is_none() && indexed.next_unattended().is_some() {
+                return violation(
+                    "a request has no present assignee although an agent is available",
+                );
             }
             due.extend(indexed.next_due().map(|(at, _)| (at, *desk_id)));
         }
@@ -270,40 +276,36 @@ impl Domain for DeskSpace {
     }
 }
 
-impl Work<'_, '_> {
+impl DeskWriter<'_, '_> {
     fn execute(&mut self, by: Actor, command: DeskCommand) -> Result<Done, Rejection> {
         match command {
-            DeskCommand::File(arguments) => self.file(by.user, &arguments),
-            DeskCommand::Cancel(arguments) => self.cancel(by, arguments.request_id),
-            DeskCommand::Write(arguments) => {
-                self.write(by, arguments.request_id, (&arguments.text, false))
-            }
-            DeskCommand::Note(arguments) => {
-                self.write(by, arguments.request_id, (&arguments.text, true))
-            }
-            DeskCommand::MarkRead(arguments) => self.mark_read(by, arguments),
+            DeskCommand::File(args) => self.file_request(by.user, &args),
+            DeskCommand::Cancel(args) => self.cancel(by, args.request_id),
+            DeskCommand::Write(args) => self.write(by, args.request_id, (&args.text, false)),
+            DeskCommand::Note(args) => self.write(by, args.request_id, (&args.text, true)),
+            DeskCommand::MarkRead(args) => self.mark_read(by, args),
             DeskCommand::BePresent(_) if by.lacks_second_factor => Err(Rejection::NotStaff {}),
-            DeskCommand::BePresent(arguments) => self.be_present(by.user, &arguments),
-            DeskCommand::SetStatus(arguments) => self.set_status(by, arguments),
-            DeskCommand::Assign(arguments) => self.assign(by, arguments),
-            DeskCommand::Refund(arguments) => self.refund(by, arguments),
-            DeskCommand::SetDesk(arguments) => self.set_desk(by, arguments),
-            DeskCommand::SetReceivers(arguments) => self.set_receivers(by, arguments),
-            DeskCommand::SendAgain(arguments) => self.send_again(by, arguments),
+            DeskCommand::BePresent(args) => self.set_presence(by.user, &args),
+            DeskCommand::SetStatus(args) => self.set_status(by, args),
+            DeskCommand::Assign(args) => self.assign(by, args),
+            DeskCommand::Refund(args) => self.refund(by, args),
+            DeskCommand::SetDesk(args) => self.set_desk(by, args),
+            DeskCommand::SetReceivers(args) => self.set_receivers(by, args),
+            DeskCommand::SendAgain(args) => self.retry_webhook(by, args),
         }
     }
 
     fn fire(&mut self, due: Due) {
         match due {
             Due::Away(user) => self.mark_away(user),
-            Due::PassOn(number) => self.reassign(number),
+            Due::Reassign(number) => self.reassign(number),
             // Postponed, because there is no room for the message to the client.
-            Due::Close(number) | Due::Fade(number) if !self.context.may_request() => {
+            Due::Close(number) | Due::DeleteTexts(number) if !self.context.may_request() => {
                 self.postpone_timer(number);
             }
             Due::Close(number) => self.close(number),
-            Due::Fade(number) => self.delete_texts(number),
-            Due::Round => self.reassign_batch(),
+            Due::DeleteTexts(number) => self.delete_texts(number),
+            Due::Rebalance => self.reassign_batch(),
         }
     }
 }

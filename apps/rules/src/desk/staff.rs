@@ -10,13 +10,13 @@ use super::messages::{
     PresenceChanged, Rejection, STAFF_MAX, STAFF_NAME_BYTES_MAX, SetDesk, Staff, WEIGHT_MAX,
 };
 use super::state::Member;
-use super::work::Work;
+use super::work::DeskWriter;
 use crate::feature_level::LEVEL_REPAIRS;
 use crate::ids::{Actor, UserId};
 use crate::messages::write;
 
-fn check(rule: &str, holds: bool) -> Result<(), Rejection> {
-    match holds {
+fn check(rule: &str, condition: bool) -> Result<(), Rejection> {
+    match condition {
         true => Ok(()),
         false => Err(Rejection::Invalid(rule.to_owned())),
     }
@@ -28,9 +28,9 @@ fn check_name(name: Option<&str>, bytes_max: usize) -> Result<(), Rejection> {
     check(&rule, name.is_none_or(is_name))
 }
 
-impl Work<'_, '_> {
+impl DeskWriter<'_, '_> {
     /// Starts or renews an agent's presence, or ends it if `for_s` is 0.
-    pub(super) fn be_present(
+    pub(super) fn set_presence(
         &mut self,
         user: UserId,
         command: &BePresent,
@@ -43,7 +43,7 @@ impl Work<'_, '_> {
             for_s <= PRESENT_S_MAX,
         )?;
         let until = self.context.now() + u64::from(for_s) * 1_000;
-        let staff = &mut self.desk.rules.staff;
+        let staff = &mut self.desk.config.staff;
         let member = staff.get_mut(&user).ok_or(Rejection::NotStaff {})?;
         if let Some(name) = name {
             let name = (!name.is_empty()).then(|| name.to_owned());
@@ -75,7 +75,7 @@ impl Work<'_, '_> {
 
     /// Marks an agent as away, so that their requests are reassigned.
     pub(super) fn mark_away(&mut self, user: UserId) {
-        let member = self.desk.rules.staff.get_mut(&user);
+        let member = self.desk.config.staff.get_mut(&user);
         if member.and_then(|member| member.until.take()).is_some() {
             self.emit_presence(user, false);
         }
@@ -88,13 +88,12 @@ impl Work<'_, '_> {
             is_present,
         };
         self.context.emit(Change::Present(changed));
-        self.begin_round();
+        self.schedule_rebalance();
     }
 
-    /// Changes the desk's settings.
     pub(super) fn set_desk(&mut self, by: Actor, command: SetDesk) -> Result<Done, Rejection> {
-        let rules = &self.desk.rules;
-        if rules.role(by) != Some(DeskRole::Lead) {
+        let config = &self.desk.config;
+        if config.role(by) != Some(DeskRole::Lead) {
             return Err(Rejection::NotLead {});
         }
         let name = command.name.as_deref().map(str::trim);
@@ -116,52 +115,51 @@ impl Work<'_, '_> {
         if let Some(staff) = &command.staff {
             self.set_staff(staff)?;
         }
-        let rules = &mut self.desk.rules;
+        let config = &mut self.desk.config;
         if let Some(name) = name {
-            rules.name = (!name.is_empty()).then(|| name.to_owned());
+            config.name = (!name.is_empty()).then(|| name.to_owned());
         }
-        rules.close_after_hours = hours.unwrap_or(rules.close_after_hours);
-        rules.answer_within_minutes = minutes.unwrap_or(rules.answer_within_minutes);
-        rules.weights = command
+        config.close_after_hours = hours.unwrap_or(config.close_after_hours);
+        config.answer_within_minutes = minutes.unwrap_or(config.answer_within_minutes);
+        config.weights = command
             .weights
-            .unwrap_or(std::mem::take(&mut rules.weights));
+            .unwrap_or(std::mem::take(&mut config.weights));
         self.emit_settings(by.user);
-        Ok(Done::Desk(self.desk.rules.settings()))
+        Ok(Done::Desk(self.desk.config.settings()))
     }
 
     fn set_staff(&mut self, staff: &[Staff]) -> Result<(), Rejection> {
-        let wanted: BTreeMap<UserId, DeskRole> =
+        let roles: BTreeMap<UserId, DeskRole> =
             staff.iter().map(|one| (one.user, one.role)).collect();
-        check("staff: everybody once", wanted.len() == staff.len())?;
+        check("staff: everybody once", roles.len() == staff.len())?;
         check(
             &format!("staff: at most {STAFF_MAX}"),
-            wanted.len() <= STAFF_MAX,
+            roles.len() <= STAFF_MAX,
         )?;
-        let known = self.desk.rules.staff.keys().copied();
-        let gone: Vec<UserId> = known.filter(|user| !wanted.contains_key(user)).collect();
-        for user in gone {
+        let current = self.desk.config.staff.keys().copied();
+        let removed: Vec<UserId> = current.filter(|user| !roles.contains_key(user)).collect();
+        for user in removed {
             self.mark_away(user);
-            self.desk.rules.staff.remove(&user);
+            self.desk.config.staff.remove(&user);
         }
-        for (user, role) in wanted {
+        for (user, role) in roles {
             let new = Member {
                 role,
                 until: None,
                 given: 0,
                 name: None,
             };
-            self.desk.rules.staff.entry(user).or_insert(new).role = role;
+            self.desk.config.staff.entry(user).or_insert(new).role = role;
         }
         Ok(())
     }
 
-    /// Emits a change event with the desk's current settings.
     pub(super) fn emit_settings(&mut self, by: UserId) {
         let receivers = self.desk.receivers.iter();
         let set = DeskSet {
             desk_id: self.desk_id,
             by,
-            settings: self.desk.rules.settings(),
+            settings: self.desk.config.settings(),
             receivers: receivers.map(|receiver| receiver.name.clone()).collect(),
         };
         self.context.emit(Change::DeskSet(set));

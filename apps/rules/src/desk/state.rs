@@ -38,7 +38,7 @@ pub(crate) struct DeskSlot {
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct Desk {
-    pub(super) rules: DeskConfig,
+    pub(super) config: DeskConfig,
     /// The requests in memory.
     pub(super) requests: Blocks<StoredRequest>,
     /// By block. The requests of a block that were not over when it was archived are still in `requests`.
@@ -71,7 +71,6 @@ pub(super) struct DeskConfig {
     /// When the next rebalancing round runs.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) round_at: Option<Timestamp>,
-    /// The number of archived requests.
     #[serde(default, skip_serializing_if = "is_default")]
     pub(super) archived_requests: u32,
     /// The number of archived blocks, which follow the receivers in a snapshot.
@@ -166,7 +165,6 @@ pub(super) struct StoredRequest {
 }
 
 impl StoredRequest {
-    /// Adds a message or note.
     pub(super) fn add_message(&mut self, message: StoredChatMessage) {
         self.request.text_bytes += message.text.len() as u32;
         match message.side {
@@ -202,8 +200,7 @@ impl StoredRequest {
         }
     }
 
-    /// The client's view of the request.
-    pub(super) fn own(&self) -> OwnRequest {
+    pub(super) fn client_view(&self) -> OwnRequest {
         let request = &self.request;
         OwnRequest {
             request_id: request.request_id,
@@ -232,8 +229,8 @@ impl Desk {
     }
 
     /// The number of requests ever filed, which is also the newest request's number.
-    pub(super) const fn filed(&self) -> u32 {
-        self.requests.len() as u32 + self.rules.archived_requests
+    pub(super) const fn filed_count(&self) -> u32 {
+        self.requests.len() as u32 + self.config.archived_requests
     }
 
     /// A request and the caller's side in it. A user is always the client in their own request, even if they
@@ -246,13 +243,13 @@ impl Desk {
         let stored = self.request(request_id).ok_or(Rejection::NotFound {})?;
         let side = match stored.request.client == by.user {
             true => Some(ChatSide::Client),
-            false => self.rules.role(by).map(|_| ChatSide::Desk),
+            false => self.config.role(by).map(|_| ChatSide::Desk),
         };
         Ok((stored.clone(), side.ok_or(Rejection::NotFound {})?))
     }
 
     /// A request, provided that the caller is on the desk's side of it.
-    pub(super) fn answered_by(
+    pub(super) fn for_staff(
         &self,
         by: Actor,
         request_id: Uuid,
@@ -280,7 +277,7 @@ impl SlotState for DeskSlot {
         codec::encode_into(&(self.desks.len() as u64, self.people.len() as u64), out)?;
         for (desk_id, desk) in &self.desks {
             let counts = (desk.requests.len() as u64, desk.receivers.len() as u64);
-            codec::encode_into(&(desk_id, Named(&desk.rules), counts), out)?;
+            codec::encode_into(&(desk_id, Named(&desk.config), counts), out)?;
             for stored in desk.requests.iter() {
                 codec::encode_into(&Named(stored), out)?;
             }
@@ -296,16 +293,16 @@ impl SlotState for DeskSlot {
 
     fn decode(bytes: &[u8]) -> Result<(Self, &[u8]), CodecError> {
         let ((desks, people), mut rest): ((u64, u64), _) = codec::decode_prefix(bytes)?;
-        let mut known = Entities::new();
+        let mut decoded = Entities::new();
         for _ in 0..desks {
-            let ((desk_id, Named::<DeskConfig>(rules), (requests, receivers)), after) =
+            let ((desk_id, Named::<DeskConfig>(config), (requests, receivers)), after) =
                 codec::decode_prefix(rest)?;
             let (requests, after) = decode_all::<StoredRequest>(requests, after)?;
             let (receivers, after) = decode_all(receivers, after)?;
             let (archived, after) =
-                decode_all::<ArchivedBlock>(rules.archived_blocks.into(), after)?;
+                decode_all::<ArchivedBlock>(config.archived_blocks.into(), after)?;
             let mut desk = Desk {
-                rules,
+                config,
                 receivers: receivers.into_iter().map(Arc::new).collect(),
                 ..Desk::default()
             };
@@ -315,13 +312,13 @@ impl SlotState for DeskSlot {
             for block in archived {
                 desk.archived.insert(block_of(block.last), Arc::new(block));
             }
-            known.insert(desk_id, Arc::new(desk));
+            decoded.insert(desk_id, Arc::new(desk));
             rest = after;
         }
         let (people, rest) = decode_entities(people, rest)?;
         Ok((
             Self {
-                desks: known,
+                desks: decoded,
                 people,
             },
             rest,

@@ -1,9 +1,8 @@
-//! Sends webhooks to other systems when a request is decided.
+//! Sends webhooks to other systems when a request ends or is reopened.
 //!
 //! ```text
-//!   solved, closed, cancelled, opened again ──► a signal for each receiver ──► outbox job ─► taken ──► the next one
-//!                                                        ▲                        └─► given up ──► the next one
-//!                                                        └──────── SendAgain ◄──────────────┘
+//!   solved, closed, cancelled, reopened ──► a webhook for each receiver ──► outbox job ──► delivered or failed ──► the next one
+//!   SendAgain ──► a failed webhook is queued again
 //! ```
 
 use std::sync::Arc;
@@ -13,20 +12,18 @@ use super::messages::{
 };
 use super::receivers::{ReceiverState, WebhookKind, body};
 use super::request::{DeskRequest, RequestStatus};
-use super::work::{PAUSE_MS, Work};
+use super::work::{DeskWriter, RETRY_DELAY_MS};
 use crate::desk::webhook::{Webhook, WebhookOutcome};
 use crate::ids::Actor;
 use crate::messages::{JobClass, Task, enqueue_job};
 
 /// The maximum number of webhook receivers at a desk.
 pub const RECEIVERS_MAX: usize = 8;
-/// The longest name of a receiver, in bytes.
 const NAME_BYTES_MAX: usize = 100;
-/// The longest address of a receiver, in bytes.
 const URL_BYTES_MAX: usize = 2_000;
 
-impl Work<'_, '_> {
-    /// Queues a webhook for each receiver if a request was decided or reopened.
+impl DeskWriter<'_, '_> {
+    /// Queues a webhook for each receiver if a request was solved, closed, cancelled or reopened.
     pub(super) fn enqueue_webhooks(&mut self, before: RequestStatus, request: &DeskRequest) {
         let Some(kind) = WebhookKind::of(before, request.status) else {
             return;
@@ -39,7 +36,7 @@ impl Work<'_, '_> {
         self.send_waiting();
     }
 
-    /// Creates an outbox job for the next signal of each idle receiver.
+    /// Creates an outbox job for the next webhook of each idle receiver.
     pub(super) fn send_waiting(&mut self) {
         for receiver in &mut self.desk.receivers {
             let Some(next) = receiver.next() else {
@@ -48,21 +45,21 @@ impl Work<'_, '_> {
             let number = next.number;
             if JobClass::Optional.has_room(self.context) {
                 enqueue_job(self.context, self.desk_id, &Task::Signal(next));
-                Arc::make_mut(receiver).begin(number);
+                Arc::make_mut(receiver).mark_in_flight(number);
             } else {
-                let later = self.context.now() + PAUSE_MS;
-                self.desk.rules.round_at.get_or_insert(later);
+                let later = self.context.now() + RETRY_DELAY_MS;
+                self.desk.config.round_at.get_or_insert(later);
             }
         }
     }
 
-    /// Records a signal's outcome, which is `None` if an operator dropped the job.
+    /// Records a delivery's outcome, which is `None` if an operator dropped the job.
     pub(super) fn finish_webhook(&mut self, webhook: &Webhook, outcome: Option<WebhookOutcome>) {
         // The outcome of a delivery to a former URL is ignored.
-        let is_theirs = |receiver: &&mut Arc<ReceiverState>| {
+        let is_target = |receiver: &&mut Arc<ReceiverState>| {
             receiver.id == webhook.receiver && receiver.url == webhook.url
         };
-        let Some(receiver) = self.desk.receivers.iter_mut().find(is_theirs) else {
+        let Some(receiver) = self.desk.receivers.iter_mut().find(is_target) else {
             return;
         };
         if Arc::make_mut(receiver).finish(webhook.number, outcome, self.context.feature_level()) {
@@ -79,34 +76,34 @@ impl Work<'_, '_> {
         if !by.is_manager {
             return Err(Rejection::NotManager {});
         }
-        let wanted = command.receivers;
+        let requested = command.receivers;
         let is_text = |text: &str, bytes_max: usize| {
-            let is_long = text.is_empty() || text.len() > bytes_max;
-            !is_long && !text.contains(|one: char| one.is_control())
+            let has_bad_length = text.is_empty() || text.len() > bytes_max;
+            !has_bad_length && !text.contains(|one: char| one.is_control())
         };
-        let is_right = |one: &Receiver| {
-            let same = wanted.iter().filter(|other| other.name == one.name);
+        let is_valid = |one: &Receiver| {
+            let same = requested.iter().filter(|other| other.name == one.name);
             is_text(&one.name, NAME_BYTES_MAX)
                 && is_text(&one.url, URL_BYTES_MAX)
                 && same.count() == 1
         };
-        if wanted.len() > RECEIVERS_MAX || !wanted.iter().all(is_right) {
+        if requested.len() > RECEIVERS_MAX || !requested.iter().all(is_valid) {
             return Err(Rejection::Invalid(format!(
                 "receivers: at most {RECEIVERS_MAX}, each with an address and a name of its own"
             )));
         }
-        let mut known = std::mem::take(&mut self.desk.receivers);
-        for Receiver { name, url } in wanted {
-            let place = known.iter().position(|receiver| receiver.name == name);
-            let mut receiver = match place {
-                Some(place) => known.swap_remove(place),
+        let mut previous = std::mem::take(&mut self.desk.receivers);
+        for Receiver { name, url } in requested {
+            let index = previous.iter().position(|receiver| receiver.name == name);
+            let mut receiver = match index {
+                Some(index) => previous.swap_remove(index),
                 None => {
                     let id = self.context.mint_id();
                     Arc::new(ReceiverState::new(id, name, url.clone()))
                 }
             };
             if receiver.url != url {
-                Arc::make_mut(&mut receiver).move_to(url);
+                Arc::make_mut(&mut receiver).set_url(url);
             }
             if receiver.is_disabled {
                 Arc::make_mut(&mut receiver).is_disabled = false;
@@ -120,9 +117,13 @@ impl Work<'_, '_> {
         Ok(Done::Receivers(DeskReceivers { receivers }))
     }
 
-    /// Retries a failed signal, before the later ones that wait.
-    pub(super) fn send_again(&mut self, by: Actor, command: SendAgain) -> Result<Done, Rejection> {
-        if self.desk.rules.role(by) != Some(DeskRole::Lead) {
+    /// Retries a failed webhook, before the later ones that wait.
+    pub(super) fn retry_webhook(
+        &mut self,
+        by: Actor,
+        command: SendAgain,
+    ) -> Result<Done, Rejection> {
+        if self.desk.config.role(by) != Some(DeskRole::Lead) {
             return Err(Rejection::NotLead {});
         }
         let mut receivers = self.desk.receivers.iter_mut();

@@ -9,21 +9,21 @@ use crate::messages::{Context, write};
 use uuid::Uuid;
 
 /// Retry delay for work that cannot be done immediately, in ms.
-pub(super) const PAUSE_MS: u64 = 100;
+pub(super) const RETRY_DELAY_MS: u64 = 100;
 
 /// Mutable access to a desk, with its index and the context for emitting changes.
-pub(super) struct Work<'a, 'b> {
+pub(super) struct DeskWriter<'a, 'b> {
     pub(super) desk_id: Uuid,
     pub(super) desk: &'a mut Desk,
     pub(super) index: &'a mut DeskIndex,
     pub(super) context: Context<'a, 'b>,
 }
 
-impl Work<'_, '_> {
+impl DeskWriter<'_, '_> {
     /// Stores a request, assigns it to a present agent if necessary, and publishes the change.
     pub(super) fn store(&mut self, mut stored: StoredRequest) -> DeskRequest {
-        self.place(&mut stored);
-        let (request, own) = (stored.request.clone(), stored.own());
+        self.ensure_assigned(&mut stored);
+        let (request, view) = (stored.request.clone(), stored.client_view());
         let before = self.desk.requests.insert(request.number, stored.clone());
         if let Some(before) = &before {
             self.index.remove(before);
@@ -36,9 +36,9 @@ impl Work<'_, '_> {
             }));
         }
         // Internal changes at the desk are not sent to the client.
-        if before.as_ref().map(StoredRequest::own) != Some(own) {
-            let way = (self.desk_id, request.client.0);
-            write(self.context, way, Notice::Changed(own));
+        if before.as_ref().map(StoredRequest::client_view) != Some(view) {
+            let route = (self.desk_id, request.client.0);
+            write(self.context, route, Notice::Changed(view));
         }
         if let Some(before) = before {
             self.enqueue_webhooks(before.request.status, &request);

@@ -1,6 +1,6 @@
 //! The cases that the sequences must reach, and the planted bugs that they must find.
 
-macro_rules! listed {
+macro_rules! enum_with_all {
     ($(#[$doc:meta])* $Name:ident { $($Variant:ident,)* }) => {
         $(#[$doc])*
         #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -12,11 +12,11 @@ macro_rules! listed {
     };
 }
 
-listed! {
+enum_with_all! {
     /// The situations that are counted.
     Case {
-        Act,
-        Refusal,
+        Action,
+        Rejected,
         Tie,
         SilentTie,
         OverLimit,
@@ -27,7 +27,7 @@ listed! {
         RaisedToReserve,
         PriceFell,
         NextBidLeads,
-        SpentBidCut,
+        OutbidBidCapped,
         LedLotWithdrawn,
         SoldLotWithdrawn,
         InvoicedEarly,
@@ -36,7 +36,7 @@ listed! {
         Added,
         Extended,
         EndedLate,
-        LateForALookAlone,
+        OnlyEndCheckLate,
         LateTooOften,
         Sold,
         PassedBelowReserve,
@@ -45,7 +45,7 @@ listed! {
     }
 }
 
-listed! {
+enum_with_all! {
     /// The bugs that can be planted in the model.
     PlantedBug {
         TiesGoToTheLater,
@@ -53,8 +53,8 @@ listed! {
         WonLotsAreFree,
         ReservesLiftNoPrice,
         PricesNeverFall,
-        SpentBidsAreNotCut,
-        LateComesSooner,
+        OutbidBidsAreNotCapped,
+        LateThresholdTooLow,
     }
 }
 
@@ -62,7 +62,7 @@ listed! {
 pub(crate) struct Cases([u64; Case::ALL.len()]);
 
 impl Cases {
-    pub(crate) const fn note(&mut self, case: Case) {
+    pub(crate) const fn count(&mut self, case: Case) {
         self.0[case as usize] += 1;
     }
 

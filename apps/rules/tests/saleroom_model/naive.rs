@@ -1,4 +1,4 @@
-//! The rules of `docs/guides/saleroom.md`, the slow way: a list of bids a lot, and everything else counted from those lists each time.
+//! The rules of `docs/guides/saleroom.md`, as a reference model: each lot has a list of bids, and all other values are recomputed from those lists each time.
 
 mod timing;
 
@@ -7,30 +7,30 @@ use app_rules::auctions::saleroom::{LotEvent, LotNow, LotState, PriceReason, Rej
 use grid_core::Timestamp;
 
 use crate::cases::{Case, Cases, PlantedBug};
-use crate::story::{Act, BEGIN_MS, HOUR_MS, ModelReply, Offer, Step, Terms};
+use crate::scenario::{Action, BEGIN_MS, HOUR_MS, LotSpec, ModelReply, Step, Terms};
 
-/// Every refusal that applies: the docs give them no order.
-pub(crate) type Verdict = Result<ModelReply, Vec<Rejection>>;
+/// The expected reply, or every rejection that applies: the docs do not say which takes precedence.
+pub(crate) type Expected = Result<ModelReply, Vec<Rejection>>;
 
 #[derive(Clone, Copy, Debug)]
 struct Bid {
     paddle: u32,
     /// The price that it offers without competition; 0 for a maximum.
     amount: i64,
-    /// The leader's maximum; of the others, how far they went.
-    most: i64,
-    /// The place in the sequence of the act that said `most`.
+    /// The leader's maximum; for an outbid paddle, the amount that it reached.
+    maximum: i64,
+    /// The index of the action that set `maximum`.
     placed_at: usize,
     is_revived: bool,
 }
 
 #[derive(Debug)]
 pub(crate) struct Lot {
-    pub(crate) offer: Offer,
+    pub(crate) spec: LotSpec,
     pub(crate) state: LotState,
     pub(crate) ends_at: u64,
     late_ends: u32,
-    taken: u32,
+    bid_count: u32,
     /// The earliest first.
     bids: Vec<Bid>,
     lead: Option<Lead>,
@@ -57,7 +57,7 @@ impl Lot {
         self.lead.map(|lead| lead.price)
     }
 
-    /// When the grid looks at it next, after an entry of that time.
+    /// The time of the lot's first end check after `at`.
     pub(crate) fn end_check_after(&self, at: u64) -> u64 {
         let mut check_times = [self.ends_at - 1_000, self.ends_at - 500].into_iter();
         check_times
@@ -65,9 +65,12 @@ impl Lot {
             .unwrap_or(self.ends_at)
     }
 
-    /// Who has a bid here, and how far it goes.
+    /// The paddle and the maximum of each bid.
     pub(crate) fn bidders(&self) -> Vec<(u32, i64)> {
-        self.bids.iter().map(|bid| (bid.paddle, bid.most)).collect()
+        self.bids
+            .iter()
+            .map(|bid| (bid.paddle, bid.maximum))
+            .collect()
     }
 
     fn bid_of(&self, paddle: u32) -> Option<Bid> {
@@ -76,13 +79,13 @@ impl Lot {
 
     fn bid_of_mut(&mut self, paddle: u32) -> &mut Bid {
         let found = self.bids.iter_mut().find(|bid| bid.paddle == paddle);
-        found.expect("it was put")
+        found.expect("the paddle has a bid")
     }
 
-    /// The highest bid but for that paddle's, the earlier of equals.
+    /// The highest bid of any other paddle. The earlier one wins a tie.
     fn best_without(&self, paddle: Option<u32>) -> Option<Bid> {
         let others = self.bids.iter().filter(|bid| Some(bid.paddle) != paddle);
-        others.rev().max_by_key(|bid| bid.most).copied()
+        others.rev().max_by_key(|bid| bid.maximum).copied()
     }
 
     fn put(&mut self, bid: Bid) {
@@ -95,15 +98,15 @@ pub(crate) struct Sale<'a> {
     pub(crate) terms: &'a Terms,
     pub(crate) now: u64,
     pub(crate) lots: Vec<Lot>,
-    /// The latest that was planned.
+    /// The latest planned end of any lot.
     last_end: u64,
     /// The times at which sold lots are invoiced, if only held lots are left then.
     invoice_times: Vec<u64>,
     limits: Vec<Option<i64>>,
     /// The steps that watchers have received since the last check.
     pub(crate) steps: Vec<Step>,
-    /// The places of the maximums that were taken, and that no price and no other bid has reached.
-    pub(crate) unspent: Vec<usize>,
+    /// The indexes of the actions with an accepted maximum that no price and no other bid has reached.
+    pub(crate) hidden_maximums: Vec<usize>,
     cases: &'a mut Cases,
     planted_bug: Option<PlantedBug>,
 }
@@ -122,28 +125,28 @@ impl<'a> Sale<'a> {
             invoice_times: Vec::new(),
             limits: vec![terms.limit; terms.paddles as usize],
             steps: Vec::new(),
-            unspent: Vec::new(),
+            hidden_maximums: Vec::new(),
             cases,
             planted_bug,
         };
-        let mut turn = terms.first_end;
-        for offer in &terms.lots {
-            sale.list(*offer, offer.ends_at.unwrap_or(turn));
-            if offer.ends_at.is_none() {
-                turn += u64::from(terms.pace_s) * 1_000;
+        let mut next_end = terms.first_end;
+        for spec in &terms.lots {
+            sale.push_lot(*spec, spec.ends_at.unwrap_or(next_end));
+            if spec.ends_at.is_none() {
+                next_end += u64::from(terms.pace_s) * 1_000;
             }
         }
         sale
     }
 
-    fn list(&mut self, offer: Offer, ends_at: u64) {
+    fn push_lot(&mut self, spec: LotSpec, ends_at: u64) {
         self.last_end = self.last_end.max(ends_at);
         self.lots.push(Lot {
-            offer,
+            spec,
             state: LotState::Open,
             ends_at,
             late_ends: 0,
-            taken: 0,
+            bid_count: 0,
             bids: Vec::new(),
             lead: None,
             is_invoiced: false,
@@ -158,7 +161,7 @@ impl<'a> Sale<'a> {
         !self.lots.iter().any(Lot::is_unfinished)
     }
 
-    pub(crate) fn step_at(&self, price: i64) -> i64 {
+    pub(crate) fn increment_at(&self, price: i64) -> i64 {
         if let Some((_, step)) = self.terms.steps.iter().rfind(|(from, _)| *from <= price) {
             return *step;
         }
@@ -178,20 +181,20 @@ impl<'a> Sale<'a> {
     pub(crate) fn minimum_bid(&self, at: usize) -> i64 {
         let lot = &self.lots[at];
         match lot.lead {
-            Some(Lead { price, .. }) if !lot.offer.is_silent => price + self.step_at(price),
-            _ => lot.offer.start,
+            Some(Lead { price, .. }) if !lot.spec.is_silent => price + self.increment_at(price),
+            _ => lot.spec.start,
         }
     }
 
     /// The used part of a paddle's limit, leaving one lot out.
-    pub(crate) fn used(&self, paddle: u32, but: Option<usize>) -> i64 {
+    pub(crate) fn used(&self, paddle: u32, except: Option<usize>) -> i64 {
         let mut sum = 0;
         for (at, lot) in self.lots.iter().enumerate() {
             let is_won = lot.state == LotState::Sold && !self.has_bug(PlantedBug::WonLotsAreFree);
-            if Some(at) == but {
+            if Some(at) == except {
                 continue;
-            } else if lot.offer.is_silent && lot.is_unfinished() {
-                sum += lot.bid_of(paddle).map_or(0, |bid| bid.most);
+            } else if lot.spec.is_silent && lot.is_unfinished() {
+                sum += lot.bid_of(paddle).map_or(0, |bid| bid.maximum);
             } else if let Some(lead) = lot.lead
                 && lead.paddle == paddle
                 && (lot.is_unfinished() || is_won)
@@ -202,7 +205,7 @@ impl<'a> Sale<'a> {
         sum
     }
 
-    pub(crate) fn room(&self, paddle: u32, at: usize) -> i64 {
+    pub(crate) fn available_limit(&self, paddle: u32, at: usize) -> i64 {
         let limit = self.limits[paddle as usize - 1];
         limit.map_or(i64::MAX, |limit| {
             (limit - self.used(paddle, Some(at))).max(0)
@@ -214,27 +217,27 @@ impl<'a> Sale<'a> {
         let lead = self.lots[at].lead?;
         let bid = self.lots[at].bid_of(lead.paddle)?;
         let reach = match self.has_bug(PlantedBug::LeadersIgnoreTheirLimit) {
-            true => bid.most,
-            false => bid.most.min(self.room(lead.paddle, at)),
+            true => bid.maximum,
+            false => bid.maximum.min(self.available_limit(lead.paddle, at)),
         };
         Some((bid, reach.max(lead.price)))
     }
 
-    /// Rules 2 and 3.
+    /// The leader's price: rules 2 and 3 of the guide.
     fn priced(&self, at: usize, leader: Bid, reach: i64) -> Lead {
         let lot = &self.lots[at];
         let (mut price, mut why) = match lot.best_without(Some(leader.paddle)) {
-            None => (lot.offer.start, PriceReason::Start),
-            Some(beaten) if beaten.most >= reach => (reach, PriceReason::Earlier),
+            None => (lot.spec.start, PriceReason::Start),
+            Some(beaten) if beaten.maximum >= reach => (reach, PriceReason::Earlier),
             Some(beaten) => {
-                let above = beaten.most + self.step_at(beaten.most);
+                let above = beaten.maximum + self.increment_at(beaten.maximum);
                 (above.min(reach), PriceReason::AboveNext)
             }
         };
         if leader.amount >= price && why != PriceReason::Earlier {
             (price, why) = (leader.amount, PriceReason::Bid);
         }
-        if let Some(reserve) = lot.offer.reserve
+        if let Some(reserve) = lot.spec.reserve
             && (price + 1..=reach).contains(&reserve)
             && !self.has_bug(PlantedBug::ReservesLiftNoPrice)
         {
@@ -256,28 +259,28 @@ impl<'a> Sale<'a> {
             ask: lot
                 .is_unfinished()
                 .then(|| self.terms.money(self.minimum_bid(at))),
-            bids: lot.taken,
+            bids: lot.bid_count,
             ends_at: Moment(Timestamp::from_millis(lot.ends_at)),
-            reserve_met: lot.offer.reserve.map(|it| lot.price() >= Some(it)),
+            reserve_met: lot.spec.reserve.map(|it| lot.price() >= Some(it)),
             live: None,
         }
     }
 
     fn emit_step(&mut self, at: usize, event: LotEvent, paddle: Option<u32>) {
         let lot = &self.lots[at];
-        let silent = paddle.filter(|_| lot.offer.is_silent);
+        let silent = paddle.filter(|_| lot.spec.is_silent);
         let amount = silent.and_then(|paddle| lot.bid_of(paddle));
         let step = Step {
             event,
             paddle,
-            amount: amount.map(|bid| self.terms.money(bid.most)),
+            amount: amount.map(|bid| self.terms.money(bid.maximum)),
             now: self.lot_status(at),
         };
         if let Some(lead) = lot.lead
             && let Some(bid) = lot.bid_of(lead.paddle)
-            && bid.most <= lead.price
+            && bid.maximum <= lead.price
         {
-            self.unspent.retain(|place| *place != bid.placed_at);
+            self.hidden_maximums.retain(|index| *index != bid.placed_at);
         }
         self.steps.push(step);
     }
@@ -285,15 +288,15 @@ impl<'a> Sale<'a> {
     fn extend(&mut self, at: usize) {
         let end = self.now + u64::from(self.terms.extension_s) * 1_000;
         let lot = &mut self.lots[at];
-        if !lot.offer.is_silent && end > lot.ends_at {
+        if !lot.spec.is_silent && end > lot.ends_at {
             lot.ends_at = end;
-            self.cases.note(Case::Extended);
+            self.cases.count(Case::Extended);
         }
     }
 
-    pub(crate) fn does(&mut self, place: usize, act: Act) -> Verdict {
+    pub(crate) fn apply(&mut self, index: usize, act: Action) -> Expected {
         match act {
-            Act::Bid {
+            Action::Bid {
                 paddle,
                 lot,
                 minor,
@@ -302,27 +305,27 @@ impl<'a> Sale<'a> {
                 let bid = Bid {
                     paddle,
                     amount: if is_maximum { 0 } else { minor },
-                    most: minor,
-                    placed_at: place,
+                    maximum: minor,
+                    placed_at: index,
                     is_revived: false,
                 };
                 self.bid(lot as usize - 1, bid)
             }
-            Act::WithdrawBid {
+            Action::WithdrawBid {
                 paddle,
                 lot,
                 by_staff,
             } => self.withdraw_bid(lot as usize - 1, paddle, by_staff),
-            Act::SetLimit { paddle, limit } => {
+            Action::SetLimit { paddle, limit } => {
                 if limit.is_some_and(|limit| limit < self.used(paddle, None)) {
-                    self.cases.note(Case::LimitBelowUse);
+                    self.cases.count(Case::LimitBelowUse);
                 }
                 self.limits[paddle as usize - 1] = limit;
                 Ok(ModelReply::Limit(limit.map(|it| self.terms.money(it))))
             }
-            Act::Run { lot, act, ends_at } => self.run(lot as usize - 1, act, ends_at),
-            Act::Add(offer) => self.add(offer),
-            Act::Cancel => {
+            Action::Run { lot, act, ends_at } => self.run(lot as usize - 1, act, ends_at),
+            Action::Add(spec) => self.add(spec),
+            Action::Cancel => {
                 self.reject_unless(!self.has_ended(), Rejection::SaleNotOpen {})?;
                 for at in 0..self.lots.len() {
                     if self.lots[at].is_unfinished() {
@@ -331,7 +334,7 @@ impl<'a> Sale<'a> {
                 }
                 Ok(ModelReply::Nothing)
             }
-            Act::WaitUntil(now) => {
+            Action::WaitUntil(now) => {
                 self.wait_until(now);
                 Ok(ModelReply::Nothing)
             }
@@ -346,17 +349,17 @@ impl<'a> Sale<'a> {
         }
     }
 
-    fn bid(&mut self, at: usize, bid: Bid) -> Verdict {
+    fn bid(&mut self, at: usize, bid: Bid) -> Expected {
         let lot = &self.lots[at];
-        let (is_silent, is_maximum) = (lot.offer.is_silent, bid.amount == 0);
+        let (is_silent, is_maximum) = (lot.spec.is_silent, bid.amount == 0);
         if is_silent && is_maximum {
             return Err(vec![Rejection::Invalid(String::new())]);
         }
         self.reject_unless(lot.state == LotState::Open, Rejection::LotNotOpen {})?;
         let leads = !is_silent && lot.leader() == Some(bid.paddle);
-        let room = self.room(bid.paddle, at);
-        let least = match (lot.bid_of(bid.paddle), lot.price()) {
-            (Some(own), _) if is_silent => own.most + 1,
+        let room = self.available_limit(bid.paddle, at);
+        let minimum = match (lot.bid_of(bid.paddle), lot.price()) {
+            (Some(own), _) if is_silent => own.maximum + 1,
             (_, Some(price)) if leads => price,
             _ => self.minimum_bid(at),
         };
@@ -364,12 +367,12 @@ impl<'a> Sale<'a> {
         if leads && !is_maximum {
             rejections.push(Rejection::LeadingAlready {});
         }
-        if bid.most < least {
-            let ask = self.terms.money(least);
+        if bid.maximum < minimum {
+            let ask = self.terms.money(minimum);
             rejections.push(Rejection::BelowAsk { ask });
         }
-        if !leads && room < if is_maximum { least } else { bid.amount } {
-            self.cases.note(Case::OverLimit);
+        if !leads && room < if is_maximum { minimum } else { bid.amount } {
+            self.cases.count(Case::OverLimit);
             let room = self.terms.money(room);
             rejections.push(Rejection::OverLimit { room });
         }
@@ -377,9 +380,9 @@ impl<'a> Sale<'a> {
             return Err(rejections);
         }
         if is_maximum {
-            self.unspent.push(bid.placed_at);
+            self.hidden_maximums.push(bid.placed_at);
         }
-        let is_step = if is_silent {
+        let is_public = if is_silent {
             self.lots[at].put(bid);
             self.rank_silent(at);
             true
@@ -389,15 +392,15 @@ impl<'a> Sale<'a> {
             self.challenge(at, bid, room);
             true
         };
-        if is_step {
-            self.lots[at].taken += 1;
+        if is_public {
+            self.lots[at].bid_count += 1;
             self.extend(at);
             self.emit_step(at, LotEvent::Bid, Some(bid.paddle));
         }
         Ok(ModelReply::Bid {
             now: self.lot_status(at),
             is_leading: self.lots[at].leader() == Some(bid.paddle),
-            is_limited: room < bid.most,
+            is_limited: room < bid.maximum,
         })
     }
 
@@ -405,69 +408,70 @@ impl<'a> Sale<'a> {
         let lot = &mut self.lots[at];
         lot.lead = lot.best_without(None).map(|best| Lead {
             paddle: best.paddle,
-            price: best.most,
+            price: best.maximum,
             why: PriceReason::Bid,
         });
         let next = lot.best_without(lot.leader());
-        if next.is_some_and(|next| Some(next.most) == lot.price()) {
-            self.cases.note(Case::SilentTie);
+        if next.is_some_and(|next| Some(next.maximum) == lot.price()) {
+            self.cases.count(Case::SilentTie);
         }
     }
 
-    /// Says whether that is a step.
+    /// Returns whether the change is published as a step.
     fn change_maximum(&mut self, at: usize, new: Bid) -> bool {
         let (old, _) = self.leading(at).expect("it leads");
-        self.cases.note(match new.most < old.most {
+        self.cases.count(match new.maximum < old.maximum {
             true => Case::MaximumLowered,
             false => Case::MaximumRaised,
         });
         let own = self.lots[at].bid_of_mut(new.paddle);
-        own.is_revived &= new.most <= own.most;
-        (own.most, own.placed_at) = (new.most, new.placed_at);
+        own.is_revived &= new.maximum <= own.maximum;
+        (own.maximum, own.placed_at) = (new.maximum, new.placed_at);
         let (_, reach) = self.leading(at).expect("it still leads");
         let lot = &mut self.lots[at];
         let lead = lot.lead.as_mut().expect("it leads");
-        if new.most == lead.price {
-            self.unspent.pop();
+        if new.maximum == lead.price {
+            self.hidden_maximums.pop();
         }
-        match lot.offer.reserve {
+        match lot.spec.reserve {
             Some(reserve) if (lead.price + 1..=reach).contains(&reserve) => {
                 (lead.price, lead.why) = (reserve, PriceReason::Reserve);
-                self.cases.note(Case::RaisedToReserve);
+                self.cases.count(Case::RaisedToReserve);
                 true
             }
             _ => false,
         }
     }
 
-    /// Rule 1.
+    /// Decides between a new bid and the leader's: rule 1 of the guide.
     fn challenge(&mut self, at: usize, bid: Bid, room: i64) {
-        let challenger = (bid, bid.most.min(room));
+        let challenger = (bid, bid.maximum.min(room));
         let leader = self.leading(at);
         self.lots[at].put(bid);
         let mut winner = challenger;
         if let Some(leader) = leader {
             let is_tie = leader.1 == challenger.1;
-            let holds =
+            let keeps_lead =
                 leader.1 > challenger.1 || is_tie && !self.has_bug(PlantedBug::TiesGoToTheLater);
-            let (loser, reach) = if holds { challenger } else { leader };
-            if holds {
+            let (loser, reach) = if keeps_lead { challenger } else { leader };
+            if keeps_lead {
                 winner = leader;
             }
             if is_tie {
-                self.cases.note(Case::Tie);
+                self.cases.count(Case::Tie);
             }
-            if reach == loser.most {
-                self.unspent.retain(|place| *place != loser.placed_at);
-            } else if !holds {
-                self.cases.note(Case::LeaderStoppedByLimit);
+            if reach == loser.maximum {
+                self.hidden_maximums
+                    .retain(|index| *index != loser.placed_at);
+            } else if !keeps_lead {
+                self.cases.count(Case::LeaderStoppedByLimit);
             }
-            self.lots[at].bid_of_mut(loser.paddle).most = reach;
+            self.lots[at].bid_of_mut(loser.paddle).maximum = reach;
         }
         self.lots[at].lead = Some(self.priced(at, winner.0, winner.1));
     }
 
-    fn withdraw_bid(&mut self, at: usize, paddle: u32, by_staff: bool) -> Verdict {
+    fn withdraw_bid(&mut self, at: usize, paddle: u32, by_staff: bool) -> Expected {
         let lot = &self.lots[at];
         let is_open = lot.state == LotState::Open || by_staff && lot.is_unfinished();
         let mut rejections =
@@ -476,7 +480,7 @@ impl<'a> Sale<'a> {
             rejections.push(Rejection::NotFound(String::new()));
         }
         let is_free = by_staff || lot.bid_of(paddle).is_some_and(|bid| bid.is_revived);
-        if !is_free && !lot.offer.is_silent && self.now + HOUR_MS > lot.ends_at {
+        if !is_free && !lot.spec.is_silent && self.now + HOUR_MS > lot.ends_at {
             rejections.push(Rejection::BidBinds {});
         }
         if !rejections.is_empty() {
@@ -484,7 +488,7 @@ impl<'a> Sale<'a> {
         }
         let led = lot.leader() == Some(paddle);
         self.lots[at].bids.retain(|bid| bid.paddle != paddle);
-        if self.lots[at].offer.is_silent {
+        if self.lots[at].spec.is_silent {
             self.rank_silent(at);
         } else if led {
             self.find_next_leader(at);
@@ -495,7 +499,7 @@ impl<'a> Sale<'a> {
                 && !self.has_bug(PlantedBug::PricesNeverFall)
             {
                 self.lots[at].lead = Some(lead);
-                self.cases.note(Case::PriceFell);
+                self.cases.count(Case::PriceFell);
             }
         }
         self.extend(at);
@@ -506,20 +510,20 @@ impl<'a> Sale<'a> {
     fn find_next_leader(&mut self, at: usize) {
         let mut bids = std::mem::take(&mut self.lots[at].bids);
         for bid in &mut bids {
-            let room = self.room(bid.paddle, at);
-            if room < bid.most && !self.has_bug(PlantedBug::SpentBidsAreNotCut) {
-                bid.most = room;
-                self.cases.note(Case::SpentBidCut);
+            let room = self.available_limit(bid.paddle, at);
+            if room < bid.maximum && !self.has_bug(PlantedBug::OutbidBidsAreNotCapped) {
+                bid.maximum = room;
+                self.cases.count(Case::OutbidBidCapped);
             }
         }
         let lot = &mut self.lots[at];
-        bids.retain(|bid| bid.most >= bid.amount.max(lot.offer.start));
+        bids.retain(|bid| bid.maximum >= bid.amount.max(lot.spec.start));
         lot.bids = bids;
         let best = lot.best_without(None);
         if let Some(best) = best {
             lot.bid_of_mut(best.paddle).is_revived = true;
-            self.cases.note(Case::NextBidLeads);
+            self.cases.count(Case::NextBidLeads);
         }
-        self.lots[at].lead = best.map(|best| self.priced(at, best, best.most));
+        self.lots[at].lead = best.map(|best| self.priced(at, best, best.maximum));
     }
 }

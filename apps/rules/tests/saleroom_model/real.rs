@@ -1,4 +1,4 @@
-//! The unit, given the acts of a sequence as commands.
+//! Runs a scenario's actions as commands on the real state machine.
 
 use app_rules::auctions::auction::Actor;
 use app_rules::auctions::saleroom::{
@@ -11,20 +11,19 @@ use grid_core::{ApplyContext, PartitionId, Space as _, Timestamp};
 use serde_json::json;
 use uuid::Uuid;
 
-use crate::story::{Act, BEGIN_MS, Offer, Terms};
+use crate::scenario::{Action, BEGIN_MS, LotSpec, Terms};
 
 const SALE: Uuid = Uuid::from_u128(0x5a1e);
-/// The others are known by their paddles.
+/// Bidders are identified by their paddle numbers, from 1.
 const HOST: u32 = 0;
 
-/// All that came of an act.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct Effects {
     pub(crate) reply: Option<Result<Done, Rejection>>,
     pub(crate) changes: Vec<Change>,
 }
 
-pub(crate) struct Real<'a> {
+pub(crate) struct RealSale<'a> {
     pub(crate) unit: Unit,
     terms: &'a Terms,
     now: u64,
@@ -48,7 +47,7 @@ fn party() -> Party {
     }
 }
 
-impl<'a> Real<'a> {
+impl<'a> RealSale<'a> {
     /// A published sale with its paddles.
     pub(crate) fn new(terms: &'a Terms) -> Self {
         let mut real = Self {
@@ -63,9 +62,9 @@ impl<'a> Real<'a> {
             terms: Box::new(real.sale_terms()),
             seed: [0; 32],
         };
-        real.must(HOST, Command::Create(create));
-        real.must(HOST, real.set_lots(&terms.lots));
-        real.must(HOST, Command::Publish(PublishSale { sale_id: SALE }));
+        real.apply_ok(HOST, Command::Create(create));
+        real.apply_ok(HOST, real.set_lots(&terms.lots));
+        real.apply_ok(HOST, Command::Publish(PublishSale { sale_id: SALE }));
         for paddle in 1..=terms.paddles {
             let sent = RegisterToBid {
                 sale_id: SALE,
@@ -77,7 +76,7 @@ impl<'a> Real<'a> {
                 phone: None,
             };
             let reputation = Default::default();
-            real.must(paddle, Command::Enrol(Enrol { sent, reputation }));
+            real.apply_ok(paddle, Command::Enrol(Enrol { sent, reputation }));
         }
         real
     }
@@ -96,35 +95,21 @@ impl<'a> Real<'a> {
         serde_json::from_value(fields).expect("terms")
     }
 
-    fn set_lots(&self, offers: &[Offer]) -> Command {
-        let lots = offers.iter().zip(self.lots + 1..);
-        let lots = lots.map(|(offer, number)| NewLot {
-            label: number.to_string(),
-            title: "Jug".to_owned(),
-            description: None,
-            condition: None,
-            category: None,
-            section: None,
-            pictures: Vec::new(),
-            estimate_low: None,
-            estimate_high: None,
-            start: self.terms.money(offer.start),
-            reserve: offer.reserve.map(|reserve| self.terms.money(reserve)),
-            seller: None,
-            closing: match offer.is_silent {
+    fn set_lots(&self, specs: &[LotSpec]) -> Command {
+        let lots = specs.iter().zip(self.lots + 1..);
+        let lots = lots.map(|(spec, number)| NewLot {
+            reserve: spec.reserve.map(|reserve| self.terms.money(reserve)),
+            closing: match spec.is_silent {
                 true => Closing::Silent,
                 false => Closing::Timed,
             },
-            shipping: None,
-            tax: None,
-            tax_rule: None,
-            after: offer.after.map(|lot| lot.to_string()),
-            ends_at: offer.ends_at.map(moment),
-            consignor: None,
-            premium: None,
-            fee: None,
-            taxes: Default::default(),
-            ring: None,
+            after: spec.after.map(|lot| lot.to_string()),
+            ends_at: spec.ends_at.map(moment),
+            ..NewLot::new(
+                number.to_string(),
+                "Jug".to_owned(),
+                self.terms.money(spec.start),
+            )
         });
         Command::SetLots(SetLots {
             sale_id: SALE,
@@ -132,16 +117,16 @@ impl<'a> Real<'a> {
         })
     }
 
-    fn must(&mut self, who: u32, command: Command) {
-        let came = self.entry(Some((who, command)));
+    fn apply_ok(&mut self, who: u32, command: Command) {
+        let effects = self.apply_entry(Some((who, command)));
         assert!(
-            matches!(came.reply, Some(Ok(_))),
-            "{came:?} {:?}",
+            matches!(effects.reply, Some(Ok(_))),
+            "{effects:?} {:?}",
             self.terms
         );
     }
 
-    fn entry(&mut self, command: Option<(u32, Command)>) -> Effects {
+    fn apply_entry(&mut self, command: Option<(u32, Command)>) -> Effects {
         self.entries += 1;
         let (now, mut changes) = (Timestamp::from_millis(self.now), Vec::new());
         let context = &mut ApplyContext::new(
@@ -176,10 +161,10 @@ impl<'a> Real<'a> {
         Effects { reply, changes }
     }
 
-    pub(crate) fn does(&mut self, act: Act) -> Effects {
+    pub(crate) fn apply(&mut self, act: Action) -> Effects {
         let (sale_id, terms) = (SALE, self.terms);
         let command = match act {
-            Act::Bid {
+            Action::Bid {
                 paddle,
                 lot,
                 minor,
@@ -193,7 +178,7 @@ impl<'a> Real<'a> {
                 };
                 (paddle, Command::Bid(bid))
             }
-            Act::WithdrawBid {
+            Action::WithdrawBid {
                 paddle,
                 lot,
                 by_staff,
@@ -207,7 +192,7 @@ impl<'a> Real<'a> {
                 };
                 (who, Command::WithdrawBid(withdraw))
             }
-            Act::SetLimit { paddle, limit } => {
+            Action::SetLimit { paddle, limit } => {
                 let set = SetLimit {
                     sale_id,
                     paddle,
@@ -215,7 +200,7 @@ impl<'a> Real<'a> {
                 };
                 (HOST, Command::SetLimit(set))
             }
-            Act::Run { lot, act, ends_at } => {
+            Action::Run { lot, act, ends_at } => {
                 let run = RunLot {
                     sale_id,
                     lot,
@@ -224,14 +209,14 @@ impl<'a> Real<'a> {
                 };
                 (HOST, Command::RunLot(run))
             }
-            Act::Add(offer) => (HOST, self.set_lots(&[offer])),
-            Act::Cancel => (HOST, Command::Cancel(CancelSale { sale_id })),
-            Act::WaitUntil(now) => {
+            Action::Add(spec) => (HOST, self.set_lots(&[spec])),
+            Action::Cancel => (HOST, Command::Cancel(CancelSale { sale_id })),
+            Action::WaitUntil(now) => {
                 self.now = now;
-                return self.entry(None);
+                return self.apply_entry(None);
             }
         };
-        self.entry(Some(command))
+        self.apply_entry(Some(command))
     }
 
     fn query_as_staff(&self, wanted: QueryKind) -> Answer {

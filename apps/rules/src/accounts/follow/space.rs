@@ -16,12 +16,12 @@ use crate::ticketing::on_sale::Sales;
 use crate::ticketing::order::OrderSpace;
 
 /// The period over which the notifications of one lot's followers are spread, in ms.
-const SPREAD_MS: u64 = 4_000;
+const JITTER_MS: u64 = 4_000;
 /// The retry delay of a notification when the queue of cross-partition messages is full, in ms.
 const RETRY_DELAY_MS: u64 = 1_000;
 /// The batch size for scheduling followers after an auction is ended by hand.
-const WOKEN_AT_A_TIME: usize = 1_000;
-/// The work of waking one, in steps.
+const WAKE_BATCH_SIZE: usize = 1_000;
+/// The cost of scheduling one follower, in steps of the work budget.
 const WAKING_STEPS: u64 = 200;
 
 /// Keyed by auction and user ID, or by event and hold ID.
@@ -69,7 +69,7 @@ impl Follower {
         user: UserId,
         now: Timestamp,
     ) -> Option<MailKind> {
-        let end = lot.end_time + spread(user);
+        let end = lot.end_time + jitter_ms(user);
         self.is_outbid &= lot.is_behind;
         let mut notification = None;
         if self.is_outbid && self.quiet_until <= now {
@@ -87,8 +87,8 @@ impl Follower {
     }
 }
 
-fn spread(user: UserId) -> u64 {
-    user.0.as_u64_pair().1 % SPREAD_MS
+fn jitter_ms(user: UserId) -> u64 {
+    user.0.as_u64_pair().1 % JITTER_MS
 }
 
 fn is_over(lot: &BidderStatus) -> bool {
@@ -112,13 +112,13 @@ impl FollowSpace {
         &mut self,
         context: Context,
         Actor { user, .. }: Actor,
-        wanted: Follow,
+        request: Follow,
         auctions: &mut AuctionSpace,
         sales: &mut Sales,
         orders: &mut OrderSpace,
     ) -> Result<Followed, Rejection> {
         let now = context.now();
-        let (key, follower) = match (wanted.auction_id, wanted.event_id, wanted.hold_id) {
+        let (key, follower) = match (request.auction_id, request.event_id, request.hold_id) {
             (Some(auction_id), None, None) => {
                 let lot = auctions.bidder_status(auction_id, user);
                 let lot = lot.filter(|lot| !is_over(lot));
@@ -139,7 +139,7 @@ impl FollowSpace {
             }
             _ => return Err(Rejection::Unclear {}),
         };
-        if wanted.stop {
+        if request.stop {
             self.followers.remove(key);
         } else if self.followers.get(key).is_none() && now < follower.due {
             self.followers.put(key, follower);
@@ -147,7 +147,7 @@ impl FollowSpace {
         Ok(Followed {})
     }
 
-    /// Has an auction carry out a command, and notes whom that concerns.
+    /// Applies an auction's command, and schedules the notifications of the affected followers.
     pub(crate) fn watch(
         &mut self,
         context: Context,
@@ -176,18 +176,18 @@ impl FollowSpace {
         }
     }
 
-    /// Schedules the notifications of an auction's followers from `first` on. The first one that does not fit into this turn
+    /// Schedules the notifications of an auction's followers from `first` on. The first one that does not fit into this batch
     /// continues with the rest.
     fn wake(&mut self, context: Context, first: Key) {
         let limit = match context.feature_level() >= LEVEL_BUDGETS {
-            true => WOKEN_AT_A_TIME,
+            true => WAKE_BATCH_SIZE,
             false => usize::MAX,
         };
         let keys = self.followers.keys_from(first, limit.saturating_add(1));
         context.spend(keys.len() as u64 * WAKING_STEPS);
-        for (place, key) in keys.into_iter().enumerate() {
-            let follower = match place < limit {
-                true => Follower::at(context.now() + spread(UserId(key.1))),
+        for (index, key) in keys.into_iter().enumerate() {
+            let follower = match index < limit {
+                true => Follower::at(context.now() + jitter_ms(UserId(key.1))),
                 false => Follower {
                     wakes_rest: true,
                     ..Follower::at(context.now())
@@ -228,16 +228,16 @@ impl FollowSpace {
         let (user, mail) = match follower.buyer {
             Some(buyer) => (
                 buyer,
-                self.of_hold((sales, orders), (key, follower), buyer, now),
+                self.hold_mail((sales, orders), (key, follower), buyer, now),
             ),
-            None => (UserId(key.1), self.of_lot(auctions, (key, follower), now)),
+            None => (UserId(key.1), self.lot_mail(auctions, (key, follower), now)),
         };
         if let Some(mail) = mail {
             write(context, (key.0, user.0), Notice::Tell(mail));
         }
     }
 
-    fn of_lot(
+    fn lot_mail(
         &mut self,
         auctions: &AuctionSpace,
         (key, mut follower): (Key, Follower),
@@ -262,7 +262,7 @@ impl FollowSpace {
         })
     }
 
-    fn of_hold(
+    fn hold_mail(
         &mut self,
         (sales, orders): (&Sales, &OrderSpace),
         (key, mut follower): (Key, Follower),
@@ -271,7 +271,7 @@ impl FollowSpace {
     ) -> Option<Mail> {
         let (event_id, hold_id) = (EventId(key.0), HoldId(key.1));
         let end = orders.payment_deadline(sales, (event_id, hold_id), buyer, now)?;
-        // A check-out has given them more time.
+        // A check-out has extended the hold.
         follower.due = end - HOLD_ENDING_MS;
         if now < follower.due {
             self.followers.put(key, follower);

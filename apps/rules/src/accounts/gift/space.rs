@@ -16,7 +16,7 @@ use crate::messages::{Context, JobClass, Task, enqueue_job, may_notify, write};
 use crate::payments::wallet::WalletSpace;
 
 /// How long a gift is listed after its deadline, in ms. SQL has all gifts.
-const ENDED_KEPT_MS: u64 = 30 * 86_400_000;
+const RETENTION_MS: u64 = 30 * 86_400_000;
 /// The most stored gifts of one sender. Beyond that, the oldest ended gift is dropped.
 const GIFTS_KEPT_MAX: usize = 2 * GIFTS_OPEN_MAX;
 
@@ -37,7 +37,7 @@ impl Due for StoredGift {
     fn due(&self) -> Option<Timestamp> {
         Some(match self.gift.state {
             GiftState::Offered => self.gift.until.0,
-            _ => self.gift.until.0 + ENDED_KEPT_MS,
+            _ => self.gift.until.0 + RETENTION_MS,
         })
     }
 }
@@ -75,8 +75,8 @@ impl GiftSpace {
         match command {
             Command::Offer(offer) => self.offer(context, by.user, offer, wallets),
             Command::Take(take) => self.take(context, by.user, take, wallets),
-            Command::Withdraw(wanted) => {
-                let key = (by.user.0, wanted.gift_id);
+            Command::Withdraw(request) => {
+                let key = (by.user.0, request.gift_id);
                 let stored = self.offered(key)?;
                 Ok(self.return_to_sender(context, (key, stored), GiftState::Withdrawn, wallets))
             }
@@ -116,7 +116,7 @@ impl GiftSpace {
         if let Some(money) = money {
             wallets.hold_gift(context, from, gift.gift_id, money)?;
         }
-        self.make_room(from);
+        self.evict_oldest_if_full(from);
         let to = offer.mail.map(|to| Addressee::stranger(to, offer.language));
         if to.is_some() {
             let mail = mail_about(&gift, MailKind::GiftOffered);
@@ -126,7 +126,7 @@ impl GiftSpace {
         Ok(self.store(context, (key, StoredGift { gift, to }), GiftState::Offered))
     }
 
-    fn make_room(&mut self, from: UserId) {
+    fn evict_oldest_if_full(&mut self, from: UserId) {
         let ended = self
             .gifts
             .of(from.0)

@@ -34,7 +34,7 @@ pub struct Command {
     pub act: Act,
 }
 
-/// See [`Command`].
+/// An operation on a handle, which is a hashed login identifier.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Act {
     /// Sends a code, which replaces the previous one.

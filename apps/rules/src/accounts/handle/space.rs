@@ -17,7 +17,7 @@ use crate::ids::{Actor, UserId};
 use crate::messages::{Context, JobClass, Task, enqueue_job};
 
 /// How long after the last password attempt the count is reset, in ms.
-const TRIES_KEPT_MS: u64 = 3_600_000;
+const TRIES_RESET_MS: u64 = 3_600_000;
 /// The first delay between password attempts, in ms. Each further attempt doubles it.
 const PASSWORD_PAUSE_MS_MIN: u64 = 1_000;
 
@@ -54,22 +54,25 @@ struct Tries {
 
 impl Tries {
     fn next_at(self) -> Timestamp {
-        let pause_ms = self.count.checked_sub(PASSWORD_TRIES_FREE).map(|beyond| {
-            let doubled = PASSWORD_PAUSE_MS_MIN.saturating_mul(2_u64.saturating_pow(beyond));
-            doubled.min(PASSWORD_PAUSE_MS_MAX)
-        });
+        let pause_ms = self
+            .count
+            .checked_sub(PASSWORD_TRIES_FREE)
+            .map(|doublings| {
+                let doubled = PASSWORD_PAUSE_MS_MIN.saturating_mul(2_u64.saturating_pow(doublings));
+                doubled.min(PASSWORD_PAUSE_MS_MAX)
+            });
         self.last_at + pause_ms.unwrap_or(0)
     }
 
-    fn forgotten_at(self) -> Timestamp {
-        self.last_at + TRIES_KEPT_MS
+    fn reset_at(self) -> Timestamp {
+        self.last_at + TRIES_RESET_MS
     }
 }
 
 impl Due for Handle {
     fn due(&self) -> Option<Timestamp> {
         let sent = self.sent.as_ref().map(|sent| sent.until);
-        let tries = self.tries.map(Tries::forgotten_at);
+        let tries = self.tries.map(Tries::reset_at);
         sent.into_iter().chain(tries).min()
     }
 }
@@ -77,7 +80,7 @@ impl Due for Handle {
 impl Handle {
     fn drop_expired(&mut self, now: Timestamp) {
         self.sent.take_if(|sent| sent.until <= now);
-        self.tries.take_if(|tries| tries.forgotten_at() <= now);
+        self.tries.take_if(|tries| tries.reset_at() <= now);
     }
 
     fn send_code(&mut self, context: Context, id: Uuid, code: Code) -> Result<(), Rejection> {
@@ -132,7 +135,11 @@ impl Handle {
         Ok(())
     }
 
-    fn act(&mut self, context: Context, Command { handle, act }: Command) -> Result<(), Rejection> {
+    fn apply(
+        &mut self,
+        context: Context,
+        Command { handle, act }: Command,
+    ) -> Result<(), Rejection> {
         match act {
             Act::SendCode(code) | Act::CountAndSendCode(code) => {
                 return self.send_code(context, handle, code);
@@ -203,7 +210,7 @@ impl HandleSpace {
         }
         self.change(id, |handle| {
             handle.drop_expired(now);
-            handle.act(context, command)?;
+            handle.apply(context, command)?;
             let owner = handle.owner;
             Ok(Owned { owner })
         })

@@ -15,7 +15,7 @@ pub struct CountCode {
     pub mailbox: Uuid,
 }
 
-/// It may be sent.
+/// The code is within the rate limit, and may be sent.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Counted {}
 

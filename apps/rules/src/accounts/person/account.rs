@@ -130,9 +130,9 @@ impl Account {
 
     /// The handles that resolve to this account.
     pub fn handles(&self) -> impl Iterator<Item = Uuid> {
-        let held = [Some(&self.mail), self.phone.as_ref(), self.login.as_ref()];
-        let held = held.into_iter().flatten().map(|held| held.handle);
-        held.chain(self.linked.iter().copied())
+        let ids = [Some(&self.mail), self.phone.as_ref(), self.login.as_ref()];
+        let ids = ids.into_iter().flatten().map(|id| id.handle);
+        ids.chain(self.linked.iter().copied())
     }
 }
 
@@ -243,7 +243,7 @@ pub struct SecondFactorReset {
     pub by: UserId,
 }
 
-/// See [`AccountCommand::Enter`].
+/// A login: the arguments of [`AccountCommand::Enter`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Enter {
     /// The credential that the gateway checked.

@@ -8,14 +8,14 @@ const LOCAL_BYTES_MAX: usize = 64;
 /// Removes invisible characters. Copying from other programs leaves them in a text, and they make an address undeliverable.
 #[must_use]
 pub fn without_invisible(text: &str) -> String {
-    let is_invisible = |one: &char| {
+    let is_invisible = |c: &char| {
         matches!(
-            one,
+            c,
             '\u{ad}' | '\u{34f}' | '\u{61c}' | '\u{180e}' | '\u{200b}'..='\u{200f}' | '\u{202a}'..='\u{202e}'
                 | '\u{2060}'..='\u{206f}' | '\u{feff}'
         )
     };
-    text.chars().filter(|one| !is_invisible(one)).collect()
+    text.chars().filter(|c| !is_invisible(c)).collect()
 }
 
 /// Extracts the email address from a text, including `Ann Lee <ann@example.com>` and `mailto:ann@example.com`. Returns
@@ -34,14 +34,15 @@ pub fn read_address(text: &str) -> Option<String> {
     let text = text.trim().trim_end_matches('.');
     let (local, domain) = text.rsplit_once('@')?;
     let is_plain = |part: &str| {
-        let is_odd = |c: char| c.is_whitespace() || c.is_control() || "@<>()[],;:\\\"".contains(c);
-        !part.is_empty() && !part.contains(is_odd)
+        let is_forbidden =
+            |c: char| c.is_whitespace() || c.is_control() || "@<>()[],;:\\\"".contains(c);
+        !part.is_empty() && !part.contains(is_forbidden)
     };
-    let has_dots_right = |part: &str| !part.split('.').any(str::is_empty);
+    let has_valid_dots = |part: &str| !part.split('.').any(str::is_empty);
     let is_address = is_plain(local)
         && is_plain(domain)
-        && has_dots_right(local)
-        && has_dots_right(domain)
+        && has_valid_dots(local)
+        && has_valid_dots(domain)
         && domain.contains('.')
         && local.len() <= LOCAL_BYTES_MAX
         && text.len() <= ADDRESS_BYTES_MAX;
@@ -68,12 +69,12 @@ mod tests {
                 "{text}"
             );
         }
-        for (text, right) in [
+        for (text, expected) in [
             ("Ann.Lee+seats@mail.example", "Ann.Lee+seats@mail.example"),
             ("анна@почта.рф", "анна@почта.рф"),
             ("o'neill@example.ie", "o'neill@example.ie"),
         ] {
-            assert_eq!(read_address(text).as_deref(), Some(right));
+            assert_eq!(read_address(text).as_deref(), Some(expected));
         }
     }
 

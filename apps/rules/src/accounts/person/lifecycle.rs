@@ -11,13 +11,13 @@ use super::messages::{
     Mail, MailKind, NAME_BYTES_MAX, Notice, PASSKEYS_MAX, Passkey, PersonSaved, Proof, Rejection,
     RolesSet, SESSIONS_MAX, Session, StaffRole,
 };
-use super::space::{PersonSpace, changed, invalid, line, read_language, send};
+use super::space::{PersonSpace, emit_changed, invalid, parse_language, parse_line, send_now};
 use crate::accounts::handle::messages::{Release, STAFF_ID};
 use crate::ids::UserId;
 use crate::messages::{Context, write};
 
 /// Maximum number of previous addresses with a pending change email. At the limit, the address cannot be changed.
-const FORMER_MAX: usize = 8;
+const OLD_ADDRESSES_MAX: usize = 8;
 
 fn account_changed_mail(part: AccountPart) -> Mail {
     Mail {
@@ -47,8 +47,8 @@ impl Account {
     /// Whether a credential matches this account. Consumes a passkey's challenge, to prevent replay.
     fn accepts_proof(&mut self, proof: &Proof) -> bool {
         match proof {
-            Proof::Mail(held) => held.handle == self.mail.handle,
-            Proof::Handle(handle) => self.handles().any(|known| known == *handle),
+            Proof::Mail(identifier) => identifier.handle == self.mail.handle,
+            Proof::Handle(handle) => self.handles().any(|existing| existing == *handle),
             Proof::Password(hash) => self.password.as_ref() == Some(hash),
             Proof::Passkey { id, challenged_at } => {
                 let is_matching_passkey =
@@ -80,15 +80,17 @@ impl PersonSpace {
         self.person(user)?.account.as_deref()
     }
 
-    pub(super) fn act_on_account(
+    pub(super) fn apply_to_account(
         &mut self,
         context: Context,
         user: UserId,
         command: AccountCommand,
     ) -> Result<PersonSaved, Rejection> {
-        let known = self.account(user).cloned();
-        match (command, known) {
-            (AccountCommand::Enter(enter), known) => self.enter(context, user, known, *enter)?,
+        let existing = self.account(user).cloned();
+        match (command, existing) {
+            (AccountCommand::Enter(enter), existing) => {
+                self.log_in(context, user, existing, *enter)?
+            }
             // Logging out also ends the push subscriptions of a user without an account.
             (AccountCommand::EndSessions { but: None }, None) if self.person(user).is_some() => {
                 self.person_mut(user).browsers.clear();
@@ -139,26 +141,26 @@ impl PersonSpace {
     /// Stores an account, and drops the push subscriptions of its ended sessions.
     pub(super) fn store_account(&mut self, user: UserId, account: Account) {
         let stored = self.person_mut(user);
-        let is_there = |id| account.sessions.iter().any(|session| session.id == id);
+        let is_active = |id| account.sessions.iter().any(|session| session.id == id);
         stored
             .browsers
-            .retain(|browser| browser.session_id.is_none_or(is_there));
+            .retain(|browser| browser.session_id.is_none_or(is_active));
         stored.account = Some(Box::new(account));
     }
 
-    fn enter(
+    fn log_in(
         &mut self,
         context: Context,
         user: UserId,
-        known: Option<Account>,
+        existing: Option<Account>,
         enter: Enter,
     ) -> Result<(), Rejection> {
-        let name = line("name", &enter.name.unwrap_or_default(), NAME_BYTES_MAX)?;
-        let language = read_language(&enter.language.unwrap_or_default())?;
-        let is_new = known.is_none();
-        let mut account = match (known, &enter.proof) {
+        let name = parse_line("name", &enter.name.unwrap_or_default(), NAME_BYTES_MAX)?;
+        let language = parse_language(&enter.language.unwrap_or_default())?;
+        let is_new = existing.is_none();
+        let mut account = match (existing, &enter.proof) {
             (Some(account), _) => account,
-            (None, Proof::Mail(held)) => Account::new(held.clone()),
+            (None, Proof::Mail(identifier)) => Account::new(identifier.clone()),
             (None, _) => return Err(Rejection::WrongLogin {}),
         };
         if !account.accepts_proof(&enter.proof) {
@@ -190,8 +192,8 @@ impl PersonSpace {
         if is_new {
             // Codes and links sent to the guest must not give access to the account.
             (stored.access, stored.links_ended) = (None, stored.links_ended + 1);
-            self.take_address(context, user, address);
-            changed(context, user, vec!["account".to_owned()]);
+            self.set_verified_address(context, user, address);
+            emit_changed(context, user, vec!["account".to_owned()]);
         } else if is_reset {
             self.notify_of_change(context, user, AccountPart::Password);
         }
@@ -202,7 +204,7 @@ impl PersonSpace {
     }
 
     /// Sets a verified address, and sends the emails that waited for one.
-    fn take_address(&mut self, context: Context, user: UserId, address: String) {
+    fn set_verified_address(&mut self, context: Context, user: UserId, address: String) {
         let stored = self.person_mut(user);
         stored.mail = Some(address);
         (stored.mail_since, stored.mail_unknown) = (Some(context.now()), false);
@@ -224,22 +226,22 @@ impl PersonSpace {
             return Err(Rejection::LoginNeeded {});
         }
         let waiting = self.person(user).map_or(0, |stored| stored.former.len());
-        let has_room = !matches!(change, AccountChange::Mail(_)) || waiting < FORMER_MAX;
+        let has_room = !matches!(change, AccountChange::Mail(_)) || waiting < OLD_ADDRESSES_MAX;
         if !has_room || !context.may_request() || !context.may_open_job() {
             return Err(Rejection::Busy {});
         }
         let mut account = before.clone();
         let part = match change {
-            AccountChange::Mail(held) => {
-                account.mail = held;
+            AccountChange::Mail(identifier) => {
+                account.mail = identifier;
                 AccountPart::Mail
             }
-            AccountChange::Phone(held) => {
-                account.phone = held;
+            AccountChange::Phone(identifier) => {
+                account.phone = identifier;
                 AccountPart::Phone
             }
-            AccountChange::Login(held) => {
-                account.login = held;
+            AccountChange::Login(identifier) => {
+                account.login = identifier;
                 AccountPart::Login
             }
             AccountChange::Password(hash) => {
@@ -248,7 +250,7 @@ impl PersonSpace {
                 AccountPart::Password
             }
             AccountChange::AddPasskey(key) => {
-                account.passkeys.retain(|known| known.id != key.id);
+                account.passkeys.retain(|existing| existing.id != key.id);
                 if account.passkeys.len() >= PASSKEYS_MAX {
                     let rule = format!("add_passkey: at most {PASSKEYS_MAX}; remove one first");
                     return Err(invalid(rule));
@@ -257,7 +259,7 @@ impl PersonSpace {
                 AccountPart::Passkey
             }
             AccountChange::RemovePasskey(id) => {
-                account.passkeys.retain(|known| known.id != id);
+                account.passkeys.retain(|existing| existing.id != id);
                 AccountPart::Passkey
             }
             AccountChange::EnableTotp(totp) => {
@@ -292,7 +294,7 @@ impl PersonSpace {
             let about = context.mint_id();
             self.person_mut(user).former.push((about, before.mail.text));
             let about = Some(about);
-            send(
+            send_now(
                 context,
                 user,
                 Mail {
@@ -300,10 +302,10 @@ impl PersonSpace {
                     ..account_changed_mail(part)
                 },
             );
-            self.take_address(context, user, account.mail.text.clone());
+            self.set_verified_address(context, user, account.mail.text.clone());
         }
         self.store_account(user, account);
-        changed(context, user, vec![part.as_str().to_owned()]);
+        emit_changed(context, user, vec![part.as_str().to_owned()]);
         self.notify_of_change(context, user, part);
         Ok(())
     }
@@ -338,8 +340,8 @@ impl PersonSpace {
         for handle in account.handles().chain(staff) {
             write(context, (user.0, handle), Release {});
         }
-        for number in &account.moved_in {
-            write(context, (user.0, number.0), Notice::Forget {});
+        for merged in &account.moved_in {
+            write(context, (user.0, merged.0), Notice::Forget {});
         }
     }
 }

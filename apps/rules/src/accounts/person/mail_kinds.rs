@@ -330,7 +330,7 @@ impl MailKind {
             )
     }
 
-    /// Whether the email tells a bidder of an obligation, or of a change to one. Since feature level 20, such an email is never
+    /// Whether the email notifies a bidder of an obligation, or of a change to one. Since feature level 20, such an email is never
     /// rate-limited, and also goes to an unconfirmed address.
     #[must_use]
     pub const fn binds(self) -> bool {

@@ -106,7 +106,7 @@ pub struct BacklogStatus {
     pub dropped: Option<DroppedNotifications>,
 }
 
-/// See [`BacklogStatus::dropped`].
+/// The notifications that were dropped because the backlog was full.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DroppedNotifications {
     /// The number of emails and pushes.

@@ -156,7 +156,7 @@ commands! {
 
 impl Command {
     /// The user that this command erases when `by` sends it.
-    pub(super) fn forgets(&self, by: UserId) -> Option<UserId> {
+    pub(super) fn erased_user(&self, by: UserId) -> Option<UserId> {
         match self {
             Self::Forget(command) => Some(command.user.unwrap_or(by)),
             _ => None,
@@ -571,11 +571,11 @@ impl message::Query for Query {
         }
     }
 
-    fn set_caller(&mut self, asker: Actor) {
+    fn set_caller(&mut self, caller: Actor) {
         if let Self::Person { user, by } = self {
-            *by = asker;
+            *by = caller;
             if user.0.is_nil() {
-                *user = asker.user;
+                *user = caller.user;
             }
         }
     }

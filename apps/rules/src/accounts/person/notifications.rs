@@ -7,7 +7,7 @@ use super::messages::{
     Addressee, BuyerName, Change, Mail, MailKind, MailOutcome, Mailed, Notification,
     NotificationAdded, PersonSaved, Push, SetPush, Subscription, TicketName, UNPROVEN_MAILS_MAX,
 };
-use super::space::{PersonSpace, reaches_buyers};
+use super::space::{PersonSpace, has_guest_mail};
 use super::state::{Browser, StoredUser};
 use crate::feature_level::{LEVEL_CONSIGNMENT, LEVEL_LEAN, LEVEL_PEOPLE, LEVEL_REPAIRS};
 use crate::ids::{EventId, UserId};
@@ -30,7 +30,7 @@ const BROWSERS_MAX: usize = 8;
 /// Orders whose ticket name is kept. Tickets of older orders show the current name.
 const TICKET_NAMES_MAX: usize = 100;
 
-fn binds(context: Context, mail: &Mail) -> bool {
+fn is_binding(context: Context, mail: &Mail) -> bool {
     mail.kind.binds() && context.feature_level() >= LEVEL_CONSIGNMENT
 }
 
@@ -66,7 +66,7 @@ impl PersonSpace {
         }
         if context.feature_level() >= LEVEL_PEOPLE {
             let stored = self.person_mut(user);
-            stored.note_name(&mail);
+            stored.record_ticket_name(&mail);
             if let Some(notification) = stored.add_notification(context.now().into(), &mail) {
                 context.emit(Change::NewsCame(NotificationAdded {
                     user,
@@ -74,7 +74,7 @@ impl PersonSpace {
                 }));
             }
             if mail.kind.is_passing()
-                && !binds(context, &mail)
+                && !is_binding(context, &mail)
                 && !stored.admit_transient(context, &mail)
             {
                 return;
@@ -123,14 +123,14 @@ impl PersonSpace {
         if !stored.wants_mail(&mail) {
             return;
         }
-        let binds = binds(context, &mail);
+        let is_binding = is_binding(context, &mail);
         let may_send = match mail.kind {
             _ if has_backlog(context) => true,
-            _ if binds => context.may_open_job(),
+            _ if is_binding => context.may_open_job(),
             MailKind::AccountChanged => context.may_open_job(),
             _ => context.may_open_minor_job(),
         };
-        let (may_reach, is_unknown) = (reaches_buyers(context), stored.mail_unknown);
+        let (may_mail_guest, is_unknown) = (has_guest_mail(context), stored.mail_unknown);
         if stored.mail.is_some() {
             if may_send && !is_unknown {
                 self.enqueue_mail(context, user, &mail);
@@ -140,15 +140,15 @@ impl PersonSpace {
         let Some(new) = stored
             .new_mail
             .as_ref()
-            .filter(|_| binds || !mail.kind.is_passing())
+            .filter(|_| is_binding || !mail.kind.is_passing())
         else {
             return;
         };
-        let goes_at_once = may_reach
+        let sends_now = may_mail_guest
             && may_send
-            && (binds || mail.kind.follows_purchase())
+            && (is_binding || mail.kind.follows_purchase())
             && new.sent.len() < UNPROVEN_MAILS_MAX;
-        if !goes_at_once && new.waiting.len() >= WAITING_MAX {
+        if !sends_now && new.waiting.len() >= WAITING_MAX {
             if has_backlog(context) {
                 record_outcome(context, user, &mail, MailOutcome::Dropped);
             }
@@ -157,7 +157,7 @@ impl PersonSpace {
         let Some(new) = &mut self.person_mut(user).new_mail else {
             return;
         };
-        if !goes_at_once {
+        if !sends_now {
             new.waiting.push(mail);
             return;
         }
@@ -194,7 +194,7 @@ impl PersonSpace {
     /// See `Query::Names`.
     pub(super) fn names(&self, among: &[UserId], text: &str) -> Vec<BuyerName> {
         let text = crate::fold(text);
-        let named = |user: &UserId| {
+        let matching = |user: &UserId| {
             let stored = self.person(*user)?;
             let person = BuyerName {
                 user: *user,
@@ -203,7 +203,7 @@ impl PersonSpace {
             };
             person.has_words(&text).then_some(person)
         };
-        among.iter().filter_map(named).collect()
+        among.iter().filter_map(matching).collect()
     }
 
     /// Records the delivery result of an email.
@@ -231,12 +231,12 @@ impl PersonSpace {
             return;
         }
         let outcome = match outcome {
-            Some(MailOutcome::Unknown) if !reaches_buyers(context) => MailOutcome::Refused,
+            Some(MailOutcome::Unknown) if !has_guest_mail(context) => MailOutcome::Refused,
             outcome => *outcome.unwrap_or(&MailOutcome::Refused),
         };
-        let is_of_address =
+        let is_same_address =
             |stored: &StoredUser| stored.mail_since.is_none_or(|since| since <= job.at);
-        if outcome == MailOutcome::Unknown && self.person(user).is_some_and(is_of_address) {
+        if outcome == MailOutcome::Unknown && self.person(user).is_some_and(is_same_address) {
             self.person_mut(user).mail_unknown = true;
         }
         record_outcome(context, user, mail, outcome);
@@ -323,7 +323,7 @@ impl PersonSpace {
 
 impl StoredUser {
     /// Records the current name for the tickets of a paid order.
-    fn note_name(&mut self, mail: &Mail) {
+    fn record_ticket_name(&mut self, mail: &Mail) {
         let (MailKind::TicketsReady, Some(event_id), Some(order_id), Some(name)) =
             (mail.kind, mail.event_id, mail.order_id, self.name.clone())
         else {
@@ -373,11 +373,11 @@ impl StoredUser {
         if is_wanted && self.is_first_outbid(context, mail) {
             return true;
         }
-        let may = is_wanted && self.disturbed.len() < TRANSIENT_PER_HOUR_MAX;
-        if may {
+        let is_allowed = is_wanted && self.disturbed.len() < TRANSIENT_PER_HOUR_MAX;
+        if is_allowed {
             self.disturbed.push(now);
         }
-        may
+        is_allowed
     }
 
     /// Records an outbid notification, if it is the first for its lot in an hour.

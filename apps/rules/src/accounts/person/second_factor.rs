@@ -1,7 +1,7 @@
 //! The commands that check a second factor at login, and reset it.
 
 use super::messages::{Account, AccountPart, Change, FactorAttempt, Rejection, SecondFactorReset};
-use super::space::{PersonSpace, changed};
+use super::space::{PersonSpace, emit_changed};
 use crate::ids::UserId;
 use crate::messages::Context;
 
@@ -33,7 +33,7 @@ impl PersonSpace {
         Ok(())
     }
 
-    /// Passkeys and sessions go too: the lost device may have both.
+    /// Also removes passkeys and sessions: the lost device may have both.
     pub(super) fn reset_second_factor(
         &mut self,
         context: Context,
@@ -52,7 +52,7 @@ impl PersonSpace {
         account.sessions.clear();
         self.store_account(user, account);
         let part = AccountPart::SecondFactorReset;
-        changed(context, user, vec![part.as_str().to_owned()]);
+        emit_changed(context, user, vec![part.as_str().to_owned()]);
         context.emit(Change::SecondFactorReset(SecondFactorReset { user, by }));
         self.notify_of_change(context, user, part);
         Ok(())

@@ -58,7 +58,7 @@ impl SlotsView for PeopleView {
 }
 
 /// Whether the feature level supports purchase emails to unconfirmed addresses, and link revocation.
-pub(super) fn reaches_buyers(context: &ApplyContext<'_, crate::Change>) -> bool {
+pub(super) fn has_guest_mail(context: &ApplyContext<'_, crate::Change>) -> bool {
     context.feature_level() >= LEVEL_TICKETS
 }
 
@@ -67,7 +67,11 @@ pub(super) fn invalid(rule: impl Into<String>) -> Rejection {
 }
 
 /// Validates and trims a single line of text. An empty text becomes `None`.
-pub(super) fn line(field: &str, text: &str, bytes_max: usize) -> Result<Option<String>, Rejection> {
+pub(super) fn parse_line(
+    field: &str,
+    text: &str,
+    bytes_max: usize,
+) -> Result<Option<String>, Rejection> {
     let text = text.trim();
     if text.len() > bytes_max {
         return Err(invalid(format!("{field}: at most {bytes_max} bytes")));
@@ -84,26 +88,26 @@ pub(super) fn line(field: &str, text: &str, bytes_max: usize) -> Result<Option<S
 /// `Invalid`, naming the first invalid field.
 pub fn check(command: &SetPerson) -> Result<(), Rejection> {
     if let Some(name) = &command.name {
-        line("name", name, NAME_BYTES_MAX)?;
+        parse_line("name", name, NAME_BYTES_MAX)?;
     }
     if let Some(text) = &command.language {
-        read_language(text)?;
+        parse_language(text)?;
     }
     match command.mail.as_deref().map(str::trim) {
         None | Some("") => Ok(()),
-        Some(text) => read_mail(text).map(drop),
+        Some(text) => parse_mail(text).map(drop),
     }
 }
 
-pub(super) fn read_language(text: &str) -> Result<Option<String>, Rejection> {
-    let language = line("language", text, LANGUAGE_BYTES_MAX)?;
+pub(super) fn parse_language(text: &str) -> Result<Option<String>, Rejection> {
+    let language = parse_line("language", text, LANGUAGE_BYTES_MAX)?;
     match language.as_deref().is_none_or(is_language) {
         true => Ok(language),
         false => Err(invalid("language: one such as de or pt-BR")),
     }
 }
 
-fn read_mail(text: &str) -> Result<String, Rejection> {
+fn parse_mail(text: &str) -> Result<String, Rejection> {
     read_address(text).ok_or_else(|| invalid("mail: one address, such as ann@example.com"))
 }
 
@@ -131,23 +135,21 @@ impl PersonSpace {
         desks: &mut DeskSpace,
         gifts: &mut GiftSpace,
     ) -> Result<PersonSaved, Rejection> {
-        let reached = self
+        let old_address = self
             .person(by.user)
             .and_then(StoredUser::link_address)
             .cloned();
-        let forgotten = command.forgets(by.user);
+        let erased = command.erased_user(by.user);
         let done = self.execute(context, by, command)?;
-        if let Some(user) = forgotten {
+        if let Some(user) = erased {
             desks.forget(context, user);
             gifts.forget(user);
         }
         let stored = self.person(by.user);
-        let is_elsewhere =
-            reached.is_some() && stored.and_then(StoredUser::link_address) != reached.as_ref();
+        let has_moved = old_address.is_some()
+            && stored.and_then(StoredUser::link_address) != old_address.as_ref();
         // Revoke the links sent to the old address, so that its reader loses access.
-        if is_elsewhere
-            && reaches_buyers(context)
-            && stored.is_some_and(|stored| !stored.is_forgotten())
+        if has_moved && has_guest_mail(context) && stored.is_some_and(|stored| !stored.is_erased())
         {
             self.person_mut(by.user).links_ended += 1;
         }
@@ -196,7 +198,7 @@ impl PersonSpace {
             }
             Command::Consent(command) => self.consent(context, by.user, command),
             Command::Forget(command) => self.forget(context, by, command.user),
-            Command::Account(command) => self.act_on_account(context, by.user, command),
+            Command::Account(command) => self.apply_to_account(context, by.user, command),
             Command::ReadNews(read) => Ok(self.mark_notifications_read(by.user, read.up_to)),
             Command::SetPush(set) => Ok(self.set_push(context, by.user, set)),
             Command::Mute(command) if command.user != by.user => Err(Rejection::Forbidden {}),
@@ -207,7 +209,7 @@ impl PersonSpace {
                         true => stored.muted_push.insert(command.subject),
                         false => stored.muted.insert(command.subject),
                     };
-                    changed(context, command.user, vec!["muted".to_owned()]);
+                    emit_changed(context, command.user, vec!["muted".to_owned()]);
                 }
                 Ok(PersonSaved::default())
             }
@@ -223,10 +225,10 @@ impl PersonSpace {
         let mut stored = self.person(user).cloned().unwrap_or_default();
         let before = stored.clone();
         if let Some(name) = &command.name {
-            stored.name = line("name", name, NAME_BYTES_MAX)?;
+            stored.name = parse_line("name", name, NAME_BYTES_MAX)?;
         }
         if let Some(language) = &command.language {
-            stored.language = read_language(language)?;
+            stored.language = parse_language(language)?;
         }
         if let Some(muted) = command.muted {
             stored.muted = muted;
@@ -240,7 +242,7 @@ impl PersonSpace {
         let is_renamed =
             stored.account.is_some() && before.name.is_some() && stored.name != before.name;
         let mut needs_code = false;
-        let mut again = Vec::new();
+        let mut to_resend = Vec::new();
         match command.mail.as_deref().map(str::trim) {
             None => {}
             Some(text) if stored.account.is_some() => {
@@ -256,7 +258,7 @@ impl PersonSpace {
                 stored.new_mail = None;
             }
             Some(text) => {
-                let mail = read_mail(text)?;
+                let mail = parse_mail(text)?;
                 if command.is_proven == Some(true) || stored.mail.as_ref() == Some(&mail) {
                     stored.mail = Some(mail);
                     let waiting = stored.new_mail.take().map(|new| new.waiting);
@@ -266,12 +268,12 @@ impl PersonSpace {
                     }
                 } else {
                     needs_code = true;
-                    again = self.send_confirmation_code(context, user, &mut stored, mail)?;
+                    to_resend = self.send_confirmation_code(context, user, &mut stored, mail)?;
                 }
             }
         }
-        let is_typed = command.mail.is_some_and(|mail| !mail.trim().is_empty());
-        if is_typed && reaches_buyers(context) {
+        let has_address = command.mail.is_some_and(|mail| !mail.trim().is_empty());
+        if has_address && has_guest_mail(context) {
             stored.mail_since = Some(context.now());
             stored.mail_unknown = false;
         }
@@ -286,14 +288,14 @@ impl PersonSpace {
         ];
         let fields: Vec<String> = fields
             .into_iter()
-            .filter(|(_, is_other)| *is_other)
+            .filter(|(_, is_changed)| *is_changed)
             .map(|(field, _)| field.to_owned())
             .collect();
         self.store(user, stored);
         if !fields.is_empty() {
-            changed(context, user, fields);
+            emit_changed(context, user, fields);
         }
-        for mail in again {
+        for mail in to_resend {
             self.send_mail(context, user, mail);
         }
         if is_renamed {
@@ -315,7 +317,7 @@ impl PersonSpace {
             return Err(Rejection::Busy {});
         }
         let now = context.now();
-        if !stored.may_send_code(now) {
+        if !stored.try_count_code(now) {
             return Err(Rejection::TooManyCodes {});
         }
         let before = stored.new_mail.take();
@@ -324,20 +326,20 @@ impl PersonSpace {
         let (waiting, sent) = before
             .map(|before| (before.waiting, before.sent))
             .unwrap_or_default();
-        let (sent, again) = match is_same {
+        let (sent, to_resend) = match is_same {
             true => (sent, Vec::new()),
             false => (Vec::new(), sent),
         };
         stored.new_mail = Some(NewMail {
             mail,
-            code: draw_code(context),
+            code: random_code(context),
             until: now + CODE_MS,
             tries_left: CODE_TRIES,
             waiting,
             sent,
         });
-        send(context, user, Mail::of(MailKind::Code));
-        Ok(again)
+        send_now(context, user, Mail::of(MailKind::Code));
+        Ok(to_resend)
     }
 
     /// Sends a code with which the visitor from an email link proves that they own the address.
@@ -354,16 +356,16 @@ impl PersonSpace {
         if !context.may_open_job() {
             return Err(Rejection::Busy {});
         }
-        if !stored.may_send_code(context.now()) {
+        if !stored.try_count_code(context.now()) {
             return Err(Rejection::TooManyCodes {});
         }
         stored.access = Some(AccessCode {
-            code: draw_code(context),
+            code: random_code(context),
             until: context.now() + CODE_MS,
             tries_left: CODE_TRIES,
         });
         self.store(user, stored);
-        send(context, user, Mail::of(MailKind::AccessCode));
+        send_now(context, user, Mail::of(MailKind::AccessCode));
         Ok(PersonSaved { needs_code: true })
     }
 
@@ -389,15 +391,15 @@ impl PersonSpace {
         stored.access = None;
         let new = stored.new_mail.take_if(|_| stored.mail.is_none());
         if let Some(new) = new {
-            self.count_mail(context, user, new);
+            self.confirm_address(context, user, new);
         }
         Ok(PersonSaved::default())
     }
 
     /// Makes a new address the confirmed one, and sends the emails that waited for it.
-    fn count_mail(&mut self, context: Context, user: UserId, new: NewMail) {
+    fn confirm_address(&mut self, context: Context, user: UserId, new: NewMail) {
         self.person_mut(user).mail = Some(new.mail);
-        changed(context, user, vec!["mail".to_owned()]);
+        emit_changed(context, user, vec!["mail".to_owned()]);
         for mail in new.waiting {
             self.send_mail(context, user, mail);
         }
@@ -428,7 +430,7 @@ impl PersonSpace {
             stored.new_mail = Some(new);
             return Err(Rejection::WrongCode {});
         }
-        self.count_mail(context, user, new);
+        self.confirm_address(context, user, new);
         Ok(PersonSaved::default())
     }
 
@@ -449,11 +451,11 @@ impl PersonSpace {
         let at = context.now().into();
         let consents = self.person(user).map(|stored| stored.consents.clone());
         let mut consents = consents.unwrap_or_default();
-        let place = consents.iter().position(|known| known.purpose == purpose);
-        if place.is_some_and(|place| consents[place].is_given == is_given) {
+        let index = consents.iter().position(|known| known.purpose == purpose);
+        if index.is_some_and(|index| consents[index].is_given == is_given) {
             return Ok(PersonSaved::default());
         }
-        if place.is_none() && consents.len() >= CONSENTS_MAX {
+        if index.is_none() && consents.len() >= CONSENTS_MAX {
             return Err(invalid(format!("purpose: at most {CONSENTS_MAX} of them")));
         }
         let consent = Consent {
@@ -462,8 +464,8 @@ impl PersonSpace {
             at,
             version: None,
         };
-        match place {
-            Some(place) => consents[place] = consent.clone(),
+        match index {
+            Some(index) => consents[index] = consent.clone(),
             None => consents.push(consent.clone()),
         }
         self.person_mut(user).consents = consents;
@@ -491,15 +493,15 @@ impl PersonSpace {
 
     fn erase(&mut self, context: Context, user: UserId, by: UserId) {
         self.backlog.erase(user);
-        let leaves_trace = reaches_buyers(context);
+        let keeps_counters = has_guest_mail(context);
         let stored = self.person(user);
-        if let Some(stored) = stored.filter(|stored| !leaves_trace || !stored.is_forgotten()) {
+        if let Some(stored) = stored.filter(|stored| !keeps_counters || !stored.is_erased()) {
             // Keep the counters: otherwise erasure would reset the limit on codes and make old links valid again.
-            let left = leaves_trace.then(|| stored.forgotten());
+            let counters = keeps_counters.then(|| stored.after_erasure());
             let slot = self.slots.get_mut(Slot::of(user.0));
             slot.remove(&user);
-            if let Some(left) = left {
-                self.store(user, left);
+            if let Some(counters) = counters {
+                self.store(user, counters);
             }
             context.emit(Change::Forgotten(PersonForgotten { user, by }));
         }
@@ -526,10 +528,7 @@ impl PersonSpace {
             Query::Person { user, by } if *user != by.user && !by.is_manager => {
                 Answer::Forbidden {}
             }
-            Query::Person { user, .. } => {
-                let shown = self.person(*user).map(StoredUser::shown);
-                Answer::Person(shown.unwrap_or_default())
-            }
+            Query::Person { user, .. } => Answer::Person(self.shown(*user)),
             Query::Addressee { user, kind, about } => Answer::Addressee(match (kind, about) {
                 (MailKind::LoginCode | MailKind::PhoneCode, _) => handles.addressee(user.0),
                 (MailKind::GiftOffered, Some(gift_id)) => gifts.addressee(*user, *gift_id),
@@ -541,10 +540,8 @@ impl PersonSpace {
                     .person(*user)
                     .into_iter()
                     .flat_map(|stored| &stored.news);
-                let notifications = all.rev().cloned().collect();
-                Answer::News(OwnNotifications {
-                    news: notifications,
-                })
+                let news = all.rev().cloned().collect();
+                Answer::News(OwnNotifications { news })
             }
             Query::Browser { user, browser } => Answer::Browser(self.browser(*user, *browser)),
             Query::Names { among, text } => Answer::Names(self.names(among, text)),
@@ -559,7 +556,9 @@ impl PersonSpace {
     /// A user's profile; empty for an unknown user.
     #[must_use]
     pub fn shown(&self, user: UserId) -> Person {
-        self.person(user).map(StoredUser::shown).unwrap_or_default()
+        self.person(user)
+            .map(StoredUser::profile)
+            .unwrap_or_default()
     }
 
     /// The notifications that wait for room in the outbox.
@@ -600,11 +599,11 @@ impl Domain for PersonSpace {
     }
 }
 
-pub(super) fn changed(context: Context, user: UserId, fields: Vec<String>) {
+pub(super) fn emit_changed(context: Context, user: UserId, fields: Vec<String>) {
     context.emit(Change::Changed(PersonChanged { user, fields }));
 }
 
-fn draw_code(context: Context) -> String {
+fn random_code(context: Context) -> String {
     format!("{:06}", context.draw() % 1_000_000)
 }
 
@@ -614,6 +613,6 @@ fn digits(code: &str) -> String {
 }
 
 /// Enqueues an email that bypasses the backlog. The caller has checked that the outbox has room.
-pub(super) fn send(context: Context, user: UserId, mail: Mail) {
+pub(super) fn send_now(context: Context, user: UserId, mail: Mail) {
     enqueue_job(context, user.0, &Task::Mail(mail));
 }

@@ -14,7 +14,6 @@ use crate::common::named::is_default;
 use crate::ids::EventId;
 use crate::moment::Moment;
 
-/// The stored state of a user.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct StoredUser {
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -109,7 +108,7 @@ pub(super) struct Codes {
 
 impl StoredUser {
     /// The profile as returned to clients.
-    pub(super) fn shown(&self) -> Person {
+    pub(super) fn profile(&self) -> Person {
         let is_other = |one: &&TicketName| Some(&one.name) != self.name.as_ref();
         Person {
             name: self.name.clone(),
@@ -127,18 +126,18 @@ impl StoredUser {
 
     /// The confirmed address, or else the unconfirmed one.
     pub(super) fn address(&self) -> Option<&String> {
-        let typed = self.new_mail.as_ref().map(|new| &new.mail);
-        self.mail.as_ref().or(typed)
+        let unconfirmed = self.new_mail.as_ref().map(|new| &new.mail);
+        self.mail.as_ref().or(unconfirmed)
     }
 
     /// The address that has received emails with links.
     pub(super) fn link_address(&self) -> Option<&String> {
-        let typed = self.new_mail.as_ref().filter(|new| !new.sent.is_empty());
-        self.mail.as_ref().or(typed.map(|new| &new.mail))
+        let unconfirmed = self.new_mail.as_ref().filter(|new| !new.sent.is_empty());
+        self.mail.as_ref().or(unconfirmed.map(|new| &new.mail))
     }
 
     /// The state left after erasure: the count of sent codes, and a revocation of all links.
-    pub(super) fn forgotten(&self) -> Self {
+    pub(super) fn after_erasure(&self) -> Self {
         Self {
             codes: self.codes,
             links_ended: self.links_ended + 1,
@@ -147,17 +146,17 @@ impl StoredUser {
     }
 
     /// Whether only the counters that survive erasure are set.
-    pub(super) fn is_forgotten(&self) -> bool {
-        let left = Self {
+    pub(super) fn is_erased(&self) -> bool {
+        let counters = Self {
             codes: self.codes,
             links_ended: self.links_ended,
             ..Self::default()
         };
-        *self == left
+        *self == counters
     }
 
     /// Counts a code against the rate limit. Returns false if the limit was already reached.
-    pub(super) fn may_send_code(&mut self, now: Timestamp) -> bool {
+    pub(super) fn try_count_code(&mut self, now: Timestamp) -> bool {
         let recent = self
             .codes
             .filter(|codes| now.millis_since(codes.since) < CODE_MS);
@@ -165,9 +164,9 @@ impl StoredUser {
             since: now,
             sent: 0,
         });
-        let may = codes.sent < CODES_MAX;
-        let sent = codes.sent + u8::from(may);
+        let is_allowed = codes.sent < CODES_MAX;
+        let sent = codes.sent + u8::from(is_allowed);
         self.codes = Some(Codes { sent, ..codes });
-        may
+        is_allowed
     }
 }

@@ -11,7 +11,7 @@ use super::state::{Auction, Item};
 use crate::common::slots::remove_and_free;
 use crate::ids::{AuctionId, ItemId, UserId};
 
-/// An auction with its bids, and its item whether or not that leaves with it.
+/// An auction with its bids, and a copy of its item, which may also stay in memory.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct Packed {
     item: Arc<Item>,
@@ -28,7 +28,7 @@ impl Packed {
         Indexed(self, later)
     }
 
-    /// Whether nothing has changed between the two: a write copies a value that is shared.
+    /// Whether both are the same state. A write copies a shared value, so comparing pointers is enough.
     pub(crate) fn is_same(&self, other: &Self) -> bool {
         Arc::ptr_eq(&self.item, &other.item) && Arc::ptr_eq(&self.auction, &other.auction)
     }
@@ -43,11 +43,16 @@ impl Packed {
 }
 
 impl AuctionSpace {
-    /// The auctions of a slot that are over, and were to end by a time. No auction knows when it was closed or cancelled early.
-    pub(crate) fn ended_in(&self, slot: Slot, by: Timestamp) -> impl Iterator<Item = AuctionId> {
-        let all = self.slots.get(slot).into_iter();
-        all.flat_map(|slot| &slot.auctions)
-            .filter(move |(_, auction)| !auction.is_unfinished() && auction.end_time <= by)
+    /// The auctions of a slot that are over and were planned to end by `cutoff`. The time of an early close is not stored.
+    pub(crate) fn ended_in(
+        &self,
+        slot: Slot,
+        cutoff: Timestamp,
+    ) -> impl Iterator<Item = AuctionId> {
+        let stored = self.slots.get(slot).into_iter();
+        stored
+            .flat_map(|slot| &slot.auctions)
+            .filter(move |(_, auction)| !auction.is_unfinished() && auction.end_time <= cutoff)
             .map(|(auction_id, _)| *auction_id)
     }
 

@@ -1,7 +1,7 @@
 //! Finds a bidder's bids in all auctions of a partition, newest first.
 //!
 //! An auction's first bids are in one tree that all auctions share. Its later bids are in a tree of its own, so archiving
-//! or bringing back a large auction moves that tree as a whole.
+//! or restoring a large auction moves that tree as a whole.
 //!
 //! New bids wait in a buffer and enter the shared tree in sorted batches, which misses the processor's cache far less often.
 
@@ -19,7 +19,7 @@ const SHARED_BIDS_MAX: usize = 20_000;
 /// The size of a batch. A query scans the whole buffer.
 const BUFFERED_BIDS_MAX: usize = 1_024;
 
-/// The last part is the bid's place in its auction.
+/// The last part is the bid's position in its auction.
 type BidKey = (UserId, Timestamp, AuctionId, u32);
 
 #[derive(Debug, Default)]
@@ -49,7 +49,7 @@ impl LaterBids {
 
 fn bids(auction: &Auction) -> impl Iterator<Item = (UserId, Timestamp, u32)> {
     let bids = (0..).zip(auction.bids.iter());
-    bids.filter_map(|(place, bid)| Some((auction.bidder(bid.alias)?, bid.at, place)))
+    bids.filter_map(|(position, bid)| Some((auction.bidder(bid.alias)?, bid.at, position)))
 }
 
 impl BidderIndex {
@@ -59,8 +59,8 @@ impl BidderIndex {
         auction: &Auction,
         later: LaterBids,
     ) {
-        for (bidder, at, place) in bids(auction).take(SHARED_BIDS_MAX) {
-            self.shared.insert((bidder, at, auction_id, place));
+        for (bidder, at, position) in bids(auction).take(SHARED_BIDS_MAX) {
+            self.shared.insert((bidder, at, auction_id, position));
         }
         if !later.0.is_empty() {
             self.later.insert(auction_id, later);
@@ -75,8 +75,8 @@ impl BidderIndex {
 
     pub(super) fn remove_auction(&mut self, auction_id: AuctionId, auction: &Auction) {
         self.flush();
-        for (bidder, at, place) in bids(auction).take(SHARED_BIDS_MAX) {
-            self.shared.remove(&(bidder, at, auction_id, place));
+        for (bidder, at, position) in bids(auction).take(SHARED_BIDS_MAX) {
+            self.shared.remove(&(bidder, at, auction_id, position));
         }
         self.later.remove(&auction_id);
     }
@@ -86,10 +86,10 @@ impl BidderIndex {
         bidder: UserId,
         at: Timestamp,
         auction_id: AuctionId,
-        place: u32,
+        position: u32,
     ) {
-        if (place as usize) < SHARED_BIDS_MAX {
-            self.buffered.push((bidder, at, auction_id, place));
+        if (position as usize) < SHARED_BIDS_MAX {
+            self.buffered.push((bidder, at, auction_id, position));
             if self.buffered.len() >= BUFFERED_BIDS_MAX {
                 self.flush();
             }
@@ -98,11 +98,11 @@ impl BidderIndex {
                 .entry(auction_id)
                 .or_default()
                 .0
-                .insert((bidder, at, place));
+                .insert((bidder, at, position));
         }
     }
 
-    /// The auction and the place of each of the bidder's `limit` newest bids.
+    /// The auction and the position of each of the bidder's `limit` newest bids.
     pub(super) fn newest(
         &self,
         bidder: UserId,
@@ -114,19 +114,19 @@ impl BidderIndex {
         let shared = self.shared.range(first..=last).rev().take(limit);
         let mut found: Vec<_> = shared
             .chain(self.buffered.iter().filter(|bid| bid.0 == bidder))
-            .map(|(_, at, auction_id, place)| (*at, *auction_id, *place))
+            .map(|(_, at, auction_id, position)| (*at, *auction_id, *position))
             .collect();
         for (auction_id, LaterBids(later)) in &self.later {
             let own = later.range((bidder, earliest, 0)..=(bidder, latest, u32::MAX));
             found.extend(
                 own.rev()
                     .take(limit)
-                    .map(|(_, at, place)| (*at, *auction_id, *place)),
+                    .map(|(_, at, position)| (*at, *auction_id, *position)),
             );
         }
         found.sort_unstable();
         let newest = found.into_iter().rev().take(limit);
-        newest.map(|(_, auction_id, place)| (auction_id, place))
+        newest.map(|(_, auction_id, position)| (auction_id, position))
     }
 }
 
@@ -136,18 +136,18 @@ mod tests {
 
     #[test]
     fn buffered_bids_are_listed_with_those_in_the_tree() {
-        let user = |place: u32| UserId(Uuid::from_u128((place % 3).into()));
+        let user = |position: u32| UserId(Uuid::from_u128((position % 3).into()));
         let (auction_id, count) = (AuctionId(Uuid::nil()), BUFFERED_BIDS_MAX as u32 + 10);
         let mut index = BidderIndex::default();
-        for place in 0..count {
-            index.add_bid(user(place), Timestamp::ZERO, auction_id, place);
+        for position in 0..count {
+            index.add_bid(user(position), Timestamp::ZERO, auction_id, position);
         }
         assert_eq!(index.buffered.len(), 10);
         let expected = (0..count).step_by(3).rev().take(20);
         assert!(
             index
                 .newest(user(0), 20)
-                .map(|(_, place)| place)
+                .map(|(_, position)| position)
                 .eq(expected)
         );
     }
@@ -164,8 +164,8 @@ mod tests {
             (ann, small, 0),
             (ann, large, late + 2),
         ];
-        for (at, (bidder, auction_id, place)) in (1..).zip(bids) {
-            index.add_bid(bidder, Timestamp::from_millis(at), auction_id, place);
+        for (at, (bidder, auction_id, position)) in (1..).zip(bids) {
+            index.add_bid(bidder, Timestamp::from_millis(at), auction_id, position);
         }
         let all = [
             (large, late + 2),

@@ -7,7 +7,6 @@ use super::space::AuctionSpace;
 use crate::ids::{AuctionId, UserId};
 use crate::money::Money;
 
-/// An auction's status for one user.
 #[derive(Clone, Debug)]
 pub(crate) struct BidderStatus {
     pub(crate) title: String,
@@ -21,7 +20,6 @@ pub(crate) struct BidderStatus {
 }
 
 impl AuctionSpace {
-    /// The highest bidder, if any.
     pub(crate) fn leader(&self, auction_id: AuctionId) -> Option<UserId> {
         let auction = self.auction(auction_id)?;
         auction.bidder(auction.leading_bid()?.alias)

@@ -70,7 +70,7 @@ impl AuctionSpace {
                 auction.bidders.push(bidder);
                 auction.bidders.len() as u32
             });
-        let place = auction.bids.len() as u32;
+        let position = auction.bids.len() as u32;
         auction.bids.push(Bid {
             bid_id,
             alias,
@@ -79,8 +79,9 @@ impl AuctionSpace {
             withdrawn: false,
         });
         auction.standing += 1;
-        auction.leader = Some(place);
-        self.index.add_bid(auction_id, place, bid_id, bidder, now);
+        auction.leader = Some(position);
+        self.index
+            .add_bid(auction_id, position, bid_id, bidder, now);
 
         let minimum_next = auction.minimum_next();
         context.emit(Change::BidPlaced {
@@ -130,12 +131,12 @@ impl AuctionSpace {
                 status: auction.status,
             });
         }
-        let standing = self.index.withdrawable.get(&auction_id);
-        let place = standing.and_then(|standing| standing.place_of.get(&bid_id).copied());
-        let place = place.ok_or(Rejection::BidNotFound)?;
-        let Some(&Bid { alias, .. }) = auction.bids.get(place as usize) else {
+        let open_bids = self.index.withdrawable.get(&auction_id);
+        let position = open_bids.and_then(|open_bids| open_bids.position_of.get(&bid_id).copied());
+        let position = position.ok_or(Rejection::BidNotFound)?;
+        let Some(&Bid { alias, .. }) = auction.bids.get(position as usize) else {
             let bids = auction.bids.len();
-            let seen = format!("bid {bid_id} is at place {place} of {bids}");
+            let seen = format!("bid {bid_id} is at place {position} of {bids}");
             return Err(Rejection::Damaged { seen });
         };
         // A manager acts for hosts, never for a bidder.
@@ -143,11 +144,11 @@ impl AuctionSpace {
             return Err(Rejection::Forbidden);
         }
 
-        self.index.remove_live_bid(auction_id, place, bid_id);
-        let standing = self.index.withdrawable.get(&auction_id);
-        let leader = standing.and_then(|standing| standing.places.last().copied());
+        self.index.withdraw_bid(auction_id, position, bid_id);
+        let open_bids = self.index.withdrawable.get(&auction_id);
+        let leader = open_bids.and_then(|open_bids| open_bids.positions.last().copied());
         let auction = auction_mut(&mut self.slots, auction_id);
-        if let Some(bid) = auction.bids.get_mut(place as usize) {
+        if let Some(bid) = auction.bids.get_mut(position as usize) {
             bid.withdrawn = true;
         }
         auction.standing -= 1;

@@ -3,19 +3,19 @@
 use super::messages::{INCREMENT_STEPS_MAX, IncrementStep, Rejection};
 use crate::money::AMOUNT_MINOR_MAX;
 
-/// The least rise over `price`: that of the last step that begins at or below it.
-///
-/// A table that [`check`] passed has a step from 0, so every price has one; without any, the least
-/// rise is one minor unit.
+/// The minimum increment at `price`, from the last step that begins at or below it.
+/// A table that passed [`check`] starts at 0, so the fallback of one minor unit is never needed.
 pub(super) fn increment_at(table: &[IncrementStep], price: i64) -> i64 {
     let after = table.partition_point(|step| step.from_price <= price);
-    match after.checked_sub(1).and_then(|place| table.get(place)) {
+    match after
+        .checked_sub(1)
+        .and_then(|position| table.get(position))
+    {
         Some(step) => step.increment,
         None => 1,
     }
 }
 
-/// Checks a table of new terms.
 pub(super) fn check(table: &[IncrementStep]) -> Result<(), Rejection> {
     let invalid = |rule: String| Err(Rejection::Invalid(format!("increments: {rule}")));
     if table.is_empty() || table.len() > INCREMENT_STEPS_MAX {

@@ -12,7 +12,6 @@ use crate::common::deadlines::Deadlines;
 use crate::common::signatures::{Mark, SignatureFile};
 use crate::ids::{AuctionId, BidId, ItemId, UserId};
 
-/// The indexes over all slots of the space.
 #[derive(Debug, Default)]
 pub(super) struct AuctionIndex {
     /// All auctions, for lists in the order of ids, by status, category and title.
@@ -21,19 +20,19 @@ pub(super) struct AuctionIndex {
     pub(super) deadlines: Deadlines<AuctionId>,
     /// The unfinished auction of an item.
     pub(super) unfinished: FixedHashMap<ItemId, AuctionId>,
+    /// Each bidder's public number in an auction, from 1.
     pub(super) aliases: ShardedMap<(AuctionId, UserId), u32>,
     pub(super) by_bidder: BidderIndex,
     /// Only for unfinished auctions whose bids may be withdrawn.
-    pub(super) withdrawable: FixedHashMap<AuctionId, LiveBids>,
+    pub(super) withdrawable: FixedHashMap<AuctionId, WithdrawableBids>,
     /// Accepted bids of all auctions, withdrawn ones included.
     pub(super) bids: u64,
 }
 
-/// The bids of an auction that can still be withdrawn.
 #[derive(Debug, Default, PartialEq, Eq)]
-pub(super) struct LiveBids {
-    pub(super) places: BTreeSet<u32>,
-    pub(super) place_of: ShardedMap<BidId, u32>,
+pub(super) struct WithdrawableBids {
+    pub(super) positions: BTreeSet<u32>,
+    pub(super) position_of: ShardedMap<BidId, u32>,
 }
 
 impl AuctionIndex {
@@ -64,18 +63,18 @@ impl AuctionIndex {
         }
         self.bids += auction.bids.len() as u64;
         self.by_bidder.add_auction(auction_id, auction, later);
-        if let Some(standing) = self.withdrawable.get_mut(&auction_id) {
-            for (place, bid) in (0..)
+        if let Some(open_bids) = self.withdrawable.get_mut(&auction_id) {
+            for (position, bid) in (0..)
                 .zip(auction.bids.iter())
                 .filter(|(_, bid)| !bid.withdrawn)
             {
-                standing.places.insert(place);
-                standing.place_of.insert(bid.bid_id, place);
+                open_bids.positions.insert(position);
+                open_bids.position_of.insert(bid.bid_id, position);
             }
         }
     }
 
-    /// Forgets an auction that has ended, with all its bids.
+    /// Removes an auction that has ended, with all its bids.
     pub(super) fn remove(&mut self, auction_id: AuctionId, auction: &Auction) {
         self.listed.remove(auction_id);
         for bidder in auction.bidders.iter() {
@@ -90,32 +89,29 @@ impl AuctionIndex {
         Mark::State(status as u8)
     }
 
-    /// Notes an accepted bid.
     pub(super) fn add_bid(
         &mut self,
         auction_id: AuctionId,
-        place: u32,
+        position: u32,
         bid_id: BidId,
         bidder: UserId,
         at: Timestamp,
     ) {
         self.bids += 1;
-        self.by_bidder.add_bid(bidder, at, auction_id, place);
-        if let Some(standing) = self.withdrawable.get_mut(&auction_id) {
-            standing.places.insert(place);
-            standing.place_of.insert(bid_id, place);
+        self.by_bidder.add_bid(bidder, at, auction_id, position);
+        if let Some(open_bids) = self.withdrawable.get_mut(&auction_id) {
+            open_bids.positions.insert(position);
+            open_bids.position_of.insert(bid_id, position);
         }
     }
 
-    /// Notes a withdrawn bid.
-    pub(super) fn remove_live_bid(&mut self, auction_id: AuctionId, place: u32, bid_id: BidId) {
-        if let Some(standing) = self.withdrawable.get_mut(&auction_id) {
-            standing.places.remove(&place);
-            standing.place_of.remove(&bid_id);
+    pub(super) fn withdraw_bid(&mut self, auction_id: AuctionId, position: u32, bid_id: BidId) {
+        if let Some(open_bids) = self.withdrawable.get_mut(&auction_id) {
+            open_bids.positions.remove(&position);
+            open_bids.position_of.remove(&bid_id);
         }
     }
 
-    /// Moves an auction's deadline.
     pub(super) fn reschedule(
         &mut self,
         auction_id: AuctionId,

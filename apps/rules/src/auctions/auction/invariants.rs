@@ -9,10 +9,7 @@ use super::state::Auction;
 use super::{BIDS_MAX, increment};
 
 impl AuctionSpace {
-    /// Checks every invariant of the auction space.
-    ///
-    /// # Errors
-    /// The first broken invariant, in words.
+    /// Returns the first violated invariant as the error.
     pub(super) fn check(&self) -> Result<(), String> {
         let mut recounted = AuctionIndex::default();
         let mut unfinished = 0;
@@ -21,15 +18,15 @@ impl AuctionSpace {
                 return Err(format!("item {item_id} is in slot {slot}, not its own"));
             }
             for (auction_id, auction) in &state.auctions {
-                let wrong = |problem: String| format!("auction {auction_id}: {problem}");
+                let violation = |problem: String| format!("auction {auction_id}: {problem}");
                 if Slot::of(auction_id.0) != slot {
-                    return Err(wrong(format!("is in slot {slot}, not its own")));
+                    return Err(violation(format!("is in slot {slot}, not its own")));
                 }
                 if !state.items.contains_key(&auction.item_id) {
-                    return Err(wrong("its item is not in its slot".to_owned()));
+                    return Err(violation("its item is not in its slot".to_owned()));
                 }
                 unfinished += usize::from(auction.is_unfinished());
-                auction.check().map_err(wrong)?;
+                auction.check().map_err(violation)?;
                 recounted.add(*auction_id, auction);
             }
         }
@@ -84,58 +81,63 @@ impl Auction {
         Ok(())
     }
 
-    /// No accepted bid is below the rule, and the leader is the highest standing bid.
+    /// No accepted bid is below the minimum, and the highest bid that is not withdrawn leads.
     fn check_bids(&self) -> Result<(), String> {
         if self.bids.len() > BIDS_MAX {
             return Err("too many bids".to_owned());
         }
         let starting = self.terms.starting_price.max(1);
-        let mut standing = 0;
+        let mut valid_bids = 0;
         let mut highest: Option<(usize, i64)> = None;
         let mut aliases = 0;
-        for (place, bid) in self.bids.iter().enumerate() {
+        for (position, bid) in self.bids.iter().enumerate() {
             if bid.alias > aliases + 1 {
-                return Err(format!("bid {place} has alias {} out of turn", bid.alias));
+                return Err(format!(
+                    "bid {position} has alias {} out of turn",
+                    bid.alias
+                ));
             }
             aliases = aliases.max(bid.alias);
             if self.bidder(bid.alias) == Some(self.host) {
-                return Err(format!("bid {place} is the host's"));
+                return Err(format!("bid {position} is the host's"));
             }
             if bid.at < self.start_time || bid.at >= self.end_time {
-                return Err(format!("bid {place} came while the auction was not open"));
+                return Err(format!(
+                    "bid {position} came while the auction was not open"
+                ));
             }
             if bid.amount < starting {
-                return Err(format!("bid {place} is below the starting price"));
+                return Err(format!("bid {position} is below the starting price"));
             }
             if bid.withdrawn {
                 if self.terms.withdrawal == WithdrawalPolicy::Forbidden {
-                    return Err(format!("bid {place} was withdrawn against the policy"));
+                    return Err(format!("bid {position} was withdrawn against the policy"));
                 }
                 continue;
             }
-            standing += 1;
+            valid_bids += 1;
             if let Some((before, amount)) = highest {
                 // Between the two there may have been a leader who withdrew, with a higher step.
-                let rise = match place - before {
+                let increment = match position - before {
                     1 => increment::increment_at(&self.terms.increments, amount),
                     _ => 1,
                 };
-                if bid.amount < amount + rise {
-                    return Err(format!("bid {place} is below the minimum"));
+                if bid.amount < amount + increment {
+                    return Err(format!("bid {position} is below the minimum"));
                 }
             }
-            highest = Some((place, bid.amount));
+            highest = Some((position, bid.amount));
         }
-        if standing != self.standing {
+        if valid_bids != self.standing {
             return Err(format!(
-                "the count of valid bids is {}, but a recount gives {standing}",
+                "the count of valid bids is {}, but a recount gives {valid_bids}",
                 self.standing
             ));
         }
         if aliases as usize != self.bidders.len() {
             return Err("a bidder without a bid".to_owned());
         }
-        if self.leader.map(|place| place as usize) != highest.map(|(place, _)| place) {
+        if self.leader.map(|position| position as usize) != highest.map(|(position, _)| position) {
             return Err("the leader is not the highest standing bid".to_owned());
         }
         Ok(())

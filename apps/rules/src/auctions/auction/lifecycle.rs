@@ -60,7 +60,7 @@ impl AuctionSpace {
         }
         if let Some(&auction_id) = self.index.unfinished.get(&item_id) {
             // The end may be due although no tick has processed it yet.
-            self.settle(context, auction_id);
+            self.fire_due(context, auction_id);
             if self.index.unfinished.contains_key(&item_id) {
                 return Err(Rejection::ItemAlreadyOnAuction { auction_id });
             }
@@ -152,17 +152,17 @@ impl AuctionSpace {
     }
 
     /// Processes all of an auction's deadlines that are due.
-    pub(super) fn settle(&mut self, context: Context, auction_id: AuctionId) {
+    pub(super) fn fire_due(&mut self, context: Context, auction_id: AuctionId) {
         let now = context.now();
         let is_due = |auction: &Auction| auction.deadline().is_some_and(|at| at <= now);
         // At most twice: opening, then the end.
         while self.auction(auction_id).is_some_and(is_due) {
-            self.pass_deadline(context, auction_id);
+            self.fire_deadline(context, auction_id);
         }
     }
 
     /// Opens or ends an auction whose deadline has passed.
-    pub(super) fn pass_deadline(&mut self, context: Context, auction_id: AuctionId) {
+    pub(super) fn fire_deadline(&mut self, context: Context, auction_id: AuctionId) {
         let Some(auction) = self.auction(auction_id) else {
             return;
         };

@@ -13,7 +13,6 @@ use crate::common::part::read_part;
 use crate::common::signatures::Mark;
 use crate::ids::{AuctionId, ItemId, UserId};
 
-/// The filters of an auction list.
 #[derive(Clone, Copy)]
 struct ListFilter<'a> {
     status: Option<Status>,
@@ -41,12 +40,12 @@ impl AuctionSpace {
                 after,
                 limit,
             } => {
-                let wanted = ListFilter {
+                let filter = ListFilter {
                     status: *status,
                     category: category.as_deref(),
                     text: text.as_deref(),
                 };
-                return self.auctions(wanted, *after, *limit, before);
+                return self.auctions(filter, *after, *limit, before);
             }
             Query::Bids {
                 auction_id,
@@ -75,13 +74,13 @@ impl AuctionSpace {
     }
 
     fn items(&self, after: Option<ItemId>, limit: usize) -> Vec<ItemView> {
-        let place = |item_id: ItemId| (Slot::of(item_id.0), item_id);
-        let seen = after.map(place);
+        let position = |item_id: ItemId| (Slot::of(item_id.0), item_id);
+        let cursor = after.map(position);
         self.slots
             .iter()
-            .filter(|(slot, _)| seen.is_none_or(|(last, _)| *slot >= last))
+            .filter(|(slot, _)| cursor.is_none_or(|(last, _)| *slot >= last))
             .flat_map(|(_, state)| &state.items)
-            .filter(|(item_id, _)| seen.is_none_or(|seen| place(**item_id) > seen))
+            .filter(|(item_id, _)| cursor.is_none_or(|cursor| position(**item_id) > cursor))
             .take(limit)
             .map(|(_, item)| self.item_view(item))
             .collect()
@@ -89,7 +88,7 @@ impl AuctionSpace {
 
     fn auctions(
         &self,
-        wanted: ListFilter<'_>,
+        filter: ListFilter<'_>,
         after: Option<AuctionId>,
         limit: usize,
         before: Option<Part<Answer>>,
@@ -101,22 +100,22 @@ impl AuctionSpace {
             }) => (rows, Some(AuctionId(Uuid::from_u128(last)))),
             _ => (Vec::new(), after),
         };
-        let status = wanted.status.map(AuctionIndex::mark_of);
+        let status = filter.status.map(AuctionIndex::mark_of);
         let mut marks: Vec<Mark> = status.into_iter().collect();
-        marks.extend(wanted.category.map(Mark::word));
-        marks.extend(wanted.text.into_iter().flat_map(Mark::of_part));
-        let text = wanted.text.map(str::to_lowercase);
-        let fits = |auction: &&Auction| {
+        marks.extend(filter.category.map(Mark::word));
+        marks.extend(filter.text.into_iter().flat_map(Mark::of_part));
+        let text = filter.text.map(str::to_lowercase);
+        let matches = |auction: &&Auction| {
             let terms = &auction.terms;
-            wanted.status.is_none_or(|status| auction.status == status)
-                && wanted.category.is_none_or(|name| terms.category == name)
+            filter.status.is_none_or(|status| auction.status == status)
+                && filter.category.is_none_or(|name| terms.category == name)
                 && text
                     .as_ref()
                     .is_none_or(|text| terms.title.to_lowercase().contains(text))
         };
         let ids = self.index.listed.search(&marks, after);
         let last = read_part(ids, limit, &mut rows, |auction_id, rows| {
-            let auction = self.auction(auction_id).filter(fits);
+            let auction = self.auction(auction_id).filter(matches);
             rows.extend(auction.map(Auction::to_view));
         });
         Part {
@@ -128,14 +127,15 @@ impl AuctionSpace {
     fn bids_of(&self, bidder: UserId, limit: usize) -> Vec<OwnBidView> {
         let newest = self.index.by_bidder.newest(bidder, limit);
         newest
-            .filter_map(|(auction_id, place)| {
+            .filter_map(|(auction_id, position)| {
                 let auction = self.auction(auction_id)?;
                 Some(OwnBidView {
                     auction_id,
                     currency: auction.terms.currency,
                     status: auction.status,
-                    leads: auction.leader == Some(place),
-                    bid: auction.bid_view(place as usize, auction.bids.get(place as usize)?)?,
+                    leads: auction.leader == Some(position),
+                    bid: auction
+                        .bid_view(position as usize, auction.bids.get(position as usize)?)?,
                 })
             })
             .collect()
@@ -181,19 +181,19 @@ impl Auction {
     }
 
     fn bid_history(&self, before: Option<u64>, limit: usize) -> Vec<BidView> {
-        let all = self.bids.len() as u64;
-        // A bid's number is its place plus one, so the places below `before - 1` are unseen.
-        let unseen = before.map_or(all, |before| before.saturating_sub(1).min(all));
+        let count = self.bids.len() as u64;
+        // A bid's number is its position plus one, so the positions below `before - 1` are unseen.
+        let unseen = before.map_or(count, |before| before.saturating_sub(1).min(count));
         (0..unseen as usize)
             .rev()
             .take(limit)
-            .filter_map(|place| self.bid_view(place, self.bids.get(place)?))
+            .filter_map(|position| self.bid_view(position, self.bids.get(position)?))
             .collect()
     }
 
-    fn bid_view(&self, place: usize, bid: &Bid) -> Option<BidView> {
+    fn bid_view(&self, position: usize, bid: &Bid) -> Option<BidView> {
         Some(BidView {
-            number: place as u64 + 1,
+            number: position as u64 + 1,
             bid_id: bid.bid_id,
             bidder: self.bidder(bid.alias)?,
             alias: bid.alias,

@@ -38,15 +38,15 @@ impl AuctionSpace {
                 self.create_auction(context, host, *auction)
             }
             Command::Start { auction_id, by } => {
-                self.settle(context, auction_id);
+                self.fire_due(context, auction_id);
                 self.start(context, auction_id, by)
             }
             Command::Close { auction_id, by } => {
-                self.settle(context, auction_id);
+                self.fire_due(context, auction_id);
                 self.close(context, auction_id, by)
             }
             Command::Cancel { auction_id, by } => {
-                self.settle(context, auction_id);
+                self.fire_due(context, auction_id);
                 self.cancel(context, auction_id, by)
             }
             Command::PlaceBid {
@@ -54,7 +54,7 @@ impl AuctionSpace {
                 bidder,
                 amount,
             } => {
-                self.settle(context, auction_id);
+                self.fire_due(context, auction_id);
                 self.place_bid(context, auction_id, bidder, amount)
             }
             Command::WithdrawBid {
@@ -62,7 +62,7 @@ impl AuctionSpace {
                 bid_id,
                 by,
             } => {
-                self.settle(context, auction_id);
+                self.fire_due(context, auction_id);
                 self.withdraw_bid(context, auction_id, bid_id, by)
             }
         }
@@ -75,7 +75,7 @@ impl AuctionSpace {
     /// Fires the earliest opening or end.
     pub(crate) fn fire_next(&mut self, context: Context) {
         if let Some(&(_, auction_id)) = self.index.deadlines.first() {
-            self.pass_deadline(context, auction_id);
+            self.fire_deadline(context, auction_id);
         }
     }
 
@@ -105,8 +105,8 @@ impl Domain for AuctionSpace {
             return Ok(rest);
         }
         for (auction_id, auction) in &state.auctions {
-            let wrong = |problem| CodecError::Decode(format!("auction {auction_id}: {problem}"));
-            auction.check_references().map_err(wrong)?;
+            let damaged = |problem| CodecError::Decode(format!("auction {auction_id}: {problem}"));
+            auction.check_references().map_err(damaged)?;
             self.index.add(*auction_id, auction);
         }
         *self.slots.get_mut(slot) = state;

@@ -18,14 +18,12 @@ pub(crate) struct AuctionSlot {
     pub(super) auctions: Entities<AuctionId, Auction>,
 }
 
-/// An item that can be auctioned.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(super) struct Item {
     pub(super) owner: UserId,
     pub(super) item: NewItem,
 }
 
-/// An accepted bid.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(super) struct Bid {
     pub(super) bid_id: BidId,
@@ -36,8 +34,6 @@ pub(super) struct Bid {
     pub(super) withdrawn: bool,
 }
 
-/// An auction.
-///
 /// Invariants: the amounts of bids that are not withdrawn strictly ascend in the order of acceptance, so the last of them leads;
 /// `outcome` is set exactly when the status is `Ended`.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -63,7 +59,7 @@ pub(super) struct Auction {
 }
 
 impl Auction {
-    /// Its logical size. The terms have a flat weight: they are small, and every bid asks for the size.
+    /// Its logical size. The terms have a flat weight: they are small, and the size is computed for every bid.
     pub(super) fn bytes(&self) -> u64 {
         const TERMS_BYTES: u64 = 2_048;
         const BID_BYTES: u64 = 40;
@@ -71,7 +67,6 @@ impl Auction {
         TERMS_BYTES + times(self.bids.len(), BID_BYTES) + times(self.bidders.len(), BIDDER_BYTES)
     }
 
-    /// The auction's next deadline.
     pub(super) fn deadline(&self) -> Option<Timestamp> {
         match self.status {
             Status::Scheduled => Some(self.start_time),
@@ -92,7 +87,7 @@ impl Auction {
         self.leading_bid().map(|bid| bid.amount)
     }
 
-    /// The least amount of the next bid.
+    /// The minimum amount of the next bid.
     pub(super) fn minimum_next(&self) -> i64 {
         match self.current_price() {
             Some(price) => price + increment_at(&self.terms.increments, price),
@@ -109,15 +104,11 @@ impl Auction {
         }
     }
 
-    /// The person behind an alias.
     pub(super) fn bidder(&self, alias: u32) -> Option<UserId> {
         self.bidders.get(alias.checked_sub(1)? as usize).copied()
     }
 
     /// Checks that bids have bidders, and that the leader is a bid.
-    ///
-    /// # Errors
-    /// A description of the broken reference.
     pub(super) fn check_references(&self) -> Result<(), String> {
         let (bids, bidders) = (self.bids.len(), self.bidders.len());
         let has_unknown_bidder = |bid: &&Bid| self.bidder(bid.alias).is_none();
@@ -126,8 +117,8 @@ impl Auction {
             return Err(format!("bid {bid_id} is by bidder {alias} of {bidders}"));
         }
         match self.leader {
-            Some(place) if place as usize >= bids => {
-                Err(format!("the bid at place {place} of {bids} leads"))
+            Some(position) if position as usize >= bids => {
+                Err(format!("the bid at place {position} of {bids} leads"))
             }
             _ => Ok(()),
         }

@@ -9,7 +9,6 @@ use super::messages::{
 use super::{details, increment};
 use crate::money::AMOUNT_MINOR_MAX;
 
-/// The longest category, in bytes.
 const CATEGORY_BYTES_MAX: usize = NAME_BYTES_MAX;
 /// The longest image URL, in bytes.
 const IMAGE_BYTES_MAX: usize = 2_000;
@@ -32,7 +31,6 @@ fn check_name(field: &str, text: &str) -> Result<(), Rejection> {
     check_text(field, text, NAME_BYTES_MAX)
 }
 
-/// Checks a new item.
 pub(super) fn check_item(item: &NewItem) -> Result<(), Rejection> {
     check_name("name", &item.name)?;
     check_text("description", &item.description, DESCRIPTION_BYTES_MAX)?;

@@ -15,7 +15,7 @@ use crate::moment::Moment;
 pub const MARK_MS: u64 = 730 * 86_400_000;
 /// An objection that is undecided after this time strikes its mark, in ms: thirty days.
 pub const OBJECTION_MS: u64 = 30 * 86_400_000;
-/// The most marks of a list.
+/// The maximum number of marks in a response.
 pub const MARKS_LISTED_MAX: usize = 200;
 
 /// The reason for a mark in a bidder's reputation.
@@ -269,7 +269,7 @@ pub enum Query {
         /// The user's ID.
         user: UserId,
     },
-    /// Of one partition: the marks whose objections are open, the oldest first.
+    /// One partition's marks with open objections, oldest first.
     Objections {},
 }
 

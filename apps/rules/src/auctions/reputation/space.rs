@@ -1,4 +1,4 @@
-//! The space of marks.
+//! Stores the marks in bidders' reputations, and handles their expiry and objections to them.
 
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
@@ -27,16 +27,16 @@ impl Mark {
         self.objection.filter(|objection| objection.state == state)
     }
 
-    /// Its place among those that wait for a manager, if it does.
-    fn waiting(&self) -> Option<(Moment, Key)> {
+    /// The mark's key in the queue of open objections, if it has such an objection.
+    fn objection_key(&self) -> Option<(Moment, Key)> {
         Some((self.objection_in(ObjectionState::Open)?.at, self.key()))
     }
 }
 
 impl Due for Mark {
     fn due(&self) -> Option<Timestamp> {
-        let struck = self.waiting().map(|(at, _)| at.0 + OBJECTION_MS);
-        struck.into_iter().chain([self.until.0]).min()
+        let strike_at = self.objection_key().map(|(at, _)| at.0 + OBJECTION_MS);
+        strike_at.into_iter().chain([self.until.0]).min()
     }
 }
 
@@ -44,8 +44,8 @@ impl Due for Mark {
 #[derive(Debug, Default)]
 pub struct ReputationSpace {
     marks: Timed<Mark>,
-    /// Derived: see [`Mark::waiting`].
-    waiting: BTreeSet<(Moment, Key)>,
+    /// Derived: see [`Mark::objection_key`].
+    open_objections: BTreeSet<(Moment, Key)>,
 }
 
 scheduled_by!(ReputationSpace.marks.due);
@@ -62,31 +62,31 @@ impl ReputationSpace {
         command: Command,
     ) -> Result<Option<Mark>, Rejection> {
         let (mark, objection) = match command {
-            Command::Carry(carry) => return self.carry(context, carry).map(|()| None),
-            Command::Object(objected) => {
-                let mark = self.marks.get((by.user.0, objected.mark_id));
+            Command::Carry(carry) => return self.transfer_marks(context, carry).map(|()| None),
+            Command::Object(request) => {
+                let mark = self.marks.get((by.user.0, request.mark_id));
                 let mark = mark.filter(|mark| mark.deed.kind != MarkKind::Paid);
                 let mark = mark.ok_or(Rejection::NotFound {})?;
                 if mark.objection.is_some() {
                     return Err(Rejection::Objected {});
                 }
                 let objection = Objection {
-                    ground: objected.ground,
+                    ground: request.ground,
                     at: context.now().into(),
                     state: ObjectionState::Open,
                     decided_by: None,
                 };
                 (mark, objection)
             }
-            Command::Decide(decided) => {
-                if !by.is_manager || by.user == decided.user {
+            Command::Decide(decision) => {
+                if !by.is_manager || by.user == decision.user {
                     return Err(Rejection::Forbidden {});
                 }
-                let mark = self.marks.get((decided.user.0, decided.mark_id));
+                let mark = self.marks.get((decision.user.0, decision.mark_id));
                 let mark = mark.ok_or(Rejection::NotFound {})?;
                 let open = mark.objection_in(ObjectionState::Open);
                 let objection = Objection {
-                    state: match decided.is_struck {
+                    state: match decision.is_struck {
                         true => ObjectionState::Struck,
                         false => ObjectionState::Stands,
                     },
@@ -104,7 +104,7 @@ impl ReputationSpace {
         Ok(Some(mark))
     }
 
-    fn carry(&mut self, context: Context, carry: CarryMarks) -> Result<(), Rejection> {
+    fn transfer_marks(&mut self, context: Context, carry: CarryMarks) -> Result<(), Rejection> {
         if !context.may_request() {
             return Err(Rejection::Busy {});
         }
@@ -116,7 +116,7 @@ impl ReputationSpace {
         let negative = marks.filter(|mark| mark.deed.kind != MarkKind::Paid && !mark.is_struck());
         for mark in negative.take(MARKS_LISTED_MAX).cloned().collect::<Vec<_>>() {
             if !carry.is_erased {
-                self.forget(mark.key());
+                self.remove(mark.key());
             }
             let is_for_handle = carry.is_erased;
             write(
@@ -184,26 +184,26 @@ impl ReputationSpace {
                 });
         if let Some(mut mark) = marks.max_by_key(|mark| mark.deed.number).cloned() {
             mark.until = context.now().into();
-            self.forget(mark.key());
+            self.remove(mark.key());
             context.emit(mark);
         }
     }
 
     fn store(&mut self, context: Context, mark: Mark) {
-        self.forget(mark.key());
-        self.waiting.extend(mark.waiting());
+        self.remove(mark.key());
+        self.open_objections.extend(mark.objection_key());
         self.marks.put(mark.key(), mark.clone());
         context.emit(mark);
     }
 
-    fn forget(&mut self, key: Key) {
-        if let Some(place) = self.marks.get(key).and_then(Mark::waiting) {
-            self.waiting.remove(&place);
+    fn remove(&mut self, key: Key) {
+        if let Some(entry) = self.marks.get(key).and_then(Mark::objection_key) {
+            self.open_objections.remove(&entry);
         }
         self.marks.remove(key);
     }
 
-    /// Forgets or strikes the first mark whose time it is.
+    /// Fires the earliest deadline: removes an expired mark, or upholds an objection that was not decided in time.
     pub(crate) fn fire_next(&mut self, context: Context) {
         let Some((key, mut mark)) = self.marks.first_due() else {
             return;
@@ -213,7 +213,7 @@ impl ReputationSpace {
                 objection.state = ObjectionState::Struck;
                 self.store(context, mark);
             }
-            _ => self.forget(key),
+            _ => self.remove(key),
         }
     }
 
@@ -223,8 +223,8 @@ impl ReputationSpace {
         let mut marks: Vec<&Mark> = match query {
             Query::Of { user } => self.marks.of(user.0).map(|(_, mark)| mark).collect(),
             Query::Objections {} => {
-                let waiting = self.waiting.iter().take(MARKS_LISTED_MAX);
-                waiting
+                let open_objections = self.open_objections.iter().take(MARKS_LISTED_MAX);
+                open_objections
                     .filter_map(|(_, key)| self.marks.get(*key))
                     .collect()
             }
@@ -251,7 +251,8 @@ impl Domain for ReputationSpace {
     fn restore_slot<'a>(&mut self, slot: Slot, bytes: &'a [u8]) -> Result<&'a [u8], CodecError> {
         let rest = self.marks.restore_slot(slot, bytes)?;
         let marks = self.marks.in_slot(slot);
-        self.waiting.extend(marks.filter_map(Mark::waiting));
+        self.open_objections
+            .extend(marks.filter_map(Mark::objection_key));
         Ok(rest)
     }
 

@@ -36,12 +36,12 @@ pub(super) struct StoredInvoice {
     pub(super) prepayments: Prepayments,
 }
 
-/// The money for an invoice that came before the online payment that completes it, or in its place.
+/// The money received for an invoice, apart from the online payment that completes it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Prepayments {
     /// The recorded money that counts towards lines that are not credited.
     pub(super) recorded: i64,
-    /// The same for the deposit.
+    /// The part of the deposit that counts towards those lines.
     pub(super) deposit: i64,
     /// The payment with which the deposit was charged; `None` if it came from the wallet.
     pub(super) deposit_charge: Option<Uuid>,

@@ -10,7 +10,7 @@ use super::cost::Pricing;
 use super::messages::{
     Answer, BID_MINOR_MAX, Catalogue, CatalogueQuery, InvoicePage, InvoiceState, LotCost,
     LotCostQuery, LotGroup, LotLine, LotNow, LotPage, LotState, NewLot, OwnLot, OwnSale,
-    PaddleLine, PromoterDraws, QueryKind, ROWS_MAX, ROWS_USUAL, Rejection, SaleAccount,
+    PaddleLine, PromoterDraws, QueryKind, ROWS_DEFAULT, ROWS_MAX, Rejection, SaleAccount,
     SaleAccountQuery, SaleCorrections, SaleHead, SaleInvoices, SalePaddles, SaleTerms, Settlement,
     SilentBid, SoldLot,
 };
@@ -22,7 +22,7 @@ use crate::money::Money;
 /// The number of bids that a silent lot's page shows.
 const SILENT_BIDS_LISTED_MAX: usize = 20;
 /// A page of draws ends with the draw that brings it to this many candidates.
-const AMONG_LISTED_MIN: usize = 10_000;
+const PAGE_CANDIDATES_MIN: usize = 10_000;
 
 /// An answer takes no further invoice or sale once it has this logical size, in bytes.
 const PAGE_BYTES_MAX: u64 = 8 << 20;
@@ -32,13 +32,13 @@ const PAGE_BYTES_MAX: u64 = 8 << 20;
 pub(super) struct PageBudget(u64);
 
 impl PageBudget {
-    pub(super) const fn has_some(&self) -> bool {
+    pub(super) const fn has_room(&self) -> bool {
         self.0 < PAGE_BYTES_MAX
     }
 
-    /// Takes room for a row if there is any left, so the first row always fits.
+    /// Charges a row unless the budget is already used up, so the first row always fits.
     fn take(&mut self, row: &impl serde::Serialize) -> bool {
-        let has_room = self.has_some();
+        let has_room = self.has_room();
         if has_room {
             self.0 += weigh(row);
         }
@@ -47,15 +47,17 @@ impl PageBudget {
 }
 
 impl Sale {
-    pub(super) fn answer(&self, by: Actor, wanted: &QueryKind) -> Result<Answer, Rejection> {
+    pub(super) fn answer(&self, by: Actor, query: &QueryKind) -> Result<Answer, Rejection> {
         let by = self.without_conflict(by);
-        Ok(match wanted {
+        Ok(match query {
             QueryKind::Catalogue(request) => {
                 Answer::Catalogue(Box::new(self.catalogue(by, request)))
             }
             QueryKind::Lot(request) => Answer::Lot(Box::new(self.lot_page(by, request.lot)?)),
             QueryKind::Cost(request) => Answer::Cost(self.cost(by.user, request)?),
-            QueryKind::Own(_) => Answer::Own(Box::new(self.own(by, &mut PageBudget::default()))),
+            QueryKind::Own(_) => {
+                Answer::Own(Box::new(self.user_view(by, &mut PageBudget::default())))
+            }
             QueryKind::Invoice(request) => {
                 let stored = self.invoice_for(by, request.number)?;
                 Answer::Invoice(Box::new(self.invoice_page(by.user, stored)))
@@ -67,13 +69,13 @@ impl Sale {
             }
             QueryKind::Invoices(request) => {
                 self.check_staff(by)?;
-                let mut room = PageBudget::default();
+                let mut budget = PageBudget::default();
                 let page = self
                     .invoices
                     .iter()
                     .skip(request.after as usize)
                     .take(ROWS_MAX as usize)
-                    .take_while(|stored| room.take(&stored.invoice));
+                    .take_while(|stored| budget.take(&stored.invoice));
                 let invoices = page
                     .map(|stored| self.invoice_page(by.user, stored))
                     .collect();
@@ -89,7 +91,7 @@ impl Sale {
             }
             QueryKind::Consignor { number, .. } => {
                 self.check_staff(by)?;
-                Answer::Consignor(Box::new(self.named_consignor(*number)?.details.clone()))
+                Answer::Consignor(Box::new(self.find_consignor(*number)?.details.clone()))
             }
             QueryKind::Statement(request) => {
                 Answer::Statement(Box::new(self.statement_page(by, request.number)?))
@@ -155,7 +157,7 @@ impl Sale {
         }
     }
 
-    fn line(&self, number: u32) -> LotLine {
+    fn lot_line(&self, number: u32) -> LotLine {
         let about = &self.lot(number).about;
         LotLine {
             label: about.label.clone(),
@@ -171,29 +173,29 @@ impl Sale {
     }
 
     fn catalogue(&self, by: Actor, request: &CatalogueQuery) -> Catalogue {
-        let (mut sections, mut places) = (Vec::<LotGroup>::new(), BTreeMap::new());
-        let mut fitting = Vec::new();
+        let (mut sections, mut indexes) = (Vec::<LotGroup>::new(), BTreeMap::new());
+        let mut matching = Vec::new();
         for number in &self.order {
             let lot = self.lot(*number);
             if request.unfinished && !lot.is_unfinished() {
                 continue;
             }
             if let Some(name) = &lot.about.section {
-                let place = *places.entry(name).or_insert_with(|| {
+                let index = *indexes.entry(name).or_insert_with(|| {
                     sections.push(LotGroup {
                         name: name.clone(),
                         lots: 0,
                     });
                     sections.len() - 1
                 });
-                sections[place].lots += 1;
+                sections[index].lots += 1;
             }
             if request.section.is_none() || request.section == lot.about.section {
-                fitting.push(*number);
+                matching.push(*number);
             }
         }
-        let limit = request.limit.unwrap_or(ROWS_USUAL).min(ROWS_MAX);
-        let page = fitting
+        let limit = request.limit.unwrap_or(ROWS_DEFAULT).min(ROWS_MAX);
+        let page = matching
             .iter()
             .skip(request.skip as usize)
             .take(limit as usize);
@@ -201,13 +203,13 @@ impl Sale {
             sale: self.head(self.is_staff(by)),
             is_staff: self.is_staff(by),
             sections,
-            total: fitting.len() as u32,
-            lots: page.map(|number| self.line(*number)).collect(),
+            total: matching.len() as u32,
+            lots: page.map(|number| self.lot_line(*number)).collect(),
         }
     }
 
     fn lot_page(&self, by: Actor, number: u32) -> Result<LotPage, Rejection> {
-        let lot = self.named_lot(number)?;
+        let lot = self.find_lot(number)?;
         let mut about = NewLot::clone(&lot.about);
         if !self.is_staff(by) && self.seller(lot) != by.user {
             (about.reserve, about.seller, about.consignor) = (None, None, None);
@@ -220,7 +222,7 @@ impl Sale {
         }
         silent.sort_unstable_by_key(rank);
         let silent = silent.into_iter();
-        let place = self
+        let index = self
             .order
             .iter()
             .position(|known| *known == number)
@@ -236,13 +238,13 @@ impl Sale {
                     promoter: (offer.gift > 0).then(|| self.money(offer.gift)),
                 })
                 .collect(),
-            previous: place.checked_sub(1).map(|before| self.order[before]),
-            next: self.order.get(place + 1).copied(),
+            previous: index.checked_sub(1).map(|before| self.order[before]),
+            next: self.order.get(index + 1).copied(),
         })
     }
 
     fn cost(&self, user: UserId, request: &LotCostQuery) -> Result<LotCost, Rejection> {
-        let (lot, currency) = (self.named_lot(request.lot)?, self.terms.currency);
+        let (lot, currency) = (self.find_lot(request.lot)?, self.terms.currency);
         let hammer = currency.parse_amount(&request.amount);
         let hammer = hammer.map_err(|error| Rejection::Invalid(format!("amount: {error}")))?;
         amount("amount", (self.money(hammer), currency), 1..=BID_MINOR_MAX)?;
@@ -261,7 +263,7 @@ impl Sale {
             .map(|(_, number)| *number)
     }
 
-    pub(super) fn concerns(&self, user: UserId) -> bool {
+    pub(super) fn involves(&self, user: UserId) -> bool {
         self.paddles.contains_key(&user)
             || self.sellers.contains_key(&user)
             || self.watched_by(user).next().is_some()
@@ -271,7 +273,7 @@ impl Sale {
         self.charges.get(&payment_id?)?.url.clone()
     }
 
-    pub(super) fn own(&self, by: Actor, room: &mut PageBudget) -> OwnSale {
+    pub(super) fn user_view(&self, by: Actor, budget: &mut PageBudget) -> OwnSale {
         let user = by.user;
         let paddle = self.paddles.get(&user).copied();
         let bidder = paddle.map(|paddle| self.bidder(paddle));
@@ -290,7 +292,7 @@ impl Sale {
             let offer = paddle.and_then(|paddle| lot.offers.get(&paddle));
             let offered = lot.offered.filter(|(to, _)| Some(*to) == paddle);
             OwnLot {
-                lot: self.line(number),
+                lot: self.lot_line(number),
                 is_watched: lot.watchers.contains(&user),
                 maximum: offer.map(|offer| self.money(offer.most)),
                 promoter: offer
@@ -313,9 +315,9 @@ impl Sale {
         let newest = invoices
             .iter()
             .rev()
-            .take_while(|number| room.take(&self.stored_invoice(**number).invoice));
+            .take_while(|number| budget.take(&self.stored_invoice(**number).invoice));
         let (earlier, invoices) = invoices.split_at(invoices.len() - newest.count());
-        room.take(&lots);
+        budget.take(&lots);
         OwnSale {
             sale: self.head(self.is_run_by(user) && self.is_staff(by)),
             paddle: paddle.map(|paddle| self.paddle(paddle)),
@@ -344,15 +346,15 @@ impl Sale {
             .map_or(stored, |number| self.stored_invoice(number));
         let (issuer, tax_note) = self.issuer_of(original.invoice.number);
         let is_open = invoice.state == InvoiceState::Open;
-        let some = |minor| (minor > 0).then(|| self.money(minor));
+        let if_positive = |minor| (minor > 0).then(|| self.money(minor));
         let ends = invoice.lines.iter().map(|line| self.lot(line.lot).ends_at);
         InvoicePage {
             supplied_at: ends.max().map(Into::into),
             sellers: original.sellers.clone(),
             tax_note: tax_note.clone(),
             bank: self.terms.bank.clone().filter(|_| is_open),
-            deposit: some(self.usable_deposit(invoice.paddle)).filter(|_| is_open),
-            from_deposit: some(stored.prepayments.deposit),
+            deposit: if_positive(self.usable_deposit(invoice.paddle)).filter(|_| is_open),
+            from_deposit: if_positive(stored.prepayments.deposit),
             payments: stored.prepayments.log.clone(),
             contact: stored.contact.clone(),
             invoice: invoice.clone(),
@@ -371,7 +373,7 @@ impl Sale {
         let mut listed = 0;
         let draws = self.draws.iter().skip(after as usize).take_while(|drawn| {
             listed += drawn.among.len();
-            listed - drawn.among.len() < AMONG_LISTED_MIN
+            listed - drawn.among.len() < PAGE_CANDIDATES_MIN
         });
         PromoterDraws {
             draws: draws.map(|drawn| (**drawn).clone()).collect(),
@@ -408,7 +410,7 @@ impl Sale {
         } else {
             Some(by.user)
         };
-        let is_theirs = |number: &u32| {
+        let matches = |number: &u32| {
             let lot = self.lot(*number);
             seller.is_none_or(|it| it == self.reported_seller(lot))
                 && request
@@ -418,9 +420,9 @@ impl Sale {
         let account = seller.and_then(|user| self.consignor_by_code(&user.to_string()));
         let account = account.or(request.consignor.filter(|_| is_staff));
         let account = account
-            .map(|number| self.named_consignor(number))
+            .map(|number| self.find_consignor(number))
             .transpose()?;
-        let numbers: Vec<u32> = self.order.iter().copied().filter(is_theirs).collect();
+        let numbers: Vec<u32> = self.order.iter().copied().filter(matches).collect();
         let sold = || {
             numbers
                 .iter()
@@ -446,7 +448,7 @@ impl Sale {
         let sold_lot = |number: &u32| {
             let lot = self.lot(*number);
             SoldLot {
-                lot: self.line(*number),
+                lot: self.lot_line(*number),
                 seller: self.reported_seller(lot),
                 reserve: lot.about.reserve,
                 settlement: lot.settlement,

@@ -12,7 +12,7 @@ use super::answers::PageBudget;
 use super::consignors::payable;
 use super::messages::{DepositState, InvoiceState, OwnSale, SaleHead, SaleStage};
 use super::space::SaleroomSpace;
-use super::state::{Sale, Turn};
+use super::state::{Sale, Timer};
 use super::words::{extra_words_of_lot, folded};
 use crate::archive::ended::messages::Rejection;
 use crate::archive::pack_id;
@@ -73,20 +73,20 @@ impl Sale {
     }
 
     /// Whether a deadline must fire on time, given that all money is settled.
-    fn is_pending(&self, turn: Turn) -> bool {
-        match turn {
+    fn is_pending(&self, timer: Timer) -> bool {
+        match timer {
             // Left over from an invoice or a payment that is now settled.
-            Turn::Invoice(_) | Turn::Capture(_) => false,
-            Turn::SecondOffer(number) => self.lot(number).offered.is_some(),
-            turn => !deletes_personal_data(turn),
+            Timer::Invoice(_) | Timer::Capture(_) => false,
+            Timer::SecondOffer(number) => self.lot(number).offered.is_some(),
+            timer => !deletes_personal_data(timer),
         }
     }
 }
 
-const fn deletes_personal_data(turn: Turn) -> bool {
+const fn deletes_personal_data(timer: Timer) -> bool {
     matches!(
-        turn,
-        Turn::Forget(_) | Turn::ForgetBidder(_) | Turn::ForgetConsignors
+        timer,
+        Timer::Forget(_) | Timer::ForgetBidder(_) | Timer::ForgetConsignors
     )
 }
 
@@ -120,7 +120,7 @@ impl Packed {
             Err(Rejection::NotEnded)
         } else if invoices.any(|stored| stored.invoice.state == InvoiceState::Open) {
             Err(Rejection::InvoiceOpen)
-        } else if sale.turns.iter().any(|(_, turn)| sale.is_pending(*turn)) {
+        } else if sale.turns.iter().any(|(_, timer)| sale.is_pending(*timer)) {
             Err(Rejection::WorkPending)
         } else if sale.has_money_in_flight() {
             Err(Rejection::PaymentOpen)
@@ -133,7 +133,7 @@ impl Packed {
 
     pub(crate) fn expires_at(&self) -> Option<Timestamp> {
         let mut turns = self.sale().turns.iter();
-        turns.find_map(|(at, turn)| deletes_personal_data(*turn).then_some(*at))
+        turns.find_map(|(at, timer)| deletes_personal_data(*timer).then_some(*at))
     }
 
     pub(crate) fn listed(&self) -> ListedSale {
@@ -173,13 +173,13 @@ impl Packed {
                 lacks_second_factor: true,
                 ..Actor::new(user, false)
             };
-            (user, sale.own(by, &mut PageBudget::default()))
+            (user, sale.user_view(by, &mut PageBudget::default()))
         })
     }
 }
 
 impl SaleroomSpace {
-    /// The pack IDs of a slot's sales that had ended by a time. A discarded draft counts at any age, because no user can see it.
+    /// The pack IDs of a slot's sales that had ended by the time `by`. A discarded draft counts at any age, because no user can see it.
     pub(crate) fn ended_in(&self, slot: Slot, by: Timestamp) -> impl Iterator<Item = Uuid> {
         let sales = self.slots.get(slot).into_iter().flatten();
         sales
@@ -201,7 +201,7 @@ impl SaleroomSpace {
         let sale_id = packed.sale().sale_id;
         take_entity(&mut self.slots, Slot::of(sale_id), &sale_id);
         self.ids.remove(&sale_id);
-        if let Some(at) = packed.sale().next_turn() {
+        if let Some(at) = packed.sale().next_deadline() {
             self.due.remove(&(at, sale_id));
         }
     }

@@ -1,4 +1,4 @@
-//! Takes single bids off a live lot. A lot competes with one bid for each paddle, so it also keeps the bids that those replaced.
+//! Withdraws single bids from a live lot. Only each paddle's latest bid competes, so the lot keeps earlier ones to restore them.
 
 use std::collections::VecDeque;
 
@@ -12,7 +12,7 @@ use crate::common::weight::times;
 const EARLIER_BIDS_MAX: usize = 50;
 
 impl Lot {
-    /// Marks the steps from `first` on that no longer count, and hides the amounts that they drew from a maximum.
+    /// Marks the steps from `first` on that no longer count, and hides prices that would reveal a secret maximum.
     fn void_steps(&mut self, first: u64, is_void: impl Fn(&PastStep) -> bool) {
         let price = self.lead.map(|lead| lead.price);
         for step in self
@@ -30,18 +30,20 @@ impl Lot {
 
     /// The leader's price before a step, if that is lower and no bid has come since. The increment may have grown meanwhile.
     fn cheaper_lead_before(&self, step: u64) -> Option<Lead> {
-        let now = self.lead.filter(|lead| lead.why != PriceReason::Reserve)?;
+        let current = self.lead.filter(|lead| lead.why != PriceReason::Reserve)?;
         let past = self.steps.iter().rfind(|past| past.step < step)?;
-        let then = Lead {
+        let earlier = Lead {
             paddle: past.leader?,
             price: past.price?.minor,
             why: past.why?,
         };
         let is_covered = |(paddle, offer): (&u32, &Offer)| {
-            offer.step < step && (*paddle == now.paddle || offer.most <= then.price)
+            offer.step < step && (*paddle == current.paddle || offer.most <= earlier.price)
         };
-        (then.paddle == now.paddle && then.price < now.price && self.offers.iter().all(is_covered))
-            .then_some(then)
+        (earlier.paddle == current.paddle
+            && earlier.price < current.price
+            && self.offers.iter().all(is_covered))
+        .then_some(earlier)
     }
 }
 
@@ -77,7 +79,7 @@ impl Sale {
         }
     }
 
-    /// Removes and returns a paddle's latest replaced bid, cut to `most`.
+    /// Removes and returns a paddle's latest replaced bid, capped at `most`.
     fn take_earlier_bid(&mut self, number: u32, paddle: u32, most: i64) -> Option<(u32, Offer)> {
         self.change_earlier_bids(number, |bids| {
             bids.retain(|bid| bid.paddle != paddle || bid.offer.least <= most);
@@ -97,23 +99,23 @@ impl Sale {
     /// Withdraws a paddle's latest bid, or all of its bids.
     pub(super) fn withdraw_live_bid(&mut self, number: u32, paddle: u32, withdraws_all: bool) {
         let lot = self.lot(number);
-        let Some((&gone, lead)) = lot.offers.get(&paddle).zip(lot.lead) else {
+        let Some((&withdrawn, lead)) = lot.offers.get(&paddle).zip(lot.lead) else {
             return;
         };
-        // A hammer has moved the room's last bid to its buyer's paddle.
-        let room = self
+        // Selling the lot has moved the last unidentified floor bid to its buyer's paddle.
+        let floor = self
             .room_paddle
-            .filter(|room| !lot.offers.contains_key(room));
+            .filter(|floor| !lot.offers.contains_key(floor));
         if withdraws_all {
             self.change_earlier_bids(number, |bids| bids.retain(|bid| bid.paddle != paddle));
         }
-        let own = self.take_earlier_bid(number, paddle, gone.most);
-        let of_room = room.and_then(|room| self.take_earlier_bid(number, room, lead.price));
-        self.withdraw_timed(number, paddle, own.into_iter().chain(of_room));
+        let own = self.take_earlier_bid(number, paddle, withdrawn.most);
+        let floor_bid = floor.and_then(|floor| self.take_earlier_bid(number, floor, lead.price));
+        self.withdraw_timed(number, paddle, own.into_iter().chain(floor_bid));
         self.change_lot(number, |lot| {
-            lot.lead = lot.cheaper_lead_before(gone.step).or(lot.lead);
+            lot.lead = lot.cheaper_lead_before(withdrawn.step).or(lot.lead);
             lot.live.prices.start.take_if(|_| lot.lead.is_none());
-            lot.void_steps(gone.step, |past| past.step == gone.step);
+            lot.void_steps(withdrawn.step, |past| past.step == withdrawn.step);
         });
     }
 

@@ -1,12 +1,12 @@
 //! The checks for placing and withdrawing bids that all closing rules share, and watch lists.
 
 use super::checks::{amount, invalid, require};
-use super::cost::{next_on_ladder, step_at};
+use super::cost::{increment_at, next_on_ladder};
 use super::messages::{
     BID_MINOR_MAX, BidOnLot, Closing, CorrectionKind, EnterWrittenBid, LotBidTaken, LotEvent,
     LotState, PaddleKind, Rejection, SaleStage, WatchLot, WithdrawLotBid,
 };
-use super::notifications::check_room;
+use super::notifications::check_queues;
 use super::state::{Lot, Sale};
 use crate::accounts::person::messages::MailKind;
 use crate::auctions::reputation::messages::MarkKind;
@@ -20,17 +20,17 @@ const OFFERS_MAX: u32 = 500_000;
 const PROMOTED_OFFERS_MAX: u32 = 20_000;
 /// The maximum number of pairs of a lot and a watcher, in one sale.
 const WATCHES_MAX: usize = 500_000;
-/// Withdrawing a bid for a timed lot goes through all its bidders, so beyond this many only the staff does it.
+/// Withdrawing a bid for a timed lot scans all its bidders, so beyond this many only the staff may withdraw.
 const OWN_WITHDRAWAL_BIDDERS_MAX: usize = 10_000;
-/// For a silent lot only the leader's withdrawal does, and it costs less for each bidder.
+/// The same limit for a silent lot, where only the leader's withdrawal needs a scan, and a cheaper one.
 const SILENT_WITHDRAWAL_BIDDERS_MAX: usize = 50_000;
-/// The work of looking at one paddle's bid, in steps.
+/// The cost of scanning one paddle's bid, in steps of the work budget.
 const OFFER_STEPS: u64 = 8;
 /// This long before a lot's end, in ms, bidders cannot withdraw from a timed lot, and get a mark for withdrawing from a silent one.
 /// Otherwise a high bid could deter others and then be withdrawn.
-const BINDS_MS: u64 = 3_600_000;
-/// A maximum answers a bid by at most this many published increments, so that a mistyped increment cannot spend it.
-const ANSWER_INCREMENTS_MAX: i64 = 5;
+const BINDING_PERIOD_MS: u64 = 3_600_000;
+/// A proxy bid exceeds its rival by at most this many published increments, so that a mistyped increment cannot use up a maximum.
+const PROXY_INCREMENTS_MAX: i64 = 5;
 
 /// Rejects a bidder's withdrawal that would exceed the work budget.
 fn check_bidders(context: Context, bidders: usize, bidders_max: usize) -> Result<(), Rejection> {
@@ -62,15 +62,15 @@ impl Sale {
             }
             Some(increment) => price + increment,
             None if lot.live.has_repair_rules => next_on_ladder(&self.terms, price),
-            None => price + step_at(&self.terms, price),
+            None => price + increment_at(&self.terms, price),
         }
     }
 
-    /// The amount with which a sufficient maximum answers a bid.
-    pub(super) fn answer_to(&self, lot: &Lot, bid: i64) -> i64 {
+    /// The automatic bid that a sufficient maximum places against `bid`.
+    pub(super) fn proxy_bid_over(&self, lot: &Lot, bid: i64) -> i64 {
         let ask = self.next_ask(lot, bid);
         match lot.live.has_repair_rules {
-            true => ask.min(bid + ANSWER_INCREMENTS_MAX * step_at(&self.terms, bid)),
+            true => ask.min(bid + PROXY_INCREMENTS_MAX * increment_at(&self.terms, bid)),
             false => ask,
         }
     }
@@ -125,7 +125,7 @@ impl Sale {
         user: UserId,
         bid: BidOnLot,
     ) -> Result<LotBidTaken, Rejection> {
-        let (number, lot) = (bid.lot, self.named_lot(bid.lot)?);
+        let (number, lot) = (bid.lot, self.find_lot(bid.lot)?);
         let (field, money) = match (bid.amount, bid.maximum) {
             (Some(money), None) => ("amount", money),
             (None, Some(_)) if lot.is_silent() => {
@@ -134,22 +134,22 @@ impl Sale {
             (None, Some(money)) => ("maximum", money),
             _ => return invalid("amount", "either this or maximum"),
         };
-        let most = amount(field, (money, self.terms.currency), 1..=BID_MINOR_MAX)?;
+        let minor = amount(field, (money, self.terms.currency), 1..=BID_MINOR_MAX)?;
         self.check_open(context, lot)?;
         if lot.is_called() {
             return invalid("lot", "the auctioneer has opened it: bid with bid_live");
         }
         let paddle = self.paddle_for(user, number)?;
-        let (leader, is_limited) = (lot.leader(), most > self.available_limit(paddle, lot));
-        let is_step = match lot.is_silent() {
-            true => self.bid_silently(number, paddle, most).map(|()| true),
-            false => self.bid_timed(number, paddle, most, bid.amount.is_some()),
+        let (leader, is_limited) = (lot.leader(), minor > self.available_limit(paddle, lot));
+        let is_public = match lot.is_silent() {
+            true => self.bid_silently(number, paddle, minor).map(|()| true),
+            false => self.bid_timed(number, paddle, minor, bid.amount.is_some()),
         }?;
         self.count_offer(number, paddle);
-        if is_step {
+        if is_public {
             self.lot_mut(number).bids += 1;
             self.extend(context, number);
-            self.step(context, number, LotEvent::Bid, Some(paddle));
+            self.add_step(context, number, LotEvent::Bid, Some(paddle));
             self.notify_outbid(context, number, leader);
         }
         let now = self.lot_now(number);
@@ -166,14 +166,14 @@ impl Sale {
         by: UserId,
         request: EnterWrittenBid,
     ) -> Result<LotBidTaken, Rejection> {
-        let (number, paddle, lot) = (request.lot, request.paddle, self.named_lot(request.lot)?);
+        let (number, paddle, lot) = (request.lot, request.paddle, self.find_lot(request.lot)?);
         self.check_open(context, lot)?;
         require(
             !lot.is_called(),
             "lot",
             "the auctioneer has opened it: give the bid to the clerk",
         )?;
-        self.check_named_paddle(number, paddle)?;
+        self.check_typed_paddle(number, paddle)?;
         let bidder = self.bidder(paddle);
         // A mistyped paddle must not overwrite a user's secret maximum.
         let is_free = bidder.kind == PaddleKind::Desk || lot.share(paddle) == 0;
@@ -182,22 +182,22 @@ impl Sale {
             "paddle",
             "its holder already has a bid that can win: withdraw that first",
         )?;
-        check_room(context)?;
+        check_queues(context)?;
         let bid = BidOnLot {
             sale_id: self.sale_id,
             lot: number,
             amount: lot.is_silent().then_some(request.maximum),
             maximum: (!lot.is_silent()).then_some(request.maximum),
         };
-        let taken = self.bid(context, bidder.user, bid)?;
+        let accepted = self.bid(context, bidder.user, bid)?;
         self.notify_paddle(context, paddle, MailKind::BidEntered, number);
         self.log_for_paddle(context, by, (CorrectionKind::WrittenBid, number), paddle);
-        Ok(taken)
+        Ok(accepted)
     }
 
     pub(super) fn extend(&mut self, context: Context, number: u32) {
-        let (lot, least_ms) = (self.lot(number), u64::from(self.terms.extension_s) * 1_000);
-        let ends_at = context.now() + least_ms;
+        let (lot, extension_ms) = (self.lot(number), u64::from(self.terms.extension_s) * 1_000);
+        let ends_at = context.now() + extension_ms;
         if lot.about.closing == Closing::Timed && lot.ends_at < ends_at {
             self.change_end(number, context.now(), |lot| lot.ends_at = ends_at);
         }
@@ -209,7 +209,7 @@ impl Sale {
         by: Actor,
         request: WithdrawLotBid,
     ) -> Result<(), Rejection> {
-        let (number, lot) = (request.lot, self.named_lot(request.lot)?);
+        let (number, lot) = (request.lot, self.find_lot(request.lot)?);
         let own = self.paddles.get(&by.user).copied();
         let is_own = request.paddle.is_none() || request.paddle == own;
         if !is_own {
@@ -228,17 +228,17 @@ impl Sale {
             .offers
             .get(&paddle)
             .is_some_and(|offer| offer.is_revocable);
-        let is_late = lot.is_called() || lot.ends_at < context.now() + BINDS_MS;
+        let is_late = lot.is_called() || lot.ends_at < context.now() + BINDING_PERIOD_MS;
         if context.feature_level() >= LEVEL_CONSIGNMENT {
             // The bidder who is bound instead must get their notification.
-            check_room(context)?;
+            check_queues(context)?;
         }
         if lot.is_silent() {
             if is_own && before == Some(paddle) {
                 check_bidders(context, bidders, SILENT_WITHDRAWAL_BIDDERS_MAX)?;
             }
             if is_own && is_late && !is_revocable && self.has_consignment_rules {
-                self.mark(context, paddle, MarkKind::Withdrawn, number);
+                self.add_mark(context, paddle, MarkKind::Withdrawn, number);
             }
             self.delete_silent(number, paddle);
         } else {
@@ -247,9 +247,9 @@ impl Sale {
                     return Err(Rejection::BidBinds {});
                 }
                 check_bidders(context, bidders, OWN_WITHDRAWAL_BIDDERS_MAX)?;
-                check_room(context)?;
+                check_queues(context)?;
                 if !is_revocable {
-                    self.mark(context, paddle, MarkKind::Withdrawn, number);
+                    self.add_mark(context, paddle, MarkKind::Withdrawn, number);
                 }
             }
             match lot.live.has_repair_rules {
@@ -259,7 +259,7 @@ impl Sale {
             self.extend(context, number);
         }
         context.spend(bidders as u64 * OFFER_STEPS);
-        self.step(context, number, LotEvent::BidWithdrawn, Some(paddle));
+        self.add_step(context, number, LotEvent::BidWithdrawn, Some(paddle));
         if !is_own && context.feature_level() >= LEVEL_REPAIRS {
             self.notify_paddle(context, paddle, MailKind::BidCancelled, number);
             self.log_for_paddle(
@@ -271,7 +271,7 @@ impl Sale {
         }
         // The new leader was notified earlier of being outbid, and is now bound again.
         if let Some(leader) = self.lot(number).leader().filter(|it| Some(*it) != before) {
-            // A silent bid was never spent, so only a timed one is revived.
+            // An outbid silent bid stays binding, so only a timed one counts as revived.
             if self.has_consignment_rules && !self.lot(number).is_silent() {
                 let offer = self.lot_mut(number).offers.entry(leader);
                 offer.and_modify(|offer| offer.is_revocable = true);
@@ -284,7 +284,7 @@ impl Sale {
     }
 
     pub(super) fn watch(&mut self, user: UserId, request: WatchLot) -> Result<(), Rejection> {
-        let is_unfinished = self.named_lot(request.lot)?.is_unfinished();
+        let is_unfinished = self.find_lot(request.lot)?.is_unfinished();
         if request.stop {
             self.watches.remove(&(user, request.lot));
             self.lot_mut(request.lot).watchers.remove(&user);

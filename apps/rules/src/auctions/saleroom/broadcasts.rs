@@ -1,22 +1,21 @@
-//! Notifies groups of bidders and sellers, a batch in each turn.
+//! Notifies groups of bidders and sellers, one batch each time a timer fires.
 
 use super::messages::{InvoiceState, LotState};
-use super::state::{Recipients, Sale, Turn};
+use super::state::{Recipients, Sale, Timer};
 use crate::accounts::person::messages::{Mail, MailKind};
 use crate::messages::{Context, Task, enqueue_job};
 
-/// The number of recipients in one turn.
-const BATCH: usize = 64;
+const BATCH_SIZE: usize = 64;
 
 impl Sale {
     pub(super) fn broadcast(&mut self, context: Context, kind: MailKind, to: Recipients) {
         self.turns
-            .insert((context.now(), Turn::Notify(kind, to, 0)));
+            .insert((context.now(), Timer::Notify(kind, to, 0)));
     }
 
     /// The positions of a batch of recipients from `first` on, and one more if the group continues.
     fn positions(&self, to: Recipients, first: u32) -> Vec<u32> {
-        let up_to = |count: usize| (first.max(1)..=count as u32).take(BATCH + 1).collect();
+        let up_to = |count: usize| (first.max(1)..=count as u32).take(BATCH_SIZE + 1).collect();
         match to {
             Recipients::LiveBids(number)
                 if !self.lot(number).is_silent() || !self.lot(number).is_unfinished() =>
@@ -27,9 +26,15 @@ impl Sale {
             }
             Recipients::LiveBids(number) | Recipients::Bids(number) => {
                 let paddles = self.lot(number).offers.range(first..);
-                paddles.map(|(paddle, _)| *paddle).take(BATCH + 1).collect()
+                paddles
+                    .map(|(paddle, _)| *paddle)
+                    .take(BATCH_SIZE + 1)
+                    .collect()
             }
-            Recipients::Paddles => self.paddles_from(first.max(1)).take(BATCH + 1).collect(),
+            Recipients::Paddles => self
+                .paddles_from(first.max(1))
+                .take(BATCH_SIZE + 1)
+                .collect(),
             Recipients::Debtors => up_to(self.invoices.len()),
             Recipients::Sellers => up_to(self.sellers.len()),
             Recipients::Consignors => up_to(self.consignors.len()),
@@ -45,7 +50,7 @@ impl Sale {
     ) {
         let positions = self.positions(to, first);
         let mut sellers = self.sellers.keys().skip(first.saturating_sub(1) as usize);
-        for &at in positions.iter().take(BATCH) {
+        for &at in positions.iter().take(BATCH_SIZE) {
             let about_sale = self.notification(kind, None);
             match to {
                 Recipients::LiveBids(number) | Recipients::Bids(number) => {
@@ -78,8 +83,8 @@ impl Sale {
         }
         // A millisecond later, so that notifications delay no lot's end.
         let next = positions
-            .get(BATCH)
-            .map(|at| (context.now() + 1, Turn::Notify(kind, to, *at)));
+            .get(BATCH_SIZE)
+            .map(|at| (context.now() + 1, Timer::Notify(kind, to, *at)));
         self.turns.extend(next);
     }
 

@@ -8,12 +8,12 @@ use grid_core::Timestamp;
 use super::checks::{self, invalid, require};
 use super::live_state::LiveState;
 use super::messages::{
-    Change, CorrectionKind, DepositState, LOTS_MAX, LotAct, LotEvent, LotState, LotStatus, LotsSet,
-    NewLot, Rejection, RunLot, SaleStage, SaleTerms,
+    Change, Correction, CorrectionKind, DepositState, LOTS_MAX, LotAct, LotEvent, LotState,
+    LotStatus, LotsSet, NewLot, Rejection, RunLot, SaleStage, SaleTerms,
 };
-use super::notifications::check_room;
+use super::notifications::check_queues;
 use super::sizes::lot_bytes;
-use super::state::{Lot, PROMOTER, Sale, Turn};
+use super::state::{Lot, PROMOTER, Sale, Timer};
 use super::words::{extra_words_of_lot, of_lot};
 use crate::feature_level::LEVEL_CONSIGNMENT;
 use crate::ids::UserId;
@@ -58,14 +58,14 @@ impl Sale {
         if terms != *before {
             self.correct_terms(context, by, &terms)?;
             self.change_terms(|stored| *stored = terms);
-            self.plan_draft();
+            self.assign_draft_ends();
             self.emit_sale(context);
         }
         Ok(())
     }
 
     /// Gives the lots of a draft their ends, one after another in the catalogue's order.
-    pub(super) fn plan_draft(&mut self) {
+    pub(super) fn assign_draft_ends(&mut self) {
         if self.stage != SaleStage::Draft {
             return;
         }
@@ -89,11 +89,11 @@ impl Sale {
     }
 
     /// The end of a lot that goes last: bidders have at least as long as a late bid would give them.
-    fn end_of_last(&self, now: Timestamp) -> Timestamp {
-        let least_ms = self
+    fn appended_lot_end(&self, now: Timestamp) -> Timestamp {
+        let minimum_ms = self
             .pace_ms()
             .max(u64::from(self.terms.extension_s) * 1_000);
-        (self.last_end + self.pace_ms()).max(now + least_ms.max(1_000))
+        (self.last_end + self.pace_ms()).max(now + minimum_ms.max(1_000))
     }
 
     pub(super) fn set_lots(
@@ -105,12 +105,12 @@ impl Sale {
         if self.is_over() || self.is_cancelled {
             return Err(Rejection::SaleNotOpen {});
         }
-        checks::at_a_time("lots", lots.len())?;
+        checks::batch_size("lots", lots.len())?;
         let mut before = BTreeSet::new();
-        for (place, lot) in lots.iter().enumerate() {
+        for (index, lot) in lots.iter().enumerate() {
             let checked = self.check_lot(context, lot, &before);
             checked
-                .map_err(|rejection| Rejection::Invalid(format!("lots[{place}].{rejection}")))?;
+                .map_err(|rejection| Rejection::Invalid(format!("lots[{index}].{rejection}")))?;
             before.insert(&lot.label);
         }
         let added = before
@@ -129,14 +129,14 @@ impl Sale {
         for lot in lots {
             let number = match self.labels.get(&lot.label).copied() {
                 Some(number) => {
-                    set.changed += u32::from(self.change_about(context, by, number, lot));
+                    set.changed += u32::from(self.update_entry(context, by, number, lot));
                     number
                 }
                 None => self.add_lot(context, lot),
             };
             set.lots.push(number);
         }
-        self.plan_draft();
+        self.assign_draft_ends();
         Ok(set)
     }
 
@@ -161,15 +161,15 @@ impl Sale {
             "seller",
             "this consignor has no account: give their code as `consignor`",
         )?;
-        let Some(known) = self.labels.get(&lot.label).map(|number| self.lot(*number)) else {
+        let Some(existing) = self.labels.get(&lot.label).map(|number| self.lot(*number)) else {
             require(
                 !self.is_over(),
                 "label",
                 "the sale has ended, so no lot can be added",
             )?;
-            let is_there = |label| self.labels.contains_key(label) || before.contains(label);
+            let exists = |label| self.labels.contains_key(label) || before.contains(label);
             require(
-                lot.after.as_ref().is_none_or(is_there),
+                lot.after.as_ref().is_none_or(exists),
                 "after",
                 "the label of a lot",
             )?;
@@ -178,7 +178,7 @@ impl Sale {
                 .map_or(Ok(()), |at| self.check_end_is_ahead(now, at.0));
         };
         if context.feature_level() >= LEVEL_CONSIGNMENT {
-            return self.check_correction(now, known, lot);
+            return self.check_correction(now, existing, lot);
         }
         let rules = |it: &NewLot| {
             (
@@ -191,51 +191,58 @@ impl Sale {
                 it.tax_rule,
             )
         };
-        let may_change = known.bids == 0 && known.is_unfinished();
+        let may_change = existing.bids == 0 && existing.is_unfinished();
         let rule =
             "start, reserve, seller, closing, shipping and tax stay after its first bid or its end";
         require(
-            may_change || rules(lot) == rules(&known.about),
+            may_change || rules(lot) == rules(&existing.about),
             "label",
             rule,
         )
     }
 
     /// Replaces a lot's catalogue entry, and returns whether it changed.
-    pub(super) fn change_about(
+    pub(super) fn update_entry(
         &mut self,
         context: Context,
         by: UserId,
         number: u32,
         mut about: NewLot,
     ) -> bool {
-        let known = self.lot(number);
-        let corrects = context.feature_level() >= LEVEL_CONSIGNMENT;
+        let existing = self.lot(number);
+        let has_corrections = context.feature_level() >= LEVEL_CONSIGNMENT;
         about.after = None;
-        about.ends_at = about.ends_at.filter(|_| corrects).or(known.about.ends_at);
-        about.consignor = about.consignor.map(|code| self.spelt_code(code));
-        if about == *known.about {
+        about.ends_at = about
+            .ends_at
+            .filter(|_| has_corrections)
+            .or(existing.about.ends_at);
+        about.consignor = about.consignor.map(|code| self.canonical_code(code));
+        if about == *existing.about {
             return false;
         }
-        let (before, consignor_before) = (Arc::clone(&known.about), known.consignor);
-        let (seller, bytes_before) = (self.seller(known), lot_bytes(&known.about));
-        let new_seller = about.seller.or(known.default_seller).unwrap_or(self.host);
+        let (before, consignor_before) = (Arc::clone(&existing.about), existing.consignor);
+        let (seller, bytes_before) = (self.seller(existing), lot_bytes(&existing.about));
+        let new_seller = about
+            .seller
+            .or(existing.default_seller)
+            .unwrap_or(self.host);
         self.content_bytes = self.content_bytes - bytes_before + lot_bytes(&about);
         match self.sellers.get_mut(&seller) {
             Some(lots) if *lots > 1 => *lots -= 1,
             _ => drop(self.sellers.remove(&seller)),
         }
         *self.sellers.entry(new_seller).or_default() += 1;
-        let consignor = self.count_lot(about.consignor.as_deref(), consignor_before);
+        let consignor = self.reassign_lot(about.consignor.as_deref(), consignor_before);
         let lot = self.lot_mut(number);
-        (lot.words, lot.more_words) = (of_lot(&about).into(), extra_words_of_lot(&about).into());
+        (lot.words, lot.extra_words) = (of_lot(&about).into(), extra_words_of_lot(&about).into());
         (lot.about, lot.consignor) = (Arc::new(about), consignor);
-        if corrects && self.stage != SaleStage::Draft {
+        if has_corrections && self.stage != SaleStage::Draft {
             let fields =
-                self.follow_correction(context, number, &before, (seller, consignor_before));
-            self.log(context, by, (CorrectionKind::Lot, Some(number)), fields);
+                self.apply_correction(context, number, &before, (seller, consignor_before));
+            let entry = self.log_entry(context, by, (CorrectionKind::Lot, Some(number)));
+            self.append_to_log(context, Correction { fields, ..entry });
         }
-        self.list(context, number, LotEvent::Changed);
+        self.emit_lot(context, number, LotEvent::Changed);
         true
     }
 
@@ -245,26 +252,29 @@ impl Sale {
             .after
             .take()
             .and_then(|label| self.labels.get(&label).copied());
-        let place = self.order.iter().position(|known| Some(*known) == after);
+        let index = self
+            .order
+            .iter()
+            .position(|existing| Some(*existing) == after);
         self.order
-            .insert(place.map_or(self.order.len(), |place| place + 1), number);
-        let beside = after
-            .map(|known| self.lot(known).ends_at)
+            .insert(index.map_or(self.order.len(), |index| index + 1), number);
+        let neighbour_end = after
+            .map(|existing| self.lot(existing).ends_at)
             .filter(|at| *at > now);
-        let ends_at = about.ends_at.map(|at| at.0).or(beside);
-        let ends_at = ends_at.unwrap_or_else(|| self.end_of_last(now));
+        let ends_at = about.ends_at.map(|at| at.0).or(neighbour_end);
+        let ends_at = ends_at.unwrap_or_else(|| self.appended_lot_end(now));
         self.labels.insert(about.label.clone(), number);
         *self
             .sellers
             .entry(about.seller.unwrap_or(self.host))
             .or_default() += 1;
         self.unfinished += 1;
-        about.consignor = about.consignor.map(|code| self.spelt_code(code));
-        let consignor = self.count_lot(about.consignor.as_deref(), None);
+        about.consignor = about.consignor.map(|code| self.canonical_code(code));
+        let consignor = self.reassign_lot(about.consignor.as_deref(), None);
         self.content_bytes += lot_bytes(&about);
         self.lots.push(Arc::new(Lot {
             words: of_lot(&about).into(),
-            more_words: extra_words_of_lot(&about).into(),
+            extra_words: extra_words_of_lot(&about).into(),
             about: Arc::new(about),
             state: LotState::Open,
             step: 0,
@@ -289,12 +299,12 @@ impl Sale {
         if self.stage == SaleStage::Open {
             self.plan_end(number, ends_at, now);
         }
-        self.list(context, number, LotEvent::Added);
+        self.emit_lot(context, number, LotEvent::Added);
         number
     }
 
-    fn list(&mut self, context: Context, number: u32, event: LotEvent) {
-        context.emit(Change::Listed(Box::new(self.as_listed(number))));
+    fn emit_lot(&mut self, context: Context, number: u32, event: LotEvent) {
+        context.emit(Change::Listed(Box::new(self.lot_record(number))));
         self.step_if_open(context, number, event);
     }
 
@@ -303,12 +313,12 @@ impl Sale {
         if self.is_over() {
             return Err(Rejection::SaleNotOpen {});
         }
-        check_room(context)?;
+        check_queues(context)?;
         if self.stage == SaleStage::Draft {
             require(self.unfinished > 0, "sale_id", "a sale that has lots")?;
-            let is_ahead = |lot: &Arc<Lot>| !lot.is_unfinished() || lot.ends_at > now;
+            let ends_later = |lot: &Arc<Lot>| !lot.is_unfinished() || lot.ends_at > now;
             require(
-                self.lots.iter().all(is_ahead),
+                self.lots.iter().all(ends_later),
                 "first_end",
                 "in the future, as every lot's end",
             )?;
@@ -334,7 +344,7 @@ impl Sale {
         Ok(())
     }
 
-    /// The lots are withdrawn in turns of their own, since there may be thousands.
+    /// The lots are withdrawn by their own timers, since there may be thousands.
     pub(super) fn cancel(&mut self, context: Context) -> Result<(), Rejection> {
         if self.is_over() {
             return Err(Rejection::SaleNotOpen {});
@@ -345,7 +355,7 @@ impl Sale {
             return Ok(());
         }
         self.turns
-            .retain(|(_, turn)| !matches!(turn, Turn::Soon(..) | Turn::Draw));
+            .retain(|(_, timer)| !matches!(timer, Timer::Soon(..) | Timer::Draw));
         for number in 1..=self.lots.len() as u32 {
             if self.lot(number).is_unfinished() {
                 self.schedule_end_check(number, Some(context.now()));
@@ -359,7 +369,7 @@ impl Sale {
 
     pub(super) fn run_lot(&mut self, context: Context, request: RunLot) -> Result<(), Rejection> {
         let (now, number) = (context.now(), request.lot);
-        let lot = self.named_lot(number)?;
+        let lot = self.find_lot(number)?;
         if self.is_over() || self.is_cancelled {
             return Err(Rejection::SaleNotOpen {});
         }
@@ -379,7 +389,7 @@ impl Sale {
             (LotAct::Release, LotState::HeldBack) => {
                 let planned = Some(lot.ends_at).filter(|at| *at > now);
                 let ends_at = request.ends_at.map(|at| at.0).or(planned);
-                let ends_at = ends_at.unwrap_or_else(|| self.end_of_last(now));
+                let ends_at = ends_at.unwrap_or_else(|| self.appended_lot_end(now));
                 require(ends_at > now, "ends_at", "in the future")?;
                 self.change_end(number, now, |lot| lot.state = LotState::Open);
                 if self.stage == SaleStage::Open {
@@ -395,7 +405,7 @@ impl Sale {
 
     pub(super) fn step_if_open(&mut self, context: Context, number: u32, event: LotEvent) {
         if self.stage == SaleStage::Open {
-            self.step(context, number, event, None);
+            self.add_step(context, number, event, None);
         }
     }
 }

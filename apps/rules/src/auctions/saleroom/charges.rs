@@ -57,10 +57,10 @@ impl Sale {
         if items.iter().map(|item| item.money.minor).sum::<i64>() == minor {
             return items;
         }
-        vec![self.one_item(invoice, minor)]
+        vec![self.summary_item(invoice, minor)]
     }
 
-    pub(super) fn one_item(&self, invoice: Option<u32>, minor: i64) -> Item {
+    pub(super) fn summary_item(&self, invoice: Option<u32>, minor: i64) -> Item {
         let what = format!("{}: {}", self.terms.title, self.note_of(invoice));
         Item {
             what,
@@ -96,7 +96,7 @@ impl Sale {
         let task = Task::Open {
             payment_id,
             money: self.money(minor),
-            what: Some(self.one_item(invoice, minor).what),
+            what: Some(self.summary_item(invoice, minor).what),
             until: Some(context.now() + PAYING_IN_MS),
             buyer: Some(self.bidder(paddle).user),
             items: self.items(invoice, minor),
@@ -126,7 +126,7 @@ impl Sale {
     }
 
     /// Closes a payment page that is no longer needed. A page that is still being opened is closed once it exists.
-    pub(super) fn close_page(&mut self, context: Context, payment_id: Option<Uuid>) {
+    pub(super) fn close_checkout(&mut self, context: Context, payment_id: Option<Uuid>) {
         if let Some(payment_id) = payment_id {
             let close = |payment_id, reference| Task::Close {
                 payment_id,
@@ -213,10 +213,8 @@ impl Sale {
         let Some(charge) = self.charges.get(&payment_id).cloned() else {
             return;
         };
-        let (is_open, is_wanted) = (
-            charge.stage == ChargeStage::Open,
-            self.awaits_payment(payment_id, &charge),
-        );
+        let is_open = charge.stage == ChargeStage::Open;
+        let is_awaited = self.awaits_payment(payment_id, &charge);
         match (task, result) {
             (Task::Refund { refund_id, .. } | Task::Follow { refund_id, .. }, _) => {
                 self.on_refund_result(context, (payment_id, *refund_id), result);
@@ -235,21 +233,21 @@ impl Sale {
                     charge.receipt_due = *receipt_due;
                 }
                 self.watch_charge(context, payment_id, (reference, Some(url)), (*until, false));
-                match is_wanted {
+                match is_awaited {
                     true => self.refresh_bidder_pages(context, charge.paddle),
-                    false => self.close_page(context, Some(payment_id)),
+                    false => self.close_checkout(context, Some(payment_id)),
                 }
             }
             (_, Some(Paid)) => {
-                self.leave_open(payment_id, ChargeStage::Paid);
-                self.charged(context, payment_id, &charge);
+                self.set_charge_stage(payment_id, ChargeStage::Paid);
+                self.on_paid(context, payment_id, &charge);
             }
             // A page can be watched and closed at once, and the second result has nothing to do.
             (Task::Watch { .. } | Task::Close { .. }, _) if !is_open => {}
             (Task::Watch { .. } | Task::Close { .. }, Some(Held)) => {
-                self.leave_open(payment_id, ChargeStage::Held);
-                match is_wanted && charge.invoice.is_none() {
-                    true => self.card_holds(context, charge.paddle, payment_id),
+                self.set_charge_stage(payment_id, ChargeStage::Held);
+                match is_awaited && charge.invoice.is_none() {
+                    true => self.on_card_hold(context, charge.paddle, payment_id),
                     false => self.release(context, payment_id),
                 }
             }
@@ -264,20 +262,20 @@ impl Sale {
                 let is_promised = *is_promised || *status == Promised;
                 self.watch_charge(context, payment_id, (reference, None), (None, is_promised));
                 match charge.invoice {
-                    _ if !is_wanted => {}
+                    _ if !is_awaited => {}
                     Some(number) if is_promised => {
-                        self.note_payment(context, number, InvoicePayment::Promised)
+                        self.set_payment_status(context, number, InvoicePayment::Promised)
                     }
                     _ if is_promised => self.refresh_bidder_pages(context, charge.paddle),
-                    _ => self.not_paid(context, &charge),
+                    _ => self.on_unpaid(context, &charge),
                 }
             }
             (Task::Close { .. }, result) if result != Some(&Lapsed) => {}
             _ => {
-                self.leave_open(payment_id, ChargeStage::Releasing);
+                self.set_charge_stage(payment_id, ChargeStage::Releasing);
                 self.charges.remove(&payment_id);
-                if is_wanted {
-                    self.not_paid(context, &charge);
+                if is_awaited {
+                    self.on_unpaid(context, &charge);
                 }
             }
         }
@@ -305,7 +303,7 @@ impl Sale {
         );
     }
 
-    fn leave_open(&mut self, payment_id: Uuid, stage: ChargeStage) {
+    fn set_charge_stage(&mut self, payment_id: Uuid, stage: ChargeStage) {
         if let Some(charge) = self.charge_mut(payment_id) {
             let (paddle, was_open) = (charge.paddle, charge.stage == ChargeStage::Open);
             (charge.stage, charge.url) = (stage, None);
@@ -313,16 +311,16 @@ impl Sale {
         }
     }
 
-    fn not_paid(&mut self, context: Context, charge: &Charge) {
+    fn on_unpaid(&mut self, context: Context, charge: &Charge) {
         if let Some(number) = charge.invoice {
             self.stored_invoice_mut(number).charge = None;
-            return self.note_payment(context, number, InvoicePayment::Declined);
+            return self.set_payment_status(context, number, InvoicePayment::Declined);
         }
         self.bidder_mut(charge.paddle).charge = None;
         self.set_deposit(context, charge.paddle, DepositState::Failed);
     }
 
-    fn charged(&mut self, context: Context, payment_id: Uuid, charge: &Charge) {
+    fn on_paid(&mut self, context: Context, payment_id: Uuid, charge: &Charge) {
         self.book(
             context,
             (Account::Cash, charge.minor),
@@ -332,7 +330,7 @@ impl Sale {
             // This includes an abandoned page, because the buyer has paid the amount due.
             Some(number) if self.is_due(number, charge.minor) => {
                 let other = self.stored_invoice_mut(number).charge.replace(payment_id);
-                self.close_page(context, other);
+                self.close_checkout(context, other);
                 self.settle(context, number, PaidWith::Provider);
             }
             None if self.awaits_payment(payment_id, charge) => {

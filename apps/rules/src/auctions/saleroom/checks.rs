@@ -11,7 +11,6 @@ use crate::common::validation::{self, InvalidField, NOTE_BYTES_MAX, TEXT_BYTES_M
 pub(super) use crate::common::validation::{LINE_BYTES_MAX, party, text};
 use crate::money::{Currency, Money};
 
-/// The longest label, in bytes.
 const LABEL_BYTES_MAX: usize = 20;
 /// The longest code, account number, phone number or payment reference, in bytes.
 pub(super) const CODE_BYTES_MAX: usize = 140;
@@ -26,12 +25,11 @@ pub(super) fn invalid<T>(field: &str, rule: &str) -> Result<T, Rejection> {
     Err(Rejection::Invalid(format!("{field}: {rule}")))
 }
 
-pub(super) fn require(holds: bool, field: &str, rule: &str) -> Result<(), Rejection> {
-    Ok(validation::require(holds, field, rule)?)
+pub(super) fn require(condition: bool, field: &str, rule: &str) -> Result<(), Rejection> {
+    Ok(validation::require(condition, field, rule)?)
 }
 
-/// Checks the length of a command's list.
-pub(super) fn at_a_time(field: &str, count: usize) -> Result<(), Rejection> {
+pub(super) fn batch_size(field: &str, count: usize) -> Result<(), Rejection> {
     let rule = format!("from 1 to {LOTS_AT_A_TIME_MAX} at a time");
     require((1..=LOTS_AT_A_TIME_MAX).contains(&count), field, &rule)
 }
@@ -46,7 +44,7 @@ impl From<InvalidField> for Rejection {
     }
 }
 
-/// The minor units of an amount of the sale's currency.
+/// Checks an amount's currency and range, and returns its minor units.
 pub(super) fn amount(
     field: &str,
     (money, currency): (Money, Currency),
@@ -56,8 +54,8 @@ pub(super) fn amount(
         return invalid(field, &format!("in {currency}, as the sale is"));
     }
     if !range.contains(&money.minor) {
-        let [least, most] = [range.start(), range.end()].map(|it| currency.format_amount(*it));
-        return invalid(field, &format!("from {least} to {most}"));
+        let [min, max] = [range.start(), range.end()].map(|it| currency.format_amount(*it));
+        return invalid(field, &format!("from {min} to {max}"));
     }
     Ok(money.minor)
 }
@@ -79,33 +77,33 @@ fn between(field: &str, value: u32, range: RangeInclusive<u32>) -> Result<(), Re
     require(range.contains(&value), field, &rule)
 }
 
-fn table(field: &str, currency: Currency, froms: &[Money]) -> Result<(), Rejection> {
+fn table(field: &str, currency: Currency, bounds: &[Money]) -> Result<(), Rejection> {
     require(
-        froms.len() <= TABLE_ROWS_MAX,
+        bounds.len() <= TABLE_ROWS_MAX,
         field,
         &format!("at most {TABLE_ROWS_MAX} rows"),
     )?;
-    for from in froms {
+    for from in bounds {
         amount(field, (*from, currency), 0..=BID_MINOR_MAX)?;
     }
-    let ascends = froms.is_sorted_by(|one, next| one.minor < next.minor);
-    let is_whole = froms.first().is_none_or(|first| first.minor == 0);
+    let ascends = bounds.is_sorted_by(|one, next| one.minor < next.minor);
+    let starts_at_0 = bounds.first().is_none_or(|first| first.minor == 0);
     require(
-        ascends && is_whole,
+        ascends && starts_at_0,
         field,
         "the first row is from 0, and each further one from more",
     )
 }
 
 fn tiers(field: &str, currency: Currency, tiers: &[PremiumTier]) -> Result<(), Rejection> {
-    let froms: Vec<_> = tiers.iter().map(|tier| tier.from).collect();
-    table(field, currency, &froms)
+    let bounds: Vec<_> = tiers.iter().map(|tier| tier.from).collect();
+    table(field, currency, &bounds)
 }
 
 fn commission(field: &str, currency: Currency, rows: &[PremiumTier]) -> Result<(), Rejection> {
     tiers(field, currency, rows)?;
-    let is_usual = |tier: &PremiumTier| tier.percent.0 <= FinePercent::ALL.0 / 2;
-    require(rows.iter().all(is_usual), field, "at most 50 percent")
+    let is_allowed = |tier: &PremiumTier| tier.percent.0 <= FinePercent::ALL.0 / 2;
+    require(rows.iter().all(is_allowed), field, "at most 50 percent")
 }
 
 fn draw_weights(terms: &SaleTerms) -> Result<(), Rejection> {
@@ -133,7 +131,7 @@ fn draw_weights(terms: &SaleTerms) -> Result<(), Rejection> {
     Ok(())
 }
 
-/// Whether an account number is no IBAN, or one with the right check digits (ISO 13616).
+/// Whether an account number has the right IBAN check digits, or is not an IBAN (ISO 13616).
 fn has_valid_check_digits(number: &str) -> bool {
     let letters: Vec<char> = number.chars().filter(|it| it.is_alphanumeric()).collect();
     let is_iban = matches!(letters[..], [a, b, c, d, _, _, _, _, ..]
@@ -141,14 +139,14 @@ fn has_valid_check_digits(number: &str) -> bool {
     if !is_iban {
         return true;
     }
-    let rest = letters[4..]
+    let remainder = letters[4..]
         .iter()
         .chain(&letters[..4])
-        .try_fold(0, |rest, letter| {
+        .try_fold(0, |remainder, letter| {
             let value = letter.to_digit(36)?;
-            Some((rest * if value < 10 { 10 } else { 100 } + value) % 97)
+            Some((remainder * if value < 10 { 10 } else { 100 } + value) % 97)
         });
-    rest == Some(1)
+    remainder == Some(1)
 }
 
 fn bank(account: Option<&BankAccount>) -> Result<(), Rejection> {
@@ -295,7 +293,7 @@ pub fn lot(lot: &NewLot, currency: Currency) -> Result<(), Rejection> {
             "ring",
             "only a live lot has one",
         )?;
-        between("ring", ring, 1..=RINGS_MAX)?;
+        self::ring(ring)?;
     }
     let low = lot.estimate_low.map_or(1, |low| low.minor);
     amounts(

@@ -1,7 +1,7 @@
 //! Consignors: their details, their statements and their payouts.
 //!
 //! ```text
-//!   a lot is paid ─► its proceeds are `payable`, and unstated ─► a statement ─► the balance ─► a payout to `bank`
+//!   a lot is paid ─► its proceeds are `payable` ─► a statement ─► the balance ─► a payout to `bank`
 //!   a lot is taken back ─► a reversal on the next statement, which is set off against other proceeds
 //! ```
 
@@ -13,15 +13,15 @@ use grid_core::Timestamp;
 use uuid::Uuid;
 
 use super::accounts::{Consignor, StoredStatement, paid_back};
-use super::checks::{self, CODE_BYTES_MAX, amount, at_a_time, require};
+use super::checks::{self, CODE_BYTES_MAX, amount, batch_size, require};
 use super::cost::LotRates;
 use super::messages::{
     Change, ConsignorDetails, ConsignorNumbers, CorrectionKind, LOTS_MAX, MarkSellersPaid, NewLot,
     RecordedPayment, Rejection, SaleStage, SellerPayout, SetConsignors, Settlement, Statement,
     StatementLine, StatementsIssued,
 };
-use super::notifications::check_room;
-use super::state::{Lot, Sale, Turn};
+use super::notifications::check_queues;
+use super::state::{Lot, Sale, Timer};
 use crate::accounts::person::messages::{Mail, MailKind};
 use crate::feature_level::{LEVEL_CONSIGNMENT, LEVEL_REPAIRS};
 use crate::fold_code;
@@ -73,7 +73,7 @@ impl Consignor {
     fn bookable(&self, request: &MarkSellersPaid) -> Result<RangeInclusive<i64>, &'static str> {
         let paid = self.payouts.iter().map(|it| it.amount.minor).sum();
         let repaid = paid_back(&self.payouts);
-        let (most, rule) = match (request.is_repayment, request.is_reversal) {
+        let (max, rule) = match (request.is_repayment, request.is_reversal) {
             // A repayment raises the balance until its debt is on a statement, and must not be paid out again.
             (false, false) if repaid > 0 => (self.due(), "this consignor is owed nothing"),
             (false, false) => (self.balance, "this consignor has no unpaid statement"),
@@ -82,12 +82,12 @@ impl Consignor {
             (true, true) => (repaid, "this consignor has no repayment to reverse"),
         };
         match self.payouts.len() < PAYOUTS_MAX {
-            _ if most <= 0 => Err(rule),
-            true => Ok(1..=most),
+            _ if max <= 0 => Err(rule),
+            true => Ok(1..=max),
             false if request.is_reversal => {
                 Err("this consignor has too many entries: only the whole balance can be booked")
             }
-            false => Ok(most..=most),
+            false => Ok(max..=max),
         }
     }
 }
@@ -97,8 +97,8 @@ impl Sale {
         self.consignor_codes.get(&code_key(code)).copied()
     }
 
-    /// A code as its consignor has it.
-    pub(super) fn spelt_code(&self, code: String) -> String {
+    /// The stored spelling of a consignor's code. An unknown code is returned unchanged.
+    pub(super) fn canonical_code(&self, code: String) -> String {
         let known = self.consignor_by_code(&code);
         known.map_or(code, |number| self.consignor(number).code.clone())
     }
@@ -130,7 +130,7 @@ impl Sale {
     /// The consignor without an account for whom `reported_seller` gives this ID.
     pub(super) fn consignor_by_id(&self, id: UserId) -> Option<u32> {
         let number = u32::try_from(id.0.as_u128() ^ self.sale_id.as_u128()).ok()?;
-        let consignor = self.named_consignor(number).ok()?;
+        let consignor = self.find_consignor(number).ok()?;
         consignor.user.is_none().then_some(number)
     }
 
@@ -153,13 +153,13 @@ impl Sale {
     /// The consignor with a code, who is added if they are new.
     pub(super) fn add_consignor(&mut self, context: Context, code: &str) -> u32 {
         if self.is_over() {
-            self.plan_forgetting(context.now());
+            self.schedule_erasure(context.now());
         }
         self.insert_consignor(code)
     }
 
     /// Moves a lot from one consignor's count to that of the consignor with a code, and returns the latter.
-    pub(super) fn count_lot(&mut self, code: Option<&str>, before: Option<u32>) -> Option<u32> {
+    pub(super) fn reassign_lot(&mut self, code: Option<&str>, before: Option<u32>) -> Option<u32> {
         if let Some(number) = before {
             self.change_consignor(number, |consignor| consignor.lots -= 1);
         }
@@ -190,7 +190,7 @@ impl Sale {
         lots: &[NewLot],
     ) -> Result<(), Rejection> {
         if context.feature_level() >= LEVEL_CONSIGNMENT && self.stage != SaleStage::Draft {
-            check_room(context)?;
+            check_queues(context)?;
         }
         self.check_room_for_codes(lots.iter().filter_map(|lot| lot.consignor.as_ref()))
     }
@@ -201,9 +201,9 @@ impl Sale {
         by: UserId,
         request: &SetConsignors,
     ) -> Result<ConsignorNumbers, Rejection> {
-        at_a_time("consignors", request.consignors.len())?;
+        batch_size("consignors", request.consignors.len())?;
         let (mut edited, mut keys) = (Vec::new(), BTreeSet::new());
-        for (place, edit) in request.consignors.iter().enumerate() {
+        for (index, edit) in request.consignors.iter().enumerate() {
             let known = self
                 .consignor_by_code(&edit.code)
                 .map(|number| self.consignor(number));
@@ -219,12 +219,12 @@ impl Sale {
                 "each only once",
             ));
             checked.map_err(|rejection| {
-                Rejection::Invalid(format!("consignors[{place}].{rejection}"))
+                Rejection::Invalid(format!("consignors[{index}].{rejection}"))
             })?;
             edited.push((&edit.code, details));
         }
         self.check_room_for_codes(edited.iter().map(|(code, _)| *code))?;
-        check_room(context)?;
+        check_queues(context)?;
         let mut consignors = Vec::new();
         for (code, details) in edited {
             let is_known = self.consignor_by_code(code).is_some();
@@ -243,19 +243,14 @@ impl Sale {
                     number,
                     self.notification(MailKind::ConsignmentChanged, None),
                 );
-                self.log(
-                    context,
-                    by,
-                    (CorrectionKind::Consignor, Some(number)),
-                    Vec::new(),
-                );
+                self.log(context, by, CorrectionKind::Consignor, Some(number));
             }
             consignors.push(number);
         }
         Ok(ConsignorNumbers { consignors })
     }
 
-    fn named_code(&self, code: &str) -> Result<u32, Rejection> {
+    fn find_code(&self, code: &str) -> Result<u32, Rejection> {
         self.consignor_by_code(code)
             .ok_or_else(|| Rejection::NotFound("consignor".to_owned()))
     }
@@ -265,10 +260,10 @@ impl Sale {
         context: Context,
         codes: &[String],
     ) -> Result<StatementsIssued, Rejection> {
-        at_a_time("codes", codes.len())?;
-        let numbers: Result<Vec<u32>, _> = codes.iter().map(|code| self.named_code(code)).collect();
+        batch_size("codes", codes.len())?;
+        let numbers: Result<Vec<u32>, _> = codes.iter().map(|code| self.find_code(code)).collect();
         let numbers = numbers?;
-        check_room(context)?;
+        check_queues(context)?;
         let issued = numbers
             .into_iter()
             .filter_map(|number| self.issue_statement(context, number));
@@ -338,14 +333,12 @@ impl Sale {
         by: UserId,
         request: &MarkSellersPaid,
     ) -> Result<ConsignorNumbers, Rejection> {
-        at_a_time("payouts", request.payouts.len())?;
+        batch_size("payouts", request.payouts.len())?;
         checks::text("reference", request.reference.as_ref(), CODE_BYTES_MAX)?;
         let mut consignors = Vec::new();
-        for (place, payout) in request.payouts.iter().enumerate() {
-            let (number, field) = (
-                self.named_code(&payout.code)?,
-                format!("payouts[{place}].amount"),
-            );
+        for (index, payout) in request.payouts.iter().enumerate() {
+            let number = self.find_code(&payout.code)?;
+            let field = format!("payouts[{index}].amount");
             let account = self.consignor(number);
             require(
                 !consignors.contains(&number),
@@ -358,7 +351,7 @@ impl Sale {
             amount(&field, (payout.amount, self.terms.currency), range)?;
             consignors.push(number);
         }
-        check_room(context)?;
+        check_queues(context)?;
         let (sign, from, to) = match request.is_repayment == request.is_reversal {
             true => (1, Account::Payable, Account::Bank),
             false => (-1, Account::Bank, Account::Payable),
@@ -402,7 +395,7 @@ impl Sale {
                 self.notification(kind, Some(payout.amount.minor)),
             );
             if let Some(kind) = correction {
-                self.log(context, by, (kind, Some(consignor)), Vec::new());
+                self.log(context, by, kind, Some(consignor));
             }
         }
         Ok(ConsignorNumbers { consignors })
@@ -430,13 +423,13 @@ impl Sale {
         }
     }
 
-    pub(super) fn plan_forgetting(&mut self, now: Timestamp) {
+    pub(super) fn schedule_erasure(&mut self, now: Timestamp) {
         let until = Moment(now).end_of_year(self.terms.keep_years);
-        self.turns.insert((until.0, Turn::ForgetConsignors));
+        self.turns.insert((until.0, Timer::ForgetConsignors));
     }
 
     /// Erases the consignors' details, unless an account is still open or a statement is too recent.
-    pub(super) fn forget_consignors(&mut self, context: Context) {
+    pub(super) fn expire_consignors(&mut self, context: Context) {
         let now = context.now();
         let latest = self
             .statements
@@ -448,13 +441,13 @@ impl Sale {
             |account: &Arc<Consignor>| account.balance != 0 || payable(&account.unstated) != 0;
         if is_recent || self.consignors.iter().any(is_open) {
             self.turns
-                .insert((Moment(now).end_of_year(0).0, Turn::ForgetConsignors));
+                .insert((Moment(now).end_of_year(0).0, Timer::ForgetConsignors));
         } else {
             self.erase_consignors(context);
         }
     }
 
-    /// Auction houses use surnames as codes.
+    /// Codes are personal data, because auction houses use surnames for them.
     fn erase_codes(&mut self) {
         self.consignor_codes.clear();
         for (number, account) in (1..).zip(&mut self.consignors) {

@@ -11,8 +11,8 @@ use super::messages::{
     Change, Correction, CorrectionKind, LotEvent, LotField, NewLot, Party, PostponeSale, Rejection,
     SaleStage, SaleTerms,
 };
-use super::notifications::check_room;
-use super::state::{Lot, PastIssuer, Recipients, Sale, Turn};
+use super::notifications::check_queues;
+use super::state::{Lot, PastIssuer, Recipients, Sale, Timer};
 use crate::accounts::person::messages::{Mail, MailKind};
 use crate::ids::UserId;
 use crate::messages::Context;
@@ -34,11 +34,11 @@ impl Sale {
         &mut self,
         context: Context,
         by: UserId,
-        subject: (CorrectionKind, Option<u32>),
-        fields: Vec<LotField>,
+        kind: CorrectionKind,
+        number: Option<u32>,
     ) {
-        let entry = self.log_entry(context, by, subject);
-        self.append_to_log(context, Correction { fields, ..entry });
+        let entry = self.log_entry(context, by, (kind, number));
+        self.append_to_log(context, entry);
     }
 
     pub(super) fn log_for_paddle(
@@ -48,10 +48,8 @@ impl Sale {
         (kind, number): (CorrectionKind, u32),
         paddle: u32,
     ) {
-        let (entry, paddle) = (
-            self.log_entry(context, by, (kind, Some(number))),
-            Some(paddle),
-        );
+        let entry = self.log_entry(context, by, (kind, Some(number)));
+        let paddle = Some(paddle);
         self.append_to_log(context, Correction { paddle, ..entry });
     }
 
@@ -87,7 +85,7 @@ impl Sale {
     pub(super) fn check_correction(
         &self,
         now: Timestamp,
-        known: &Lot,
+        lot: &Lot,
         new: &NewLot,
     ) -> Result<(), Rejection> {
         use LotField::{
@@ -95,12 +93,12 @@ impl Sale {
             Pictures, Reserve, Section, Seller, Title,
         };
 
-        let is_bound = known.bids > 0 || !known.is_unfinished() || known.is_called();
-        for field in LotField::differences(&known.about, new) {
+        let is_locked = lot.bids > 0 || !lot.is_unfinished() || lot.is_called();
+        for field in LotField::differences(&lot.about, new) {
             let name = field.as_str();
             match field {
-                Seller | Consignor => self.check_new_seller(name, known, new)?,
-                EndsAt => self.check_new_end(now, known, new)?,
+                Seller | Consignor => self.check_new_seller(name, lot, new)?,
+                EndsAt => self.check_new_end(now, lot, new)?,
                 _ if self.is_over() => {
                     return invalid(
                         name,
@@ -110,22 +108,22 @@ impl Sale {
                 Title | Description | Condition | Category | Section | Pictures | EstimateLow
                 | EstimateHigh => {}
                 LotField::Ring => require(
-                    known.is_unfinished() && !known.is_called(),
+                    lot.is_unfinished() && !lot.is_called(),
                     name,
                     "the lot was already opened",
                 )?,
-                LotField::Closing if !is_bound => {
+                LotField::Closing if !is_locked => {
                     let is_ahead = self.stage == SaleStage::Draft
-                        || new.ends_at.map_or(known.ends_at, |at| at.0) > now;
+                        || new.ends_at.map_or(lot.ends_at, |at| at.0) > now;
                     require(
                         is_ahead,
                         name,
                         "the lot's planned end has passed: give it a new ends_at too",
                     )?;
                 }
-                _ if !is_bound => {}
+                _ if !is_locked => {}
                 Reserve => {
-                    let is_lower = new.reserve.map_or(0, |reserve| reserve.minor) < known.reserve();
+                    let is_lower = new.reserve.map_or(0, |reserve| reserve.minor) < lot.reserve();
                     require(
                         is_lower,
                         name,
@@ -133,7 +131,7 @@ impl Sale {
                     )?;
                     let rule =
                         "the lot has ended: offer_lot offers a passed lot to its best bidder";
-                    require(known.is_unfinished(), name, rule)?;
+                    require(lot.is_unfinished(), name, rule)?;
                 }
                 _ => {
                     return invalid(
@@ -146,19 +144,19 @@ impl Sale {
         Ok(())
     }
 
-    fn check_new_seller(&self, field: &str, known: &Lot, new: &NewLot) -> Result<(), Rejection> {
+    fn check_new_seller(&self, field: &str, lot: &Lot, new: &NewLot) -> Result<(), Rejection> {
         let users = new
             .seller
             .into_iter()
             .chain(new.consignor.as_deref().and_then(user_of));
         let mut paddles = users.filter_map(|user| self.paddles.get(&user));
-        let has_bid = paddles.any(|paddle| known.offers.contains_key(paddle));
+        let has_bid = paddles.any(|paddle| lot.offers.contains_key(paddle));
         require(
             !has_bid,
             field,
             "this user has a bid on the lot: withdraw that first",
         )?;
-        let is_in_wallet = known
+        let is_in_wallet = lot
             .settlement
             .is_some_and(|it| !it.is_reversed && !it.is_payable);
         require(
@@ -181,19 +179,19 @@ impl Sale {
         )
     }
 
-    fn check_new_end(&self, now: Timestamp, known: &Lot, new: &NewLot) -> Result<(), Rejection> {
-        let Some(at) = new.ends_at.map(|at| at.0).filter(|at| *at != known.ends_at) else {
+    fn check_new_end(&self, now: Timestamp, lot: &Lot, new: &NewLot) -> Result<(), Rejection> {
+        let Some(at) = new.ends_at.map(|at| at.0).filter(|at| *at != lot.ends_at) else {
             return Ok(());
         };
-        require(known.is_unfinished(), "ends_at", "the lot has ended")?;
+        require(lot.is_unfinished(), "ends_at", "the lot has ended")?;
         self.check_end_is_ahead(now, at)?;
         let rule = "after the lot's first bid it can only be moved later, by at most a year";
-        let is_later = known.ends_at < at && at <= known.ends_at + MOVE_MS_MAX;
-        require(known.bids == 0 || is_later, "ends_at", rule)
+        let is_later = lot.ends_at < at && at <= lot.ends_at + MOVE_MS_MAX;
+        require(lot.bids == 0 || is_later, "ends_at", rule)
     }
 
     /// Applies the consequences of a lot's new catalogue entry, and returns the fields that changed.
-    pub(super) fn follow_correction(
+    pub(super) fn apply_correction(
         &mut self,
         context: Context,
         number: u32,
@@ -202,21 +200,21 @@ impl Sale {
     ) -> Vec<LotField> {
         let (now, about) = (context.now(), Arc::clone(&self.lot(number).about));
         let fields = LotField::differences(before, &about);
-        let has = |any: &[LotField]| any.iter().any(|field| fields.contains(field));
+        let changed = |any: &[LotField]| any.iter().any(|field| fields.contains(field));
         let has_bids = self.lot(number).leader().is_some();
         let moved_to = about
             .ends_at
             .map(|at| at.0)
-            .filter(|_| has(&[LotField::EndsAt]));
+            .filter(|_| changed(&[LotField::EndsAt]));
         let moved_to = moved_to.filter(|at| *at != self.lot(number).ends_at);
         if let Some(at) = moved_to {
             self.plan_end(number, at, now);
             self.broadcast(context, MailKind::LotEndMoved, Recipients::Bids(number));
         }
-        if has(&[LotField::Closing]) {
+        if changed(&[LotField::Closing]) {
             self.change_end(number, now, |lot| lot.live = LiveState::default());
         }
-        if has_bids && has(&[LotField::Reserve]) {
+        if has_bids && changed(&[LotField::Reserve]) {
             self.meet_lowered_reserve(context, number, before);
         }
         let lost_picture = before
@@ -224,16 +222,19 @@ impl Sale {
             .iter()
             .any(|it| !about.pictures.contains(it));
         if has_bids
-            && (lost_picture || has(&[LotField::Title, LotField::Description, LotField::Condition]))
+            && (lost_picture
+                || changed(&[LotField::Title, LotField::Description, LotField::Condition]))
         {
             self.release_bidders(context, number);
         }
         let owner = (self.seller(self.lot(number)), self.lot(number).consignor);
         if owner != owner_before {
-            self.settle_again(context, number);
+            self.resettle(context, number);
             self.notify_owner(context, number, owner_before);
         }
-        if owner != owner_before || moved_to.is_some() || has(&[LotField::Reserve, LotField::Start])
+        if owner != owner_before
+            || moved_to.is_some()
+            || changed(&[LotField::Reserve, LotField::Start])
         {
             self.notify_owner(context, number, owner);
         }
@@ -310,11 +311,11 @@ impl Sale {
                     tax_note,
                 });
             }
-            self.log(context, by, (CorrectionKind::Issuer, None), Vec::new());
+            self.log(context, by, CorrectionKind::Issuer, None);
         }
         if new.bank != before.bank {
             self.broadcast(context, MailKind::BankAccountChanged, Recipients::Debtors);
-            self.log(context, by, (CorrectionKind::Bank, None), Vec::new());
+            self.log(context, by, CorrectionKind::Bank, None);
         }
         Ok(())
     }
@@ -349,11 +350,11 @@ impl Sale {
         let next = ahead.min().unwrap_or(now);
         let rule = "later than the next lot's current end, and at most a year from now";
         require(next < to && to <= now + MOVE_MS_MAX, "next_end", rule)?;
-        check_room(context)?;
+        check_queues(context)?;
         context.spend(ends.len() as u64 * MOVED_LOT_STEPS);
         let shift_ms = to.millis_since(next);
         self.turns
-            .retain(|(_, turn)| !matches!(turn, Turn::Soon(..) | Turn::InvoiceEarly(_)));
+            .retain(|(_, timer)| !matches!(timer, Timer::Soon(..) | Timer::InvoiceEarly(_)));
         let terms = Arc::make_mut(&mut self.terms);
         if terms.first_end.0 > now {
             terms.first_end = (terms.first_end.0 + shift_ms).into();
@@ -361,16 +362,16 @@ impl Sale {
         if let Some(opens_at) = terms.opens_at.as_mut().filter(|at| at.0 > now) {
             *opens_at = (opens_at.0 + shift_ms).into();
             let opens_at = opens_at.0;
-            self.turns.retain(|(_, turn)| *turn != Turn::Draw);
+            self.turns.retain(|(_, timer)| *timer != Timer::Draw);
             self.plan_draw(opens_at);
         }
         for (number, ends_at) in ends {
             self.plan_end(number, ends_at + shift_ms, now);
             if let Some(own) = self.lot(number).about.ends_at {
                 self.set_own_end(number, own.0 + shift_ms);
-                context.emit(Change::Listed(Box::new(self.as_listed(number))));
+                context.emit(Change::Listed(Box::new(self.lot_record(number))));
             }
-            self.step(context, number, LotEvent::Changed, None);
+            self.add_step(context, number, LotEvent::Changed, None);
         }
         self.plan_early_invoices(to);
         for to in [
@@ -380,12 +381,7 @@ impl Sale {
         ] {
             self.broadcast(context, MailKind::SalePostponed, to);
         }
-        self.log(
-            context,
-            by,
-            (CorrectionKind::Postponement, None),
-            Vec::new(),
-        );
+        self.log(context, by, CorrectionKind::Postponement, None);
         self.emit_sale(context);
         Ok(())
     }

@@ -21,7 +21,7 @@ pub(super) fn tiered(tiers: &[PremiumTier], hammer: i64) -> i64 {
 }
 
 /// The bid increment at a price.
-pub(super) fn step_at(terms: &SaleTerms, price: i64) -> i64 {
+pub(super) fn increment_at(terms: &SaleTerms, price: i64) -> i64 {
     let applies = |step: &&BidStep| step.from.minor <= price;
     if let Some(step) = terms.steps.iter().rfind(applies) {
         return step.step.minor;
@@ -29,16 +29,16 @@ pub(super) fn step_at(terms: &SaleTerms, price: i64) -> i64 {
     let unit = 10_i64.pow(terms.currency.minor_digits());
     let tenth = (price / 10).max(unit);
     let power = 10_i64.pow(tenth.ilog10());
-    let fits = |times: &i64| times * power <= tenth;
+    let fits = |factor: &i64| factor * power <= tenth;
     [5, 2].into_iter().find(fits).unwrap_or(1) * power
 }
 
 /// The next amount of the published ladder above a price, which may lie between two of its amounts.
 pub(super) fn next_on_ladder(terms: &SaleTerms, price: i64) -> i64 {
-    let step = step_at(terms, price);
+    let step = increment_at(terms, price);
     // A ladder such as 200, 220, 250, 280 counts from the start of each band. One whose bands start at 101 and 501 does not.
     let is_on_ladder = |from: &i64| {
-        (price - from) % step == 0 || (*from > 0 && from % step_at(terms, from - 1) == 0)
+        (price - from) % step == 0 || (*from > 0 && from % increment_at(terms, from - 1) == 0)
     };
     let band = terms.steps.iter().rfind(|band| band.from.minor <= price);
     let origin = band.map(|band| band.from.minor).filter(is_on_ladder);
@@ -82,7 +82,7 @@ impl LotRates {
         };
         // Under the margin scheme, the commission is part of the margin, so a zero-rated lot has no tax on it either.
         let is_zero_rated = rule == TaxRule::Margin && premium.percent.0 == 0;
-        let usual = TaxRate {
+        let standard = TaxRate {
             percent: terms.tax,
             is_included: false,
         };
@@ -91,7 +91,7 @@ impl LotRates {
             rule,
             hammer,
             premium,
-            commission: commission.or(common.commission).unwrap_or(usual),
+            commission: commission.or(common.commission).unwrap_or(standard),
             hammer_owed_by: own
                 .hammer_owed_by
                 .or(common.hammer_owed_by)
@@ -150,7 +150,7 @@ impl<'a> Pricing<'a> {
     ) -> LotCost {
         match has_consignment_rules {
             true => self.line(lot, hammer),
-            false => released_cost(self.terms, lot, hammer, self.handover).0,
+            false => legacy_cost(self.terms, lot, hammer, self.handover).0,
         }
     }
 
@@ -258,7 +258,7 @@ impl Split {
 }
 
 /// A lot's cost in a sale that was published below feature level 20, where the tax on each part is rounded separately.
-pub(super) fn released_cost(
+pub(super) fn legacy_cost(
     terms: &SaleTerms,
     lot: &NewLot,
     hammer: i64,

@@ -9,7 +9,7 @@ use super::messages::{
     CorrectInvoice, CorrectionKind, CreditInvoice, CreditReason, Exemption, InvoiceLine,
     InvoiceState, LotEvent, LotState, PaidWith, Rejection, SetExemption,
 };
-use super::notifications::check_room;
+use super::notifications::check_queues;
 use super::state::{PROMOTER, Sale};
 use crate::accounts::person::messages::MailKind;
 use crate::auctions::reputation::messages::MarkKind;
@@ -26,18 +26,16 @@ const OWN_CORRECTION_LINES_MAX: usize = 200;
 
 impl Sale {
     pub(super) fn lapse(&mut self, context: Context, number: u32) {
-        let (lines, paddle) = (
-            self.uncredited_lines(number),
-            self.stored_invoice(number).invoice.paddle,
-        );
+        let lines = self.uncredited_lines(number);
+        let paddle = self.stored_invoice(number).invoice.paddle;
         let stored = self.stored_invoice_mut(number);
         let forfeited = std::mem::take(&mut stored.prepayments.deposit);
         stored.invoice.prepaid = None;
         self.forfeited += forfeited;
         self.book(context, (Account::Fees, -forfeited), NOTE);
         self.bidder_mut(paddle).defaulted += sum(&lines);
-        self.mark(context, paddle, MarkKind::Unpaid, number);
-        self.write_credit_note(context, number, &lines, CreditReason::Unpaid);
+        self.add_mark(context, paddle, MarkKind::Unpaid, number);
+        self.issue_credit_note(context, number, &lines, CreditReason::Unpaid);
         for line in &lines {
             self.take_back(context, line, (LotState::Unpaid, LotEvent::Unpaid));
             self.offer_to_next(context, line.lot);
@@ -45,7 +43,7 @@ impl Sale {
         self.end_deposit(context, paddle);
     }
 
-    pub(super) fn addressed_as(&self, number: u32) -> InvoiceRecipient {
+    pub(super) fn recipient_of(&self, number: u32) -> InvoiceRecipient {
         let stored = self.stored_invoice(number);
         InvoiceRecipient {
             paddle: stored.invoice.paddle,
@@ -56,14 +54,14 @@ impl Sale {
         }
     }
 
-    fn write_credit_note(
+    fn issue_credit_note(
         &mut self,
         context: Context,
-        of: u32,
+        original: u32,
         lines: &[InvoiceLine],
         reason: CreditReason,
     ) -> u32 {
-        let stored = self.stored_invoice_mut(of);
+        let stored = self.stored_invoice_mut(original);
         let invoice = &mut stored.invoice;
         invoice.credited.extend(lines.iter().map(|line| line.lot));
         invoice.credited.sort_unstable();
@@ -75,13 +73,13 @@ impl Sale {
             invoice.due.minor = (invoice.due.minor - sum(lines)).max(0);
             stored.payment = None;
             let page = stored.charge.take();
-            self.close_page(context, page);
+            self.close_checkout(context, page);
         }
-        self.emit_invoice(context, of);
-        let number = self.file(context, self.addressed_as(of), lines.to_vec());
+        self.emit_invoice(context, original);
+        let number = self.add_document(context, self.recipient_of(original), lines.to_vec());
         let note = &mut self.stored_invoice_mut(number).invoice;
         (note.state, note.corrects, note.reason) =
-            (InvoiceState::CreditNote, Some(of), Some(reason));
+            (InvoiceState::CreditNote, Some(original), Some(reason));
         self.emit_invoice(context, number);
         if reason != CreditReason::Corrected {
             self.notify_buyer(context, number, MailKind::InvoiceCredited);
@@ -96,16 +94,16 @@ impl Sale {
         line: &InvoiceLine,
         (state, event): (LotState, LotEvent),
     ) {
-        let gift = line.promoter.map_or(0, |gift| gift.minor);
+        let promotion = line.promoter.map_or(0, |promotion| promotion.minor);
         let promoter = self.bidder(PROMOTER).user;
         self.pay_out(
             context,
             promoter,
-            (Movement::SaleRefunded, gift),
+            (Movement::SaleRefunded, promotion),
             &line.label,
         );
         self.change_ended_lot(line.lot, |lot| lot.state = state);
-        self.step(context, line.lot, event, None);
+        self.add_step(context, line.lot, event, None);
         self.notify_seller_of_result(context, line.lot);
     }
 
@@ -119,13 +117,13 @@ impl Sale {
         if let Some(billing) = &request.billing {
             checks::party("billing", billing)?;
         }
-        let is_office = self.is_staff(by) && context.feature_level() >= LEVEL_CONSIGNMENT;
-        let is_paid = is_office && stored.invoice.state == InvoiceState::Paid;
+        let is_staff = self.is_staff(by) && context.feature_level() >= LEVEL_CONSIGNMENT;
+        let is_paid = is_staff && stored.invoice.state == InvoiceState::Paid;
         if !is_paid {
             stored.check_open()?;
         }
-        check_room(context)?;
-        let before = self.addressed_as(number);
+        check_queues(context)?;
+        let before = self.recipient_of(number);
         let mut to = InvoiceRecipient {
             billing: request.billing.or_else(|| before.billing.clone()),
             handover: request.handover.unwrap_or(before.handover),
@@ -133,7 +131,7 @@ impl Sale {
         };
         let is_outdated = self.issuer_of(number) != self.issuer_of(u32::MAX)
             || stored.sellers != self.sellers_for(&stored.invoice.lines);
-        if to == before && !(is_office && is_outdated) {
+        if to == before && !(is_staff && is_outdated) {
             return Ok(number);
         }
         let replacement = if is_paid {
@@ -152,13 +150,8 @@ impl Sale {
             to.exemption = self.bidder(to.paddle).exemption;
             self.replace_open(context, number, to)
         };
-        if is_office {
-            self.log(
-                context,
-                by.user,
-                (CorrectionKind::Invoice, Some(number)),
-                Vec::new(),
-            );
+        if is_staff {
+            self.log(context, by.user, CorrectionKind::Invoice, Some(number));
         }
         Ok(replacement)
     }
@@ -172,9 +165,13 @@ impl Sale {
         let invoice = &self.stored_invoice(number).invoice;
         // Each correction gets new reminders, so late corrections could postpone the lapse for ever.
         let is_in_time = invoice.due_at.is_some_and(|at| context.now() < at.0);
-        let has_few = self.bidder(invoice.paddle).invoices.len() < OWN_DOCUMENTS_MAX;
+        let is_in_limit = self.bidder(invoice.paddle).invoices.len() < OWN_DOCUMENTS_MAX;
         let rule = "it is overdue or was corrected often: ask the house";
-        require(self.is_staff(by) || (is_in_time && has_few), "number", rule)?;
+        require(
+            self.is_staff(by) || (is_in_time && is_in_limit),
+            "number",
+            rule,
+        )?;
         let is_short = context.feature_level() < LEVEL_BUDGETS
             || invoice.lines.len() <= OWN_CORRECTION_LINES_MAX;
         let rule = format!(
@@ -183,7 +180,7 @@ impl Sale {
         require(self.is_staff(by) || is_short, "number", &rule)
     }
 
-    /// Cancels all of an invoice, and moves its prepayments to the invoice that `issue` files in its place.
+    /// Cancels all of an invoice, and moves its prepayments to the invoice that `issue` creates in its place.
     fn replace(
         &mut self,
         context: Context,
@@ -195,7 +192,7 @@ impl Sale {
             (stored.invoice.prepaid, stored.invoice.refund_due) = (None, None);
             std::mem::take(&mut stored.prepayments)
         });
-        self.write_credit_note(context, number, &lines, CreditReason::Corrected);
+        self.issue_credit_note(context, number, &lines, CreditReason::Corrected);
         let new = issue(self, context, lines);
         for payment_id in prepayments.online.iter().filter_map(|it| it.charge) {
             if let Some(charge) = self.charge_mut(payment_id) {
@@ -203,7 +200,7 @@ impl Sale {
             }
         }
         self.change_invoice(new, |stored| stored.prepayments = prepayments);
-        self.show_prepayments(new);
+        self.sync_prepayments(new);
         new
     }
 
@@ -211,7 +208,7 @@ impl Sale {
         let (paddle, due_at) = (to.paddle, self.stored_invoice(number).invoice.due_at);
         let new = self.replace(context, number, |sale, context, lines| {
             let lots: Vec<u32> = lines.iter().map(|line| line.lot).collect();
-            sale.write_invoice(context, to, &lots, due_at)
+            sale.issue_invoice(context, to, &lots, due_at)
         });
         if self.bidder(paddle).deposit_for == Some(number) {
             self.bidder_mut(paddle).deposit_for = Some(new);
@@ -221,7 +218,7 @@ impl Sale {
             self.stored_invoice_mut(new).invoice.handed_over_at = Some(at);
             self.emit_invoice(context, new);
         }
-        self.follow_lower_total(context, new);
+        self.apply_lower_total(context, new);
         new
     }
 
@@ -229,7 +226,7 @@ impl Sale {
     fn replace_paid(&mut self, context: Context, number: u32, to: InvoiceRecipient) -> u32 {
         let old = self.stored_invoice(number).clone();
         let new = self.replace(context, number, |sale, context, lines| {
-            sale.file(context, to, lines)
+            sale.add_document(context, to, lines)
         });
         self.stored_invoice_mut(number).charge = None;
         if let Some(charge) = old
@@ -262,7 +259,7 @@ impl Sale {
         by: UserId,
         request: SetExemption,
     ) -> Result<(), Rejection> {
-        let (paddle, bidder) = (request.paddle, self.named_bidder(request.paddle)?);
+        let (paddle, bidder) = (request.paddle, self.find_bidder(request.paddle)?);
         let rule = "this sale was published before buyers could be exempt";
         require(self.has_consignment_rules, "exemption", rule)?;
         let is_open =
@@ -288,7 +285,7 @@ impl Sale {
         if bidder.exemption == request.exemption {
             return Ok(());
         }
-        check_room(context)?;
+        check_queues(context)?;
         self.bidder_mut(paddle).exemption = request.exemption;
         self.emit_paddle(context, paddle);
         for number in open {
@@ -298,16 +295,11 @@ impl Sale {
                 number,
                 InvoiceRecipient {
                     exemption,
-                    ..self.addressed_as(number)
+                    ..self.recipient_of(number)
                 },
             );
         }
-        self.log(
-            context,
-            by,
-            (CorrectionKind::Exemption, Some(paddle)),
-            Vec::new(),
-        );
+        self.log(context, by, CorrectionKind::Exemption, Some(paddle));
         Ok(())
     }
 
@@ -317,7 +309,7 @@ impl Sale {
         by: Actor,
         request: &CreditInvoice,
     ) -> Result<u32, Rejection> {
-        let paddle = self.named_invoice(request.number)?.invoice.paddle;
+        let paddle = self.find_invoice(request.number)?.invoice.paddle;
         let number = self.credit_lines(context, by, request.number, &request.lots)?;
         for line in &self.uncredited_lines(number) {
             self.take_back(context, line, (LotState::Withdrawn, LotEvent::Withdrawn));
@@ -340,27 +332,27 @@ impl Sale {
         context: Context,
         by: Actor,
         invoice: u32,
-        named: &[u32],
+        lot_numbers: &[u32],
     ) -> Result<u32, Rejection> {
         let is_paid = self.stored_invoice(invoice).check_refundable(by)?;
-        check_room(context)?;
+        check_queues(context)?;
         let mut lines = self.uncredited_lines(invoice);
-        if !named.is_empty() {
-            let lots: BTreeSet<&u32> = named.iter().collect();
+        if !lot_numbers.is_empty() {
+            let lots: BTreeSet<&u32> = lot_numbers.iter().collect();
             lines.retain(|line| lots.contains(&line.lot));
             let rule = "of this invoice, each once, and not credited yet";
-            require(lines.len() == named.len(), "lots", rule)?;
+            require(lines.len() == lot_numbers.len(), "lots", rule)?;
         }
-        let number = self.write_credit_note(context, invoice, &lines, CreditReason::TakenBack);
+        let number = self.issue_credit_note(context, invoice, &lines, CreditReason::TakenBack);
         match is_paid {
             true => self.reverse(context, (invoice, number), &lines),
-            false => self.follow_lower_total(context, invoice),
+            false => self.apply_lower_total(context, invoice),
         }
         Ok(number)
     }
 
     /// Compares an unpaid invoice's prepayments with its remaining lines, which they may now cover or exceed.
-    fn follow_lower_total(&mut self, context: Context, number: u32) {
+    fn apply_lower_total(&mut self, context: Context, number: u32) {
         let prepayments = &self.stored_invoice(number).prepayments;
         let paid_with = match (prepayments.recorded, prepayments.online.last()) {
             (0, Some(online)) if online.charge.is_some() => PaidWith::Provider,

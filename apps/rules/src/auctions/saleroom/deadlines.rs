@@ -4,8 +4,8 @@ use grid_core::Timestamp;
 use uuid::Uuid;
 
 use super::messages::{Contact, LotEvent, LotState, SaleStage};
-use super::notifications::check_room;
-use super::state::{Lot, PROMOTER, Recipients, Sale, Turn};
+use super::notifications::check_queues;
+use super::state::{Lot, PROMOTER, Recipients, Sale, Timer};
 use crate::accounts::follow::messages::LOT_SOON_MS;
 use crate::accounts::person::messages::MailKind;
 use crate::ids::UserId;
@@ -18,16 +18,13 @@ const LATE_MS: u64 = 500;
 const END_CHECKS_MS: [u64; 3] = [1_000, 500, 0];
 /// How long a lot is extended after a late deadline, in ms.
 const LATE_EXTENSION_MS: u64 = 30_000;
-/// The maximum number of such extensions.
-const LATE_MAX: u32 = 10;
+const LATE_EXTENSIONS_MAX: u32 = 10;
 /// A lot that is still held back, or a live lot that is not closed, this long after its planned end is withdrawn, in ms.
 const HELD_BACK_MS_MAX: u64 = 7 * 86_400_000;
-/// The delay before retrying a turn that found no room for its cross-partition messages or outbox jobs, in ms.
+/// The delay before retrying a timer that found no room for its cross-partition messages or outbox jobs, in ms.
 pub(super) const RETRY_DELAY_MS: u64 = 1_000;
-/// The number of a lot's watchers that one turn notifies.
-const WATCHERS_A_TURN: usize = 64;
+const WATCHER_BATCH_SIZE: usize = 64;
 
-/// The time of a lot's next check.
 fn next_end_check(lot: &Lot, now: Timestamp) -> Option<Timestamp> {
     let before = |end: Timestamp| {
         let mut check_times = END_CHECKS_MS.into_iter().map(|before| end - before);
@@ -56,9 +53,9 @@ impl Sale {
 
     pub(super) fn schedule_end_check(&mut self, number: u32, at: Option<Timestamp>) {
         if let Some(before) = std::mem::replace(&mut self.lot_mut(number).look_at, at) {
-            self.turns.remove(&(before, Turn::End(number)));
+            self.turns.remove(&(before, Timer::End(number)));
         }
-        self.turns.extend(at.map(|at| (at, Turn::End(number))));
+        self.turns.extend(at.map(|at| (at, Timer::End(number))));
     }
 
     /// Sets the end of a lot in an open sale, and schedules the reminder for its watchers.
@@ -66,51 +63,51 @@ impl Sale {
         self.change_end(number, now, |lot| lot.ends_at = ends_at);
         self.last_end = self.last_end.max(ends_at);
         if ends_at > now + LOT_SOON_MS {
-            let soon = Turn::Soon(number, UserId(Uuid::nil()));
+            let soon = Timer::Soon(number, UserId(Uuid::nil()));
             self.turns.insert((ends_at - LOT_SOON_MS, soon));
         }
     }
 
-    /// Runs the earliest turn.
-    pub(super) fn take_turn(&mut self, context: Context) {
-        let Some((at, turn)) = self.turns.pop_first() else {
+    /// Fires the earliest timer.
+    pub(super) fn fire_timer(&mut self, context: Context) {
+        let Some((at, timer)) = self.turns.pop_first() else {
             return;
         };
-        match turn {
-            Turn::End(number) => self.run_end_check(context, number, at),
-            Turn::Draw => self.draw(context, at),
-            Turn::Forget(number) => self.change_invoice(number, |stored| {
+        match timer {
+            Timer::End(number) => self.run_end_check(context, number, at),
+            Timer::Draw => self.draw(context, at),
+            Timer::Forget(number) => self.change_invoice(number, |stored| {
                 (stored.billing, stored.tracking, stored.contact) =
                     (None, None, Contact::default());
                 stored.sellers.clear();
                 let payments = stored.prepayments.log.iter_mut();
                 payments.for_each(|payment| payment.reference = None);
             }),
-            Turn::EndSale => self.end_if_finished(context),
-            Turn::ForgetBidder(paddle) => self.forget_bidder(paddle),
-            Turn::ForgetConsignors => self.forget_consignors(context),
-            _ if check_room(context).is_err() => {
-                self.turns.insert((context.now() + RETRY_DELAY_MS, turn));
+            Timer::EndSale => self.end_if_finished(context),
+            Timer::ForgetBidder(paddle) => self.erase_bidder(paddle),
+            Timer::ForgetConsignors => self.expire_consignors(context),
+            _ if check_queues(context).is_err() => {
+                self.turns.insert((context.now() + RETRY_DELAY_MS, timer));
             }
-            Turn::Soon(number, first) => self.notify_watchers(context, number, first),
-            Turn::Outbid(number, paddle) => self.send_deferred_outbid(context, number, paddle),
-            Turn::Reckon(paddle) => self.close_paddle(context, paddle),
-            Turn::Invoice(number) => self.remind_or_lapse(context, number),
-            Turn::Capture(payment_id) => self.capture(context, payment_id),
-            Turn::Review(payment_id) => self.review(context, payment_id),
-            Turn::Notify(kind, to, first) => self.notify_batch(context, kind, to, first),
-            Turn::InvoiceEarly(paddle) => self.invoice_early(context, paddle),
-            Turn::SecondOffer(number) => self.expire_second_offer(context, number),
+            Timer::Soon(number, first) => self.notify_watchers(context, number, first),
+            Timer::Outbid(number, paddle) => self.send_deferred_outbid(context, number, paddle),
+            Timer::Reckon(paddle) => self.close_paddle(context, paddle),
+            Timer::Invoice(number) => self.remind_or_lapse(context, number),
+            Timer::Capture(payment_id) => self.capture(context, payment_id),
+            Timer::Review(payment_id) => self.review(context, payment_id),
+            Timer::Notify(kind, to, first) => self.notify_batch(context, kind, to, first),
+            Timer::InvoiceEarly(paddle) => self.invoice_early(context, paddle),
+            Timer::SecondOffer(number) => self.expire_second_offer(context, number),
         }
     }
 
     fn run_end_check(&mut self, context: Context, number: u32, at: Timestamp) {
         let (now, lot) = (context.now(), self.lot(number));
-        let is_late = now.millis_since(at) > LATE_MS && lot.late < LATE_MAX;
+        let is_late = now.millis_since(at) > LATE_MS && lot.late < LATE_EXTENSIONS_MAX;
         if let Some(end) = lot.grace_end().filter(|_| !self.is_cancelled) {
             if is_late {
                 self.lot_mut(number).late += 1;
-                return self.step(context, number, LotEvent::FairWarning, None);
+                return self.add_step(context, number, LotEvent::FairWarning, None);
             }
             return self.change_end(number, now, |lot| lot.live.is_grace_over = at >= end);
         }
@@ -121,7 +118,7 @@ impl Sale {
             self.change_end(number, now, |lot| {
                 (lot.ends_at, lot.late) = (now + LATE_EXTENSION_MS, lot.late + 1);
             });
-            return self.step(context, number, LotEvent::EndedLate, None);
+            return self.add_step(context, number, LotEvent::EndedLate, None);
         }
         if at < lot.ends_at {
             // Scheduled even if it is already due, so that lots end in the order of their end times.
@@ -177,7 +174,7 @@ impl Sale {
             .invoices_from
             .filter(|at| *at > context.now() && !self.is_cancelled)
         {
-            Some(at) => drop(self.turns.insert((at, Turn::EndSale))),
+            Some(at) => drop(self.turns.insert((at, Timer::EndSale))),
             None => self.end(context),
         }
     }
@@ -188,24 +185,24 @@ impl Sale {
             true => SaleStage::Cancelled,
             false => SaleStage::Ended,
         };
-        self.turns.retain(|(_, turn)| {
+        self.turns.retain(|(_, timer)| {
             !matches!(
-                turn,
-                Turn::Draw
-                    | Turn::Soon(..)
-                    | Turn::InvoiceEarly(_)
-                    | Turn::EndSale
-                    | Turn::Outbid(..)
+                timer,
+                Timer::Draw
+                    | Timer::Soon(..)
+                    | Timer::InvoiceEarly(_)
+                    | Timer::EndSale
+                    | Timer::Outbid(..)
             )
         });
         self.drop_live_maximums();
-        self.turns.insert((context.now(), Turn::Reckon(PROMOTER)));
+        self.turns.insert((context.now(), Timer::Reckon(PROMOTER)));
         if self.has_consignment_rules {
             self.broadcast(context, MailKind::SaleResults, Recipients::Sellers);
         }
         if !self.consignors.is_empty() {
             self.broadcast(context, MailKind::SaleResults, Recipients::Consignors);
-            self.plan_forgetting(context.now());
+            self.schedule_erasure(context.now());
         }
         self.emit_sale(context);
     }
@@ -217,13 +214,13 @@ impl Sale {
         }
         let notification = self.lot_notification(MailKind::LotSoon, number);
         let mut watchers = lot.watchers.range(first..).copied();
-        for user in watchers.by_ref().take(WATCHERS_A_TURN) {
+        for user in watchers.by_ref().take(WATCHER_BATCH_SIZE) {
             self.notify(context, user, notification.clone());
         }
         // A millisecond later, so that notifications delay no lot's end.
         let next = watchers
             .next()
-            .map(|user| (now + 1, Turn::Soon(number, user)));
+            .map(|user| (now + 1, Timer::Soon(number, user)));
         self.turns.extend(next);
     }
 }

@@ -1,6 +1,6 @@
 //! Deposits: held by a wallet or a card, or charged; then returned, forfeited, or counted towards an invoice.
 //!
-//! A card's hold lapses after about seven days. So a deposit is charged at once where the sale lasts longer than [`CARD_HOLDS_MS`], and
+//! A card's hold lapses after about seven days. So a deposit is charged at once where the sale lasts longer than [`CARD_HOLD_MS`], and
 //! a hold that is still needed after that time is charged too. A charged deposit is returned by a refund.
 
 use uuid::Uuid;
@@ -8,8 +8,8 @@ use uuid::Uuid;
 use super::accounts::ChargeStage;
 use super::checks::require;
 use super::messages::{DepositState, InvoiceState, PaidWith, Rejection};
-use super::notifications::check_room;
-use super::state::{PROMOTER, Sale, Turn};
+use super::notifications::check_queues;
+use super::state::{PROMOTER, Sale, Timer};
 use crate::ids::{Actor, UserId};
 use crate::messages::Context;
 use crate::money::Money;
@@ -17,7 +17,7 @@ use crate::payments::wallet::Account;
 use crate::payments::wallet::messages::SaleMoney;
 
 /// For how long a card's hold is relied on, in ms: four days. Some cards hold for five, most for seven.
-pub(super) const CARD_HOLDS_MS: u64 = 4 * 86_400_000;
+pub(super) const CARD_HOLD_MS: u64 = 4 * 86_400_000;
 /// The note of a deposit's postings.
 pub(super) const NOTE: &str = "deposit";
 
@@ -32,10 +32,10 @@ impl Sale {
     }
 
     /// Handles a wallet's reply.
-    pub(super) fn on_wallet_deposit(&mut self, context: Context, user: UserId, is_there: bool) {
+    pub(super) fn on_wallet_deposit(&mut self, context: Context, user: UserId, is_held: bool) {
         let paddle = self.paddles.get(&user).copied().unwrap_or(PROMOTER);
         if self.bidder(paddle).deposit == DepositState::Asked {
-            let state = if is_there {
+            let state = if is_held {
                 DepositState::InWallet
             } else {
                 DepositState::Failed
@@ -44,18 +44,17 @@ impl Sale {
         }
     }
 
-    pub(super) fn leave_at_provider(&mut self, context: Context, paddle: u32, money: Money) {
-        let is_hold = self.last_end <= context.now() + CARD_HOLDS_MS;
+    pub(super) fn request_card_deposit(&mut self, context: Context, paddle: u32, money: Money) {
+        let is_hold = self.last_end <= context.now() + CARD_HOLD_MS;
         let payment_id = self.open_charge(context, (paddle, None), money.minor, is_hold);
         let bidder = self.bidder_mut(paddle);
         (bidder.deposit, bidder.charge) = (DepositState::Paying, Some(payment_id));
     }
 
-    /// Records that a card holds a deposit.
-    pub(super) fn card_holds(&mut self, context: Context, paddle: u32, payment_id: Uuid) {
+    pub(super) fn on_card_hold(&mut self, context: Context, paddle: u32, payment_id: Uuid) {
         if let Some(charge) = self.charges.get(&payment_id) {
             self.turns
-                .insert((charge.opened_at + CARD_HOLDS_MS, Turn::Capture(payment_id)));
+                .insert((charge.opened_at + CARD_HOLD_MS, Timer::Capture(payment_id)));
         }
         self.set_deposit(context, paddle, DepositState::OnCard);
     }
@@ -101,7 +100,7 @@ impl Sale {
             "number",
             "its buyer has no deposit that can count towards it",
         )?;
-        check_room(context)?;
+        check_queues(context)?;
         self.apply_deposit(context, number);
         Ok(())
     }
@@ -148,14 +147,14 @@ impl Sale {
             return;
         }
         let deposit = self.terms.deposit.map_or(0, |deposit| deposit.minor);
-        let keep = match bidder.deposit {
+        let forfeit = match bidder.deposit {
             DepositState::Paying => 0,
             _ => bidder.defaulted.min(deposit),
         };
         let take = if paddle == PROMOTER {
             bidder.used
         } else {
-            keep
+            forfeit
         };
         match (bidder.deposit, bidder.charge) {
             (DepositState::InWallet, _) => {
@@ -163,26 +162,26 @@ impl Sale {
                 self.escrow += take;
             }
             (DepositState::Charged, Some(payment_id)) => {
-                self.refund_charge(context, payment_id, deposit - keep)
+                self.refund_charge(context, payment_id, deposit - forfeit)
             }
             (DepositState::OnCard, Some(payment_id)) => {
                 let stage = self.charges.get(&payment_id).map(|charge| charge.stage);
                 // Either way this is called again when the provider has answered.
-                if keep > 0 || stage != Some(ChargeStage::Held) {
+                if forfeit > 0 || stage != Some(ChargeStage::Held) {
                     return self.capture(context, payment_id);
                 }
                 self.release(context, payment_id);
             }
-            (DepositState::Paying, left) => self.close_page(context, left),
+            (DepositState::Paying, payment_id) => self.close_checkout(context, payment_id),
             _ => return,
         }
-        self.forfeited += keep;
-        self.book(context, (Account::Fees, -keep), NOTE);
+        self.forfeited += forfeit;
+        self.book(context, (Account::Fees, -forfeit), NOTE);
         let bidder = self.bidder_mut(paddle);
         bidder.charge = None;
         bidder.deposit = match bidder.deposit {
             DepositState::Paying => DepositState::Failed,
-            _ if keep > 0 => DepositState::Forfeited,
+            _ if forfeit > 0 => DepositState::Forfeited,
             _ => DepositState::Returned,
         };
         self.emit_paddle(context, paddle);

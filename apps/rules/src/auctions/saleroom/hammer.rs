@@ -8,7 +8,7 @@ use super::checks::{invalid, require};
 use super::messages::{
     Channel, CorrectionKind, LotEvent, LotState, PriceReason, Rejection, RunRing,
 };
-use super::state::{Lead, PROMOTER, Sale, Turn};
+use super::state::{Lead, PROMOTER, Sale, Timer};
 use crate::accounts::person::messages::MailKind;
 use crate::feature_level::LEVEL_REPAIRS;
 use crate::ids::UserId;
@@ -37,7 +37,8 @@ impl Sale {
         number: u32,
         request: &RunRing,
     ) -> Result<(), Rejection> {
-        let (named, lot, winning) = (request.paddle, self.lot(number), self.winning_lead(number));
+        let (requested, lot, winning) =
+            (request.paddle, self.lot(number), self.winning_lead(number));
         let was_closed_before = lot.steps.iter().any(|past| past.event == LotEvent::Ended);
         let Some(lead) = winning.or(lot.lead.filter(|_| request.reason.is_some())) else {
             let rule = match lot.lead {
@@ -51,14 +52,14 @@ impl Sale {
         let channel = lot.offers.get(&lead.paddle).map(|offer| offer.channel);
         let is_paddle_typed = matches!(channel, Some(Channel::Floor | Channel::Phone));
         let is_unidentified = Some(lead.paddle) == self.room_paddle;
-        let paddle = named.unwrap_or(lead.paddle);
+        let paddle = requested.unwrap_or(lead.paddle);
         if is_unidentified {
             require(
-                named.is_some(),
+                requested.is_some(),
                 "paddle",
                 "the number of the floor bidder who has won",
             )?;
-            self.check_named_paddle(number, paddle)?;
+            self.check_typed_paddle(number, paddle)?;
             self.check_limit(number, paddle, lead.price)?;
         } else {
             require(paddle == lead.paddle, "paddle", "another paddle leads")?;
@@ -119,7 +120,7 @@ impl Sale {
     pub(super) fn keep_open(&mut self, now: Timestamp) {
         (self.invoices_from, self.is_kept_open) = (Some(now + KEEP_OPEN_MS), true);
         self.turns
-            .retain(|(_, turn)| *turn != Turn::InvoiceEarly(PROMOTER));
+            .retain(|(_, timer)| *timer != Timer::InvoiceEarly(PROMOTER));
         self.plan_early_invoices(now);
     }
 
@@ -151,8 +152,8 @@ impl Sale {
     /// Checks that a bid which will bind again still fits its paddle's limit.
     fn check_revived(&self, number: u32, lead: Option<Lead>) -> Result<(), Rejection> {
         let lot = self.lot(number);
-        let grows = lead.filter(|lead| lead.price > lot.share(lead.paddle));
-        grows.map_or(Ok(()), |lead| {
+        let raised = lead.filter(|lead| lead.price > lot.share(lead.paddle));
+        raised.map_or(Ok(()), |lead| {
             self.check_limit(number, lead.paddle, lead.price)
         })
     }
@@ -177,14 +178,14 @@ impl Sale {
         &mut self,
         context: Context,
         ring: u32,
-        named: Option<u32>,
+        requested: Option<u32>,
     ) -> Result<(), Rejection> {
         self.check_ring_is_free(ring)?;
-        let number = named
+        let number = requested
             .or(self.latest_lot(ring))
             .ok_or(Rejection::LotNotOpen {})?;
         require(
-            self.named_lot(number)?.ring() == Some(ring),
+            self.find_lot(number)?.ring() == Some(ring),
             "lot",
             "a live lot of this ring",
         )?;
@@ -196,7 +197,7 @@ impl Sale {
         let ring = self.rings.entry(ring).or_default();
         ring.move_to(number, ring.resume_at.or(latest));
         self.continue_bidding(context, number);
-        self.step(context, number, LotEvent::Reopened, None);
+        self.add_step(context, number, LotEvent::Reopened, None);
         Ok(())
     }
 
@@ -233,7 +234,7 @@ impl Sale {
             self.rewind_history(number, step);
         }
         let affected = before.offers.last().map(|(paddle, _)| *paddle);
-        self.step(context, number, LotEvent::Undone, None);
+        self.add_step(context, number, LotEvent::Undone, None);
         if let Some(paddle) = affected {
             self.refresh_bidder_pages(context, paddle);
             if was_bid {

@@ -6,15 +6,14 @@ use super::accounts::RefundStage;
 use super::consignors::payable;
 use super::invoices::sum;
 use super::messages::{DepositState, InvoiceState, LotState, SaleStage};
-use super::state::{Lot, PROMOTER, Sale, Turn};
+use super::state::{Lot, PROMOTER, Sale, Timer};
 
 fn ensure(condition: bool, violation: impl FnOnce() -> String) -> Result<(), String> {
     condition.then_some(()).ok_or_else(violation)
 }
 
 impl Sale {
-    /// # Errors
-    /// The first invariant that is violated.
+    /// Returns the first violated invariant as the error.
     pub(super) fn check_invariants(&self) -> Result<(), String> {
         ensure(self.content_bytes == self.count_content_bytes(), || {
             "its size is miscounted".to_owned()
@@ -26,17 +25,19 @@ impl Sale {
         let ends = self
             .turns
             .iter()
-            .filter(|(_, turn)| matches!(turn, Turn::End(_)))
+            .filter(|(_, timer)| matches!(timer, Timer::End(_)))
             .count();
-        let to_end = if self.stage == SaleStage::Draft {
+        let expected = if self.stage == SaleStage::Draft {
             0
         } else {
             unfinished
         };
-        ensure(ends == to_end, || format!("{ends} ends for {to_end} lots"))?;
+        ensure(ends == expected, || {
+            format!("{ends} ends for {expected} lots")
+        })?;
         let mut used: BTreeMap<u32, i64> = self.paddles_from(PROMOTER).map(|it| (it, 0)).collect();
         for (number, lot) in (1..).zip(&self.lots) {
-            ensure(is_led_by_its_best(lot), || {
+            ensure(highest_bid_leads(lot), || {
                 format!("lot {number} is not led by its best bid")
             })?;
             let is_current = lot.state == LotState::Open
@@ -74,15 +75,15 @@ impl Sale {
 
     /// Each consignor's payouts and balance must add up to the proceeds of their lots.
     fn check_consignors(&self) -> Result<(), String> {
-        let mut rest = vec![0; self.consignors.len()];
+        let mut totals = vec![0; self.consignors.len()];
         let settlements = self.lots.iter().filter_map(|lot| lot.settlement);
         for settlement in settlements.filter(|it| it.is_payable && !it.is_reversed) {
             let number = settlement
                 .consignor
                 .ok_or("payable proceeds have no consignor")?;
-            rest[number as usize - 1] += settlement.proceeds.minor;
+            totals[number as usize - 1] += settlement.proceeds.minor;
         }
-        for (account, proceeds) in self.consignors.iter().zip(rest) {
+        for (account, proceeds) in self.consignors.iter().zip(totals) {
             let paid: i64 = account
                 .payouts
                 .iter()
@@ -110,7 +111,7 @@ impl Sale {
             .lots
             .iter()
             .filter(|lot| lot.state == LotState::Sold && lot.valid_settlement().is_none());
-        let gifts = unpaid
+        let promotions = unpaid
             .map(|lot| lot.promotion_minor())
             .filter(|_| self.bidder(PROMOTER).is_reckoned);
         let prepaid = self.invoices.iter().map(|stored| {
@@ -123,11 +124,11 @@ impl Sale {
                 .filter(|it| it.stage != RefundStage::Sent)
                 .map(|it| it.minor)
                 .sum::<i64>()
-            + gifts.sum::<i64>()
+            + promotions.sum::<i64>()
     }
 }
 
-fn is_led_by_its_best(lot: &Lot) -> bool {
+fn highest_bid_leads(lot: &Lot) -> bool {
     let Some(lead) = lot.lead.filter(|_| lot.is_unfinished()) else {
         return lot.offers.is_empty() || !lot.is_unfinished();
     };

@@ -3,7 +3,7 @@
 use super::messages::{
     DepositState, InvoicePayment, InvoiceState, PaidWith, PayInvoice, PayWith, Rejection,
 };
-use super::notifications::check_room;
+use super::notifications::check_queues;
 use super::state::Sale;
 use crate::ids::UserId;
 use crate::messages::Context;
@@ -17,7 +17,7 @@ impl Sale {
         user: UserId,
         request: PayInvoice,
     ) -> Result<u32, Rejection> {
-        let (number, stored) = (request.number, self.named_invoice(request.number)?);
+        let (number, stored) = (request.number, self.find_invoice(request.number)?);
         if stored.invoice.buyer != user {
             return Err(Rejection::NotFound("invoice".to_owned()));
         }
@@ -25,7 +25,7 @@ impl Sale {
             return Ok(number);
         }
         stored.check_open()?;
-        check_room(context)?;
+        check_queues(context)?;
         let (paddle, money, page) = (stored.invoice.paddle, stored.invoice.due, stored.charge);
         match request.pay_with {
             PayWith::Provider if page.is_some() => return Ok(number),
@@ -61,7 +61,12 @@ impl Sale {
         Ok(number)
     }
 
-    pub(super) fn note_payment(&mut self, context: Context, number: u32, payment: InvoicePayment) {
+    pub(super) fn set_payment_status(
+        &mut self,
+        context: Context,
+        number: u32,
+        payment: InvoicePayment,
+    ) {
         self.stored_invoice_mut(number).payment = Some(payment);
         self.refresh_bidder_pages(context, self.stored_invoice(number).invoice.paddle);
     }
@@ -79,7 +84,7 @@ impl Sale {
         paid: Option<Money>,
         used_deposit: bool,
     ) {
-        let Ok(stored) = self.named_invoice(number) else {
+        let Ok(stored) = self.find_invoice(number) else {
             return;
         };
         let (paddle, buyer, note) = (
@@ -95,7 +100,7 @@ impl Sale {
         }
         let Some(Money { minor, .. }) = paid else {
             if is_awaited {
-                self.note_payment(context, number, InvoicePayment::TooLittle);
+                self.set_payment_status(context, number, InvoicePayment::TooLittle);
             }
             return;
         };
@@ -104,7 +109,7 @@ impl Sale {
             return self.pay_out(context, buyer, (Movement::SaleRefunded, minor), &note);
         }
         let page = self.stored_invoice_mut(number).charge.take();
-        self.close_page(context, page);
+        self.close_checkout(context, page);
         self.settle(context, number, PaidWith::Wallet);
     }
 }

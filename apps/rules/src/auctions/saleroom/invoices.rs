@@ -13,8 +13,8 @@ use super::messages::{
     Contact, CorrectionKind, Exemption, Handover, Invoice, InvoiceLine, InvoicePayment,
     InvoiceSeller, InvoiceState, LotState, NoteInvoice, Party, Rejection, SaleStage, TaxDebtor,
 };
-use super::notifications::check_room;
-use super::state::{Lot, PROMOTER, Sale, Turn};
+use super::notifications::check_queues;
+use super::state::{Lot, PROMOTER, Sale, Timer};
 use crate::accounts::person::messages::{Mail, MailKind};
 use crate::auctions::reputation::messages::MarkKind;
 use crate::feature_level::LEVEL_REPAIRS;
@@ -27,7 +27,7 @@ const AFTER_SALE_MS: u64 = 30 * 86_400_000;
 /// The number of reminders before an invoice lapses: one at half its payment period, and one when it is due.
 const REMINDERS: u32 = 2;
 /// The interval for rechecking an invoice whose payment is pending at a bank, in ms.
-const PROMISED_MS: u64 = 86_400_000;
+const BANK_RECHECK_MS: u64 = 86_400_000;
 
 /// An invoice's recipient and handover.
 #[derive(Clone, PartialEq, Eq)]
@@ -53,21 +53,21 @@ impl Sale {
     pub(super) fn close_paddle(&mut self, context: Context, paddle: u32) {
         let next = self.paddles_from(paddle + 1).next();
         self.turns
-            .extend(next.map(|next| (context.now(), Turn::Reckon(next))));
+            .extend(next.map(|next| (context.now(), Timer::Reckon(next))));
         let to = self.recipient(paddle);
         // Any paddle may turn out to be the buyer of a floor bid.
         let was_in_room = !self.rings.is_empty()
             && to.billing.is_some()
             && context.feature_level() >= LEVEL_REPAIRS;
         if was_in_room || (self.has_consignment_rules && self.leads_a_passed_lot(paddle)) {
-            self.forget_bidder_later(context.now(), paddle);
+            self.erase_bidder_later(context.now(), paddle);
         } else {
-            self.forget_bidder(paddle);
+            self.erase_bidder(paddle);
         }
         self.bidder_mut(paddle).is_reckoned = true;
         let (won, bidder) = (self.uninvoiced_lots(paddle), self.bidder(paddle));
         if !won.is_empty() {
-            self.write_invoice(context, to, &won, None);
+            self.issue_invoice(context, to, &won, None);
         } else if paddle != PROMOTER && bidder.may_bid() && bidder.invoices.is_empty() {
             let mail = self.notification(MailKind::NothingWon, None);
             self.notify(context, bidder.user, mail);
@@ -80,12 +80,12 @@ impl Sale {
         lots.any(|lot| lot.state == LotState::Passed && lot.leader() == Some(paddle))
     }
 
-    pub(super) fn forget_bidder_later(&mut self, now: Timestamp, paddle: u32) {
+    pub(super) fn erase_bidder_later(&mut self, now: Timestamp, paddle: u32) {
         self.turns
-            .insert((now + AFTER_SALE_MS, Turn::ForgetBidder(paddle)));
+            .insert((now + AFTER_SALE_MS, Timer::ForgetBidder(paddle)));
     }
 
-    pub(super) fn forget_bidder(&mut self, paddle: u32) {
+    pub(super) fn erase_bidder(&mut self, paddle: u32) {
         self.replace_billing(paddle, None);
         self.replace_contact(paddle, Contact::default());
     }
@@ -101,7 +101,7 @@ impl Sale {
         }
     }
 
-    /// The lots that a paddle has won, before its [`Turn::Reckon`].
+    /// The lots that a paddle has won, before its [`Timer::Reckon`].
     pub(super) fn uninvoiced_lots(&self, paddle: u32) -> Vec<u32> {
         let is_won = |number: &u32| {
             let lot = self.lot(*number);
@@ -126,7 +126,7 @@ impl Sale {
     pub(super) fn plan_early_invoices(&mut self, at: Timestamp) {
         if self.has_consignment_rules && !self.is_cancelled && self.has_only_held_lots() {
             let at = self.invoices_from.map_or(at, |from| from.max(at));
-            self.turns.insert((at, Turn::InvoiceEarly(PROMOTER)));
+            self.turns.insert((at, Timer::InvoiceEarly(PROMOTER)));
         }
     }
 
@@ -137,8 +137,8 @@ impl Sale {
         }
         let next = self.paddles_from(paddle + 1).next();
         self.turns
-            .extend(next.map(|next| (context.now(), Turn::InvoiceEarly(next))));
-        self.write_early_invoice(context, paddle);
+            .extend(next.map(|next| (context.now(), Timer::InvoiceEarly(next))));
+        self.issue_early_invoice(context, paddle);
     }
 
     pub(super) fn lots_to_invoice_early(&self, paddle: u32) -> Vec<u32> {
@@ -151,12 +151,12 @@ impl Sale {
         won
     }
 
-    fn write_early_invoice(&mut self, context: Context, paddle: u32) -> Option<u32> {
+    fn issue_early_invoice(&mut self, context: Context, paddle: u32) -> Option<u32> {
         let won = self.lots_to_invoice_early(paddle);
         for number in &won {
             self.lot_mut(*number).is_invoiced_early = true;
         }
-        (!won.is_empty()).then(|| self.write_invoice(context, self.recipient(paddle), &won, None))
+        (!won.is_empty()).then(|| self.issue_invoice(context, self.recipient(paddle), &won, None))
     }
 
     pub(super) fn invoice_paddle(
@@ -165,21 +165,21 @@ impl Sale {
         by: UserId,
         paddle: u32,
     ) -> Result<u32, Rejection> {
-        self.named_bidder(paddle)?;
-        check_room(context)?;
-        let Some(number) = self.write_early_invoice(context, paddle) else {
+        self.find_bidder(paddle)?;
+        check_queues(context)?;
+        let Some(number) = self.issue_early_invoice(context, paddle) else {
             return invalid("paddle", "it has no won lot that can be invoiced now");
         };
         self.log_for_paddle(context, by, (CorrectionKind::EarlyInvoice, number), paddle);
         Ok(number)
     }
 
-    fn half_ms(&self) -> u64 {
+    fn half_period_ms(&self) -> u64 {
         u64::from(self.terms.pay_s) * 500
     }
 
     /// Issues an invoice. Its due date follows from the sale's terms, unless one is given.
-    pub(super) fn write_invoice(
+    pub(super) fn issue_invoice(
         &mut self,
         context: Context,
         to: InvoiceRecipient,
@@ -187,8 +187,8 @@ impl Sale {
         due_at: Option<Moment>,
     ) -> u32 {
         let lines = self.lines_for(&to, lots);
-        let due_at = due_at.map_or(context.now() + 2 * self.half_ms(), |at| at.0);
-        let (now, number) = (context.now(), self.file(context, to, lines));
+        let due_at = due_at.map_or(context.now() + 2 * self.half_period_ms(), |at| at.0);
+        let (now, number) = (context.now(), self.add_document(context, to, lines));
         let invoice = &mut self.stored_invoice_mut(number).invoice;
         invoice.due = invoice.total;
         self.set_due(number, due_at, now);
@@ -199,8 +199,8 @@ impl Sale {
 
     /// Sets an open invoice's due date, and schedules its first reminder.
     pub(super) fn set_due(&mut self, number: u32, due_at: Timestamp, now: Timestamp) {
-        let first = (due_at - self.half_ms()).max(now + RETRY_DELAY_MS);
-        self.turns.insert((first, Turn::Invoice(number)));
+        let first = (due_at - self.half_period_ms()).max(now + RETRY_DELAY_MS);
+        self.turns.insert((first, Timer::Invoice(number)));
         self.stored_invoice_mut(number).invoice.due_at = Some(due_at.into());
     }
 
@@ -259,8 +259,8 @@ impl Sale {
         format!("{:012X}", self.sale_id.as_u128() >> 80)
     }
 
-    /// Gives a document the next number.
-    pub(super) fn file(
+    /// Stores a new invoice or credit note, and returns its number.
+    pub(super) fn add_document(
         &mut self,
         context: Context,
         to: InvoiceRecipient,
@@ -308,7 +308,7 @@ impl Sale {
         }));
         self.content_bytes += self.stored_invoice(number).bytes();
         self.bidder_mut(to.paddle).invoices.push(number);
-        self.turns.insert((kept_until.0, Turn::Forget(number)));
+        self.turns.insert((kept_until.0, Timer::Forget(number)));
         number
     }
 
@@ -325,7 +325,6 @@ impl Sale {
         self.notify(context, invoice.buyer, mail);
     }
 
-    /// The lines that are not credited.
     pub(super) fn uncredited_lines(&self, number: u32) -> Vec<InvoiceLine> {
         let invoice = &self.stored_invoice(number).invoice;
         let is_valid = |line: &&InvoiceLine| invoice.credited.binary_search(&line.lot).is_err();
@@ -349,18 +348,18 @@ impl Sale {
         let next = if stored.is_collecting {
             now + RETRY_DELAY_MS
         } else if stored.payment == Some(InvoicePayment::Promised) {
-            now + PROMISED_MS
+            now + BANK_RECHECK_MS
         } else if is_covered {
             // A hold on a card is charged first, and may fail.
             self.apply_deposit(context, number);
-            now + self.half_ms() / 2
+            now + self.half_period_ms() / 2
         } else if reminders < REMINDERS {
             self.stored_invoice_mut(number).invoice.reminders += 1;
             self.emit_invoice(context, number);
             self.notify_buyer(context, number, MailKind::InvoiceReminder);
             // Even after the grid was down for days, an invoice does not lapse right after its reminder.
-            let planned = due_at.0 + u64::from(reminders) * self.half_ms();
-            planned.max(now + self.half_ms() / 2)
+            let planned = due_at.0 + u64::from(reminders) * self.half_period_ms();
+            planned.max(now + self.half_period_ms() / 2)
         } else if stored.prepayments.sum() > stored.prepayments.deposit
             || stored.invoice.handed_over_at.is_some()
         {
@@ -369,12 +368,12 @@ impl Sale {
         } else {
             return self.lapse(context, number);
         };
-        self.turns.insert((next, Turn::Invoice(number)));
+        self.turns.insert((next, Timer::Invoice(number)));
     }
 
     /// Looks up an invoice, if the caller is its buyer or staff of the sale.
     pub(super) fn invoice_for(&self, by: Actor, number: u32) -> Result<&StoredInvoice, Rejection> {
-        let stored = self.named_invoice(number)?;
+        let stored = self.find_invoice(number)?;
         match stored.invoice.buyer == by.user || self.is_staff(by) {
             true => Ok(stored),
             false => Err(Rejection::NotFound("invoice".to_owned())),
@@ -386,31 +385,35 @@ impl Sale {
         let invoice = &mut self.stored_invoice_mut(number).invoice;
         let paddle = invoice.paddle;
         if !std::mem::replace(&mut invoice.is_disputed, true) {
-            self.mark(context, paddle, MarkKind::Disputed, number);
+            self.add_mark(context, paddle, MarkKind::Disputed, number);
             self.emit_invoice(context, number);
         }
     }
 
-    pub(super) fn note(&mut self, context: Context, noted: NoteInvoice) -> Result<u32, Rejection> {
-        let (number, now) = (noted.number, context.now());
-        checks::text("tracking", noted.tracking.as_ref(), LINE_BYTES_MAX)?;
-        let invoice = &self.named_invoice(number)?.invoice;
+    pub(super) fn annotate(
+        &mut self,
+        context: Context,
+        request: NoteInvoice,
+    ) -> Result<u32, Rejection> {
+        let (number, now) = (request.number, context.now());
+        checks::text("tracking", request.tracking.as_ref(), LINE_BYTES_MAX)?;
+        let invoice = &self.find_invoice(number)?.invoice;
         if invoice.state != InvoiceState::Paid {
             return invalid("number", "an invoice that is paid");
         }
-        check_room(context)?;
-        if noted.is_disputed {
+        check_queues(context)?;
+        if request.is_disputed {
             self.dispute(context, number);
         }
-        if noted.is_handed_over && self.stored_invoice(number).invoice.handed_over_at.is_none() {
+        if request.is_handed_over && self.stored_invoice(number).invoice.handed_over_at.is_none() {
             self.request_receipt(context, number);
         }
         let stored = self.stored_invoice_mut(number);
-        if noted.is_handed_over {
+        if request.is_handed_over {
             stored.invoice.handed_over_at.get_or_insert(now.into());
         }
-        if noted.tracking.is_some() && now < stored.invoice.kept_until.0 {
-            stored.tracking = noted.tracking;
+        if request.tracking.is_some() && now < stored.invoice.kept_until.0 {
+            stored.tracking = request.tracking;
         }
         self.emit_invoice(context, number);
         Ok(number)

@@ -16,7 +16,7 @@ impl Sale {
         user: UserId,
         ReceivedBid { sent, received_at }: ReceivedBid,
     ) -> Result<LiveBidResult, Rejection> {
-        let (number, lot) = (sent.lot, self.named_lot(sent.lot)?);
+        let (number, lot) = (sent.lot, self.find_lot(sent.lot)?);
         require(lot.is_live(), "lot", "it is no live lot: use bid_on_lot")?;
         let most = amount(
             "amount",
@@ -104,7 +104,7 @@ impl Sale {
         self.check_above_price(number, minor)?;
         let paddle = match paddle {
             Some(paddle) => {
-                self.check_named_paddle(number, paddle)?;
+                self.check_typed_paddle(number, paddle)?;
                 self.check_live_bid(number, paddle, minor)?;
                 paddle
             }
@@ -126,8 +126,8 @@ impl Sale {
     }
 
     /// Checks a paddle number that the clerk has typed.
-    pub(super) fn check_named_paddle(&self, number: u32, paddle: u32) -> Result<(), Rejection> {
-        let bidder = self.named_bidder(paddle)?;
+    pub(super) fn check_typed_paddle(&self, number: u32, paddle: u32) -> Result<(), Rejection> {
+        let bidder = self.find_bidder(paddle)?;
         require(
             bidder.kind != PaddleKind::Room,
             "paddle",
@@ -192,10 +192,8 @@ impl Sale {
             least: minor,
             most: leading(paddle).map_or(minor, |own| own.most.max(minor)),
             step: self.step + 1,
-            gift: 0,
-            is_revocable: false,
-            outbid: None,
             channel,
+            ..Offer::default()
         };
         let lot = self.lot_mut(number);
         if minor < lot.start() {
@@ -204,7 +202,7 @@ impl Sale {
         lot.bids += 1;
         self.challenge(number, paddle, offer);
         self.count_offer(number, paddle);
-        self.step(context, number, LotEvent::Bid, Some(paddle));
+        self.add_step(context, number, LotEvent::Bid, Some(paddle));
         self.notify_outbid(context, number, absentee);
     }
 }

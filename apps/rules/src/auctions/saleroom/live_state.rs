@@ -38,7 +38,7 @@ pub(super) struct Checkpoint {
     pub(super) step: Option<u64>,
 }
 
-/// A bid that stands again if the one that replaced it is withdrawn.
+/// A bid that counts again if the one that replaced it is withdrawn.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 pub(super) struct EarlierBid {
     pub(super) paddle: u32,
@@ -59,7 +59,7 @@ pub(super) struct LiveState {
     /// Set by a deadline that fired on time, and not by comparing times: an outage must not use up the grace time.
     #[serde(default, skip_serializing_if = "is_default")]
     pub(super) is_grace_over: bool,
-    /// Set by the lot's first step at feature level 26. Its prices then follow the published ladder, a maximum's answer is capped,
+    /// Set by the lot's first step at feature level 26. Its prices then follow the published ladder, proxy bids are capped,
     /// and single bids can be withdrawn.
     #[serde(default, skip_serializing_if = "is_default")]
     pub(super) has_repair_rules: bool,
@@ -68,7 +68,7 @@ pub(super) struct LiveState {
 /// The amounts that the clerk has set in place of the sale's.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct ClerkPrices {
-    /// Until the price changes.
+    /// Applies until the price changes.
     pub(super) ask: Option<i64>,
     pub(super) increment: Option<i64>,
     /// A first bid below the catalogue's start.

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::checks::{at_a_time, invalid, require};
+use super::checks::{batch_size, invalid, require};
 use super::messages::{
     EditLots, LOTS_MAX, LotChange, LotEdit, LotField, LotsEdited, NewLot, Rejection, label_key,
 };
@@ -22,13 +22,12 @@ impl Sale {
         for (label, number) in &self.labels {
             let entry = keys.entry(label_key(label));
             entry
-                .and_modify(|known| *known = None)
+                .and_modify(|existing| *existing = None)
                 .or_insert(Some(*number));
         }
         keys
     }
 
-    /// The lot that a label means.
     fn find_label(&self, keys: &Labels, label: &str) -> Result<Option<u32>, Rejection> {
         match (self.labels.get(label), keys.get(&label_key(label))) {
             (Some(number), _) | (None, Some(Some(number))) => Ok(Some(*number)),
@@ -40,12 +39,12 @@ impl Sale {
         }
     }
 
-    /// The catalogue entry after an edit. `known` is the number of the lot, unless the edit adds one.
+    /// The catalogue entry after an edit. `existing` is the number of the lot, unless the edit adds one.
     fn edited(
         &self,
         keys: &Labels,
         edit: &LotEdit,
-        known: Option<u32>,
+        existing: Option<u32>,
     ) -> Result<NewLot, Rejection> {
         let is_clearable = |field: &LotField| field.is_optional() && *field != LotField::EndsAt;
         require(
@@ -53,7 +52,7 @@ impl Sale {
             "clear",
             "only optional fields, and not ends_at",
         )?;
-        let mut lot = match (known, &edit.title, edit.start) {
+        let mut lot = match (existing, &edit.title, edit.start) {
             (Some(number), ..) => NewLot::clone(&self.lot(number).about),
             (None, Some(title), Some(start)) => {
                 NewLot::new(edit.label.clone(), title.clone(), start)
@@ -61,7 +60,7 @@ impl Sale {
             (None, None, _) => return invalid("title", "a new lot needs one"),
             (None, _, None) => return invalid("start", "a new lot needs a starting price"),
         };
-        if let Some(after) = edit.after.as_ref().filter(|_| known.is_none()) {
+        if let Some(after) = edit.after.as_ref().filter(|_| existing.is_none()) {
             let found = self.find_label(keys, after)?;
             lot.after = Some(
                 found
@@ -70,12 +69,12 @@ impl Sale {
             );
         }
         let mut lot = edit.applied_to(lot);
-        lot.consignor = lot.consignor.map(|code| self.spelt_code(code));
+        lot.consignor = lot.consignor.map(|code| self.canonical_code(code));
         Ok(lot)
     }
 
-    fn preview(&self, edit: &LotEdit, known: Option<u32>, lot: Option<&NewLot>) -> LotChange {
-        let before = known.map(|number| self.lot(number));
+    fn preview(&self, edit: &LotEdit, existing: Option<u32>, lot: Option<&NewLot>) -> LotChange {
+        let before = existing.map(|number| self.lot(number));
         let both = before.zip(lot);
         let fields = both.map(|(before, lot)| LotField::differences(&before.about, lot));
         let renamed = both.filter(|(before, lot)| before.about.title != lot.title);
@@ -83,8 +82,8 @@ impl Sale {
             label: before
                 .map_or(&edit.label, |before| &before.about.label)
                 .clone(),
-            lot: known,
-            is_new: known.is_none(),
+            lot: existing,
+            is_new: existing.is_none(),
             fields: fields.unwrap_or_default(),
             has_bids: before.is_some_and(|before| before.leader().is_some()),
             previous_title: renamed.map(|(before, _)| before.about.title.clone()),
@@ -101,14 +100,14 @@ impl Sale {
         if self.is_cancelled && !self.is_over() {
             return Err(Rejection::SaleNotOpen {});
         }
-        at_a_time("lots", request.lots.len())?;
+        batch_size("lots", request.lots.len())?;
         context.spend(self.labels.len() as u64 * LABEL_STEPS);
         let (keys, mut seen, mut earlier) = (self.label_keys(), BTreeSet::new(), BTreeSet::new());
         let (mut changes, mut lots) = (Vec::new(), Vec::new());
-        for (place, edit) in request.lots.iter().enumerate() {
-            let known = self.find_label(&keys, &edit.label);
-            let number = known.clone().unwrap_or(None);
-            let lot = known.and_then(|known| self.edited(&keys, edit, known));
+        for (index, edit) in request.lots.iter().enumerate() {
+            let existing = self.find_label(&keys, &edit.label);
+            let number = existing.clone().unwrap_or(None);
+            let lot = existing.and_then(|existing| self.edited(&keys, edit, existing));
             let mut change = self.preview(edit, number, lot.as_ref().ok());
             let is_first = seen.insert((number, label_key(&edit.label)));
             let checked = lot.and_then(|lot| {
@@ -119,7 +118,7 @@ impl Sale {
                 Ok(lot) => lots.push(lot),
                 Err(rejection) if request.dry_run => change.error = Some(rejection.to_string()),
                 Err(rejection) => {
-                    return Err(Rejection::Invalid(format!("lots[{place}].{rejection}")));
+                    return Err(Rejection::Invalid(format!("lots[{index}].{rejection}")));
                 }
             }
             earlier.extend(number.is_none().then_some(&edit.label));
@@ -132,20 +131,20 @@ impl Sale {
         if request.dry_run {
             return Ok(LotsEdited { lots: changes });
         }
-        let bound = changes
+        let with_bids = changes
             .iter()
             .filter(|change| change.has_bids && !change.fields.is_empty());
-        let labels: Vec<String> = bound.map(|change| change.label.clone()).collect();
+        let labels: Vec<String> = with_bids.map(|change| change.label.clone()).collect();
         if !request.confirm && !labels.is_empty() {
             return Err(Rejection::ConfirmationNeeded { labels });
         }
         for (change, lot) in changes.iter_mut().zip(lots) {
             match change.lot {
-                Some(number) => drop(self.change_about(context, by, number, lot)),
+                Some(number) => drop(self.update_entry(context, by, number, lot)),
                 None => change.lot = Some(self.add_lot(context, lot)),
             }
         }
-        self.plan_draft();
+        self.assign_draft_ends();
         Ok(LotsEdited { lots: changes })
     }
 }

@@ -1,7 +1,7 @@
 //! Sales with lots: from the catalogue to the sellers' payouts.
 //!
 //! ```text
-//!   draft ─publish─► open ──the last lot ends──► ended ─► a paddle a turn: an invoice, or the deposit goes back
+//!   draft ─publish─► open ──the last lot ends──► ended ─► for each paddle: an invoice, or the deposit goes back
 //!                      │                                      │ paid ─► seller, fees and tax are credited
 //!   a lot: open ⇄ held back ─► sold │ passed │ withdrawn      └ lapsed ─► credit note ─► second offer to the next bidder
 //! ```
@@ -9,6 +9,9 @@
 //! A sale is one entity in one slot, with its lots, paddles and invoices. A bid is therefore checked against a limit within the
 //! partition, and sequence numbers have one source. A lot's closing rule, `timed`, `silent` or `live`, decides the leader and the price;
 //! all other code is shared. Money moves by cross-partition messages to wallets, through the auction house's account `escrow`.
+//!
+//! Terms: a *step* is a numbered public event in a lot's history; an *offer* is a paddle's current bid on a lot; a *maximum* is the
+//! secret limit of a proxy bid, and its *reach* is the part that the paddle's credit limit covers.
 //!
 //! Invariants: a paddle's `used` is the sum of its leading, winning and silent bids, and no bid raises it beyond the limit; a
 //! maximum appears only in commands, in this state and in responses to its owner; steps and invoices are numbered without gaps;

@@ -1,4 +1,4 @@
-//! A sale's output: change events, notifications, marks, and bookings in wallets.
+//! A sale's output: change events, notifications, reputation marks, and bookings in wallets.
 
 use sha2::{Digest as _, Sha256};
 
@@ -20,14 +20,14 @@ use crate::payments::wallet::messages::{Movement, SaleMoney};
 const LIVE_STEPS_KEPT_MAX: usize = 200;
 
 /// Checks that there is room for cross-partition messages and outbox jobs that must not be dropped.
-pub(super) fn check_room(context: Context) -> Result<(), Rejection> {
+pub(super) fn check_queues(context: Context) -> Result<(), Rejection> {
     let has_room = context.may_request() && context.may_open_job();
     has_room.then_some(()).ok_or(Rejection::Busy {})
 }
 
 impl Sale {
     /// Records a step, and publishes the lot's new state.
-    pub(super) fn step(
+    pub(super) fn add_step(
         &mut self,
         context: Context,
         number: u32,
@@ -35,7 +35,7 @@ impl Sale {
         paddle: Option<u32>,
     ) {
         if self.lot(number).is_live() {
-            self.follow_step(context, number, event);
+            self.update_phase(context, number, event);
         }
         self.step += 1;
         self.lot_mut(number).step = self.step;
@@ -85,7 +85,7 @@ impl Sale {
         })
     }
 
-    pub(super) fn as_set(&self) -> SaleSet {
+    pub(super) fn sale_record(&self) -> SaleSet {
         SaleSet {
             sale_id: self.sale_id,
             host: self.host,
@@ -97,7 +97,7 @@ impl Sale {
     }
 
     pub(super) fn emit_sale(&self, context: Context) {
-        context.emit(Change::Set(Box::new(self.as_set())));
+        context.emit(Change::Set(Box::new(self.sale_record())));
         if self.stage != SaleStage::Draft {
             context.emit(Change::Changed(SaleChanged {
                 sale_id: self.sale_id,
@@ -107,7 +107,7 @@ impl Sale {
         }
     }
 
-    pub(super) fn as_listed(&self, number: u32) -> LotListed {
+    pub(super) fn lot_record(&self, number: u32) -> LotListed {
         let lot = self.lot(number);
         LotListed {
             sale_id: self.sale_id,
@@ -151,7 +151,6 @@ impl Sale {
         self.refresh_bidder_pages(context, invoice.paddle);
     }
 
-    /// Makes a bidder's open pages refresh.
     pub(super) fn refresh_bidder_pages(&self, context: Context, paddle: u32) {
         if context.may_request() {
             write(
@@ -188,7 +187,7 @@ impl Sale {
         }
     }
 
-    pub(super) fn mark(&self, context: Context, paddle: u32, kind: MarkKind, number: u32) {
+    pub(super) fn add_mark(&self, context: Context, paddle: u32, kind: MarkKind, number: u32) {
         self.send_mark(context, paddle, (kind, number), false);
     }
 

@@ -3,8 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::messages::{
-    ConsignorDetails, ConsignorLine, InvoiceState, LotState, ROWS_MAX, Rejection, SaleConsignors,
-    StatementPage,
+    ConsignorDetails, ConsignorLine, LotState, ROWS_MAX, Rejection, SaleConsignors, StatementPage,
 };
 use super::state::Sale;
 use crate::ids::{Actor, UserId};
@@ -73,13 +72,13 @@ impl Sale {
         by: Actor,
         number: u32,
     ) -> Result<StatementPage, Rejection> {
-        let stored = self.named_statement(number)?;
+        let stored = self.find_statement(number)?;
         let account = self.consignor(stored.statement.consignor);
         if account.user != Some(by.user) && !self.is_staff(by) {
             return Err(Rejection::NotFound("statement".to_owned()));
         }
         // Details that were missing when it was issued can be added later. Those that it was issued with stay.
-        let (then, now) = (stored.details.clone(), account.details.clone());
+        let (issued, current) = (stored.details.clone(), account.details.clone());
         Ok(StatementPage {
             statement: stored.statement.clone(),
             sale_title: self.terms.title.clone(),
@@ -88,29 +87,27 @@ impl Sale {
             code: account.code.clone(),
             user: account.user,
             details: ConsignorDetails {
-                name: then.name.or(now.name),
-                address: then.address.or(now.address),
-                tax_id: then.tax_id.or(now.tax_id),
-                bank: then.bank.or(now.bank),
+                name: issued.name.or(current.name),
+                address: issued.address.or(current.address),
+                tax_id: issued.tax_id.or(current.tax_id),
+                bank: issued.bank.or(current.bank),
                 ..ConsignorDetails::default()
             },
         })
     }
 
     /// Whether a user has a bid that can still win, a lot to pay for, or a debt as a seller.
-    pub(super) fn binds(&self, user: UserId) -> bool {
+    pub(super) fn has_obligations(&self, user: UserId) -> bool {
         let account = self.consignor_by_code(&user.to_string());
         let has_debt = account.is_some_and(|number| self.consignor(number).due() < 0);
         let is_bound = |paddle: &u32| {
             let bidder = self.bidder(*paddle);
-            let is_open =
-                |number: &u32| self.stored_invoice(*number).invoice.state == InvoiceState::Open;
             let is_live = |number: &u32| {
                 self.lot(*number).is_unfinished() && self.lot(*number).share(*paddle) > 0
             };
             let has_bids =
                 || bidder.bid_on.iter().any(is_live) || !self.uninvoiced_lots(*paddle).is_empty();
-            bidder.invoices.iter().any(is_open) || (!bidder.is_reckoned && has_bids())
+            self.open_invoices(*paddle) > 0 || (!bidder.is_reckoned && has_bids())
         };
         has_debt || self.paddles.get(&user).is_some_and(is_bound)
     }

@@ -2,7 +2,7 @@
 //! notification with the latest price follows at the end of that time, unless the paddle leads again by then.
 
 use super::deadlines::RETRY_DELAY_MS;
-use super::state::{OutbidNotice, Sale, Turn};
+use super::state::{OutbidNotice, Sale, Timer};
 use crate::accounts::person::messages::MailKind;
 use crate::feature_level::{LEVEL_COMPACT, LEVEL_REPAIRS};
 use crate::messages::Context;
@@ -37,14 +37,16 @@ impl Sale {
             Some(OutbidNotice::Deferred) if is_full || !is_urgent => true,
             _ if is_full => {
                 offer.outbid = Some(OutbidNotice::Deferred);
-                self.turns
-                    .insert((context.now() + RETRY_DELAY_MS, Turn::Outbid(number, paddle)));
+                self.turns.insert((
+                    context.now() + RETRY_DELAY_MS,
+                    Timer::Outbid(number, paddle),
+                ));
                 true
             }
             Some(OutbidNotice::Sent(at)) if !is_urgent && context.now() < at + QUIET_MS => {
                 offer.outbid = Some(OutbidNotice::Deferred);
                 self.turns
-                    .insert((at + QUIET_MS, Turn::Outbid(number, paddle)));
+                    .insert((at + QUIET_MS, Timer::Outbid(number, paddle)));
                 true
             }
             _ => {

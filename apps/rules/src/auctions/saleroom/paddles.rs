@@ -10,7 +10,7 @@ use super::messages::{
     Contact, CorrectionKind, DepositState, Enrol, LIMIT_MINOR_MAX, LeastReputation, Paddle,
     PaddleKind, PayWith, RegisterFloorBidder, Rejection, SaleStage, SetLimit,
 };
-use super::notifications::check_room;
+use super::notifications::check_queues;
 use super::state::{Bidder, Sale};
 use crate::auctions::reputation::messages::ReputationCounts;
 use crate::feature_level::{LEVEL_CONSIGNMENT, LEVEL_REPAIRS};
@@ -22,8 +22,9 @@ const PADDLES_MAX: usize = 100_000;
 /// The highest number that the staff can choose for a paddle.
 const CHOSEN_NUMBER_MAX: u32 = 999_999;
 
-const fn is_met(least: LeastReputation, has: ReputationCounts) -> bool {
-    has.paid >= least.paid && has.unpaid + has.withdrawn + has.disputed <= least.faults
+const fn is_met(required: LeastReputation, counts: ReputationCounts) -> bool {
+    counts.paid >= required.paid
+        && counts.unpaid + counts.withdrawn + counts.disputed <= required.faults
 }
 
 impl Sale {
@@ -48,16 +49,16 @@ impl Sale {
         if self.is_run_by(user) {
             return Err(Rejection::OwnLot {});
         }
-        let known = self.paddles.get(&user).copied();
-        if known.is_none() && self.staff_history.contains(&user) {
+        let existing = self.paddles.get(&user).copied();
+        if existing.is_none() && self.staff_history.contains(&user) {
             return Err(Rejection::WasStaff {});
         }
-        check_room(context)?;
+        check_queues(context)?;
         let is_trusted = self
             .terms
             .least_reputation
-            .map(|least| is_met(least, reputation));
-        let needs_deposit = match known.map(|paddle| self.bidder(paddle).deposit) {
+            .map(|required| is_met(required, reputation));
+        let needs_deposit = match existing.map(|paddle| self.bidder(paddle).deposit) {
             None if self.paddles.len() >= PADDLES_MAX => return Err(Rejection::SaleFull {}),
             None if is_trusted == Some(false) && self.terms.deposit.is_none() => {
                 return Err(Rejection::ReputationTooLow {});
@@ -67,11 +68,11 @@ impl Sale {
             Some(_) => false,
         };
         if let Some(paddle) =
-            known.filter(|_| needs_deposit && sent.deposit_with == PayWith::Provider)
+            existing.filter(|_| needs_deposit && sent.deposit_with == PayWith::Provider)
         {
             self.check_charges(paddle)?;
         }
-        let paddle = known.unwrap_or_else(|| self.add_bidder(user));
+        let paddle = existing.unwrap_or_else(|| self.add_bidder(user));
         self.replace_billing(paddle, Some(sent.billing));
         let before = self.bidder(paddle).contact.clone();
         let (mail, phone) = (contact.mail.or(before.mail), contact.phone.or(before.phone));
@@ -84,14 +85,16 @@ impl Sale {
         bidder.agrees_to_promoter = sent.agrees_to_promoter;
         if needs_deposit {
             bidder.deposit = NotNeeded;
-            let left = bidder.charge.take();
-            self.close_page(context, left);
+            let old_charge = bidder.charge.take();
+            self.close_checkout(context, old_charge);
             match (
                 self.terms.deposit.filter(|_| is_trusted != Some(true)),
                 sent.deposit_with,
             ) {
                 (Some(money), PayWith::Wallet) => self.hold_in_wallet(context, paddle, money),
-                (Some(money), PayWith::Provider) => self.leave_at_provider(context, paddle, money),
+                (Some(money), PayWith::Provider) => {
+                    self.request_card_deposit(context, paddle, money)
+                }
                 (None, _) => {}
             }
         }
@@ -123,7 +126,7 @@ impl Sale {
                 &format!("from 1 to {CHOSEN_NUMBER_MAX}"),
             )?;
             require(
-                self.named_bidder(number).is_err(),
+                self.find_bidder(number).is_err(),
                 "paddle",
                 "this number is taken: choose another",
             )?;
@@ -138,7 +141,7 @@ impl Sale {
         self.emit_paddle(context, paddle);
         if is_after_sale {
             self.bidder_mut(paddle).is_reckoned = true;
-            self.forget_bidder_later(context.now(), paddle);
+            self.erase_bidder_later(context.now(), paddle);
         }
         if request.paddle.is_some() {
             self.log_for_paddle(context, by, (CorrectionKind::PaddleNumber, paddle), paddle);
@@ -187,18 +190,18 @@ impl Sale {
     pub(super) fn set_limit(
         &mut self,
         context: Context,
-        set: SetLimit,
+        request: SetLimit,
     ) -> Result<Paddle, Rejection> {
-        let is_bidder = self.named_bidder(set.paddle)?.kind != PaddleKind::Room;
+        let is_bidder = self.find_bidder(request.paddle)?.kind != PaddleKind::Room;
         require(
             is_bidder,
             "paddle",
             "the unidentified floor bidders have no limit",
         )?;
-        let read = |limit| amount("limit", (limit, self.terms.currency), 0..=LIMIT_MINOR_MAX);
-        let limit = set.limit.map(read).transpose()?;
-        self.bidder_mut(set.paddle).limit = limit;
-        self.emit_paddle(context, set.paddle);
-        Ok(self.paddle(set.paddle))
+        let validate = |limit| amount("limit", (limit, self.terms.currency), 0..=LIMIT_MINOR_MAX);
+        let limit = request.limit.map(validate).transpose()?;
+        self.bidder_mut(request.paddle).limit = limit;
+        self.emit_paddle(context, request.paddle);
+        Ok(self.paddle(request.paddle))
     }
 }

@@ -3,8 +3,8 @@
 //! ```text
 //!   seed_hash = SHA-256(seed)                                       published with the sale; the seed when it ends
 //!   h         = SHA-256("spacegrid promoter" ‖ seed ‖ draw as 4 bytes, big-endian)
-//!   a bid is doubled if h[0..8] mod one_in is 0: that at place h[8..16] mod their count, by lot and then paddle
-//!   with weights, each bid takes as many places as its weight
+//!   a bid is doubled if h[0..8] mod one_in is 0: the bid at position h[8..16] mod the number of bids, sorted by lot and then paddle
+//!   with weights, each bid takes as many positions as its weight
 //! ```
 //!
 //! Neither the host nor the bidders know the seed. An operator with access to the nodes' disks can read it, and could bid to suit
@@ -19,15 +19,15 @@ use super::messages::{
     Change, DepositState, DrawWeight, DrawnAmong, LotEvent, LotState, Promoter, PromoterDraw,
 };
 use super::sizes::draw_bytes;
-use super::state::{PROMOTER, Sale, Turn};
+use super::state::{PROMOTER, Sale, Timer};
 use crate::accounts::person::messages::{Mail, MailKind};
 use crate::messages::Context;
 
 /// The maximum number of draws in one sale.
 const DRAWS_MAX: usize = 100;
 
-/// The place that a draw picks, if it doubles a bid.
-fn drawn_place(seed: &[u8; 32], draw: u32, one_in: u32, bids: usize) -> Option<usize> {
+/// The position that a draw picks, if it doubles a bid.
+fn drawn_position(seed: &[u8; 32], draw: u32, one_in: u32, bids: usize) -> Option<usize> {
     let hasher = Sha256::new_with_prefix("spacegrid promoter").chain_update(seed);
     let hash = hasher.chain_update(draw.to_be_bytes()).finalize();
     let number = |bytes: &[u8]| {
@@ -35,10 +35,10 @@ fn drawn_place(seed: &[u8; 32], draw: u32, one_in: u32, bids: usize) -> Option<u
             .iter()
             .fold(0, |sum, byte| sum << 8 | u64::from(*byte))
     };
-    let place = number(&hash[8..16]).checked_rem(bids as u64)?;
+    let position = number(&hash[8..16]).checked_rem(bids as u64)?;
     number(&hash[..8])
         .is_multiple_of(one_in.into())
-        .then_some(place as usize)
+        .then_some(position as usize)
 }
 
 impl Sale {
@@ -46,7 +46,7 @@ impl Sale {
     pub(super) fn plan_draw(&mut self, after: Timestamp) {
         let promoter = self.terms.promoter.filter(|_| self.draws.len() < DRAWS_MAX);
         let at = promoter.map(|promoter| after + u64::from(promoter.every_s) * 1_000);
-        self.turns.extend(at.map(|at| (at, Turn::Draw)));
+        self.turns.extend(at.map(|at| (at, Timer::Draw)));
     }
 
     /// The lot and paddle of each bid that is currently eligible for doubling.
@@ -90,10 +90,10 @@ impl Sale {
             *sum += usize::from(*weight);
             Some(*sum)
         });
-        let places = ends.clone().last().unwrap_or(0);
-        let place = drawn_place(&self.seed, number, promoter.one_in, places);
-        let place = place.and_then(|place| ends.position(|end| place < end));
-        if place.is_none() || self.terms.promoter_weights.is_empty() {
+        let total_weight = ends.clone().last().unwrap_or(0);
+        let position = drawn_position(&self.seed, number, promoter.one_in, total_weight);
+        let position = position.and_then(|position| ends.position(|end| position < end));
+        if position.is_none() || self.terms.promoter_weights.is_empty() {
             weights = Vec::new();
         }
         let draw = PromoterDraw {
@@ -101,7 +101,7 @@ impl Sale {
             draw: number,
             at: at.into(),
             bids: among.len() as u32,
-            doubled: place.map(|place| among[place]),
+            doubled: position.map(|position| among[position]),
         };
         context.emit(Change::Drawn(draw));
         match draw.doubled {
@@ -120,7 +120,7 @@ impl Sale {
     fn double(&mut self, context: Context, number: u32, paddle: u32) {
         let (leader, own) = (self.lot(number).leader(), self.lot(number).share(paddle));
         self.raise_silent(number, paddle, (own, own));
-        self.step(context, number, LotEvent::Doubled, Some(paddle));
+        self.add_step(context, number, LotEvent::Doubled, Some(paddle));
         self.notify_outbid(context, number, leader);
         let notification = Mail {
             money: Some(self.money(2 * own)),

@@ -1,6 +1,6 @@
 //! Payments by bank transfer or at the counter, which the staff records, and due dates.
 //!
-//! A recorded payment is only the staff's word. It must never become money in a wallet, which could be withdrawn at the provider:
+//! A recorded payment is not verified by a provider. It must never become money in a wallet, which could be withdrawn at the provider:
 //! its refunds are recorded by hand too, and its proceeds go to the payout list.
 
 use super::accounts::{OnlinePayment, StoredInvoice, paid_back};
@@ -10,8 +10,8 @@ use super::invoices::sum;
 use super::messages::{
     CorrectionKind, InvoiceState, PaidWith, RecordPayment, RecordedPayment, Rejection, SetDueDate,
 };
-use super::notifications::check_room;
-use super::state::{Sale, Turn};
+use super::notifications::check_queues;
+use super::state::{Sale, Timer};
 use crate::accounts::person::messages::MailKind;
 use crate::feature_level::LEVEL_REPAIRS;
 use crate::ids::UserId;
@@ -28,16 +28,14 @@ fn amount_max(
     stored: &StoredInvoice,
     request: &RecordPayment,
 ) -> Result<i64, Rejection> {
-    let (paid, is_open) = (
-        &stored.prepayments,
-        stored.invoice.state == InvoiceState::Open,
-    );
+    let paid = &stored.prepayments;
+    let is_open = stored.invoice.state == InvoiceState::Open;
     if is_open || !(request.is_refund || request.is_reversal) {
         stored.check_open()?;
     }
     // A mistyped amount for a refund that is due must not reopen the invoice.
     let may_reopen = context.feature_level() >= LEVEL_REPAIRS && paid.refund_due == 0;
-    let most = match (request.is_refund, request.is_reversal) {
+    let max = match (request.is_refund, request.is_reversal) {
         (false, false) => stored.invoice.due.minor,
         (true, false) if !is_open && !may_reopen => paid.refund_due,
         (true, false) | (false, true) => paid.refund_due + paid.recorded,
@@ -53,7 +51,7 @@ fn amount_max(
             "the invoice has no recorded payment that can be refunded",
         ),
     };
-    require(most > 0, field, rule).map(|()| most)
+    require(max > 0, field, rule).map(|()| max)
 }
 
 impl Sale {
@@ -63,24 +61,20 @@ impl Sale {
         by: UserId,
         request: RecordPayment,
     ) -> Result<(), Rejection> {
-        let (number, stored) = (request.number, self.named_invoice(request.number)?);
+        let (number, stored) = (request.number, self.find_invoice(request.number)?);
         checks::text("reference", request.reference.as_ref(), CODE_BYTES_MAX)?;
-        let (paid, is_open) = (
-            &stored.prepayments,
-            stored.invoice.state == InvoiceState::Open,
-        );
-        let most = amount_max(context, stored, &request)?;
-        let minor = amount("amount", (request.amount, self.terms.currency), 1..=most)?;
-        let (is_reversal, is_outgoing) = (
-            request.is_reversal,
-            request.is_refund != request.is_reversal,
-        );
+        let paid = &stored.prepayments;
+        let is_open = stored.invoice.state == InvoiceState::Open;
+        let max = amount_max(context, stored, &request)?;
+        let minor = amount("amount", (request.amount, self.terms.currency), 1..=max)?;
+        let is_reversal = request.is_reversal;
+        let is_outgoing = request.is_refund != request.is_reversal;
         let raises_due = is_outgoing && minor > paid.refund_due;
-        let is_last = minor == most && !(is_reversal || raises_due || (is_open && is_outgoing));
+        let is_last = minor == max && !(is_reversal || raises_due || (is_open && is_outgoing));
         let rule =
             format!("the invoice has {PAYMENTS_MAX} recorded payments: record the whole rest");
         require(is_last || paid.log.len() < PAYMENTS_MAX, "amount", &rule)?;
-        check_room(context)?;
+        check_queues(context)?;
         let (paddle, note) = (stored.invoice.paddle, stored.invoice.reference.clone());
         if raises_due && !is_open {
             self.reopen_invoice(context, number);
@@ -110,7 +104,7 @@ impl Sale {
             true => CorrectionKind::PaymentReversal,
             false => CorrectionKind::Payment,
         };
-        self.log(context, by, (kind, Some(number)), Vec::new());
+        self.log(context, by, kind, Some(number));
         self.update_due(context, number, PaidWith::Recorded);
         let invoice = &self.stored_invoice(number).invoice;
         match invoice.state {
@@ -130,25 +124,23 @@ impl Sale {
     }
 
     /// Copies an invoice's prepayments into its public fields.
-    pub(super) fn show_prepayments(&mut self, number: u32) {
-        let (none, stored) = (self.money(0), self.stored_invoice_mut(number));
-        let some = |minor| (minor > 0).then(|| none.with(minor));
-        stored.invoice.prepaid = some(stored.prepayments.sum());
-        stored.invoice.refund_due = some(stored.prepayments.refund_due);
+    pub(super) fn sync_prepayments(&mut self, number: u32) {
+        let (zero, stored) = (self.money(0), self.stored_invoice_mut(number));
+        let if_positive = |minor| (minor > 0).then(|| zero.with(minor));
+        stored.invoice.prepaid = if_positive(stored.prepayments.sum());
+        stored.invoice.refund_due = if_positive(stored.prepayments.refund_due);
     }
 
     /// Recomputes the amount due after the prepayments changed, and settles the invoice if they cover it.
     pub(super) fn update_due(&mut self, context: Context, number: u32, paid_with: PaidWith) {
-        self.show_prepayments(number);
-        let (total, stored) = (
-            sum(&self.uncredited_lines(number)),
-            self.stored_invoice_mut(number),
-        );
+        self.sync_prepayments(number);
+        let total = sum(&self.uncredited_lines(number));
+        let stored = self.stored_invoice_mut(number);
         if stored.invoice.state == InvoiceState::Open {
             (stored.invoice.due.minor, stored.payment) = (total - stored.prepayments.sum(), None);
             // An open payment page is for the previous amount.
             let (page, is_covered) = (stored.charge.take(), stored.invoice.due.minor == 0);
-            self.close_page(context, page);
+            self.close_checkout(context, page);
             if is_covered {
                 return self.settle(context, number, paid_with);
             }
@@ -158,10 +150,8 @@ impl Sale {
 
     /// Returns the prepayments that exceed an invoice's remaining lines: online payments first, then the deposit. Returns their sum.
     pub(super) fn return_excess(&mut self, context: Context, number: u32) -> i64 {
-        let (total, stored) = (
-            sum(&self.uncredited_lines(number)),
-            self.stored_invoice_mut(number),
-        );
+        let total = sum(&self.uncredited_lines(number));
+        let stored = self.stored_invoice_mut(number);
         let paid = &mut stored.prepayments;
         let excess = (paid.sum() - total).max(0);
         let (mut rest, mut refunds) = (excess, Vec::new());
@@ -186,10 +176,8 @@ impl Sale {
         number: u32,
         OnlinePayment { minor, charge }: OnlinePayment,
     ) {
-        let (buyer, note) = (
-            self.stored_invoice(number).invoice.buyer,
-            self.note_of(Some(number)),
-        );
+        let buyer = self.stored_invoice(number).invoice.buyer;
+        let note = self.note_of(Some(number));
         match charge {
             Some(payment_id) => self.refund_charge(context, payment_id, minor),
             None => self.pay_out(context, buyer, (Movement::SaleRefunded, minor), &note),
@@ -202,29 +190,24 @@ impl Sale {
         by: UserId,
         request: SetDueDate,
     ) -> Result<(), Rejection> {
-        let (number, stored) = (request.number, self.named_invoice(request.number)?);
+        let (number, stored) = (request.number, self.find_invoice(request.number)?);
         stored.check_open()?;
         let (now, due_at) = (context.now(), request.due_at.0);
         let is_later = stored.invoice.due_at.map_or(now, |at| at.0.max(now)) < due_at;
         let rule = "later than now and than the current due date, and at most a year from now";
         require(is_later && due_at <= now + MOVE_MS_MAX, "due_at", rule)?;
-        check_room(context)?;
+        check_queues(context)?;
         self.stored_invoice_mut(number).invoice.due_at = Some(request.due_at);
         self.restart_reminders(context, number);
         self.notify_buyer(context, number, MailKind::DueDateMoved);
-        self.log(
-            context,
-            by,
-            (CorrectionKind::DueDate, Some(number)),
-            Vec::new(),
-        );
+        self.log(context, by, CorrectionKind::DueDate, Some(number));
         Ok(())
     }
 
     pub(super) fn restart_reminders(&mut self, context: Context, number: u32) {
         context.spend(self.turns.len() as u64);
         self.turns
-            .retain(|(_, turn)| *turn != Turn::Invoice(number));
+            .retain(|(_, timer)| *timer != Timer::Invoice(number));
         let (now, invoice) = (context.now(), &mut self.stored_invoice_mut(number).invoice);
         invoice.reminders = 0;
         let due_at = invoice.due_at.map_or(now, |at| at.0);

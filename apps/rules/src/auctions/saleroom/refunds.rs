@@ -8,7 +8,7 @@ use grid_core::Timestamp;
 use uuid::Uuid;
 
 use super::accounts::{ChargeStage, Refund, RefundStage, Review};
-use super::state::{Sale, Turn};
+use super::state::{Sale, Timer};
 use crate::messages::Context;
 use crate::payments::payment::{DisputeState, Gone, SentBackState, Task, TaskResult};
 use crate::payments::wallet::Account;
@@ -20,17 +20,16 @@ const NO_FUNDS_PAUSE_MS: u64 = 3_600_000;
 const DISPUTE_PAUSE_MS: u64 = 86_400_000;
 
 /// The amount of a payment lost to chargebacks, and to refunds that the sale did not request.
-fn lost(gone: &Gone) -> i64 {
-    let refunds = gone.refunds.iter();
-    let elsewhere =
-        refunds.filter(|it| it.refund_id.is_none() && it.state != SentBackState::Failed);
-    let taken = gone
+fn lost_amount(report: &Gone) -> i64 {
+    let refunds = report.refunds.iter();
+    let external = refunds.filter(|it| it.refund_id.is_none() && it.state != SentBackState::Failed);
+    let chargebacks = report
         .disputes
         .iter()
         .filter(|it| it.state == DisputeState::Lost);
-    let sums = elsewhere
+    let sums = external
         .map(|it| it.money.minor)
-        .chain(taken.map(|it| it.money.minor));
+        .chain(chargebacks.map(|it| it.money.minor));
     sums.fold(0, i64::saturating_add)
 }
 
@@ -59,7 +58,7 @@ impl Sale {
                 money: self.money(refund.minor),
                 not_before,
                 buyer: Some(self.bidder(charge.paddle).user),
-                items: vec![self.one_item(charge.invoice, refund.minor)],
+                items: vec![self.summary_item(charge.invoice, refund.minor)],
             };
             self.enqueue_job(context, task);
         }
@@ -144,14 +143,16 @@ impl Sale {
         if std::mem::replace(&mut charge.review, Review::None) == Review::AskedAgain {
             return self.review(context, payment_id);
         }
-        let nothing = Gone::default();
-        let (gone, now_lost) = match result {
-            Some(TaskResult::Reviewed(gone)) => (gone, lost(gone).clamp(0, charge.minor)),
-            _ => (&nothing, charge.lost),
+        let empty = Gone::default();
+        let (report, now_lost) = match result {
+            Some(TaskResult::Reviewed(report)) => {
+                (report, lost_amount(report).clamp(0, charge.minor))
+            }
+            _ => (&empty, charge.lost),
         };
         let newly_lost = now_lost - std::mem::replace(&mut charge.lost, now_lost);
-        let mut came_back = 0;
-        let failed = gone
+        let mut bounced = 0;
+        let failed = report
             .refunds
             .iter()
             .filter(|it| it.state == SentBackState::Failed);
@@ -159,13 +160,13 @@ impl Sale {
             let refund = charge.refunds.get_mut(&refund_id);
             if let Some(refund) = refund.filter(|it| it.stage == RefundStage::Sent) {
                 refund.stage = RefundStage::Declined;
-                came_back += refund.minor;
+                bounced += refund.minor;
             }
         }
         let is_declined = |refund: &Refund| refund.stage == RefundStage::Declined;
         let declined = charge.refunds.values().filter(|it| is_declined(it));
         let declined: i64 = declined.map(|it| it.minor).sum();
-        let is_undecided = gone
+        let is_undecided = report
             .disputes
             .iter()
             .any(|it| it.state == DisputeState::Open);
@@ -179,7 +180,7 @@ impl Sale {
         let (paddle, invoice) = (charge.paddle, charge.invoice);
 
         let note = self.note_of(invoice);
-        self.book(context, (Account::Cash, came_back - newly_lost), &note);
+        self.book(context, (Account::Cash, bounced - newly_lost), &note);
         self.book(context, (Account::Owed, newly_lost - set_off), &note);
         let payer = self.bidder(paddle).user;
         self.pay_out(
@@ -190,9 +191,9 @@ impl Sale {
         );
         if declined > due {
             self.turns
-                .insert((context.now() + DISPUTE_PAUSE_MS, Turn::Review(payment_id)));
+                .insert((context.now() + DISPUTE_PAUSE_MS, Timer::Review(payment_id)));
         }
-        let has_paid_it = |number: &u32| {
+        let is_paid_by_charge = |number: &u32| {
             let stored = self.stored_invoice(*number);
             let earlier = stored.prepayments.online.iter().map(|it| it.charge);
             earlier
@@ -200,8 +201,8 @@ impl Sale {
                 .any(|it| it == Some(payment_id))
         };
         if let Some(number) = invoice
-            .filter(has_paid_it)
-            .filter(|_| !gone.disputes.is_empty())
+            .filter(is_paid_by_charge)
+            .filter(|_| !report.disputes.is_empty())
         {
             self.dispute(context, number);
         }

@@ -6,7 +6,7 @@ use super::messages::{
     BID_MINOR_MAX, ChangeBuyer, Channel, Correction, CorrectionKind, InvoiceState, LotEvent,
     LotState, PaddleKind, Party, PriceReason, Rejection, SaleStage, SellLot,
 };
-use super::notifications::check_room;
+use super::notifications::check_queues;
 use super::state::{Lead, Offer, Sale};
 use crate::accounts::person::messages::{Mail, MailKind};
 use crate::feature_level::LEVEL_REPAIRS;
@@ -24,7 +24,7 @@ impl Sale {
         by: Actor,
         request: ChangeBuyer,
     ) -> Result<u32, Rejection> {
-        let (number, paddle, lot) = (request.lot, request.paddle, self.named_lot(request.lot)?);
+        let (number, paddle, lot) = (request.lot, request.paddle, self.find_lot(request.lot)?);
         check_reason(request.reason.as_ref())?;
         let Some(before) = lot.lead.filter(|_| lot.state == LotState::Sold) else {
             return invalid("lot", "it is not sold: sell_lot sells an unsold lot");
@@ -49,7 +49,7 @@ impl Sale {
             ..before
         };
         let to = self.check_buyer(number, lead, request.billing)?;
-        check_room(context)?;
+        check_queues(context)?;
         let invoice = self.invoice_with(before.paddle, number);
         if let Some(invoice) = invoice {
             self.credit_lines(context, by, invoice, &[number])?;
@@ -78,7 +78,7 @@ impl Sale {
         by: UserId,
         request: SellLot,
     ) -> Result<u32, Rejection> {
-        let (number, paddle, lot) = (request.lot, request.paddle, self.named_lot(request.lot)?);
+        let (number, paddle, lot) = (request.lot, request.paddle, self.find_lot(request.lot)?);
         check_reason(request.reason.as_ref())?;
         require(!lot.is_unfinished(), "lot", "its bidding has not ended")?;
         require(
@@ -105,7 +105,7 @@ impl Sale {
         let why = PriceReason::Agreed;
         let lead = Lead { paddle, price, why };
         let to = self.check_buyer(number, lead, request.billing)?;
-        check_room(context)?;
+        check_queues(context)?;
         self.award(context, number, lead, LotEvent::SoldAfterwards);
         self.invoice_award(context, number, to, false);
         self.notify_seller_of_result(context, number);
@@ -126,9 +126,9 @@ impl Sale {
         lead: Lead,
         billing: Option<Party>,
     ) -> Result<InvoiceRecipient, Rejection> {
-        let bidder = self.named_bidder(lead.paddle)?;
+        let bidder = self.find_bidder(lead.paddle)?;
         if self.stage == SaleStage::Open {
-            self.check_named_paddle(number, lead.paddle)?;
+            self.check_typed_paddle(number, lead.paddle)?;
             self.check_limit(number, lead.paddle, lead.price)?;
         } else {
             // Deposits and limits end with the sale.
@@ -150,7 +150,7 @@ impl Sale {
         if let Some(latest) = bidder.invoices.last().filter(|_| bidder.is_reckoned) {
             to = InvoiceRecipient {
                 exemption: to.exemption,
-                ..self.addressed_as(*latest)
+                ..self.recipient_of(*latest)
             };
         }
         to.billing = billing.or(to.billing);
@@ -181,10 +181,8 @@ impl Sale {
             least: lead.price,
             most: lead.price,
             step: self.step + 1,
-            gift: 0,
-            is_revocable: false,
-            outbid: None,
             channel: Channel::Floor,
+            ..Offer::default()
         };
         self.keep_earlier_bid(number, lead.paddle);
         self.change_ended_lot(number, |lot| {
@@ -192,7 +190,7 @@ impl Sale {
             (lot.state, lot.lead) = (LotState::Sold, Some(lead));
         });
         self.count_offer(number, lead.paddle);
-        self.step(context, number, event, Some(lead.paddle));
+        self.add_step(context, number, event, Some(lead.paddle));
         self.notify_paddle(context, lead.paddle, MailKind::LotAwarded, number);
     }
 
@@ -207,7 +205,7 @@ impl Sale {
         let is_due = was_invoiced || self.is_over();
         self.lot_mut(number).is_invoiced_early = is_due;
         if is_due {
-            self.write_invoice(context, to, &[number], None);
+            self.issue_invoice(context, to, &[number], None);
         } else {
             self.replace_billing(to.paddle, to.billing);
             self.plan_early_invoices(context.now());
@@ -246,10 +244,8 @@ impl Sale {
     /// Sends a lot's seller its new hammer price, or no price if it is no longer sold.
     pub(super) fn notify_seller_of_result(&self, context: Context, number: u32) {
         if context.feature_level() >= LEVEL_REPAIRS {
-            let (lot, mail) = (
-                self.lot(number),
-                self.lot_notification(MailKind::LotResultChanged, number),
-            );
+            let lot = self.lot(number);
+            let mail = self.lot_notification(MailKind::LotResultChanged, number);
             let money = mail.money.filter(|_| lot.state == LotState::Sold);
             self.mail_owner(
                 context,

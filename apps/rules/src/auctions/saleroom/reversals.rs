@@ -6,7 +6,7 @@ use super::invoices::sum;
 use super::messages::{
     CorrectionKind, DepositState, InvoiceState, NoteInvoice, PaidWith, Rejection,
 };
-use super::notifications::check_room;
+use super::notifications::check_queues;
 use super::state::Sale;
 use crate::accounts::person::messages::MailKind;
 use crate::auctions::reputation::messages::MarkKind;
@@ -40,7 +40,7 @@ impl Sale {
         number: u32,
     ) -> Result<(), Rejection> {
         self.check_staff(by)?;
-        let stored = self.named_invoice(number)?;
+        let stored = self.find_invoice(number)?;
         let (paddle, minor, charge) = (
             stored.invoice.paddle,
             stored.prepayments.deposit,
@@ -52,7 +52,7 @@ impl Sale {
             "no deposit counts towards this invoice",
         )?;
         let is_paid = stored.check_refundable(by)?;
-        check_room(context)?;
+        check_queues(context)?;
         if is_paid {
             self.reopen_invoice(context, number);
         }
@@ -83,7 +83,7 @@ impl Sale {
         by: UserId,
         request: &NoteInvoice,
     ) -> Result<u32, Rejection> {
-        let (number, invoice) = (request.number, &self.named_invoice(request.number)?.invoice);
+        let (number, invoice) = (request.number, &self.find_invoice(request.number)?.invoice);
         require(
             request.tracking.is_none(),
             "tracking",
@@ -104,7 +104,7 @@ impl Sale {
             "is_disputed",
             "no dispute is recorded",
         )?;
-        check_room(context)?;
+        check_queues(context)?;
         let (paddle, stored) = (invoice.paddle, self.stored_invoice_mut(number));
         if request.is_handed_over {
             (stored.invoice.handed_over_at, stored.tracking) = (None, None);

@@ -71,9 +71,9 @@ impl Sale {
     fn waiting_lots(&self, ring: u32) -> impl Iterator<Item = u32> {
         let resume_at = self.rings.get(&ring).and_then(|ring| ring.resume_at);
         let from = resume_at.or(self.latest_lot(ring));
-        let place = self.order.iter().position(|number| Some(*number) == from);
+        let index = self.order.iter().position(|number| Some(*number) == from);
         // A lot that was skipped to make way for a reopening is next.
-        let first = place.map_or(0, |place| place + usize::from(resume_at.is_none()));
+        let first = index.map_or(0, |index| index + usize::from(resume_at.is_none()));
         let (before, after) = self.order.split_at(first);
         let numbers = after.iter().chain(before).copied();
         numbers.filter(move |number| self.lot(*number).is_waiting_in(ring))
@@ -158,7 +158,7 @@ impl Sale {
         }
         let has_repairs = context.feature_level() >= LEVEL_REPAIRS;
         match request.action {
-            // Only these can notify again and again. The others go on, so that a full queue does not stop the sale.
+            // Only these actions can send notifications repeatedly. The others are accepted, so that a full queue does not stop the sale.
             ClerkAction::Reopen | ClerkAction::Undo if has_repairs && !context.may_request() => {
                 Err(Rejection::Busy {})
             }
@@ -185,10 +185,10 @@ impl Sale {
         }?;
         self.webcast_mut(ring).clerk = Some(by);
         let late_lot = self.webcast_mut(ring).notices.late_bid.map(|late| late.lot);
-        let is_answered = self
+        let is_resolved = self
             .current_lot(ring)
             .is_some_and(|lot| !has_repairs || Some(lot) == late_lot);
-        if is_answered
+        if is_resolved
             || (has_repairs && matches!(request.action, ClerkAction::Sell | ClerkAction::Pass))
         {
             self.clear_late_bid(context, ring);
@@ -222,42 +222,42 @@ impl Sale {
             FairWarning, FloorBid, Pass, Pause, PhoneBid, Resume, Sell, SetAsk, SetIncrement, Skip,
         };
 
-        let read = |money| amount("amount", (money, self.terms.currency), 1..=BID_MINOR_MAX);
-        let minor = request.amount.map(read).transpose()?;
+        let validate = |money| amount("amount", (money, self.terms.currency), 1..=BID_MINOR_MAX);
+        let minor = request.amount.map(validate).transpose()?;
         let phase = self.lot(number).live.phase;
         match (request.action, minor) {
             (Skip, _) => {
-                let is_named =
+                let is_identified =
                     self.room_paddle.is_none() || self.lot(number).leader() != self.room_paddle;
                 require(
-                    is_named,
+                    is_identified,
                     "action",
                     "an unidentified floor bid leads: undo it first",
                 )?;
-                self.step(context, number, LotEvent::Skipped, None);
+                self.add_step(context, number, LotEvent::Skipped, None);
             }
             (SetAsk, Some(minor)) => {
                 self.check_above_price(number, minor)?;
                 self.save_checkpoint(number, None);
                 self.lot_mut(number).live.prices.ask = Some(minor);
-                self.step(context, number, LotEvent::AskChanged, None);
+                self.add_step(context, number, LotEvent::AskChanged, None);
             }
             (SetIncrement, _) if minor.is_some() || context.feature_level() >= LEVEL_REPAIRS => {
                 self.save_checkpoint(number, None);
                 let lot = self.lot_mut(number);
                 lot.live.prices.increment = minor;
                 lot.live.prices.ask.take_if(|_| lot.lead.is_some());
-                self.step(context, number, LotEvent::AskChanged, None);
+                self.add_step(context, number, LotEvent::AskChanged, None);
             }
             (SetAsk | SetIncrement, None) => return invalid("amount", "this action needs it"),
             (Resume, _) if phase != LivePhase::Open => {
-                self.step(context, number, LotEvent::Resumed, None)
+                self.add_step(context, number, LotEvent::Resumed, None)
             }
             _ if phase == LivePhase::Paused => {
                 return invalid("action", "the lot is paused: resume first");
             }
-            (Pause, _) => self.step(context, number, LotEvent::Paused, None),
-            (FairWarning, _) => self.step(context, number, LotEvent::FairWarning, None),
+            (Pause, _) => self.add_step(context, number, LotEvent::Paused, None),
+            (FairWarning, _) => self.add_step(context, number, LotEvent::FairWarning, None),
             (FloorBid, _) => {
                 self.enter_bid(context, number, (request.paddle, Channel::Floor), minor)?
             }
@@ -283,21 +283,21 @@ impl Sale {
         &mut self,
         context: Context,
         ring: u32,
-        named: Option<u32>,
+        requested: Option<u32>,
     ) -> Result<(), Rejection> {
         self.check_ring_is_free(ring)?;
-        let Some(number) = named.or_else(|| self.waiting_lots(ring).next()) else {
+        let Some(number) = requested.or_else(|| self.waiting_lots(ring).next()) else {
             return invalid("action", "the ring has no waiting lot");
         };
         require(
-            self.named_lot(number)?.is_waiting_in(ring),
+            self.find_lot(number)?.is_waiting_in(ring),
             "lot",
             "a waiting live lot of this ring",
         )?;
         self.rings.entry(ring).or_default().move_to(number, None);
         self.webcast_mut(ring).count_opening(context.now());
         self.lot_mut(number).ends_at = context.now();
-        self.step(context, number, LotEvent::Called, None);
+        self.add_step(context, number, LotEvent::Called, None);
         Ok(())
     }
 
@@ -316,7 +316,7 @@ impl Sale {
 
     /// Sets a live lot's phase for a step that is about to be published. Every step ends a fair warning, also one that the clerk
     /// did not cause, because bidders need time to react to it.
-    pub(super) fn follow_step(&mut self, context: Context, number: u32, event: LotEvent) {
+    pub(super) fn update_phase(&mut self, context: Context, number: u32, event: LotEvent) {
         use LotEvent::{
             Bid, BidWithdrawn, BuyerChanged, Called, Changed, FairWarning, HeldBack, Paused,
             Reopened, Resumed, Skipped, SoldAfterwards, Undone, Withdrawn,

@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 
 use super::checks::{LINE_BYTES_MAX, require};
 use super::messages::{
-    FOUND_MAX, FindLots, FoundLot, FoundLots, LookFrom, LotGroup, LotOrder, LotState, ROWS_MAX,
-    ROWS_USUAL, Rejection, SaleStage, label_key,
+    FOUND_MAX, FindLots, FoundLot, FoundLots, LookFrom, LotGroup, LotOrder, LotState, ROWS_DEFAULT,
+    ROWS_MAX, Rejection, SaleStage, label_key,
 };
 use super::state::Sale;
 use super::words::{SearchWord, folded, label_in};
@@ -41,7 +41,7 @@ impl<'a> Search<'a> {
     /// # Errors
     /// The query exceeds a limit.
     pub fn new(request: &'a FindLots) -> Result<Self, Rejection> {
-        let typed = |field, text: &Option<String>| {
+        let parse = |field, text: &Option<String>| {
             let text = text.as_deref().unwrap_or_default();
             let rule = format!("at most {WORDS_MAX} words and {LINE_BYTES_MAX} bytes");
             require(text.len() <= LINE_BYTES_MAX, field, &rule)?;
@@ -55,9 +55,9 @@ impl<'a> Search<'a> {
         )?;
         Ok(Self {
             request,
-            words: typed("q", &request.q)?,
+            words: parse("q", &request.q)?,
             label: request.q.as_deref().and_then(label_in),
-            place: typed("place", &request.place)?,
+            place: parse("place", &request.place)?,
             total: 0,
             categories: BTreeMap::new(),
             lots: Vec::new(),
@@ -75,16 +75,16 @@ impl<'a> Search<'a> {
         words.map(|word| word.text.clone()).collect()
     }
 
-    /// The number of typos with which a lot matches all filters except its category. Typos are not tolerated in `more`.
-    fn fit(
+    /// The number of typos with which a lot matches all filters except its category. Typos are not tolerated in `extra`.
+    fn match_typos(
         &self,
-        (label, words, more): (&str, &str, &str),
+        (label, words, extra): (&str, &str, &str),
         price: Money,
         ends_at: Moment,
     ) -> Option<u32> {
         let (request, unit) = (self.request, 10_i128.pow(price.currency.minor_digits()));
         let (minor, code) = (i128::from(price.minor), price.currency.code());
-        let fits = request
+        let matches = request
             .currency
             .as_ref()
             .is_none_or(|it| it.eq_ignore_ascii_case(code))
@@ -96,7 +96,7 @@ impl<'a> Search<'a> {
                 .is_none_or(|to| minor <= i128::from(to) * unit)
             && request.ends_after.is_none_or(|after| ends_at > after)
             && request.ends_before.is_none_or(|before| ends_at < before);
-        if fits
+        if matches
             && self
                 .label
                 .as_ref()
@@ -105,14 +105,14 @@ impl<'a> Search<'a> {
             return Some(0);
         }
         let typos = |word: &SearchWord| {
-            word.is_among(more)
+            word.is_among(extra)
                 .then_some(0)
                 .or_else(|| word.typos(words))
         };
-        fits.then(|| self.words.iter().map(typos).sum())?
+        matches.then(|| self.words.iter().map(typos).sum())?
     }
 
-    fn count(&mut self, group: LotGroup) {
+    fn count_category(&mut self, group: LotGroup) {
         let lots = group.lots;
         let known = self.categories.entry(group.name.to_lowercase());
         known
@@ -122,7 +122,7 @@ impl<'a> Search<'a> {
 
     fn add(&mut self, lot: FoundLot) {
         if let Some(name) = lot.category.clone() {
-            self.count(LotGroup { name, lots: 1 });
+            self.count_category(LotGroup { name, lots: 1 });
         }
         let lower = |name: &Option<String>| name.as_ref().map(|name| name.to_lowercase());
         if self.request.category.is_none() || lower(&self.request.category) == lower(&lot.category)
@@ -144,10 +144,10 @@ impl<'a> Search<'a> {
             auction.end_time.into(),
         );
         let words = folded(&format!("{} {}", terms.title, terms.category));
-        let may_fit = self.place.is_empty() && self.request.sale_id.is_none();
+        let may_match = self.place.is_empty() && self.request.sale_id.is_none();
         let Some(typos) = self
-            .fit(("", &words, ""), price, ends_at)
-            .filter(|_| may_fit)
+            .match_typos(("", &words, ""), price, ends_at)
+            .filter(|_| may_match)
         else {
             return;
         };
@@ -173,19 +173,19 @@ impl<'a> Search<'a> {
         });
     }
 
-    fn may_have(&self, sale: &Sale) -> bool {
-        let is_there = |word: &SearchWord| {
+    fn may_match(&self, sale: &Sale) -> bool {
+        let is_in_place = |word: &SearchWord| {
             word.typos(&folded(sale.terms.place.as_deref().unwrap_or_default()))
                 .is_some()
         };
-        let has_such = match self.request.ended {
+        let has_candidates = match self.request.ended {
             true => sale.lots.len() > sale.unfinished as usize,
             false => sale.unfinished > 0,
         };
-        has_such
+        has_candidates
             && sale.stage != SaleStage::Draft
             && !sale.is_single
-            && self.place.iter().all(is_there)
+            && self.place.iter().all(is_in_place)
     }
 
     fn consider_lot(&mut self, sale: &Sale, number: u32) {
@@ -196,8 +196,8 @@ impl<'a> Search<'a> {
         let price = lot
             .lead
             .map_or(lot.about.start, |lead| sale.money(lead.price));
-        if let Some(typos) = self.fit(
-            (&lot.about.label, &lot.words, &lot.more_words),
+        if let Some(typos) = self.match_typos(
+            (&lot.about.label, &lot.words, &lot.extra_words),
             price,
             lot.ends_at.into(),
         ) {
@@ -219,21 +219,21 @@ impl<'a> Search<'a> {
         }
     }
 
-    /// Searches a batch of lots of these sales, skipping `seen` of the first. Returns where to continue.
+    /// Searches a batch of lots of these sales, skipping `skip` of the first. Returns where to continue.
     pub(super) fn search_sales<'s>(
         &mut self,
         sales: impl Iterator<Item = &'s Sale>,
-        mut seen: u32,
+        mut skip: u32,
     ) -> Option<LookFrom> {
         let (mut reads, only) = (0, self.request.sale_id);
         for sale in sales.take_while(|sale| only.is_none_or(|id| id == sale.sale_id)) {
-            let lots = if self.may_have(sale) {
+            let lots = if self.may_match(sale) {
                 sale.lots.len() as u32
             } else {
                 0
             };
-            // A sale that is passed by counts as one read.
-            for number in std::mem::take(&mut seen)..lots.max(1) {
+            // A sale that is skipped counts as one read.
+            for number in std::mem::take(&mut skip)..lots.max(1) {
                 if reads >= READS_MAX {
                     return Some(LookFrom::Sale(sale.sale_id, number));
                 }
@@ -272,11 +272,11 @@ impl<'a> Search<'a> {
             return None;
         };
         rows.iter().for_each(|auction| self.look_at(auction));
-        let passed = part
+        let scanned_to = part
             .looked_upto
             .map(|id| AuctionId(uuid::Uuid::from_u128(id)));
         let last = rows.last().filter(|_| rows.len() >= READS_MAX);
-        let after = passed.or(last.map(|auction| auction.terms.auction_id))?;
+        let after = scanned_to.or(last.map(|auction| auction.terms.auction_id))?;
         Some(LookFrom::Auctions(Some(after)))
     }
 
@@ -285,13 +285,13 @@ impl<'a> Search<'a> {
         self.total += part.total;
         part.categories
             .into_iter()
-            .for_each(|group| self.count(group));
+            .for_each(|group| self.count_category(group));
         self.lots.extend(part.lots);
-        self.keep_best();
+        self.sort_and_truncate();
     }
 
-    /// Keeps those up to the end of the page that is asked for, in their order.
-    fn keep_best(&mut self) {
+    /// Keeps the lots up to the end of the requested page.
+    fn sort_and_truncate(&mut self) {
         let request = self.request;
         self.lots.sort_by_cached_key(|lot| {
             let end = i128::from(lot.ends_at.0.as_millis());
@@ -306,14 +306,14 @@ impl<'a> Search<'a> {
             };
             (lot.mistakes, place, lot.id, lot.lot)
         });
-        let end = request.skip + request.limit.unwrap_or(ROWS_USUAL).min(ROWS_MAX);
+        let end = request.skip + request.limit.unwrap_or(ROWS_DEFAULT).min(ROWS_MAX);
         self.lots.truncate(end.min(FOUND_MAX) as usize);
     }
 
     /// The results to merge with those of other steps.
     #[must_use]
     pub fn part(mut self) -> FoundLots {
-        self.keep_best();
+        self.sort_and_truncate();
         FoundLots {
             total: self.total,
             is_partial: false,
@@ -322,7 +322,7 @@ impl<'a> Search<'a> {
         }
     }
 
-    /// The page that was asked for.
+    /// The requested page of the merged results.
     #[must_use]
     pub fn page(self) -> FoundLots {
         let skip = self.request.skip as usize;

@@ -1,4 +1,4 @@
-//! Second-chance offers: an unpaid lot is offered to the next bidder at the reach of their bid. That amount stays private unless
+//! Second-chance offers: an unpaid lot is offered to the next bidder at the highest amount that they bid. That amount stays private unless
 //! they accept. The staff can also offer a passed lot to its best bidder.
 
 use super::checks::{self, amount, invalid, require};
@@ -7,8 +7,8 @@ use super::messages::{
     AnswerSecondOffer, BID_MINOR_MAX, CorrectionKind, LotEvent, LotState, OfferLot, PaddleKind,
     PriceReason, Rejection,
 };
-use super::notifications::check_room;
-use super::state::{Lead, Offer, Sale, Turn};
+use super::notifications::check_queues;
+use super::state::{Lead, Offer, Sale, Timer};
 use crate::accounts::person::messages::{Mail, MailKind};
 use crate::feature_level::LEVEL_CONSIGNMENT;
 use crate::ids::UserId;
@@ -36,7 +36,7 @@ impl Sale {
         }
         let lot = self.lot(number);
         let reserve = lot.reserve();
-        let fits = |paddle, most| {
+        let eligible = |paddle, most| {
             let bidder = self.bidder(paddle);
             most >= reserve && bidder.defaulted == 0 && bidder.kind == PaddleKind::User
         };
@@ -44,7 +44,9 @@ impl Sale {
         let mut next: Option<(&u32, &Offer)> = None;
         // Later paddles tend to have bid more, and a paddle is looked up only if it beats the best so far.
         for (paddle, offer) in lot.offers.iter().rev() {
-            if next.is_none_or(|(_, best)| rank(offer) <= rank(best)) && fits(*paddle, offer.most) {
+            if next.is_none_or(|(_, best)| rank(offer) <= rank(best))
+                && eligible(*paddle, offer.most)
+            {
                 next = Some((paddle, offer));
             }
         }
@@ -60,7 +62,7 @@ impl Sale {
         by: UserId,
         request: OfferLot,
     ) -> Result<(), Rejection> {
-        let (number, lot) = (request.lot, self.named_lot(request.lot)?);
+        let (number, lot) = (request.lot, self.find_lot(request.lot)?);
         let Some(lead) = lot.lead.filter(|_| lot.state == LotState::Passed) else {
             return invalid("lot", "a lot that has a bid and did not reach its reserve");
         };
@@ -77,10 +79,10 @@ impl Sale {
         )?;
         let rule = format!("it was offered {SECOND_OFFERS_MAX} times");
         require(lot.second_offers < SECOND_OFFERS_MAX, "lot", &rule)?;
-        let read = |price| amount("price", (price, self.terms.currency), 1..=BID_MINOR_MAX);
-        let price = request.price.map(read).transpose()?;
+        let validate = |price| amount("price", (price, self.terms.currency), 1..=BID_MINOR_MAX);
+        let price = request.price.map(validate).transpose()?;
         let price = price.unwrap_or(lead.price - lot.promotion_minor());
-        check_room(context)?;
+        check_queues(context)?;
         self.lot_mut(number).offered_price = Some(price);
         self.make_offer(
             context,
@@ -88,12 +90,7 @@ impl Sale {
             MailKind::PassedLotOffer,
             price,
         );
-        self.log(
-            context,
-            by,
-            (CorrectionKind::Offer, Some(number)),
-            Vec::new(),
-        );
+        self.log(context, by, CorrectionKind::Offer, Some(number));
         Ok(())
     }
 
@@ -105,7 +102,7 @@ impl Sale {
         price: i64,
     ) {
         let until = context.now() + u64::from(self.terms.pay_s.min(ANSWER_PERIOD_S)) * 1_000;
-        self.turns.insert((until, Turn::SecondOffer(number)));
+        self.turns.insert((until, Timer::SecondOffer(number)));
         let lot = self.lot_mut(number);
         (lot.offered, lot.second_offers) = (Some((paddle, until)), lot.second_offers + 1);
         let notification = Mail {
@@ -132,11 +129,11 @@ impl Sale {
         user: UserId,
         answer: AnswerSecondOffer,
     ) -> Result<(), Rejection> {
-        let (number, lot) = (answer.lot, self.named_lot(answer.lot)?);
+        let (number, lot) = (answer.lot, self.find_lot(answer.lot)?);
         let paddle = lot.offered.map(|(paddle, _)| paddle);
         let paddle = paddle.filter(|paddle| self.bidder(*paddle).user == user);
         let paddle = paddle.ok_or_else(|| Rejection::NotFound("offer".to_owned()))?;
-        check_room(context)?;
+        check_queues(context)?;
         let Some(billing) = answer.billing else {
             self.offer_to_next(context, number);
             return Ok(());
@@ -153,13 +150,13 @@ impl Sale {
                 lot.lead = Some(Lead { paddle, price, why });
             }
         });
-        self.step(context, number, LotEvent::SecondOffer, Some(paddle));
+        self.add_step(context, number, LotEvent::SecondOffer, Some(paddle));
         self.notify_seller_of_result(context, number);
         let to = InvoiceRecipient {
             billing: Some(billing),
             ..self.recipient(paddle)
         };
-        self.write_invoice(context, to, &[number], None);
+        self.issue_invoice(context, to, &[number], None);
         Ok(())
     }
 }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::cost::{LotRates, Split, add_taxed, released_cost, tiered};
+use super::cost::{LotRates, Split, add_taxed, legacy_cost, tiered};
 use super::invoices::sum;
 use super::messages::{Change, InvoiceLine, InvoiceState, PaidWith, Settlement, TaxRate};
 use super::state::{Lot, Sale};
@@ -50,7 +50,7 @@ fn taxed_commission(
     if published + tax <= available {
         return (published, tax);
     }
-    // The auction house owes tax on the amount that it keeps, so the commission gives way together with its tax.
+    // The auction house owes tax on the amount that it keeps, so the commission is reduced together with its tax.
     let tax = rate.percent.within(available);
     *totals = (before.0 + available - tax, before.1 + tax);
     (available - tax, tax)
@@ -89,7 +89,7 @@ impl Sale {
         let (seller, rate) = (self.seller(lot), self.commission_rate(lot));
         let split = line.cost.taxes.map_or_else(
             || {
-                released_cost(
+                legacy_cost(
                     &self.terms,
                     &lot.about,
                     own,
@@ -157,10 +157,8 @@ impl Sale {
                     None => account.unstated.push(reversed),
                 }
                 if let Some(rate) = reversed.commission_rate {
-                    let (tax, totals) = (
-                        reversed.commission_tax.minor,
-                        account.commissions.entry(rate).or_default(),
-                    );
+                    let tax = reversed.commission_tax.minor;
+                    let totals = account.commissions.entry(rate).or_default();
                     totals.0 -= reversed.commission.minor + if rate.is_included { tax } else { 0 };
                     totals.1 -= tax;
                 }
@@ -221,7 +219,7 @@ impl Sale {
             );
         }
         self.book_proceeds(context, &proceeds, -1, &note);
-        self.mark(context, paddle, MarkKind::Paid, number);
+        self.add_mark(context, paddle, MarkKind::Paid, number);
         self.notify_buyer(context, number, MailKind::InvoicePaid);
         self.end_deposit(context, paddle);
     }
@@ -253,7 +251,7 @@ impl Sale {
         self.recover_proceeds(context, lines, &note);
         let prepaid = self.return_excess(context, number);
         if prepaid > 0 {
-            self.show_prepayments(number);
+            self.sync_prepayments(number);
             self.emit_invoice(context, number);
         }
         let (stored, minor) = (self.stored_invoice(number), sum(lines) - prepaid);
@@ -269,7 +267,7 @@ impl Sale {
     }
 
     /// Moves the proceeds of a paid lot to its corrected seller, at that seller's commission. They stay on the payout list.
-    pub(super) fn settle_again(&mut self, context: Context, lot: u32) {
+    pub(super) fn resettle(&mut self, context: Context, lot: u32) {
         let Some(before) = self.lot(lot).valid_settlement() else {
             return;
         };

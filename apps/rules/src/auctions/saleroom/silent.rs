@@ -1,6 +1,6 @@
-//! Silent lots: a paddle has one bid, which it raises or deletes; the highest leads, the earlier of equals.
+//! Silent lots: a paddle has one bid, which it raises or deletes; the highest leads, and the earlier one wins a tie.
 //!
-//! Each bid uses its limit, since any may lead once others are deleted.
+//! Every bid counts against its paddle's limit, since any may lead once others are deleted.
 
 use super::messages::{Channel, PriceReason, Rejection};
 use super::state::{Lead, Offer, PROMOTER, Sale};
@@ -26,10 +26,8 @@ impl Sale {
     ) -> Result<(), Rejection> {
         let lot = self.lot(number);
         let own = lot.offers.get(&paddle);
-        let (ask, room) = (
-            own.map_or(self.minimum_bid(lot), |own| own.most + 1),
-            self.available_limit(paddle, lot),
-        );
+        let ask = own.map_or(self.minimum_bid(lot), |own| own.most + 1);
+        let room = self.available_limit(paddle, lot);
         if most < ask {
             return Err(Rejection::BelowAsk {
                 ask: self.money(ask),
@@ -44,16 +42,15 @@ impl Sale {
         Ok(())
     }
 
-    /// Gives a paddle a bid that counts for more than its last: its own part and the promoter's.
+    /// Replaces a paddle's bid with a higher one. `most` is the bidder's amount, and `gift` is the promotion.
     pub(super) fn raise_silent(&mut self, number: u32, paddle: u32, (most, gift): (i64, i64)) {
         let offer = Offer {
             least: most,
             most,
             step: self.step + 1,
             gift,
-            is_revocable: false,
-            outbid: None,
             channel: Channel::Absentee,
+            ..Offer::default()
         };
         let lot = self.lot_mut(number);
         if lot.lead.is_none_or(|lead| lead.price < most + gift) {
@@ -66,7 +63,7 @@ impl Sale {
 
     pub(super) fn delete_silent(&mut self, number: u32, paddle: u32) {
         let lot = self.lot_mut(number);
-        let Some(gone) = lot.offers.remove(&paddle) else {
+        let Some(removed) = lot.offers.remove(&paddle) else {
             return;
         };
         if lot.leader() == Some(paddle) {
@@ -74,7 +71,7 @@ impl Sale {
                 .best(|_, _| true)
                 .map(|(paddle, offer)| lead_by(paddle, offer));
         }
-        self.bidder_mut(paddle).used -= gone.most;
-        self.bidder_mut(PROMOTER).used -= gone.gift;
+        self.bidder_mut(paddle).used -= removed.most;
+        self.bidder_mut(PROMOTER).used -= removed.gift;
     }
 }

@@ -44,10 +44,8 @@ pub(super) fn sale_of(
             "you won this auction: its host or another manager writes the invoice".to_owned(),
         ));
     }
-    let (title, currency) = (
-        auction.terms.title.replace(char::is_control, " "),
-        auction.terms.currency,
-    );
+    let title = auction.terms.title.replace(char::is_control, " ");
+    let currency = auction.terms.currency;
     let title = title[..title.floor_char_boundary(checks::LINE_BYTES_MAX)].to_owned();
     let start = Money {
         minor: amount,
@@ -103,7 +101,7 @@ pub(super) fn sale_of(
     });
     sale.unfinished = 0;
     sale.emit_paddle(context, paddle);
-    sale.step(context, number, LotEvent::Ended, None);
+    sale.add_step(context, number, LotEvent::Ended, None);
     sale.end(context);
     Ok(sale)
 }

@@ -67,10 +67,10 @@ pub(super) const fn draw_bytes(bids: usize) -> u64 {
 
 impl StoredInvoice {
     pub(super) fn bytes(&self) -> u64 {
-        INVOICE_BYTES + weigh(&self.invoice.lines) + self.changing_bytes()
+        INVOICE_BYTES + weigh(&self.invoice.lines) + self.mutable_bytes()
     }
 
-    fn changing_bytes(&self) -> u64 {
+    fn mutable_bytes(&self) -> u64 {
         billing_bytes(self.billing.as_ref())
             + contact_bytes(&self.contact)
             + self.sellers.iter().map(weigh).sum::<u64>()
@@ -122,10 +122,10 @@ impl Sale {
         number: u32,
         change: impl FnOnce(&mut StoredInvoice) -> T,
     ) -> T {
-        let before = self.stored_invoice(number).changing_bytes();
+        let before = self.stored_invoice(number).mutable_bytes();
         let result = change(self.stored_invoice_mut(number));
         self.content_bytes =
-            self.content_bytes - before + self.stored_invoice(number).changing_bytes();
+            self.content_bytes - before + self.stored_invoice(number).mutable_bytes();
         result
     }
 

@@ -15,7 +15,7 @@ use super::messages::{
     Notice, OwnSaleChanged, OwnSales, Query, QueryKind, Rejection, SALES_LISTED_MAX, SaleList,
     SaleStage, SalesQuery,
 };
-use super::notifications::check_room;
+use super::notifications::check_queues;
 use super::search::Search;
 use super::singles;
 use super::state::Sale;
@@ -71,12 +71,12 @@ impl SaleroomSpace {
 
     /// The planned end of a lot.
     pub(crate) fn end_time(&self, sale_id: Uuid, lot: u32) -> Option<Timestamp> {
-        Some(self.sale(sale_id)?.named_lot(lot).ok()?.ends_at)
+        Some(self.sale(sale_id)?.find_lot(lot).ok()?.ends_at)
     }
 
-    fn seen_by(&self, by: Actor, sale_id: Uuid) -> Result<&Sale, Rejection> {
-        let is_seen = |sale: &&Sale| sale.is_seen_by(by);
-        self.sale(sale_id).filter(is_seen).ok_or_else(no_sale)
+    fn visible_to(&self, by: Actor, sale_id: Uuid) -> Result<&Sale, Rejection> {
+        let is_visible = |sale: &&Sale| sale.is_visible_to(by);
+        self.sale(sale_id).filter(is_visible).ok_or_else(no_sale)
     }
 
     pub(super) fn sales_from(&self, first: Uuid) -> impl Iterator<Item = &Sale> {
@@ -91,14 +91,15 @@ impl SaleroomSpace {
         sale_id: Uuid,
         change: impl FnOnce(&mut Sale) -> T,
     ) -> Option<T> {
-        let before = self.sale(sale_id)?.next_turn();
+        let before = self.sale(sale_id)?.next_deadline();
         let Named(sale) = Arc::make_mut(self.slots.get_mut(Slot::of(sale_id)).get_mut(&sale_id)?);
         let changed = change(sale);
-        if sale.next_turn() != before {
+        if sale.next_deadline() != before {
             if let Some(at) = before {
                 self.due.remove(&(at, sale_id));
             }
-            self.due.extend(sale.next_turn().map(|at| (at, sale_id)));
+            self.due
+                .extend(sale.next_deadline().map(|at| (at, sale_id)));
         }
         Some(changed)
     }
@@ -112,7 +113,8 @@ impl SaleroomSpace {
     pub(super) fn insert(&mut self, sale: Arc<Named<Sale>>) {
         let sale_id = sale.0.sale_id;
         self.ids.insert(sale_id);
-        self.due.extend(sale.0.next_turn().map(|at| (at, sale_id)));
+        self.due
+            .extend(sale.0.next_deadline().map(|at| (at, sale_id)));
         self.slots.get_mut(Slot::of(sale_id)).insert(sale_id, sale);
     }
 
@@ -144,7 +146,7 @@ impl SaleroomSpace {
                 Ok(self.add(singles::sale_of(context, by, request, auctions)?))
             }
             command => {
-                self.seen_by(by, sale_id)?;
+                self.visible_to(by, sale_id)?;
                 let done = self.change(sale_id, |sale| {
                     let was_draft = sale.stage == SaleStage::Draft;
                     let done = sale.apply_without_conflict(context, by, command)?;
@@ -165,13 +167,13 @@ impl SaleroomSpace {
         by: Actor,
         bid: BidOnLot,
     ) -> Result<LotBidTaken, Rejection> {
-        self.seen_by(by, bid.sale_id)?;
-        let taken = self.change(bid.sale_id, |sale| {
-            let taken = sale.bid(context, by.user, bid)?;
+        self.visible_to(by, bid.sale_id)?;
+        let accepted = self.change(bid.sale_id, |sale| {
+            let accepted = sale.bid(context, by.user, bid)?;
             sale.record_managers_paddle(by);
-            Ok(taken)
+            Ok(accepted)
         });
-        taken.ok_or_else(no_sale)?
+        accepted.ok_or_else(no_sale)?
     }
 
     /// Handles a cross-partition message from a wallet to a sale, or from a sale to a user.
@@ -218,11 +220,10 @@ impl SaleroomSpace {
     /// Fires the earliest deadline.
     pub(crate) fn fire_next(&mut self, context: Context) {
         if let Some((_, sale_id)) = self.due.first().copied() {
-            self.change(sale_id, |sale| sale.take_turn(context));
+            self.change(sale_id, |sale| sale.fire_timer(context));
         }
     }
 
-    /// Answers a query.
     pub(crate) fn query(&self, query: &Query, auctions: &AuctionSpace) -> Answer {
         self.answer(query, auctions).unwrap_or_else(Answer::Refused)
     }
@@ -234,19 +235,20 @@ impl SaleroomSpace {
     ) -> Result<Answer, Rejection> {
         match wanted {
             // All subscribers of a sale start from the same snapshot.
-            QueryKind::Head { sale_id } => {
-                self.seen_by(Actor::NOBODY, *sale_id)?.answer(*by, wanted)
-            }
+            QueryKind::Head { sale_id } => self
+                .visible_to(Actor::NOBODY, *sale_id)?
+                .answer(*by, wanted),
             QueryKind::Sales { asked: request } => Ok(Answer::Sales(self.list(*by, request))),
             QueryKind::OwnSales {} => {
-                let is_theirs =
-                    |sale: &&Sale| sale.stage != SaleStage::Draft && sale.concerns(by.user);
-                let mut sales: Vec<_> = self.sales_from(Uuid::nil()).filter(is_theirs).collect();
+                let involves_user =
+                    |sale: &&Sale| sale.stage != SaleStage::Draft && sale.involves(by.user);
+                let mut sales: Vec<_> =
+                    self.sales_from(Uuid::nil()).filter(involves_user).collect();
                 sales.sort_by_key(|sale| Reverse(sale.last_end));
-                let mut room = PageBudget::default();
+                let mut budget = PageBudget::default();
                 let sales = sales.into_iter().take(SALES_LISTED_MAX);
-                let sales =
-                    sales.map_while(|sale| room.has_some().then(|| sale.own(*by, &mut room)));
+                let sales = sales
+                    .map_while(|sale| budget.has_room().then(|| sale.user_view(*by, &mut budget)));
                 Ok(Answer::OwnSales(OwnSales {
                     sales: sales.collect(),
                 }))
@@ -254,7 +256,7 @@ impl SaleroomSpace {
             QueryKind::Obligations { user } => {
                 let sales = self
                     .sales_from(Uuid::nil())
-                    .filter(|sale| sale.binds(*user));
+                    .filter(|sale| sale.has_obligations(*user));
                 let titles = sales
                     .take(SALES_LISTED_MAX)
                     .map(|sale| sale.terms.title.clone());
@@ -266,28 +268,28 @@ impl SaleroomSpace {
             } => {
                 let mut search = Search::new(request)?;
                 let next = match *from {
-                    LookFrom::Sale(first, seen) => {
-                        search.search_sales(self.sales_from(first), seen)
+                    LookFrom::Sale(first, skip) => {
+                        search.search_sales(self.sales_from(first), skip)
                     }
                     LookFrom::Auctions(after) => search.search_auctions(auctions, after),
                 };
                 Ok(Answer::Found(search.part(), next))
             }
             _ => self
-                .seen_by(*by, wanted.sale_id().ok_or_else(no_sale)?)?
+                .visible_to(*by, wanted.sale_id().ok_or_else(no_sale)?)?
                 .answer(*by, wanted),
         }
     }
 
     fn list(&self, by: Actor, request: &SalesQuery) -> SaleList {
-        let fits = |sale: &&Sale| {
+        let matches = |sale: &&Sale| {
             sale.is_over() == request.ended
                 && match request.own {
-                    true => sale.is_staff(sale.without_conflict(by)) && sale.is_seen_by(by),
+                    true => sale.is_staff(sale.without_conflict(by)) && sale.is_visible_to(by),
                     false => sale.stage != SaleStage::Draft && !sale.is_single,
                 }
         };
-        let mut sales: Vec<_> = self.sales_from(Uuid::nil()).filter(fits).collect();
+        let mut sales: Vec<_> = self.sales_from(Uuid::nil()).filter(matches).collect();
         sales.sort_by_key(|sale| request.place_of(sale.last_end.into()));
         let sales = sales
             .into_iter()
@@ -310,12 +312,12 @@ impl Sale {
     pub(super) fn rebuild_derived(&mut self) {
         self.content_bytes = self.count_content_bytes();
         for lot in self.lots.iter_mut().map(Arc::make_mut) {
-            lot.more_words = extra_words_of_lot(&lot.about).into();
+            lot.extra_words = extra_words_of_lot(&lot.about).into();
         }
     }
 
     /// A draft is visible only to its staff, until they discard it.
-    fn is_seen_by(&self, by: Actor) -> bool {
+    fn is_visible_to(&self, by: Actor) -> bool {
         self.stage != SaleStage::Draft || (self.is_staff(by) && !self.is_cancelled)
     }
 
@@ -364,20 +366,20 @@ impl Sale {
                 .credit(context, by, &request)
                 .map(|it| invoice(self, it)),
             Command::Review(request) => {
-                check_room(context)?;
+                check_queues(context)?;
                 self.review(context, request.payment_id);
                 Ok(head(self))
             }
-            Note(noted) if noted.is_reversal => self
-                .reverse_note(context, by.user, &noted)
+            Note(note) if note.is_reversal => self
+                .reverse_note(context, by.user, &note)
                 .map(|it| invoice(self, it)),
-            Note(noted) => self.note(context, noted).map(|it| invoice(self, it)),
-            command => self.apply_in_office(context, by, command),
+            Note(note) => self.annotate(context, note).map(|it| invoice(self, it)),
+            command => self.apply_back_office(context, by, command),
         }
     }
 
     /// Applies the commands for corrections, bookkeeping and live lots.
-    fn apply_in_office(
+    fn apply_back_office(
         &mut self,
         context: Context,
         by: Actor,
@@ -451,9 +453,9 @@ impl Sale {
     }
 
     fn records(&self, page: &mut RecordPage<Record>) {
-        page.add(|| Record::SaleSet(self.as_set()));
+        page.add(|| Record::SaleSet(self.sale_record()));
         for (number, lot) in (1..).zip(&self.lots) {
-            page.add(|| Record::LotListed(self.as_listed(number)));
+            page.add(|| Record::LotListed(self.lot_record(number)));
             if self.stage != SaleStage::Draft {
                 let sale_id = self.sale_id;
                 page.add(|| {
@@ -495,7 +497,8 @@ impl Domain for SaleroomSpace {
             let Named(sale) = Arc::make_mut(sale);
             sale.rebuild_derived();
             self.ids.insert(*sale_id);
-            self.due.extend(sale.next_turn().map(|at| (at, *sale_id)));
+            self.due
+                .extend(sale.next_deadline().map(|at| (at, *sale_id)));
         }
         Ok(rest)
     }
@@ -511,8 +514,8 @@ impl Domain for SaleroomSpace {
 
     fn check_invariants(&self) -> Result<(), String> {
         self.sales_from(Uuid::nil()).try_for_each(|sale| {
-            let place = |problem| format!("sale {}: {problem}", sale.sale_id);
-            sale.check_invariants().map_err(place)
+            let violation = |problem| format!("sale {}: {problem}", sale.sale_id);
+            sale.check_invariants().map_err(violation)
         })
     }
 }

@@ -31,6 +31,7 @@ pub(super) struct Sale {
     pub(super) host: UserId,
     pub(super) terms: Arc<SaleTerms>,
     pub(super) stage: SaleStage,
+    /// Whether the sale only invoices the single auction with the same ID.
     pub(super) is_single: bool,
     pub(super) is_cancelled: bool,
     pub(super) seed: [u8; 32],
@@ -61,8 +62,8 @@ pub(super) struct Sale {
     pub(super) charges: BTreeMap<Uuid, Arc<Charge>>,
     pub(super) escrow: i64,
     pub(super) forfeited: i64,
-    /// The deadlines. Any of them but a lot's end may turn out to have nothing to do.
-    pub(super) turns: BTreeSet<(Timestamp, Turn)>,
+    /// The timers, by deadline. Any of them but a lot's end may turn out to have nothing to do.
+    pub(super) turns: BTreeSet<(Timestamp, Timer)>,
     /// Former hosts and the senders of accepted staff commands, who get no paddle. Since feature level 17.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub(super) staff_history: BTreeSet<UserId>,
@@ -130,7 +131,7 @@ pub(super) enum Recipients {
 
 /// A deadline's action. Those due at the same time run in the order of these variants.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub(super) enum Turn {
+pub(super) enum Timer {
     End(u32),
     Draw,
     /// Notifies a lot's watchers of its approaching end, starting with this user.
@@ -161,21 +162,22 @@ pub(super) enum Turn {
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(super) struct Lot {
+    /// The catalogue entry.
     pub(super) about: Arc<NewLot>,
     /// See [`words::folded`](super::words::folded).
     pub(super) words: Arc<str>,
     /// Derived: see [`words::extra_words_of_lot`](super::words::extra_words_of_lot).
     #[serde(skip)]
-    pub(super) more_words: Arc<str>,
+    pub(super) extra_words: Arc<str>,
     pub(super) state: LotState,
     pub(super) step: u64,
     pub(super) ends_at: Timestamp,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) lead: Option<Lead>,
-    /// The time of its [`Turn::End`].
+    /// The time of its [`Timer::End`].
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) look_at: Option<Timestamp>,
-    /// By paddle. On a timed lot, all but the leader's are spent, and none of those is above the price.
+    /// By paddle. On a timed lot, all but the leader's are outbid, and none of those is above the price.
     pub(super) offers: BTreeMap<u32, Offer>,
     pub(super) bids: u32,
     /// The oldest first.
@@ -200,7 +202,7 @@ pub(super) struct Lot {
     /// The price at which a passed lot is offered.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) offered_price: Option<i64>,
-    /// Whether it was invoiced outside its buyer's [`Turn::Reckon`].
+    /// Whether it was invoiced outside its buyer's [`Timer::Reckon`].
     #[serde(default, skip_serializing_if = "is_default")]
     pub(super) is_invoiced_early: bool,
     #[serde(default, skip_serializing_if = "is_default")]
@@ -219,11 +221,11 @@ pub(super) struct Lead {
 }
 
 /// A paddle's bid on a lot.
-#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
 pub(super) struct Offer {
     /// The lowest price while this bid leads: the amount of a plain bid, or 0 for a maximum.
     pub(super) least: i64,
-    /// The maximum, or its reach once it is beaten.
+    /// The bidder's maximum. Once outbid, it is capped at the amount that their limit covered.
     pub(super) most: i64,
     /// The step at which it was placed or doubled.
     pub(super) step: u64,
@@ -244,7 +246,7 @@ pub(super) struct Offer {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) enum OutbidNotice {
     Sent(Timestamp),
-    /// A [`Turn::Outbid`] is scheduled.
+    /// A [`Timer::Outbid`] is scheduled.
     Deferred,
 }
 
@@ -268,7 +270,7 @@ pub(super) struct Bidder {
     pub(super) agrees_to_promoter: bool,
     pub(super) bid_on: BTreeSet<u32>,
     pub(super) invoices: Vec<u32>,
-    /// Whether its [`Turn::Reckon`] has run.
+    /// Whether the paddle was closed after the sale's end: see [`Timer::Reckon`].
     pub(super) is_reckoned: bool,
     /// The total of its lapsed invoices.
     pub(super) defaulted: i64,
@@ -343,10 +345,10 @@ impl Lot {
         }
     }
 
-    /// The highest offer that `counts` accepts. The earlier one wins a tie.
-    pub(super) fn best(&self, counts: impl Fn(u32, &Offer) -> bool) -> Option<(u32, Offer)> {
+    /// The highest offer that `is_eligible` accepts. The earlier one wins a tie.
+    pub(super) fn best(&self, is_eligible: impl Fn(u32, &Offer) -> bool) -> Option<(u32, Offer)> {
         let offers = self.offers.iter().map(|(paddle, offer)| (*paddle, *offer));
-        let offers = offers.filter(|(paddle, offer)| counts(*paddle, offer));
+        let offers = offers.filter(|(paddle, offer)| is_eligible(*paddle, offer));
         offers.min_by_key(|(_, offer)| offer.rank())
     }
 
@@ -481,7 +483,7 @@ impl Sale {
         matches!(self.stage, SaleStage::Ended | SaleStage::Cancelled)
     }
 
-    pub(super) fn next_turn(&self) -> Option<Timestamp> {
+    pub(super) fn next_deadline(&self) -> Option<Timestamp> {
         self.turns.first().map(|(at, _)| *at)
     }
 
@@ -490,26 +492,26 @@ impl Sale {
     }
 
     /// Looks up a lot by an unvalidated number.
-    pub(super) fn named_lot(&self, number: u32) -> Result<&Lot, Rejection> {
+    pub(super) fn find_lot(&self, number: u32) -> Result<&Lot, Rejection> {
         by_number(&self.lots, number, "lot")
     }
 
-    pub(super) fn named_invoice(&self, number: u32) -> Result<&StoredInvoice, Rejection> {
+    pub(super) fn find_invoice(&self, number: u32) -> Result<&StoredInvoice, Rejection> {
         by_number(&self.invoices, number, "invoice")
     }
 
-    pub(super) fn named_bidder(&self, paddle: u32) -> Result<&Bidder, Rejection> {
+    pub(super) fn find_bidder(&self, paddle: u32) -> Result<&Bidder, Rejection> {
         match self.sparse_bidders.get(&paddle) {
             Some(bidder) => Ok(bidder),
             None => by_number(&self.bidders[1..], paddle, "paddle"),
         }
     }
 
-    pub(super) fn named_statement(&self, number: u32) -> Result<&StoredStatement, Rejection> {
+    pub(super) fn find_statement(&self, number: u32) -> Result<&StoredStatement, Rejection> {
         by_number(&self.statements, number, "statement")
     }
 
-    pub(super) fn named_consignor(&self, number: u32) -> Result<&Consignor, Rejection> {
+    pub(super) fn find_consignor(&self, number: u32) -> Result<&Consignor, Rejection> {
         by_number(&self.consignors, number, "consignor")
     }
 

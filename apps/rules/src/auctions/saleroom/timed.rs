@@ -15,7 +15,7 @@ struct Contender {
 
 impl Sale {
     /// The current leader, whose reach is at least the price even if their limit has shrunk.
-    fn holder(&self, lot: &Lot) -> Option<Contender> {
+    fn incumbent(&self, lot: &Lot) -> Option<Contender> {
         let Lead { paddle, price, .. } = lot.lead?;
         let offer = lot.offers.get(&paddle)?;
         let reach = offer.most.min(self.available_limit(paddle, lot)).max(price);
@@ -32,7 +32,7 @@ impl Sale {
             None => (lot.start(), PriceReason::Start),
             Some(next) if next >= leader.reach => (leader.reach, PriceReason::Earlier),
             Some(next) => {
-                let above = self.answer_to(lot, next);
+                let above = self.proxy_bid_over(lot, next);
                 (above.min(leader.reach), PriceReason::AboveNext)
             }
         };
@@ -81,10 +81,8 @@ impl Sale {
             least,
             most,
             step: self.step + 1,
-            gift: 0,
-            is_revocable: false,
-            outbid: None,
             channel: Channel::Absentee,
+            ..Offer::default()
         };
         self.challenge(number, paddle, offer);
         Ok(true)
@@ -98,9 +96,12 @@ impl Sale {
             least: offer.least,
             reach: offer.most.min(self.available_limit(paddle, lot)),
         };
-        let (leader, beaten) = match self.holder(lot).filter(|holder| holder.paddle != paddle) {
-            Some(holder) if holder.reach >= new.reach => (holder, Some(new)),
-            holder => (new, holder),
+        let (leader, beaten) = match self
+            .incumbent(lot)
+            .filter(|incumbent| incumbent.paddle != paddle)
+        {
+            Some(incumbent) if incumbent.reach >= new.reach => (incumbent, Some(new)),
+            incumbent => (new, incumbent),
         };
         let lead = self.lead_of(lot, leader, beaten.map(|beaten| beaten.reach));
         self.keep_earlier_bid(number, paddle);
@@ -108,9 +109,9 @@ impl Sale {
             lot.lead = Some(lead);
             lot.replace_offer(paddle, offer);
             if let Some(beaten) = beaten
-                && let Some(spent) = lot.offers.get_mut(&beaten.paddle)
+                && let Some(outbid) = lot.offers.get_mut(&beaten.paddle)
             {
-                spent.most = beaten.reach;
+                outbid.most = beaten.reach;
             }
         });
     }
@@ -147,9 +148,9 @@ impl Sale {
     pub(super) fn bid_up_to_reserve(&mut self, number: u32) {
         let lot = self.lot(number);
         let (price, why) = (lot.reserve(), PriceReason::Reserve);
-        if let Some((lead, holder)) = lot.lead.zip(self.holder(lot))
+        if let Some((lead, incumbent)) = lot.lead.zip(self.incumbent(lot))
             && lead.price < price
-            && price <= holder.reach
+            && price <= incumbent.reach
         {
             self.change_lot(number, |lot| lot.lead = Some(Lead { price, why, ..lead }));
         }
@@ -165,17 +166,19 @@ impl Sale {
         // The copy below must not copy the watchers, of which there may be half a million.
         let watchers = std::mem::take(&mut self.lot_mut(number).watchers);
         let lot = self.lot(number);
-        let holder = self.holder(lot).filter(|holder| holder.paddle != paddle);
-        let mut left = lot.clone();
-        left.offers.remove(&paddle);
-        left.offers.extend(restored);
-        let leader = holder.or_else(|| {
+        let incumbent = self
+            .incumbent(lot)
+            .filter(|incumbent| incumbent.paddle != paddle);
+        let mut updated = lot.clone();
+        updated.offers.remove(&paddle);
+        updated.offers.extend(restored);
+        let leader = incumbent.or_else(|| {
             // Outbid paddles may have used their limits on other lots since.
-            left.offers.retain(|paddle, offer| {
+            updated.offers.retain(|paddle, offer| {
                 offer.most = offer.most.min(self.available_limit(*paddle, lot));
                 offer.most >= offer.least.max(lot.start())
             });
-            let (paddle, offer) = left.best(|_, _| true)?;
+            let (paddle, offer) = updated.best(|_, _| true)?;
             Some(Contender {
                 paddle,
                 least: offer.least,
@@ -183,15 +186,20 @@ impl Sale {
             })
         });
         let lead = leader.map(|leader| {
-            let next = left.best(|paddle, _| paddle != leader.paddle);
+            let next = updated.best(|paddle, _| paddle != leader.paddle);
             self.lead_of(lot, leader, next.map(|(_, offer)| offer.most))
         });
         let is_cheaper = lead
             .zip(lot.lead)
             .is_some_and(|(new, old)| new.price < old.price);
-        if holder.is_none() || is_cheaper {
-            left.lead = lead;
+        if incumbent.is_none() || is_cheaper {
+            updated.lead = lead;
         }
-        self.change_lot(number, |lot| *lot = Lot { watchers, ..left });
+        self.change_lot(number, |lot| {
+            *lot = Lot {
+                watchers,
+                ..updated
+            }
+        });
     }
 }

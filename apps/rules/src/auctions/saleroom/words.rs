@@ -6,9 +6,9 @@ use super::messages::{NewLot, label_key};
 
 /// The start of a description in which typos are tolerated, in bytes. Finding them in whole descriptions would delay bids.
 const DESCRIPTION_BYTES: usize = 500;
-/// A longer word counts by its beginning, in letters.
+/// Longer search words are truncated to this length.
 const WORD_LETTERS_MAX: usize = 24;
-/// Letters that people leave plain when they type.
+/// Accented letters, and the plain letters that users type for them.
 const ACCENTS: [(&str, &str); 19] = [
     ("àáâãäåāăą", "a"),
     ("çćč", "c"),
@@ -35,7 +35,7 @@ const ACCENTS: [(&str, &str); 19] = [
 const PREFIX_LETTERS_MAX: usize = 4;
 
 /// A text in lower case, without accents, and with spaces in place of punctuation.
-fn plain(text: &str) -> String {
+fn normalise(text: &str) -> String {
     let mut plain = String::with_capacity(text.len());
     for letter in text.chars().flat_map(char::to_lowercase) {
         let accented = || {
@@ -56,7 +56,7 @@ fn plain(text: &str) -> String {
 
 /// The distinct words of a text, separated by spaces.
 pub(super) fn folded(text: &str) -> String {
-    let plain = plain(text);
+    let plain = normalise(text);
     let mut words: Vec<&str> = plain.split_whitespace().collect();
     words.sort_unstable();
     words.dedup();
@@ -74,7 +74,7 @@ pub(super) fn of_lot(lot: &NewLot) -> String {
 
 /// The further words of a lot: the rest of its description, and the other spellings of its label and of codes such as `MS-65`.
 pub(super) fn extra_words_of_lot(lot: &NewLot) -> String {
-    let text = plain(&format!(
+    let text = normalise(&format!(
         "{}. {}",
         lot.title,
         lot.description.as_deref().unwrap_or_default()
@@ -82,7 +82,7 @@ pub(super) fn extra_words_of_lot(lot: &NewLot) -> String {
     let tokens: Vec<&str> = text.split_whitespace().collect();
     let is_digit = |letter: char| letter.is_ascii_digit();
     let is_short = |word: &str| word.len() <= PREFIX_LETTERS_MAX && !word.contains(is_digit);
-    let mut words = BTreeSet::from([plain(&label_key(&lot.label)).replace(' ', "")]);
+    let mut words = BTreeSet::from([normalise(&label_key(&lot.label)).replace(' ', "")]);
     for (place, token) in tokens.iter().enumerate() {
         words.insert((*token).to_owned());
         let parts = token
@@ -112,7 +112,6 @@ pub(super) fn label_in(query: &str) -> Option<String> {
     is_label.then(|| label_key(rest))
 }
 
-/// A word of a query.
 #[derive(Debug)]
 pub(super) struct SearchWord {
     pub(super) text: String,
@@ -159,7 +158,7 @@ impl SearchWord {
     }
 
     /// The edit distance (insertions, deletions, substitutions, swaps) to a word or, from six letters on, to its prefix.
-    fn distance(&self, word: &str, most: usize) -> Option<usize> {
+    fn distance(&self, word: &str, max: usize) -> Option<usize> {
         let typed = &self.letters;
         let mut rows = [[0; WORD_LETTERS_MAX + 1]; 3];
         rows[1] = std::array::from_fn(|place| place);
@@ -168,26 +167,26 @@ impl SearchWord {
             let [older, old, new] = &mut rows;
             new[0] = count;
             for (at, own) in typed.iter().enumerate() {
-                let mut least = (old[at] + usize::from(*own != letter))
+                let mut cost = (old[at] + usize::from(*own != letter))
                     .min(old[at + 1] + 1)
                     .min(new[at] + 1);
                 if at > 0 && Some(*own) == before && typed[at - 1] == letter {
-                    least = least.min(older[at - 1] + 1);
+                    cost = cost.min(older[at - 1] + 1);
                 }
-                new[at + 1] = least;
+                new[at + 1] = cost;
             }
             best = if typed.len() >= 6 {
                 best.min(new[typed.len()])
             } else {
                 new[typed.len()]
             };
-            if new[..=typed.len()].iter().all(|typos| *typos > most) {
+            if new[..=typed.len()].iter().all(|typos| *typos > max) {
                 break;
             }
             rows.rotate_left(1);
             before = Some(letter);
         }
-        Some(best).filter(|best| *best <= most)
+        Some(best).filter(|best| *best <= max)
     }
 }
 

@@ -12,7 +12,7 @@ use grid_core::Delivery;
 use grid_core::relay::outbox::JobUpdate;
 use uuid::Uuid;
 
-use crate::accounts::profiles::{MAIL, addressee, confirm, kinds, mails, set, shown};
+use crate::accounts::profiles::{MAIL, addressee, confirm, kinds, mails, profile, set};
 use crate::test_grid::{TestGrid, restored, user};
 use crate::ticketing::orders::{buy, return_tickets, selling, selling_under};
 
@@ -28,23 +28,21 @@ fn links_ended(grid: &mut TestGrid, of: UserId) -> u32 {
     }
 }
 
-fn person_order(
-    grid: &mut TestGrid,
-    by: UserId,
-    order: person::Command,
-) -> Result<(), &'static str> {
-    match grid.order(by, Command::Person(order)) {
+fn send(grid: &mut TestGrid, by: UserId, command: person::Command) -> Result<(), &'static str> {
+    match grid.order(by, Command::Person(command)) {
         Ok(_) => Ok(()),
         Err(rejection) => Err(rejection.code()),
     }
 }
 
 fn access_code(grid: &mut TestGrid, of: UserId) -> String {
-    let wanted = addressee(grid, of, MailKind::AccessCode);
-    wanted.and_then(|wanted| wanted.code).expect("six digits")
+    let recipient = addressee(grid, of, MailKind::AccessCode);
+    recipient
+        .and_then(|recipient| recipient.code)
+        .expect("six digits")
 }
 
-fn show(code: &str) -> person::Command {
+fn submit_code(code: &str) -> person::Command {
     let code = code.to_owned();
     person::Command::ShowAccessCode(ShowAccessCode { code })
 }
@@ -58,16 +56,16 @@ fn tickets_are_mailed_to_an_unconfirmed_address_and_again_to_its_correction() {
     grid.settle();
     let sent = [MailKind::Code, MailKind::TicketsReady];
     assert_eq!(kinds(&mut grid, ann), sent);
-    let to = addressee(&mut grid, ann, MailKind::TicketsReady).expect("typed");
+    let to = addressee(&mut grid, ann, MailKind::TicketsReady).expect("a recipient");
     assert_eq!((to.mail.as_str(), to.is_unproven), (OTHER, true));
 
-    // It was a typing mistake: the right address gets the same, and the links at the other one end.
+    // The address had a typo: the corrected one gets the same emails, and the earlier links are revoked.
     assert_eq!(links_ended(&mut grid, ann), 0);
-    set(&mut grid, ann, MAIL).expect("the right one");
+    set(&mut grid, ann, MAIL).expect("accepted");
     assert_eq!(kinds(&mut grid, ann), [sent, sent].concat());
     let (_, again) = mails(&mut grid, ann).remove(3);
     assert_eq!(again.order_id, Some(order.order_id));
-    let to = addressee(&mut grid, ann, MailKind::TicketsReady).expect("typed");
+    let to = addressee(&mut grid, ann, MailKind::TicketsReady).expect("a recipient");
     assert_eq!(to.mail, MAIL);
     assert_eq!(links_ended(&mut grid, ann), 1);
 
@@ -95,7 +93,7 @@ fn mails_to_an_unconfirmed_address_are_limited_and_the_rest_wait_for_its_confirm
     grid.order(host, returns.into()).expect("the host may");
     for _ in 0..UNPROVEN_MAILS_MAX {
         let order = buy(&mut grid, ann, &[1]);
-        return_tickets(&mut grid, ann, &order).expect("all of it");
+        return_tickets(&mut grid, ann, &order).expect("returned");
         grid.provide_for(
             crate::ticketing::orders::EVENT.0,
             &app_rules::payments::payment::TaskResult::Paid,
@@ -123,27 +121,24 @@ fn an_access_code_works_once_for_its_own_user_and_confirms_the_address() {
     let mut grid = selling(4);
     let (ann, ben) = (user(1), user(2));
     let request_code = || person::Command::AskAccessCode {};
-    assert_eq!(
-        person_order(&mut grid, ann, request_code()),
-        Err("not_found")
-    );
+    assert_eq!(send(&mut grid, ann, request_code()), Err("not_found"));
     set(&mut grid, ann, MAIL).expect("an address");
-    person_order(&mut grid, ann, request_code()).expect("there is an address");
+    send(&mut grid, ann, request_code()).expect("there is an address");
     assert_eq!(
         kinds(&mut grid, ann),
         [MailKind::Code, MailKind::AccessCode]
     );
     let code = access_code(&mut grid, ann);
-    assert_eq!(person_order(&mut grid, ben, show(&code)), Err("wrong_code"));
-    assert_eq!(person_order(&mut grid, ann, show("0")), Err("wrong_code"));
+    assert_eq!(send(&mut grid, ben, submit_code(&code)), Err("wrong_code"));
+    assert_eq!(send(&mut grid, ann, submit_code("0")), Err("wrong_code"));
     let typed = format!(" {} {}", &code[..3], &code[3..]);
-    person_order(&mut grid, ann, show(&typed)).expect("the right one");
+    send(&mut grid, ann, submit_code(&typed)).expect("accepted");
     assert_eq!(
-        person_order(&mut grid, ann, show(&code)),
+        send(&mut grid, ann, submit_code(&code)),
         Err("wrong_code"),
         "a code works only once"
     );
-    let person = shown(&mut grid, ann, None).expect("one's own");
+    let person = profile(&mut grid, ann, None).expect("own profile");
     assert_eq!(
         person.mail.as_deref(),
         Some(MAIL),
@@ -160,20 +155,20 @@ fn links_are_revoked_by_a_new_address_a_command_or_erasure() {
     confirm(&mut grid, ann, &code.expect("digits"));
     assert_eq!(links_ended(&mut grid, ann), 0, "there was none before");
     set(&mut grid, ann, OTHER).expect("another one");
-    assert_eq!(links_ended(&mut grid, ann), 0, "it does not count yet");
+    assert_eq!(links_ended(&mut grid, ann), 0, "not confirmed yet");
     let code = addressee(&mut grid, ann, MailKind::Code).and_then(|ann| ann.code);
     confirm(&mut grid, ann, &code.expect("digits"));
     assert_eq!(links_ended(&mut grid, ann), 1);
 
     let end = person::Command::EndLinks(EndLinks { user: ann });
-    assert_eq!(person_order(&mut grid, ben, end.clone()), Err("forbidden"));
-    person_order(&mut grid, ann, end.clone()).expect("her own");
+    assert_eq!(send(&mut grid, ben, end.clone()), Err("forbidden"));
+    send(&mut grid, ann, end.clone()).expect("allowed for herself");
     let manager = Actor::new(ben, true);
     grid.order_as(manager, Command::Person(end))
         .expect("a manager");
     assert_eq!(links_ended(&mut grid, ann), 3);
     let forget = person::Command::Forget(ForgetPerson { user: None });
-    person_order(&mut grid, ann, forget).expect("her own");
+    send(&mut grid, ann, forget).expect("allowed for herself");
     assert_eq!(links_ended(&mut grid, ann), 4);
 }
 
@@ -184,9 +179,9 @@ fn erasure_does_not_reset_the_limit_on_codes() {
     let forget = || person::Command::Forget(ForgetPerson { user: None });
     for _ in 0..CODES_MAX {
         set(&mut grid, ann, MAIL).expect("within the limit");
-        person_order(&mut grid, ann, forget()).expect("her own");
+        send(&mut grid, ann, forget()).expect("allowed for herself");
     }
-    let rejected = set(&mut grid, ann, MAIL).expect_err("one more");
+    let rejected = set(&mut grid, ann, MAIL).expect_err("over the limit");
     assert_eq!(rejected, person::Rejection::TooManyCodes {});
 }
 
@@ -194,10 +189,10 @@ fn erasure_does_not_reset_the_limit_on_codes() {
 fn codes_per_address_are_limited_across_all_users() {
     let mut grid = TestGrid::new();
     let mailbox = Uuid::from_u128(0xabc);
-    let mut asker = 0;
+    let mut sender = 0;
     let mut count = |grid: &mut TestGrid| {
-        asker += 1;
-        match grid.order(user(asker), Command::Mailbox(CountCode { mailbox })) {
+        sender += 1;
+        match grid.order(user(sender), Command::Mailbox(CountCode { mailbox })) {
             Ok(Done::Mailbox(_)) => true,
             Err(Rejection::Person(person::Rejection::TooManyCodes {})) => false,
             other => panic!("{other:?}"),
@@ -231,12 +226,12 @@ fn a_bounced_address_is_flagged_and_gets_no_more_mail() {
     set(&mut grid, ann, OTHER).expect("an address");
     let (number, _) = mails(&mut grid, ann).remove(0);
     fail(&mut grid, number);
-    assert!(shown(&mut grid, ann, None).expect("hers").mail_unknown);
+    assert!(profile(&mut grid, ann, None).expect("visible").mail_unknown);
     buy(&mut grid, ann, &[1]);
     grid.settle();
     assert_eq!(mails(&mut grid, ann), [], "a bounced address gets no mail");
-    set(&mut grid, ann, MAIL).expect("the right one");
-    assert!(!shown(&mut grid, ann, None).expect("hers").mail_unknown);
+    set(&mut grid, ann, MAIL).expect("accepted");
+    assert!(!profile(&mut grid, ann, None).expect("visible").mail_unknown);
     assert_eq!(
         kinds(&mut grid, ann),
         [MailKind::Code, MailKind::TicketsReady]

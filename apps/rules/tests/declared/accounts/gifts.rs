@@ -63,7 +63,7 @@ fn an_unaccepted_gift_is_returned_then_deleted_and_open_gifts_are_limited() {
     let rejected = offer(&mut grid, ann, Given::Money(money(1)));
     assert_eq!(rejected, Err(gift::Rejection::TooManyGifts {}.into()));
     grid.order(ann, ForgetPerson { user: None }.into())
-        .expect("forgotten");
+        .expect("erased");
     assert!(
         gifts(&mut grid, ann)
             .iter()
@@ -93,7 +93,7 @@ fn a_gift_fails_if_its_ticket_was_transferred_meanwhile() {
         }
         .into(),
     )
-    .expect("taking");
+    .expect("accepted");
     let withdrawn = grid.order(ann, WithdrawGift { gift_id }.into());
     assert_eq!(
         withdrawn,
@@ -112,7 +112,7 @@ fn a_gift_fails_if_its_ticket_was_transferred_meanwhile() {
         }
         .into(),
     )
-    .expect("hers still");
+    .expect("she still holds the ticket");
     grid.settle();
     let (gift, _) = gifts(&mut grid, ann).remove(0);
     assert_eq!((gift.state, gift.taken_by), (GiftState::Failed, None));
@@ -126,15 +126,15 @@ proptest! {
         let mut grid = TestGrid::new();
         let people = [user(1), user(2), user(3)];
         grid.is_checked = false;
-        let mut has = [1_000; 3];
+        let mut balances = [1_000; 3];
         for one in people {
             grid.pay_in(one, 1_000);
         }
         // Sender, id, amount, and whether it is offered.
         let mut all: Vec<(usize, uuid::Uuid, i64, bool)> = Vec::new();
         for (action, who, amount) in steps {
-            let place = usize::try_from(amount).expect("small") % all.len().max(1);
-            match (action, all.get_mut(place)) {
+            let index = usize::try_from(amount).expect("small") % all.len().max(1);
+            match (action, all.get_mut(index)) {
                 (2..=4, Some((from, gift_id, minor, is_offered))) => {
                     let (gift_id, withdraws) = (*gift_id, action == 4);
                     let done = match withdraws {
@@ -143,21 +143,21 @@ proptest! {
                     };
                     prop_assert_eq!(done.is_ok(), *is_offered && (who == *from) == withdraws);
                     if done.is_ok() {
-                        has[if action == 2 { who } else { *from }] += *minor;
+                        balances[if action == 2 { who } else { *from }] += *minor;
                         *is_offered = false;
                     }
                 }
                 (5, _) => {
                     wait(&mut grid, GIFT_MS);
                     for (from, _, minor, is_offered) in all.drain(..) {
-                        has[from] += minor * i64::from(is_offered);
+                        balances[from] += minor * i64::from(is_offered);
                     }
                 }
                 _ => {
                     let offered = offer(&mut grid, people[who], Given::Money(money(amount)));
-                    prop_assert_eq!(offered.is_ok(), amount <= has[who]);
+                    prop_assert_eq!(offered.is_ok(), amount <= balances[who]);
                     if let Ok(gift) = offered {
-                        has[who] -= amount;
+                        balances[who] -= amount;
                         all.push((who, gift.gift_id, amount, true));
                     }
                 }
@@ -167,7 +167,7 @@ proptest! {
             for partition in &grid.partitions {
                 prop_assert_eq!(partition.check_invariants(), Ok(()));
             }
-            prop_assert_eq!(people.map(|one| grid.available(one, "EUR")), has);
+            prop_assert_eq!(people.map(|one| grid.available(one, "EUR")), balances);
         }
     }
 }

@@ -18,7 +18,7 @@ use crate::test_grid::{TestGrid, restored, user};
 const HANDLE: Uuid = Uuid::from_u128(0xa0);
 pub(crate) const SESSION: Uuid = Uuid::from_u128(0x5e);
 
-fn act(grid: &mut TestGrid, act: Act) -> Result<Option<UserId>, handle::Rejection> {
+fn send_handle(grid: &mut TestGrid, act: Act) -> Result<Option<UserId>, handle::Rejection> {
     let command = handle::Command {
         handle: HANDLE,
         act,
@@ -30,14 +30,14 @@ fn act(grid: &mut TestGrid, act: Act) -> Result<Option<UserId>, handle::Rejectio
     }
 }
 
-fn handle(grid: &mut TestGrid) -> handle::Answer {
+fn handle_state(grid: &mut TestGrid) -> handle::Answer {
     match grid.query(user(0), handle::Query { handle: HANDLE }.into()) {
         Answer::Handle(answer) => answer,
         other => panic!("{other:?}"),
     }
 }
 
-pub(crate) fn order(
+pub(crate) fn send_account(
     grid: &mut TestGrid,
     of: UserId,
     command: AccountCommand,
@@ -71,7 +71,7 @@ pub(crate) fn login(id: Uuid) -> Enter {
 
 /// Logs in by a code.
 pub(crate) fn enter(grid: &mut TestGrid, who: UserId, id: Uuid) {
-    order(grid, who, AccountCommand::Enter(Box::new(login(id)))).expect("let in");
+    send_account(grid, who, AccountCommand::Enter(Box::new(login(id)))).expect("logged in");
 }
 
 pub(crate) fn account(grid: &mut TestGrid, user: UserId) -> Account {
@@ -81,7 +81,7 @@ pub(crate) fn account(grid: &mut TestGrid, user: UserId) -> Account {
     }
 }
 
-/// Lets time pass, on replicas that were started anew from their snapshots.
+/// Restores every partition from its snapshot, advances the clock, and delivers all messages.
 pub(crate) fn wait(grid: &mut TestGrid, ms: u64) {
     grid.partitions = grid.partitions.iter().map(restored).collect();
     grid.now += ms;
@@ -101,20 +101,20 @@ fn an_expired_login_code_is_rejected_and_its_address_is_deleted() {
         digits: "123456".to_owned(),
         link: Uuid::max(),
     });
-    let show = Act::ShowCode {
+    let redeem = Act::ShowCode {
         shown: Shown::Digits("123456".to_owned()),
         newcomer: user(1),
     };
-    act(&mut grid, send.clone()).expect("sent");
+    send_handle(&mut grid, send.clone()).expect("sent");
     wait(&mut grid, LOGIN_CODE_MS + 60_000);
-    assert_eq!(handle(&mut grid), handle::Answer::default());
+    assert_eq!(handle_state(&mut grid), handle::Answer::default());
     assert_eq!(
-        act(&mut grid, show.clone()),
+        send_handle(&mut grid, redeem.clone()),
         Err(handle::Rejection::CodeExpired {})
     );
-    act(&mut grid, send).expect("sent");
+    send_handle(&mut grid, send).expect("sent");
     wait(&mut grid, LOGIN_CODE_MS - 60_000);
-    assert_eq!(act(&mut grid, show), Ok(Some(user(1))));
+    assert_eq!(send_handle(&mut grid, redeem), Ok(Some(user(1))));
 }
 
 #[test]
@@ -125,7 +125,7 @@ fn password_attempts_are_throttled_with_a_bounded_wait() {
     // Ten a second, for a quarter of an hour and more.
     for _ in 0..10_000 {
         grid.now += 99;
-        match act(&mut grid, Act::TryPassword {}) {
+        match send_handle(&mut grid, Act::TryPassword {}) {
             Ok(_) => admitted += 1,
             Err(handle::Rejection::SlowDown { wait_s }) => {
                 assert!(wait_s * 1_000 <= PASSWORD_PAUSE_MS_MAX)
@@ -134,8 +134,8 @@ fn password_attempts_are_throttled_with_a_bounded_wait() {
         }
     }
     assert_eq!(admitted, 19);
-    act(&mut grid, Act::PasswordWasRight {}).expect("noted");
-    assert_eq!(act(&mut grid, Act::TryPassword {}), Ok(None));
+    send_handle(&mut grid, Act::PasswordWasRight {}).expect("the count is reset");
+    assert_eq!(send_handle(&mut grid, Act::TryPassword {}), Ok(None));
 }
 
 #[test]
@@ -143,7 +143,7 @@ fn sessions_end_when_idle_when_old_and_when_there_are_too_many() {
     let ann = user(1);
     let is_active_after = |grid: &mut TestGrid, after_ms| {
         grid.now += after_ms;
-        order(grid, ann, AccountCommand::Seen(SESSION)).is_ok()
+        send_account(grid, ann, AccountCommand::Seen(SESSION)).is_ok()
     };
     let mut grid = TestGrid::new();
     enter(&mut grid, ann, SESSION);
@@ -161,9 +161,9 @@ fn sessions_end_when_idle_when_old_and_when_there_are_too_many() {
         roles: roles.iter().copied().collect(),
         by: user(9),
     };
-    order(&mut grid, ann, roles(&[StaffRole::Host])).expect("given");
+    send_account(&mut grid, ann, roles(&[StaffRole::Host])).expect("granted");
     assert!(!is_active_after(&mut grid, STAFF_SESSION_MS_MAX));
-    order(&mut grid, ann, roles(&[])).expect("taken");
+    send_account(&mut grid, ann, roles(&[])).expect("revoked");
     assert!(
         !is_active_after(&mut grid, 0),
         "an ended session stays ended"
@@ -180,7 +180,7 @@ fn sessions_end_when_idle_when_old_and_when_there_are_too_many() {
 #[test]
 fn a_change_needs_a_fresh_login_and_its_mails_outlast_the_leader() {
     let (mut grid, ann) = (TestGrid::new(), user(1));
-    act(&mut grid, Act::Claim(ann)).expect("free");
+    send_handle(&mut grid, Act::Claim(ann)).expect("free");
     enter(&mut grid, ann, SESSION);
     let change = AccountCommand::Change {
         session_id: SESSION,
@@ -190,10 +190,10 @@ fn a_change_needs_a_fresh_login_and_its_mails_outlast_the_leader() {
         }),
     };
     grid.now += FRESH_LOGIN_MS;
-    let rejected = order(&mut grid, ann, change.clone());
+    let rejected = send_account(&mut grid, ann, change.clone());
     assert_eq!(rejected, Err(person::Rejection::LoginNeeded {}.into()));
     enter(&mut grid, ann, SESSION);
-    order(&mut grid, ann, change).expect("changed");
+    send_account(&mut grid, ann, change).expect("changed");
 
     wait(&mut grid, 1_000);
     let mut recipients = Vec::new();
@@ -210,7 +210,11 @@ fn a_change_needs_a_fresh_login_and_its_mails_outlast_the_leader() {
         }
     }
     assert_eq!(recipients, [MAIL, "new@example.com"]);
-    assert_eq!(handle(&mut grid).owner, None, "the old address is free");
+    assert_eq!(
+        handle_state(&mut grid).owner,
+        None,
+        "the old address is free"
+    );
 }
 
 #[test]
@@ -237,13 +241,13 @@ fn an_address_remembers_its_newest_guests_once_each() {
     let mut grid = TestGrid::new();
     let guests: Vec<UserId> = (0..=GUESTS_MAX as u128).map(user).collect();
     for guest in guests.iter().chain(guests.last()) {
-        act(&mut grid, Act::AddGuest(*guest)).expect("recorded");
+        send_handle(&mut grid, Act::AddGuest(*guest)).expect("recorded");
     }
     let partition = grid.layout.partition_of(HANDLE);
     *grid.state(partition) = restored(grid.state(partition));
-    assert_eq!(handle(&mut grid).guests, guests[1..]);
+    assert_eq!(handle_state(&mut grid).guests, guests[1..]);
     for guest in guests {
-        act(&mut grid, Act::RemoveGuest(guest)).expect("removed");
+        send_handle(&mut grid, Act::RemoveGuest(guest)).expect("removed");
     }
-    assert_eq!(handle(&mut grid), handle::Answer::default());
+    assert_eq!(handle_state(&mut grid), handle::Answer::default());
 }

@@ -16,8 +16,8 @@ use grid_core::relay::outbox::JobUpdate;
 use grid_core::{Delivery, Timestamp};
 use uuid::Uuid;
 
-use crate::accounts::logins::{SESSION, enter, order, wait};
-use crate::accounts::profiles::{kinds, shown};
+use crate::accounts::logins::{SESSION, enter, send_account, wait};
+use crate::accounts::profiles::{kinds, profile};
 use crate::test_grid::{TestGrid, euro, user};
 use crate::ticketing::orders::{EVENT, buy, check_out, hold, host, selling};
 
@@ -29,7 +29,7 @@ fn run(grid: &mut TestGrid, id: AuctionId, command: auction::Command) {
     assert!(matches!(reply, Some(Reply::Auction(Ok(_)))), "{reply:?}");
 }
 
-/// One that ends in three hours, and that these people follow.
+/// Creates an auction that ends in three hours, with these followers.
 fn lot(grid: &mut TestGrid, number: u128, followers: &[UserId]) -> AuctionId {
     let auction_id = AuctionId(Uuid::from_u128(0xa000 + number));
     let item = NewItem {
@@ -74,7 +74,7 @@ fn lot(grid: &mut TestGrid, number: u128, followers: &[UserId]) -> AuctionId {
     auction_id
 }
 
-/// Has people bid one after the other, each more than all before.
+/// Places one bid for each bidder in order, each higher than the last.
 fn bid(grid: &mut TestGrid, auction_id: AuctionId, bidders: &[UserId]) {
     for bidder in bidders {
         let (bidder, amount) = (*bidder, i64::try_from(grid.now).expect("small"));
@@ -125,7 +125,7 @@ fn each_follower_of_a_lot_gets_their_own_notifications_once() {
     assert_eq!(
         notifications(&mut grid, ann),
         [Outbid, Outbid],
-        "she is behind still"
+        "she is still outbid"
     );
     bid(&mut grid, lot, &[ann, other, ann]);
     wait(&mut grid, OUTBID_PAUSE_MS);
@@ -215,20 +215,20 @@ fn a_browser_gets_unmuted_pushes_until_its_subscription_or_session_ends() {
         ..SetPerson::default()
     };
     for _ in 0..2 {
-        grid.order(ann, subscribe.clone().into()).expect("kept");
+        grid.order(ann, subscribe.clone().into()).expect("stored");
     }
     grid.order(ann, mute(&[Subject::Outbid]).into())
         .expect("muted");
     assert_eq!(outbid(&mut grid), 0);
-    grid.order(ann, mute(&[]).into()).expect("wanted");
+    grid.order(ann, mute(&[]).into()).expect("unmuted");
     assert_eq!(outbid(&mut grid), 1);
     assert_eq!(
         outbid(&mut grid),
         0,
         "the push service has dropped the subscription"
     );
-    grid.order(ann, subscribe.into()).expect("kept");
-    order(&mut grid, ann, AccountCommand::EndSession(SESSION)).expect("ended");
+    grid.order(ann, subscribe.into()).expect("stored");
+    send_account(&mut grid, ann, AccountCommand::EndSession(SESSION)).expect("ended");
     assert_eq!(outbid(&mut grid), 0);
 }
 
@@ -239,7 +239,7 @@ fn a_buyer_is_warned_before_a_hold_expires_and_a_ticket_keeps_its_name() {
     let hold_id = hold(&mut grid, ann, &[2]).expect("held");
     let until = check_out(&mut grid, ann, hold_id)
         .pay_until
-        .expect("some time");
+        .expect("a payment deadline");
     let follow = Follow {
         event_id: Some(EVENT),
         hold_id: Some(hold_id),
@@ -263,7 +263,7 @@ fn a_buyer_is_warned_before_a_hold_expires_and_a_ticket_keeps_its_name() {
         .into(),
     )
     .expect("set");
-    let person = shown(&mut grid, ann, None).expect("her own");
+    let person = profile(&mut grid, ann, None).expect("own profile");
     let name_at = |seat| person.name_at(EVENT, seat).map(String::as_str);
     assert_eq!(
         (name_at(&bought.seats[0]), name_at("A-1-2")),

@@ -22,12 +22,12 @@ use crate::ticketing::orders::{EVENT, buy, host, return_tickets, selling};
 pub(crate) const MAIL: &str = "ann@example.com";
 
 pub(crate) fn set(grid: &mut TestGrid, who: UserId, mail: &str) -> Result<bool, person::Rejection> {
-    let order = SetPerson {
+    let command = SetPerson {
         name: Some("Ann Lee".to_owned()),
         mail: Some(mail.to_owned()),
         ..SetPerson::default()
     };
-    match grid.order(who, order.into()) {
+    match grid.order(who, command.into()) {
         Ok(Done::Person(saved)) => Ok(saved.needs_code),
         Err(Rejection::Person(rejection)) => Err(rejection),
         other => panic!("{other:?}"),
@@ -63,7 +63,7 @@ pub(crate) fn addressee(grid: &mut TestGrid, of: UserId, kind: MailKind) -> Opti
     }
 }
 
-pub(crate) fn shown(grid: &mut TestGrid, by: UserId, of: Option<UserId>) -> Option<Person> {
+pub(crate) fn profile(grid: &mut TestGrid, by: UserId, of: Option<UserId>) -> Option<Person> {
     match grid.query(by, PersonQuery { user: of }.into()) {
         Answer::Person(person::Answer::Person(person)) => Some(person),
         Answer::Person(person::Answer::Forbidden {}) => None,
@@ -82,12 +82,12 @@ pub(crate) fn confirm(grid: &mut TestGrid, who: UserId, code: &str) -> bool {
 
 /// Gives a user a confirmed address, as a login would.
 pub(crate) fn introduce(grid: &mut TestGrid, who: UserId) {
-    let order = SetPerson {
+    let command = SetPerson {
         mail: Some(MAIL.to_owned()),
         is_proven: Some(true),
         ..SetPerson::default()
     };
-    grid.order(who, order.into()).expect("set");
+    grid.order(who, command.into()).expect("set");
 }
 
 #[test]
@@ -95,7 +95,7 @@ fn a_new_address_counts_once_its_code_was_typed() {
     let mut grid = TestGrid::new();
     let ann = user(1);
     assert_eq!(set(&mut grid, ann, " Ann <ann@Example.com> "), Ok(true));
-    let person = shown(&mut grid, ann, None).expect("one's own");
+    let person = profile(&mut grid, ann, None).expect("own profile");
     assert_eq!(
         (person.mail, person.new_mail.as_deref()),
         (None, Some(MAIL))
@@ -104,12 +104,12 @@ fn a_new_address_counts_once_its_code_was_typed() {
     assert_eq!(addressee(&mut grid, ann, MailKind::TicketCame), None);
     let payer = DomainQuery::Person(person::Query::Payer { user: ann });
     let Answer::Person(person::Answer::Addressee(Some(payer))) = grid.query(ann, payer) else {
-        panic!("a receipt has somewhere to go");
+        panic!("no address for receipts");
     };
     assert_eq!((payer.mail.as_str(), payer.code), (MAIL, None));
-    let wanted = addressee(&mut grid, ann, MailKind::Code).expect("there is one");
-    let code = wanted.code.expect("six digits");
-    assert_eq!((wanted.mail.as_str(), code.len()), (MAIL, 6));
+    let recipient = addressee(&mut grid, ann, MailKind::Code).expect("a code is pending");
+    let code = recipient.code.expect("six digits");
+    assert_eq!((recipient.mail.as_str(), code.len()), (MAIL, 6));
 
     assert!(!confirm(&mut grid, ann, "12345"));
     assert!(!confirm(&mut grid, user(2), &code), "another's code");
@@ -118,7 +118,7 @@ fn a_new_address_counts_once_its_code_was_typed() {
         ann,
         &format!(" {} {} ", &code[..3], &code[3..])
     ));
-    let person = shown(&mut grid, ann, None).expect("one's own");
+    let person = profile(&mut grid, ann, None).expect("own profile");
     assert_eq!(
         (person.mail.as_deref(), person.new_mail),
         (Some(MAIL), None)
@@ -127,7 +127,7 @@ fn a_new_address_counts_once_its_code_was_typed() {
     assert_eq!(set(&mut grid, ann, MAIL), Ok(false), "nothing new");
 
     assert_eq!(
-        shown(&mut grid, user(2), Some(ann)),
+        profile(&mut grid, user(2), Some(ann)),
         None,
         "not for strangers"
     );
@@ -141,8 +141,8 @@ fn confirmation_codes_expire_and_their_attempts_and_sends_are_limited() {
     let ann = user(1);
     set(&mut grid, ann, MAIL).expect("set");
     let code = |grid: &mut TestGrid| {
-        let wanted = addressee(grid, ann, MailKind::Code).expect("there is one");
-        wanted.code.expect("digits")
+        let recipient = addressee(grid, ann, MailKind::Code).expect("a code is pending");
+        recipient.code.expect("digits")
     };
     let right = code(&mut grid);
     for _ in 0..CODE_TRIES {
@@ -156,7 +156,7 @@ fn confirmation_codes_expire_and_their_attempts_and_sends_are_limited() {
     assert_eq!(rejected, person::Rejection::TooManyCodes {});
     grid.now += person::CODE_MS;
     let late = code(&mut grid);
-    assert!(!confirm(&mut grid, ann, &late), "it has run out");
+    assert!(!confirm(&mut grid, ann, &late), "it has expired");
     set(&mut grid, ann, MAIL).expect("an hour later");
     let fresh = code(&mut grid);
     assert!(confirm(&mut grid, ann, &fresh));
@@ -195,7 +195,7 @@ fn an_erased_users_name_and_address_are_in_neither_state_nor_changes() {
     let mut changes = Vec::new();
     let partition = grid.layout.partition_of(ann.0);
     let by = Actor::new(ann, false);
-    let orders: [Command; 4] = [
+    let commands: [Command; 4] = [
         SetPerson {
             name: Some("Ann Lee".to_owned()),
             mail: Some(MAIL.to_owned()),
@@ -215,14 +215,14 @@ fn an_erased_users_name_and_address_are_in_neither_state_nor_changes() {
         })),
         ForgetPerson { user: None }.into(),
     ];
-    for order in orders {
-        let command = app_rules::domains::Issued { by, command: order };
+    for command in commands {
+        let command = app_rules::domains::Issued { by, command };
         let command = app_rules::Command::Domain(Named(command));
         changes.extend(grid.apply(partition, Some(command), vec![]).1);
         restored(grid.state(partition));
     }
     assert_eq!(changes.len(), 4, "{changes:?}");
-    let written = codec::encode(&changes).expect("plain");
+    let encoded = codec::encode(&changes).expect("encodes");
     let state = grid.state(partition).view();
     let mut snapshot = Vec::new();
     let sections = state.write_sections(|section| {
@@ -230,15 +230,15 @@ fn an_erased_users_name_and_address_are_in_neither_state_nor_changes() {
         Ok::<(), codec::CodecError>(())
     });
     sections.expect("encodes");
-    for (place, bytes) in [("changes", written), ("state", snapshot)] {
-        for trace in ["Ann Lee", MAIL] {
-            let is_there = bytes
-                .windows(trace.len())
-                .any(|part| part == trace.as_bytes());
-            assert!(!is_there, "{trace} is in the {place}");
+    for (place, bytes) in [("changes", encoded), ("state", snapshot)] {
+        for text in ["Ann Lee", MAIL] {
+            let is_found = bytes
+                .windows(text.len())
+                .any(|part| part == text.as_bytes());
+            assert!(!is_found, "{text} is in the {place}");
         }
     }
-    assert_eq!(shown(&mut grid, ann, None), Some(Person::default()));
+    assert_eq!(profile(&mut grid, ann, None), Some(Person::default()));
 
     let other = ForgetPerson { user: Some(ann) };
     let rejected = grid.order(ben, other.into()).expect_err("a stranger");
@@ -252,12 +252,12 @@ fn muted_subjects_are_stored_and_leave_the_address_unchanged() {
     let mut grid = TestGrid::new();
     let ann = user(1);
     introduce(&mut grid, ann);
-    let order = SetPerson {
+    let command = SetPerson {
         muted: Some(BTreeSet::from([Subject::Payments, Subject::Tickets])),
         ..SetPerson::default()
     };
-    grid.order(ann, order.into()).expect("set");
-    let person = shown(&mut grid, ann, None).expect("one's own");
+    grid.order(ann, command.into()).expect("set");
+    let person = profile(&mut grid, ann, None).expect("own profile");
     assert_eq!(person.muted.len(), 2);
     assert_eq!(
         person.mail.as_deref(),
@@ -284,13 +284,13 @@ fn buyers_are_mailed_once_about_tickets_refunds_and_a_moved_event() {
     );
 
     let ticket = &first.tickets[0];
-    let passed = TransferTicket {
+    let transfer = TransferTicket {
         event_id: EVENT,
         ticket_id: ticket.ticket_id,
         seat: ticket.seat.clone(),
         to: ben,
     };
-    grid.order(ann, passed.into()).expect("hers");
+    grid.order(ann, transfer.into()).expect("transferred");
     grid.settle();
     assert_eq!(kinds(&mut grid, ben), [MailKind::Code]);
     let code = addressee(&mut grid, ben, MailKind::Code).and_then(|ben| ben.code);
@@ -318,7 +318,7 @@ fn buyers_are_mailed_once_about_tickets_refunds_and_a_moved_event() {
     ];
     assert_eq!(kinds(&mut grid, ann), expected, "once, for two orders");
 
-    return_tickets(&mut grid, ann, &second).expect("for two weeks");
+    return_tickets(&mut grid, ann, &second).expect("within the return period");
     grid.settle();
     let returned = kinds(&mut grid, ann).split_off(expected.len());
     assert_eq!(

@@ -11,7 +11,7 @@ use app_rules::{LEVEL_ACCESS, Moment, Named, Unit};
 use grid_core::{Space as _, Timestamp};
 use uuid::Uuid;
 
-use crate::accounts::logins::{SESSION, account, enter, login, order, wait};
+use crate::accounts::logins::{SESSION, account, enter, login, send_account, wait};
 use crate::test_grid::{TestGrid, user};
 
 const CONFIRMED_STEP: u64 = 100;
@@ -19,7 +19,7 @@ const RECOVERY: Uuid = Uuid::from_u128(0xc0de);
 const WRONG: Result<(), person::Rejection> = Err(person::Rejection::WrongSecondFactor {});
 
 fn send(grid: &mut TestGrid, command: AccountCommand) -> Result<(), person::Rejection> {
-    match order(grid, user(1), command) {
+    match send_account(grid, user(1), command) {
         Ok(_) => Ok(()),
         Err(Rejection::Person(rejection)) => Err(rejection),
         other => panic!("{other:?}"),
@@ -148,7 +148,7 @@ fn consent_has_the_version_and_the_time_of_its_entry() {
     let (mut grid, ann) = (TestGrid::new(), user(1));
     let consents =
         |grid: &mut TestGrid| match grid.query(ann, PersonQuery { user: Some(ann) }.into()) {
-            Answer::Person(person::Answer::Person(shown)) => shown.consents,
+            Answer::Person(person::Answer::Person(profile)) => profile.consents,
             other => panic!("{other:?}"),
         };
     let accept = AccountCommand::AcceptTerms("2".to_owned());
@@ -169,10 +169,10 @@ fn consent_has_the_version_and_the_time_of_its_entry() {
 
 #[test]
 fn second_factors_and_consent_need_their_feature_level() {
-    let is_known = |rules, command: &Command| {
+    let is_known = |level, command: &Command| {
         let (by, command) = (Actor::new(user(1), false), command.clone());
         let issued = app_rules::Command::Domain(Named(Issued { by, command }));
-        Unit::is_known(rules, &issued)
+        Unit::is_known(level, &issued)
     };
     let check_code = handle::Command {
         handle: SESSION,

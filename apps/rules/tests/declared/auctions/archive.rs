@@ -86,7 +86,7 @@ fn a_sale_answers_from_its_pack_and_only_a_real_change_reloads_it() {
     };
     let (before, own) = (answers(&mut room), room.query(1, "Own", json!({})));
     let archived = archive(&mut room.grid, SALE);
-    assert!(!room.stores("Bidder 1"));
+    assert!(!room.snapshot_has("Bidder 1"));
     assert_eq!(
         answers(&mut room).to_vec(),
         vec![Answer::Away(archived.0); 5]
@@ -102,7 +102,7 @@ fn a_sale_answers_from_its_pack_and_only_a_real_change_reloads_it() {
     assert_eq!((people.len(), json!(people[&user(1)].sale)), (2, own));
 
     let credit = json!({"sale_id": SALE, "number": 1});
-    for idle in [
+    for no_op in [
         command(
             1,
             "Bid",
@@ -116,19 +116,19 @@ fn a_sale_answers_from_its_pack_and_only_a_real_change_reloads_it() {
         command(2, "Credit", &credit),
     ] {
         assert_eq!(
-            run(&mut room.grid, SALE, idle.clone()),
+            run(&mut room.grid, SALE, no_op.clone()),
             Reply::Away(archived.0)
         );
         (_, unpacked) = unpacked
-            .check_rejected(idle, Unit::RULES, now(&room.grid))
+            .check_rejected(no_op, Unit::RULES, now(&room.grid))
             .expect("no reload");
     }
-    let tried = unpacked.check_rejected(
+    let rejection = unpacked.check_rejected(
         command(MANAGER, "Credit", &credit),
         Unit::RULES,
         now(&room.grid),
     );
-    assert!(tried.is_none());
+    assert!(rejection.is_none());
     bring_back(&mut room.grid, &archived);
     assert_eq!(answers(&mut room), before);
     room.does(MANAGER, "Credit", credit);

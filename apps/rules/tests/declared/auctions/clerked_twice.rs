@@ -9,7 +9,7 @@ use app_rules::payments::wallet::Account;
 use serde_json::{Value, json};
 
 use super::live::live_sale;
-use super::room::{HOST, MANAGER, Room, SELLER, cents, is_full};
+use super::room::{HOST, MANAGER, Room, SELLER, cents, is_full_run};
 use crate::stored::Dice;
 use crate::test_grid::{money, user};
 
@@ -27,7 +27,7 @@ enum Bid {
     Online(u32),
 }
 
-/// What really happens in the room.
+/// The true bidding on a lot, which both clerks should record.
 #[derive(Debug)]
 struct Lot {
     number: u32,
@@ -44,7 +44,7 @@ struct Lot {
 type Outcome = Option<(u32, i64)>;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Slip {
+enum ClerkError {
     WrongPaddle,
     /// The clerk enters a last bid that no bidder made.
     PhantomBid,
@@ -54,7 +54,7 @@ enum Slip {
 
 /// When a wrong result is noticed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Found {
+enum Noticed {
     AtOnce,
     AfterNextLot,
     AfterInvoice,
@@ -67,17 +67,18 @@ fn pick<T: Copy>(dice: &mut Dice, all: &[T]) -> T {
 }
 
 /// A multiple of 5.00. All rates apply to it without rounding, so the way in which lots are spread over invoices moves no cent.
-fn up_to(dice: &mut Dice, euros: u64) -> i64 {
+fn amount_up_to(dice: &mut Dice, euros: u64) -> i64 {
     500 * dice.roll(euros / 5) as i64
 }
 
-fn any_lot(dice: &mut Dice, number: u32) -> Lot {
+fn random_lot(dice: &mut Dice, number: u32) -> Lot {
     let mut about = match dice.roll(3) {
         0 => json!({}),
         code => json!({"consignor": format!("C{code}"), "seller": null}),
     };
-    about["reserve"] = json!((dice.roll(3) == 0).then(|| money(11_000 + up_to(dice, 100))));
-    let maximums = (0..dice.roll(3)).map(|_| (pick(dice, &PADDLES), 10_000 + up_to(dice, 120)));
+    about["reserve"] = json!((dice.roll(3) == 0).then(|| money(11_000 + amount_up_to(dice, 100))));
+    let maximums =
+        (0..dice.roll(3)).map(|_| (pick(dice, &PADDLES), 10_000 + amount_up_to(dice, 120)));
     let maximums = maximums.collect();
     let bids = (0..dice.roll(8)).map(|_| match dice.roll(4) {
         0 => Bid::Phone(pick(dice, &PADDLES)),
@@ -108,15 +109,17 @@ impl Room {
         let terms = json!({"premium": [{"from": money(0), "percent": "20"}], "tax": "20"});
         let catalogue: Vec<_> = lots.iter().map(|lot| lot.about.clone()).collect();
         let mut room = live_sale(&terms, &catalogue);
-        room.grid.is_checked = is_full();
-        PADDLES[3..].iter().for_each(|paddle| room.at_desk(*paddle));
+        room.grid.is_checked = is_full_run();
+        PADDLES[3..]
+            .iter()
+            .for_each(|paddle| room.add_desk_bidder(*paddle));
         room
     }
 
     /// A maximum below the ask is rejected in both runs, as is a bid of the leader.
     fn leave_maximums(&mut self, lot: &Lot) {
-        for &(paddle, most) in &lot.maximums {
-            let fields = json!({"lot": lot.number, "paddle": paddle, "maximum": money(most)});
+        for &(paddle, maximum) in &lot.maximums {
+            let fields = json!({"lot": lot.number, "paddle": paddle, "maximum": money(maximum)});
             let _ = self.tries(HOST, "EnterWrittenBid", fields);
         }
     }
@@ -125,20 +128,20 @@ impl Room {
         match bid {
             Bid::Floor => drop(self.act("floor_bid")),
             Bid::Phone(paddle) => drop(self.clerk("phone_bid", json!({"paddle": paddle}))),
-            Bid::Online(paddle) => drop(self.online(paddle.into(), lot.number, 10_000_000)),
+            Bid::Online(paddle) => drop(self.bid_online(paddle.into(), lot.number, 10_000_000)),
         }
     }
 
     /// Sells or passes the lot, and returns whether it named the floor's buyer.
     fn hammer(&mut self, lot: &Lot, floor_buyer: u32) -> bool {
         let now = self.lot_now(lot.number);
-        let is_short = now["reserve_met"] == false;
-        if now["leader"].is_null() || (is_short && !lot.may_sell_below_reserve) {
+        let below_reserve = now["reserve_met"] == false;
+        if now["leader"].is_null() || (below_reserve && !lot.may_sell_below_reserve) {
             self.act("pass");
             return false;
         }
         let paddle = (now["leader"] == FLOOR).then_some(floor_buyer);
-        let fields = json!({"paddle": paddle, "reason": is_short.then_some("Close enough")});
+        let fields = json!({"paddle": paddle, "reason": below_reserve.then_some("Close enough")});
         self.clerk("sell", fields).expect("sold");
         paddle.is_some()
     }
@@ -192,12 +195,12 @@ impl Room {
         }
     }
 
-    /// Every sum of money that the sale has moved, by what it is. Sums of zero are left out.
-    fn figures(&mut self) -> BTreeMap<String, i64> {
+    /// Every sum of money that the sale has moved, by its description. Sums of zero are left out.
+    fn money_totals(&mut self) -> BTreeMap<String, i64> {
         let mut sums = BTreeMap::<String, i64>::new();
         let mut add = |name: String, minor| *sums.entry(name).or_default() += minor;
         for who in [1, 2, 3, HOST, SELLER] {
-            add(format!("wallet of {}", user(who)), self.has(who));
+            add(format!("wallet of {}", user(who)), self.balance(who));
         }
         for account in [
             Account::Bank,
@@ -245,7 +248,7 @@ impl Room {
             }
         }
         self.grid.is_checked = true;
-        self.post();
+        self.deliver_all();
         self.check_settled();
         sums.retain(|_, minor| *minor != 0);
         sums
@@ -267,10 +270,10 @@ fn clerk_cleanly(lots: &[Lot]) -> Room {
 }
 
 /// A wrong result that is not corrected yet.
-struct Mistake<'a> {
+struct WrongResult<'a> {
     lot: &'a Lot,
-    slip: Slip,
-    found: Found,
+    error: ClerkError,
+    noticed: Noticed,
     /// The paddle that the hammer gave the floor's bid to.
     named: Option<u32>,
 }
@@ -279,8 +282,8 @@ struct CarelessClerk<'a> {
     room: Room,
     dice: Dice,
     /// The clean run's outcomes, which the staff learn when a bidder complains.
-    truth: &'a [Outcome],
-    seen: &'a mut BTreeSet<String>,
+    expected: &'a [Outcome],
+    covered: &'a mut BTreeSet<String>,
 }
 
 impl CarelessClerk<'_> {
@@ -301,11 +304,11 @@ impl CarelessClerk<'_> {
     }
 
     fn too_high(&mut self, lot: &Lot) -> i64 {
-        cents(&self.room.lot_now(lot.number)["ask"]) + up_to(&mut self.dice, 150)
+        cents(&self.room.lot_now(lot.number)["ask"]) + amount_up_to(&mut self.dice, 150)
     }
 
     /// Sometimes makes a mistake on the open lot, and corrects it before the next bid.
-    fn fumble(&mut self, lot: &Lot) {
+    fn maybe_mistype(&mut self, lot: &Lot) {
         let (amount, paddle) = (self.too_high(lot), pick(&mut self.dice, &PADDLES));
         let (kind, by_undo) = (self.dice.roll(10), self.dice.roll(2) == 0);
         let (bidder, actions) = match kind {
@@ -348,7 +351,7 @@ impl CarelessClerk<'_> {
             self.room.act("set_increment");
         }
         self.check_no_maximum_shows(lot);
-        self.seen
+        self.covered
             .insert(format!("{}, undone: {by_undo}", actions[0].0));
     }
 
@@ -359,7 +362,8 @@ impl CarelessClerk<'_> {
             let fields = json!({"lot": lot.number, "paddle": paddle, "maximum": money(50_000)});
             self.room.does(HOST, "EnterWrittenBid", fields);
             self.withdraw(lot, paddle);
-            self.seen.insert("written bid on the wrong lot".to_owned());
+            self.covered
+                .insert("written bid on the wrong lot".to_owned());
         }
         assert_eq!(
             self.room.act("open")["lot"],
@@ -368,40 +372,40 @@ impl CarelessClerk<'_> {
         );
     }
 
-    fn conduct<'l>(&mut self, lot: &'l Lot) -> Option<Mistake<'l>> {
-        use Found::{AfterInvoice, AfterNextLot, AfterPayment, AfterPayout, AtOnce};
+    fn conduct<'l>(&mut self, lot: &'l Lot) -> Option<WrongResult<'l>> {
+        use Noticed::{AfterInvoice, AfterNextLot, AfterPayment, AfterPayout, AtOnce};
 
         self.open(lot);
-        let early = Slip::EarlyHammer(self.dice.roll(lot.bids.len().max(1) as u64) as usize);
-        let slip = pick(
+        let early = ClerkError::EarlyHammer(self.dice.roll(lot.bids.len().max(1) as u64) as usize);
+        let error = pick(
             &mut self.dice,
             &[
                 None,
-                Some(Slip::WrongPaddle),
-                Some(Slip::PhantomBid),
+                Some(ClerkError::WrongPaddle),
+                Some(ClerkError::PhantomBid),
                 Some(early),
             ],
         );
-        let entered = match slip {
-            Some(Slip::EarlyHammer(bids)) => bids,
+        let entered = match error {
+            Some(ClerkError::EarlyHammer(bids)) => bids,
             _ => lot.bids.len(),
         };
         for bid in &lot.bids[..entered] {
-            self.fumble(lot);
+            self.maybe_mistype(lot);
             self.room.take_bid(lot, *bid);
         }
-        let Some(slip) = slip else {
-            self.fumble(lot);
+        let Some(error) = error else {
+            self.maybe_mistype(lot);
             self.room.hammer(lot, lot.floor_buyer);
             return None;
         };
-        if slip == Slip::PhantomBid {
+        if error == ClerkError::PhantomBid {
             let amount = self.too_high(lot);
-            self.room.act_at("floor_bid", amount);
+            self.room.act_with("floor_bid", amount);
         }
         let paddle = pick(&mut self.dice, &PADDLES);
         let named = self.room.hammer(lot, paddle).then_some(paddle);
-        let found = pick(
+        let noticed = pick(
             &mut self.dice,
             &[
                 AtOnce,
@@ -412,45 +416,45 @@ impl CarelessClerk<'_> {
             ],
         );
         if let (AfterInvoice | AfterPayment, Some((paddle, _))) =
-            (found, self.room.outcome(lot.number))
+            (noticed, self.room.outcome(lot.number))
         {
             self.room
                 .does(HOST, "InvoicePaddle", json!({"paddle": paddle}));
         }
-        if found == AfterPayment {
+        if noticed == AfterPayment {
             self.room.take_payments();
         }
-        Some(Mistake {
+        Some(WrongResult {
             lot,
-            slip,
-            found,
+            error,
+            noticed,
             named,
         })
     }
 
     /// Continues the bidding from before the mistake.
-    fn repair_in_ring(&mut self, mistake: &Mistake) {
+    fn repair_in_ring(&mut self, wrong: &WrongResult) {
         let (lot, price) = (
-            mistake.lot,
-            cents(&self.room.lot_now(mistake.lot.number)["price"]),
+            wrong.lot,
+            cents(&self.room.lot_now(wrong.lot.number)["price"]),
         );
         let mut last_floor_bidder = FLOOR;
-        if mistake.found == Found::AtOnce {
+        if wrong.noticed == Noticed::AtOnce {
             self.room.act("undo");
         } else {
             self.room
                 .clerk("reopen", json!({"lot": lot.number}))
                 .expect("reopened");
-            last_floor_bidder = mistake.named.unwrap_or(FLOOR);
+            last_floor_bidder = wrong.named.unwrap_or(FLOOR);
         }
-        if mistake.slip == Slip::PhantomBid {
+        if wrong.error == ClerkError::PhantomBid {
             self.withdraw(lot, last_floor_bidder);
         } else if last_floor_bidder != FLOOR {
             self.withdraw(lot, last_floor_bidder);
-            self.room.act_at("floor_bid", price);
+            self.room.act_with("floor_bid", price);
         }
         self.check_no_maximum_shows(lot);
-        if let Slip::EarlyHammer(entered) = mistake.slip {
+        if let ClerkError::EarlyHammer(entered) = wrong.error {
             lot.bids[entered..]
                 .iter()
                 .for_each(|bid| self.room.take_bid(lot, *bid));
@@ -458,9 +462,9 @@ impl CarelessClerk<'_> {
         self.room.hammer(lot, lot.floor_buyer);
     }
 
-    fn repair(&mut self, mistake: &Mistake) {
-        let lot = mistake.lot.number;
-        let (truth, result) = (self.truth[lot as usize - 1], self.room.outcome(lot));
+    fn repair(&mut self, wrong: &WrongResult) {
+        let lot = wrong.lot.number;
+        let (expected, result) = (self.expected[lot as usize - 1], self.room.outcome(lot));
         let charges_it = |invoice: &Value| {
             (invoice["state"] == "open" || invoice["state"] == "paid")
                 && list(&invoice["lines"])
@@ -474,9 +478,9 @@ impl CarelessClerk<'_> {
             .into_iter()
             .map(|mut page| page["invoice"].take());
         let invoice = invoices.find(charges_it);
-        let may_reopen = invoice.is_none() && mistake.found != Found::AfterPayout;
-        let way = match (truth, result) {
-            _ if truth == result => return,
+        let may_reopen = invoice.is_none() && wrong.noticed != Noticed::AfterPayout;
+        let method = match (expected, result) {
+            _ if expected == result => return,
             (Some((paddle, price)), Some((_, charged)))
                 if price == charged && (!may_reopen || self.dice.roll(2) == 0) =>
             {
@@ -488,7 +492,7 @@ impl CarelessClerk<'_> {
                 "change_buyer"
             }
             _ if may_reopen => {
-                self.repair_in_ring(mistake);
+                self.repair_in_ring(wrong);
                 "in the ring"
             }
             _ => {
@@ -499,14 +503,15 @@ impl CarelessClerk<'_> {
                         json!({"number": invoice["number"], "lots": [lot]}),
                     );
                 }
-                if let Some((paddle, price)) = truth {
+                if let Some((paddle, price)) = expected {
                     let fields = json!({"lot": lot, "paddle": paddle, "price": money(price), "reason": "As the video shows"});
                     self.room.does(HOST, "SellLot", fields);
                 }
                 "sell_lot"
             }
         };
-        self.seen.insert(format!("{:?}: {way}", mistake.found));
+        self.covered
+            .insert(format!("{:?}: {method}", wrong.noticed));
     }
 
     /// Records payments and refunds on the wrong invoices. Sometimes the sellers are paid before that is noticed.
@@ -534,7 +539,7 @@ impl CarelessClerk<'_> {
             self.room.pay_sellers();
         }
         for mut fields in bookings {
-            self.seen
+            self.covered
                 .insert(format!("reversal, of a refund: {}", fields["is_refund"]));
             fields["is_reversal"] = json!(true);
             self.room.does(HOST, "RecordPayment", fields);
@@ -546,20 +551,18 @@ impl CarelessClerk<'_> {
         for lot in lots {
             let due = after_next_lot.take();
             match self.conduct(lot) {
-                Some(mistake) if mistake.found == Found::AtOnce => self.repair(&mistake),
-                Some(mistake) if mistake.found == Found::AfterPayout => after_payout.push(mistake),
-                mistake => after_next_lot = mistake,
+                Some(wrong) if wrong.noticed == Noticed::AtOnce => self.repair(&wrong),
+                Some(wrong) if wrong.noticed == Noticed::AfterPayout => after_payout.push(wrong),
+                wrong => after_next_lot = wrong,
             }
-            due.iter().for_each(|mistake| self.repair(mistake));
+            due.iter().for_each(|wrong| self.repair(wrong));
         }
-        after_next_lot
-            .iter()
-            .for_each(|mistake| self.repair(mistake));
+        after_next_lot.iter().for_each(|wrong| self.repair(wrong));
         self.room.act("end_sale");
         self.book_wrongly();
         self.room.take_payments();
         self.room.pay_sellers();
-        after_payout.iter().for_each(|mistake| self.repair(mistake));
+        after_payout.iter().for_each(|wrong| self.repair(wrong));
         self.room.take_payments();
         self.room.pay_sellers();
         self.room
@@ -569,26 +572,26 @@ impl CarelessClerk<'_> {
 #[test]
 fn a_sale_with_corrected_clerk_errors_ends_as_the_clean_one() {
     let first: u64 = std::env::var("TEST_SEED").map_or(0, |seed| seed.parse().expect("a number"));
-    let mut seen = BTreeSet::new();
-    for seed in first..first + if is_full() { 400 } else { 20 } {
+    let mut covered = BTreeSet::new();
+    for seed in first..first + if is_full_run() { 400 } else { 20 } {
         println!("TEST_SEED={seed}");
         let mut dice = Dice(seed);
         let lots: Vec<_> = (1..=LOTS)
-            .map(|number| any_lot(&mut dice, number))
+            .map(|number| random_lot(&mut dice, number))
             .collect();
         let outcomes =
             |room: &mut Room| (1..=LOTS).map(|lot| room.outcome(lot)).collect::<Vec<_>>();
         let mut clean = clerk_cleanly(&lots);
-        let (room, truth) = (Room::with_lots(&lots), outcomes(&mut clean));
+        let (room, expected) = (Room::with_lots(&lots), outcomes(&mut clean));
         let clerk = CarelessClerk {
             room,
             dice,
-            truth: &truth,
-            seen: &mut seen,
+            expected: &expected,
+            covered: &mut covered,
         };
         let mut corrected = clerk.run(&lots);
-        assert_eq!(outcomes(&mut corrected), truth, "{lots:?}");
-        assert_eq!(corrected.figures(), clean.figures(), "{lots:?}");
+        assert_eq!(outcomes(&mut corrected), expected, "{lots:?}");
+        assert_eq!(corrected.money_totals(), clean.money_totals(), "{lots:?}");
     }
     for case in [
         "AtOnce: in the ring",
@@ -602,6 +605,6 @@ fn a_sale_with_corrected_clerk_errors_ends_as_the_clean_one() {
         "set_increment, undone: false",
         "reversal, of a refund: true",
     ] {
-        assert!(seen.contains(case), "no {case}: {seen:?}");
+        assert!(covered.contains(case), "no {case}: {covered:?}");
     }
 }

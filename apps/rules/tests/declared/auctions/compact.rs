@@ -20,7 +20,7 @@ fn room_at(feature_level: u16) -> Room {
         json!({"closing": "live"}),
     ];
     let mut room = Room::on_grid(grid, &json!({}), &lots);
-    (1..=2).for_each(|who| room.with_account(who, 5_000));
+    (1..=2).for_each(|who| room.add_bidder(who, 5_000));
     room
 }
 
@@ -37,17 +37,17 @@ fn issued(by: Actor, lot: u32, minor: i64, is_maximum: bool) -> domains::Issued 
     }
 }
 
-/// The two bidders take turns, and the second has the last word.
-fn fight(room: &mut Room, lot: u32, rounds: std::ops::RangeInclusive<i64>) {
+/// The two bidders take turns, and the second bids last.
+fn bid_in_turns(room: &mut Room, lot: u32, rounds: std::ops::RangeInclusive<i64>) {
     for round in rounds {
         room.bid(1, lot, 20_000 * round);
         room.bid(2, lot, 20_000 * round + 10_000);
     }
 }
 
-fn pass(room: &mut Room, ms: u64) {
+fn advance(room: &mut Room, ms: u64) {
     room.grid.now += ms;
-    room.post();
+    room.deliver_all();
 }
 
 #[test]
@@ -132,16 +132,16 @@ fn the_compact_bytes_never_change() {
 fn repeated_outbid_notifications_are_merged_and_the_last_is_not_lost() {
     for lot in [1, 2] {
         let mut room = room_at(LEVEL_COMPACT);
-        fight(&mut room, lot, 1..=4);
+        bid_in_turns(&mut room, lot, 1..=4);
         room.grid.partitions = room.grid.partitions.iter().map(restored).collect();
-        pass(&mut room, 9_000);
+        advance(&mut room, 9_000);
         assert_eq!((room.mails(1), room.mails(2)), (vec![Outbid], vec![Outbid]));
-        pass(&mut room, 1_000);
+        advance(&mut room, 1_000);
         assert_eq!(room.mails(1), [Outbid; 2]);
         assert_eq!(room.mails(2), [Outbid], "this bidder leads again");
-        pass(&mut room, 60_000);
+        advance(&mut room, 60_000);
         assert_eq!(room.mails(1), [Outbid; 2]);
-        fight(&mut room, lot, 5..=5);
+        bid_in_turns(&mut room, lot, 5..=5);
         assert_eq!(room.mails(1), [Outbid; 3], "sent at once after a pause");
     }
 }
@@ -154,8 +154,8 @@ fn no_outbid_notification_waits_near_the_end_on_a_live_lot_or_below_level_24() {
         (LEVEL_COMPACT - 1, 1, 0),
     ] {
         let mut room = room_at(feature_level);
-        pass(&mut room, after_ms);
-        fight(&mut room, lot, 1..=4);
+        advance(&mut room, after_ms);
+        bid_in_turns(&mut room, lot, 1..=4);
         assert_eq!(
             room.mails(1),
             [Outbid; 4],
@@ -167,8 +167,8 @@ fn no_outbid_notification_waits_near_the_end_on_a_live_lot_or_below_level_24() {
 #[test]
 fn a_withdrawn_lot_sends_no_deferred_outbid_notification() {
     let mut room = room_at(LEVEL_COMPACT);
-    fight(&mut room, 1, 1..=2);
+    bid_in_turns(&mut room, 1, 1..=2);
     room.does(HOST, "RunLot", json!({"lot": 1, "act": "withdraw"}));
-    pass(&mut room, 20_000);
+    advance(&mut room, 20_000);
     assert_eq!(room.mails(1), [Outbid]);
 }

@@ -6,7 +6,7 @@ use app_rules::{LEVEL_CONSIGNMENT, Moment, UserId};
 use grid_core::Timestamp;
 use serde_json::{Value, json};
 
-use super::room::{DAY_MS, HOST, HOUR_MS, MANAGER, Room, SALE, SELLER, billing, inner};
+use super::room::{DAY_MS, HOST, HOUR_MS, MANAGER, Room, SALE, SELLER, billing, payload};
 use crate::accounts::logins::{SESSION, enter, wait};
 use crate::test_grid::{TestGrid, money, user};
 
@@ -19,7 +19,7 @@ fn run_until(room: &mut Room, end_ms: u64) {
         let ms = end_ms - before - room.grid.now;
         wait(&mut room.grid, ms);
     }
-    room.post();
+    room.deliver_all();
 }
 
 #[test]
@@ -75,7 +75,7 @@ fn an_edit_changes_only_its_fields_and_needs_confirmation_once_there_are_bids() 
 fn a_lowered_reserve_is_met_by_the_leaders_maximum() {
     let mut room = Room::new(&json!({}), &[json!({"reserve": money(100_000)})]);
     enter(&mut room.grid, user(SELLER), SESSION);
-    room.with_account(1, 5_000);
+    room.add_bidder(1, 5_000);
     room.does(1, "Bid", json!({"lot": 1, "maximum": money(90_000)}));
     room.edit(json!({"label": "1", "reserve": money(95_000)}))
         .expect("lower");
@@ -101,34 +101,34 @@ fn a_changed_description_or_a_revived_bid_frees_the_bidder_and_nothing_else_does
         &json!({}),
         &[json!({}), json!({}), json!({"closing": "silent"})],
     );
-    (1..=2).for_each(|who| room.with_account(who, 5_000));
+    (1..=2).for_each(|who| room.add_bidder(who, 5_000));
     wait(&mut room.grid, HOUR_MS + 60_000);
     (1..=3).for_each(|lot| room.bid(1, lot, 10_000));
-    let withdraws = |room: &mut Room, who, lot| {
+    let withdraw = |room: &mut Room, who, lot| {
         let result = room
             .tries(who, "WithdrawBid", json!({"lot": lot}))
             .map(drop);
-        room.post();
+        room.deliver_all();
         result
     };
     room.edit(json!({"label": "1", "estimate_low": money(1), "pictures": ["0".repeat(32)]}))
         .expect("edited");
     assert_eq!(
-        (withdraws(&mut room, 1, 1), room.mails(1)),
+        (withdraw(&mut room, 1, 1), room.mails(1)),
         (Err("bid_binds"), vec![])
     );
     room.edit(json!({"label": "1", "condition": "Cracked"}))
         .expect("edited");
     assert_eq!(room.mails(1), [MailKind::LotChanged]);
-    assert_eq!(withdraws(&mut room, 1, 1), Ok(()));
+    assert_eq!(withdraw(&mut room, 1, 1), Ok(()));
 
     room.bid(2, 2, 20_000);
     room.does(HOST, "WithdrawBid", json!({"lot": 2, "paddle": 2}));
     assert_eq!(room.mails(1).last(), Some(&MailKind::LeadingAgain));
-    assert_eq!(withdraws(&mut room, 1, 2), Ok(()));
+    assert_eq!(withdraw(&mut room, 1, 2), Ok(()));
     assert_eq!(room.reputation(1)["index"], 50);
 
-    assert_eq!(withdraws(&mut room, 1, 3), Ok(()));
+    assert_eq!(withdraw(&mut room, 1, 3), Ok(()));
     assert_eq!(
         room.reputation(1)["counts"]["withdrawn"],
         1,
@@ -144,7 +144,7 @@ fn a_changed_description_or_a_revived_bid_frees_the_bidder_and_nothing_else_does
 #[test]
 fn notices_that_bind_and_the_first_outbid_notice_of_a_lot_are_not_rate_limited() {
     let mut room = Room::new(&json!({}), &[json!({}), json!({})]);
-    (1..=2).for_each(|who| room.with_account(who, 5_000));
+    (1..=2).for_each(|who| room.add_bidder(who, 5_000));
     for round in 1..=10 {
         room.bid(1, 1, 20_000 * round);
         room.bid(
@@ -221,7 +221,7 @@ fn a_passed_lot_is_offered_to_its_best_bidder_at_the_sellers_price() {
         &json!({"deposit": null, "premium": []}),
         &[json!({"reserve": money(100_000)})],
     );
-    (1..=2).for_each(|who| room.with_account(who, 100_000));
+    (1..=2).for_each(|who| room.add_bidder(who, 100_000));
     room.bid(2, 1, 10_000);
     room.bid(1, 1, 60_000);
     assert_eq!(
@@ -230,11 +230,11 @@ fn a_passed_lot_is_offered_to_its_best_bidder_at_the_sellers_price() {
         "it is open"
     );
     room.end();
-    let names = |room: &mut Room| {
+    let has_billing = |room: &mut Room| {
         let paddles = room.query(HOST, "Paddles", json!({}));
         [0, 1].map(|place| paddles["paddles"][place]["billing"].is_object())
     };
-    assert_eq!(names(&mut room), [true, false]);
+    assert_eq!(has_billing(&mut room), [true, false]);
     room.does(HOST, "Offer", json!({"lot": 1, "price": money(90_000)}));
     assert_eq!(room.mails(1).last(), Some(&MailKind::PassedLotOffer));
     room.does(1, "AnswerOffer", json!({"lot": 1}));
@@ -248,11 +248,11 @@ fn a_passed_lot_is_offered_to_its_best_bidder_at_the_sellers_price() {
     room.does(1, "AnswerOffer", accept);
     room.does(1, "Pay", json!({"number": 1}));
     assert_eq!(
-        (room.has(1), room.lot_now(1)["state"].clone()),
+        (room.balance(1), room.lot_now(1)["state"].clone()),
         (20_000, json!("sold"))
     );
     wait(&mut room.grid, 30 * DAY_MS);
-    assert_eq!(names(&mut room), [false, false]);
+    assert_eq!(has_billing(&mut room), [false, false]);
     room.check_settled();
 }
 
@@ -285,7 +285,7 @@ fn a_held_lot_delays_no_other_invoice_except_in_a_sale_published_earlier() {
         let lines = room.invoice(early + 1)["invoice"]["lines"].clone();
         assert_eq!(lines.as_array().map(Vec::len), Some(2 - early as usize));
         room.does(1, "Pay", json!({"number": early + 1}));
-        assert_eq!(room.has(1), 100_000 - 2 * 12_975);
+        assert_eq!(room.balance(1), 100_000 - 2 * 12_975);
         room.check_settled();
     }
 }
@@ -293,7 +293,7 @@ fn a_held_lot_delays_no_other_invoice_except_in_a_sale_published_earlier() {
 #[test]
 fn an_issued_invoice_keeps_its_issuer_until_the_staff_replaces_it_and_no_money_moves() {
     let mut room = Room::new(&json!({}), &[json!({})]);
-    room.with_account(1, 50_000);
+    room.add_bidder(1, 50_000);
     room.bid(1, 1, 10_000);
     room.end();
     room.does(1, "Pay", json!({"number": 1}));
@@ -332,7 +332,7 @@ fn an_issued_invoice_keeps_its_issuer_until_the_staff_replaces_it_and_no_money_m
     );
     assert_eq!(room.mails(1).last(), Some(&MailKind::InvoiceCorrected));
     room.does(MANAGER, "Credit", json!({"number": 3}));
-    assert_eq!((room.has(1), room.has(SELLER)), (50_000, 0));
+    assert_eq!((room.balance(1), room.balance(SELLER)), (50_000, 0));
     room.check_settled();
 }
 
@@ -361,7 +361,7 @@ fn whole_descriptions_codes_and_lot_numbers_are_found_also_after_a_restart() {
         let by = Actor::new(user(1), false);
         let request = serde_json::from_value(json!({"Saleroom": {"by": by, "wanted": wanted}}))
             .expect("a query");
-        let found = inner(&room.grid.query(UserId(SALE), request));
+        let found = payload(&room.grid.query(UserId(SALE), request));
         let lots: Vec<_> = found[0]["lots"]
             .as_array()
             .expect("lots")

@@ -20,8 +20,12 @@ pub(super) fn live_sale(terms: &Value, lots: &[Value]) -> Room {
         lot["closing"] = json!("live");
     }
     let mut room = Room::new(&all, &lots);
-    (1..=3).for_each(|who| room.with_account(who, 1_000_000));
+    (1..=3).for_each(|who| room.add_bidder(who, 1_000_000));
     room
+}
+
+pub(super) fn sale_of(lots: usize) -> Room {
+    live_sale(&json!({}), &vec![json!({}); lots])
 }
 
 impl Room {
@@ -34,7 +38,7 @@ impl Room {
         let ring = fields["ring"].as_u64().unwrap_or(1) as usize;
         (fields["action"], fields["step"]) = (json!(action), self.ring(ring)["step"].take());
         let done = self.tries(HOST, "RunRing", fields);
-        self.post();
+        self.deliver_all();
         done.map(|mut status| status["now"].take())
     }
 
@@ -45,7 +49,7 @@ impl Room {
 
     /// A clerk's action with an amount.
     #[track_caller]
-    pub(super) fn act_at(&mut self, action: &str, minor: i64) -> Value {
+    pub(super) fn act_with(&mut self, action: &str, minor: i64) -> Value {
         let fields = json!({"amount": money(minor)});
         self.clerk(action, fields).expect(action)
     }
@@ -58,13 +62,13 @@ impl Room {
         self.clerk("sell", json!({"paddle": paddle})).expect("sold");
     }
 
-    pub(super) fn online(&mut self, who: u128, lot: u32, minor: i64) -> Value {
+    pub(super) fn bid_online(&mut self, who: u128, lot: u32, minor: i64) -> Value {
         let sent = json!({"sale_id": SALE, "lot": lot, "amount": money(minor), "step": 0});
         let received = json!({"sent": sent, "received_at": "1970-01-01T00:00:01Z"});
         self.does(who, "BidLive", received)["outcome"].take()
     }
 
-    pub(super) fn maximum(&mut self, who: u128, lot: u32, minor: i64) {
+    pub(super) fn bid_maximum(&mut self, who: u128, lot: u32, minor: i64) {
         self.does(who, "Bid", json!({"lot": lot, "maximum": money(minor)}));
     }
 
@@ -95,8 +99,8 @@ fn four_channels_form_one_sequence_and_the_floor_bidder_gets_the_invoice() {
         (&walk_in["paddle"], &walk_in["kind"]),
         (&json!(4), &json!("desk"))
     );
-    room.maximum(1, 1, 14_000);
-    assert_eq!(room.online(2, 1, 11_000), "not_open");
+    room.bid_maximum(1, 1, 14_000);
+    assert_eq!(room.bid_online(2, 1, 11_000), "not_open");
     wait(&mut room.grid, 3 * HOUR_MS);
     assert_eq!(
         room.act("open")["ask"],
@@ -108,10 +112,10 @@ fn four_channels_form_one_sequence_and_the_floor_bidder_gets_the_invoice() {
     room.clerk("phone_bid", json!({"paddle": 3, "amount": money(14_000)}))
         .expect("a tie");
     assert_eq!(room.lead(1), json!(["140.00", 1, "absentee"]));
-    assert_eq!(room.online(2, 1, 50_000), "accepted");
+    assert_eq!(room.bid_online(2, 1, 50_000), "accepted");
     assert_eq!(room.lead(1), json!(["150.00", 2, "online"]), "at the ask");
     assert_eq!(room.mails(1).last(), Some(&MailKind::Outbid));
-    assert_eq!(room.online(2, 1, 16_000), "leading_already");
+    assert_eq!(room.bid_online(2, 1, 16_000), "leading_already");
     room.act("floor_bid");
     room.act("floor_bid");
     assert_eq!(room.lead(1), json!(["170.00", 5, "floor"]));
@@ -139,10 +143,10 @@ fn of_an_online_bid_a_floor_bid_and_the_hammer_on_one_step_only_the_first_counts
     for first in 0..3 {
         let mut room = live_sale(&json!({}), &[json!({}), json!({})]);
         room.act("open");
-        room.online(1, 1, 10_000);
+        room.bid_online(1, 1, 10_000);
         let step = room.act("fair_warning")["step"].take();
         let mut results = (first..first + 3).map(|turn| match turn % 3 {
-            0 => room.online(2, 1, 11_000) == "accepted",
+            0 => room.bid_online(2, 1, 11_000) == "accepted",
             other => {
                 let action = ["floor_bid", "sell"][other - 1];
                 let done = room.tries(MANAGER, "RunRing", json!({"action": action, "step": step}));
@@ -192,11 +196,11 @@ fn the_clerk_cannot_cut_the_grace_time_short_and_an_outage_restarts_it() {
     let tick = |room: &mut Room, times| (0..times).for_each(|_| wait(&mut room.grid, 500));
     room.act("open");
     assert_eq!(room.clerk("pass", json!({})), Err("grace_time"));
-    room.online(1, 1, 10_000);
+    room.bid_online(1, 1, 10_000);
     room.act("fair_warning");
     tick(&mut room, 5);
     assert_eq!(sell(&mut room), Err("grace_time"));
-    room.online(2, 1, 11_000);
+    room.bid_online(2, 1, 11_000);
     tick(&mut room, 7);
     assert_eq!(
         sell(&mut room),
@@ -220,13 +224,13 @@ fn the_clerk_sets_asks_and_increments_and_a_leader_can_meet_the_reserve() {
     let set = |room: &mut Room, action, minor| room.clerk(action, json!({"amount": money(minor)}));
     room.act("open");
     set(&mut room, "set_ask", 5_000).expect("below the start");
-    assert_eq!(room.online(1, 1, 5_000), "accepted");
+    assert_eq!(room.bid_online(1, 1, 5_000), "accepted");
     assert_eq!(set(&mut room, "set_ask", 5_000), Err("bad_request"));
     assert_eq!(
         set(&mut room, "set_increment", 250).expect("set")["ask"],
         json!(money(5_250))
     );
-    assert_eq!(room.online(2, 1, 5_249), "below_ask");
+    assert_eq!(room.bid_online(2, 1, 5_249), "below_ask");
     assert_eq!(room.clerk("sell", json!({})), Err("bad_request"));
     assert_eq!(
         set(&mut room, "fair_warning", 1),
@@ -234,10 +238,10 @@ fn the_clerk_sets_asks_and_increments_and_a_leader_can_meet_the_reserve() {
         "a field is never ignored"
     );
     room.act("pause");
-    assert_eq!(room.online(2, 1, 5_250), "paused");
+    assert_eq!(room.bid_online(2, 1, 5_250), "paused");
     set(&mut room, "set_ask", 20_000).expect("while paused");
     room.act("resume");
-    assert_eq!(room.online(1, 1, 20_000), "accepted");
+    assert_eq!(room.bid_online(1, 1, 20_000), "accepted");
     assert_eq!(room.clerk("pass", json!({})), Err("bad_request"));
     assert_eq!(room.act("sell")["price"], json!(money(20_000)));
 }
@@ -249,14 +253,14 @@ fn limits_hold_for_every_channel_and_for_an_undo() {
         &[json!({}), json!({"closing": "timed"})],
     );
     room.act("open");
-    room.online(1, 1, 10_000);
+    room.bid_online(1, 1, 10_000);
     assert_eq!(
         room.clerk("floor_bid", json!({"paddle": 2, "amount": money(16_000)})),
         Err("over_limit")
     );
     room.clerk("floor_bid", json!({"amount": money(16_000)}))
         .expect("unidentified");
-    assert_eq!(room.online(2, 1, 17_000), "over_limit");
+    assert_eq!(room.bid_online(2, 1, 17_000), "over_limit");
     assert_eq!(room.clerk("sell", json!({"paddle": 2})), Err("over_limit"));
     assert_eq!(room.clerk("skip", json!({})), Err("bad_request"));
     room.bid(1, 2, 10_000);
@@ -274,14 +278,14 @@ fn limits_hold_for_every_channel_and_for_an_undo() {
 #[test]
 fn the_last_lot_can_be_reopened_for_a_minute_and_its_absentee_maximum_still_bids() {
     let mut room = live_sale(&json!({}), &[json!({})]);
-    room.maximum(1, 1, 77_777);
+    room.bid_maximum(1, 1, 77_777);
     room.act("open");
     room.act("sell");
-    assert_eq!(room.online(2, 1, 11_000), "not_open");
+    assert_eq!(room.bid_online(2, 1, 11_000), "not_open");
     wait(&mut room.grid, 59_000);
     room.act("reopen");
     wait(&mut room.grid, 5_000);
-    assert_eq!(room.online(2, 1, 11_000), "accepted");
+    assert_eq!(room.bid_online(2, 1, 11_000), "accepted");
     assert_eq!(room.lead(1), json!(["120.00", 1, "absentee"]));
     room.act("sell");
     wait(&mut room.grid, 60_000);
@@ -330,7 +334,7 @@ fn rings_run_side_by_side_and_skipped_lots_come_last() {
         2
     );
     assert_eq!(room.clerk("open", json!({})), Err("bad_request"));
-    room.online(1, 1, 10_000);
+    room.bid_online(1, 1, 10_000);
     let absentee = json!({"lot": 1, "maximum": money(50_000)});
     assert_eq!(room.tries(2, "Bid", absentee.clone()), Err("bad_request"));
     assert_eq!(

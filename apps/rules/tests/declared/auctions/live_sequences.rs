@@ -53,7 +53,7 @@ fn run(room: &mut Room, (action, who, minor): (&str, u32, i64), current: u32) ->
     let fields = match action {
         "online" => {
             let ask = cents(&room.lot_now(current)["ask"]).max(1);
-            return room.online(who.into(), current, ask) == "accepted";
+            return room.bid_online(who.into(), current, ask) == "accepted";
         }
         "maximum" => {
             return room

@@ -1,6 +1,7 @@
 //! Tests of sales with lots.
 
 mod archive;
+mod clerk_errors;
 mod clerked_twice;
 mod compact;
 mod corrections;
@@ -12,7 +13,6 @@ mod reversals;
 pub(crate) mod room;
 mod saleroom;
 mod sellers;
-mod slips;
 mod stored;
 mod taxes;
 mod webcast;

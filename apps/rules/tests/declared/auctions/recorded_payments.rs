@@ -12,15 +12,15 @@ use crate::accounts::logins::wait;
 use crate::test_grid::money;
 
 /// An ended sale in which the user 1 has won each lot for 100.00, which comes to 129.75.
-pub(super) fn won(terms: &Value, lots: u32) -> Room {
+pub(super) fn sale_with_invoice(terms: &Value, lots: u32) -> Room {
     let mut room = Room::new(terms, &vec![json!({}); lots as usize]);
-    room.with_account(1, 50_000);
+    room.add_bidder(1, 50_000);
     (1..=lots).for_each(|lot| room.bid(1, lot, 10_000));
     room.end();
     room
 }
 
-pub(super) fn weeks_pass(room: &mut Room) {
+pub(super) fn wait_four_weeks(room: &mut Room) {
     (0..8).for_each(|_| wait(&mut room.grid, 7 * DAY_MS / 2));
 }
 
@@ -30,7 +30,7 @@ pub(super) fn refund(number: u32, minor: i64) -> Value {
 
 #[test]
 fn a_partly_paid_invoice_does_not_lapse_and_its_rest_is_paid_from_the_wallet() {
-    let mut room = won(&json!({"deposit": null}), 1);
+    let mut room = sale_with_invoice(&json!({"deposit": null}), 1);
     let payment = |minor| json!({"number": 1, "amount": money(minor), "method": "cash", "reference": "Receipt 7"});
     assert_eq!(
         room.tries(1, "RecordPayment", payment(100)),
@@ -43,16 +43,16 @@ fn a_partly_paid_invoice_does_not_lapse_and_its_rest_is_paid_from_the_wallet() {
     room.does(HOST, "RecordPayment", payment(10_000));
     room.does(HOST, "RecordPayment", refund(1, 1_000));
     assert!(room.mails(1).contains(&MailKind::PaymentReceived));
-    weeks_pass(&mut room);
+    wait_four_weeks(&mut room);
     let page = room.invoice(1);
     assert_eq!(
         (&page["invoice"]["due"], &page["payments"][0]["reference"]),
         (&json!(money(3_975)), &json!("Receipt 7"))
     );
     room.does(1, "Pay", json!({"number": 1}));
-    assert_eq!(room.has(1), 50_000 - 3_975);
+    assert_eq!(room.balance(1), 50_000 - 3_975);
     assert_eq!(
-        (room.has(SELLER), room.booked(Account::Payable)),
+        (room.balance(SELLER), room.booked(Account::Payable)),
         (0, 8_810),
         "a recorded payment reaches no wallet"
     );
@@ -61,7 +61,7 @@ fn a_partly_paid_invoice_does_not_lapse_and_its_rest_is_paid_from_the_wallet() {
     room.does(MANAGER, "Credit", json!({"number": 1}));
     assert_eq!(
         (
-            room.has(1),
+            room.balance(1),
             room.invoice(1)["invoice"]["refund_due"].clone()
         ),
         (50_000, json!(money(9_000)))
@@ -80,7 +80,7 @@ fn a_partly_paid_invoice_does_not_lapse_and_its_rest_is_paid_from_the_wallet() {
 
 #[test]
 fn prepayments_follow_a_corrected_invoice_and_complete_it_when_a_lot_is_taken_off() {
-    let mut room = won(&json!({"deposit": null}), 2);
+    let mut room = sale_with_invoice(&json!({"deposit": null}), 2);
     room.transfer(1, 15_000);
     room.does(
         1,
@@ -100,13 +100,13 @@ fn prepayments_follow_a_corrected_invoice_and_complete_it_when_a_lot_is_taken_of
 
 #[test]
 fn a_later_due_date_restarts_the_reminders() {
-    let mut room = won(&json!({}), 1);
+    let mut room = sale_with_invoice(&json!({}), 1);
     (0..2).for_each(|_| wait(&mut room.grid, 7 * DAY_MS / 2));
     let due =
         |days: u64| json!({"number": 1, "due_at": Moment(Timestamp::from_millis(days * DAY_MS))});
     assert_eq!(room.tries(HOST, "SetDueDate", due(5)), Err("bad_request"));
     room.does(HOST, "SetDueDate", due(60));
-    weeks_pass(&mut room);
+    wait_four_weeks(&mut room);
     assert_eq!(
         (
             room.invoice(1)["invoice"]["state"].clone(),
@@ -114,29 +114,35 @@ fn a_later_due_date_restarts_the_reminders() {
         ),
         (json!("open"), Some(MailKind::DueDateMoved))
     );
-    weeks_pass(&mut room);
-    weeks_pass(&mut room);
+    wait_four_weeks(&mut room);
+    wait_four_weeks(&mut room);
     assert_eq!(room.lot_now(1)["state"], "unpaid");
     room.check_settled();
 }
 
 #[test]
 fn a_transfer_of_the_total_less_the_deposit_pays_the_invoice() {
-    let mut room = won(&json!({}), 1);
+    let mut room = sale_with_invoice(&json!({}), 1);
     assert_eq!(room.invoice(1)["deposit"], json!(money(5_000)));
     assert_eq!(room.transfer(1, 7_975)["state"], "paid");
-    assert_eq!((room.has(1), room.deposit(1)), (45_000, json!("applied")));
+    assert_eq!(
+        (room.balance(1), room.deposit(1)),
+        (45_000, json!("applied"))
+    );
     room.check_settled();
 }
 
 #[test]
 fn a_deposit_that_covers_the_invoice_pays_it_when_it_is_due() {
-    let mut room = won(&json!({"deposit": money(20_000)}), 1);
+    let mut room = sale_with_invoice(&json!({"deposit": money(20_000)}), 1);
     wait(&mut room.grid, 7 * DAY_MS / 2);
     assert_eq!(room.invoice(1)["invoice"]["state"], "open");
-    weeks_pass(&mut room);
+    wait_four_weeks(&mut room);
     assert_eq!(room.invoice(1)["invoice"]["paid_with"], "deposit");
-    assert_eq!((room.has(1), room.has(SELLER)), (50_000 - 12_975, 8_810));
+    assert_eq!(
+        (room.balance(1), room.balance(SELLER)),
+        (50_000 - 12_975, 8_810)
+    );
     assert_eq!(room.reputation(1)["counts"]["unpaid"], 0);
     room.check_settled();
 }
@@ -159,7 +165,7 @@ fn a_deposit_on_a_card_is_charged_for_the_invoice_and_forfeited_if_the_rest_stay
         room.tries(1, "UseDeposit", json!({"number": 1})),
         Err("bad_request")
     );
-    weeks_pass(&mut room);
+    wait_four_weeks(&mut room);
     assert_eq!(
         (room.lot_now(1)["state"].clone(), room.booked(Account::Fees)),
         (json!("unpaid"), 5_000)

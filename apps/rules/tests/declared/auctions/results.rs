@@ -7,7 +7,7 @@ use app_rules::payments::wallet::Account;
 use serde_json::{Value, json};
 
 use super::live::live_sale;
-use super::recorded_payments::weeks_pass;
+use super::recorded_payments::wait_four_weeks;
 use super::room::{DAY_MS, HOST, MANAGER, Room, SELLER, billing, cents};
 use crate::accounts::logins::{SESSION, enter, wait};
 use crate::test_grid::{money, user};
@@ -18,11 +18,11 @@ fn sale(terms: &Value, lots: &[Value]) -> Room {
     terms["tax"] = json!("0");
     let mut room = live_sale(&terms, lots);
     enter(&mut room.grid, user(SELLER), SESSION);
-    room.at_desk(101);
+    room.add_desk_bidder(101);
     room
 }
 
-fn logged(room: &mut Room) -> Value {
+fn last_log_entry(room: &mut Room) -> Value {
     let entry = room.last_correction();
     let fields = ["kind", "number", "paddle", "previous_paddle", "reason"];
     let values = fields.iter().map(|field| entry[field].clone());
@@ -64,24 +64,24 @@ fn only_the_staff_works_at_the_desk() {
 #[test]
 fn a_written_bid_competes_in_secret_and_replaces_no_users_maximum() {
     let mut room = sale(&json!({}), &[json!({}), json!({"closing": "silent"})]);
-    let written = |room: &mut Room, lot: u32, paddle: u32, minor| {
+    let enter_bid = |room: &mut Room, lot: u32, paddle: u32, minor| {
         let fields = json!({"lot": lot, "paddle": paddle, "maximum": money(minor)});
         let taken = room.tries(HOST, "EnterWrittenBid", fields);
-        room.post();
+        room.deliver_all();
         taken.map(|taken| taken["is_leading"] == true)
     };
-    assert_eq!(written(&mut room, 1, 1, 20_000), Ok(true));
+    assert_eq!(enter_bid(&mut room, 1, 1, 20_000), Ok(true));
     assert_eq!(room.mails(1), [BidEntered]);
-    assert_eq!(written(&mut room, 1, 1, 90_000), Err("bad_request"));
-    assert_eq!(written(&mut room, 1, 99, 90_000), Err("not_found"));
-    assert_eq!(written(&mut room, 1, 101, 555_500), Ok(true));
+    assert_eq!(enter_bid(&mut room, 1, 1, 90_000), Err("bad_request"));
+    assert_eq!(enter_bid(&mut room, 1, 99, 90_000), Err("not_found"));
+    assert_eq!(enter_bid(&mut room, 1, 101, 555_500), Ok(true));
     assert_eq!(
-        written(&mut room, 1, 101, 55_500),
+        enter_bid(&mut room, 1, 101, 55_500),
         Ok(true),
         "a typo is corrected"
     );
     assert_eq!(
-        logged(&mut room),
+        last_log_entry(&mut room),
         json!(["written_bid", 1, 101, null, null, null])
     );
     for (query, fields) in [
@@ -98,10 +98,10 @@ fn a_written_bid_competes_in_secret_and_replaces_no_users_maximum() {
         );
     }
     room.act("open");
-    assert_eq!(written(&mut room, 1, 2, 90_000), Err("bad_request"));
-    room.act_at("floor_bid", 55_500);
+    assert_eq!(enter_bid(&mut room, 1, 2, 90_000), Err("bad_request"));
+    room.act_with("floor_bid", 55_500);
     assert_eq!(room.lead(1), json!(["555.00", 101, "absentee"]));
-    assert_eq!(written(&mut room, 2, 101, 30_000), Ok(true));
+    assert_eq!(enter_bid(&mut room, 2, 101, 30_000), Ok(true));
     assert_eq!(cents(&room.lot_now(2)["price"]), 30_000);
 }
 
@@ -109,10 +109,10 @@ fn a_written_bid_competes_in_secret_and_replaces_no_users_maximum() {
 fn chosen_paddle_numbers_are_skipped_by_the_others_and_are_invoiced_in_order() {
     let mut room = sale(&json!({}), &[json!({}), json!({}), json!({})]);
     for paddle in [999_999, 5] {
-        room.at_desk(paddle);
+        room.add_desk_bidder(paddle);
     }
     assert_eq!(
-        logged(&mut room),
+        last_log_entry(&mut room),
         json!(["paddle_number", 5, 5, null, null, null])
     );
     for paddle in [0, 1, 5, 101, 1_000_000] {
@@ -156,7 +156,7 @@ fn a_floor_buyer_pays_and_leaves_and_a_later_lot_gets_another_invoice() {
         1
     );
     assert_eq!(
-        logged(&mut room),
+        last_log_entry(&mut room),
         json!(["early_invoice", 1, 101, null, null, null])
     );
     assert_eq!(
@@ -181,7 +181,7 @@ fn a_lot_changes_its_buyer_at_its_hammer_price_within_the_new_buyers_limit() {
     let change = |room: &mut Room, lot: u32, paddle: u32| {
         let fields = json!({"lot": lot, "paddle": paddle, "reason": "Misheard"});
         let done = room.tries(HOST, "ChangeBuyer", fields);
-        room.post();
+        room.deliver_all();
         done.map(drop)
     };
     room.sell_next_to(1);
@@ -198,7 +198,7 @@ fn a_lot_changes_its_buyer_at_its_hammer_price_within_the_new_buyers_limit() {
     assert_eq!(change(&mut room, 2, 3), Ok(()));
     assert_eq!(room.lead(2), json!(["100.00", 3, "floor"]));
     assert_eq!(
-        logged(&mut room),
+        last_log_entry(&mut room),
         json!(["buyer", 2, 3, 2, "Misheard", "100.00"])
     );
     assert_eq!(
@@ -234,7 +234,7 @@ fn a_paid_lot_changes_its_buyer_by_a_credit_note_and_only_a_manager_refunds() {
     assert_eq!(summary(&mut room, 3), json!(["open", 101, "100.00"]));
     assert_eq!(room.invoice(3)["billing"]["name"], "Visitor 101");
     assert!(room.mails(1).ends_with(&[InvoiceCredited, LotRevoked]));
-    assert_eq!((room.has(1), room.has(SELLER)), (990_000, 9_000));
+    assert_eq!((room.balance(1), room.balance(SELLER)), (990_000, 9_000));
     room.transfer(3, 10_000);
     assert_eq!(room.booked(Account::Payable), 9_000);
     room.check_settled();
@@ -250,14 +250,14 @@ fn the_clerk_sells_below_the_reserve_only_with_a_reason() {
         Err("bad_request"),
         "it has no bid"
     );
-    room.online(1, 1, 10_000);
+    room.bid_online(1, 1, 10_000);
     assert_eq!(room.clerk("pass", reason.clone()), Err("bad_request"));
     for fields in [json!({}), json!({"reason": " "})] {
         assert_eq!(room.clerk("sell", fields), Err("bad_request"));
     }
     assert_eq!(room.clerk("sell", reason).expect("sold")["state"], "sold");
     assert_eq!(
-        logged(&mut room),
+        last_log_entry(&mut room),
         json!(["below_reserve", 1, 1, null, "The seller nodded", "100.00"])
     );
     assert_eq!(
@@ -273,7 +273,7 @@ fn a_passed_lot_is_sold_during_the_sale_and_can_be_taken_back_but_not_reopened()
     let mut room = sale(&json!({}), &[json!({"reserve": money(20_000)}), json!({})]);
     let mut request = json!({"lot": 1, "paddle": 2});
     room.act("open");
-    room.online(1, 1, 10_000);
+    room.bid_online(1, 1, 10_000);
     assert_eq!(
         room.tries(HOST, "SellLot", request.clone()),
         Err("bad_request"),
@@ -288,7 +288,7 @@ fn a_passed_lot_is_sold_during_the_sale_and_can_be_taken_back_but_not_reopened()
     request["price"] = json!(money(20_000));
     assert_eq!(room.does(HOST, "SellLot", request.clone())["why"], "agreed");
     assert_eq!(
-        logged(&mut room),
+        last_log_entry(&mut room),
         json!(["after_sale", 1, 2, null, null, "200.00"])
     );
     assert_eq!(
@@ -322,7 +322,7 @@ fn after_the_sale_a_lot_is_invoiced_at_once_also_to_a_new_or_forgotten_bidder() 
     room.act("open");
     room.act("pass");
     room.act("end_sale");
-    room.at_desk(102);
+    room.add_desk_bidder(102);
     let mut request = json!({"lot": 2, "paddle": 102});
     assert_eq!(
         room.tries(HOST, "SellLot", request.clone()),
@@ -334,12 +334,12 @@ fn after_the_sale_a_lot_is_invoiced_at_once_also_to_a_new_or_forgotten_bidder() 
     assert_eq!(summary(&mut room, 2), json!(["open", 102, "50.00"]));
     room.transfer(2, 5_000);
 
-    weeks_pass(&mut room);
+    wait_four_weeks(&mut room);
     assert_eq!(room.lot_now(1)["state"], "unpaid");
     assert_eq!(room.last_mail(SELLER), Some(LotResultChanged));
-    assert!(room.stores("Bidder 2"));
+    assert!(room.snapshot_has("Bidder 2"));
     wait(&mut room.grid, 3 * DAY_MS);
-    assert!(!room.stores("Bidder 2"));
+    assert!(!room.snapshot_has("Bidder 2"));
     let mut request = json!({"lot": 1, "paddle": 2});
     assert_eq!(
         room.tries(HOST, "SellLot", request.clone()),
@@ -359,9 +359,12 @@ fn selling_a_lot_again_reverses_its_credit_note() {
     room.act("end_sale");
     room.does(1, "Pay", json!({"number": 1}));
     room.does(MANAGER, "Credit", json!({"number": 1}));
-    assert_eq!(logged(&mut room), json!(["credit", 1, 1, null, null, null]));
+    assert_eq!(
+        last_log_entry(&mut room),
+        json!(["credit", 1, 1, null, null, null])
+    );
     room.does(HOST, "SellLot", json!({"lot": 1, "paddle": 1}));
     room.does(1, "Pay", json!({"number": 3}));
-    assert_eq!((room.has(1), room.has(SELLER)), (990_000, 9_000));
+    assert_eq!((room.balance(1), room.balance(SELLER)), (990_000, 9_000));
     room.check_settled();
 }

@@ -5,7 +5,7 @@ use app_rules::payments::payment::TaskResult;
 use app_rules::payments::wallet::Account;
 use serde_json::{Value, json};
 
-use super::recorded_payments::{refund, weeks_pass, won};
+use super::recorded_payments::{refund, sale_with_invoice, wait_four_weeks};
 use super::room::{HOST, MANAGER, Room, SELLER, billing, cents};
 use crate::test_grid::{money, user};
 
@@ -37,7 +37,7 @@ fn books(room: &Room) -> [i128; 4] {
 
 #[test]
 fn a_full_payment_is_reversed_by_a_counter_entry_and_the_invoice_is_open_again() {
-    let mut room = won(&json!({"deposit": null}), 1);
+    let mut room = sale_with_invoice(&json!({"deposit": null}), 1);
     let too_much =
         |room: &mut Room, minor| room.tries(HOST, "RecordPayment", reversed(payment(1, minor)));
     assert_eq!(too_much(&mut room, 1), Err("bad_request"));
@@ -61,18 +61,18 @@ fn a_full_payment_is_reversed_by_a_counter_entry_and_the_invoice_is_open_again()
         json!([true, user(HOST)])
     );
     room.does(1, "Pay", json!({"number": 1}));
-    assert_eq!(room.has(SELLER), 8_810);
+    assert_eq!(room.balance(SELLER), 8_810);
     room.check_settled();
 }
 
 #[test]
 fn an_online_payment_still_counts_after_a_reversal_and_goes_back_the_way_it_came() {
-    let mut room = won(&json!({"deposit": null}), 1);
+    let mut room = sale_with_invoice(&json!({"deposit": null}), 1);
     room.transfer(1, 10_000);
     room.does(1, "Pay", json!({"number": 1, "pay_with": "provider"}));
     room.finish_provider_job("Watch", TaskResult::Paid);
     room.does(HOST, "RecordPayment", reversed(payment(1, 10_000)));
-    weeks_pass(&mut room);
+    wait_four_weeks(&mut room);
     assert_eq!(
         status(&mut room, 1),
         json!(["open", 10_000, 0]),
@@ -86,13 +86,16 @@ fn an_online_payment_still_counts_after_a_reversal_and_goes_back_the_way_it_came
     assert_eq!(status(&mut room, 3), json!(["open", 10_000, 0]));
     room.does(HOST, "Credit", json!({"number": 3}));
     room.finish_provider_job("Refund", TaskResult::Paid);
-    assert_eq!((room.cash, room.has(1), books(&room)), (0, 50_000, [0; 4]));
+    assert_eq!(
+        (room.cash, room.balance(1), books(&room)),
+        (0, 50_000, [0; 4])
+    );
     room.check_settled();
 }
 
 #[test]
 fn reversing_a_refund_restores_the_invoice_as_it_was() {
-    let mut room = won(&json!({"deposit": null}), 2);
+    let mut room = sale_with_invoice(&json!({"deposit": null}), 2);
     let refund_and_reverse = |room: &mut Room, minor| {
         let before = (status(room, 1), books(room));
         room.does(HOST, "RecordPayment", refund(1, minor));
@@ -123,7 +126,7 @@ fn reversing_a_refund_restores_the_invoice_as_it_was() {
 
 #[test]
 fn a_deposit_is_taken_off_an_invoice_and_returned() {
-    let mut room = won(&json!({}), 1);
+    let mut room = sale_with_invoice(&json!({}), 1);
     let reversal = reversed(json!({"number": 1}));
     assert_eq!(
         room.tries(HOST, "UseDeposit", reversal.clone()),
@@ -138,7 +141,10 @@ fn a_deposit_is_taken_off_an_invoice_and_returned() {
     }
     room.does(MANAGER, "UseDeposit", reversal);
     assert_eq!(status(&mut room, 1), json!(["open", 5_000, 0]));
-    assert_eq!((room.has(1), room.deposit(1)), (50_000, json!("returned")));
+    assert_eq!(
+        (room.balance(1), room.deposit(1)),
+        (50_000, json!("returned"))
+    );
     assert_eq!(room.last_mail(1), Some(MailKind::PaymentReversed));
     assert_eq!(room.last_correction()["kind"], "deposit_reversal");
     room.transfer(1, 5_000);
@@ -147,7 +153,7 @@ fn a_deposit_is_taken_off_an_invoice_and_returned() {
 
 #[test]
 fn a_handover_keeps_a_reopened_invoice_from_lapsing_until_its_note_is_removed() {
-    let mut room = won(&json!({"deposit": null}), 1);
+    let mut room = sale_with_invoice(&json!({"deposit": null}), 1);
     let note = |flag: &str| json!({"number": 1, flag: true});
     room.transfer(1, TOTAL);
     for fields in [
@@ -168,17 +174,17 @@ fn a_handover_keeps_a_reopened_invoice_from_lapsing_until_its_note_is_removed() 
 
     room.does(HOST, "Note", note("is_handed_over"));
     room.does(HOST, "RecordPayment", reversed(payment(1, TOTAL)));
-    weeks_pass(&mut room);
+    wait_four_weeks(&mut room);
     assert_eq!(status(&mut room, 1), json!(["open", TOTAL, 0]));
     room.does(HOST, "Note", reversed(note("is_handed_over")));
-    weeks_pass(&mut room);
+    wait_four_weeks(&mut room);
     assert_eq!(room.lot_now(1)["state"], "unpaid");
     room.check_settled();
 }
 
 #[test]
-fn counter_entries_end_with_the_invoices_list_and_the_rest_can_still_be_paid() {
-    let mut room = won(&json!({"deposit": null}), 1);
+fn a_full_payment_list_rejects_reversals_but_accepts_the_final_payment() {
+    let mut room = sale_with_invoice(&json!({"deposit": null}), 1);
     for _ in 0..25 {
         room.transfer(1, TOTAL);
         room.does(HOST, "RecordPayment", reversed(payment(1, TOTAL)));

@@ -27,18 +27,18 @@ fn actor(number: u128) -> Actor {
 }
 
 /// A value without its enclosing enum variants.
-pub(super) fn inner(value: &impl serde::Serialize) -> Value {
+pub(super) fn payload(value: &impl serde::Serialize) -> Value {
     let mut value = json!(value);
-    while let Some((name, inner)) = value.as_object().and_then(|fields| fields.iter().next())
+    while let Some((name, payload)) = value.as_object().and_then(|fields| fields.iter().next())
         && name.starts_with(char::is_uppercase)
     {
-        value = inner.clone();
+        value = payload.clone();
     }
     value
 }
 
 /// Whether the tests run in their long form.
-pub(super) fn is_full() -> bool {
+pub(super) fn is_full_run() -> bool {
     std::env::var_os("TEST_FULL").is_some_and(|value| value == "1")
 }
 
@@ -56,8 +56,8 @@ pub(crate) struct Room {
     pub(crate) grid: TestGrid,
     /// The auction house's balance at the provider, by the provider's count.
     pub(super) cash: i64,
-    /// The sums of the payments that it has opened, and whether they are paid.
-    pages: std::collections::BTreeMap<Uuid, (i64, bool)>,
+    /// The amount of each payment at the provider, and whether it is paid.
+    payments: std::collections::BTreeMap<Uuid, (i64, bool)>,
 }
 
 impl Room {
@@ -82,7 +82,7 @@ impl Room {
         let mut room = Self {
             grid,
             cash: 0,
-            pages: Default::default(),
+            payments: Default::default(),
         };
         room.grid.pay_in(user(HOST), 100_000);
         room.does(HOST, "Create", json!({"terms": terms, "seed": vec![7; 32]}));
@@ -96,7 +96,7 @@ impl Room {
         room
     }
 
-    /// The reply, or the code of the refusal. No message is delivered.
+    /// Sends a command as the user `who`. Returns the reply or the rejection's code, and delivers no messages.
     pub(crate) fn tries(
         &mut self,
         who: u128,
@@ -113,31 +113,32 @@ impl Room {
         let command =
             serde_json::from_value(json!({"Saleroom": {variant: fields}})).expect("a command");
         let done = self.grid.order_as(actor(who), command);
-        done.map(|done| inner(&done))
+        done.map(|done| payload(&done))
             .map_err(|rejection| rejection.code())
     }
 
+    /// Sends a command that must succeed, and delivers the resulting messages.
     #[track_caller]
     pub(crate) fn does(&mut self, who: u128, variant: &str, fields: Value) -> Value {
         let done = self.tries(who, variant, fields).expect(variant);
-        self.post();
+        self.deliver_all();
         done
     }
 
     pub(crate) fn query(&mut self, who: u128, variant: &str, mut fields: Value) -> Value {
         fields["sale_id"] = json!(SALE);
         let request = json!({"Saleroom": {"by": actor(who), "wanted": {variant: fields}}});
-        let request = serde_json::from_value(request).expect("a question");
-        inner(&self.grid.query_as(actor(who), request))
+        let request = serde_json::from_value(request).expect("a query");
+        payload(&self.grid.query_as(actor(who), request))
     }
 
     pub(super) fn reputation(&mut self, who: u128) -> Value {
         let request = app_rules::auctions::reputation::Query::Of { user: user(who) };
-        inner(&self.grid.query(user(who), request.into()))
+        payload(&self.grid.query(user(who), request.into()))
     }
 
-    pub(super) fn register(&mut self, who: u128, with: &str) {
-        let sent = json!({"billing": billing(&format!("Bidder {who}")), "deposit_with": with, "agrees_to_promoter": true});
+    pub(super) fn register(&mut self, who: u128, method: &str) {
+        let sent = json!({"billing": billing(&format!("Bidder {who}")), "deposit_with": method, "agrees_to_promoter": true});
         self.does(who, "Enrol", sent);
     }
 
@@ -175,7 +176,7 @@ impl Room {
     }
 
     /// Runs the due timers, and delivers messages until none is left.
-    pub(super) fn post(&mut self) {
+    pub(super) fn deliver_all(&mut self) {
         self.grid.apply(self.partition(), None, vec![]);
         let pairs = (0..9).map(|pair| (PartitionId(pair / 3), PartitionId(pair % 3)));
         while let Some((from, to)) = pairs
@@ -187,7 +188,7 @@ impl Room {
         }
     }
 
-    pub(super) fn tasks(&mut self) -> Vec<(u64, payment::Task)> {
+    pub(super) fn provider_jobs(&mut self) -> Vec<(u64, payment::Task)> {
         let jobs = self.grid.state(self.partition()).post().outbox().iter();
         let tasks = jobs.filter_map(|job| match read_task(&job.body)? {
             Task::Saleroom(task) => Some((job.number, task)),
@@ -197,20 +198,20 @@ impl Room {
     }
 
     /// Answers a task as a provider with its own books would.
-    pub(super) fn provide(
+    pub(super) fn answer_job(
         &mut self,
         (number, task): &(u64, payment::Task),
-        seat_request: TaskResult,
+        outcome: TaskResult,
     ) {
         use payment::Task::{Follow, Open, Refund};
-        let result = match (task, self.pages.get_mut(&task.payment_id())) {
+        let result = match (task, self.payments.get_mut(&task.payment_id())) {
             (
                 Open {
                     payment_id, money, ..
                 },
                 _,
             ) => {
-                self.pages.insert(*payment_id, (money.minor, false));
+                self.payments.insert(*payment_id, (money.minor, false));
                 let (reference, url) = (payment_id.to_string(), "http://127.0.0.1/pay".to_owned());
                 TaskResult::Opened {
                     reference,
@@ -224,47 +225,47 @@ impl Room {
                 },
                 _,
             ) => {
-                self.pages.insert(*refund_id, (money.minor, false));
-                self.cash -= money.minor * i64::from(seat_request == TaskResult::Paid);
-                seat_request
+                self.payments.insert(*refund_id, (money.minor, false));
+                self.cash -= money.minor * i64::from(outcome == TaskResult::Paid);
+                outcome
             }
             (Follow { refund_id, .. }, _) => {
-                self.cash -= self.pages[refund_id].0 * i64::from(seat_request == TaskResult::Paid);
-                seat_request
+                self.cash -= self.payments[refund_id].0 * i64::from(outcome == TaskResult::Paid);
+                outcome
             }
-            (payment::Task::Review { .. }, _) => seat_request,
+            (payment::Task::Review { .. }, _) => outcome,
             (_, Some((_, true))) => TaskResult::Paid,
-            (_, Some((minor, is_paid))) if seat_request == TaskResult::Paid => {
+            (_, Some((minor, is_paid))) if outcome == TaskResult::Paid => {
                 (self.cash, *is_paid) = (self.cash + *minor, true);
-                seat_request
+                outcome
             }
-            (_, Some(_)) if matches!(seat_request, TaskResult::Lapsed | TaskResult::Declined) => {
-                self.pages.remove(&task.payment_id());
-                seat_request
+            (_, Some(_)) if matches!(outcome, TaskResult::Lapsed | TaskResult::Declined) => {
+                self.payments.remove(&task.payment_id());
+                outcome
             }
-            (_, Some(_)) => seat_request,
+            (_, Some(_)) => outcome,
             (_, None) => TaskResult::Lapsed,
         };
         self.grid.provide_number(self.partition(), *number, &result);
     }
 
-    /// Opens the pages that are asked for, then answers the oldest task, which must be of this kind.
+    /// Opens all requested checkout pages, then finishes the oldest job, which must be of this kind.
     #[track_caller]
     pub(super) fn finish_provider_job(&mut self, kind: &str, result: TaskResult) {
         while let Some(open) = self
-            .tasks()
+            .provider_jobs()
             .into_iter()
             .find(|(_, task)| matches!(task, payment::Task::Open { .. }))
         {
-            self.provide(&open, TaskResult::Paid);
+            self.answer_job(&open, TaskResult::Paid);
         }
-        let task = self.tasks().remove(0);
+        let task = self.provider_jobs().remove(0);
         assert!(json!(task.1).get(kind).is_some(), "{task:?}");
-        self.provide(&task, result);
-        self.post();
+        self.answer_job(&task, result);
+        self.deliver_all();
     }
 
-    pub(super) fn has(&mut self, who: u128) -> i64 {
+    pub(super) fn balance(&mut self, who: u128) -> i64 {
         self.grid.available(user(who), "EUR")
     }
 
@@ -277,7 +278,7 @@ impl Room {
             .unwrap_or(0)
     }
 
-    /// Nothing is held, in escrow or under way.
+    /// Checks that no money is held or in escrow, and that no provider job is open.
     #[track_caller]
     pub(super) fn check_settled(&mut self) {
         self.grid.check();
@@ -285,11 +286,11 @@ impl Room {
             [Account::Escrow, Account::Held].map(|it| self.booked(it)),
             [0, 0]
         );
-        assert_eq!(self.tasks(), []);
+        assert_eq!(self.provider_jobs(), []);
     }
 
     /// Registers a bidder who has a confirmed email address, and pays their deposit from their wallet.
-    pub(super) fn with_account(&mut self, who: u128, minor: i64) {
+    pub(super) fn add_bidder(&mut self, who: u128, minor: i64) {
         enter(&mut self.grid, user(who), SESSION);
         self.with_wallet(who, minor);
     }
@@ -309,7 +310,7 @@ impl Room {
     }
 
     /// Registers a bidder without an account, under a chosen number.
-    pub(super) fn at_desk(&mut self, paddle: u32) {
+    pub(super) fn add_desk_bidder(&mut self, paddle: u32) {
         let sent = json!({"billing": billing(&format!("Visitor {paddle}")), "paddle": paddle});
         self.does(HOST, "RegisterFloorBidder", sent);
     }
@@ -325,7 +326,7 @@ impl Room {
     pub(super) fn edit(&mut self, lot: Value) -> Result<Value, &'static str> {
         let fields = json!({"lots": Value::Array(vec![lot]), "confirm": true});
         let edited = self.tries(HOST, "EditLots", fields);
-        self.post();
+        self.deliver_all();
         edited
     }
 
@@ -341,14 +342,14 @@ impl Room {
         )
     }
 
-    pub(super) fn stores(&mut self, text: &str) -> bool {
+    pub(super) fn snapshot_has(&mut self, text: &str) -> bool {
         let mut bytes = Vec::new();
         let view = self.grid.state(self.partition()).view();
-        let written = view.write_sections(|section| {
+        let encoded = view.write_sections(|section| {
             bytes.extend_from_slice(section);
             Ok::<(), grid_core::CodecError>(())
         });
-        written.expect("encodes");
+        encoded.expect("encodes");
         bytes
             .windows(text.len())
             .any(|part| part == text.as_bytes())

@@ -8,7 +8,7 @@ use app_rules::{Moment, UserId};
 use grid_core::{PartitionId, codec};
 use serde_json::{Value, json};
 
-use super::room::{DAY_MS, HOST, HOUR_MS, MANAGER, Room, SELLER, billing, inner};
+use super::room::{DAY_MS, HOST, HOUR_MS, MANAGER, Room, SELLER, billing, payload};
 use crate::accounts::logins::{SESSION, enter, wait};
 use crate::stored::Dice;
 use crate::test_grid::{money, user};
@@ -29,7 +29,10 @@ fn one_invoice_has_all_lots_of_a_buyer_each_taxed_by_its_rule_and_pays_seller_ho
     (1..=4).for_each(|lot| room.bid(1, lot, 30_000));
     let estimate = room.query(1, "Cost", json!({"lot": 2, "amount": "300"}));
     room.end();
-    assert_eq!((room.has(2), room.deposit(2)), (5_000, json!("returned")));
+    assert_eq!(
+        (room.balance(2), room.deposit(2)),
+        (5_000, json!("returned"))
+    );
 
     let invoice = room.invoice(1)["invoice"].clone();
     assert_eq!(invoice["lines"][1]["cost"], estimate);
@@ -43,14 +46,14 @@ fn one_invoice_has_all_lots_of_a_buyer_each_taxed_by_its_rule_and_pays_seller_ho
     assert_eq!(parts(3), ["60.00", "10.00", "59.08", "370.00"]);
     assert_eq!(invoice["reference"], "5A1E00000000-0001");
 
-    // There is enough only with the deposit.
+    // The wallet covers the invoice only with the deposit.
     room.does(1, "Pay", json!({"number": 1}));
     assert_eq!(
         room.tries(1, "Pay", json!({"number": 1})),
         Err("invoice_not_open")
     );
     assert_eq!(
-        (room.has(1), room.has(SELLER)),
+        (room.balance(1), room.balance(SELLER)),
         (1_100, 4 * (30_000 - 3_570) + 5_700)
     );
     assert_eq!(room.booked(Account::Tax), 3 * 1_330 + 1_118 + 4 * 570);
@@ -79,11 +82,12 @@ fn a_duplicate_invoice_payment_and_a_late_deposit_are_refunded() {
     room.finish_provider_job("Refund", TaskResult::Paid);
 
     room.does(1, "Pay", json!({"number": 1, "pay_with": "provider"}));
-    room.tries(1, "Pay", json!({"number": 1})).expect("asked");
-    let open = room.tasks().remove(0);
-    room.provide(&open, TaskResult::Paid);
+    room.tries(1, "Pay", json!({"number": 1}))
+        .expect("the wallet payment starts");
+    let open = room.provider_jobs().remove(0);
+    room.answer_job(&open, TaskResult::Paid);
     room.finish_provider_job("Watch", TaskResult::Paid);
-    assert_eq!((room.has(1), room.cash), (50_000, 12_975));
+    assert_eq!((room.balance(1), room.cash), (50_000, 12_975));
     assert_eq!(room.invoice(1)["invoice"]["paid_with"], "provider");
     for _ in 0..2 {
         room.does(HOST, "Note", json!({"number": 1, "is_handed_over": true}));
@@ -98,7 +102,7 @@ fn a_card_holds_a_deposit_for_four_days_and_is_then_charged() {
     for who in [1, 2] {
         room.register(who, "provider");
         assert!(matches!(
-            room.tasks()[0].1,
+            room.provider_jobs()[0].1,
             payment::Task::Open { is_hold: true, .. }
         ));
         room.finish_provider_job("Watch", TaskResult::Held);
@@ -113,14 +117,18 @@ fn a_card_holds_a_deposit_for_four_days_and_is_then_charged() {
     room.does(1, "Pay", json!({"number": 1}));
     room.finish_provider_job("Refund", TaskResult::Declined);
     room.finish_provider_job("Review", TaskResult::Reviewed(Gone::default()));
-    assert_eq!(room.has(1), 5_000, "a declined refund goes into the wallet");
+    assert_eq!(
+        room.balance(1),
+        5_000,
+        "a declined refund goes into the wallet"
+    );
     room.check_settled();
 
     let later = Moment(grid_core::Timestamp::from_millis(5 * DAY_MS));
     let mut room = Room::new(&json!({"first_end": later}), &[json!({})]);
     room.register(1, "provider");
     assert!(matches!(
-        room.tasks()[0].1,
+        room.provider_jobs()[0].1,
         payment::Task::Open { is_hold: false, .. }
     ));
 }
@@ -132,7 +140,7 @@ fn a_charged_back_payment_is_not_refunded_again() {
     room.bid(1, 1, 10_000);
     room.end();
     room.does(1, "Pay", json!({"number": 1, "pay_with": "provider"}));
-    let payment_id = room.tasks()[0].1.payment_id();
+    let payment_id = room.provider_jobs()[0].1.payment_id();
     room.finish_provider_job("Watch", TaskResult::Paid);
     let dispute = |state| {
         let (reference, money) = ("d-1".to_owned(), money(12_975));
@@ -154,7 +162,7 @@ fn a_charged_back_payment_is_not_refunded_again() {
     wait(&mut room.grid, DAY_MS);
     room.finish_provider_job("Review", dispute(DisputeState::Lost));
     assert_eq!(room.reputation(1)["counts"]["disputed"], 1);
-    assert_eq!((room.has(1), room.booked(Account::Owed)), (5_000, 0));
+    assert_eq!((room.balance(1), room.booked(Account::Owed)), (5_000, 0));
     assert_eq!(
         room.booked(Account::Cash),
         -105_000,
@@ -181,7 +189,10 @@ fn a_defaulting_buyer_loses_lot_and_deposit_and_may_object_to_the_mark() {
         (&note["corrects"], &note["reason"]),
         (&json!(1), &json!("unpaid"))
     );
-    assert_eq!((room.has(1), room.booked(Account::Fees)), (45_000, 5_000));
+    assert_eq!(
+        (room.balance(1), room.booked(Account::Fees)),
+        (45_000, 5_000)
+    );
 
     let accept = json!({"lot": 1, "billing": billing("Cem")});
     assert_eq!(
@@ -198,7 +209,7 @@ fn a_defaulting_buyer_loses_lot_and_deposit_and_may_object_to_the_mark() {
         "100.00"
     );
     room.does(3, "Pay", json!({"number": 3}));
-    assert_eq!(room.has(SELLER), 8_810);
+    assert_eq!(room.balance(SELLER), 8_810);
     room.check_settled();
 
     let mark = room.reputation(1)["marks"][0].clone();
@@ -215,7 +226,7 @@ fn a_defaulting_buyer_loses_lot_and_deposit_and_may_object_to_the_mark() {
     wait(&mut room.grid, 29 * DAY_MS);
     let waiting = app_rules::auctions::reputation::Query::Objections {};
     assert_eq!(
-        inner(&room.grid.query(user(1), waiting.into()))["counts"]["unpaid"],
+        payload(&room.grid.query(user(1), waiting.into()))["counts"]["unpaid"],
         1
     );
     wait(&mut room.grid, DAY_MS);
@@ -225,7 +236,7 @@ fn a_defaulting_buyer_loses_lot_and_deposit_and_may_object_to_the_mark() {
 }
 
 #[test]
-fn an_invoice_changes_by_credit_notes_alone_and_outlives_its_buyer_for_as_long_as_the_law_says() {
+fn an_invoice_changes_only_by_credit_notes_and_keeps_an_erased_buyer_until_retention_ends() {
     let mut room = Room::new(
         &json!({"keep_years": 2}),
         &[json!({"shipping": money(1_000)}), json!({})],
@@ -236,7 +247,7 @@ fn an_invoice_changes_by_credit_notes_alone_and_outlives_its_buyer_for_as_long_a
     room.bid(1, 1, 10_000);
     room.bid(1, 2, 10_000);
     room.end();
-    assert!(room.stores("Bidder 1") && !room.stores("Bidder 2"));
+    assert!(room.snapshot_has("Bidder 1") && !room.snapshot_has("Bidder 2"));
     let first = room.invoice(1)["invoice"].clone();
     let corrected = room.does(1, "Correct", json!({"number": 1, "handover": "shipping"}));
     let (old, new) = (
@@ -257,21 +268,24 @@ fn an_invoice_changes_by_credit_notes_alone_and_outlives_its_buyer_for_as_long_a
     room.grid
         .transfer(user(SELLER), user(2), 10_000)
         .expect("sent");
-    let back = json!({"number": 3, "lots": [2]});
-    assert_eq!(room.tries(HOST, "Credit", back.clone()), Err("forbidden"));
-    room.does(MANAGER, "Credit", back.clone());
-    assert_eq!(room.tries(MANAGER, "Credit", back), Err("bad_request"));
-    assert_eq!((room.has(1), room.has(SELLER)), (50_000 - 14_165, 0));
+    let credit = json!({"number": 3, "lots": [2]});
+    assert_eq!(room.tries(HOST, "Credit", credit.clone()), Err("forbidden"));
+    room.does(MANAGER, "Credit", credit.clone());
+    assert_eq!(room.tries(MANAGER, "Credit", credit), Err("bad_request"));
+    assert_eq!(
+        (room.balance(1), room.balance(SELLER)),
+        (50_000 - 14_165, 0)
+    );
     assert_eq!(room.booked(Account::Owed), -1_190);
     room.check_settled();
 
     room.grid
         .order(user(1), ForgetPerson::default().into())
-        .expect("forgotten");
+        .expect("erased");
     wait(&mut room.grid, 1_090 * DAY_MS);
     assert_eq!(room.invoice(3)["billing"]["name"], "Bidder 1");
     wait(&mut room.grid, 10 * DAY_MS);
-    assert!(!room.stores("Bidder 1"));
+    assert!(!room.snapshot_has("Bidder 1"));
 }
 
 #[test]
@@ -297,11 +311,14 @@ fn the_promoter_pays_a_promotion_only_if_the_bid_wins_and_is_paid() {
         ["200.00", "300.00", "100.00"],
         "the budget is used up"
     );
-    assert_eq!(room.has(HOST), 75_000);
+    assert_eq!(room.balance(HOST), 75_000);
     room.does(1, "Pay", json!({"number": 1}));
     room.does(HOST, "Credit", json!({"number": 2}));
-    assert_eq!((room.has(HOST), room.has(1)), (90_000, 90_000 - 2 * 12_975));
-    assert_eq!(room.has(SELLER), 3 * 8_810);
+    assert_eq!(
+        (room.balance(HOST), room.balance(1)),
+        (90_000, 90_000 - 2 * 12_975)
+    );
+    assert_eq!(room.balance(SELLER), 3 * 8_810);
     room.check_settled();
 }
 
@@ -310,7 +327,7 @@ fn a_lot_is_extended_if_its_partition_had_no_leader_in_its_last_second() {
     let mut room = Room::new(&json!({}), &[json!({})]);
     room.with_wallet(1, 5_000);
     room.grid.now = 2 * HOUR_MS - 1_000;
-    room.post();
+    room.deliver_all();
     room.grid.now = 2 * HOUR_MS + 100;
     room.bid(1, 1, 10_000);
     let lot = room.query(1, "Lot", json!({"lot": 1}));
@@ -384,10 +401,10 @@ fn invalid_commands_are_rejected_with_their_error_codes() {
 }
 
 impl Room {
-    /// Something that a bidder, the staff, the post, the provider or the clock does.
-    fn anything(&mut self, dice: &mut Dice) {
+    /// Sends a command, finishes a provider job, delivers messages or fires timers.
+    fn random_action(&mut self, dice: &mut Dice) {
         let (who, lot) = (u128::from(dice.roll(4)) + 1, dice.roll(4) + 1);
-        let with = ["wallet", "provider"][dice.roll(2) as usize];
+        let method = ["wallet", "provider"][dice.roll(2) as usize];
         let count = self.query(HOST, "Invoices", json!({}))["total"].as_u64();
         let number = count.unwrap_or(0).saturating_sub(dice.roll(5));
         let buyer = self.invoice(number as u32)["invoice"]["buyer"].clone();
@@ -396,14 +413,14 @@ impl Room {
             0 | 1 => self.tries(
                 who,
                 "Enrol",
-                json!({"billing": billing("A"), "deposit_with": with, "agrees_to_promoter": true}),
+                json!({"billing": billing("A"), "deposit_with": method, "agrees_to_promoter": true}),
             ),
             2..=4 => self.tries(
                 who,
                 "Bid",
                 json!({"lot": lot, "amount": money(10_000 + 1_000 * dice.roll(20) as i64)}),
             ),
-            5 | 6 => self.tries(buyer, "Pay", json!({"number": number, "pay_with": with})),
+            5 | 6 => self.tries(buyer, "Pay", json!({"number": number, "pay_with": method})),
             7 | 9 => match dice.roll(5) {
                 0 | 4 => self.tries(MANAGER, "Credit", json!({"number": number, "lots": [lot]})),
                 1 => self.tries(
@@ -423,29 +440,28 @@ impl Room {
                 "AnswerOffer",
                 json!({"lot": lot, "billing": billing("B")}),
             ),
-            10..=12 => return self.any_answer(dice, false),
+            10..=12 => return self.finish_random_job(dice, false),
             13 | 14 => {
                 let [from, to] = [0; 2].map(|_| PartitionId(dice.roll(3) as u32));
                 self.grid.bring(from, to, 1 + dice.roll(4) as usize);
                 return self.grid.acknowledge(to, from);
             }
-            _ => return self.post(),
+            _ => return self.deliver_all(),
         };
     }
 
-    /// A command of the office.
-    fn any_office_work(&mut self, dice: &mut Dice) {
+    fn random_staff_command(&mut self, dice: &mut Dice) {
         let count = self.query(HOST, "Invoices", json!({}))["total"].as_u64();
         let number = count.unwrap_or(0).saturating_sub(dice.roll(5));
         let due = self.invoice(number as u32)["invoice"]["due"].clone();
         let (lot, code) = (dice.roll(4) + 1, ["C1", "C2"][dice.roll(2) as usize]);
-        let some = json!(money(1 + dice.roll(9_000) as i64));
+        let partial = json!(money(1 + dice.roll(9_000) as i64));
         let payment = |amount: &Value, is_refund| json!({"number": number, "amount": amount, "method": "cash", "is_refund": is_refund});
         let to_paddle = json!({"lot": lot, "paddle": dice.roll(4) + 1, "billing": billing("D"), "reason": "Agreed"});
         let (command, fields) = match dice.roll(18) {
             0 if due.is_object() => ("RecordPayment", payment(&due, false)),
-            0 | 1 => ("RecordPayment", payment(&some, false)),
-            2 => ("RecordPayment", payment(&some, true)),
+            0 | 1 => ("RecordPayment", payment(&partial, false)),
+            2 => ("RecordPayment", payment(&partial, true)),
             3 | 4 => ("UseDeposit", json!({"number": number})),
             5 => (
                 "Correct",
@@ -462,14 +478,14 @@ impl Room {
             8 => ("IssueStatements", json!({"codes": [code]})),
             9 => (
                 "MarkSellersPaid",
-                json!({"payouts": [{"code": code, "amount": some}]}),
+                json!({"payouts": [{"code": code, "amount": partial}]}),
             ),
             10 => ("Offer", json!({"lot": lot})),
             11 => ("ChangeBuyer", to_paddle),
             12 => ("SellLot", to_paddle),
             13 => ("InvoicePaddle", json!({"paddle": lot})),
             14 | 15 => {
-                let mut fields = payment(&some, dice.roll(3) == 0);
+                let mut fields = payment(&partial, dice.roll(3) == 0);
                 fields["is_reversal"] = json!(true);
                 ("RecordPayment", fields)
             }
@@ -498,9 +514,9 @@ impl Room {
         }
     }
 
-    fn any_answer(&mut self, dice: &mut Dice, is_final: bool) {
+    fn finish_random_job(&mut self, dice: &mut Dice, is_final: bool) {
         use TaskResult::{Declined, Held, Lapsed, Left, NoFunds, Paid, Promised, WithBank};
-        let mut tasks = self.tasks();
+        let mut tasks = self.provider_jobs();
         if tasks.is_empty() {
             return;
         }
@@ -513,7 +529,7 @@ impl Room {
             _ => vec![Paid, Lapsed],
         };
         let count = if is_final { 2 } else { outcomes.len() as u64 };
-        self.provide(&task, outcomes[dice.roll(count) as usize].clone());
+        self.answer_job(&task, outcomes[dice.roll(count) as usize].clone());
     }
 }
 
@@ -528,7 +544,7 @@ fn random_command_sequences_end_with_all_money_settled() {
             json!({"every_s": 600, "one_in": 2, "most": money(20_000), "budget": money(50_000)});
         let lots = ["timed", "silent", "timed", "silent"]
             .map(|closing| json!({"closing": closing, "shipping": money(700)}));
-        // Every other seed has an office at work, a lot that passes, and a deposit that may cover an invoice.
+        // Every other seed has staff commands, a lot that passes, and a deposit that may cover an invoice.
         let has_office = seed % 2 == 1;
         let deposit = money(if seed % 4 == 1 { 19_000 } else { 5_000 });
         let mut room = Room::new(&json!({"promoter": promoter, "deposit": deposit}), &lots);
@@ -540,9 +556,9 @@ fn random_command_sequences_end_with_all_money_settled() {
         let paid_in = room.booked(Account::Cash);
         for round in 0..12 {
             for _ in 0..if round < 2 { 45 } else { 12 } {
-                room.anything(&mut dice);
+                room.random_action(&mut dice);
                 if has_office && dice.roll(if round < 2 { 3 } else { 1 }) == 0 {
-                    room.any_office_work(&mut dice);
+                    room.random_staff_command(&mut dice);
                 }
             }
             if round == 1 {
@@ -558,11 +574,11 @@ fn random_command_sequences_end_with_all_money_settled() {
             if round == 12 {
                 room.close_the_books();
             }
-            while !room.tasks().is_empty() {
-                room.any_answer(&mut dice, true);
+            while !room.provider_jobs().is_empty() {
+                room.finish_random_job(&mut dice, true);
             }
             room.grid.now += 7 * DAY_MS;
-            room.post();
+            room.deliver_all();
         }
         println!("seed {seed}");
         room.check_settled();
@@ -577,7 +593,7 @@ fn random_command_sequences_end_with_all_money_settled() {
                 .postings
                 .iter()
                 .flatten()
-                .map(|(_, posted)| codec::encode(&posted.movement).expect("plain")),
+                .map(|(_, posted)| codec::encode(&posted.movement).expect("encodes")),
         );
     }
     assert_eq!(seen.len(), 12, "a top-up, and each movement of sales");

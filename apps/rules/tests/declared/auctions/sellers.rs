@@ -1,4 +1,4 @@
-//! Consignors' accounts, statements and payouts, and debts that must not be shed.
+//! Consignors' accounts, statements and payouts, and debts that survive erasure.
 
 use app_rules::UserId;
 use app_rules::accounts::person::MailKind;
@@ -8,13 +8,13 @@ use app_rules::auctions::saleroom::{Query, QueryKind};
 use app_rules::payments::wallet::Account;
 use serde_json::{Value, json};
 
-use super::room::{DAY_MS, HOST, MANAGER, Room, SALE, SELLER, inner};
+use super::room::{DAY_MS, HOST, MANAGER, Room, SALE, SELLER, payload};
 use crate::accounts::logins::{SESSION, enter, wait};
 use crate::archive::pack;
 use crate::test_grid::{money, user};
 
 /// An ended sale with 10 % commission and no premium, in which the user n has won lot n for 100.00.
-fn sold(lots: &[Value]) -> Room {
+fn ended_sale(lots: &[Value]) -> Room {
     let mut room = Room::new(
         &json!({"deposit": null, "premium": [], "tax": "0", "keep_years": 0}),
         lots,
@@ -48,13 +48,13 @@ fn payout(code: &str, minor: i64) -> Value {
 
 fn obligations(room: &mut Room, who: u128) -> Value {
     let query = Query::from(QueryKind::Obligations { user: user(who) });
-    inner(&room.grid.query(UserId(SALE), query.into()))
+    payload(&room.grid.query(UserId(SALE), query.into()))
 }
 
 #[test]
 fn a_consignor_gets_results_statements_and_payouts_and_a_reversal_is_set_off() {
     let lot = json!({"consignor": " c1", "seller": null});
-    let mut room = sold(&[lot.clone(), lot.clone(), lot]);
+    let mut room = ended_sale(&[lot.clone(), lot.clone(), lot]);
     let issue = json!({"codes": ["C1"]});
     assert_eq!(
         room.does(HOST, "IssueStatements", issue.clone())["statements"],
@@ -68,7 +68,7 @@ fn a_consignor_gets_results_statements_and_payouts_and_a_reversal_is_set_off() {
     );
     room.does(HOST, "IssueStatements", issue.clone());
     assert_eq!(
-        (due(&mut room, 1), room.has(HOST)),
+        (due(&mut room, 1), room.balance(HOST)),
         (json!("80.00"), 100_000)
     );
     assert_eq!(
@@ -125,22 +125,22 @@ fn a_consignor_gets_results_statements_and_payouts_and_a_reversal_is_set_off() {
     );
 
     wait(&mut room.grid, 400 * DAY_MS);
-    assert!(room.stores("Eva Roth"), "she is not paid yet");
+    assert!(room.snapshot_has("Eva Roth"), "she is not paid yet");
     room.does(HOST, "MarkSellersPaid", payout("c1", 8_000));
     assert_eq!(room.booked(Account::Payable), 0);
     wait(&mut room.grid, 400 * DAY_MS);
-    assert!(!room.stores("Eva Roth") && !room.stores("eva@"));
+    assert!(!room.snapshot_has("Eva Roth") && !room.snapshot_has("eva@"));
     room.check_settled();
 }
 
 #[test]
 fn a_payout_and_a_repayment_are_reversed_and_a_repaid_debt_lets_the_sale_be_archived() {
-    let mut room = sold(&[json!({"consignor": "C1", "seller": null})]);
+    let mut room = ended_sale(&[json!({"consignor": "C1", "seller": null})]);
     let book = |room: &mut Room, minor, flags: &[&str]| {
         let mut fields = payout("C1", minor);
         flags.iter().for_each(|flag| fields[*flag] = json!(true));
         let done = room.tries(HOST, "MarkSellersPaid", fields);
-        room.post();
+        room.deliver_all();
         done.map(|_| due(room, 1))
     };
     let (reversal, repayment) = (["is_reversal"], ["is_repayment"]);
@@ -190,16 +190,16 @@ fn a_payout_and_a_repayment_are_reversed_and_a_repaid_debt_lets_the_sale_be_arch
 
 #[test]
 fn a_code_is_erased_with_its_consignors_details() {
-    let mut room = sold(&[json!({"consignor": "Winterbottom", "seller": null})]);
+    let mut room = ended_sale(&[json!({"consignor": "Winterbottom", "seller": null})]);
     room.does(HOST, "Credit", json!({"number": 1}));
-    assert!(room.stores("Winterbottom"));
+    assert!(room.snapshot_has("Winterbottom"));
     wait(&mut room.grid, 400 * DAY_MS);
-    assert!(!room.stores("Winterbottom") && !room.stores("winterbottom"));
+    assert!(!room.snapshot_has("Winterbottom") && !room.snapshot_has("winterbottom"));
 }
 
 #[test]
 fn proceeds_move_to_the_corrected_consignor_unless_they_are_in_a_wallet() {
-    let mut room = sold(&[json!({"consignor": "C1"}), json!({})]);
+    let mut room = ended_sale(&[json!({"consignor": "C1"}), json!({})]);
     (1..=2).for_each(|number| pay(&mut room, number));
     room.does(HOST, "IssueStatements", json!({"codes": ["C1"]}));
     room.edit(json!({"label": "1", "consignor": "C2"}))
@@ -227,7 +227,7 @@ fn proceeds_move_to_the_corrected_consignor_unless_they_are_in_a_wallet() {
 
 #[test]
 fn an_iban_with_a_typo_is_rejected_and_a_detail_stays_until_it_is_cleared() {
-    let mut room = sold(&[json!({})]);
+    let mut room = ended_sale(&[json!({})]);
     let bank = |number| json!({"consignors": [{"code": "C1", "details": {"bank": {"holder": "Eva", "number": number}}, "clear": ["mail"]}]});
     assert_eq!(
         room.tries(HOST, "SetConsignors", bank("DE89 3704 0044 0532 0130 01")),
@@ -245,7 +245,7 @@ fn an_iban_with_a_typo_is_rejected_and_a_detail_stays_until_it_is_cleared() {
 
 #[test]
 fn a_sellers_debt_is_set_off_against_their_next_proceeds() {
-    let mut room = sold(&[json!({}), json!({})]);
+    let mut room = ended_sale(&[json!({}), json!({})]);
     assert_eq!(room.mails(SELLER), [MailKind::SaleResults]);
     pay(&mut room, 1);
     room.grid
@@ -254,7 +254,10 @@ fn a_sellers_debt_is_set_off_against_their_next_proceeds() {
     room.does(MANAGER, "Credit", json!({"number": 1}));
     assert_eq!(room.booked(Account::Owed), -5_000);
     pay(&mut room, 2);
-    assert_eq!((room.has(SELLER), room.booked(Account::Owed)), (4_000, 0));
+    assert_eq!(
+        (room.balance(SELLER), room.booked(Account::Owed)),
+        (4_000, 0)
+    );
     room.does(HOST, "IssueStatements", json!({"codes": [user(SELLER)]}));
     let statement = room.query(SELLER, "Statement", json!({"number": 1}))["statement"].clone();
     assert_eq!(
@@ -288,7 +291,7 @@ fn a_bidder_is_bound_from_their_leading_bid_until_their_invoice_is_settled() {
             is_erased,
         };
         room.grid.order(user(who), carry.into()).expect("carried");
-        room.post();
+        room.deliver_all();
     }
     assert_eq!(
         [3, 77].map(|who| room.reputation(who)["counts"]["unpaid"].clone()),
@@ -351,7 +354,7 @@ fn a_statement_marks_the_commission_whose_tax_the_margin_scheme_hides() {
 #[test]
 fn a_bidder_on_a_lot_cannot_become_its_consignor() {
     let mut room = Room::new(&json!({"deposit": null}), &[json!({"seller": null})]);
-    (1..=2).for_each(|who| room.with_account(who, 100_000));
+    (1..=2).for_each(|who| room.add_bidder(who, 100_000));
     room.does(1, "Bid", json!({"lot": 1, "maximum": money(10_000)}));
     let consigned = |who| json!({"label": "1", "consignor": user(who)});
     assert_eq!(room.edit(consigned(1)), Err("bad_request"));

@@ -7,11 +7,11 @@ use serde_json::{Value, json};
 use sha2::{Digest as _, Sha256};
 
 use super::live::live_sale;
-use super::recorded_payments::{refund, won};
+use super::recorded_payments::{refund, sale_with_invoice};
 use super::room::{HOST, MANAGER, Room, SALE, billing, cents};
 use crate::test_grid::{TestGrid, money};
 
-fn short(hasher: Sha256) -> String {
+fn short_hash(hasher: Sha256) -> String {
     format!("{:x}", hasher.finalize())[..16].to_owned()
 }
 
@@ -24,7 +24,7 @@ fn the_commands_for_repairs_keep_their_bytes_and_need_their_feature_level() {
     };
     let (sum, party) = (money(100), billing("Flo"));
     let payouts = json!([{"code": "C1", "amount": sum}]);
-    // Each command's name, its fields, and the field without which an older build takes it.
+    // Each command's name, its fields, and the field without which an older build accepts it.
     let cases = [
         (
             "ChangeBuyer",
@@ -83,7 +83,7 @@ fn the_commands_for_repairs_keep_their_bytes_and_need_their_feature_level() {
     for (name, mut fields, new_field) in cases {
         let new = command(name, &fields);
         assert_eq!(new.since(), LEVEL_REPAIRS, "{name}");
-        hasher.update(codec::encode(&Named(new)).expect("plain"));
+        hasher.update(codec::encode(&Named(new)).expect("encodes"));
         if let Some(field) = new_field {
             fields.as_object_mut().expect("fields").remove(field);
             let old = command(name, &fields);
@@ -91,13 +91,13 @@ fn the_commands_for_repairs_keep_their_bytes_and_need_their_feature_level() {
             assert!(!json!(old).to_string().contains(field), "{name}");
         }
     }
-    assert_eq!(short(hasher), "ce0d5bd889cbf919");
+    assert_eq!(short_hash(hasher), "ce0d5bd889cbf919");
 }
 
 #[test]
 fn the_state_for_repairs_keeps_its_names() {
     let mut room = live_sale(&json!({}), &[json!({}), json!({})]);
-    room.at_desk(101);
+    room.add_desk_bidder(101);
     room.sell_next_to(1);
     room.does(HOST, "ChangeBuyer", json!({"lot": 1, "paddle": 101}));
     room.sell_next_to(1);
@@ -109,17 +109,17 @@ fn the_state_for_repairs_keeps_its_names() {
     let names = "sparse_bidders is_kept_open resume_at last_closed has_repair_rules earlier_bids replaced_at is_undone \
                  buyer_changed previous_paddle paddle_number";
     for name in names.split(' ') {
-        assert!(room.stores(name), "{name}");
+        assert!(room.snapshot_has(name), "{name}");
     }
 
-    let mut room = won(&json!({"deposit": null}), 1);
+    let mut room = sale_with_invoice(&json!({"deposit": null}), 1);
     room.transfer(1, 100);
     room.does(1, "Pay", json!({"number": 1}));
     let reversal =
         json!({"number": 1, "amount": money(100), "method": "cash", "is_reversal": true});
     room.does(HOST, "RecordPayment", reversal);
     for name in ["online", "is_reversal", "payment_reversal"] {
-        assert!(room.stores(name), "{name}");
+        assert!(room.snapshot_has(name), "{name}");
     }
 }
 
@@ -130,11 +130,11 @@ fn a_sale_from_before_the_repairs_replays_with_its_old_results() {
     let terms = json!({"deposit": null, "premium": [], "steps": [{"from": money(0), "step": money(1_000)}]});
     let lot = json!({"closing": "live", "consignor": "C1", "seller": null});
     let mut room = Room::on_grid(grid, &terms, &[lot.clone(), lot.clone(), lot]);
-    (1..=2).for_each(|who| room.with_account(who, 1_000_000));
-    room.maximum(1, 1, 487_000);
+    (1..=2).for_each(|who| room.add_bidder(who, 1_000_000));
+    room.bid_maximum(1, 1, 487_000);
     room.act("open");
-    room.act_at("set_increment", 1_000_000);
-    assert_eq!(cents(&room.act_at("floor_bid", 11_000)["price"]), 487_000);
+    room.act_with("set_increment", 1_000_000);
+    assert_eq!(cents(&room.act_with("floor_bid", 11_000)["price"]), 487_000);
     assert_eq!(room.clerk("set_increment", json!({})), Err("bad_request"));
     room.act("undo");
     room.act("sell");
@@ -145,7 +145,7 @@ fn a_sale_from_before_the_repairs_replays_with_its_old_results() {
     room.act("floor_bid");
     room.does(HOST, "WithdrawBid", json!({"lot": 2, "paddle": 3}));
     assert_eq!(cents(&room.act("sell")["price"]), 33_333);
-    room.online(1, 2, 40_000);
+    room.bid_online(1, 2, 40_000);
     room.sell_next_to(2);
     room.clerk("reopen", json!({"lot": 1})).expect("reopened");
     room.act("sell");
@@ -162,7 +162,7 @@ fn a_sale_from_before_the_repairs_replays_with_its_old_results() {
     let digest = room.grid.state(partition).view().digest().expect("encodes");
     room.grid.note(digest.to_string().as_bytes());
     assert_eq!(
-        short(room.grid.noted.take().expect("begun")),
+        short_hash(room.grid.noted.take().expect("the hasher was set")),
         "d2142bcda012a0db"
     );
 }

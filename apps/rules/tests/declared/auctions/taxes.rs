@@ -44,7 +44,7 @@ fn outcome(terms: &Value, lot: &Value, hammer: i64) -> [i64; 3] {
     room.does(1, "Pay", json!({"number": 1}));
     room.check_settled();
     let tax = room.booked(Account::Tax).try_into().expect("small");
-    [FUNDS - room.has(1), room.has(SELLER), tax]
+    [FUNDS - room.balance(1), room.balance(SELLER), tax]
 }
 
 #[test]

@@ -2,14 +2,10 @@
 
 use serde_json::{Value, json};
 
-use super::live::live_sale;
+use super::live::sale_of;
 use super::room::{HOST, MANAGER, Room};
 use crate::accounts::logins::wait;
 use crate::test_grid::{money, user};
-
-fn sale_of(lots: usize) -> Room {
-    live_sale(&json!({}), &vec![json!({}); lots])
-}
 
 #[test]
 fn only_the_staff_sets_a_message_or_a_stream_and_a_stream_is_https() {
@@ -53,14 +49,14 @@ fn the_clerk_sees_the_first_valid_bid_that_fell_with_the_hammer() {
     let mut room = sale_of(2);
     let late_bid = |room: &mut Room| room.ring(1)["notices"]["late_bid"].take();
     room.act("open");
-    room.online(1, 1, 10_000);
+    room.bid_online(1, 1, 10_000);
     room.act("sell");
     for (who, minor) in [(1, 11_000), (2, 10_000)] {
-        assert_eq!(room.online(who, 1, minor), "not_open");
+        assert_eq!(room.bid_online(who, 1, minor), "not_open");
         assert_eq!(late_bid(&mut room), Value::Null, "the leader's, or too low");
     }
-    room.online(2, 1, 11_000);
-    room.online(3, 1, 11_000);
+    room.bid_online(2, 1, 11_000);
+    room.bid_online(3, 1, 11_000);
     let late = late_bid(&mut room);
     assert_eq!(
         (&late["paddle"], &late["amount"]),
@@ -68,7 +64,7 @@ fn the_clerk_sees_the_first_valid_bid_that_fell_with_the_hammer() {
     );
     room.act("reopen");
     assert_eq!(late_bid(&mut room), Value::Null);
-    assert_eq!(room.online(2, 1, 11_000), "accepted");
+    assert_eq!(room.bid_online(2, 1, 11_000), "accepted");
 }
 
 #[test]
@@ -77,18 +73,18 @@ fn a_bid_that_fell_with_the_hammer_is_shown_until_the_next_hammer() {
     let late_lot = |room: &mut Room| room.ring(1)["notices"]["late_bid"]["lot"].take();
     room.sell_next_to(1);
     room.act("open");
-    assert_eq!(room.online(2, 1, 11_000), "not_open");
+    assert_eq!(room.bid_online(2, 1, 11_000), "not_open");
     room.act("fair_warning");
     assert_eq!(late_lot(&mut room), 1);
     room.act("pass");
-    room.online(2, 1, 11_000);
+    room.bid_online(2, 1, 11_000);
     assert_eq!(late_lot(&mut room), Value::Null);
 }
 
 #[test]
 fn a_bidder_learns_how_far_their_lot_is_and_a_break_does_not_count_towards_the_pace() {
     let mut room = sale_of(6);
-    room.maximum(2, 6, 20_000);
+    room.bid_maximum(2, 6, 20_000);
     for took_ms in [20_000, 3_600_000, 0] {
         room.act("open");
         room.act("pass");

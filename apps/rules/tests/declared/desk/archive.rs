@@ -17,7 +17,8 @@ use uuid::Uuid;
 
 use super::refunds_and_webhooks::refund_of;
 use super::requests::{
-    at_desk, current_request, file, own, requests, set_staff, set_status, shown, staffed,
+    at_desk, current_request, file, get_request, own_requests, requests, set_staff, set_status,
+    staffed,
 };
 use crate::archive::{archive, bring_back, now, pass_time, query_partition, to_reload};
 use crate::test_grid::{TestGrid, user};
@@ -32,13 +33,13 @@ fn archive_block(grid: &mut TestGrid, block: u32) -> (Away, Vec<u8>) {
     archive(grid, pack_id::of_part(DESK_ID, block))
 }
 
-fn closed(grid: &mut TestGrid, client: UserId, text: &str) -> Uuid {
+fn file_and_close(grid: &mut TestGrid, client: UserId, text: &str) -> Uuid {
     let request_id = file(grid, client, text);
     set_status(grid, LEAD, request_id, RequestStatus::Closed).expect("by the lead");
     request_id
 }
 
-fn of_desk(answer: Answer) -> desk::Answer {
+fn desk_answer(answer: Answer) -> desk::Answer {
     match answer {
         Answer::Domain(Named(domains::Answer::Desk(answer))) => answer,
         other => panic!("{other:?}"),
@@ -46,7 +47,12 @@ fn of_desk(answer: Answer) -> desk::Answer {
 }
 
 /// Answers a query as a gateway and a pump do together.
-fn ask(grid: &mut TestGrid, packs: &Packs, caller: UserId, request: StaffQuery) -> desk::Answer {
+fn run_query(
+    grid: &mut TestGrid,
+    packs: &Packs,
+    caller: UserId,
+    request: StaffQuery,
+) -> desk::Answer {
     let wrapped = |query: desk::Query| Query::Domain(Named(query.into()));
     let query = wrapped(desk::Query::Staffed {
         asked: request,
@@ -54,20 +60,21 @@ fn ask(grid: &mut TestGrid, packs: &Packs, caller: UserId, request: StaffQuery) 
     });
     let pack = match query_partition(grid, DESK_ID, &query) {
         Answer::Away(pack) => pack.entity,
-        answer => return of_desk(answer),
+        answer => return desk_answer(answer),
     };
     let for_excerpt = wrapped(desk::Query::Excerpt {
         desk_id: DESK_ID,
         asked: Some((request, caller)),
     });
-    let desk::Answer::Excerpt(bytes) = of_desk(query_partition(grid, DESK_ID, &for_excerpt)) else {
+    let desk::Answer::Excerpt(bytes) = desk_answer(query_partition(grid, DESK_ID, &for_excerpt))
+    else {
         panic!("no excerpt");
     };
     let mut excerpt = DeskExcerpt::decode(&bytes).expect("as encoded");
     if let StaffQuery::Request(_) = request {
         let mut unpacked = Unpacked::new(pack, &packs[&pack]).expect("as packed");
         unpacked.configure(excerpt);
-        return of_desk(unpacked.query(&query));
+        return desk_answer(unpacked.query(&query));
     }
     while let Some(Away { entity, .. }) = excerpt.next_pack() {
         if let Listed::Requests(lines) = Unpacked::describe(entity, &packs[&entity])
@@ -89,7 +96,7 @@ fn pages_and_statistics_are_the_same_whichever_blocks_are_archived() {
         let (client, text) = (user((number % 7).into()), number.to_string());
         match number % 10 {
             0 => file(&mut grid, client, &text),
-            _ => closed(&mut grid, client, &text),
+            _ => file_and_close(&mut grid, client, &text),
         };
     }
     let mut queries = vec![StaffQuery::Figures(FiguresQuery {
@@ -115,7 +122,7 @@ fn pages_and_statistics_are_the_same_whichever_blocks_are_archived() {
     let answers = |grid: &mut TestGrid, packs: &Packs| -> Vec<_> {
         queries
             .iter()
-            .map(|request| ask(grid, packs, LEAD, *request))
+            .map(|request| run_query(grid, packs, LEAD, *request))
             .collect()
     };
     let mut packs = Packs::new();
@@ -126,7 +133,7 @@ fn pages_and_statistics_are_the_same_whichever_blocks_are_archived() {
         assert!(answers(&mut grid, &packs) == before, "after block {block}");
     }
     assert_eq!(
-        ask(&mut grid, &packs, user(3), queries[1]),
+        run_query(&mut grid, &packs, user(3), queries[1]),
         desk::Answer::Forbidden {}
     );
     let usage = grid.query(LEAD, desk::Query::Usage { desk_id: DESK_ID }.into());
@@ -142,11 +149,14 @@ fn pages_and_statistics_are_the_same_whichever_blocks_are_archived() {
 #[test]
 fn the_client_and_the_current_staff_read_an_archived_request() {
     let (mut grid, successor) = (staffed(&[LEAD]), user(60));
-    let request_id = closed(&mut grid, user(1), "Where are my seats?");
-    let (copies, before) = (own(&mut grid, user(1)), shown(&mut grid, LEAD, request_id));
+    let request_id = file_and_close(&mut grid, user(1), "Where are my seats?");
+    let (copies, before) = (
+        own_requests(&mut grid, user(1)),
+        get_request(&mut grid, LEAD, request_id),
+    );
     let archived = archive_block(&mut grid, 0);
     assert_eq!(
-        (own(&mut grid, user(1)), requests(&mut grid)),
+        (own_requests(&mut grid, user(1)), requests(&mut grid)),
         (vec![], vec![])
     );
     let people = Unpacked::describe(archived.0.entity, &archived.1)
@@ -161,18 +171,19 @@ fn the_client_and_the_current_staff_read_an_archived_request() {
         request_id,
         after: None,
     });
-    let mut read = |caller| ask(&mut grid, &packs, caller, request);
+    let mut read = |caller| run_query(&mut grid, &packs, caller, request);
     assert_eq!(read(successor), desk::Answer::Request(before.map(Box::new)));
     assert_eq!(read(LEAD), desk::Answer::Request(None));
     assert_ne!(read(user(1)), desk::Answer::Request(None));
     bring_back(&mut grid, &archived);
-    assert_eq!(own(&mut grid, user(1)), copies);
+    assert_eq!(own_requests(&mut grid, user(1)), copies);
 }
 
 #[test]
 fn erasure_and_retention_delete_archived_texts() {
     let mut grid = staffed(&[LEAD]);
-    let ids = [1, 2].map(|client| closed(&mut grid, user(client), "My address is 1 High Street"));
+    let ids =
+        [1, 2].map(|client| file_and_close(&mut grid, user(client), "My address is 1 High Street"));
     let archived = archive_block(&mut grid, 0);
     let erase = |grid: &mut TestGrid, client| {
         grid.order(user(client), ForgetPerson::default().into())
@@ -185,7 +196,7 @@ fn erasure_and_retention_delete_archived_texts() {
     let later = file(&mut grid, user(1), "I am back");
     bring_back(&mut grid, &archived);
     let texts = |grid: &mut TestGrid| {
-        [ids[0], ids[1], later].map(|id| shown(grid, LEAD, id).expect("filed").messages.len())
+        [ids[0], ids[1], later].map(|id| get_request(grid, LEAD, id).expect("filed").messages.len())
     };
     assert_eq!(texts(&mut grid), [0, 1, 1]);
 
@@ -202,7 +213,7 @@ fn a_failed_refund_reopens_an_archived_request() {
     let mut grid = selling(4);
     set_staff(&mut grid, &[LEAD]);
     let order = buy(&mut grid, user(1), &[1]);
-    let request_id = closed(&mut grid, user(1), "I was ill");
+    let request_id = file_and_close(&mut grid, user(1), "I was ill");
     at_desk(&mut grid, LEAD, refund_of(request_id, &order)).expect("by the lead");
     grid.settle();
     let archived = archive_block(&mut grid, 0);
@@ -210,5 +221,8 @@ fn a_failed_refund_reopens_an_archived_request() {
     pass_time(&mut grid);
     assert_eq!(to_reload(&grid), [archived.0]);
     bring_back(&mut grid, &archived);
-    assert_eq!(own(&mut grid, user(1))[0].status, RequestStatus::Open);
+    assert_eq!(
+        own_requests(&mut grid, user(1))[0].status,
+        RequestStatus::Open
+    );
 }

@@ -16,15 +16,15 @@ use crate::test_grid::{TestGrid, restored, user};
 
 const ANSWER_TIMEOUT_MS: u64 = 15 * MINUTE_MS;
 const PRESENT_MS: u64 = 600_000;
-/// Some of them answer, some ask, some do both.
+/// All users file requests. Those from `FIRST_OF_STAFF` on are also agents.
 const PEOPLE: u128 = 8;
 const FIRST_OF_STAFF: u128 = 3;
 
 #[derive(Clone, Copy, Debug)]
 enum Step {
     File(u128, bool),
-    Come(u128),
-    Go(u128),
+    Arrive(u128),
+    Leave(u128),
     Answer(u128, usize),
     Write(usize),
     Solve(usize),
@@ -34,16 +34,16 @@ enum Step {
 }
 
 fn steps() -> impl Strategy<Value = Vec<Step>> {
-    let which = || 0..20_usize;
+    let pick = || 0..20_usize;
     let staff = || FIRST_OF_STAFF..PEOPLE;
     let step = prop_oneof![
-        8 => (0..PEOPLE, any::<bool>()).prop_map(|(who, weighs)| Step::File(who, weighs)),
-        5 => staff().prop_map(Step::Come),
-        2 => staff().prop_map(Step::Go),
-        4 => (staff(), which()).prop_map(|(who, which)| Step::Answer(who, which)),
-        3 => which().prop_map(Step::Write),
-        3 => which().prop_map(Step::Solve),
-        1 => (staff(), which()).prop_map(|(who, which)| Step::Take(who, which)),
+        8 => (0..PEOPLE, any::<bool>()).prop_map(|(who, is_heavy)| Step::File(who, is_heavy)),
+        5 => staff().prop_map(Step::Arrive),
+        2 => staff().prop_map(Step::Leave),
+        4 => (staff(), pick()).prop_map(|(who, pick)| Step::Answer(who, pick)),
+        3 => pick().prop_map(Step::Write),
+        3 => pick().prop_map(Step::Solve),
+        1 => (staff(), pick()).prop_map(|(who, pick)| Step::Take(who, pick)),
         2 => (1..12 * MINUTE_MS).prop_map(Step::Wait),
         1 => Just(Step::Restart),
     ];
@@ -56,95 +56,94 @@ struct ModelRequest {
     weight: u32,
     is_open: bool,
     assignee: OptionalUser,
-    /// Whether they have answered, or were chosen by hand.
-    is_begun: bool,
-    is_chosen: bool,
-    given_at: u64,
+    has_replied: bool,
+    is_manual: bool,
+    assigned_at: u64,
     waits_since: Option<u64>,
 }
 
 type OptionalUser = Option<UserId>;
 
-/// The rule by hand.
+/// A naive implementation of the assignment rules.
 #[derive(Debug, Default)]
 struct Model {
     requests: Vec<ModelRequest>,
-    /// Until when they are there, and which giving was their last.
+    /// For each agent: when their presence expires, and the sequence number of their latest assignment.
     staff: BTreeMap<UserId, (Option<u64>, u64)>,
-    given: u64,
+    assignments: u64,
     round_at: Option<u64>,
 }
 
 impl Model {
-    fn is_here(&self, who: OptionalUser) -> bool {
+    fn is_present(&self, who: OptionalUser) -> bool {
         who.is_some_and(|who| self.staff[&who].0.is_some())
     }
 
-    fn here(&self) -> Vec<UserId> {
+    fn present_agents(&self) -> Vec<UserId> {
         let staff = self.staff.keys().copied();
-        staff.filter(|who| self.is_here(Some(*who))).collect()
+        staff.filter(|who| self.is_present(Some(*who))).collect()
     }
 
     fn load(&self, who: UserId) -> u32 {
-        let open = self.requests.iter().filter(|modelled| modelled.is_open);
-        let theirs = open.filter(|modelled| modelled.assignee == Some(who));
-        theirs.map(|modelled| modelled.weight).sum()
+        let open = self.requests.iter().filter(|request| request.is_open);
+        let theirs = open.filter(|request| request.assignee == Some(who));
+        theirs.map(|request| request.weight).sum()
     }
 
-    fn least_loaded(&self, but_not: &[OptionalUser]) -> OptionalUser {
-        let here = self.here().into_iter();
-        let may = here.filter(|who| !but_not.contains(&Some(*who)));
-        may.min_by_key(|who| (self.load(*who), self.staff[who].1, *who))
+    fn least_loaded(&self, excluded: &[OptionalUser]) -> OptionalUser {
+        let present_agents = self.present_agents().into_iter();
+        let eligible = present_agents.filter(|who| !excluded.contains(&Some(*who)));
+        eligible.min_by_key(|who| (self.load(*who), self.staff[who].1, *who))
     }
 
-    fn give(&mut self, place: usize, to: UserId, now: u64, is_chosen: bool) {
-        self.given += 1;
+    fn assign(&mut self, index: usize, to: UserId, now: u64, is_manual: bool) {
+        self.assignments += 1;
         self.staff
             .get_mut(&to)
             .expect("the agent is on the staff")
-            .1 = self.given;
-        let modelled = &mut self.requests[place];
-        (modelled.assignee, modelled.given_at) = (Some(to), now);
-        (modelled.is_begun, modelled.is_chosen) = (false, is_chosen);
+            .1 = self.assignments;
+        let request = &mut self.requests[index];
+        (request.assignee, request.assigned_at) = (Some(to), now);
+        (request.has_replied, request.is_manual) = (false, is_manual);
     }
 
-    fn place(&mut self, place: usize, now: u64) {
-        let modelled = &self.requests[place];
-        if modelled.is_open
-            && !self.is_here(modelled.assignee)
-            && let Some(to) = self.least_loaded(&[modelled.client])
+    fn ensure_assigned(&mut self, index: usize, now: u64) {
+        let request = &self.requests[index];
+        if request.is_open
+            && !self.is_present(request.assignee)
+            && let Some(to) = self.least_loaded(&[request.client])
         {
-            self.give(place, to, now, false);
+            self.assign(index, to, now, false);
         }
     }
 
     /// A request that may go from the most loaded to the least.
-    fn move_(&self) -> Option<(usize, UserId)> {
+    fn next_move(&self) -> Option<(usize, UserId)> {
         let to = self.least_loaded(&[])?;
         let mut best = None;
-        for from in self.here() {
-            let may = |modelled: &&(usize, &ModelRequest)| {
-                let (_, modelled) = modelled;
-                let is_free = modelled.is_open && !modelled.is_begun && !modelled.is_chosen;
-                is_free && modelled.assignee == Some(from) && modelled.client != Some(to)
+        for from in self.present_agents() {
+            let eligible = |request: &&(usize, &ModelRequest)| {
+                let (_, request) = request;
+                let is_free = request.is_open && !request.has_replied && !request.is_manual;
+                is_free && request.assignee == Some(from) && request.client != Some(to)
             };
             let requests = self.requests.iter().enumerate();
             let requests: Vec<_> = requests.collect();
-            let lightest = requests.iter().filter(may);
+            let lightest = requests.iter().filter(eligible);
             let lightest =
-                lightest.min_by_key(|(place, modelled)| (modelled.weight, usize::MAX - place));
+                lightest.min_by_key(|(index, request)| (request.weight, usize::MAX - index));
             let load = self.load(from);
-            if let Some((place, modelled)) = lightest
-                && load > self.load(to) + modelled.weight
+            if let Some((index, request)) = lightest
+                && load > self.load(to) + request.weight
                 && best.is_none_or(|(most, _)| load > most)
             {
-                best = Some((load, *place));
+                best = Some((load, *index));
             }
         }
-        best.map(|(_, place)| (place, to))
+        best.map(|(_, index)| (index, to))
     }
 
-    /// Everything that is due at a time, one after another.
+    /// Fires all deadlines that are due, in order.
     fn tick(&mut self, now: u64) {
         loop {
             let away = self
@@ -152,15 +151,20 @@ impl Model {
                 .iter()
                 .filter_map(|(who, (until, _))| Some(((*until)?, *who)));
             let away = away.min().filter(|(at, _)| *at <= now);
-            let has_others = self.here().len() > 1;
-            let sits = |(place, modelled): (usize, &ModelRequest)| {
-                let waits = modelled
+            let has_others = self.present_agents().len() > 1;
+            let reply_deadline = |(index, request): (usize, &ModelRequest)| {
+                let waits = request
                     .waits_since
-                    .filter(|_| modelled.is_open && !modelled.is_begun)?;
-                modelled.assignee?;
-                Some((waits.max(modelled.given_at) + ANSWER_TIMEOUT_MS, place))
+                    .filter(|_| request.is_open && !request.has_replied)?;
+                request.assignee?;
+                Some((waits.max(request.assigned_at) + ANSWER_TIMEOUT_MS, index))
             };
-            let late = self.requests.iter().enumerate().filter_map(sits).min();
+            let late = self
+                .requests
+                .iter()
+                .enumerate()
+                .filter_map(reply_deadline)
+                .min();
             let late = late.filter(|(at, _)| *at <= now && has_others);
             let round = self.round_at.filter(|at| *at <= now);
             let first = [away.map(|(at, _)| at), late.map(|(at, _)| at), round];
@@ -173,19 +177,19 @@ impl Model {
                     .expect("the agent is on the staff")
                     .0 = None;
                 self.round_at = Some(now);
-            } else if let Some((_, place)) = late.filter(|(at, _)| *at == first) {
-                let modelled = &self.requests[place];
-                match self.least_loaded(&[modelled.client, modelled.assignee]) {
-                    Some(to) => self.give(place, to, now, false),
-                    None => self.requests[place].given_at = now,
+            } else if let Some((_, index)) = late.filter(|(at, _)| *at == first) {
+                let request = &self.requests[index];
+                match self.least_loaded(&[request.client, request.assignee]) {
+                    Some(to) => self.assign(index, to, now, false),
+                    None => self.requests[index].assigned_at = now,
                 }
             } else {
                 self.round_at = None;
-                for place in 0..self.requests.len() {
-                    self.place(place, now);
+                for index in 0..self.requests.len() {
+                    self.ensure_assigned(index, now);
                 }
-                while let Some((place, to)) = self.move_() {
-                    self.give(place, to, now, false);
+                while let Some((index, to)) = self.next_move() {
+                    self.assign(index, to, now, false);
                 }
             }
         }
@@ -193,10 +197,10 @@ impl Model {
 }
 
 /// The assignee of each open request, from the replicated state.
-fn held(grid: &mut TestGrid) -> Vec<OptionalUser> {
+fn assignees(grid: &mut TestGrid) -> Vec<OptionalUser> {
     let requests = requests(grid).into_iter();
-    let of = requests.map(|request| request.assigned_to.filter(|_| request.status.is_open()));
-    of.collect()
+    let users = requests.map(|request| request.assigned_to.filter(|_| request.status.is_open()));
+    users.collect()
 }
 
 fn present(for_s: u32) -> BePresent {
@@ -221,34 +225,34 @@ proptest! {
         model.staff.extend(staff.iter().map(|who| (*who, (None, 0))));
         let mut ids: Vec<Uuid> = Vec::new();
         for (number, step) in steps.into_iter().enumerate() {
-            // The entry comes a millisecond later, and what is due goes first.
+            // The entry comes a millisecond later, and due deadlines fire before it.
             let now = grid.now + 1;
-            let nth = |which: usize| (!ids.is_empty()).then(|| which % ids.len());
+            let nth = |pick: usize| (!ids.is_empty()).then(|| pick % ids.len());
             let text = format!("{number}");
             match step {
-                Step::File(who, weighs) => {
+                Step::File(who, is_heavy) => {
                     model.tick(now);
-                    let about = weighs.then_some(app_rules::desk::About {
+                    let about = is_heavy.then_some(app_rules::desk::About {
                         kind: app_rules::desk::AboutKind::Payment,
                         id: Uuid::nil(),
                         event_id: None,
                     });
-                    let order = FileRequest { about, ..new_request(&text) };
-                    let filed = at_desk(&mut grid, user(who), order);
+                    let command = FileRequest { about, ..new_request(&text) };
+                    let filed = at_desk(&mut grid, user(who), command);
                     let Ok(app_rules::desk::Done::Own(own)) = filed else {
                         panic!("{filed:?}");
                     };
                     ids.push(own.request_id);
                     model.requests.push(ModelRequest {
                         client: Some(user(who)),
-                        weight: if weighs { 3 } else { 1 },
+                        weight: if is_heavy { 3 } else { 1 },
                         is_open: true,
                         waits_since: Some(now),
                         ..ModelRequest::default()
                     });
-                    model.place(ids.len() - 1, now);
+                    model.ensure_assigned(ids.len() - 1, now);
                 }
-                Step::Come(who) => {
+                Step::Arrive(who) => {
                     model.tick(now);
                     at_desk(&mut grid, user(who), present(600)).expect("the caller is on the staff");
                     let until = &mut model.staff.get_mut(&user(who)).expect("the caller is on the staff").0;
@@ -256,67 +260,67 @@ proptest! {
                         model.round_at = Some(now);
                     }
                 }
-                Step::Go(who) => {
+                Step::Leave(who) => {
                     model.tick(now);
                     at_desk(&mut grid, user(who), present(0)).expect("the caller is on the staff");
                     if model.staff.get_mut(&user(who)).expect("the caller is on the staff").0.take().is_some() {
                         model.round_at = Some(now);
                     }
                 }
-                Step::Answer(who, which) => if let Some(place) = nth(which) {
+                Step::Answer(who, pick) => if let Some(index) = nth(pick) {
                     model.tick(now);
                     let who = user(who);
-                    let done = write(&mut grid, who, ids[place], &text);
-                    if model.requests[place].client == Some(who) {
-                        // Then they have only asked again.
-                        let modelled = &mut model.requests[place];
-                        modelled.is_open = true;
-                        modelled.waits_since.get_or_insert(now);
-                        model.place(place, now);
+                    let done = write(&mut grid, who, ids[index], &text);
+                    if model.requests[index].client == Some(who) {
+                        // In their own request, an agent writes as the client.
+                        let request = &mut model.requests[index];
+                        request.is_open = true;
+                        request.waits_since.get_or_insert(now);
+                        model.ensure_assigned(index, now);
                         continue;
                     }
                     done.expect("the caller is on the staff");
-                    let modelled = &mut model.requests[place];
-                    modelled.waits_since = None;
-                    if modelled.is_open {
-                        let (is_assignee, is_begun) = (modelled.assignee == Some(who), modelled.is_begun);
-                        if !is_assignee && !is_begun && model.is_here(Some(who)) {
-                            model.give(place, who, now, true);
+                    let request = &mut model.requests[index];
+                    request.waits_since = None;
+                    if request.is_open {
+                        let (is_assignee, has_replied) = (request.assignee == Some(who), request.has_replied);
+                        if !is_assignee && !has_replied && model.is_present(Some(who)) {
+                            model.assign(index, who, now, true);
                         }
-                        let modelled = &mut model.requests[place];
-                        modelled.is_begun |= modelled.assignee == Some(who);
-                        model.place(place, now);
+                        let request = &mut model.requests[index];
+                        request.has_replied |= request.assignee == Some(who);
+                        model.ensure_assigned(index, now);
                     }
                 },
-                Step::Write(which) => if let Some(place) = nth(which) {
+                Step::Write(pick) => if let Some(index) = nth(pick) {
                     model.tick(now);
-                    let modelled = &mut model.requests[place];
-                    let client = modelled.client.expect("a request has a client");
-                    write(&mut grid, client, ids[place], &text).expect("their own");
-                    modelled.is_open = true;
-                    modelled.waits_since.get_or_insert(now);
-                    model.place(place, now);
+                    let request = &mut model.requests[index];
+                    let client = request.client.expect("a request has a client");
+                    write(&mut grid, client, ids[index], &text).expect("their own");
+                    request.is_open = true;
+                    request.waits_since.get_or_insert(now);
+                    model.ensure_assigned(index, now);
                 },
-                Step::Solve(which) => if let Some(place) = nth(which) {
+                Step::Solve(pick) => if let Some(index) = nth(pick) {
                     model.tick(now);
                     let lead = user(FIRST_OF_STAFF);
-                    let is_own = model.requests[place].client == Some(lead);
-                    let solved = set_status(&mut grid, lead, ids[place], RequestStatus::Solved);
+                    let is_own = model.requests[index].client == Some(lead);
+                    let solved = set_status(&mut grid, lead, ids[index], RequestStatus::Solved);
                     if !is_own {
                         solved.expect("the caller is on the staff");
-                        let modelled = &mut model.requests[place];
-                        (modelled.is_open, modelled.waits_since) = (false, None);
+                        let request = &mut model.requests[index];
+                        (request.is_open, request.waits_since) = (false, None);
                     }
                 },
-                Step::Take(who, which) => if let Some(place) = nth(which) {
+                Step::Take(who, pick) => if let Some(index) = nth(pick) {
                     model.tick(now);
-                    let assign = Assign { desk_id: None, request_id: ids[place], to: None };
+                    let assign = Assign { desk_id: None, request_id: ids[index], to: None };
                     if at_desk(&mut grid, user(who), assign).is_ok() {
-                        let modelled = &model.requests[place];
-                        prop_assert!(modelled.is_open && modelled.client != Some(user(who)));
-                        let is_taken = modelled.is_begun || modelled.is_chosen;
-                        if modelled.assignee != Some(user(who)) || !is_taken {
-                            model.give(place, user(who), now, true);
+                        let request = &model.requests[index];
+                        prop_assert!(request.is_open && request.client != Some(user(who)));
+                        let is_taken = request.has_replied || request.is_manual;
+                        if request.assignee != Some(user(who)) || !is_taken {
+                            model.assign(index, user(who), now, true);
                         }
                     }
                 },
@@ -331,26 +335,26 @@ proptest! {
                     *state = restored(state);
                 }
             }
-            let is_evened = model.round_at.is_some();
+            let is_rebalanced = model.round_at.is_some();
             let partition = grid.layout.partition_of(DESK_ID);
-            while is_evened
+            while is_rebalanced
                 && let Some(due) = grid.state(partition).next_deadline()
                 && due.as_millis() <= grid.now
             {
                 grid.apply(partition, None, vec![]);
                 model.tick(grid.now);
             }
-            let of_model = model.requests.iter();
-            let of_model: Vec<_> = of_model.map(|modelled| modelled.assignee.filter(|_| modelled.is_open)).collect();
-            prop_assert_eq!(held(&mut grid), of_model, "after {:?}", step);
-            if is_evened {
-                prop_assert_eq!(model.move_(), None, "the loads are no more than one request apart");
+            let expected = model.requests.iter();
+            let expected: Vec<_> = expected.map(|request| request.assignee.filter(|_| request.is_open)).collect();
+            prop_assert_eq!(assignees(&mut grid), expected, "after {:?}", step);
+            if is_rebalanced {
+                prop_assert_eq!(model.next_move(), None, "the loads are no more than one request apart");
             }
         }
     }
 }
 
-/// Ten thousand open requests, and fifty people who come and go: every entry does a bounded part of the work.
+/// Ten thousand open requests, and fifty agents who arrive and leave: every entry does a bounded part of the work.
 #[test]
 fn a_full_desk_is_reassigned_in_batches() {
     const CLIENTS: u128 = 250;
@@ -382,7 +386,7 @@ fn a_full_desk_is_reassigned_in_batches() {
     };
     let loads = |grid: &mut TestGrid| {
         let mut loads: BTreeMap<OptionalUser, u128> = BTreeMap::new();
-        for who in held(grid) {
+        for who in assignees(grid) {
             *loads.entry(who).or_default() += 1;
         }
         loads

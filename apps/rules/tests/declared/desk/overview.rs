@@ -7,7 +7,8 @@ use app_rules::desk::{
 use app_rules::domains::{self, DomainQuery};
 
 use crate::desk::requests::{
-    MINUTE_MS, at_desk, come, current_request, file, rounds, set_status, shown, staffed, write,
+    MINUTE_MS, at_desk, come, current_request, file, fire_due, get_request, set_status, staffed,
+    write,
 };
 use crate::test_grid::{TestGrid, user};
 
@@ -45,7 +46,7 @@ fn leads_find_every_request_but_their_own() {
         })
         .collect();
     file(&mut grid, eve, "My own seats");
-    set_status(&mut grid, zoe, ids[4], RequestStatus::Solved).expect("hers");
+    set_status(&mut grid, zoe, ids[4], RequestStatus::Solved).expect("as assignee");
 
     let all = RequestsQuery::default();
     let (first, next) = listed(&mut grid, eve, all);
@@ -99,17 +100,19 @@ fn statistics_count_a_request_on_the_day_it_was_filed() {
         let id = file(&mut grid, ann, &format!("Question {seconds}"));
         let filed_at = grid.now;
         grid.now += seconds * 1_000;
-        write(&mut grid, zoe, id, "An answer").expect("hers");
+        write(&mut grid, zoe, id, "An answer").expect("as assignee");
         if seconds > 8 {
             grid.now = filed_at + MINUTE_MS;
-            set_status(&mut grid, zoe, id, RequestStatus::Solved).expect("hers");
+            set_status(&mut grid, zoe, id, RequestStatus::Solved).expect("as assignee");
         }
-        let messages = shown(&mut grid, ann, id).expect("her own").messages;
-        assert_eq!(messages[1].name.as_deref(), Some("Zoe"), "clients may know");
+        let messages = get_request(&mut grid, ann, id)
+            .expect("as its client")
+            .messages;
+        assert_eq!(messages[1].name.as_deref(), Some("Zoe"), "shown to clients");
     }
     let today = yesterday + DAY_MS;
     grid.now = today + 1;
-    rounds(&mut grid);
+    fire_due(&mut grid);
     let late = file(&mut grid, ann, "Today's question");
     assert_eq!(current_request(&mut grid, late).answered_at, None);
 
@@ -132,20 +135,20 @@ fn statistics_count_a_request_on_the_day_it_was_filed() {
     assert_eq!(counts[..12], [(0, 0, 0); 12]);
     assert_eq!(counts[12..], [(10, 10, 2), (1, 0, 0)]);
     assert_eq!(days[12].from.0.as_millis(), yesterday);
-    let within = Some(Times { p50: 5, p90: 9 });
-    assert_eq!(days[12].first_answer_s, within);
+    let expected = Some(Times { p50: 5, p90: 9 });
+    assert_eq!(days[12].first_answer_s, expected);
     assert_eq!(days[12].solution_s, Some(Times { p50: 60, p90: 60 }));
     assert_eq!(days[13].first_answer_s, None);
-    let hers = staff
+    let zoes = staff
         .iter()
         .find(|one| one.user == zoe)
         .expect("she answered");
-    assert_eq!((hers.answered, hers.solved), (10, 2));
+    assert_eq!((zoes.answered, zoes.solved), (10, 2));
     assert_eq!(
-        (hers.name.as_deref(), hers.first_answer_s),
-        (Some("Zoe"), within)
+        (zoes.name.as_deref(), zoes.first_answer_s),
+        (Some("Zoe"), expected)
     );
-    // Two weeks later nothing of it counts.
+    // Two weeks later these requests no longer count.
     let later = figures(&mut grid, today + 14 * DAY_MS);
     assert!(later.days.iter().all(|day| day.filed == 0) && later.staff.is_empty());
 }

@@ -11,14 +11,14 @@ use app_rules::ticketing::order::{Order, RefundDetail, RefundStage, RetryRefunds
 use uuid::Uuid;
 
 use crate::desk::requests::{
-    at_desk, come, current_request, file, finish, manager, own, set_staff, set_status, shown,
-    staffed,
+    at_desk, come, current_request, file, finish_job, get_request, manager, own_requests,
+    set_staff, set_status, staffed,
 };
 use crate::test_grid::{TestGrid, restored, user};
 use crate::ticketing::orders::{EVENT, PRICE, buy, host, selling};
 
 /// A grid with an event on sale and an agent at its desk.
-fn selling_and_answering(eve: app_rules::UserId) -> TestGrid {
+fn grid_with_agent(eve: app_rules::UserId) -> TestGrid {
     let mut grid = selling(4);
     set_staff(&mut grid, &[eve]);
     come(&mut grid, eve);
@@ -38,15 +38,15 @@ pub(crate) fn refund_of(request_id: Uuid, order: &Order) -> RefundRequest {
 }
 
 /// Finishes the event's oldest outbox job, and delivers the resulting messages.
-fn provide(grid: &mut TestGrid, result: &TaskResult) {
+fn finish_refund_job(grid: &mut TestGrid, result: &TaskResult) {
     grid.provide_for(EVENT.0, result);
     grid.settle();
 }
 
 /// The newest note of a request.
 fn last_note(grid: &mut TestGrid, request_id: Uuid) -> String {
-    let seen = shown(grid, user(50), request_id).expect("the caller is on the staff");
-    let mut notes = seen.messages.into_iter();
+    let view = get_request(grid, user(50), request_id).expect("the caller is on the staff");
+    let mut notes = view.messages.into_iter();
     let last = notes.rfind(|message| message.from == desk::ChatSide::Note);
     last.map(|message| message.text).unwrap_or_default()
 }
@@ -54,34 +54,37 @@ fn last_note(grid: &mut TestGrid, request_id: Uuid) -> String {
 #[test]
 fn a_request_is_solved_once_its_money_is_on_its_way() {
     let (ann, eve) = (user(1), user(50));
-    let mut grid = selling_and_answering(eve);
+    let mut grid = grid_with_agent(eve);
     let order = buy(&mut grid, ann, &[1, 2]);
     let id = file(&mut grid, ann, "I am ill");
-    let mut wanted = refund_of(id, &order);
+    let mut command = refund_of(id, &order);
     // Named by a ticket: its order is found.
-    wanted.order_id = None;
-    let nothing = at_desk(&mut grid, eve, wanted.clone());
-    assert!(matches!(nothing, Err(Rejection::Invalid(_))), "{nothing:?}");
-    wanted.tickets = Some(vec![order.tickets[0].ticket_id]);
-    let hers = at_desk(&mut grid, ann, wanted.clone());
+    command.order_id = None;
+    let invalid = at_desk(&mut grid, eve, command.clone());
+    assert!(matches!(invalid, Err(Rejection::Invalid(_))), "{invalid:?}");
+    command.tickets = Some(vec![order.tickets[0].ticket_id]);
+    let hers = at_desk(&mut grid, ann, command.clone());
     assert_eq!(hers, Err(Rejection::NotStaff {}));
-    at_desk(&mut grid, eve, wanted).expect("the caller is on the staff");
+    at_desk(&mut grid, eve, command).expect("the caller is on the staff");
     grid.settle();
     let request = current_request(&mut grid, id);
-    assert_eq!(request.status, RequestStatus::New, "nothing has gone yet");
+    assert_eq!(request.status, RequestStatus::New, "no refund was sent yet");
     assert_eq!(request.refunds[0].money.minor, PRICE);
 
-    provide(&mut grid, &TaskResult::Paid);
+    finish_refund_job(&mut grid, &TaskResult::Paid);
     let request = current_request(&mut grid, id);
     assert_eq!(request.status, RequestStatus::Solved);
     assert_eq!(request.refunds[0].stage, RefundStage::Sent);
-    assert_eq!(own(&mut grid, ann)[0].status, RequestStatus::Solved);
+    assert_eq!(
+        own_requests(&mut grid, ann)[0].status,
+        RequestStatus::Solved
+    );
     let stored = crate::ticketing::orders::current_order(&mut grid, order.order_id);
     assert_eq!(stored.tickets, order.tickets[1..]);
 
     // The bank sends it back days later.
     let refund = &stored.refunds[0];
-    let came_back = SentBack {
+    let bounced = SentBack {
         reference: "re-1".to_owned(),
         refund_id: Some(refund.refund_id),
         money: refund.money,
@@ -92,43 +95,43 @@ fn a_request_is_solved_once_its_money_is_on_its_way() {
         order_id: order.order_id,
     };
     grid.order(host(), refresh.into()).expect("the host");
-    let gone = Gone {
-        refunds: vec![came_back],
+    let report = Gone {
+        refunds: vec![bounced],
         disputes: vec![],
     };
-    provide(&mut grid, &TaskResult::Reviewed(gone));
+    finish_refund_job(&mut grid, &TaskResult::Reviewed(report));
     let request = current_request(&mut grid, id);
     assert_eq!(request.status, RequestStatus::Open);
     assert_eq!(request.refunds[0].detail, Some(RefundDetail::CameBack));
     assert!(last_note(&mut grid, id).contains("the buyer's bank sent it back"));
-    let seen = shown(&mut grid, ann, id).expect("her own");
-    assert_eq!(seen.messages.len(), 1, "the note is the desk's");
+    let view = get_request(&mut grid, ann, id).expect("as its client");
+    assert_eq!(view.messages.len(), 1, "the note is internal");
 
-    let again = RetryRefunds {
+    let retry = RetryRefunds {
         event_id: EVENT,
         order_id: order.order_id,
     };
-    grid.order(host(), again.into()).expect("the host");
-    provide(&mut grid, &TaskResult::Paid);
+    grid.order(host(), retry.into()).expect("the host");
+    finish_refund_job(&mut grid, &TaskResult::Paid);
     assert_eq!(current_request(&mut grid, id).status, RequestStatus::Solved);
 }
 
 #[test]
 fn a_refund_that_fails_leaves_the_request_open_and_says_why() {
     let (ann, ben, eve) = (user(1), user(2), user(50));
-    let mut grid = selling_and_answering(eve);
+    let mut grid = grid_with_agent(eve);
     let order = buy(&mut grid, ann, &[1]);
     let id = file(&mut grid, ann, "I am ill");
     at_desk(&mut grid, eve, refund_of(id, &order)).expect("the caller is on the staff");
     set_status(&mut grid, eve, id, RequestStatus::Waiting).expect("the caller is on the staff");
     grid.settle();
-    provide(&mut grid, &TaskResult::Declined);
+    finish_refund_job(&mut grid, &TaskResult::Declined);
     let request = current_request(&mut grid, id);
     assert_eq!(request.status, RequestStatus::Open);
     assert_eq!(request.refunds[0].stage, RefundStage::Failed);
     assert!(last_note(&mut grid, id).contains("could not be sent"));
 
-    provide(&mut grid, &TaskResult::Reviewed(Gone::default()));
+    finish_refund_job(&mut grid, &TaskResult::Reviewed(Gone::default()));
 
     // These tickets have already ended. And an agent cannot refund their own order.
     at_desk(&mut grid, eve, refund_of(id, &order)).expect("the caller is on the staff");
@@ -145,7 +148,7 @@ fn a_refund_that_fails_leaves_the_request_open_and_says_why() {
     *grid.state(partition) = restored(grid.state(partition));
 }
 
-fn receivers(grid: &mut TestGrid, named: &[(&str, &str)]) -> Vec<Uuid> {
+fn set_receivers(grid: &mut TestGrid, named: &[(&str, &str)]) -> Vec<Uuid> {
     let receivers = named.iter().map(|(name, url)| Receiver {
         name: (*name).to_owned(),
         url: (*url).to_owned(),
@@ -179,7 +182,7 @@ fn receiver_statuses(grid: &mut TestGrid) -> Vec<ReceiverNow> {
     }
 }
 
-const TAKEN: WebhookOutcome = WebhookOutcome::Taken { status: 204 };
+const DELIVERED: WebhookOutcome = WebhookOutcome::Taken { status: 204 };
 
 fn failed_delivery(status: Option<u16>) -> WebhookOutcome {
     WebhookOutcome::Refused {
@@ -193,7 +196,7 @@ fn each_receiver_gets_every_webhook_in_order_one_at_a_time() {
     let (ann, eve) = (user(1), user(50));
     let mut grid = staffed(&[eve]);
     let id = file(&mut grid, ann, "Hello?");
-    let known = receivers(
+    let known = set_receivers(
         &mut grid,
         &[
             ("shop", "https://shop.example/hook"),
@@ -226,11 +229,11 @@ fn each_receiver_gets_every_webhook_in_order_one_at_a_time() {
     assert_eq!(first[0].1.body, expected);
     assert_eq!(request.status, RequestStatus::Closed);
 
-    finish(&mut grid, first[0].0, &failed_delivery(Some(500)));
+    finish_job(&mut grid, first[0].0, &failed_delivery(Some(500)));
     let next = pending_webhooks(&mut grid);
     let reopened = (known[0], 2, "request.reopened".to_owned());
     assert_eq!(kinds(&next), [solved(1), reopened]);
-    finish(&mut grid, next[1].0, &TAKEN);
+    finish_job(&mut grid, next[1].0, &DELIVERED);
     let last = pending_webhooks(&mut grid).remove(1);
     assert_eq!(last.1.kind, "request.closed");
 
@@ -242,38 +245,38 @@ fn each_receiver_gets_every_webhook_in_order_one_at_a_time() {
         WebhookStage::GivenUp,
     ];
     assert_eq!(stages, expected, "the newest first");
-    let given_up = &shop.signals[2];
-    let reason = given_up.reason.as_ref().map(String::len);
-    assert_eq!((given_up.status, reason), (Some(500), Some(300)));
-    let again = |number| SendAgain {
+    let failed = &shop.signals[2];
+    let reason = failed.reason.as_ref().map(String::len);
+    assert_eq!((failed.status, reason), (Some(500), Some(300)));
+    let retry = |number| SendAgain {
         desk_id: None,
         receiver: known[0],
         number,
     };
-    at_desk(&mut grid, eve, again(1)).expect("she leads");
+    at_desk(&mut grid, eve, retry(1)).expect("as the lead");
     for number in [1, 2, 9] {
-        let rejected = at_desk(&mut grid, eve, again(number));
+        let rejected = at_desk(&mut grid, eve, retry(number));
         assert_eq!(rejected, Err(Rejection::NotGivenUp {}), "{number}");
     }
-    finish(&mut grid, last.0, &TAKEN);
+    finish_job(&mut grid, last.0, &DELIVERED);
     let sent = pending_webhooks(&mut grid).remove(1);
-    assert_eq!(sent.1, first[0].1, "word for word");
+    assert_eq!(sent.1, first[0].1, "a retry has the same content");
 
     // A new URL gets the webhook that was in flight to the old one.
     let partition = grid.layout.partition_of(DESK_ID);
     *grid.state(partition) = restored(grid.state(partition));
     assert_eq!(
-        receivers(&mut grid, &[("shop", "https://new.example")]),
+        set_receivers(&mut grid, &[("shop", "https://new.example")]),
         known[..1]
     );
     let moved = pending_webhooks(&mut grid).pop().expect("one is under way");
     assert_eq!((&*moved.1.url, moved.1.number), ("https://new.example", 1));
-    finish(&mut grid, sent.0, &failed_delivery(None));
+    finish_job(&mut grid, sent.0, &failed_delivery(None));
     assert_eq!(
         receiver_statuses(&mut grid)[0].signals[2].stage,
         WebhookStage::Waiting
     );
-    finish(&mut grid, moved.0, &TAKEN);
+    finish_job(&mut grid, moved.0, &DELIVERED);
     assert_eq!(
         receiver_statuses(&mut grid)[0].signals[2].stage,
         WebhookStage::Taken
@@ -285,7 +288,7 @@ fn an_unreachable_receiver_keeps_only_its_newest_webhooks() {
     let (ann, eve) = (user(1), user(50));
     let mut grid = staffed(&[eve]);
     grid.is_checked = false;
-    receivers(&mut grid, &[("shop", "https://shop.example/hook")]);
+    set_receivers(&mut grid, &[("shop", "https://shop.example/hook")]);
     let id = file(&mut grid, ann, "Hello?");
     for number in 0..=WEBHOOKS_KEPT_MAX {
         let status = match number % 2 {
@@ -296,7 +299,7 @@ fn an_unreachable_receiver_keeps_only_its_newest_webhooks() {
     }
     let first = pending_webhooks(&mut grid);
     assert_eq!((first.len(), first[0].1.number), (1, 1));
-    finish(&mut grid, first[0].0, &TAKEN);
+    finish_job(&mut grid, first[0].0, &DELIVERED);
     assert_eq!(
         pending_webhooks(&mut grid)[0].1.number,
         2,
@@ -329,11 +332,11 @@ fn a_receiver_that_answers_410_gets_nothing_until_it_is_enabled_again() {
     let (ann, eve) = (user(1), user(50));
     let mut grid = staffed(&[eve]);
     let shop = [("shop", "https://shop.example/hook")];
-    let receiver = receivers(&mut grid, &shop)[0];
+    let receiver = set_receivers(&mut grid, &shop)[0];
     let id = file(&mut grid, ann, "Hello?");
     let answer = |grid: &mut TestGrid, outcome: &WebhookOutcome| {
         let (job, webhook) = pending_webhooks(grid).pop().expect("one is under way");
-        finish(grid, job, outcome);
+        finish_job(grid, job, outcome);
         webhook.number
     };
     set_status(&mut grid, eve, id, RequestStatus::Solved).expect("the caller is on the staff");
@@ -343,14 +346,14 @@ fn a_receiver_that_answers_410_gets_nothing_until_it_is_enabled_again() {
     set_status(&mut grid, eve, id, RequestStatus::Closed).expect("the caller is on the staff");
     assert_eq!(pending_webhooks(&mut grid), []);
 
-    let again = SendAgain {
+    let retry = SendAgain {
         desk_id: None,
         receiver,
         number: 1,
     };
-    at_desk(&mut grid, eve, again).expect("she leads");
+    at_desk(&mut grid, eve, retry).expect("as the lead");
     assert_eq!(answer(&mut grid, &failed_delivery(Some(410))), 1);
     assert_eq!(pending_webhooks(&mut grid), []);
-    receivers(&mut grid, &shop);
-    assert_eq!(answer(&mut grid, &TAKEN), 2);
+    set_receivers(&mut grid, &shop);
+    assert_eq!(answer(&mut grid, &DELIVERED), 2);
 }

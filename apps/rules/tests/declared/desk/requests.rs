@@ -58,26 +58,27 @@ pub(crate) fn at_desk(
     }
 }
 
+/// Marks an agent as present for ten minutes.
 pub(crate) fn come(grid: &mut TestGrid, who: UserId) {
     let present = BePresent {
         for_s: Some(600),
         ..BePresent::default()
     };
     at_desk(grid, who, present).expect("the caller is on the staff");
-    rounds(grid);
+    fire_due(grid);
 }
 
-pub(crate) fn go(grid: &mut TestGrid, who: UserId) {
-    let gone = BePresent {
+pub(crate) fn leave(grid: &mut TestGrid, who: UserId) {
+    let absent = BePresent {
         for_s: Some(0),
         ..BePresent::default()
     };
-    at_desk(grid, who, gone).expect("the caller is on the staff");
-    rounds(grid);
+    at_desk(grid, who, absent).expect("the caller is on the staff");
+    fire_due(grid);
 }
 
-/// Has everything happen at the desk that is due within a second.
-pub(crate) fn rounds(grid: &mut TestGrid) {
+/// Fires the desk's deadlines that are due within a second.
+pub(crate) fn fire_due(grid: &mut TestGrid) {
     let partition = grid.layout.partition_of(DESK_ID);
     while let Some(due) = grid.state(partition).next_deadline()
         && due.as_millis() < grid.now + 1_000
@@ -90,7 +91,7 @@ pub(crate) fn rounds(grid: &mut TestGrid) {
 fn wait(grid: &mut TestGrid, ms: u64) {
     grid.now += ms;
     grid.apply(grid.layout.partition_of(DESK_ID), None, vec![]);
-    rounds(grid);
+    fire_due(grid);
 }
 
 pub(crate) fn new_request(text: &str) -> FileRequest {
@@ -121,7 +122,7 @@ pub(crate) fn write(
         text: text.to_owned(),
     };
     match at_desk(grid, by, message)? {
-        desk::Done::Chat(stands) => Ok(stands),
+        desk::Done::Chat(position) => Ok(position),
         other => panic!("{other:?}"),
     }
 }
@@ -168,7 +169,7 @@ pub(crate) fn requests(grid: &mut TestGrid) -> Vec<DeskRequest> {
     requests.collect()
 }
 
-pub(crate) fn shown(grid: &mut TestGrid, by: UserId, request_id: Uuid) -> Option<RequestNow> {
+pub(crate) fn get_request(grid: &mut TestGrid, by: UserId, request_id: Uuid) -> Option<RequestNow> {
     let request = RequestQuery {
         desk_id: None,
         request_id,
@@ -188,7 +189,7 @@ fn desk_now(grid: &mut TestGrid, by: UserId) -> DeskNow {
 }
 
 /// A user's list of their own requests, after all messages are delivered.
-pub(crate) fn own(grid: &mut TestGrid, user: UserId) -> Vec<OwnRequest> {
+pub(crate) fn own_requests(grid: &mut TestGrid, user: UserId) -> Vec<OwnRequest> {
     grid.settle();
     match grid.query(user, DomainQuery::Own { user }) {
         domains::Answer::Own(own) => own.requests,
@@ -201,7 +202,7 @@ fn a_request_is_answered_solved_reopened_closed_and_finally_loses_its_texts() {
     let (ann, eve, zoe) = (user(1), user(50), user(51));
     let mut grid = staffed(&[eve, zoe]);
     come(&mut grid, eve);
-    let order = FileRequest {
+    let command = FileRequest {
         about: Some(About {
             kind: AboutKind::Ticket,
             id: Uuid::from_u128(7),
@@ -209,32 +210,32 @@ fn a_request_is_answered_solved_reopened_closed_and_finally_loses_its_texts() {
         }),
         ..new_request("Where is row 3?")
     };
-    let Ok(desk::Done::Own(filed)) = at_desk(&mut grid, ann, order) else {
-        panic!("she may ask");
+    let Ok(desk::Done::Own(filed)) = at_desk(&mut grid, ann, command) else {
+        panic!("the request was not filed");
     };
     let id = filed.request_id;
     let request = current_request(&mut grid, id);
     assert_eq!(request.assigned_to, Some(eve));
     let why = request.why.expect("an agent was present");
     assert_eq!((why.load, why.present, why.by), (0, 1, None));
-    assert_eq!(own(&mut grid, ann), [filed]);
+    assert_eq!(own_requests(&mut grid, ann), [filed]);
 
-    let answered = write(&mut grid, eve, id, "Behind row 2.").expect("it is hers");
+    let answered = write(&mut grid, eve, id, "Behind row 2.").expect("as assignee");
     assert_eq!((answered.last, answered.unread), (2, 1));
-    let listed = own(&mut grid, ann)[0];
+    let listed = own_requests(&mut grid, ann)[0];
     assert_eq!((listed.status, listed.unread), (RequestStatus::Open, 1));
     let read = MarkRead {
         desk_id: None,
         request_id: id,
         upto: 2,
     };
-    at_desk(&mut grid, ann, read).expect("her own");
-    assert_eq!(own(&mut grid, ann)[0].unread, 0);
-    at_desk(&mut grid, eve, read).expect("also hers");
+    at_desk(&mut grid, ann, read).expect("as its client");
+    assert_eq!(own_requests(&mut grid, ann)[0].unread, 0);
+    at_desk(&mut grid, eve, read).expect("as assignee");
     assert_eq!(current_request(&mut grid, id).unread, 0);
 
-    let shown = shown(&mut grid, ann, id).expect("her own");
-    let messages = shown.messages.iter();
+    let view = get_request(&mut grid, ann, id).expect("as its client");
+    let messages = view.messages.iter();
     let messages: Vec<_> = messages
         .map(|message| (message.number, message.from, &*message.text))
         .collect();
@@ -243,11 +244,11 @@ fn a_request_is_answered_solved_reopened_closed_and_finally_loses_its_texts() {
         (2, ChatSide::Desk, "Behind row 2."),
     ];
     assert_eq!(messages, expected);
-    assert!(shown.desk.is_none() && shown.messages[1].by.is_none());
+    assert!(view.desk.is_none() && view.messages[1].by.is_none());
 
     let solved = RequestStatus::Solved;
     set_status(&mut grid, eve, id, solved).expect("the caller is on the staff");
-    assert_eq!(own(&mut grid, ann)[0].status, solved);
+    assert_eq!(own_requests(&mut grid, ann)[0].status, solved);
     let first = current_request(&mut grid, id).answered_at;
     assert!(current_request(&mut grid, id).solved_at.is_some());
     write(&mut grid, ann, id, "And row 4?").expect("in time");
@@ -270,18 +271,18 @@ fn a_request_is_answered_solved_reopened_closed_and_finally_loses_its_texts() {
     assert_eq!(again, Err(Rejection::RequestEnded {}));
     let before = current_request(&mut grid, id);
     wait(&mut grid, TEXTS_KEPT_MS);
-    let shown = self::shown(&mut grid, ann, id).expect("the request outlives its texts");
-    assert_eq!((&*shown.subject, shown.messages.len()), ("", 0));
+    let view = get_request(&mut grid, ann, id).expect("the request outlives its texts");
+    assert_eq!((&*view.subject, view.messages.len()), ("", 0));
     assert_eq!(current_request(&mut grid, id), before, "as SQL has it");
 }
 
 /// The encoded changes and cross-partition messages.
 fn published_bytes(grid: &mut TestGrid, changes: &[Change]) -> Vec<u8> {
-    let mut bytes = codec::encode(&changes).expect("plain");
+    let mut bytes = codec::encode(&changes).expect("encodes");
     for partition in grid.layout.iter() {
         let messages = grid.state(partition).post().messages().after(0, usize::MAX);
         let messages: Vec<_> = messages.cloned().collect();
-        bytes.extend(codec::encode(&messages).expect("plain"));
+        bytes.extend(codec::encode(&messages).expect("encodes"));
     }
     bytes
 }
@@ -292,43 +293,48 @@ fn internal_notes_are_invisible_to_the_client() {
     let mut grid = staffed(&[eve]);
     come(&mut grid, eve);
     let id = file(&mut grid, ann, "My ticket is gone");
-    write(&mut grid, eve, id, "We look after it").expect("hers");
-    let before = (own(&mut grid, ann), shown(&mut grid, ann, id));
+    write(&mut grid, eve, id, "We look after it").expect("as assignee");
+    let before = (
+        own_requests(&mut grid, ann),
+        get_request(&mut grid, ann, id),
+    );
     let partition = grid.layout.partition_of(DESK_ID);
     let sent = grid.state(partition).post().messages().sent();
-    note(&mut grid, eve, id, "She sold it last week").expect("hers");
+    note(&mut grid, eve, id, "She sold it last week").expect("as assignee");
     assert_eq!(grid.state(partition).post().messages().sent(), sent);
-    assert_eq!((own(&mut grid, ann), shown(&mut grid, ann, id)), before);
+    assert_eq!(
+        (
+            own_requests(&mut grid, ann),
+            get_request(&mut grid, ann, id)
+        ),
+        before
+    );
 
-    let next = write(&mut grid, eve, id, "It is found").expect("hers");
-    assert_eq!(next.last, 4, "as the desk counts");
-    let shown = shown(&mut grid, ann, id).expect("her own");
-    let numbers: Vec<u32> = shown
-        .messages
-        .iter()
-        .map(|message| message.number)
-        .collect();
-    assert_eq!(numbers, [1, 2, 3], "as she does");
+    let next = write(&mut grid, eve, id, "It is found").expect("as assignee");
+    assert_eq!(next.last, 4, "the desk's numbering includes notes");
+    let view = get_request(&mut grid, ann, id).expect("as its client");
+    let numbers: Vec<u32> = view.messages.iter().map(|message| message.number).collect();
+    assert_eq!(numbers, [1, 2, 3], "the client's numbering has no gap");
     let rejected = note(&mut grid, ann, id, "I am the desk");
     assert_eq!(rejected, Err(Rejection::NotStaff {}));
-    assert_eq!(self::shown(&mut grid, ben, id), None, "a stranger");
+    assert_eq!(get_request(&mut grid, ben, id), None, "a stranger");
     let stranger = write(&mut grid, ben, id, "Hello");
     assert_eq!(stranger, Err(Rejection::NotFound {}));
 
     // In a request of their own, an agent is only a client.
     let zoe = user(51);
     set_staff(&mut grid, &[eve, zoe]);
-    let hers = file(&mut grid, zoe, "My own seats");
-    note(&mut grid, eve, hers, "A colleague").expect("the caller is on the staff");
-    let shown = self::shown(&mut grid, zoe, hers).expect("her own");
-    assert_eq!((shown.messages.len(), shown.desk), (1, None));
+    let zoes = file(&mut grid, zoe, "My own seats");
+    note(&mut grid, eve, zoes, "A colleague").expect("the caller is on the staff");
+    let view = get_request(&mut grid, zoe, zoes).expect("as its client");
+    assert_eq!((view.messages.len(), view.desk), (1, None));
     let is_listed = |grid: &mut TestGrid, by| {
         let waiting = desk_now(grid, by).waiting;
         let mut ids = waiting.iter().map(|line| line.request.request_id);
-        ids.any(|id| id == hers)
+        ids.any(|id| id == zoes)
     };
     assert!(is_listed(&mut grid, eve) && !is_listed(&mut grid, zoe));
-    let rejected = set_status(&mut grid, zoe, hers, RequestStatus::Solved);
+    let rejected = set_status(&mut grid, zoe, zoes, RequestStatus::Solved);
     assert_eq!(rejected, Err(Rejection::NotStaff {}));
 }
 
@@ -344,28 +350,28 @@ fn texts_stay_at_the_desk_and_are_erased_with_their_client() {
         request_id: id,
         text: text.to_owned(),
     };
-    let orders: [(UserId, Command); 3] = [
+    let commands: [(UserId, Command); 3] = [
         (ann, new_request("Marzipan two").into()),
         (ann, message("Marzipan three").into()),
         (eve, message("Marzipan four").into()),
     ];
     let mut all_changes = Vec::new();
-    for (user, order) in orders {
+    for (user, command) in commands {
         let by = by(user);
-        let command = app_rules::Command::Domain(Named(domains::Issued { by, command: order }));
+        let command = app_rules::Command::Domain(Named(domains::Issued { by, command }));
         let (reply, changes) = grid.apply(partition, Some(command), vec![]);
-        let reply = codec::encode(&reply).expect("plain");
-        assert!(!has_marzipan(&reply), "replies are remembered");
+        let reply = codec::encode(&reply).expect("encodes");
+        assert!(!has_chat_text(&reply), "stored replies must have no texts");
         all_changes.extend(changes);
     }
-    assert!(!has_marzipan(&published_bytes(&mut grid, &all_changes)));
-    assert!(has_marzipan(&state(&mut grid, partition)));
+    assert!(!has_chat_text(&published_bytes(&mut grid, &all_changes)));
+    assert!(has_chat_text(&snapshot(&mut grid, partition)));
 
     // The cross-partition message about a first request may still be in flight.
     grid.order(ann, ForgetPerson { user: None }.into())
-        .expect("herself");
+        .expect("erased");
     grid.settle();
-    assert!(!has_marzipan(&state(&mut grid, partition)));
+    assert!(!has_chat_text(&snapshot(&mut grid, partition)));
     let request = current_request(&mut grid, id);
     assert_eq!(
         (request.status, request.messages),
@@ -374,20 +380,20 @@ fn texts_stay_at_the_desk_and_are_erased_with_their_client() {
     file(&mut grid, ann, "Marzipan five");
     grid.settle();
     assert!(
-        has_marzipan(&state(&mut grid, partition)),
+        has_chat_text(&snapshot(&mut grid, partition)),
         "a request filed after the erasure is stored"
     );
 }
 
 /// The bytes of a partition's snapshot.
-fn state(grid: &mut TestGrid, partition: PartitionId) -> Vec<u8> {
-    let mut kept = Vec::new();
+fn snapshot(grid: &mut TestGrid, partition: PartitionId) -> Vec<u8> {
+    let mut bytes = Vec::new();
     let sections = grid.state(partition).view().write_sections(|section| {
-        kept.extend_from_slice(section);
+        bytes.extend_from_slice(section);
         Ok::<(), codec::CodecError>(())
     });
     sections.expect("encodes");
-    kept
+    bytes
 }
 
 fn has_text(bytes: &[u8], text: &str) -> bool {
@@ -395,7 +401,7 @@ fn has_text(bytes: &[u8], text: &str) -> bool {
     parts.any(|part| part == text.as_bytes())
 }
 
-fn has_marzipan(bytes: &[u8]) -> bool {
+fn has_chat_text(bytes: &[u8]) -> bool {
     has_text(bytes, "Marzipan") || has_text(bytes, "My seats")
 }
 
@@ -407,7 +413,7 @@ fn requests_wait_while_all_agents_are_away_and_go_to_the_next_one_present() {
     assert_eq!(current_request(&mut grid, early).assigned_to, None);
     come(&mut grid, eve);
     assert_eq!(current_request(&mut grid, early).assigned_to, Some(eve));
-    write(&mut grid, eve, early, "Now I am").expect("hers");
+    write(&mut grid, eve, early, "Now I am").expect("as assignee");
     // Her page stops renewing her presence.
     wait(&mut grid, 600_000);
     assert!(!desk_now(&mut grid, eve).staff[0].is_present);
@@ -415,22 +421,22 @@ fn requests_wait_while_all_agents_are_away_and_go_to_the_next_one_present() {
 
     // It is still her conversation, if she is the first to come.
     come(&mut grid, eve);
-    let has_begun = current_request(&mut grid, early);
-    assert_eq!(has_begun.assigned_to, Some(eve));
-    go(&mut grid, eve);
+    let answered = current_request(&mut grid, early);
+    assert_eq!(answered.assigned_to, Some(eve));
+    leave(&mut grid, eve);
     come(&mut grid, zoe);
     for request in [early, late] {
         assert_eq!(current_request(&mut grid, request).assigned_to, Some(zoe));
     }
-    write(&mut grid, zoe, early, "Good morning").expect("hers");
+    write(&mut grid, zoe, early, "Good morning").expect("as assignee");
     come(&mut grid, eve);
     assert_eq!(
         current_request(&mut grid, early).assigned_to,
         Some(zoe),
-        "begun"
+        "an answered request keeps its assignee"
     );
-    let is_shared = current_request(&mut grid, late).assigned_to;
-    assert_eq!(is_shared, Some(eve), "no agent had answered");
+    let assignee = current_request(&mut grid, late).assigned_to;
+    assert_eq!(assignee, Some(eve), "no agent had answered");
     let now = desk_now(&mut grid, zoe);
     assert_eq!((now.mine.len(), now.waiting.len()), (1, 1));
     assert_eq!((now.staff[1].load, &*now.mine[0].subject), (1, "My seats"));
@@ -448,14 +454,14 @@ fn an_unanswered_request_is_reassigned_after_the_timeout() {
     assert_eq!(
         current_request(&mut grid, id).assigned_to,
         Some(eve),
-        "one request apart"
+        "the loads differ by only one request"
     );
     wait(&mut grid, 6 * MINUTE_MS);
     let request = current_request(&mut grid, id);
     assert_eq!(request.assigned_to, Some(zoe));
     assert_eq!(request.why.map(|why| (why.load, why.present)), Some((0, 2)));
-    write(&mut grid, zoe, id, "Hello!").expect("hers");
-    write(&mut grid, ann, id, "One more thing").expect("her own");
+    write(&mut grid, zoe, id, "Hello!").expect("as assignee");
+    write(&mut grid, ann, id, "One more thing").expect("as its client");
     for _ in 0..3 {
         wait(&mut grid, 9 * MINUTE_MS);
         come(&mut grid, eve);
@@ -464,7 +470,7 @@ fn an_unanswered_request_is_reassigned_after_the_timeout() {
     assert_eq!(
         current_request(&mut grid, id).assigned_to,
         Some(zoe),
-        "a conversation stays"
+        "an answered request keeps its assignee"
     );
 }
 
@@ -485,30 +491,33 @@ fn only_the_first_of_two_agents_takes_a_request() {
     at_desk(&mut grid, zoe, assign(None)).expect("no agent has answered");
     let late = at_desk(&mut grid, kim, assign(None));
     assert_eq!(late, Err(Rejection::AlreadyTaken { by: zoe }));
-    let why = current_request(&mut grid, id).why.expect("given");
+    let why = current_request(&mut grid, id).why.expect("assigned");
     assert_eq!(why.by, Some(zoe));
     let rejected = at_desk(&mut grid, zoe, assign(Some(kim)));
     assert_eq!(rejected, Err(Rejection::NotLead {}));
-    at_desk(&mut grid, eve, assign(Some(kim))).expect("she leads");
+    at_desk(&mut grid, eve, assign(Some(kim))).expect("as the lead");
     assert_eq!(current_request(&mut grid, id).assigned_to, Some(kim));
     let rejected = at_desk(&mut grid, eve, assign(Some(ann)));
     assert!(
         matches!(rejected, Err(Rejection::Invalid(_))),
         "{rejected:?}"
     );
-    go(&mut grid, zoe);
+    leave(&mut grid, zoe);
     let rejected = at_desk(&mut grid, eve, assign(Some(zoe)));
     assert_eq!(rejected, Err(Rejection::NotPresent {}));
 
     // The first agent to answer also becomes the assignee.
     let other = file(&mut grid, ann, "Anybody?");
-    let (assignee, answers) = match current_request(&mut grid, other).assigned_to {
+    let (assignee, colleague) = match current_request(&mut grid, other).assigned_to {
         Some(user) if user == eve => (eve, kim),
         _ => (kim, eve),
     };
-    write(&mut grid, answers, other, "I am here").expect("the caller is on the staff");
+    write(&mut grid, colleague, other, "I am here").expect("the caller is on the staff");
     write(&mut grid, assignee, other, "So am I").expect("the caller is on the staff");
-    assert_eq!(current_request(&mut grid, other).assigned_to, Some(answers));
+    assert_eq!(
+        current_request(&mut grid, other).assigned_to,
+        Some(colleague)
+    );
 }
 
 #[test]
@@ -517,12 +526,12 @@ fn repeated_requests_messages_and_cancellations_count_once() {
     let mut grid = staffed(&[eve]);
     let id = file(&mut grid, ann, "Hello?");
     assert_eq!(file(&mut grid, ann, "Hello?"), id);
-    let first = write(&mut grid, ann, id, "Are you there?").expect("her own");
-    let again = write(&mut grid, ann, id, "Are you there?\r\n").expect("her own");
+    let first = write(&mut grid, ann, id, "Are you there?").expect("as its client");
+    let again = write(&mut grid, ann, id, "Are you there?\r\n").expect("as its client");
     assert_eq!((first.last, again), (2, first));
     wait(&mut grid, 10_000);
-    let later = write(&mut grid, ann, id, "Are you there?").expect("her own");
-    assert_eq!(later.last, 3, "she means it");
+    let later = write(&mut grid, ann, id, "Are you there?").expect("as its client");
+    assert_eq!(later.last, 3, "not a duplicate after ten seconds");
     assert_ne!(file(&mut grid, ann, "Hello?"), id);
     for _ in 0..2 {
         let cancel = CancelRequest {
@@ -530,7 +539,7 @@ fn repeated_requests_messages_and_cancellations_count_once() {
             request_id: id,
         };
         let Ok(desk::Done::Own(own)) = at_desk(&mut grid, ann, cancel) else {
-            panic!("her own");
+            panic!("the cancellation was rejected");
         };
         assert_eq!(own.status, RequestStatus::Cancelled);
     }
@@ -546,13 +555,13 @@ fn the_same_text_is_a_new_message_after_a_reply_or_a_change_of_status() {
         let id = file(&mut grid, ann, "I cannot come.");
         for _ in 0..2 {
             write(&mut grid, eve, id, "This one too?").expect("staff");
-            write(&mut grid, ann, id, "yes").expect("her own");
+            write(&mut grid, ann, id, "yes").expect("as its client");
         }
         set_status(&mut grid, eve, id, RequestStatus::Waiting).expect("staff");
-        write(&mut grid, ann, id, "yes").expect("her own");
+        write(&mut grid, ann, id, "yes").expect("as its client");
         // She cannot see the note, so her next message is a double click.
         note(&mut grid, eve, id, "Two tickets").expect("staff");
-        write(&mut grid, ann, id, "yes").expect("her own");
+        write(&mut grid, ann, id, "yes").expect("as its client");
         let request = current_request(&mut grid, id);
         assert_eq!(request.messages, stored);
         assert_eq!(request.status == RequestStatus::Open, level == LEVEL_TERMS);
@@ -596,12 +605,12 @@ fn erasure_removes_a_staff_members_name_at_another_desk() {
             grid.settle();
         }
         let partition = grid.layout.partition_of(other);
-        assert!(has_text(&state(&mut grid, partition), "Marzipan"));
+        assert!(has_text(&snapshot(&mut grid, partition), "Marzipan"));
 
         grid.order(eve, ForgetPerson { user: None }.into())
             .expect("she may erase herself");
         grid.settle();
-        assert!(!has_text(&state(&mut grid, partition), "Marzipan"));
+        assert!(!has_text(&snapshot(&mut grid, partition), "Marzipan"));
     }
 }
 
@@ -619,12 +628,12 @@ fn a_clients_requests_messages_and_text_are_limited_and_need_an_existing_desk() 
 
     grid.is_checked = false;
     for number in 1..MESSAGES_MAX {
-        write(&mut grid, ann, ids[1], &format!("Also {number}")).expect("her own");
+        write(&mut grid, ann, ids[1], &format!("Also {number}")).expect("as its client");
     }
     let rejected = write(&mut grid, ann, ids[1], "One more");
     assert_eq!(rejected, Err(Rejection::ChatFull {}));
     note(&mut grid, eve, ids[1], "Oh dear").expect("notes are counted by themselves");
-    // A megabyte of one person.
+    // One client's texts are limited to a megabyte.
     let long = |number: usize| format!("{number} {}", "x".repeat(3_900));
     let stopped = (0..400).position(|number| {
         let id = ids[2 + number % 40];
@@ -662,17 +671,17 @@ fn desks_do_not_exist_below_their_feature_level() {
     grid.rules = LEVEL_TICKETS;
     let ann = user(1);
     let by = manager();
-    let order = new_request("Hello?").into();
-    let command = app_rules::Command::Domain(Named(domains::Issued { by, command: order }));
+    let command = new_request("Hello?").into();
+    let command = app_rules::Command::Domain(Named(domains::Issued { by, command }));
     assert!(!Unit::is_known(grid.rules, &command));
     let forget = ForgetPerson { user: None };
-    grid.order(ann, forget.into()).expect("herself");
+    grid.order(ann, forget.into()).expect("erased");
     let partition = grid.layout.partition_of(ann.0);
-    assert!(!has_text(&state(&mut grid, partition), "desks"));
+    assert!(!has_text(&snapshot(&mut grid, partition), "desks"));
 }
 
 /// Delivers the result of an outbox job.
-pub(crate) fn finish(grid: &mut TestGrid, number: u64, result: &impl serde::Serialize) {
+pub(crate) fn finish_job(grid: &mut TestGrid, number: u64, result: &impl serde::Serialize) {
     let partition = grid.layout.partition_of(DESK_ID);
     let result = domains::write_result(result);
     let update = JobUpdate::Done { number, result };

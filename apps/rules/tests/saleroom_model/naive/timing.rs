@@ -2,12 +2,12 @@
 
 use app_rules::auctions::saleroom::{LotAct, LotEvent, LotState, Rejection};
 
-use super::{Lot, Sale, Verdict};
+use super::{Expected, Lot, Sale};
 use crate::cases::{Case, PlantedBug};
-use crate::story::{ModelReply, Offer, Terms, WEEK_MS};
+use crate::scenario::{LotSpec, ModelReply, Terms, WEEK_MS};
 
 const LATE_MS: u64 = 500;
-const GOES_ON_MS: u64 = 30_000;
+const LATE_EXTENSION_MS: u64 = 30_000;
 const LATE_ENDS_MAX: u32 = 10;
 
 impl Sale<'_> {
@@ -35,7 +35,7 @@ impl Sale<'_> {
     pub(super) fn withdraw_lot(&mut self, at: usize) {
         let lot = &mut self.lots[at];
         if lot.lead.is_some() {
-            self.cases.note(match lot.state {
+            self.cases.count(match lot.state {
                 LotState::Sold => Case::SoldLotWithdrawn,
                 _ => Case::LedLotWithdrawn,
             });
@@ -55,7 +55,7 @@ impl Sale<'_> {
         soonest.max(self.last_end + u64::from(pace_s) * 1_000)
     }
 
-    pub(super) fn run(&mut self, at: usize, act: LotAct, ends_at: Option<u64>) -> Verdict {
+    pub(super) fn run(&mut self, at: usize, act: LotAct, ends_at: Option<u64>) -> Expected {
         let Lot { state, .. } = self.lots[at];
         let is_allowed = match act {
             LotAct::Withdraw => {
@@ -71,7 +71,7 @@ impl Sale<'_> {
         self.reject_unless(is_allowed, rejection)?;
         match act {
             LotAct::Withdraw if self.lots[at].is_invoiced => {
-                self.cases.note(Case::InvoicedEarly);
+                self.cases.count(Case::InvoicedEarly);
                 return Err(vec![Rejection::Invalid(String::new())]);
             }
             LotAct::Withdraw => self.withdraw_lot(at),
@@ -87,7 +87,7 @@ impl Sale<'_> {
                 lot.ends_at = new_end.unwrap_or(lot.ends_at);
                 self.last_end = self.last_end.max(lot.ends_at);
                 if is_over {
-                    self.cases.note(Case::ReleasedAfterItsEnd);
+                    self.cases.count(Case::ReleasedAfterItsEnd);
                 }
                 lot.state = LotState::Open;
                 self.emit_step(at, LotEvent::Released, None);
@@ -96,42 +96,42 @@ impl Sale<'_> {
         Ok(ModelReply::Lot(self.lot_status(at)))
     }
 
-    pub(super) fn add(&mut self, offer: Offer) -> Verdict {
+    pub(super) fn add(&mut self, spec: LotSpec) -> Expected {
         self.reject_unless(!self.has_ended(), Rejection::SaleNotOpen {})?;
-        let beside = offer.after.map(|lot| self.lots[lot as usize - 1].ends_at);
-        let wanted = offer.ends_at.or(beside.filter(|end| *end > self.now));
-        self.list(offer, wanted.unwrap_or_else(|| self.end_of_an_added_lot()));
+        let neighbour_end = spec.after.map(|lot| self.lots[lot as usize - 1].ends_at);
+        let end = spec.ends_at.or(neighbour_end.filter(|end| *end > self.now));
+        self.push_lot(spec, end.unwrap_or_else(|| self.end_of_an_added_lot()));
         self.emit_step(self.lots.len() - 1, LotEvent::Added, None);
-        self.cases.note(Case::Added);
+        self.cases.count(Case::Added);
         Ok(ModelReply::Added(self.lots.len() as u32))
     }
 
     pub(super) fn wait_until(&mut self, now: u64) {
         let before = std::mem::replace(&mut self.now, now);
-        let late_ms = LATE_MS - u64::from(self.has_bug(PlantedBug::LateComesSooner));
+        let late_ms = LATE_MS - u64::from(self.has_bug(PlantedBug::LateThresholdTooLow));
         for at in 0..self.lots.len() {
             let lot = &mut self.lots[at];
             let is_late = now > lot.end_check_after(before) + late_ms;
             if lot.state == LotState::HeldBack && lot.ends_at + WEEK_MS <= now {
-                self.cases.note(Case::HeldBackForAWeek);
+                self.cases.count(Case::HeldBackForAWeek);
                 self.withdraw_lot(at);
             } else if lot.state != LotState::Open {
                 continue;
             } else if is_late && lot.late_ends < LATE_ENDS_MAX {
                 if now <= lot.ends_at + late_ms {
-                    self.cases.note(Case::LateForALookAlone);
+                    self.cases.count(Case::OnlyEndCheckLate);
                 }
-                (lot.ends_at, lot.late_ends) = (now + GOES_ON_MS, lot.late_ends + 1);
-                self.cases.note(Case::EndedLate);
+                (lot.ends_at, lot.late_ends) = (now + LATE_EXTENSION_MS, lot.late_ends + 1);
+                self.cases.count(Case::EndedLate);
                 self.emit_step(at, LotEvent::EndedLate, None);
             } else if now >= lot.ends_at {
                 if is_late {
-                    self.cases.note(Case::LateTooOften);
+                    self.cases.count(Case::LateTooOften);
                 }
-                let is_sold = lot.price() >= Some(lot.offer.reserve.unwrap_or(0));
+                let is_sold = lot.price() >= Some(lot.spec.reserve.unwrap_or(0));
                 match (is_sold, lot.lead) {
-                    (true, _) => self.cases.note(Case::Sold),
-                    (false, Some(_)) => self.cases.note(Case::PassedBelowReserve),
+                    (true, _) => self.cases.count(Case::Sold),
+                    (false, Some(_)) => self.cases.count(Case::PassedBelowReserve),
                     (false, None) => {}
                 }
                 lot.state = match is_sold {

@@ -11,7 +11,7 @@ use super::lot_edits::{EditLots, LotField};
 use super::payments::{RecordPayment, SetDueDate, SetExemption, UseDeposit};
 use super::percent::FinePercent;
 use super::results::{ChangeBuyer, EnterWrittenBid, InvoicePaddle, SellLot};
-use super::terms::{Closing, Handover, NewLot, Party, PayWith, SaleTerms, usual};
+use super::terms::{Closing, Handover, NewLot, Party, PayWith, SaleTerms, default_u32};
 use super::webcast::{Announce, Recording, SetStream};
 use crate::auctions::reputation::messages::ReputationCounts;
 use crate::common::named::is_default;
@@ -277,10 +277,10 @@ pub struct InvoiceAuction {
     #[serde(default)]
     pub tax: FinePercent,
     /// The time until the invoice is due, in seconds.
-    #[serde(default = "usual::<604_800>")]
+    #[serde(default = "default_u32::<604_800>")]
     pub pay_s: u32,
     /// How many years the invoice keeps the buyer's name and address, as in a sale's terms.
-    #[serde(default = "usual::<10>")]
+    #[serde(default = "default_u32::<10>")]
     pub keep_years: u32,
 }
 

@@ -26,7 +26,7 @@ use crate::money::Money;
 /// The maximum page size.
 pub const ROWS_MAX: u32 = 500;
 /// The default page size.
-pub const ROWS_USUAL: u32 = 50;
+pub const ROWS_DEFAULT: u32 = 50;
 /// The maximum number of sales in a list.
 pub const SALES_LISTED_MAX: usize = 100;
 

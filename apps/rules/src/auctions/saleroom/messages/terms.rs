@@ -44,10 +44,10 @@ pub struct SaleTerms {
     /// When the first lot ends.
     pub first_end: Moment,
     /// The interval between the ends of consecutive lots, in seconds.
-    #[serde(default = "usual::<30>")]
+    #[serde(default = "default_u32::<30>")]
     pub pace_s: u32,
     /// A timed lot ends no sooner than this after its last bid, in seconds.
-    #[serde(default = "usual::<120>")]
+    #[serde(default = "default_u32::<120>")]
     pub extension_s: u32,
     /// The bid increments. If empty, the increment is the highest of 1, 2, 5, 10, 20 and so on that is at most a tenth of the
     /// price.
@@ -75,10 +75,10 @@ pub struct SaleTerms {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub least_reputation: Option<LeastReputation>,
     /// The time until an invoice is due, in seconds. The invoice lapses after 1.5 times this period.
-    #[serde(default = "usual::<604_800>")]
+    #[serde(default = "default_u32::<604_800>")]
     pub pay_s: u32,
     /// How many years after the year of issue an invoice keeps the buyer's name and address.
-    #[serde(default = "usual::<10>")]
+    #[serde(default = "default_u32::<10>")]
     pub keep_years: u32,
     /// The issuer of the sale's invoices.
     pub issuer: Party,
@@ -159,7 +159,7 @@ pub struct DrawWeight {
     pub weight: u8,
 }
 
-pub(crate) const fn usual<const VALUE: u32>() -> u32 {
+pub(crate) const fn default_u32<const VALUE: u32>() -> u32 {
     VALUE
 }
 

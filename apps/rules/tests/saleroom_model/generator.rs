@@ -1,34 +1,34 @@
-//! Generates small sales and their commands. It looks at the model, so that amounts and times fall on and beside the edges.
+//! Generates small sales and their commands. It reads the model's state to pick amounts and times at and near the boundaries.
 
 use app_rules::Currency;
 use app_rules::auctions::saleroom::{LotAct, LotState};
 
 use crate::naive::Sale;
-use crate::story::{Act, BEGIN_MS, HOUR_MS, Offer, Terms, WEEK_MS};
+use crate::scenario::{Action, BEGIN_MS, HOUR_MS, LotSpec, Terms, WEEK_MS};
 
 const LOTS_MAX: usize = 6;
 
-pub(crate) struct Dice {
+pub(crate) struct Generator {
     state: u64,
     /// Most amounts are multiples of it.
-    grain: i64,
-    /// Whether the grid reaches every end late, as often as it takes.
+    unit: i64,
+    /// Whether every deadline fires late, so that lots reach the limit of late extensions.
     is_always_late: bool,
-    /// Until when time passes with a leader that looks at every lot in time.
-    watched_until: u64,
+    /// The end of the current wait, during which every end check fires on time.
+    on_time_until: u64,
 }
 
-impl Dice {
+impl Generator {
     pub(crate) fn new(seed: u64) -> Self {
-        let mut dice = Self {
+        let mut generator = Self {
             state: xxhash_rust::xxh3::xxh3_64(&seed.to_le_bytes()),
-            grain: 1,
+            unit: 1,
             is_always_late: false,
-            watched_until: 0,
+            on_time_until: 0,
         };
-        dice.grain = dice.one_of(&[1, 100]);
-        dice.is_always_late = dice.one_in(40);
-        dice
+        generator.unit = generator.one_of(&[1, 100]);
+        generator.is_always_late = generator.one_in(40);
+        generator
     }
 
     /// Knuth's congruential generator, of which the high bits are good.
@@ -46,19 +46,19 @@ impl Dice {
         all[self.below(all.len())]
     }
 
-    fn grains(&mut self, least: i64, span: usize) -> i64 {
-        (least + self.below(span) as i64) * self.grain
+    fn amount(&mut self, min: i64, span: usize) -> i64 {
+        (min + self.below(span) as i64) * self.unit
     }
 
     fn limit(&mut self) -> Option<i64> {
-        (!self.one_in(6)).then(|| self.grains(10, 70))
+        (!self.one_in(6)).then(|| self.amount(10, 70))
     }
 
-    fn offer(&mut self, now: u64) -> Offer {
-        let start = self.one_of(&[1, 5, 10, 17, 20, 45]) * self.grain;
-        Offer {
+    fn spec(&mut self, now: u64) -> LotSpec {
+        let start = self.one_of(&[1, 5, 10, 17, 20, 45]) * self.unit;
+        LotSpec {
             start,
-            reserve: self.one_in(3).then(|| start + self.grains(1, 15)),
+            reserve: self.one_in(3).then(|| start + self.amount(1, 15)),
             is_silent: self.one_in(4),
             ends_at: self
                 .one_in(8)
@@ -68,8 +68,8 @@ impl Dice {
     }
 
     pub(crate) fn terms(&mut self) -> Terms {
-        let grain = self.grain;
-        let code = if grain == 1 { "JPY" } else { "EUR" };
+        let unit = self.unit;
+        let code = if unit == 1 { "JPY" } else { "EUR" };
         Terms {
             currency: Currency::from_code(code).expect("known"),
             first_end: BEGIN_MS + self.one_of(&[60_000, HOUR_MS, HOUR_MS + 60_000]),
@@ -77,18 +77,18 @@ impl Dice {
             extension_s: self.one_of(&[0, 10, 120]),
             steps: match self.below(3) {
                 0 => Vec::new(),
-                1 => vec![(0, self.grains(1, 3))],
-                _ => vec![(0, grain), (12 * grain, 3 * grain), (25 * grain, 5 * grain)],
+                1 => vec![(0, self.amount(1, 3))],
+                _ => vec![(0, unit), (12 * unit, 3 * unit), (25 * unit, 5 * unit)],
             },
             limit: self.limit(),
             paddles: self.one_of(&[2, 3, 3, 4]),
             lots: (0..self.one_of(&[1, 2, 2, 3, 3, 4]))
-                .map(|_| self.offer(BEGIN_MS))
+                .map(|_| self.spec(BEGIN_MS))
                 .collect(),
         }
     }
 
-    /// The place of a lot, mostly of one in that state.
+    /// The index of a random lot, usually one in `state`.
     fn lot(&mut self, sale: &Sale<'_>, state: LotState) -> usize {
         let count = sale.lots.len();
         let first = self.below(count);
@@ -97,12 +97,12 @@ impl Dice {
         found.filter(|_| !self.one_in(16)).unwrap_or(first)
     }
 
-    /// Whether the next act goes on with the last one's wait.
+    /// Whether the next action continues the current wait.
     pub(crate) const fn is_waiting(&self, sale: &Sale<'_>) -> bool {
-        self.watched_until > sale.now
+        self.on_time_until > sale.now
     }
 
-    pub(crate) fn act(&mut self, sale: &Sale<'_>) -> Act {
+    pub(crate) fn next_action(&mut self, sale: &Sale<'_>) -> Action {
         if self.is_waiting(sale) {
             return self.next_end_check(sale);
         }
@@ -120,7 +120,7 @@ impl Dice {
                     false => self.one_of(&bidders).0,
                 };
                 let by_staff = !self.one_in(3);
-                Act::WithdrawBid {
+                Action::WithdrawBid {
                     paddle,
                     lot,
                     by_staff,
@@ -128,10 +128,10 @@ impl Dice {
             }
             11..18 => {
                 let limit = match self.one_in(2) {
-                    true => Some((sale.used(paddle, None) + self.grains(-4, 12)).max(0)),
+                    true => Some((sale.used(paddle, None) + self.amount(-4, 12)).max(0)),
                     false => self.limit(),
                 };
-                Act::SetLimit { paddle, limit }
+                Action::SetLimit { paddle, limit }
             }
             18..30 => self.wait(sale),
             30..32 => self.run(sale, LotAct::HoldBack, LotState::Open),
@@ -140,23 +140,23 @@ impl Dice {
                 let state = self.one_of(&[LotState::Open, LotState::Sold]);
                 self.run(sale, LotAct::Withdraw, state)
             }
-            44..47 if sale.lots.len() < LOTS_MAX => Act::Add(Offer {
+            44..47 if sale.lots.len() < LOTS_MAX => Action::Add(LotSpec {
                 after: self.one_in(3).then_some(lot),
-                ..self.offer(sale.now)
+                ..self.spec(sale.now)
             }),
-            47 if self.one_in(4) => Act::Cancel,
+            47 if self.one_in(4) => Action::Cancel,
             _ => self.bid(sale, paddle, at),
         }
     }
 
-    fn run(&mut self, sale: &Sale<'_>, act: LotAct, state: LotState) -> Act {
+    fn run(&mut self, sale: &Sale<'_>, act: LotAct, state: LotState) -> Action {
         let lot = self.lot(sale, state) as u32 + 1;
         let has_end = act == LotAct::Release && self.one_in(4);
         let ends_at = has_end.then_some(sale.now + 20_000);
-        Act::Run { lot, act, ends_at }
+        Action::Run { lot, act, ends_at }
     }
 
-    fn bid(&mut self, sale: &Sale<'_>, paddle: u32, at: usize) -> Act {
+    fn bid(&mut self, sale: &Sale<'_>, paddle: u32, at: usize) -> Action {
         let lot = &sale.lots[at];
         let ask = sale.minimum_bid(at);
         let bidders = lot.bidders();
@@ -165,18 +165,18 @@ impl Dice {
                 let highest = bidders.iter().map(|(_, most)| *most).max();
                 highest.unwrap_or(ask)
             }
-            3 => lot.offer.reserve.unwrap_or(ask),
+            3 => lot.spec.reserve.unwrap_or(ask),
             4 => lot.price().unwrap_or(ask),
-            5 => sale.room(paddle, at).min(ask + 40 * self.grain),
+            5 => sale.available_limit(paddle, at).min(ask + 40 * self.unit),
             6 => ask,
-            _ => ask + self.grains(0, 20),
+            _ => ask + self.amount(0, 20),
         };
-        let is_maximum = match (lot.offer.is_silent, lot.leader() == Some(paddle)) {
+        let is_maximum = match (lot.spec.is_silent, lot.leader() == Some(paddle)) {
             (true, _) => self.one_in(30),
             (false, true) => !self.one_in(12),
             (false, false) => !self.one_in(3),
         };
-        Act::Bid {
+        Action::Bid {
             paddle,
             lot: at as u32 + 1,
             minor: (near + self.one_of(&[-1, 0, 0, 0, 0, 0, 0, 1])).max(1),
@@ -184,7 +184,7 @@ impl Dice {
         }
     }
 
-    fn wait(&mut self, sale: &Sale<'_>) -> Act {
+    fn wait(&mut self, sale: &Sale<'_>) -> Action {
         let first_end = |state| {
             let lots = sale.lots.iter().filter(|lot| lot.state == state);
             lots.map(|lot| lot.ends_at).min()
@@ -201,18 +201,18 @@ impl Dice {
             (None, None) => sale.now + 1_000,
         };
         if self.is_always_late || self.one_in(4) {
-            return Act::WaitUntil(until.max(sale.now));
+            return Action::WaitUntil(until.max(sale.now));
         }
-        self.watched_until = until.max(sale.now);
+        self.on_time_until = until.max(sale.now);
         self.next_end_check(sale)
     }
 
-    fn next_end_check(&mut self, sale: &Sale<'_>) -> Act {
+    fn next_end_check(&mut self, sale: &Sale<'_>) -> Action {
         let open = sale.lots.iter().filter(|lot| lot.state == LotState::Open);
         let first = open.map(|lot| lot.end_check_after(sale.now)).min();
         let in_time = first.map_or(u64::MAX, |check_at| {
             check_at + self.one_of(&[0, 499, 500, 500])
         });
-        Act::WaitUntil(in_time.min(self.watched_until))
+        Action::WaitUntil(in_time.min(self.on_time_until))
     }
 }

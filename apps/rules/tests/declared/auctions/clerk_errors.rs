@@ -5,14 +5,10 @@ use app_rules::accounts::person::MailKind::{
 };
 use serde_json::{Value, json};
 
-use super::live::live_sale;
-use super::room::{HOST, HOUR_MS, Room, cents, is_full};
+use super::live::{live_sale, sale_of};
+use super::room::{HOST, HOUR_MS, Room, cents, is_full_run};
 use crate::accounts::logins::wait;
 use crate::test_grid::{money, user};
-
-fn sale_of(lots: usize) -> Room {
-    live_sale(&json!({}), &vec![json!({}); lots])
-}
 
 /// The steps of the first lot as a stranger reads them, oldest first: the event, the price, and whether the step was undone.
 fn public_steps(room: &mut Room) -> Value {
@@ -37,19 +33,19 @@ fn withdraw(room: &mut Room, paddle: u32) {
 fn a_maximum_answers_by_the_clerks_increment_up_to_five_published_ones() {
     for (increment, price) in [(500, 11_500), (5_000, 16_000), (1_000_000, 16_000)] {
         let mut room = sale_of(1);
-        room.maximum(1, 1, 487_000);
+        room.bid_maximum(1, 1, 487_000);
         room.act("open");
-        room.act_at("set_increment", increment);
-        assert_eq!(cents(&room.act_at("floor_bid", 11_000)["price"]), price);
+        room.act_with("set_increment", increment);
+        assert_eq!(cents(&room.act_with("floor_bid", 11_000)["price"]), price);
     }
 }
 
 #[test]
 fn an_undone_step_keeps_its_number_and_hides_the_proxy_bid_that_it_triggered() {
     let mut room = sale_of(1);
-    room.maximum(1, 1, 487_000);
+    room.bid_maximum(1, 1, 487_000);
     room.act("open");
-    room.act_at("floor_bid", 487_000);
+    room.act_with("floor_bid", 487_000);
     room.act("fair_warning");
     room.act("sell");
     room.act("undo");
@@ -71,11 +67,11 @@ fn an_undone_step_keeps_its_number_and_hides_the_proxy_bid_that_it_triggered() {
 #[test]
 fn a_withdrawn_bid_hides_its_proxy_bid_and_the_price_returns_despite_a_new_increment() {
     let mut room = sale_of(1);
-    room.maximum(1, 1, 487_000);
+    room.bid_maximum(1, 1, 487_000);
     room.act("open");
     room.act("floor_bid");
-    room.act_at("set_increment", 5_000);
-    room.act_at("floor_bid", 486_000);
+    room.act_with("set_increment", 5_000);
+    room.act_with("floor_bid", 486_000);
     withdraw(&mut room, 4);
     assert_eq!(room.lead(1), json!(["120.00", 1, "absentee"]));
     let steps = public_steps(&mut room);
@@ -86,10 +82,10 @@ fn a_withdrawn_bid_hides_its_proxy_bid_and_the_price_returns_despite_a_new_incre
 #[test]
 fn a_withdrawal_removes_one_bid_and_the_earlier_ones_stay_valid() {
     let mut room = sale_of(1);
-    room.maximum(1, 1, 15_000);
+    room.bid_maximum(1, 1, 15_000);
     room.act("open");
     for minor in [16_000, 48_000, 50_000] {
-        room.act_at("floor_bid", minor);
+        room.act_with("floor_bid", minor);
     }
     room.clerk("sell", json!({"paddle": 2})).expect("sold");
     room.act("reopen");
@@ -148,7 +144,7 @@ fn a_whole_increment_drops_odd_cents_and_can_be_reset() {
     let mut room = sale_of(1);
     room.bid(1, 1, 33_333);
     room.act("open");
-    assert_eq!(cents(&room.act_at("set_increment", 5_000)["ask"]), 38_300);
+    assert_eq!(cents(&room.act_with("set_increment", 5_000)["ask"]), 38_300);
     let increment =
         |room: &mut Room, who| room.query(who, "Rings", json!({}))["rings"][0]["increment"].take();
     assert_eq!(cents(&increment(&mut room, HOST)), 5_000);
@@ -161,8 +157,8 @@ fn a_whole_increment_drops_odd_cents_and_can_be_reset() {
 fn a_user_is_notified_when_the_clerk_changes_their_bid_or_result() {
     let mut room = sale_of(2);
     room.act("open");
-    room.online(1, 1, 10_000);
-    room.online(2, 1, 11_000);
+    room.bid_online(1, 1, 10_000);
+    room.bid_online(2, 1, 11_000);
     room.act("undo");
     room.act("sell");
     assert_eq!(room.mails(2), [BidCancelled]);
@@ -216,11 +212,11 @@ fn the_clerk_sees_when_the_sale_ends_and_can_keep_it_open() {
 
 #[test]
 fn a_full_message_queue_stops_no_hammer_and_loses_no_notification() {
-    if !is_full() {
+    if !is_full_run() {
         return println!("only the full form fills the queue");
     }
     let mut room = sale_of(2);
-    room.maximum(1, 1, 10_000);
+    room.bid_maximum(1, 1, 10_000);
     room.act("open");
     let (layout, partition) = (room.grid.layout, room.partition());
     let mut users = (100..).map(user);
@@ -240,6 +236,6 @@ fn a_full_message_queue_stops_no_hammer_and_loses_no_notification() {
     assert_eq!(act(json!({"action": "floor_bid"})), Ok(()));
     assert_eq!(act(json!({"action": "undo"})), Err("overloaded"));
     assert_eq!(act(json!({"action": "sell", "paddle": 2})), Ok(()));
-    room.post();
+    room.deliver_all();
     assert_eq!(room.mails(2), [LotAwarded]);
 }

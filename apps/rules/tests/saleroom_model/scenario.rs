@@ -14,11 +14,11 @@ pub(crate) struct Terms {
     pub(crate) first_end: u64,
     pub(crate) pace_s: u32,
     pub(crate) extension_s: u32,
-    /// From which price on, and how much.
+    /// The increment table: the price from which each row applies, and its increment.
     pub(crate) steps: Vec<(i64, i64)>,
     pub(crate) limit: Option<i64>,
     pub(crate) paddles: u32,
-    pub(crate) lots: Vec<Offer>,
+    pub(crate) lots: Vec<LotSpec>,
 }
 
 impl Terms {
@@ -29,7 +29,7 @@ impl Terms {
 }
 
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Offer {
+pub(crate) struct LotSpec {
     pub(crate) start: i64,
     pub(crate) reserve: Option<i64>,
     pub(crate) is_silent: bool,
@@ -38,7 +38,7 @@ pub(crate) struct Offer {
 }
 
 #[derive(Clone, Copy, Debug)]
-pub(crate) enum Act {
+pub(crate) enum Action {
     Bid {
         paddle: u32,
         lot: u32,
@@ -59,13 +59,13 @@ pub(crate) enum Act {
         act: LotAct,
         ends_at: Option<u64>,
     },
-    Add(Offer),
+    Add(LotSpec),
     Cancel,
-    /// The next entry is of that time.
+    /// Advances the clock to this time, and fires the due deadlines.
     WaitUntil(u64),
 }
 
-/// A reply that is no refusal, as far as the model has an opinion. `step` is always 0.
+/// The parts of a successful reply that the model predicts. `step` is always 0.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum ModelReply {
     Bid {
